@@ -4,7 +4,6 @@ import { ClientError, mistake } from './client-error.js';
 import type { Cancel } from './core/index.js';
 import { type Asked, type CallEnvironment, fly, type Ticket } from './flight.js';
 import { type Outcome, outcomeOfItem } from './outcome.js';
-import { listIn } from './session.js';
 import { turns } from './turns.js';
 
 /**
@@ -16,12 +15,12 @@ export type Ask = (asked: Asked, options?: AskOptions, retryToken?: string | nul
 /** A call waits this much past its deadline for a request that is about to end, because the request has a more precise error. */
 const GRACE_MS = 100;
 
-/** @param lists the lists whose writes keep their order, by name */
+/** @param lists the open lists, by key. Those with `enqueue` keep their writes in order. */
 export function makeAsk(
   environment: CallEnvironment,
-  lists: ReadonlyMap<string, { readonly enqueue: (ticket: Ticket) => Cancel }>,
+  lists: ReadonlyMap<string, { readonly enqueue: ((ticket: Ticket) => Cancel) | null }>,
 ): Ask {
-  const { ports, running } = environment;
+  const { ports, running, session } = environment;
   const { clock } = ports;
   const takeTurn = turns(1);
   const takeSlot = turns(ports.callsMax);
@@ -30,8 +29,8 @@ export function makeAsk(
   const enqueue = (ticket: Ticket): Cancel => {
     const { asked } = ticket;
     const isRead = asked.method === 'GET';
-    const list = !isRead && lists.get(listIn(asked.path).replace(/^erase$/, 'favorites'));
-    if (list) return list.enqueue(ticket);
+    const list = !isRead && lists.get(session.listIn(asked.path).replace(/^erase$/, 'favorites'));
+    if (list && list.enqueue) return list.enqueue(ticket);
     let freeSlot: Cancel = () => {};
     const begin = (): void => {
       freeSlot = takeSlot('', () => fly(environment, ticket, [ticket], ticket.finish, () => freeSlot()));

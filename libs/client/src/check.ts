@@ -12,16 +12,11 @@ export function checkId(id: unknown, what: string): string {
   throw mistake(`${shown(id)} is not a valid ${what} id: expected 1 to 128 characters from A-Z a-z 0-9 . _ ~ -`);
 }
 
-/** Returns `name` if a declared list can have it. The built-in lists have other entries, and a POST to `erase` erases the user. */
-export function checkListName(name: unknown): string {
-  if (typeof name === 'string' && /^(?!(favorites|bookmarks|ratings|erase)$)[a-z][a-z\d-]*$/.test(name)) return name;
-  throw mistake(`${shown(name)} is not the name of a declared list`);
-}
-
-export function checkNumber(value: unknown, what: string, min: number, max: number): void {
+export function checkNumber(value: unknown, what: string, min: number, max: number): number {
   if (typeof value !== 'number' || value % 1 !== 0 || value < min || value > max) {
     throw mistake(`${what} must be a whole number from ${min} to ${max}, not ${shown(value)}`);
   }
+  return value;
 }
 
 export function checkPosition(position: AddFavorite['position'], noun: string): void {

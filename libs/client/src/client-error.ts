@@ -18,7 +18,7 @@ export type ClientErrorCode =
 
 /**
  * What the caller should do about a `ClientError`.
- * - `correct`: the call is invalid and would fail again.
+ * - `correct`: the call is invalid or not allowed, and would fail again.
  * - `sign-in`: get a new token.
  * - `reload`: the list has changed; read it, then try again.
  * - `retry`: the call is valid; try again later.
@@ -53,15 +53,16 @@ export class ClientError extends Error {
     this.name = code === 'ABORTED' ? 'AbortError' : 'ClientError';
     this.code = code;
     this.applied = applied;
-    this.advice = adviceOn(code, status);
+    this.advice = adviceOn(code, status, details);
     this.status = status;
     this.details = details;
     this.resume = resume;
   }
 }
 
-function adviceOn(code: ClientErrorCode, status: number | null): Advice {
-  if (/^(AUTHENTICATION_REQUIRED|ACCESS_DENIED)$/.test(code)) return 'sign-in';
+function adviceOn(code: ClientErrorCode, status: number | null, details: ClientError['details']): Advice {
+  // A denial that names an action comes from a policy, which would also deny a new token.
+  if (code === 'AUTHENTICATION_REQUIRED' || (code === 'ACCESS_DENIED' && !details['action'])) return 'sign-in';
   if (
     /^(CURSOR_INVALID|RETRY_TOKEN_INVALID|ITEM_NOT_FOUND|NEIGHBOUR_NOT_FOUND|PRECONDITION_FAILED|WIRE_ANSWER_TOO_LARGE)$/.test(
       code,

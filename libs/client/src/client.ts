@@ -1,16 +1,16 @@
 /** Maps the client's methods to the routes of the API. */
-import type { Bookmark, BookmarksPage, Rating, RatingsPage } from './api-types.js';
 import { type Ask, makeAsk } from './calls.js';
-import { checkBody, checkGateways, checkHeaders, checkId, checkListName, checkNumber, checkPath, checkToken } from './check.js';
-import { type ClientError, mistake } from './client-error.js';
+import { checkBody, checkGateways, checkHeaders, checkId, checkPath, checkToken } from './check.js';
+import { mistake } from './client-error.js';
 import { conditionalReads } from './conditional-reads.js';
 import type { Cancel } from './core/index.js';
 import { type CallEnvironment, SLOW_MS } from './flight.js';
 import { gatewayTimes } from './gateway-times.js';
-import type { AllOptions, Client, ClientOptions, Marks, Query } from './interfaces.js';
+import type { Client, ClientOptions, Query } from './interfaces.js';
+import { listKey, shapeOf, splitKey } from './list-shape.js';
 import { type OpenList, openList } from './open-list.js';
 import type { ClientPorts } from './ports.js';
-import { type Read, readMany, withQuery } from './reads.js';
+import { type Read, readMany, readOne, withQuery } from './reads.js';
 import { openSession } from './session.js';
 import { openStatusBoard } from './status-board.js';
 
@@ -18,9 +18,10 @@ import { openStatusBoard } from './status-board.js';
 export interface ClientParts extends CallEnvironment {
   readonly client: Client;
   readonly ask: Ask;
-  readonly userPath: string;
-  /** Returns the favorites or a declared list. */
-  readonly listOf: (name: string) => OpenList;
+  /** Returns any list, by its key. */
+  readonly listOf: (key: string) => OpenList;
+  /** Validates the arguments of `client.list`. */
+  readonly keyOf: (...list: Parameters<Client['list']>) => string;
 }
 
 const DEADLINE_MS = 10_000;
@@ -46,48 +47,35 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
   /** This is async so that an invalid argument causes a rejection, like every other error. */
   const read: Read = async (path, options = {}, names = '') =>
     ask({ method: 'GET', path: withQuery(path, options as Query, names.split(' ')) }, options);
-  const readIfThere = async (list: string, film: string, options?: AllOptions): Promise<any> =>
-    read(pathOf(list, film), options, 'include').catch((error: ClientError) => {
-      if (error.code !== 'ITEM_NOT_FOUND') throw error;
-      return null;
-    });
 
-  const marks = <Mark, Page>(path: string, field: string, min: number, max: number): Marks<Mark, Page> => ({
-    async set(film, value, options) {
-      checkNumber(value, field, min, max);
-      return ask({ method: 'PUT', path: pathOf(path, film), body: { [field]: value } }, options);
-    },
-    get: (film, options) => readIfThere(path, film, options),
-    getMany: readMany(read, path),
-    remove: async (film, options) => ask({ method: 'DELETE', path: pathOf(path, film) }, options),
-    list: (options) => read(path, options, 'limit cursor sort order include'),
-  });
-
-  const listOf: ClientParts['listOf'] = (name) => {
-    if (!lists.has(name)) {
-      session.track(name);
-      lists.set(name, openList(environment, ask, read, `${userPath}/${name}`, name === 'favorites'));
+  const listOf: ClientParts['listOf'] = (key) => {
+    if (!lists.has(key)) {
+      const [name, owner = user] = splitKey(key);
+      session.track(key);
+      lists.set(key, openList(environment, ask, read, `/v1/users/${owner}/${name}`, shapeOf(key)));
     }
-    return lists.get(name)!;
+    return lists.get(key)!;
+  };
+  const keyOf: ClientParts['keyOf'] = (name, options) => {
+    // A missing id must not select the user's own list.
+    const group = options === undefined ? user : checkId(Object(options).group, 'group');
+    return listKey(name, group === user ? undefined : group);
   };
 
   const client: Client = {
     favorites: listOf('favorites').methods,
-    list(name) {
-      const { methods } = listOf(checkListName(name));
-      return { ...methods, set: (item, value, options) => methods.add(item, { ...options, value }) };
-    },
-    bookmarks: marks<Bookmark, BookmarksPage>(`${userPath}/bookmarks`, 'secondsWatched', 0, 86_400),
-    ratings: marks<Rating, RatingsPage>(`${userPath}/ratings`, 'stars', 1, 5),
+    bookmarks: listOf('bookmarks').methods,
+    ratings: listOf('ratings').methods,
+    list: (name, options) => listOf(keyOf(name, options)).methods,
     films: {
-      get: (film, options) => readIfThere('/v1/films', film, options),
+      get: readOne(read, '/v1/films'),
       getMany: readMany(read, '/v1/films'),
       list: (options) => read('/v1/films', options, 'limit cursor genre'),
       search: async (search, options) =>
         search ? (await read('/v1/films', { ...options, search }, 'search limit genre')).items : [],
       genres: async (options) => (await read('/v1/genres', options)).items,
-      similar: async (film, options) => read(`${pathOf('/v1/films', film)}/similar`, options, 'limit'),
-      favoritesCount: async (film, options) => read(`${pathOf('/v1/films', film)}/favorites-count`, options),
+      similar: async (film, options) => read(`/v1/films/${checkId(film, 'film')}/similar`, options, 'limit'),
+      favoritesCount: async (film, options) => read(`/v1/films/${checkId(film, 'film')}/favorites-count`, options),
     },
     home: (options) => read(`${userPath}/home`, options, 'rows columns'),
     continueWatching: (options) => read(`${userPath}/continue-watching`, options, 'limit'),
@@ -111,7 +99,5 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
       [...running].reverse().forEach((end) => end());
     },
   };
-  return { ...environment, client, ask, userPath, listOf };
+  return { ...environment, client, ask, listOf, keyOf };
 }
-
-const pathOf = (list: string, film: unknown): string => `${list}/${checkId(film, 'film')}`;

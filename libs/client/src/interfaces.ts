@@ -159,9 +159,10 @@ export interface Client {
   readonly favorites: Favorites;
   /**
    * Returns a list that the gateway declares with `defineList`. `Value` is the type of its values; omit it if the list has none.
-   * @throws ClientError if a declared list cannot have the name
+   * For a shared list, pass the id of its `group`.
+   * @throws ClientError if the name or the group is invalid
    */
-  list<Value = undefined>(name: string): List<Value>;
+  list<Value = undefined>(name: string, options?: { readonly group: string }): List<Value>;
   /** How far the user has watched, in seconds. */
   readonly bookmarks: Marks<Bookmark, BookmarksPage>;
   /** 1 to 5 stars. */

@@ -8,21 +8,8 @@
  */
 import type { Cancel } from './core/index.js';
 import { type Asked, type CallEnvironment, type Flight, fly, SLOW_MS, type Ticket } from './flight.js';
+import type { ListShape, NewItem } from './list-shape.js';
 import type { Outcome } from './outcome.js';
-
-export interface NewItem {
-  readonly itemId: string;
-  readonly value?: unknown;
-}
-
-/** Builds the requests that differ between favorites and declared lists. */
-export interface ListRoute {
-  readonly path: string;
-  /** Maximum number of calls in one batch. */
-  readonly batchMax: number;
-  readonly batch: (add: readonly NewItem[], remove: readonly string[], device: string | undefined) => Asked;
-  readonly addBody: (position: unknown, value: unknown, device: string | undefined) => object;
-}
 
 /** A batch is abandoned once the gateways have failed to complete it for this many later calls. */
 const RESUMPTIONS_MAX = 3;
@@ -36,7 +23,7 @@ export const batchOf = (path: string, body: object): Asked => ({
 });
 
 /** @returns a function that queues a call. Call its result when the call has ended. */
-export function listWrites(environment: CallEnvironment, list: ListRoute): (ticket: Ticket) => Cancel {
+export function listWrites(environment: CallEnvironment, path: string, shape: ListShape): (ticket: Ticket) => Cancel {
   const queue: Ticket[] = [];
   /** The calls that the current request serves. */
   const served = new Set<Ticket>();
@@ -61,7 +48,7 @@ export function listWrites(environment: CallEnvironment, list: ListRoute): (tick
         ? ticket.retryToken === first.retryToken
         : canCombine(ticket) &&
           ticket.options.consistency === first.options.consistency &&
-          items.size < list.batchMax &&
+          items.size < shape.batchMax &&
           items.size < items.add(ticket.asked.item).size;
     const end = queue.findIndex((ticket) => !fits(ticket));
     return queue.slice(0, end < 0 ? queue.length : end || 1);
@@ -73,7 +60,7 @@ export function listWrites(environment: CallEnvironment, list: ListRoute): (tick
     tickets.forEach(({ asked: { item, body } }) =>
       body ? add.push({ itemId: item!, value: (body as NewItem).value }) : remove.push(item!),
     );
-    return list.batch(add, remove, environment.device);
+    return batchOf(path, shape.batchBody(add, remove, environment.device));
   };
 
   const sendNext = (): void => {

@@ -1,17 +1,19 @@
-/** Maps the methods of one list to its routes. Favorites and declared lists differ only in what an entry holds. */
+/** Maps the methods of any list to its routes. */
 import type { AddOptions, CallOptions } from './call-options.js';
 import type { Ask } from './calls.js';
-import { checkBody, checkId, checkPosition } from './check.js';
+import { checkId, checkPosition } from './check.js';
 import { idOf, isSameList, type Listed } from './core/followed-list.js';
 import type { Asked, CallEnvironment } from './flight.js';
 import { type Following, makeFollow } from './follow.js';
 import type { AllOptions, ListOptions } from './interfaces.js';
-import { batchOf, type ListRoute, listWrites, type NewItem } from './list-writes.js';
-import { type Read, readMany } from './reads.js';
+import type { ListShape, NewItem } from './list-shape.js';
+import { batchOf, listWrites } from './list-writes.js';
+import { type Read, readMany, readOne } from './reads.js';
 
-/** The methods that `Favorites` and `List` describe, for any kind of entry. */
+/** The methods that `Favorites`, `Marks` and `List` describe, for any kind of entry. */
 export interface ListMethods {
   add(item: string, options?: AddOptions & { readonly value?: unknown }): Promise<any>;
+  set(item: string, value: unknown, options?: CallOptions): Promise<any>;
   remove(item: string, options?: CallOptions): Promise<void>;
   move(item: string, position: AddOptions['position'], options?: CallOptions): Promise<any>;
   batch(changes: { readonly add?: readonly any[]; readonly remove?: readonly string[] }, options?: CallOptions): Promise<any>;
@@ -24,27 +26,18 @@ export interface ListMethods {
   follow: Following['follow'];
 }
 
-export interface OpenList extends ListRoute, Pick<Following, 'written'> {
+export interface OpenList extends Pick<Following, 'written'> {
   readonly methods: ListMethods;
-  /** What the list holds, for error messages. */
-  readonly noun: 'film' | 'item';
-  readonly enqueue: ReturnType<typeof listWrites>;
+  readonly path: string;
+  readonly enqueue: ReturnType<typeof listWrites> | null;
 }
 
 const PAGE_MAX = 500;
 /** Maximum number of times that `all` reads a list that keeps changing. */
 const READINGS_MAX = 4;
 
-/** @param isFilms whether the list is the favorites */
-export function openList(environment: CallEnvironment, ask: Ask, read: Read, path: string, isFilms: boolean): OpenList {
-  const noun = isFilms ? 'film' : 'item';
-  const route: ListRoute = {
-    path,
-    // The API allows 500, but a smaller batch is sure to finish within its timeout. A retry token must also hold the values.
-    batchMax: isFilms ? 100 : 30,
-    batch: (add, remove, device) => batchOf(path, isFilms ? { add: add.map(idOf), remove, device } : { add, remove }),
-    addBody: (position, value, device) => (isFilms ? { position, device } : { position, value }),
-  };
+export function openList(environment: CallEnvironment, ask: Ask, read: Read, path: string, shape: ListShape): OpenList {
+  const { noun, isItemwise, checkValue } = shape;
   const { device } = environment;
   const checked = (item: unknown): string => checkId(item, noun);
 
@@ -92,24 +85,27 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
     return result;
   };
   const newItem = (given: any): NewItem =>
-    isFilms ? { itemId: checked(given) } : { itemId: checked(Object(given).itemId), value: checkBody(given.value) };
+    noun === 'film' ? { itemId: checked(given) } : { itemId: checked(Object(given).itemId), value: checkValue(given.value) };
   const getMany = readMany(read, path, noun);
   // `?ids=` also finds an item named `events`, whose own path is the event stream.
-  const get: ListMethods['get'] = async (item, options) => (await getMany([item], options))[0] || null;
+  const get: ListMethods['get'] = isItemwise
+    ? readOne(read, path)
+    : async (item, options) => (await getMany([item], options))[0] || null;
 
   const methods: ListMethods = {
     async add(item, options = {}) {
       const { position, value } = options;
       if (position !== undefined) checkPosition(position, noun);
-      return write('PUT', item, options, route.addBody(position, checkBody(value), device));
+      return write('PUT', item, options, shape.addBody(position, checkValue(value), device));
     },
+    set: (item, value, options) => methods.add(item, { ...options, value }),
     remove: async (item, options) => void (await write('DELETE', item, options)),
     async move(item, position, options) {
       checkPosition(position, noun);
       return write('PATCH', item, options, { position });
     },
     batch: async ({ add = [], remove = [] }, options) =>
-      (await writeAll(route.batch(add.map(newItem), remove.map(checked), device), options)).results,
+      (await writeAll(batchOf(path, shape.batchBody(add.map(newItem), remove.map(checked), device)), options)).results,
     clear: async (options) => (await writeAll(batchOf(path, { clear: true }), options)).removed,
     has: async (item, options) => !!(await get(item, options)),
     get,
@@ -118,5 +114,5 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
     all,
     follow,
   };
-  return { ...route, noun, methods, written, enqueue: listWrites(environment, route) };
+  return { path, methods, written, enqueue: isItemwise ? null : listWrites(environment, path, shape) };
 }

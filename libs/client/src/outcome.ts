@@ -31,7 +31,8 @@ export function outcomeOf({ answer, failure }: Pick<Call, 'answer' | 'failure'>,
     if (value !== undefined || body === '') return { code: null, value };
   }
   const code = !answer && failure!.verdict.code;
-  if (code) return problemOf({ detail: status, ...value, code }, status);
+  // Nest's default error body has a `message`, which is an array after a failed validation.
+  if (code) return problemOf({ detail: [].concat(Object(value).message || status).join('; '), ...value, code }, status);
   const message = `no gateway responded to ${request}: another server returned ${status}`;
   if (status >= 500) return { code: 'UNREACHABLE', message, status };
   return { code: 'NOT_A_GATEWAY', message: `${message}; check the URLs, and whether the network requires a login`, status };

@@ -1,5 +1,6 @@
 /** Builds read requests. */
 import { checkId } from './check.js';
+import type { ClientError } from './client-error.js';
 import type { AllOptions, Query } from './interfaces.js';
 
 /** @param names the options that are query parameters, separated by spaces */
@@ -7,6 +8,15 @@ export type Read = (path: string, options?: object, names?: string) => Promise<a
 
 /** Maximum number of ids in one URL. Some proxies reject URLs longer than 8 kB. */
 const IDS_MAX = 50;
+
+/** Reads one film's entry at its own path. Resolves with null if there is none. */
+export const readOne =
+  (read: Read, path: string) =>
+  async (film: string, options?: AllOptions): Promise<any> =>
+    read(`${path}/${checkId(film, 'film')}`, options, 'include').catch((error: ClientError) => {
+      if (error.code !== 'ITEM_NOT_FOUND') throw error;
+      return null;
+    });
 
 export const readMany =
   (read: Read, path: string, noun = 'film') =>

@@ -39,8 +39,10 @@ export interface SessionAnswer {
 export interface Session {
   /** Null in a new session. */
   readonly token: string | null;
-  /** Starts to track a list besides bookmarks and ratings. The token may lack earlier writes to it. */
+  /** Starts to track a list by its key. The token may lack earlier writes to it, or another window may have stored the token. */
   track(list: string): void;
+  /** Returns the key of a list, or the name of a page that combines lists, such as `home`. Returns '' for the catalog. */
+  listIn(path: string): string;
   forRequest(asked: Asked): SentSession;
   /** Whether the last write to the path has an unknown outcome, so that the next one needs the token from `forRequest`. */
   isUnsure(path: string): boolean;
@@ -54,7 +56,11 @@ export interface Session {
 export function openSession(storage: ClientStorage | null, key: string): Session {
   let token: string | null = null;
   let writes = 0;
-  const lists = ['bookmarks', 'ratings'];
+  const lists: string[] = [];
+  const listIn: Session['listIn'] = (path) => {
+    const [, ofGroup = '', name = ''] = /^\/v1\/users\/([^/]+\/([\w-]+))/.exec(path) || [];
+    return lists.includes(ofGroup) ? ofGroup : name;
+  };
   /** For each list, the sequence number of its last write, or of the read that closed its gap. */
   const written = new Map<string, number>();
   /** Lists with writes that the token may not cover. */
@@ -73,15 +79,13 @@ export function openSession(storage: ClientStorage | null, key: string): Session
   };
   attempt((from) => {
     const stored = from.getItem(key);
-    if (typeof stored !== 'string' || !TOKEN.test(stored)) return;
-    token = stored;
-    // Another window may have overwritten this window's token.
-    lists.forEach((list) => gaps.add(list));
+    if (typeof stored === 'string' && TOKEN.test(stored)) token = stored;
   });
   return {
     get token() {
       return token;
     },
+    listIn,
     track(list) {
       lists.push(list);
       if (token) gaps.add(list);
@@ -125,6 +129,3 @@ export function openSession(storage: ClientStorage | null, key: string): Session
     },
   };
 }
-
-/** Returns the name of a list, or of a page that combines lists, such as `home`. Returns '' for the catalog. */
-export const listIn = (path: string): string => (/^\/v1\/users\/[^/]+\/([\w-]+)/.exec(path) || [])[1] || '';

@@ -60,6 +60,14 @@ describe('a gateway with a catch-all exception filter', () => {
     await expect(gateways.settle(gateways.client.ratings.set('a', 4))).rejects.toMatchObject({ code, advice, applied, status });
   });
 
+  it.each([
+    ['unit is unknown', 'unit is unknown'],
+    [['unit is unknown', 'count must be positive'], 'unit is unknown; count must be positive'],
+  ])("shows the message %j of Nest's default error body", async (message, shown) => {
+    const gateways = new ScriptedGateways(() => answer(400, { statusCode: 400, error: 'Bad Request', message }));
+    await expect(gateways.settle(gateways.client.list('cart').add('a'))).rejects.toThrow(`REQUEST_INVALID: ${shown}`);
+  });
+
   it('reports a missing item as null, and stays online', async () => {
     const gateways = new ScriptedGateways(() => answer(404, { statusCode: 404, path: '/v1/users/ann/ratings/a' }));
     expect(await gateways.settle(gateways.client.ratings.get('a'))).toBeNull();

@@ -19,18 +19,27 @@ const pages = defineList('pages', { kind: 'map', value: z.object({ page: z.int()
 const value: Wish = { note: 'signed' };
 const idsOf = (items: readonly { readonly itemId: string }[]): string => items.map(({ itemId }) => itemId).join('');
 
-async function start() {
-  const imports = [GatewayModule.forRoot({ features: [] }), ListsModule.forFeature(wishlist, pages)];
-  const app = await createTestGateway(Test.createTestingModule({ imports }));
+const shelf = defineList('shelf', { kind: 'set', shared: true });
+
+async function start(accessControl = false) {
+  const groups = new Set(['smith', 'jones']);
+  class Policy {
+    mayAccess = (_who: unknown, _action: unknown, group: string): boolean => groups.has(group);
+  }
+  const imports = [
+    GatewayModule.forRoot({ features: [] }),
+    ListsModule.forFeature(wishlist, pages, { service: shelf, policy: Policy }),
+  ];
+  const app = await createTestGateway(Test.createTestingModule({ imports }), { accessControl });
   await app.listen(0, '127.0.0.1');
-  const options: ClientOptions = { gateways: [await app.getUrl()], user: 'ann', device: 'phone' };
+  const options: ClientOptions = { gateways: [await app.getUrl()], user: 'ann', device: 'phone', token: () => 'ann' };
   const client = createClient(options);
   onTestFinished(async () => {
     client.close();
     app.getHttpServer().closeAllConnections();
     await app.close();
   });
-  return { options, client, wishes: client.list<Wish>('wishlist'), progress: client.list<{ page: number }>('pages') };
+  return { groups, options, client, wishes: client.list<Wish>('wishlist'), progress: client.list<{ page: number }>('pages') };
 }
 
 describe('client.list', () => {
@@ -75,11 +84,14 @@ describe('the offline queue', () => {
   function device(options: ClientOptions) {
     const stored = new Map<string, string>();
     const conflicts: Conflict<ListChange>[] = [];
-    const network = { isUp: true };
+    const network = { isUp: true, lists: new Set<string>() };
     const open = () => {
       const client = createOfflineClient<ListChange>({
         ...options,
-        fetch: (url, init) => (network.isUp ? fetch(url, init as RequestInit) : Promise.reject(new TypeError('offline'))),
+        fetch: (url, init) => {
+          network.lists.add(new URL(url).pathname.split('/').slice(3, 5).join('/'));
+          return network.isUp ? fetch(url, init as RequestInit) : Promise.reject(new TypeError('offline'));
+        },
         queueStorage: {
           getItem: (key) => stored.get(key),
           setItem: (key, text) => stored.set(key, text),
@@ -146,6 +158,33 @@ describe('the offline queue', () => {
     await client.queue.flush();
     expect(idsOf(await wishes.all())).toBe('ac');
     expect(conflicts.flatMap(({ code }) => code ?? [])).toEqual(['ROUTE_UNKNOWN', 'REQUEST_INVALID']);
+  });
+
+  it('serves a person and their groups, requests only those lists, and holds the changes of a removed member', async () => {
+    const { groups, options, client } = await start(true);
+    const { conflicts, network, open } = device(options);
+    network.isUp = false;
+    const first = open();
+    await first.list('shelf', { group: 'jones' }).add('j');
+    await first.list('shelf', { group: 'smith' }).add('s');
+    await first.list<Wish>('wishlist').add('w', { value });
+    expect(idsOf(await first.list('shelf', { group: 'smith' }).getMany(['s']))).toBe('s');
+    expect(() => first.list('shelf', { group: undefined! })).toThrow('not a valid group id');
+    first.close();
+
+    groups.delete('jones');
+    network.isUp = true;
+    const second = open();
+    await second.queue.flush();
+    const held = conflicts.filter(({ isApplied }) => !isApplied);
+    expect(held).toMatchObject([{ code: 'ACCESS_DENIED', change: { list: 'shelf', group: 'jones', itemId: 'j' } }]);
+    await expect(second.list('shelf', { group: 'jones' }).all()).rejects.toMatchObject({ status: 403, advice: 'correct' });
+    groups.add('jones');
+    await second.queue.resolve(held[0]!, 'mine');
+    await second.queue.flush();
+    const lists = [client.list('wishlist'), client.list('shelf', { group: 'smith' }), client.list('shelf', { group: 'jones' })];
+    expect((await Promise.all(lists.map((list) => list.all()))).map(idsOf)).toEqual(['w', 's', 'j']);
+    expect([...network.lists].sort()).toEqual(['ann/export', 'ann/wishlist', 'jones/shelf', 'smith/shelf']);
   });
 
   it('discards the copy of a list that only an earlier client opened', async () => {

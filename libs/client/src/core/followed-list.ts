@@ -2,7 +2,7 @@
  * Builds a list from its events. One update (a step) can span several events. Only the last event has an id to resume
  * from, and the first has the id `0`. Neither the list nor the id is valid until the step is complete.
  */
-import type { Favorite } from '../api-types.js';
+import type { Bookmark, Favorite, Rating } from '../api-types.js';
 import type { StreamedEvent } from './event-parser.js';
 
 /** A film that was added, moved or removed since the previous `ListUpdate`. */
@@ -19,8 +19,8 @@ export interface ListUpdate {
   readonly changes: readonly Change[] | null;
 }
 
-/** A favorite has `filmId` and `addedAt`. An entry of a declared list has `itemId` and `writtenAt`. */
-export interface Listed extends Partial<Favorite> {
+/** A favorite has `filmId` and `addedAt`, a bookmark or rating has `filmId` and `at`, and any other entry has `itemId` and `writtenAt`. */
+export interface Listed extends Partial<Favorite & Bookmark & Rating> {
   readonly itemId?: string;
   readonly writtenAt?: string;
   readonly value?: unknown;
@@ -30,8 +30,11 @@ export type Named = Pick<Listed, 'filmId' | 'itemId'>;
 
 export const idOf = (item: Named): string => item.filmId || item.itemId!;
 
+export const valueOf = (item: Listed): unknown => (item.at ? item.stars || item.secondsWatched : item.value);
+
 /** Identifies the write that created an entry. A map can get two values within one millisecond. */
-export const writeOf = (item: Listed): string => item.addedAt || item.writtenAt + JSON.stringify([item.value]);
+export const writeOf = (item: Listed): string =>
+  item.addedAt || (item.at ? `${item.at} ${valueOf(item) as number}` : item.writtenAt + JSON.stringify([item.value]));
 
 /** A `ListUpdate` of any list. */
 export interface Update {

@@ -1,33 +1,31 @@
-/** A change to any list. Favorites and declared lists are followed as a whole; bookmarks and ratings (marks) are known film by film. */
+/** A change to any list. */
 import { idOf, type Named } from '../core/followed-list.js';
-import type { ListChange } from './interfaces.js';
+import { shapeOf, splitKey } from '../list-shape.js';
+import type { ListChange, QueuedChange } from './interfaces.js';
 
-export type MarkList = 'bookmarks' | 'ratings';
+/** `list` is the list's key. A release without groups rejects a group's key, instead of writing to the user's own list. */
+export interface AnyChange extends Omit<ListChange, 'itemId' | 'group'>, Named {}
 
-/** A `QueuedChange` or a `ListChange`. */
-export interface AnyChange extends Omit<ListChange, 'itemId'>, Named {}
+export const isItemwise = ({ list }: Pick<AnyChange, 'list'>): boolean => !!shapeOf(list).isItemwise;
 
-export const isMark = (list: string): list is MarkList => list === 'bookmarks' || list === 'ratings';
-
-/** Returns the name of the followed list against which a delayed change is checked. For a mark, it can reveal an erasure. */
-export const baseListOf = ({ list }: Pick<AnyChange, 'list'>): string => (isMark(list) ? 'favorites' : list);
-
-/** Returns the field that identifies an item of the list. */
-export const named = (list: string, id: string): Named =>
-  isMark(list) || list === 'favorites' ? { filmId: id } : { itemId: id };
-
-/** Returns the public part of a change. */
+/** Returns a change without the queue's own fields. */
 export function changeOf(change: AnyChange): AnyChange {
   const { id, list, type, position, value, madeAt } = change;
   return {
     id,
     list,
     type,
-    ...named(list, idOf(change)),
+    [`${shapeOf(list).noun}Id`]: idOf(change),
     ...(position && { position }),
     ...(value !== undefined && { value }),
     madeAt,
   };
+}
+
+/** Returns a change as the application sees it. */
+export function publicChange(change: AnyChange): QueuedChange {
+  const [list, group] = splitKey(change.list);
+  return { ...changeOf(change), list, ...(group && { group }) } as QueuedChange;
 }
 
 export const isSameItem = (a: AnyChange, b: AnyChange): boolean => a.list === b.list && idOf(a) === idOf(b);

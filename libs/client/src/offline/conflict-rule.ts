@@ -2,13 +2,11 @@
  * Decides whether a delayed change may be sent. Clocks cannot order it against the changes of other devices, so each change
  * records what this device had seen when the user made it. Any difference on the server counts as a later change.
  */
-import type { Bookmark, Rating } from '../api-types.js';
-import { idOf, type Listed, writeOf } from '../core/followed-list.js';
-import { type AnyChange, isMark } from './change.js';
+import { idOf, type Listed, valueOf, writeOf } from '../core/followed-list.js';
+import { type AnyChange, isItemwise } from './change.js';
 
 /** An entry has a `position` only if it came from the event stream. */
 export type Placed = Listed & { readonly position?: string | undefined };
-export type Item = Placed | Bookmark | Rating;
 
 /** Begins a version that is not an event id. */
 export const VERSION_MARK = '#';
@@ -47,7 +45,7 @@ export interface Entry extends AnyChange {
   readonly base: Stamp | null;
   /** True if the device did not know whether the item had an entry. */
   readonly isBlind?: boolean | undefined;
-  /** The `baseListOf` the change, as the user saw it. Null if it was not known, or if this device has changed it since. */
+  /** The list as the user saw it. Null if it was not known, or if this device has changed it since. */
   readonly listBase: ListStamp | null;
   readonly doubt: Doubt;
   /** Whether an attempt to send the change may have taken effect. */
@@ -56,15 +54,8 @@ export interface Entry extends AnyChange {
   readonly isUnsure: boolean;
 }
 
-const valueOf = (item: Item): unknown =>
-  'stars' in item ? item.stars : 'secondsWatched' in item ? item.secondsWatched : item.value;
-
-export function stampOf(item: Item | null | undefined): Stamp | null {
-  if (!item) return null;
-  return 'at' in item
-    ? { written: `${item.at} ${valueOf(item) as number}` }
-    : { written: writeOf(item), position: item.position };
-}
+export const stampOf = (item: Placed | null | undefined): Stamp | null =>
+  item ? { written: writeOf(item), position: item.position } : null;
 
 export function listStampOf({ items, version }: ListState): ListStamp {
   let hash = 0;
@@ -84,14 +75,13 @@ export const mayBeEmptied = (base: ListStamp | null, { items }: ListState): bool
 
 /** @param stamp the stamp of `now` */
 export function doubtOf({ list, listBase }: Entry, now: ListState, stamp: ListStamp): Doubt {
-  if (!listBase) return POSSIBLE;
-  // Bookmarks and ratings have no version, so the favorites can only reveal an erasure.
-  if (listBase.version && listBase.version === now.version) return isMark(list) ? POSSIBLE : NONE;
+  if (!listBase || isItemwise({ list })) return POSSIBLE;
+  if (listBase.version && listBase.version === now.version) return NONE;
   if (listBase.newest && mayBeEmptied(listBase, now)) return LIKELY;
   const [before, after] = [listBase.version, now.version];
   const isComparable = !!before && !!after && before.startsWith(VERSION_MARK) === after.startsWith(VERSION_MARK);
   const isUnexplained = isComparable && listBase.hash === stamp.hash;
-  return isUnexplained && !isMark(list) ? LIKELY : POSSIBLE;
+  return isUnexplained ? LIKELY : POSSIBLE;
 }
 
 /**
@@ -106,7 +96,7 @@ export type Decision = 'send' | 'unsure' | 'done' | 'changed' | 'unknown';
  * @param theirs the item's entry on the server
  * @param isInPlace for a move, whether the item is already at the requested position
  */
-export function decide({ type, value, base, isBlind, doubt }: Entry, theirs: Item | null, isInPlace: boolean): Decision {
+export function decide({ type, value, base, isBlind, doubt }: Entry, theirs: Placed | null, isInPlace: boolean): Decision {
   const now = stampOf(theirs);
   const different = isBlind && !base ? 'unknown' : 'changed';
   if (!theirs || !now) {

@@ -7,7 +7,7 @@ import { offlineClientOver } from './offline-client.js';
 import { platformOfflinePorts } from './ports.js';
 
 /**
- * The client follows the favorites, and each list that you open with `list`, until it is closed.
+ * Creates a device client with an offline queue. It follows the favorites and each declared list from their first use until it is closed.
  * @throws ClientError if an option is invalid, or there is no storage
  */
 export function createOfflineClient<Other extends ListChange = never>(

@@ -28,6 +28,8 @@ export interface QueuedChange {
 /** A change to a declared list. Pass this type to `createOfflineClient` if you use `client.list`. */
 export interface ListChange<Value = unknown> extends Pick<QueuedChange, 'id' | 'type' | 'position' | 'madeAt'> {
   readonly list: string;
+  /** The group that was passed to `client.list`, if any. */
+  readonly group?: string;
   readonly itemId: string;
   readonly value?: Value;
 }

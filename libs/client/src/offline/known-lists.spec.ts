@@ -127,3 +127,40 @@ it('a change to a film that the device has never seen is held as `unknown`', asy
   await world.advance(500);
   expect([await reconnect(), tv.shown]).toEqual([Array(3).fill('unknown held'), 'abc']);
 });
+
+it('uses the queue and the ratings that release 0.3.0 stored', async () => {
+  const world = new World();
+  for (const film of 'ab') world.other('PUT', `ratings/${film}`, { stars: 1 });
+  const ratings = [...world.cluster.marks['ratings']!];
+  const change = { id: 'w.1', list: 'ratings', type: 'set', filmId: 'a', value: 5, madeAt: '2026-01-01T00:00:00.000Z' };
+  const entry = { ...change, base: { written: '1970-01-01T00:00:00.001Z 1' }, listBase: null, doubt: 0 };
+  const stored = new Map([
+    ['triptych.known.ann', JSON.stringify({ favorites: null, marks: { bookmarks: [], ratings }, glimpsed: [] })],
+    ['triptych.queue.ann', JSON.stringify({ format: 1, changes: [entry], conflicts: [] })],
+  ]);
+  const tv = new Device(world, {}, stored);
+  await world.advance(1_000);
+  expect([world.cluster.marks['ratings']!.get('a'), tv.conflicts, tv.errors]).toMatchObject([{ stars: 5 }, [], []]);
+  tv.setOnline(false);
+  tv.restart();
+  expect(await world.settle(tv.client.ratings.getMany(['a', 'b']))).toMatchObject([{ stars: 5 }, { stars: 1 }]);
+});
+
+it('the first update after a restart has the queued changes, even if the queue loads after the list', async () => {
+  const stored = new Map<string, string>();
+  let isSlow = false;
+  const queueStorage: QueueStorage = {
+    getItem: (key) =>
+      isSlow && key.includes('queue') ? new Promise((end) => world.clock.after(50, () => end(stored.get(key)))) : stored.get(key),
+    setItem: (key, value) => stored.set(key, value),
+    removeItem: (key) => stored.delete(key),
+  };
+  const { world, reopenOffline, films }: ReturnType<typeof start> = start(10, { queueStorage });
+  await films();
+  await world.settle(reopenOffline().add('x'));
+  isSlow = true;
+  const lengths: number[] = [];
+  reopenOffline().follow(({ items }) => lengths.push(items.length));
+  await world.advance(500);
+  expect(lengths).toEqual([4]);
+});

@@ -1,35 +1,28 @@
-/**
- * What this device last saw of one followed list; the copy of the favorites also holds the marks.
- * It serves reads while offline, and is the base of new changes.
- */
-import type { Bookmark, Rating } from '../api-types.js';
+/** What this device last saw of one list. It serves reads while offline, and is the base of new changes. */
 import type { Cancel, ClientClock } from '../core/index.js';
 import { idOf, isSameList, type Listed, type Named, writeOf } from '../core/followed-list.js';
 import { parsed } from '../outcome.js';
-import type { MarkList } from './change.js';
 import type { ListState, Placed } from './conflict-rule.js';
 import type { QueueStorage } from './interfaces.js';
 import { type ShownChange, shows, withChanges } from './overlay.js';
 
-export type Mark = Bookmark | Rating;
-
-/** Number of films per list whose entry is remembered individually. */
-const MARKS_MAX = 2_000;
+/** Number of items whose entry is remembered individually. */
+const GLIMPSED_MAX = 2_000;
 /** A long list is expensive to store, so changes in quick succession are stored together. */
 const SAVE_AFTER_MS = 200;
 
-const withoutFilm = <Item extends Mark | Listed>({ film: _film, ...rest }: Item): Item => rest as Item;
+const withoutFilm = ({ film: _film, ...rest }: Listed): Listed => rest;
 
 /** The entries in a response: either the whole list, or entries by id, where null means that the item is absent. */
 export type Reading = readonly Listed[] | Map<string, Listed | null>;
 
 export class KnownLists {
-  /** Null means that the film is known to have no value. The least recently seen film comes first. */
-  readonly marks: Readonly<Record<MarkList, Map<string, Mark | null>>> = { bookmarks: new Map(), ratings: new Map() };
-  /** Entries that were seen individually. Empty once the whole list is known. */
+  /** Entries that were seen individually, least recent first; null means absent. Empty once the whole list is known. */
   readonly glimpsed = new Map<string, Listed | null>();
   /** Incremented by every update that makes a read in progress stale. */
   revision = 0;
+  /** Resolves once the stored copy has been read, and is null from then on. */
+  loading: Promise<unknown> | null;
   private served: ListState | null = null;
   /** A read result that differs from the streamed list. `follow` ignores it, because the stream would not correct stale data. */
   private ahead: ListState | null = null;
@@ -41,11 +34,15 @@ export class KnownLists {
   private merged: ListState | null = null;
   private cancelSave: Cancel | null = null;
 
+  /** @param earlier reads the single entries from where earlier releases stored them */
   constructor(
     private readonly storage: QueueStorage,
     private readonly key: string,
     private readonly clock: ClientClock,
-  ) {}
+    earlier?: () => Promise<unknown>,
+  ) {
+    this.loading = this.load(earlier).then(() => (this.loading = null));
+  }
 
   /** Null until the list has been seen. The same object is returned until the list changes. */
   get followed(): ListState | null {
@@ -57,6 +54,11 @@ export class KnownLists {
     return this.withAcknowledged(this.ahead) || this.followed;
   }
 
+  /** The entries in `glimpsed` that exist. */
+  get partial(): ListState {
+    return { items: [...this.glimpsed.values()].filter(Boolean) as Listed[], version: null };
+  }
+
   /** Returns null if the film is known to be absent, and undefined if nothing is known about it. */
   entryOf(film: string): Placed | null | undefined {
     const list = this.latest;
@@ -64,20 +66,16 @@ export class KnownLists {
   }
 
   /** Damaged contents are ignored, because the server has the same data. */
-  load(): Promise<unknown> {
+  private load(earlier?: () => Promise<unknown>): Promise<unknown> {
     return this.inTurn(async () => {
       try {
-        const { favorites, marks, glimpsed = [] } = parsed((await this.storage.getItem(this.key)) || '');
+        const text = await this.storage.getItem(this.key);
+        const { favorites, glimpsed = [] } = text ? parsed(text) : { glimpsed: earlier && (await earlier()) };
         const isIntact = (item: any): boolean =>
-          typeof idOf(item) === 'string' && typeof ((item.addedFrom && item.addedAt) || item.writtenAt) === 'string';
+          typeof idOf(item) === 'string' && typeof ((item.addedFrom && item.addedAt) || item.writtenAt || item.at) === 'string';
         if (!this.served && favorites && favorites.items.every(isIntact)) this.served = favorites;
-        for (const [film, item] of this.served ? [] : glimpsed)
-          if (item === null || isIntact(item)) this.glimpsed.set(film, item);
-        for (const list of ['bookmarks', 'ratings'] as const) {
-          for (const [film, mark] of marks[list]) {
-            if (!this.marks[list].has(film) && (mark === null || mark.filmId === film)) this.marks[list].set(film, mark);
-          }
-        }
+        for (const [id, item] of this.served ? [] : glimpsed) if (item === null || isIntact(item)) this.glimpsed.set(id, item);
+        if (!text && this.glimpsed.size > 0) this.saveSoon();
       } catch {
         // Nothing is stored.
       }
@@ -101,7 +99,7 @@ export class KnownLists {
     const before = this.ahead || this.served;
     let items: readonly Placed[];
     if (!(reading instanceof Map)) items = reading;
-    else if (!before) return reading.forEach((item, film) => this.remember(this.glimpsed, film, item));
+    else if (!before) return reading.forEach((item, film) => this.remember(film, item));
     else {
       const byFilm = new Map(before.items.map((item) => [idOf(item), item]));
       reading.forEach((item, film) => {
@@ -129,7 +127,7 @@ export class KnownLists {
     if (others.length < this.acknowledged.length) this.dropVersion();
     if (isShown) this.ahead = null;
     if (isShown) this.revision++;
-    if (!this.served) this.remember(this.glimpsed, idOf(change), change.entry || null);
+    if (!this.served) this.remember(idOf(change), change.entry || null);
     this.keep(isShown ? others : [...others, change]);
   }
 
@@ -142,8 +140,13 @@ export class KnownLists {
     this.keep(this.acknowledged.filter((each) => each !== change));
   }
 
-  sawMark(list: MarkList, film: string, mark: Mark | null): void {
-    this.remember(this.marks[list], film, mark);
+  /** Records one entry of a list that is not known as a whole. */
+  remember(id: string, item: Listed | null): void {
+    const { glimpsed } = this;
+    glimpsed.delete(id);
+    glimpsed.set(id, item && withoutFilm(item));
+    if (glimpsed.size > GLIMPSED_MAX) glimpsed.delete(glimpsed.keys().next().value!);
+    this.saveSoon();
   }
 
   /** Forgets everything but the followed list, and deletes the stored copy. */
@@ -152,8 +155,6 @@ export class KnownLists {
     this.revision++;
     this.ahead = null;
     this.glimpsed.clear();
-    this.marks.bookmarks.clear();
-    this.marks.ratings.clear();
     await this.unsave();
   }
 
@@ -173,9 +174,7 @@ export class KnownLists {
     this.isStored = true;
     await this.inTurn(async () => {
       // The key `favorites` is kept for compatibility with earlier releases.
-      const favorites = this.latest;
-      const marks = { bookmarks: [...this.marks.bookmarks], ratings: [...this.marks.ratings] };
-      await this.storage.setItem(this.key, JSON.stringify({ favorites, marks, glimpsed: [...this.glimpsed] }));
+      await this.storage.setItem(this.key, JSON.stringify({ favorites: this.latest, glimpsed: [...this.glimpsed] }));
     }).catch(() => (this.isStored = false));
   }
 
@@ -197,13 +196,6 @@ export class KnownLists {
     const changed = new Set(acknowledged.map(idOf));
     const items = withChanges(list.items, acknowledged);
     return { version: null, items: items.map((item) => (changed.has(idOf(item)) ? { ...item, position: undefined } : item)) };
-  }
-
-  private remember<Item extends Mark | Listed>(items: Map<string, Item | null>, film: string, item: Item | null): void {
-    items.delete(film);
-    items.set(film, item && withoutFilm(item));
-    if (items.size > MARKS_MAX) items.delete(items.keys().next().value!);
-    this.saveSoon();
   }
 
   private saveSoon(): void {

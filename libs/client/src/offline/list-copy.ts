@@ -2,6 +2,7 @@
 import type { ClientParts } from '../client.js';
 import { idOf, isSameList } from '../core/followed-list.js';
 import type { Cancel } from '../core/index.js';
+import { shapeOf } from '../list-shape.js';
 import type { AbortSignalLike } from '../platform.js';
 import type { KnownLists, Reading } from './known-lists.js';
 import type { ShownChange } from './overlay.js';
@@ -14,9 +15,6 @@ const SHOWN_MS: Readonly<Record<string, number>> = { live: 5_000, polling: 20_00
 
 export interface ListCopy {
   readonly known: KnownLists;
-  /** Resolves once the stored copy has been read. */
-  readonly loaded: Promise<unknown>;
-  isLoaded: boolean;
   /** Sends a request, and stores the entries that `readingOf` extracts from the result. */
   readonly learn: <Result>(call: () => Promise<Result>, readingOf: (result: Result) => Reading) => Promise<Result>;
   /** Shows an acknowledged change until the followed list does. */
@@ -35,32 +33,28 @@ export function openListCopy(
   notify: () => void,
 ): ListCopy {
   const { methods, path, written } = listOf(name);
+  const { isItemwise } = shapeOf(name);
+  if (known.loading) void known.loading.then(notify);
   let isStreamed = false;
   let endWait!: () => void;
   const firstStep = new Promise<void>((resolve) => (endWait = resolve));
   const timers = new Set<Cancel>([endWait, clock.after(FIRST_STEP_MS, endWait)]);
   signal.addEventListener('abort', () => timers.forEach((cancel) => cancel()));
-  const stop = methods.follow(notify, {
-    signal,
-    onStep(list, { items, changes }) {
-      isStreamed = !!list;
-      if (list) known.sawList(stateOf(list, items), changes);
-      else if (known.followed && isSameList(known.followed.items, items)) known.read(items, false);
-      else known.sawList({ items, version: null });
-      endWait();
-      notify();
-    },
-    // The application did not ask for the favorites, and a gateway may serve only declared lists.
-    onError: ({ code }) => name === 'favorites' && code === 'ROUTE_UNKNOWN' && stop(),
-  });
+  if (!isItemwise)
+    methods.follow(notify, {
+      signal,
+      onStep(list, { items, changes }) {
+        isStreamed = !!list;
+        if (list) known.sawList(stateOf(list, items), changes);
+        else if (known.followed && isSameList(known.followed.items, items)) known.read(items, false);
+        else known.sawList({ items, version: null });
+        endWait();
+        notify();
+      },
+    });
 
-  const copy: ListCopy = {
+  return {
     known,
-    isLoaded: false,
-    loaded: known.load().then(() => {
-      copy.isLoaded = true;
-      notify();
-    }),
     async learn(call, readingOf) {
       const { revision } = known;
       const result = await call();
@@ -72,6 +66,7 @@ export function openListCopy(
       return result;
     },
     acknowledge(change) {
+      if (isItemwise) return known.remember(idOf(change), change.entry || null);
       const expire = (waitedMs: number): void => {
         if (!known.isAwaited(change) || signal.aborted) return;
         const limitMs = SHOWN_MS[board.followed.get(path)!];
@@ -90,5 +85,4 @@ export function openListCopy(
       written(idOf(change), !!change.entry);
     },
   };
-  return copy;
 }

@@ -1,16 +1,17 @@
-/** The methods of the favorites or of a declared list, with the offline queue. */
+/** The methods of any list, with the offline queue. */
 import type { CallOptions } from '../call-options.js';
-import { checkBody, checkNumber } from '../check.js';
+import { checkId, checkNumber, checkPosition } from '../check.js';
 import type { ClientParts } from '../client.js';
 import { ClientError, mistake } from '../client-error.js';
 import { idOf, isSameList, type Listed } from '../core/followed-list.js';
 import type { ListOptions } from '../interfaces.js';
+import { shapeOf } from '../list-shape.js';
 import type { ListMethods } from '../open-list.js';
 import { entryIn } from '../outcome.js';
-import { type AnyChange, named } from './change.js';
+import type { AnyChange } from './change.js';
 import type { Reading } from './known-lists.js';
-import type { NewChange, QueueParts } from './offline-queue.js';
-import { entryOf, withChanges } from './overlay.js';
+import type { QueueParts } from './offline-queue.js';
+import { entryOf, queuedEntries, withChanges } from './overlay.js';
 
 /** Marks the cursor of a page that the device served itself. No cursor of a gateway starts with it. */
 const LOCAL = 'local:';
@@ -21,20 +22,16 @@ interface Page {
   readonly total: number | null;
 }
 
-export interface QueuedCalls {
-  /** Validates a change and queues it. */
-  readonly write: (change: NewChange, options?: CallOptions) => Promise<AnyChange>;
-  /**
-   * Reads from a gateway, or from the device if none responds.
-   * @param local returns undefined if the device has no copy
-   * @returns the result, and the changes to all lists that it may lack
-   */
-  readonly read: <Result, Options extends CallOptions>(
-    given: Options | undefined,
-    remote: (options: Options) => Promise<Result>,
-    local: () => Result | undefined,
-  ) => Promise<readonly [Result, readonly AnyChange[]]>;
-}
+/**
+ * Reads from a gateway, or from the device if none responds.
+ * @param local returns undefined if the device has no copy
+ * @returns the result, and the changes to all lists that it may lack
+ */
+export type QueuedRead = <Result, Options extends CallOptions>(
+  given: Options | undefined,
+  remote: (options: Options) => Promise<Result>,
+  local?: () => Result | undefined,
+) => Promise<readonly [Result, readonly AnyChange[]]>;
 
 /** @param asked the requested items; those that are missing from `items` are recorded as absent */
 const entriesOf = (items: readonly Listed[], asked: readonly string[] = []): Reading =>
@@ -48,26 +45,27 @@ const dateOf = ({ addedAt, writtenAt }: Listed): string => addedAt || writtenAt!
 export function offlineList(
   parts: ClientParts,
   { queue, copyOf, onChange, ...queued }: QueueParts,
-  calls: QueuedCalls,
+  readQueued: QueuedRead,
   name: string,
-): ListMethods & { set(item: string, value: unknown, options?: CallOptions): Promise<any> } {
+): ListMethods {
+  const { noun, isItemwise, checkValue } = shapeOf(name);
   const { device } = parts;
   const remote = parts.listOf(name).methods;
-  const { known, learn, loaded } = copyOf(name);
-  const own = (changes: readonly AnyChange[] = queue.status.changes): AnyChange[] => changes.filter(({ list }) => list === name);
-  const read: QueuedCalls['read'] = async (given, fromGateway, local) => {
-    await loaded;
-    const [result, changes] = await calls.read(given, fromGateway, local);
+  const { known, learn } = copyOf(name);
+  const own = (changes: readonly AnyChange[] = queued.changes()): AnyChange[] => changes.filter(({ list }) => list === name);
+  const read: QueuedRead = async (given, fromGateway, local) => {
+    await known.loading;
+    const [result, changes] = await readQueued(given, fromGateway, local);
     return [result, own(changes)];
   };
 
   const knownItems = (state = known.latest): readonly Listed[] | undefined =>
     state ? state.items.map(({ position: _position, ...item }) => item) : undefined;
   const isQueued = (): boolean => own().length > 0;
-  const glimpsed = (): Listed[] => [...known.glimpsed.values()].filter(Boolean) as Listed[];
+  const glimpsed = (): readonly Listed[] => known.partial.items;
   /** A device that has never seen the whole list shows the items that it has seen, and its own changes. */
   const localItems = (state = known.latest): readonly Listed[] | undefined =>
-    knownItems(state) || (isQueued() && queue.status.isDelayed ? glimpsed() : undefined);
+    knownItems(state) || (!isItemwise && isQueued() && queue.status.isDelayed ? glimpsed() : undefined);
 
   const all: ListMethods['all'] = async (given) =>
     withChanges(
@@ -83,20 +81,28 @@ export function offlineList(
       device,
     );
 
-  const getMany: ListMethods['getMany'] = async (ids, given) => {
+  const lookUp = async (
+    ids: readonly string[],
+    given: CallOptions | undefined,
+    ask: (options: CallOptions) => Promise<readonly Listed[]>,
+  ): Promise<Listed[]> => {
     const [items, changes] = await read(
       given,
       (each) =>
         learn(
-          () => remote.getMany(ids, each),
+          () => ask(each),
           (found) => entriesOf(found, ids),
         ),
-      () => localItems() || (ids.every((id) => known.glimpsed.has(id)) ? glimpsed() : undefined),
+      () =>
+        localItems() ||
+        (ids.every((id) => known.glimpsed.has(id) || queuedEntries(name, own()).has(id)) ? glimpsed() : undefined),
     );
     const byId = new Map(withChanges(items, changes, device).map((item) => [idOf(item), item]));
     return ids.map((id) => byId.get(id)!).filter(Boolean);
   };
-  const get: ListMethods['get'] = async (id, given) => (await getMany([id], given))[0] || null;
+  const getMany: ListMethods['getMany'] = (ids, given) => lookUp(ids, given, (each) => remote.getMany(ids, each));
+  const get: ListMethods['get'] = async (id, given) =>
+    (await lookUp([id], given, async (each) => [await remote.get(id, each)].filter(Boolean)))[0] || null;
 
   const pageOf = (items: readonly Listed[], { cursor, limit = 50, device: from, sort, order }: ListOptions): Page => {
     const found = items.filter(({ addedFrom }) => !from || Object(addedFrom).device === from);
@@ -111,7 +117,8 @@ export function offlineList(
   let paged: Page | null = null;
   const readingOf = (page: Page, { cursor, genre, device: from, sort, order }: ListOptions): Reading => {
     const earlier = !cursor ? [] : paged && paged.nextCursor === cursor && paged.items;
-    if (!earlier || genre || from || sort === 'added' || sort === 'title' || order === 'desc') return entriesOf(page.items);
+    if (isItemwise || !earlier || genre || from || sort === 'added' || sort === 'title' || order === 'desc')
+      return entriesOf(page.items);
     const ids = new Set(page.items.map(idOf));
     const items = [...earlier.filter((item) => !ids.has(idOf(item))), ...page.items];
     paged = page.nextCursor ? { ...page, items } : null;
@@ -123,7 +130,7 @@ export function offlineList(
     const { cursor, genre, sort, limit } = given;
     if (limit !== undefined) checkNumber(limit, 'limit', 1, 500);
     // Genres and titles need the catalog, and only a gateway can read its own cursors.
-    const isLocal = !genre && sort !== 'title' && (!cursor || cursor.startsWith(LOCAL));
+    const isLocal = !isItemwise && !genre && sort !== 'title' && (!cursor || cursor.startsWith(LOCAL));
     await queued.loaded;
     if (isLocal && (cursor || isQueued())) return pageOf(await all(given), given);
     const [page, changes] = await read<Page, ListOptions>(
@@ -134,25 +141,27 @@ export function offlineList(
           (found) => readingOf(found, given),
         ),
       () => {
+        if (isItemwise && !cursor && (isQueued() || glimpsed().length > 0))
+          return { items: glimpsed(), nextCursor: null, total: null, degraded: true };
         const items = isLocal ? knownItems() : undefined;
         return items && pageOf(items, given);
       },
     );
-    return {
-      ...page,
-      items: withChanges(
-        page.items,
-        changes.filter(({ type }) => type === 'remove'),
-        device,
-      ),
-    };
+    // In an itemwise list, queued values come first, and are omitted from the pages that would otherwise contain them.
+    const entries = queuedEntries(
+      name,
+      changes.filter(({ type }) => isItemwise || type === 'remove'),
+    );
+    const first = cursor ? [] : [...entries.values()].filter(Boolean);
+    return { ...page, items: [...first, ...page.items.filter((item) => !entries.has(idOf(item)))] };
   };
 
   const follow: ListMethods['follow'] = (listener, given = {}) => {
     if (typeof listener !== 'function') throw mistake('the listener must be a function');
     let last: readonly Listed[] | null = null;
     const update = (): void => {
-      const base = localItems(known.followed);
+      // Until the queue has been read, the list would lack the changes from before a restart.
+      const base = queued.isLoaded() && localItems(known.followed);
       const items = base && withChanges(base, own(), device);
       if (!items || (last && isSameList(last, items))) return;
       last = items;
@@ -184,10 +193,11 @@ export function offlineList(
     fields: Partial<AnyChange>,
     given?: CallOptions,
   ): Promise<Listed> => {
-    const change = await calls.write(
-      { list: name, type, ...named(name, item), ...fields, value: checkBody(fields.value) },
-      given,
-    );
+    checkId(item, noun);
+    if (fields.position !== undefined || type === 'move') checkPosition(fields.position, noun);
+    const value = 'value' in fields ? checkValue(fields.value) : undefined;
+    if (given && given.signal && given.signal.aborted) throw new ClientError('ABORTED', 'the change was cancelled');
+    const change = await queued.enqueue({ list: name, type, itemId: item, ...fields, value });
     return (type !== 'set' && (knownItems() || glimpsed()).find((each) => idOf(each) === item)) || entryOf(change, device);
   };
 

@@ -3,16 +3,18 @@ import type { ClientParts } from '../client.js';
 import { ClientError, mistake } from '../client-error.js';
 import { idOf } from '../core/followed-list.js';
 import type { Cancel } from '../core/index.js';
+import { FILM_LISTS, splitKey } from '../list-shape.js';
+import { parsed } from '../outcome.js';
 import { newSignal } from '../signal.js';
 import { callSafely } from '../status-board.js';
-import { type AnyChange, baseListOf, changeOf, isMark } from './change.js';
+import { type AnyChange, changeOf, isItemwise, publicChange } from './change.js';
 import { type Entry, type ListStamp, type ListState, listStampOf, NONE, stampOf } from './conflict-rule.js';
-import type { Conflict, OfflineOptions, OfflineQueue, QueuedChange, QueueStatus } from './interfaces.js';
-import { KnownLists, type Mark } from './known-lists.js';
+import type { Conflict, OfflineOptions, OfflineQueue, QueueStatus } from './interfaces.js';
+import { KnownLists } from './known-lists.js';
 import { type ListCopy, openListCopy } from './list-copy.js';
 import type { OfflinePorts } from './ports.js';
 import { withEntry, withoutConflict } from './queue-edits.js';
-import { EMPTY } from './queue-state.js';
+import { type AnyConflict, EMPTY } from './queue-state.js';
 import { openQueueStore } from './queue-store.js';
 import type { RunEnvironment } from './send-run.js';
 import { makeSender } from './sender.js';
@@ -21,12 +23,17 @@ const CHANGES_MAX = 1_000;
 
 export type NewChange = Omit<AnyChange, 'id' | 'madeAt'>;
 
+const publicConflict = (conflict: AnyConflict): Conflict => ({ ...conflict, change: publicChange(conflict.change) }) as Conflict;
+
 export interface QueueParts {
   readonly queue: OfflineQueue;
   /** Returns the copy of a list, and starts to follow the list on the first call. */
   readonly copyOf: (name: string) => ListCopy;
   /** Resolves once the stored state has been read. */
   readonly loaded: Promise<unknown>;
+  readonly isLoaded: () => boolean;
+  /** Returns the queued changes, with the keys of their lists. */
+  readonly changes: () => readonly AnyChange[];
   /** Resolves once the change is stored. Rejects with QUEUE_FULL or STORAGE_FAILED. */
   readonly enqueue: (change: NewChange) => Promise<AnyChange>;
   /** Reads what other windows have queued. */
@@ -78,25 +85,34 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     for (const conflict of conflicts) {
       const { id } = conflict.change;
       if (signal.aborted || before.has(id)) continue;
-      tell(() => onConflict(conflict as Conflict));
+      tell(() => onConflict(publicConflict(conflict)));
       if (conflict.isApplied) void store.record((state) => withoutConflict(state, id));
     }
   };
 
   const copies = new Map<string, ListCopy>();
   const copyKey = (name: string): string => key.replace('queue', 'known') + (name === 'favorites' ? '' : `/${name}`);
+  const knowns = new Map<string, KnownLists>();
+  const knownOf = (list: string): KnownLists => {
+    const { storage } = offline;
+    // Releases before 0.4.0 stored the bookmarks and ratings with the favorites.
+    const earlier = async (): Promise<unknown> => parsed((await storage.getItem(copyKey('favorites')))!).marks[list];
+    if (!knowns.has(list))
+      knowns.set(list, new KnownLists(storage, copyKey(list), clock, isItemwise({ list }) ? earlier : undefined));
+    return knowns.get(list)!;
+  };
   const copyOf: QueueParts['copyOf'] = (name) => {
     if (!copies.has(name)) {
-      copies.set(name, openListCopy(parts, name, new KnownLists(offline.storage, copyKey(name), clock), signal, notify));
-      if (name !== 'favorites')
+      copies.set(name, openListCopy(parts, name, knownOf(name), signal, notify));
+      if (!FILM_LISTS.has(name))
         void store.record((state) => (state.lists.includes(name) ? state : { ...state, lists: [...state.lists, name] }));
     }
     return copies.get(name)!;
   };
-  const eachCopy = (use: (known: KnownLists) => unknown): Promise<unknown> =>
-    Promise.all([...copies.values()].map((copy) => use(copy.known)));
+  const eachCopy = (use: (known: KnownLists, list: string) => unknown): Promise<unknown> =>
+    Promise.all([...knowns].map(([list, known]) => use(known, list)));
   /** Deletes the stored copies of all lists, including those that this client has not opened. */
-  const deleteCopies = async (forget: (known: KnownLists) => unknown): Promise<void> => {
+  const deleteCopies = async (forget: (known: KnownLists, list: string) => unknown): Promise<void> => {
     await eachCopy(forget);
     for (const name of store.state.lists) await offline.storage.removeItem(copyKey(name));
   };
@@ -110,19 +126,14 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     makeRoom: () => deleteCopies((known) => known.unsave()),
     report,
   });
-  const favorites = copyOf('favorites');
-  const sawMark: RunEnvironment['sawMark'] = (list, film, mark) => favorites.known.sawMark(list, film, mark);
 
   const sent: RunEnvironment['sent'] = (entry, item, mayHaveRaced) => {
-    const { list } = entry;
-    const change = changeOf(entry);
-    if (item !== undefined && isMark(list)) sawMark(list, idOf(entry), item as Mark | null);
-    else if (item !== undefined) copyOf(list).acknowledge({ ...change, entry: item || undefined });
-    if (onSent) void Promise.resolve().then(() => tell(() => onSent(change as QueuedChange, mayHaveRaced)));
+    if (item !== undefined) copyOf(entry.list).acknowledge({ ...changeOf(entry), entry: item || undefined });
+    if (onSent) void Promise.resolve().then(() => tell(() => onSent(publicChange(entry), mayHaveRaced)));
   };
 
   const sender = makeSender({
-    ...{ parts, store, key, window, madeMs, signal, sent, sawMark, whenUnsure, offline },
+    ...{ parts, store, key, window, madeMs, signal, sent, knownOf, whenUnsure, offline },
     ended(error) {
       if (error && error.advice !== 'retry') report(error);
       notify();
@@ -130,22 +141,20 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   });
 
   let isLoaded = false;
-  const loaded = Promise.all([favorites.loaded, reload()]).then(() => {
+  const loaded = Promise.all([...[...FILM_LISTS.keys()].map((list) => knownOf(list).loading), reload()]).then(() => {
     isLoaded = true;
     notify();
     send();
   });
 
   const enqueue: QueueParts['enqueue'] = async (asked) => {
-    const { list } = asked;
-    const copy = copyOf(baseListOf(asked));
+    const { known } = copyOf(asked.list);
     // Without a pause, the change shows before this call returns.
-    if (!isLoaded || !copy.isLoaded) await Promise.all([loaded, copy.loaded]);
+    if (!isLoaded || known.loading) await Promise.all([loaded, known.loading]);
     if (signal.aborted) throw new ClientError('ABORTED', 'the client is closed');
-    const { known } = copy;
-    const { latest } = known;
+    const latest = isItemwise(asked) ? known.partial : known.latest;
     if (latest && !listStamps.has(latest)) listStamps.set(latest, listStampOf(latest));
-    const seen = isMark(list) ? known.marks[list].get(idOf(asked)) : known.entryOf(idOf(asked));
+    const seen = known.entryOf(idOf(asked));
     const change = changeOf({ ...asked, id: newId(), madeAt: offline.now() });
     const listBase = latest && listStamps.get(latest)!;
     const entry: Entry = {
@@ -186,8 +195,8 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     return () => void listeners.delete(listener);
   };
   const status = (): QueueStatus => ({
-    changes: store.state.changes.map(changeOf) as QueuedChange[],
-    conflicts: store.state.conflicts.filter(({ isApplied }) => !isApplied) as Conflict[],
+    changes: store.state.changes.map(publicChange),
+    conflicts: store.state.conflicts.filter(({ isApplied }) => !isApplied).map(publicConflict),
     isDelayed: sender.isDelayed && store.state.changes.length > 0,
   });
 
@@ -216,8 +225,11 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     async resolve({ change }, keep) {
       if (keep !== 'mine' && keep !== 'theirs') throw mistake(`expected 'mine' or 'theirs', not ${String(keep)}`);
       await reload();
-      if (!status().conflicts.some((held) => held.change.id === change.id)) return;
-      await (keep === 'mine' ? enqueue(change) : store.save((state) => withoutConflict(state, change.id)));
+      const held = store.state.conflicts.find((each) => each.change.id === change.id && !each.isApplied);
+      if (!held) return;
+      await (keep === 'mine'
+        ? enqueue({ ...change, list: held.change.list })
+        : store.save((state) => withoutConflict(state, change.id)));
     },
     async discard() {
       await loaded;
@@ -230,9 +242,12 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
 
   return {
     ...{ queue, copyOf, loaded, enqueue, reload, onChange },
+    isLoaded: () => isLoaded,
+    changes: () => store.state.changes,
     async erased(erasedAt) {
-      await deleteCopies((known) => {
-        if (known.followed && known.followed.items.length > 0) known.sawList({ items: [], version: null });
+      await deleteCopies((known, list) => {
+        // Erasing a user does not change the lists of their groups.
+        if (!splitKey(list)[1] && known.followed && known.followed.items.length > 0) known.sawList({ items: [], version: null });
         return known.clear();
       }).catch(() => {});
       await store.record((state) => ({ ...state, erasedAt }));

@@ -1,23 +1,13 @@
 /** Applies queued changes to what the server returned, so that the user sees them at once. */
-import type { Bookmark, Rating } from '../api-types.js';
 import { idOf, isSameList, type Listed } from '../core/followed-list.js';
+import { shapeOf } from '../list-shape.js';
 import type { AnyChange } from './change.js';
-
-type Mark = Bookmark | Rating;
 
 /** An acknowledged change carries the entry that the server created. */
 export type ShownChange = AnyChange & { readonly entry?: Listed | undefined };
 
-export const entryOf = ({ filmId, itemId, value, madeAt }: AnyChange, device?: string): Listed =>
-  filmId
-    ? { filmId, addedAt: madeAt, addedFrom: { zone: null, device: device || null } }
-    : { itemId, ...(value !== undefined && { value }), writtenAt: madeAt };
-
-export const fieldOf = (list: string): string => (list === 'ratings' ? 'stars' : 'secondsWatched');
-
-/** Returns null for a removal. */
-export const markOf = ({ list, type, filmId, value, madeAt }: AnyChange): Mark | null =>
-  type === 'set' ? ({ filmId, [fieldOf(list)]: value, at: madeAt } as unknown as Mark) : null;
+export const entryOf = (change: AnyChange, device?: string): Listed =>
+  shapeOf(change.list).entry(idOf(change), change.value, change.madeAt, device);
 
 /** Returns the list after its changes. An item whose neighbour is missing stays in place, or is appended. */
 export function withChanges<Entry extends Listed>(
@@ -55,7 +45,8 @@ export function shows(items: readonly Listed[], change: AnyChange): boolean {
   return after.length === items.length && after.every((entry, at) => entry === items[at]);
 }
 
-/** Returns each film's latest queued value in one list, or null if it is removed. */
-export function queuedMarks(list: string, changes: readonly AnyChange[]): Map<string, Mark | null> {
-  return new Map(changes.filter((change) => change.list === list).map((change) => [idOf(change), markOf(change)]));
+/** Returns each item's latest queued entry in one list, or null if it is removed. */
+export function queuedEntries(list: string, changes: readonly AnyChange[]): Map<string, Listed | null> {
+  const writes = changes.filter((change) => change.list === list && change.type !== 'move');
+  return new Map(writes.map((change) => [idOf(change), change.type === 'remove' ? null : entryOf(change)]));
 }

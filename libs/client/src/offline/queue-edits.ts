@@ -1,5 +1,5 @@
 /** The transitions of the stored queue. */
-import { baseListOf, changeOf, isMark, isSameItem } from './change.js';
+import { changeOf, isItemwise, isSameItem } from './change.js';
 import { type Entry, type Stamp } from './conflict-rule.js';
 import type { AnyConflict, QueueState } from './queue-state.js';
 
@@ -9,7 +9,7 @@ const CONFLICTS_MAX = 1_000;
 /** Appends a change. It replaces an unsent bookmark, rating or value of a map, and any held change, of the same item. */
 export function withEntry(state: QueueState, entry: Entry, changesMax: number): QueueState {
   const earlier = state.changes.filter((each) => isSameItem(each, entry)).pop();
-  const changes = state.changes.filter((each) => each !== earlier || !(isMark(each.list) || each.type === 'set') || each.wasSent);
+  const changes = state.changes.filter((each) => each !== earlier || !(isItemwise(each) || each.type === 'set') || each.wasSent);
   if (changes.length >= changesMax) return state;
   return {
     ...state,
@@ -53,7 +53,7 @@ export function withEndings(state: QueueState, endings: readonly Ending[]): Queu
     if (written === undefined) return rest;
     return withEach(rest, (later) => ({
       // This write has changed the list's version, so the version can no longer rule out other changes.
-      ...(entry.list === baseListOf(later) && { listBase: null }),
+      ...(entry.list === later.list && !isItemwise(later) && { listBase: null }),
       ...(isSameItem(later, entry) && { base: written, isUnsure: later.isUnsure || !!isGuess }),
     }));
   }, state);

@@ -1,8 +1,9 @@
 /** The stored queue, and how to read it back from text that may be damaged. */
-import { checkId, checkListName, checkPosition } from '../check.js';
+import { checkId, checkPosition } from '../check.js';
+import { FILM_LISTS, listKey, shapeOf, splitKey } from '../list-shape.js';
 import { parsed } from '../outcome.js';
-import { type AnyChange, isMark } from './change.js';
-import type { Entry, Item } from './conflict-rule.js';
+import type { AnyChange } from './change.js';
+import type { Entry, Placed } from './conflict-rule.js';
 import type { Conflict } from './interfaces.js';
 
 const FORMAT = 1;
@@ -19,7 +20,7 @@ export interface Resumable {
 /** A `Conflict` in any list. */
 export interface AnyConflict extends Omit<Conflict, 'change' | 'theirs'> {
   readonly change: AnyChange;
-  readonly theirs: Item | null;
+  readonly theirs: Placed | null;
 }
 
 export interface QueueState {
@@ -79,17 +80,15 @@ export function readQueue(text: string | null | undefined): { readonly state: Qu
 
 function isChange(change: unknown): boolean {
   const { id, list, type, filmId, itemId, position, value, madeAt } = Object(change) as AnyChange;
-  const isDeclared = !isMark(list) && list !== 'favorites';
+  const { noun, isItemwise, checkValue } = shapeOf(list);
   try {
-    if (isDeclared) checkListName(list);
-    checkId(isDeclared ? itemId : filmId, 'item');
+    if (!FILM_LISTS.has(list)) listKey(...splitKey(list));
+    checkId(noun === 'film' ? filmId : itemId, noun);
+    if (type === 'set') checkValue(value);
     if (position !== undefined || type === 'move') checkPosition(position, 'item');
   } catch {
     return false;
   }
-  const isKnown =
-    type === 'set'
-      ? isDeclared || (isMark(list) && typeof value === 'number')
-      : type === 'remove' || (!isMark(list) && (type === 'add' || type === 'move'));
+  const isKnown = (isItemwise ? /^(set|remove)$/ : /^(add|move|set|remove)$/).test(type);
   return isKnown && typeof id === 'string' && typeof madeAt === 'string';
 }

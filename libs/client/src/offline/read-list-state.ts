@@ -3,6 +3,7 @@ import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
 import { FollowedList, idOf } from '../core/followed-list.js';
 import { openEventStream } from '../event-stream.js';
+import { shapeOf } from '../list-shape.js';
 import { type ListState, type Placed, VERSION_MARK } from './conflict-rule.js';
 
 const STREAM_MS = 3_000;
@@ -13,11 +14,15 @@ export const stateOf = (list: FollowedList, items: readonly Placed[]): ListState
   items: items.map((item) => ({ ...item, position: list.placed.get(idOf(item))!.position })),
 });
 
-/** Falls back to a list without a version if the stream is not available. Rejects with a ClientError. */
+/**
+ * Falls back to a list without a version if the stream is not available. For an itemwise list, returns only the first page, which
+ * can rule out an erasure. Rejects with a ClientError.
+ */
 export async function readListState(parts: ClientParts, name: string, options: AskOptions): Promise<ListState> {
   const { ports, board, session, running } = parts;
   const { methods, path } = parts.listOf(name);
   const atQuorum = { ...options, consistency: 'quorum' } as const;
+  if (shapeOf(name).isItemwise) return { items: (await methods.list(atQuorum)).items, version: null };
   // A stream may start from one stale replica, but never from a state older than its session.
   await methods.list({ ...atQuorum, limit: 1 });
   const streamed = await new Promise<ListState | null>((resolve) => {

@@ -8,16 +8,17 @@ import type { ClientParts } from '../client.js';
 import type { ClientError } from '../client-error.js';
 import { idOf, type Named } from '../core/followed-list.js';
 import type { Asked } from '../flight.js';
+import { FILM_LISTS, shapeOf, splitKey } from '../list-shape.js';
+import { batchOf } from '../list-writes.js';
 import { entryIn } from '../outcome.js';
 import type { AbortSignalLike } from '../platform.js';
-import { baseListOf, isMark, type MarkList } from './change.js';
+import { isItemwise } from './change.js';
 import {
   decide,
   type Decision,
   type Doubt,
   doubtOf,
   type Entry,
-  type Item,
   LIKELY,
   type ListState,
   listStampOf,
@@ -28,8 +29,8 @@ import {
   stampOf,
 } from './conflict-rule.js';
 import type { OfflineOptions } from './interfaces.js';
-import type { Mark } from './known-lists.js';
-import { fieldOf, shows, withChanges } from './overlay.js';
+import type { KnownLists } from './known-lists.js';
+import { shows, withChanges } from './overlay.js';
 import { type Ending, withEach, withEndings } from './queue-edits.js';
 import type { AnyConflict, QueueState, Resumable } from './queue-state.js';
 import type { Edit } from './queue-store.js';
@@ -48,20 +49,21 @@ export interface RunEnvironment extends Pick<OfflineOptions, 'whenUnsure'> {
   readonly state: () => QueueState;
   /** Saves an edit. Rejects if this window may no longer send. */
   readonly step: (edit: Edit) => Promise<void>;
-  readonly sawMark: (list: MarkList, film: string, mark: Mark | null) => void;
+  readonly knownOf: (list: string) => KnownLists;
   /** @param item the item's entry after the change; undefined if the change should not be shown */
-  readonly sent: (entry: Entry, item: Item | null | undefined, mayHaveRaced: boolean) => void;
+  readonly sent: (entry: Entry, item: Placed | null | undefined, mayHaveRaced: boolean) => void;
 }
 
 /** Whether a batch can hold the change. For a value of a map, its result would not tell which value was replaced. */
-const isPlain = ({ list, type, position }: Entry): boolean => !isMark(list) && type !== 'set' && !position;
+const isPlain = ({ list, type, position }: Entry): boolean => !isItemwise({ list }) && type !== 'set' && !position;
 
 /** Whether the error is a rejection of the change itself. After any other error, it stays in the queue. */
-const isRejection = ({ advice, code }: ClientError): boolean => /^(correct|reload)$/.test(advice) && code !== 'NOT_A_GATEWAY';
+const isRejection = ({ advice, code }: ClientError): boolean =>
+  /^(correct|reload)$/.test(advice) && !/^(NOT_A_GATEWAY|ACCESS_DENIED)$/.test(code);
 
 /** Whether the gateways lack a declared list, or deny access to it. After a custom exception filter, any 404 is ITEM_NOT_FOUND. */
 const isListRejected = (list: string, { code }: ClientError): boolean =>
-  !isMark(list) && list !== 'favorites' && /^(ROUTE_UNKNOWN|ITEM_NOT_FOUND|ACCESS_DENIED)$/.test(code);
+  !FILM_LISTS.has(list) && /^(ROUTE_UNKNOWN|ITEM_NOT_FOUND|ACCESS_DENIED)$/.test(code);
 
 export class SendRun {
   /** The last check of each list, with the changes sent since. */
@@ -87,7 +89,7 @@ export class SendRun {
       const isPrompt = !resumable && this.isPrompt(first);
       if (
         !isPrompt &&
-        (!this.assessed.has(first.id) || (!isMark(first.list) && !(this.nowMs() - this.checkedMs.get(first.list)! <= CHECK_MS)))
+        (!this.assessed.has(first.id) || (!isItemwise(first) && !(this.nowMs() - this.checkedMs.get(first.list)! <= CHECK_MS)))
       ) {
         await this.checkLists(first);
       } else if (resumable) await this.resume(changes.slice(0, resumable.ids.length), resumable);
@@ -112,9 +114,9 @@ export class SendRun {
     const entries = state().changes.filter(({ id }) => !this.assessed.has(id));
     const doubts = new Map<string, number>();
     const emptied: Entry[] = [];
-    const names = new Set([first, ...entries].map(baseListOf));
+    const names = new Set([first, ...entries].map(({ list }) => list));
     for (const name of names) {
-      const own = entries.filter((entry) => baseListOf(entry) === name);
+      const own = entries.filter((entry) => entry.list === name);
       let list: ListState;
       try {
         list = await readListState(parts, name, this.options);
@@ -128,7 +130,8 @@ export class SendRun {
       }
       const stamp = listStampOf(list);
       own.forEach((entry) => doubts.set(entry.id, Math.max(entry.doubt, doubtOf(entry, list, stamp))));
-      emptied.push(...own.filter(({ listBase }) => mayBeEmptied(listBase, list)));
+      // An erasure spares the lists of groups.
+      if (!splitKey(name)[1]) emptied.push(...own.filter(({ listBase }) => mayBeEmptied(listBase, list)));
       this.lists.set(name, list);
     }
     let { erasedAt } = state();
@@ -161,7 +164,7 @@ export class SendRun {
     return this.itemsOf(entry).find((item) => idOf(item) === id) || null;
   }
 
-  private decide(entry: Entry, theirs: Item | null): Decision {
+  private decide(entry: Entry, theirs: Placed | null): Decision {
     const { position } = entry;
     const hasNeighbour = !position || typeof position === 'string' || !!this.checked(entry, Object.values(position)[0]);
     const decided = decide(entry, theirs, hasNeighbour && shows(this.itemsOf(entry), entry));
@@ -171,16 +174,16 @@ export class SendRun {
 
   /** Sends the first change, together with the adds and removals that can share its batch. */
   private async sendFront(first: Entry, changes: readonly Entry[], isPrompt: boolean): Promise<void> {
-    const { parts, sawMark } = this.environment;
-    let theirs: Item | null = null;
-    if (!isPrompt && !isMark(first.list)) theirs = this.checked(first);
-    else if (!isPrompt && isMark(first.list)) {
+    const { parts, knownOf } = this.environment;
+    let theirs: Placed | null = null;
+    if (!isPrompt && !isItemwise(first)) theirs = this.checked(first);
+    else if (!isPrompt) {
       try {
-        theirs = await parts.client[first.list].get(idOf(first), { ...this.options, consistency: 'quorum' });
+        theirs = await parts.listOf(first.list).methods.get(idOf(first), { ...this.options, consistency: 'quorum' });
       } catch (error) {
         return this.reject([first], error as ClientError);
       }
-      sawMark(first.list, idOf(first), theirs as Mark | null);
+      knownOf(first.list).remember(idOf(first), theirs);
     }
     const decision = isPrompt ? 'send' : this.decide(first, theirs);
     if (decision === 'done') return this.skip(first, theirs);
@@ -189,7 +192,7 @@ export class SendRun {
     }
 
     const group = [{ ...first, isUnsure: decision === 'unsure' }];
-    for (const entry of this.hasBatches && isPlain(first) ? changes.slice(1, parts.listOf(first.list).batchMax) : []) {
+    for (const entry of this.hasBatches && isPlain(first) ? changes.slice(1, shapeOf(first.list).batchMax) : []) {
       if (entry.list !== first.list || !isPlain(entry) || group.some((each) => idOf(each) === idOf(entry))) break;
       if (isPrompt ? !this.isPrompt(entry) : !this.assessed.has(entry.id)) break;
       const next = isPrompt ? 'send' : this.decide(entry, this.checked(entry));
@@ -202,14 +205,14 @@ export class SendRun {
   }
 
   /** Ends a change whose result the server already has. */
-  private skip(entry: Entry, theirs: Item | null): Promise<void> {
+  private skip(entry: Entry, theirs: Placed | null): Promise<void> {
     const isOurs = entry.wasSent && !(entry.type === 'add' && this.isForeign(theirs, this.environment.parts.device));
     this.environment.sent(entry, undefined, isOurs);
     const conflict = isOurs && entry.isUnsure ? conflictOf('unknown', true, null) : undefined;
     return this.end([{ entry, conflict, written: isOurs ? stampOf(theirs) : undefined, isGuess: true }]);
   }
 
-  private isForeign(item: Item | null, device: string | undefined): boolean {
+  private isForeign(item: Placed | null, device: string | undefined): boolean {
     return !!item && 'addedFrom' in item && item.addedFrom!.device !== (device || null);
   }
 
@@ -228,7 +231,7 @@ export class SendRun {
   }
 
   /** @param theirs the checked entry of a single change */
-  private async send(group: readonly Entry[], request: Resumable, isPrompt: boolean, theirs: Item | null): Promise<void> {
+  private async send(group: readonly Entry[], request: Resumable, isPrompt: boolean, theirs: Placed | null): Promise<void> {
     const { parts, state, step, sent } = this.environment;
     const byId = new Map(group.map((entry) => [entry.id, entry]));
     const update = (fields: (entry: Entry) => Partial<Entry>): Promise<void> =>
@@ -266,10 +269,8 @@ export class SendRun {
       const isTheirs =
         !isKnown && (type === 'move' || result === 'present' || (type === 'add' && this.isForeign(item, request.device)));
       const checked = request.isBatch ? this.checked(entry) : theirs;
-      if (!isMark(entry.list)) {
-        const items = withChanges(this.itemsOf(entry), [{ ...entry, entry: item || undefined }]);
-        this.lists.set(entry.list, { items: items.map((each) => (idOf(each) === id ? item! : each)), version: null });
-      }
+      const items = withChanges(this.itemsOf(entry), [{ ...entry, entry: item || undefined }]);
+      this.lists.set(entry.list, { items: items.map((each) => (idOf(each) === id ? item! : each)), version: null });
       sent(entry, request.retryToken ? undefined : item, !this.isPrompt(entry));
       const conflict =
         result === 'removed' && !isPrompt && !isKnown
@@ -283,20 +284,17 @@ export class SendRun {
   }
 
   private requestOf(group: readonly Entry[], { isBatch, device }: Resumable): Asked {
-    const { userPath, listOf } = this.environment.parts;
     const { list, type, position, value } = group[0]!;
+    const { addBody, batchBody } = shapeOf(list);
+    const listPath = this.environment.parts.listOf(list).path;
     if (isBatch) {
       const add = group.filter((each) => each.type === 'add').map((each) => ({ itemId: idOf(each), value: each.value }));
-      return listOf(list).batch(add, group.filter((each) => each.type === 'remove').map(idOf), device);
+      return batchOf(listPath, batchBody(add, group.filter((each) => each.type === 'remove').map(idOf), device));
     }
-    const path = `${userPath}/${list}/${idOf(group[0]!)}`;
+    const path = `${listPath}/${idOf(group[0]!)}`;
     if (type === 'remove') return { method: 'DELETE', path };
     if (type === 'move') return { method: 'PATCH', path, body: { position } };
-    return {
-      method: 'PUT',
-      path,
-      body: isMark(list) ? { [fieldOf(list)]: value } : listOf(list).addBody(position, value, device),
-    };
+    return { method: 'PUT', path, body: addBody(position, value, device) };
   }
 
   private async reject(group: readonly Entry[], error: ClientError): Promise<void> {
@@ -309,7 +307,7 @@ export class SendRun {
   }
 }
 
-function conflictOf(reason: AnyConflict['reason'], isApplied: boolean, item: Item | null): Omit<AnyConflict, 'change'> {
+function conflictOf(reason: AnyConflict['reason'], isApplied: boolean, item: Placed | null): Omit<AnyConflict, 'change'> {
   const { position: _position, ...theirs } = Object(item) as Placed;
   return { reason, isApplied, theirs: item && theirs };
 }
