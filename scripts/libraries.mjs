@@ -89,12 +89,14 @@ function writeTypes() {
     const rewritten = lines.map((line) => {
       let mayBeMissing = false;
       const text = line.replace(SPECIFIER, (specifier) => {
-        const isAlias = Object.hasOwn(paths, specifier);
+        const [, prefix, rest] = /^(@app\/[^/]+\/)?(.*)/.exec(specifier);
+        const source = (paths[specifier] ?? paths[`${prefix}*`])?.[0].replace('*', rest);
+        const isAlias = source !== undefined;
         if (!isAlias && !specifier.startsWith('.')) {
           mayBeMissing ||= !isBuiltin(specifier) && !ALWAYS_INSTALLED.includes(packageOf(specifier));
           return specifier;
         }
-        const target = isAlias ? moduleOf(paths[specifier][0]) : path.join(path.dirname(module), specifier);
+        const target = isAlias ? moduleOf(source) : path.join(path.dirname(module), specifier);
         modules.add(target);
         return importPath(module, target);
       });

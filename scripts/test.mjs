@@ -166,7 +166,7 @@ const SLOW_UNIT_TESTS = [
   'apps/cli/src/new/',
   'apps/drill/',
   'apps/favorites-service/src/node/warm-up.spec.ts',
-  'apps/gateway/src/store/gateway-cache.spec.ts',
+  'libs/nest/src/store/gateway-cache.spec.ts',
   'apps/server/src/workers/resize.spec.ts',
   'bench/storage.bench.spec.ts',
   'libs/cache/src/memcached.spec.ts',

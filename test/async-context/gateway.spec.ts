@@ -13,7 +13,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TABLES } from '@app/store';
 import { gatewayAdmission, gatewayLimit } from '@app/circuit';
 import { DECLARED_LIST_TABLES, zoneId } from '@app/contracts';
-import { defaultAdmission } from '../../apps/gateway/src/http/admission.js';
+import { defaultAdmission } from '@app/nest/http/admission';
+import { ServiceLayer } from '@app/film-platform/services/service-layer';
 import {
   Context,
   FavoritesService,
@@ -22,7 +23,6 @@ import {
   StoreConnection,
   TriptychModule,
 } from '../../apps/gateway/src/nest.js';
-import { ServiceLayer } from '../../apps/gateway/src/services/service-layer.js';
 import { testGateway, type TestGatewayOptions } from '../../apps/gateway/src/testing/test-gateway.js';
 import { recordedLog } from '../../libs/observability/logging/testing/recorded-log.js';
 import { connectListStore, startNode, whenReady } from '../../libs/published/src/store.js';

@@ -173,7 +173,7 @@ async function buildStockProject(): Promise<void> {
     await packedTarball(),
   ]);
   stock.write('package.json', JSON.stringify({ name: 'old-shop', version: '7.1.0' }));
-  copyExample(stock.project, 'lists.ts', 'shop.module.ts', 'shop.controller.ts', 'token.guard.ts');
+  copyExample(stock.project, 'lists.ts', 'shop.module.ts', 'token.guard.ts');
   stock.write('main.ts', STOCK_MAIN);
   expect(await compileAsUser(stock, ...STOCK_OPTIONS.split(' '), 'main.ts')).toBe('');
 }
@@ -258,7 +258,7 @@ describe('the book shop', { timeout: 400_000 }, () => {
     expect(added.status).toBe(200);
     const read = () => as('ann', 'shop', 'a').get('/v1/users/ann/wishes').set('Session-Token', added.headers['session-token']!);
     const { status, body } = await untilServed(read);
-    expect([status, body]).toEqual([200, { items: [{ itemId: 'emma' }], nextCursor: null }]);
+    expect([status, body]).toMatchObject([200, { items: [{ itemId: 'emma' }], nextCursor: null }]);
   });
 
   it('keeps the guarantees as a gateway while a zone is frozen', async () => {

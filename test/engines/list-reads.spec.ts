@@ -7,7 +7,7 @@ import { aFilm, memoryServices } from '@app/services/testing';
 import { causalSessionMemory } from '@app/store-client';
 import { testCluster } from '@app/store/testing';
 import { SeededRandom, SimClock } from '@app/time';
-import { CatalogReader } from '../../apps/gateway/src/catalog/catalog-reader.js';
+import { CatalogReader } from '@app/film-platform/catalog/catalog-reader';
 import { askOverTime, testGateway } from '../../apps/gateway/src/testing/test-gateway.js';
 import { CassandraListStore } from '../../libs/engines/cassandra-store/cassandra-list-store.js';
 import { stampedSessionMemory } from '../../libs/engines/cassandra-store/seen.js';

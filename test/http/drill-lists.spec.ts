@@ -5,6 +5,8 @@ import { z } from 'zod';
 import { HistoryRecorder } from '@app/history';
 import { defineList } from '@app/services';
 import { SeededRandom, systemClock } from '@app/time';
+import { ListsModule } from '@app/nest/lists/lists.module';
+import { createTestGateway } from '@app/film-platform/testing/create-test-gateway';
 import type { OwnRoutes } from '../../apps/drill/src/load/action.js';
 import type { CheckedList } from '../../apps/drill/src/load/checked-list.js';
 import { DEFAULT_PATIENCE } from '../../apps/drill/src/load/device.js';
@@ -19,8 +21,6 @@ import { descriptionOf } from '../../apps/drill/src/target/rest-api.js';
 import { clearTestUsers } from '../../apps/drill/src/target/test-users.js';
 import { evidence } from '../../apps/drill/src/testing/made-up-run.js';
 import { GatewayModule } from '../../apps/gateway/src/gateway.module.js';
-import { ListsModule } from '../../apps/gateway/src/lists/lists.module.js';
-import { createTestGateway } from '../../apps/gateway/src/testing/create-test-gateway.js';
 import { until } from '../../apps/gateway/src/testing/until.js';
 
 const Wish = z.object({

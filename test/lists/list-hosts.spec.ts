@@ -6,6 +6,7 @@ import type { ArgumentsHost, HttpException } from '@nestjs/common';
 import supertest from 'supertest';
 import { ReadinessChecks } from '@triptych-queue/triptych/nest';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { createClient } from '@app/client';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
 import { until } from '../../apps/gateway/src/testing/until.js';
 import { HOSTS, startHost } from './list-hosts.js';
@@ -52,6 +53,18 @@ describe.each(HOSTS)('on %s', (kind) => {
           .expect(200);
         expect((await http.get(path)).body.items).toEqual([]);
       }
+  });
+
+  it("the device client resumes a long batch of a team's route", async () => {
+    const { url, store, fakes } = await start();
+    const client = createClient({ urls: [url], user: 'ann', token: () => 'ann' });
+    onTestFinished(() => client.close());
+    store.loseNextReply(true);
+    await client.request('POST', OWN, { body: { add: newItems(300) } });
+    expect(fakes.calls('wishes.writeAll').requests).toMatchObject([
+      { pending: undefined },
+      { pending: { state: expect.anything() } },
+    ]);
   });
 
   it('the retry of a route that clears a list and then fills it leaves it filled', async () => {

@@ -2,8 +2,8 @@
 import type { Mutant } from './mutant.js';
 
 const HANG_UP = 'libs/platform/http/hang-up.ts';
-const GATEWAY = 'apps/gateway/src/http/abandoned-writes.ts';
-const GATEWAY_SPEC = 'apps/gateway/src/http/abandoned-writes.spec.ts';
+const GATEWAY = 'libs/nest/src/http/abandoned-writes.ts';
+const GATEWAY_SPEC = 'libs/nest/src/http/abandoned-writes.spec.ts';
 const PROXY = 'apps/round-robin/src/round-robin-server.ts';
 const PROXY_SPEC = 'apps/round-robin/src/abandoned-writes.spec.ts';
 const CLIENT_SPEC = 'libs/client/src/write-expiry.spec.ts';
@@ -30,7 +30,7 @@ export const ABANDONED_WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'late-write-begins-before-its-fin',
     breaks: 'HTTP: a write that may have been sent during a partition waits for its hang-up',
-    file: 'apps/gateway/src/http/partition-watch.ts',
+    file: 'libs/nest/src/http/partition-watch.ts',
     find: 'sinceMs < this.#endedMs',
     replace: 'false',
     foundBy: GATEWAY_SPEC,
@@ -39,7 +39,7 @@ export const ABANDONED_WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'late-handshake-looks-new',
     breaks: 'HTTP: a write that may have been sent during a partition waits for its hang-up',
-    file: 'apps/gateway/src/http/partition-watch.ts',
+    file: 'libs/nest/src/http/partition-watch.ts',
     find: 'nowMs < this.#retransmittingUntilMs',
     replace: 'false',
     foundBy: GATEWAY_SPEC,
@@ -48,7 +48,7 @@ export const ABANDONED_WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'handler-writes-after-hang-up',
     breaks: 'HTTP: a handler that outlives its client does not write',
-    file: 'apps/gateway/src/request/request-scope.ts',
+    file: 'libs/nest/src/request/request-scope.ts',
     find: 'this.terms.isAbandoned?.() === true',
     replace: 'false',
     foundBy: GATEWAY_SPEC,
@@ -57,7 +57,7 @@ export const ABANDONED_WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'waiting-restarts-deadline',
     breaks: 'HTTP: the deadline of a write counts from its arrival',
-    file: 'apps/gateway/src/http/admission.ts',
+    file: 'libs/nest/src/http/admission.ts',
     find: 'if (!exchange.isWrite) ',
     replace: '',
     foundBy: GATEWAY_SPEC,
@@ -92,8 +92,8 @@ export const ABANDONED_WRITE_MUTANTS: readonly Mutant[] = [
     name: 'expired-write-runs',
     breaks: 'HTTP: a write does not begin after Write-Expires',
     file: GATEWAY,
-    find: 'this.#refuseIfExpired(request, reply) || ',
-    replace: '',
+    find: 'done(this.#expiryError(exchange))',
+    replace: 'done()',
     foundBy: GATEWAY_SPEC,
     test: 'Write-Expires',
   },

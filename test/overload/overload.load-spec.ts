@@ -12,7 +12,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { adminToken, type GatewayState } from '@app/admin-api';
-import type { GatewayAdmissionState } from '../../apps/gateway/src/http/admission.js';
+import type { GatewayAdmissionState } from '@app/nest/http/admission';
 import { sumOfCpu } from '../../bench/system-counters.js';
 import { concurrently, eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 import type { Orders, Phase, PhaseReport } from './generator.js';

@@ -1,6 +1,11 @@
 /** Lists the admin routes that operators can call, without starting a process. */
 import { type AdminRoute, faultRoutes, isForOperators, keysRoute, loopDelayRoute, openApiRoute } from '@app/admin-api';
 import { storeAgentRoutes } from '@app/cluster-agent';
+import { adminState as gatewayState } from '@app/nest/admin/admin-state';
+import { servicesState } from '@app/nest/admin/services-state';
+import { drainRoute } from '@app/nest/admin/drain-route';
+import { catalogRoutes } from '@app/film-platform/catalog/catalog-routes';
+import { settingsRoutes } from '@app/nest/admin/settings-routes';
 import { adminState as storeState } from '../../apps/favorites-service/src/admin/admin-state.js';
 import { markRoutes } from '../../apps/favorites-service/src/admin/mark-route.js';
 import { memberRoutes } from '../../apps/favorites-service/src/admin/member-routes.js';
@@ -9,11 +14,6 @@ import { regionRoutes } from '../../apps/favorites-service/src/admin/region-rout
 import { rowRoutes } from '../../apps/favorites-service/src/admin/row-route.js';
 import { restoreRoutes } from '../../apps/favorites-service/src/backup/restore-routes.js';
 import { scheduleRoutes } from '../../apps/favorites-service/src/backup/schedule-routes.js';
-import { adminState as gatewayState } from '../../apps/gateway/src/admin/admin-state.js';
-import { servicesState } from '../../apps/gateway/src/admin/services-state.js';
-import { drainRoute } from '../../apps/gateway/src/admin/drain-route.js';
-import { catalogRoutes } from '../../apps/gateway/src/admin/catalog-routes.js';
-import { settingsRoutes } from '../../apps/gateway/src/admin/settings-routes.js';
 
 type RouteFactory = (...dependencies: never[]) => AdminRoute | AdminRoute[];
 

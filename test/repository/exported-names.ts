@@ -1,7 +1,7 @@
 /** Reads which names a library exports from its index.ts. */
 import path from 'node:path';
 import ts from 'typescript';
-import { parse, ENTRY_POINTS } from './import-rules.js';
+import { parse, aliasedFile } from './import-rules.js';
 import type { SourceFile } from './source-tree.js';
 
 export interface EntryPoint {
@@ -25,7 +25,7 @@ export function readEntryPoint(index: SourceFile, read: (at: string) => SourceFi
         }
       } else if (from !== null) {
         wholesale.push(from);
-        const at = ENTRY_POINTS[from] ?? path.posix.join(path.posix.dirname(index.path), from).replace(/\.js$/, '.ts');
+        const at = aliasedFile(from) ?? path.posix.join(path.posix.dirname(index.path), from).replace(/\.js$/, '.ts');
         names.push(...readEntryPoint(read(at), read).names);
       }
     } else names.push(...declaredNames(statement));

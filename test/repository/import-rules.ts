@@ -27,6 +27,7 @@ export const LIBRARIES: readonly string[] = [
   'engines',
   'observability',
   'cluster',
+  'nest',
   'data-tools',
   'local-cluster',
   'published',
@@ -100,6 +101,26 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   ],
   environment: ['contracts', 'files', 'terminal'],
   files: [],
+  'film-platform': [
+    'admin-api',
+    'cache',
+    'caller-context',
+    'circuit',
+    'cluster-agent',
+    'contracts',
+    'environment',
+    'films',
+    'http',
+    'list-store',
+    'nest',
+    'privacy',
+    'runtime',
+    'services',
+    'settings',
+    'store-client',
+    'terminal',
+    'time',
+  ],
   films: ['caller-context', 'circuit', 'contracts', 'list-store', 'time'],
   history: ['contracts'],
   host: [
@@ -168,6 +189,32 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'terminal',
     'time',
   ],
+  nest: [
+    'admin-api',
+    'cache',
+    'caller-context',
+    'circuit',
+    'cluster-agent',
+    'contracts',
+    'engines',
+    'environment',
+    'host',
+    'http',
+    'list-store',
+    'logging',
+    'metrics',
+    'migration',
+    'privacy',
+    'runtime',
+    'services',
+    'settings',
+    'store',
+    'store-client',
+    'terminal',
+    'time',
+    'tracing',
+    'wire',
+  ],
   privacy: ['circuit', 'contracts', 'list-store', 'time'],
   published: [
     'caller-context',
@@ -221,12 +268,24 @@ const VOCABULARY =
   /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|FILM_TABLES|WRITE_BUDGET|[A-Z_]+_(?:MAX|MS))$/;
 
 /** Maps each alias in tsconfig.json, such as `@app/store`, to its entry file. */
-export const ENTRY_POINTS: Readonly<Record<string, string>> = Object.fromEntries(
+const ALIASES: Readonly<Record<string, string>> = Object.fromEntries(
   Object.entries(
     (JSON.parse(readSource('tsconfig.json').text) as { compilerOptions: { paths: Record<string, string[]> } }).compilerOptions
       .paths,
   ).map(([face, [index = '']]) => [face, index.replace('./', '')]),
 );
+
+export const ENTRY_POINTS = Object.fromEntries(Object.entries(ALIASES).filter(([alias]) => !alias.endsWith('*')));
+
+/** The modules of libs/nest are imported by file, because an index would load Nest into the libraries that do not need it. */
+export function aliasedFile(specifier: string): string | undefined {
+  const [, prefix, rest] = /^(@app\/[^/]+\/)?(.*)/.exec(specifier)!;
+  return ENTRY_POINTS[specifier] ?? ALIASES[`${prefix}*`]?.replace('*', rest!);
+}
+
+/** The code that serves any list or service, and the words that it must not import. */
+const GENERIC = /^libs\/(nest\/src|circuit|wire|cache|services\/src\/(client|lists|nest|remote|transports))\//;
+const OF_FILMS = /film|favorite|bookmark|(?<![a-z])rating|genre|catalog|built-in/i;
 
 /** Specs, their helpers, and benchmarks. They may import anything, and no production code may import them. */
 const TEST_FILE = /[.-](spec|bench)\.ts$|-contract\.ts$|\/testing\/|^(test|bench)\//;
@@ -235,12 +294,12 @@ const TEST_FILE = /[.-](spec|bench)\.ts$|-contract\.ts$|\/testing\/|^(test|bench
 const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
   [/^(vitest|fast-check|supertest|@nestjs\/testing)$/, TEST_FILE],
   [/^@nestjs\//, /^(apps|examples)\/|\/nest\//],
-  [/^(fastify|@fastify\/.*)$/, /^apps\/|^libs\/(platform\/http|cluster\/admin-api|local-cluster\/console-server)\//],
+  [/^(fastify|@fastify\/.*)$/, /^apps\/|^libs\/(nest|platform\/http|cluster\/admin-api|local-cluster\/console-server)\//],
   [/^opossum$/, /^libs\/circuit\/src\/opossum-circuit\.ts$/],
   [/^@opentelemetry\//, /^libs\/observability\/tracing\/opentelemetry\//],
   [/^@(aws-sdk|smithy)\//, /^libs\/(data-tools\/backup\/storage\/s3|cluster\/dns\/route53\/sdk)\//],
   [/^undici$/, /^libs\/services\/src\/transports\/adapters\//],
-  [/^jose$/, /^apps\/gateway\/src\/access\/|^libs\/local-cluster\/src\/access\/local-issuer\.ts$|^examples\/book-shop\//],
+  [/^jose$/, /^libs\/nest\/src\/access\/|^libs\/local-cluster\/src\/access\/local-issuer\.ts$|^examples\/book-shop\//],
   [/^cassandra-driver$/, /^libs\/engines\/cassandra-driver\//],
   [/^lmdb$/, /^libs\/store\/src\/adapters\//],
   [/^msgpackr$/, /^libs\/wire\/|^apps\//],
@@ -272,6 +331,8 @@ export function forbiddenImports(file: SourceFile): string[] {
 function faultOf(from: string, imported: Import): string | null {
   const { specifier } = imported;
   const home = packageOf(from);
+  if (GENERIC.test(from) && !isTest(from) && OF_FILMS.test([specifier, ...(imported.names ?? [])].join()))
+    return 'generic code must not know about films';
   const confined = CONFINED.find(([packages]) => packages.test(specifier));
   if (confined && !confined[1].test(from) && !isTest(from)) return 'only a few files may import this package';
 
@@ -284,6 +345,8 @@ function faultOf(from: string, imported: Import): string | null {
     if (renamedIn(from) === packageOf(target) && !isTest(target)) return null;
     // The tests of a library may drive it through the command line.
     if (isTest(from) && /^apps\/cli\//.test(target)) return null;
+    // The tests of the Nest modules run them in the built-in gateway.
+    if (from.startsWith('libs/nest/') && from.endsWith('spec.ts') && target.startsWith('apps/gateway/')) return null;
     if (packageOf(target).startsWith('apps/')) return 'an app must not be imported';
     const isSupport = packageOf(target) === 'test' || target.includes('/testing/');
     return isTest(from) && isSupport ? null : 'import another package by name, not by path';
@@ -296,15 +359,15 @@ function faultOf(from: string, imported: Import): string | null {
   }
 
   if (specifier.startsWith('@app/')) {
-    if (!(specifier in ENTRY_POINTS)) return 'import a library through one of its entry points';
+    const file = aliasedFile(specifier);
+    if (file === undefined) return 'import a library through one of its entry points';
     if (specifier === '@app/drill' && home !== 'apps/cli') return 'only the command line may import the drill';
     if (['@app/gateway', '@app/favorites-service'].includes(specifier) && home !== 'apps/server')
       return 'only the server may import a gateway or a store node';
-    if (ENTRY_POINTS[specifier]!.startsWith('libs/published/compat/') && !isTest(from))
-      return 'this alias exists only for released code';
-    if (specifier.endsWith('/testing') && !isTest(from)) return 'production code must not import testing/';
+    if (file.startsWith('libs/published/compat/') && !isTest(from)) return 'this alias exists only for released code';
+    if (/\/testing(\/|$)/.test(specifier) && !isTest(from)) return 'production code must not import testing/';
     if (home.startsWith('libs/') && !isTest(from)) {
-      if (levelOf(ENTRY_POINTS[specifier]!) > levelOf(from)) return `${home} must not use a library above its own`;
+      if (levelOf(file) > levelOf(from)) return `${home} must not use a library above its own`;
       if (!MODULES[path.posix.basename(home)]?.includes(moduleOf(specifier))) return `${home} must not use this module`;
     }
   }
@@ -365,7 +428,7 @@ export function importCycle(files: readonly SourceFile[]): string[] | null {
 const targetOf = (from: string, specifier: string): string =>
   specifier.startsWith('.')
     ? path.posix.join(path.posix.dirname(from), specifier).replace(/\.js$/, '.ts')
-    : (ENTRY_POINTS[specifier] ?? specifier);
+    : (aliasedFile(specifier) ?? specifier);
 
 /** Parsing all files takes seconds, and several rules need it. */
 const parsedImports = new WeakMap<SourceFile, readonly Import[]>();

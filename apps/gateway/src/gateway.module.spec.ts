@@ -30,8 +30,9 @@ import { z } from 'zod';
 import { MemoryListStore } from '@app/list-store/testing';
 import { favoritesDeclaration } from '@app/services';
 import { systemClock } from '@app/time';
-import { SECRETS } from './configuration/gateway-options.js';
-import { Admission } from './http/admission.js';
+import { SECRETS } from '@app/nest/configuration/gateway-options';
+import { Admission } from '@app/nest/http/admission';
+import { inMemory, memoryConnection } from '@app/film-platform/testing/create-test-gateway';
 import {
   CircuitModule,
   Context,
@@ -45,7 +46,6 @@ import {
   type RequestContext,
   TriptychError,
 } from './nest.js';
-import { inMemory, memoryConnection } from './testing/create-test-gateway.js';
 import { knownCallers } from './testing/known-callers.js';
 import { createTestGateway } from './testing/nest.js';
 import { testGateway, type TestGatewayOptions } from './testing/test-gateway.js';

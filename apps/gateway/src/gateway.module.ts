@@ -1,16 +1,24 @@
 import { ConfigurableModuleBuilder, type DynamicModule, Global, Module, type Type } from '@nestjs/common';
 import { CLUSTER_AGENT } from '@app/cluster-agent';
+import { WarmUpRoutes } from '@app/film-platform/process/warm-up';
+import { CONFIGURATION_PROVIDERS, TRIPTYCH_OPTIONS_FACTORY } from '@app/nest/configuration/configuration-providers';
+import {
+  CONFIGURATION,
+  GATEWAY_OPTIONS,
+  type GatewayModuleOptions,
+  LOGGER,
+  SECRETS,
+} from '@app/nest/configuration/gateway-options';
+import { HealthModule } from '@app/nest/health/health.module';
+import { HttpLayerModule } from '@app/nest/http/http-layer.module';
+import { PrivacyModule } from '@app/nest/privacy/privacy.module';
+import { triptychOfGateway } from '@app/film-platform/triptych.module';
 import { BookmarksModule } from './bookmarks/bookmarks.module.js';
-import { CONFIGURATION_PROVIDERS, TRIPTYCH_OPTIONS_FACTORY } from './configuration/configuration-providers.js';
-import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from './configuration/gateway-options.js';
 import { FavoritesModule } from './favorites/favorites.module.js';
 import { FilmsModule } from './films/films.module.js';
-import { HealthModule } from './health/health.module.js';
+import { home } from './home/home.js';
 import { HomeModule } from './home/home.module.js';
-import { HttpLayerModule } from './http/http-layer.module.js';
-import { PrivacyModule } from './privacy/privacy.module.js';
 import { RatingsModule } from './ratings/ratings.module.js';
-import { triptychOfGateway } from './store/triptych.module.js';
 
 /** Selects the built-in routes that `GatewayModule` serves. */
 export interface GatewayFeatures {
@@ -40,8 +48,8 @@ const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<GatewayModuleO
 @Global()
 @Module({
   imports: [triptychOfGateway(TRIPTYCH_OPTIONS_FACTORY), HttpLayerModule, HealthModule],
-  providers: [...CONFIGURATION_PROVIDERS],
-  exports: [GATEWAY_OPTIONS, CONFIGURATION, LOGGER, SECRETS, CLUSTER_AGENT.gateway],
+  providers: [...CONFIGURATION_PROVIDERS, { provide: WarmUpRoutes, useValue: { favorites: FavoritesModule, home } }],
+  exports: [WarmUpRoutes, GATEWAY_OPTIONS, CONFIGURATION, LOGGER, SECRETS, CLUSTER_AGENT.gateway],
 })
 export class GatewayModule extends ConfigurableModuleClass {
   static override forRoot(options: GatewayModuleOptions & GatewayFeatures = {}): DynamicModule {

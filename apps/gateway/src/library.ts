@@ -31,8 +31,8 @@ export {
   type WithFallback,
   write,
 } from '@app/services';
-export { defineEndpoint, type Endpoint, type EndpointInputs, type InputsOf } from './endpoints/endpoint.js';
+export { defineEndpoint, type Endpoint, type EndpointInputs, type InputsOf } from '@app/film-platform/endpoints/endpoint';
 export { Film } from './films/film-view.js';
-export { Id } from './http/schemas.js';
-export { eachOrMissing, orMissing } from './services/or-missing.js';
-export type { RequestServices, UserServices } from './services/request-services.js';
+export { Id } from '@app/nest/http/schemas';
+export { eachOrMissing, orMissing } from '@app/nest/services/or-missing';
+export type { RequestServices, UserServices } from '@app/film-platform/services/request-services';

@@ -1,8 +1,8 @@
 /** Entry point of the gateway process. */
 import 'reflect-metadata';
 import { disableFastApiCalls } from '@app/runtime';
+import { runGateway } from '@app/film-platform/process/run-gateway';
 import { AppModule } from './app.module.js';
-import { runGateway } from './process/run-gateway.js';
 
 disableFastApiCalls();
 await runGateway(AppModule);

@@ -33,37 +33,43 @@ export {
   type WithFallback,
   write,
 } from '@app/services';
-export { Public } from './access/public.decorator.js';
-export type { SharedListPolicy } from './access/shared-lists.js';
+export { Public } from '@app/nest/access/public.decorator';
+export type { SharedListPolicy } from '@app/nest/access/shared-lists';
 export { BookmarksModule } from './bookmarks/bookmarks.module.js';
-export { CONFIGURATION, type DocsOptions, type GatewayModuleOptions, LOGGER } from './configuration/gateway-options.js';
-export { defineEndpoint, type Endpoint } from './endpoints/endpoint.js';
-export { EndpointsModule } from './endpoints/endpoints.module.js';
-export { EVENTS_OPERATION, LastEventId, RowEvents, type RowFeed } from './events/row-events.js';
+export { CONFIGURATION, type DocsOptions, type GatewayModuleOptions, LOGGER } from '@app/nest/configuration/gateway-options';
+export { defineEndpoint, type Endpoint } from '@app/film-platform/endpoints/endpoint';
+export { EndpointsModule } from '@app/film-platform/endpoints/endpoints.module';
+export { EVENTS_OPERATION, LastEventId, RowEvents, type RowFeed } from '@app/nest/events/row-events';
 export { FavoritesModule } from './favorites/favorites.module.js';
 export { FilmDetails, FilmDetailsModule } from './films/film-details.js';
 export { Film } from './films/film-view.js';
 export { FilmsModule } from './films/films.module.js';
 export { type GatewayFeatures, GatewayModule } from './gateway.module.js';
-export { HealthModule } from './health/health.module.js';
-export { ReadinessChecks } from './health/readiness-checks.js';
+export { HealthModule } from '@app/nest/health/health.module';
+export { ReadinessChecks } from '@app/nest/health/readiness-checks';
 export { HomeModule } from './home/home.module.js';
-export { Id, NextCursor, Page } from './http/schemas.js';
-export { type ListFeature, ListsModule } from './lists/lists.module.js';
-export { PrivacyModule } from './privacy/privacy.module.js';
-export { UserData, type UserDataSource } from './privacy/user-data.js';
-export { createGateway } from './process/create-gateway.js';
-export { runGateway } from './process/run-gateway.js';
+export { Id, NextCursor, Page } from '@app/nest/http/schemas';
+export { type ListFeature, ListsModule } from '@app/nest/lists/lists.module';
+export { PrivacyModule } from '@app/nest/privacy/privacy.module';
+export { UserData, type UserDataSource } from '@app/nest/privacy/user-data';
+export { createGateway } from '@app/nest/process/create-gateway';
+export { runGateway } from '@app/film-platform/process/run-gateway';
 export { RatingsModule } from './ratings/ratings.module.js';
-export { Context } from './request/context.decorator.js';
-export { Operation, type OperationOptions } from './request/operation.js';
-export { Pages } from './request/pages.js';
-export { RequestContext } from './request/request-context.js';
-export { contextOf } from './request/request-contexts.js';
-export { BookmarksService, FavoritesService, FilmsService, RatingsService, RowsService } from './services/built-in-services.js';
-export { orMissing } from './services/or-missing.js';
-export { implementationOf, type ServiceProvider, ServicesModule } from './services/services.module.js';
-export { StoreConnection } from './store/store-connection.js';
-export type { JoinedOptions, TriptychModuleOptions } from './store/triptych-options.js';
-export { TriptychModule } from './store/triptych.module.js';
-export { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from './tokens.js';
+export { Context } from '@app/nest/request/context.decorator';
+export { Operation, type OperationOptions } from '@app/nest/request/operation';
+export { Pages } from '@app/nest/request/pages';
+export { RequestContext } from '@app/nest/request/request-context';
+export { contextOf } from '@app/nest/request/request-contexts';
+export {
+  BookmarksService,
+  FavoritesService,
+  FilmsService,
+  RatingsService,
+  RowsService,
+} from '@app/film-platform/services/built-in-services';
+export { orMissing } from '@app/nest/services/or-missing';
+export { implementationOf, type ServiceProvider, ServicesModule } from '@app/nest/services/services.module';
+export { StoreConnection } from '@app/nest/store/store-connection';
+export type { JoinedOptions, TriptychModuleOptions } from '@app/nest/store/triptych-options';
+export { TriptychModule } from '@app/film-platform/triptych.module';
+export { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '@app/nest/tokens';

@@ -2,5 +2,5 @@ import { Module } from '@nestjs/common';
 import { GatewayModule } from '@triptych-queue/triptych/nest';
 import { bookLists } from './lists.js';
 
-@Module({ imports: [GatewayModule.forRoot({ features: [] }), bookLists(true)] })
+@Module({ imports: [GatewayModule.forRoot({ features: [] }), bookLists] })
 export class AppModule {}

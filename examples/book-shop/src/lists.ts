@@ -23,10 +23,8 @@ export class ServicesOnly implements SharedListPolicy {
   mayAccess = () => false;
 }
 
-/** @param routes whether to generate the REST routes, which requires a gateway */
-export const bookLists = (routes: boolean) =>
-  ListsModule.forFeature(
-    { service: Wishes, routes },
-    { service: Shelf, policy: MembersOnly, routes },
-    { service: Members, policy: ServicesOnly, routes },
-  );
+export const bookLists = ListsModule.forFeature(
+  Wishes,
+  { service: Shelf, policy: MembersOnly },
+  { service: Members, policy: ServicesOnly },
+);

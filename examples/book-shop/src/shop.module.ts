@@ -1,20 +1,15 @@
-import { Controller, Get, Module } from '@nestjs/common';
-import { TriptychModule } from '@triptych-queue/triptych/nest';
+import { Module } from '@nestjs/common';
+import { APP_GUARD } from '@nestjs/core';
+import { HealthModule, TriptychModule } from '@triptych-queue/triptych/nest';
 import { bookLists } from './lists.js';
-import { ShopController } from './shop.controller.js';
-
-/** For the load balancer. A drill also asks it whether a zone has recovered. */
-@Controller('health')
-class HealthController {
-  @Get('ready')
-  ready(): void {}
-}
+import { TokenGuard } from './token.guard.js';
 
 @Module({
   imports: [
     TriptychModule.forRoot({ data: process.env.SHOP_DATA!, principalOf: ({ principal }) => principal }),
-    bookLists(false),
+    HealthModule,
+    bookLists,
   ],
-  controllers: [HealthController, ShopController],
+  providers: [{ provide: APP_GUARD, useClass: TokenGuard }],
 })
 export class ShopModule {}

@@ -8,7 +8,10 @@ export class TokenGuard implements CanActivate {
   private readonly keys = createLocalJWKSet(JSON.parse(process.env.SHOP_KEYS!));
 
   async canActivate(execution: ExecutionContext): Promise<boolean> {
-    const request = execution.switchToHttp().getRequest<{ headers: { authorization?: string }; principal?: Principal }>();
+    const request = execution
+      .switchToHttp()
+      .getRequest<{ url: string; headers: { authorization?: string }; principal?: Principal }>();
+    if (request.url.startsWith('/health/')) return true;
     const token = request.headers.authorization?.replace(/^Bearer /, '') ?? '';
     const rules = { issuer: process.env.SHOP_ISSUER!, audience: process.env.SHOP_AUDIENCE!, requiredClaims: ['sub'] };
     const { payload } = await jwtVerify(token, this.keys, rules).catch(() => Promise.reject(new UnauthorizedException()));

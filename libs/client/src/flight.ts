@@ -145,21 +145,24 @@ export function fly(
   };
   let sent = session.forRequest(asked);
   let sessionToken = sent.token;
+  let tokenOfBody: string | undefined;
   cancel = runCall(call, http, clock, {
     request({ gateway, sentMs, patienceMs: timeoutMs }) {
       const headers = { ...asked.headers };
       const now = session.forRequest(asked);
       const token = call.retryToken;
+      // A team's own route can return the token of a batch. It is too long for a header if only the body had it.
+      const isInBody = token && (isBatch || token === tokenOfBody);
       sessionToken = now.token;
       // An earlier attempt of a read may still get a response, so a read keeps the session state of its first attempt.
       if (isWrite) sent = now;
       if (sessionToken) headers['session-token'] = sessionToken;
-      if (token && !isBatch) headers['retry-token'] = token;
+      if (token && !isInBody) headers['retry-token'] = token;
       const levels = isWrite ? consistency : session.levelsOf(asked, consistency);
       if (levels) headers['consistency'] = levels;
       if (isWrite) headers['write-expires'] = String(times.after(gateway, Math.min(timeoutMs, deadlineMs - sentMs)));
       if (prefetch) headers['priority'] = 'u=5';
-      const json = JSON.stringify(token && isBatch ? { ...(body as object), retryToken: token } : body);
+      const json = JSON.stringify(isInBody ? { ...(body as object), retryToken: token } : body);
       return { method, path, headers, body: json, redirect };
     },
     answered(attempt, result, verdict) {
@@ -170,7 +173,9 @@ export function fly(
         const { 'session-token': token, 'consistency-achieved': achieved } = result.headers;
         session.keep(asked, sent, { token, achieved, isUnsure: next !== 'done' && verdict.mayHaveApplied });
         if (next !== 'done') {
-          if (isBatch) call.retryToken = Object(parsed(result.body)).retryToken || call.retryToken;
+          const { retryToken } = Object(parsed(result.body));
+          if (retryToken && (isBatch || result.headers['retry-token']?.includes(retryToken) !== true))
+            call.retryToken = tokenOfBody = retryToken;
           if (onToken && call.retryToken) onToken(call.retryToken);
         }
       }

@@ -72,13 +72,11 @@ export const inClone = (name: string, camel: string): Flavor => ({
   program: `${name}.ts`,
   test: `${name}.spec.ts`,
   imports: '',
-  ownImports: `import { Film } from '../films/film-view.js';
-import { Id } from '../http/schemas.js';
-import { defineEndpoint } from './endpoint.js';
+  ownImports: `import { defineEndpoint, Film, Id } from '../library.js';
 `,
   testImports: `import { aFilm, marbles } from '@app/services/testing';
 import { map } from 'rxjs';
 import { it } from 'vitest';
-import { requestServices } from '../testing/request-services.js';
+import { requestServices } from '../testing/library.js';
 import { ${camel} } from './${name}.js';`,
 });

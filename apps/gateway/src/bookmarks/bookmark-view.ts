@@ -1,9 +1,9 @@
 /** Schemas of bookmarks in the REST API. */
 import { z } from 'zod';
 import { type Bookmark as StoredBookmark, BOOKMARKS } from '@app/services';
+import { Id } from '@app/nest/http/schemas';
+import { PAGE_FIELDS } from '@app/nest/paging/list-query';
 import { FilmsDegraded, IncludedFilm } from '../films/film-details.js';
-import { Id } from '../http/schemas.js';
-import { PAGE_FIELDS } from '../paging/list-query.js';
 
 const SecondsWatched = z.int().min(BOOKMARKS.min).max(BOOKMARKS.max).describe('Seconds of the film watched.');
 

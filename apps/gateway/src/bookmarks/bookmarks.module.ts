@@ -1,7 +1,7 @@
 import { Module } from '@nestjs/common';
+import { BookmarksService } from '@app/film-platform/services/built-in-services';
 import { FilmDetailsModule } from '../films/film-details.js';
 import { marksController } from '../films/marks.controller.js';
-import { BookmarksService } from '../services/built-in-services.js';
 import { Bookmark, BookmarksPage, SetBookmark, viewOf } from './bookmark-view.js';
 
 const BookmarksController = marksController({

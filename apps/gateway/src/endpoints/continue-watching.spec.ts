@@ -2,7 +2,7 @@ import { BOOKMARKS, marksRow } from '@app/services';
 import { aFilm, FakeServices, failingByCode, marbles } from '@app/services/testing';
 import { map } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { requestServices, serviceLayerOver } from '../testing/request-services.js';
+import { requestServices, serviceLayerOver } from '@app/film-platform/testing/request-services';
 import { continueWatching } from './continue-watching.js';
 
 let fakes: FakeServices;

@@ -10,12 +10,12 @@ import { z } from 'zod';
 import type { Served } from '@app/circuit';
 import type { Film as CatalogFilm } from '@app/films';
 import { type Bookmark, LOOKUP_MAX } from '@app/services';
+import { Id } from '@app/nest/http/schemas';
+import { latestFirst } from '@app/film-platform/services/bound-services';
+import { eachOrMissing, orMissing } from '@app/nest/services/or-missing';
+import type { RequestServices } from '@app/film-platform/services/request-services';
+import { defineEndpoint } from '@app/film-platform/endpoints/endpoint';
 import { Film } from '../films/film-view.js';
-import { Id } from '../http/schemas.js';
-import { latestFirst } from '../services/bound-services.js';
-import { eachOrMissing, orMissing } from '../services/or-missing.js';
-import type { RequestServices } from '../services/request-services.js';
-import { defineEndpoint } from './endpoint.js';
 
 const LATEST_MAX = 100;
 /** Maximum number of bookmarks in a full read. Ten pages fit within the deadline. */

@@ -3,10 +3,10 @@ import { aFilm, FakeServices } from '@app/services/testing';
 import { map } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
+import { Id } from '@app/nest/http/schemas';
+import { requestServices } from '@app/film-platform/testing/request-services';
+import { defineEndpoint } from '@app/film-platform/endpoints/endpoint';
 import { Film } from '../films/film-view.js';
-import { Id } from '../http/schemas.js';
-import { requestServices } from '../testing/request-services.js';
-import { defineEndpoint } from './endpoint.js';
 
 const tonight = defineEndpoint({
   method: 'GET',

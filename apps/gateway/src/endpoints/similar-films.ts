@@ -2,9 +2,9 @@
 import { map, of, switchMap } from 'rxjs';
 import { z } from 'zod';
 import { TriptychError } from '@app/contracts';
+import { Id } from '@app/nest/http/schemas';
+import { defineEndpoint } from '@app/film-platform/endpoints/endpoint';
 import { Film } from '../films/film-view.js';
-import { Id } from '../http/schemas.js';
-import { defineEndpoint } from './endpoint.js';
 import { mostSimilar } from './most-similar.js';
 
 export const similarFilms = defineEndpoint({

@@ -1,7 +1,7 @@
 /** Schemas of batches and clears of favorites in the REST API. */
 import { z } from 'zod';
-import { Id } from '../http/schemas.js';
-import { batchArray, batchBody, batchResponse, resultFields } from '../lists/batch-schemas.js';
+import { Id } from '@app/nest/http/schemas';
+import { batchArray, batchBody, batchResponse, resultFields } from '@app/nest/lists/batch-schemas';
 import { Device, Favorite } from './favorite-view.js';
 
 const Films = batchArray(Id, 'film');

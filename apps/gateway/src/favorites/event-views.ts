@@ -1,7 +1,7 @@
 /** Schemas of the events of a favorites list, for the OpenAPI description. The data of `unavailable` is the Problem schema. */
 import { z } from 'zod';
+import { Id } from '@app/nest/http/schemas';
 import { FilmsDegraded } from '../films/film-details.js';
-import { Id } from '../http/schemas.js';
 import { Favorite } from './favorite-view.js';
 
 export const PlacedFavorite = Favorite.extend({

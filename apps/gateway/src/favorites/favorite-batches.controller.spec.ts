@@ -6,12 +6,12 @@ import { aFilm, memoryServices } from '@app/services/testing';
 import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { SimClock } from '@app/time';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { priorityOf } from '../http/admission.js';
+import { priorityOf } from '@app/nest/http/admission';
+import { BATCH_BODY_MAX_BYTES } from '@app/nest/lists/list-batches';
 import { EventListener } from '../testing/event-listener.js';
 import { knownCallers } from '../testing/known-callers.js';
 import { type Reply, testGateway, type TestGateway, type TestGatewayOptions } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
-import { BATCH_BODY_MAX_BYTES } from '../lists/list-batches.js';
 
 const films = (count: number, prefix = 'film-'): string[] => Array.from({ length: count }, (_, at) => `${prefix}${at}`);
 const outcomes = ({ body }: Reply): string[] => body.results.map(({ filmId, result }: any) => `${filmId} ${result}`);

@@ -4,12 +4,12 @@ import { type ErrorCode, TriptychError, type WatchRequest } from '@app/contracts
 import { SessionToken } from '@app/list-store';
 import { countingSessionMemory } from '@app/list-store/testing';
 import { systemClock } from '@app/time';
-import { TEST_SECRETS as SECRETS } from '../testing/create-test-gateway.js';
-import { Drain } from '../http/drain.js';
+import { TEST_SECRETS as SECRETS } from '@app/film-platform/testing/create-test-gateway';
+import { Drain } from '@app/nest/http/drain';
+import { openEventId, sealEventId } from '@app/nest/events/event-id';
 import { EventListener } from '../testing/event-listener.js';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
-import { openEventId, sealEventId } from '../events/event-id.js';
 
 let gateway: TestGateway;
 let url: string;

@@ -1,10 +1,10 @@
 /** Schemas of favorites in the REST API. */
 import { z } from 'zod';
 import type { Favorite as StoredFavorite } from '@app/services';
+import { Id, positionOf } from '@app/nest/http/schemas';
+import { PAGE_FIELDS } from '@app/nest/paging/list-query';
 import { GenreFilter } from '../films/film-view.js';
 import { FilmListQuery, FilmsDegraded, Include, IncludedFilm } from '../films/film-details.js';
-import { Id, positionOf } from '../http/schemas.js';
-import { PAGE_FIELDS } from '../paging/list-query.js';
 
 export const DEVICE_MAX_LENGTH = 128;
 

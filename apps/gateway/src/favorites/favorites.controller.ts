@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { FAVORITE_NAMES } from '@app/services';
-import { LastEventId } from '../events/row-events.js';
+import { LastEventId } from '@app/nest/events/row-events';
+import { listController } from '@app/nest/lists/list.controller';
+import { FavoritesService } from '@app/film-platform/services/built-in-services';
 import { FilmItems, Include } from '../films/film-details.js';
-import { listController } from '../lists/list.controller.js';
-import { FavoritesService } from '../services/built-in-services.js';
 import { FavoritesBatch, FavoritesChanged } from './batch-view.js';
 import { FAVORITES_EVENTS } from './event-views.js';
 import { AddBody, Favorite, FavoriteQuery, FavoritesPage, FoundFavorite, ListQuery, MoveBody, viewOf } from './favorite-view.js';

@@ -3,14 +3,14 @@ import { defer, forkJoin, map, type Observable, switchMap, tap } from 'rxjs';
 import type { AccessPolicy } from '@app/contracts';
 import { ALL_FILMS, type Film, genreRow } from '@app/films';
 import type { PageEnd } from '@app/services';
-import { requireAccess } from '../access/policy.js';
-import { CatalogReader } from '../catalog/catalog-reader.js';
-import { Pages } from '../request/pages.js';
-import type { RequestContext } from '../request/request-context.js';
-import { servicesFor } from '../services/bound-services.js';
-import { FilmsService } from '../services/built-in-services.js';
-import { ServiceLayer } from '../services/service-layer.js';
-import { ACCESS_POLICY } from '../tokens.js';
+import { requireAccess } from '@app/nest/access/policy';
+import { CatalogReader } from '@app/film-platform/catalog/catalog-reader';
+import { Pages } from '@app/nest/request/pages';
+import type { RequestContext } from '@app/nest/request/request-context';
+import { servicesFor } from '@app/film-platform/services/bound-services';
+import { FilmsService } from '@app/film-platform/services/built-in-services';
+import { ServiceLayer } from '@app/film-platform/services/service-layer';
+import { ACCESS_POLICY } from '@app/nest/tokens';
 import type { FilmsPage, FilmsQuery, Genres } from './film-view.js';
 
 /** Lists and searches the catalog. Every method is cold, and can fail with ACCESS_DENIED and the errors of the films service. */

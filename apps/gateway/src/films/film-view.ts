@@ -1,6 +1,6 @@
 /** Schemas of the catalog in the REST API. Films are returned as they were stored. */
 import { z } from 'zod';
-import { Id, idList, NextCursor, Page, PAGE_LIMIT_MAX } from '../http/schemas.js';
+import { Id, idList, NextCursor, Page, PAGE_LIMIT_MAX } from '@app/nest/http/schemas';
 
 export const FilmPath = z.strictObject({ filmId: Id });
 export type FilmPath = z.output<typeof FilmPath>;

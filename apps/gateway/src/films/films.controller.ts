@@ -1,11 +1,11 @@
 import { Controller, Get, Param, Query } from '@nestjs/common';
 import { map, type Observable } from 'rxjs';
-import { CONSISTENCY_HEADER, SESSION_TOKEN_HEADER } from '../openapi/documented-headers.js';
-import { Context } from '../request/context.decorator.js';
-import { foundItem } from '../request/found-item.js';
-import { Operation } from '../request/operation.js';
-import type { RequestContext } from '../request/request-context.js';
-import { FavoritesService, FilmsService } from '../services/built-in-services.js';
+import { CONSISTENCY_HEADER, SESSION_TOKEN_HEADER } from '@app/nest/openapi/documented-headers';
+import { Context } from '@app/nest/request/context.decorator';
+import { foundItem } from '@app/nest/request/found-item';
+import { Operation } from '@app/nest/request/operation';
+import type { RequestContext } from '@app/nest/request/request-context';
+import { FavoritesService, FilmsService } from '@app/film-platform/services/built-in-services';
 import { CatalogService } from './catalog.service.js';
 import { FavoritesCount, Film, FilmPath, FilmsPage, FilmsQuery } from './film-view.js';
 

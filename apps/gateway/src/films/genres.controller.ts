@@ -1,9 +1,9 @@
 import { Controller, Get } from '@nestjs/common';
 import type { Observable } from 'rxjs';
-import { SESSION_TOKEN_HEADER } from '../openapi/documented-headers.js';
-import { Context } from '../request/context.decorator.js';
-import { Operation } from '../request/operation.js';
-import type { RequestContext } from '../request/request-context.js';
+import { SESSION_TOKEN_HEADER } from '@app/nest/openapi/documented-headers';
+import { Context } from '@app/nest/request/context.decorator';
+import { Operation } from '@app/nest/request/operation';
+import type { RequestContext } from '@app/nest/request/request-context';
 import { CatalogService } from './catalog.service.js';
 import { Genres } from './film-view.js';
 

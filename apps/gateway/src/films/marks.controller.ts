@@ -2,8 +2,8 @@
 import type { Type } from '@nestjs/common';
 import type { z } from 'zod';
 import { type FilmMarks, MARK_NAMES } from '@app/services';
-import type { ListRoutes } from '../lists/list-routes.js';
-import { listController } from '../lists/list.controller.js';
+import type { ListRoutes } from '@app/nest/lists/list-routes';
+import { listController } from '@app/nest/lists/list.controller';
 import { FilmItems, FilmListQuery } from './film-details.js';
 
 export interface MarksRoutes<Mark, Field extends string> {

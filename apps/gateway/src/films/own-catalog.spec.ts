@@ -8,12 +8,12 @@ import { MemoryListStore } from '@app/list-store/testing';
 import { type FilmsService, storedFilms } from '@app/services';
 import { aFilm, loadFilms } from '@app/services/testing';
 import { SimClock } from '@app/time';
-import { ANONYMOUS } from '../access/caller.js';
-import { catalogRoutes } from '../admin/catalog-routes.js';
-import { CatalogReader } from '../catalog/catalog-reader.js';
+import { ANONYMOUS } from '@app/nest/access/caller';
+import { catalogRoutes } from '@app/film-platform/catalog/catalog-routes';
+import { CatalogReader } from '@app/film-platform/catalog/catalog-reader';
+import { openCursor, sealCursor } from '@app/nest/request/cursor';
+import { TEST_SECRETS } from '@app/film-platform/testing/create-test-gateway';
 import { HomePage } from '../home/home-view.js';
-import { openCursor, sealCursor } from '../request/cursor.js';
-import { TEST_SECRETS } from '../testing/create-test-gateway.js';
 import { askOverTime, testGateway, type TestGateway } from '../testing/test-gateway.js';
 
 const STALKER = {

@@ -1,6 +1,6 @@
 /** Collects the degraded parts of a page. Parts with the same cause share an entry. */
 import type { Served } from '@app/circuit';
-import { causeOf } from '../services/or-missing.js';
+import { causeOf } from '@app/nest/services/or-missing';
 import type { DegradedPart, HomePart } from './home-view.js';
 
 export class DegradedParts {

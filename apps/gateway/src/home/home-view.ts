@@ -1,6 +1,6 @@
 import { z } from 'zod';
+import { Id } from '@app/nest/http/schemas';
 import { Film } from '../films/film-view.js';
-import { Id } from '../http/schemas.js';
 
 const PARTS = ['rows', 'row', 'film', 'bookmark', 'rating', 'isFavorite'] as const;
 export type HomePart = (typeof PARTS)[number];

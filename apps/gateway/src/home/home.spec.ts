@@ -4,8 +4,8 @@ import { aFilm, FakeServices, marbles, type Target } from '@app/services/testing
 import type { Clock } from '@app/time';
 import { map } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { ServiceLayer } from '../services/service-layer.js';
-import { requestServices, serviceLayerOver, type TestCall } from '../testing/request-services.js';
+import type { ServiceLayer } from '@app/film-platform/services/service-layer';
+import { requestServices, serviceLayerOver, type TestCall } from '@app/film-platform/testing/request-services';
 import { home } from './home.js';
 import { type HomeCell, HomePage } from './home-view.js';
 

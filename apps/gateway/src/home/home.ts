@@ -15,10 +15,10 @@ import type { Served } from '@app/circuit';
 import { TriptychError } from '@app/contracts';
 import type { Film } from '@app/films';
 import type { Bookmark, FilmRow, Rating } from '@app/services';
-import { defineEndpoint } from '../endpoints/endpoint.js';
-import { Id } from '../http/schemas.js';
-import { eachOrMissing, orMissing } from '../services/or-missing.js';
-import type { RequestServices } from '../services/request-services.js';
+import { defineEndpoint } from '@app/film-platform/endpoints/endpoint';
+import { Id } from '@app/nest/http/schemas';
+import { eachOrMissing, orMissing } from '@app/nest/services/or-missing';
+import type { RequestServices } from '@app/film-platform/services/request-services';
 import { DegradedParts } from './degraded.js';
 import { type CellPart, type HomeCell, HomePage, type HomeRow } from './home-view.js';
 

@@ -1,9 +1,9 @@
 /** Schemas of ratings in the REST API. */
 import { z } from 'zod';
 import { type Rating as StoredRating, RATINGS } from '@app/services';
+import { Id } from '@app/nest/http/schemas';
+import { PAGE_FIELDS } from '@app/nest/paging/list-query';
 import { FilmsDegraded, IncludedFilm } from '../films/film-details.js';
-import { Id } from '../http/schemas.js';
-import { PAGE_FIELDS } from '../paging/list-query.js';
 
 const Stars = z.int().min(RATINGS.min).max(RATINGS.max).describe('Number of stars; higher is better.');
 

@@ -1,7 +1,7 @@
 import { Module } from '@nestjs/common';
+import { RatingsService } from '@app/film-platform/services/built-in-services';
 import { FilmDetailsModule } from '../films/film-details.js';
 import { marksController } from '../films/marks.controller.js';
-import { RatingsService } from '../services/built-in-services.js';
 import { Rating, RatingsPage, SetRating, viewOf } from './rating-view.js';
 
 const RatingsController = marksController({

@@ -10,9 +10,9 @@ import {
 } from 'jose';
 import { pino } from 'pino';
 import type { Clock } from '@app/time';
-import { KeyRing, type KeySource } from '../access/key-ring.js';
-import { ownLists } from '../access/policy.js';
-import { TokenAuthenticator } from '../access/token-authenticator.js';
+import { KeyRing, type KeySource } from '@app/nest/access/key-ring';
+import { ownLists } from '@app/nest/access/policy';
+import { TokenAuthenticator } from '@app/nest/access/token-authenticator';
 import type { TestGatewayOptions } from './test-gateway.js';
 
 export const ISSUER = 'https://id.example/';

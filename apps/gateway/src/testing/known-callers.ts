@@ -1,7 +1,7 @@
 /** An authenticator that trusts the header, as in `Authorization: ann` or `Authorization: recommender service`. */
 import { type Principal, TriptychError } from '@app/contracts';
-import type { Authenticator, Caller } from '../access/caller.js';
-import { ownLists } from '../access/policy.js';
+import type { Authenticator, Caller } from '@app/nest/access/caller';
+import { ownLists } from '@app/nest/access/policy';
 import type { TestGatewayOptions } from './test-gateway.js';
 
 export function knownCallers(expiresAtMs = Infinity): Required<Pick<TestGatewayOptions, 'authenticator' | 'accessPolicy'>> {

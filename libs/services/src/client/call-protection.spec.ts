@@ -18,6 +18,7 @@ const VALUES: Values = {
   isLocal: EITHER,
   isCached: EITHER,
   needsEveryZone: EITHER,
+  followsDeadline: EITHER,
 };
 const CALLS = Object.entries(VALUES).reduce<object[]>(
   (calls, [fact, values]) => calls.flatMap((call) => values.map((value) => ({ ...call, [fact]: value }))),
@@ -48,6 +49,7 @@ const TABLE: readonly Row[] = [
   ['Any other write', { kind: ['write'] }, 'circuit', true, 'early'],
   ['A read that is not stored', { declares: ['neither'] }, 'circuit', true, 'caller'],
   ['A stored read outside a request', { caller: ['job'] }, 'deadline', false, 'caller'],
+  ['A read of a list without a timeout', { followsDeadline: [true] }, 'bulkhead', false, 'caller'],
   ['A read with `row` at `ALL`, `EACH_QUORUM` or `LINEARIZABLE`', { needsEveryZone: [true] }, 'bulkhead', false, 'caller'],
   ['Any other stored read', {}, 'circuit-per-attempt', true, 'caller'],
 ];

@@ -1,0 +1,62 @@
+import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy, Optional } from '@nestjs/common';
+import type { Logger } from 'pino';
+import { Subscription } from 'rxjs';
+import type { GatewayConfiguration } from '@app/environment';
+import { sweepContinuously } from '@app/privacy';
+import type { LocalNode } from '@app/store-client';
+import type { Clock } from '@app/time';
+import { CONFIGURATION, LOGGER } from '@app/nest/configuration/gateway-options';
+import { Readiness } from '@app/nest/health/readiness';
+import { Admission } from '@app/nest/http/admission';
+import { StoreConnection } from '@app/nest/store/store-connection';
+import { CLOCK, LOCAL_NODE } from '@app/nest/tokens';
+import { CatalogReader } from '../catalog/catalog-reader.js';
+import { ServiceLayer } from '../services/service-layer.js';
+import { rehearse, ROUNDS } from './rehearsal.js';
+import { WarmUp, WarmUpRoutes } from './warm-up.js';
+
+/** Warms up the gateway, keeps the search index current, sweeps erasures, and measures the event loop's lag. */
+@Injectable()
+export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
+  readonly #running = new Subscription();
+
+  constructor(
+    @Inject(CONFIGURATION) private readonly configuration: GatewayConfiguration,
+    @Inject(CLOCK) private readonly clock: Clock,
+    @Inject(LOGGER) private readonly log: Logger,
+    private readonly routes: WarmUpRoutes,
+    private readonly connection: StoreConnection,
+    private readonly layer: ServiceLayer,
+    private readonly catalog: CatalogReader,
+    private readonly readiness: Readiness,
+    private readonly admission: Admission,
+    @Optional() @Inject(LOCAL_NODE) private readonly localNode?: LocalNode,
+  ) {}
+
+  onApplicationBootstrap(): void {
+    const { configuration, connection, readiness, clock, log } = this;
+    const warmUp = new WarmUp(this.layer, {
+      clock,
+      home: this.routes.home,
+      sessionMemory: connection.sessionMemory,
+      obstacle: () => readiness.obstacle(),
+    });
+    readiness.waitFor(warmUp);
+    // Halve the rounds if this process also runs a store node. The warm-up of that node has already run the other half through
+    // the same services and store client.
+    const rounds = this.localNode === undefined ? ROUNDS : ROUNDS / 2;
+    this.#running.add(
+      warmUp.begin(configuration.warmsUp ? rehearse(this.routes.favorites, configuration, connection, log, rounds) : undefined),
+    );
+    this.#running.add(this.catalog.following$.subscribe());
+    const onFailure = (count: number, err: unknown): void => log.warn({ count, err }, 'could not finish erasures; will retry');
+    this.#running.add(
+      sweepContinuously({ store: connection.store, migration: connection.migration, clock, onFailure }).subscribe(),
+    );
+    this.admission.eventLoopLag.start();
+  }
+
+  onModuleDestroy(): void {
+    this.#running.unsubscribe();
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * Exercises the add and list code paths, from the socket to the store nodes, before the gateway is ready. Cold code uses several
+ * times as much CPU. Without a warm-up, a gateway that starts under load would let most requests time out for several seconds.
+ *
+ * The requests go to a temporary second gateway in this process, which shares the compiled code and the store connections with
+ * the real gateway. The temporary gateway has its own counters, limits and secrets, so the real gateway needs no special cases
+ * for warm-up requests. The temporary loopback port requires no token, but gives access to no data (see `rehearsalStore`).
+ */
+import type { AddressInfo } from 'node:net';
+import { type DynamicModule, Module, type Type, type ValueProvider } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { pino } from 'pino';
+import { Observable } from 'rxjs';
+import type { GatewayConfiguration } from '@app/environment';
+import { sendWarmUpRequests } from '@app/http';
+import { LiveSettings } from '@app/settings';
+import { systemClock, systemRandom } from '@app/time';
+import { allowEverything } from '@app/nest/access/policy';
+import { CONFIGURATION, LOGGER, SECRETS } from '@app/nest/configuration/gateway-options';
+import { HttpLayerModule } from '@app/nest/http/http-layer.module';
+import { StoreConnection } from '@app/nest/store/store-connection';
+import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '@app/nest/tokens';
+import { applicationOf } from '@app/nest/process/create-gateway';
+import { FilmServicesModule, GENRE_OF } from '../services/film-services.module.js';
+import { rehearsalStore } from './rehearsal-store.js';
+
+export const ROUNDS = 400;
+
+/**
+ * Returns a cold observable that logs the result and completes, even after a failure. Unsubscribe to end the warm-up early.
+ * @param rounds the number of rounds, each with one add and one list
+ */
+export function rehearse(
+  routes: Type,
+  configuration: GatewayConfiguration,
+  connection: StoreConnection,
+  log: Log,
+  rounds = ROUNDS,
+): Observable<never> {
+  const run = async (signal: AbortSignal): Promise<void> => {
+    const beganMs = systemClock.monotonicMs();
+    const module = { ...RehearsalModule.over(configuration, connection), imports: [routes] };
+    // Nest's logger is global, so this application must not set it.
+    const app = await applicationOf((adapter) => NestFactory.create(module, adapter, { abortOnError: false }));
+    try {
+      await app.listen(0, '127.0.0.1');
+      const counts = await sendWarmUpRequests((app.getHttpServer().address() as AddressInfo).port, { rounds, signal });
+      log.info({ ...counts, durationMs: Math.round(systemClock.monotonicMs() - beganMs) }, 'warmed up');
+    } finally {
+      app.getHttpServer().closeAllConnections();
+      await app.close();
+    }
+  };
+  return new Observable<never>((subscriber) => {
+    const ending = new AbortController();
+    void run(ending.signal)
+      .catch((error: unknown) => log.warn({ reason: String(error) }, 'could not warm up: the first requests will be slow'))
+      .then(() => subscriber.complete());
+    return () => ending.abort();
+  });
+}
+
+/** Has fixed values in place of the providers of `GatewayModule` and `TriptychModule`. */
+@Module({ imports: [FilmServicesModule, HttpLayerModule] })
+class RehearsalModule {
+  static over(configuration: GatewayConfiguration, { store, sessionMemory, wire }: StoreConnection): DynamicModule {
+    const silent = pino({ enabled: false }, { write() {} });
+    const connection = { store: rehearsalStore(store, systemClock), sessionMemory, wire, replacements: {}, obstacle: () => null };
+    const providers: ValueProvider[] = [
+      { provide: StoreConnection, useValue: connection satisfies StoreConnection },
+      { provide: CONFIGURATION, useValue: { ...configuration, auth: null } },
+      { provide: ProcessName, useValue: { name: configuration.nodeId, zone: configuration.zone, release: null } },
+      { provide: SECRETS, useValue: [{ id: 'warm-up', key: systemRandom.bytes(32) }] },
+      // A running gateway finds the genre in its index. Without this value, every add would rehearse a failed lookup instead.
+      { provide: GENRE_OF, useValue: () => 'drama' },
+      { provide: LiveSettings, useValue: new LiveSettings() },
+      { provide: ACCESS_POLICY, useValue: allowEverything },
+      { provide: CIRCUIT_MACHINE, useValue: 'opossum' },
+      { provide: CLOCK, useValue: systemClock },
+      { provide: RANDOM, useValue: systemRandom },
+      { provide: TRACING, useValue: null },
+      { provide: LOGGER, useValue: silent },
+      { provide: LOG, useValue: silent },
+    ];
+    return { module: RehearsalModule, global: true, providers, exports: providers };
+  }
+}

@@ -1,0 +1,97 @@
+/** Runs a gateway as a process: the operators' interfaces, the listening port, the signals and the supervisor's messages. */
+import type { DynamicModule, Type } from '@nestjs/common';
+import type { NestFastifyApplication } from '@nestjs/platform-fastify';
+import type { Logger } from 'pino';
+import { CLUSTER_AGENT, exitWhenExpelled } from '@app/cluster-agent';
+import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
+import {
+  ignoreHangUps,
+  disablePretenuring,
+  requireRecentNode,
+  saveMemoryWhenIdle,
+  tuneV8,
+  waitUntil,
+  workerChannel,
+} from '@app/runtime';
+import { answerHelp, usageOfProcess } from '@app/terminal';
+import { systemClock } from '@app/time';
+import { CONFIGURATION, LOGGER } from '@app/nest/configuration/gateway-options';
+import { Readiness } from '@app/nest/health/readiness';
+import { Drain } from '@app/nest/http/drain';
+import { Listener } from '@app/nest/http/listener';
+import { ProcessName } from '@app/nest/tokens';
+import { createGateway } from '@app/nest/process/create-gateway';
+import { shareWhileReady } from '@app/nest/process/share-while-ready';
+import { stopOnSignals } from '@app/nest/process/stop-on-signals';
+import { ProcessModule } from './process.module.js';
+
+/**
+ * Starts the application of a module that imports `GatewayModule`, and drains it on SIGTERM or SIGINT. If the start fails, it
+ * prints the reason and exits: with code 2 for an invalid configuration, and 1 otherwise.
+ * @param configure runs before the routes are registered, for calls such as `useGlobalGuards`
+ * @returns the application once it is listening, which can be before it is ready
+ */
+export async function runGateway(
+  module: Type | DynamicModule,
+  configure: (app: NestFastifyApplication) => unknown = () => {},
+): Promise<NestFastifyApplication> {
+  answerHelp(usageOfProcess('Serves the REST API of one zone.', PROCESS_VARIABLES.gateway));
+  try {
+    requireRecentNode('A gateway');
+    saveMemoryWhenIdle();
+    ignoreHangUps();
+    const app = await createGateway(await ProcessModule.around(module, process.env));
+    exitWhenExpelled(app.get(CLUSTER_AGENT.gateway), app.get<Logger>(LOGGER));
+    await configure(app);
+    await startGateway(app);
+    // An application that closes itself must be able to exit.
+    app.getHttpServer().once('close', systemClock.activity.start());
+    return app;
+  } catch (error) {
+    process.stderr.write(`${describeFailure(error)}\n`);
+    process.exit(error instanceof ConfigurationError ? 2 : 1);
+  }
+}
+
+/**
+ * Initializes the application, listens, and from then on handles the signals that stop the process.
+ * @param finish runs after the application has closed, and before the process exits
+ */
+export async function startGateway(app: NestFastifyApplication, finish?: () => Promise<void>): Promise<void> {
+  await app.init();
+  const { host, httpPort, adminPort, drainNoticeMs } = app.get<GatewayConfiguration>(CONFIGURATION);
+  const channel = workerChannel();
+  if (channel?.listensWhenReady) await untilReady(app.get(Readiness));
+  const ports = {
+    http: await app.get(Listener).listen(app, { host, port: httpPort, isShared: channel !== null }),
+    admin: adminPort,
+  };
+  const log = app.get<Logger>(LOGGER);
+  stopOnSignals(app, app.get(Drain), drainNoticeMs, log, finish);
+  tuneV8();
+  disablePretenuring();
+  log.info({ host, ...ports, release: app.get(ProcessName).release }, 'listening');
+  process.send?.({ type: 'listening', ports });
+  if (channel !== null) shareWhileReady(channel, app.get(Readiness), app.get(Listener));
+}
+
+/** The kernel gives each listening worker its share of the connections, even if the worker is not ready. */
+function untilReady(readiness: Readiness): Promise<true> {
+  const check = (): boolean => {
+    if (!process.connected) throw new Error('the supervisor has exited');
+    return readiness.notReadyReason() === null;
+  };
+  return waitUntil(check, { intervalMs: 200 });
+}
+
+/**
+ * Returns only the message if the operator can fix the problem, such as a port in use, and otherwise the stack trace. With source
+ * maps, as under `triptych dev`, only configuration errors omit the stack trace, because application code also throws plain
+ * errors.
+ */
+function describeFailure(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const isPlain = 'syscall' in error || error.name === 'Error';
+  const isFixable = error instanceof ConfigurationError || (isPlain && !process.sourceMapsEnabled);
+  return isFixable ? error.message : (error.stack ?? error.message);
+}

@@ -1,0 +1,99 @@
+import { TriptychError } from '@app/contracts';
+import { countingSessionMemory } from '@app/list-store/testing';
+import { readFilms } from '@app/films';
+import { FakeServices } from '@app/services/testing';
+import { NEVER } from 'rxjs';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { Readiness } from '@app/nest/health/readiness';
+import { StoreConnection } from '@app/nest/store/store-connection';
+import { home } from '../../../../apps/gateway/src/home/home.js';
+import { ServiceLayer } from '../services/service-layer.js';
+import { serviceLayerOver } from '../testing/request-services.js';
+import { testGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
+import { WarmUp } from './warm-up.js';
+
+let fakes: FakeServices;
+let obstacle: TriptychError | null;
+let warmUp: WarmUp;
+beforeEach(() => {
+  fakes = new FakeServices();
+  fakes.catalog(...readFilms().slice(0, 60));
+  obstacle = null;
+  warmUp = new WarmUp(serviceLayerOver(fakes), {
+    home,
+    clock: fakes.clock,
+    sessionMemory: countingSessionMemory,
+    obstacle: () => obstacle,
+  });
+});
+
+/** Advances the clock until the warm-up is over, and returns the elapsed time in ms. */
+function tookMs(): number {
+  const startMs = fakes.clock.monotonicMs();
+  while (!warmUp.isOver && fakes.clock.monotonicMs() - startMs < 60_000) fakes.clock.advance(1);
+  return fakes.clock.monotonicMs() - startMs;
+}
+
+describe('the warm-up of a gateway', () => {
+  it('ends with the first whole page', () => {
+    warmUp.begin();
+    expect(warmUp.isOver).toBe(false);
+    expect(tookMs()).toBeLessThan(20);
+    expect(fakes.calls('rows.films').made).toBeGreaterThan(10);
+  });
+
+  it('reads lists that take longer than a page has time', () => {
+    fakes.slow('rows.films', 200);
+    warmUp.begin();
+    fakes.clock.advance(1_000);
+    expect([warmUp.isOver, fakes.calls('bookmarks.lookup').made]).toEqual([false, 0]);
+    fakes.healed();
+    expect(tookMs()).toBeLessThan(3_000);
+  });
+
+  it('begins when the store can be reached', () => {
+    obstacle = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few');
+    warmUp.begin();
+    fakes.clock.advance(30_000);
+    expect([warmUp.isOver, fakes.calls('rows.rows').made]).toEqual([false, 0]);
+    obstacle = null;
+    expect(tookMs()).toBeLessThan(200);
+  });
+
+  it('ends after five seconds, whatever is down', () => {
+    fakes.hanging('ratings');
+    warmUp.begin();
+    expect(tookMs()).toBe(5_000);
+  });
+
+  it('rehearses adds and lists first, for at most three seconds', () => {
+    warmUp.begin(NEVER);
+    fakes.clock.advance(2_999);
+    expect([warmUp.isOver, fakes.calls('rows.rows').made]).toEqual([false, 0]);
+    expect(tookMs()).toBeLessThan(20);
+  });
+
+  it('can be ended, and leaves nothing behind', () => {
+    fakes.hanging('rows');
+    warmUp.begin()();
+    fakes.clock.advance(1);
+    expect(fakes.clock.pending).toBe(0);
+  });
+});
+
+it('a gateway is not ready before', async () => {
+  const gateway = await testGateway();
+  gateway.store.delayMs = 1;
+  const ofGateway = new WarmUp(gateway.app.get(ServiceLayer), {
+    ...gateway.app.get(StoreConnection),
+    home,
+    clock: gateway.clock,
+  });
+  gateway.app.get(Readiness).waitFor(ofGateway);
+  ofGateway.begin();
+  const ready = await gateway.ask('GET', '/health/ready');
+  expect([ready.status, ready.body.code]).toEqual([503, 'GATEWAY_STARTING']);
+  for (let ms = 0; ms < 300 && !ofGateway.isOver; ms++) gateway.clock.advance(1);
+  expect((await gateway.ask('GET', '/health/ready')).status).toBe(200);
+  await gateway.close();
+});

@@ -1,0 +1,131 @@
+/**
+ * Delays readiness until the gateway is warm. Once the store is reachable, the warm-up runs two steps:
+ * 1. It exercises adds and lists (rehearsal.ts).
+ * 2. It warms up the home page, whose 300 ms deadline is too short for empty caches, new connections and cold code. It reads the
+ *   films of each row of the page, one row at a time, and then builds pages until one is complete.
+ *
+ * Both steps have a timeout, because a cold gateway is better than none.
+ */
+import type { Type } from '@nestjs/common';
+import {
+  catchError,
+  concat,
+  concatMap,
+  defer,
+  EMPTY,
+  expand,
+  filter,
+  from,
+  ignoreElements,
+  map,
+  type Observable,
+  of,
+  take,
+} from 'rxjs';
+import { pause, withDeadline } from '@app/circuit';
+import { type CallContext, serviceContext, type TriptychError } from '@app/contracts';
+import { type SessionMemory, SessionToken } from '@app/list-store';
+import { rowsDeclaration } from '@app/services';
+import { DEFAULT_SETTINGS } from '@app/settings';
+import type { Clock } from '@app/time';
+import { RequestContext } from '@app/nest/request/request-context';
+import { RequestScope } from '@app/nest/request/request-scope';
+import type { Endpoint } from '../endpoints/endpoint.js';
+import { servicesFor } from '../services/bound-services.js';
+import type { ServiceLayer } from '../services/service-layer.js';
+
+const REHEARSAL_MAX_MS = 3_000;
+const PAGES_MAX_MS = 5_000;
+const RETRY_MS = 100;
+const LIST_TIMEOUT_MS = 2_000;
+/** Requests the maximum number of rows. */
+const PAGE = { rows: 12, columns: 25 };
+/** The warm-up reads the lists of this user, and never writes them. */
+const USER = 'warm-up';
+
+/** What a gateway warms up. */
+export abstract class WarmUpRoutes {
+  /** The module that serves the favorites. */
+  abstract readonly favorites: Type;
+  abstract readonly home: Endpoint;
+}
+
+export interface WarmUpPorts extends Pick<WarmUpRoutes, 'home'> {
+  readonly clock: Clock;
+  readonly sessionMemory: SessionMemory;
+  readonly obstacle: () => TriptychError | null;
+}
+
+export class WarmUp {
+  #isOver = true;
+
+  constructor(
+    private readonly layer: ServiceLayer,
+    private readonly ports: WarmUpPorts,
+  ) {}
+
+  /** Also true if no warm-up was started. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /**
+   * Starts the warm-up immediately, and returns a function that stops it.
+   * @param rehearsal$ completes when adds and lists have been exercised
+   */
+  begin(rehearsal$: Observable<never> = EMPTY): () => void {
+    this.#isOver = false;
+    const { clock } = this.ports;
+    const within = (timeoutMs: number, step$: Observable<never>): Observable<never> =>
+      defer(() => step$.pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs))).pipe(catchError(() => EMPTY));
+    const pages$ = concat(this.#readLists(), this.#makePages());
+    const steps$ = concat(this.#untilReachable(), within(REHEARSAL_MAX_MS, rehearsal$), within(PAGES_MAX_MS, pages$));
+    const subscription = steps$.subscribe({ complete: () => (this.#isOver = true) });
+    return () => subscription.unsubscribe();
+  }
+
+  #untilReachable(): Observable<never> {
+    return this.#repeatedly(() => of(this.ports.obstacle() === null));
+  }
+
+  #readLists(): Observable<never> {
+    const rows = this.layer.registry.unprotected(rowsDeclaration);
+    return defer(() => rows.rows({ user: USER, limit: PAGE.rows }, this.#context(LIST_TIMEOUT_MS))).pipe(
+      concatMap(({ rows: listed }) => from(listed)),
+      concatMap(({ id }) =>
+        rows.films({ user: USER, row: id, limit: PAGE.columns }, this.#context(LIST_TIMEOUT_MS)).pipe(catchError(() => EMPTY)),
+      ),
+      ignoreElements(),
+      catchError(() => EMPTY),
+    );
+  }
+
+  #makePages(): Observable<never> {
+    return this.#repeatedly(() => {
+      const session = SessionToken.begin(this.ports.sessionMemory);
+      const scope = new RequestScope({ levels: {}, session, settings: DEFAULT_SETTINGS });
+      const services = servicesFor(
+        this.layer,
+        new RequestContext(this.#context(this.ports.home.deadlineMs), scope, this.ports.clock.monotonicMs()),
+      );
+      return this.ports.home.respond(services, { path: { userId: USER }, query: PAGE }).pipe(
+        map((page) => (page as { readonly degraded: readonly unknown[] }).degraded.length === 0),
+        catchError(() => of(false)),
+      );
+    });
+  }
+
+  /** Repeats `attempt` until it emits true, and then completes. */
+  #repeatedly(attempt: () => Observable<boolean>): Observable<never> {
+    return defer(attempt).pipe(
+      expand((isDone) => (isDone ? EMPTY : pause(this.ports.clock, RETRY_MS).pipe(concatMap(attempt)))),
+      filter(Boolean),
+      take(1),
+      ignoreElements(),
+    );
+  }
+
+  #context(timeoutMs: number): CallContext {
+    return serviceContext('warm-up', this.ports.clock.monotonicMs() + timeoutMs, 'read');
+  }
+}

@@ -1,0 +1,201 @@
+/** Tests `client.list`, with and without the offline queue, against a gateway that has no film routes. */
+import { Test } from '@nestjs/testing';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
+import { type ClientOptions, createClient } from '@app/client';
+import { type Conflict, createOfflineClient, type ListChange } from '@app/client/offline';
+import { defineList } from '@app/services';
+import { createTestGateway } from '@app/film-platform/testing/create-test-gateway';
+import { GatewayModule } from '../../../../apps/gateway/src/gateway.module.js';
+import { until } from '../../../../apps/gateway/src/testing/until.js';
+import { ListsModule } from './lists.module.js';
+
+interface Wish {
+  readonly note: string;
+}
+
+const wishlist = defineList('wishlist', { kind: 'set', value: z.object({ note: z.string() }) });
+const pages = defineList('pages', { kind: 'map', value: z.object({ page: z.int() }) });
+const value: Wish = { note: 'signed' };
+const idsOf = (items: readonly { readonly itemId: string }[]): string => items.map(({ itemId }) => itemId).join('');
+
+const shelf = defineList('shelf', { kind: 'set', shared: true });
+
+async function start(accessControl = false) {
+  const groups = new Set(['smith', 'jones']);
+  class Policy {
+    mayAccess = (_who: unknown, _action: unknown, group: string): boolean => groups.has(group);
+  }
+  const imports = [
+    GatewayModule.forRoot({ features: [] }),
+    ListsModule.forFeature(wishlist, pages, { service: shelf, policy: Policy }),
+  ];
+  const app = await createTestGateway(Test.createTestingModule({ imports }), { accessControl });
+  await app.listen(0, '127.0.0.1');
+  const options: ClientOptions = { gateways: [await app.getUrl()], user: 'ann', device: 'phone', token: () => 'ann' };
+  const client = createClient(options);
+  onTestFinished(async () => {
+    client.close();
+    app.getHttpServer().closeAllConnections();
+    await app.close();
+  });
+  return { groups, options, client, wishes: client.list<Wish>('wishlist'), progress: client.list<{ page: number }>('pages') };
+}
+
+describe('client.list', () => {
+  it('writes, reads and follows a set and a map', async () => {
+    const { client, wishes, progress } = await start();
+    const shown = { wishes: '?', page: -1 as number | undefined, changes: [] as unknown[] };
+    wishes.follow(({ items }) => (shown.wishes = idsOf(items)));
+    progress.follow(({ items, changes }) => Object.assign(shown, { page: items[0]?.value?.page, changes }));
+    await until(() => shown.wishes === '' && shown.page === undefined);
+    expect(await wishes.add('a', { value })).toMatchObject({ itemId: 'a', value });
+    expect(await wishes.batch({ add: [{ itemId: 'b', value }], remove: ['x'] })).toMatchObject([
+      { itemId: 'b', result: 'added', entry: { value } },
+      { itemId: 'x', result: 'absent' },
+    ]);
+    await wishes.move('b', 'first');
+    for (const page of [1, 2]) await progress.set('a', { page });
+    await until(() => shown.wishes === 'ba' && shown.page === 2);
+    expect([shown.changes, client.status.following]).toEqual([[{ type: 'added', itemId: 'a' }], 'live']);
+    expect([idsOf(await wishes.all()), await wishes.has('a'), await wishes.get('x')]).toEqual(['ba', true, null]);
+    expect([await wishes.clear(), (await progress.list()).total]).toEqual([2, 1]);
+    for (const name of ['favorites', 'erase', '../x']) expect(() => client.list(name)).toThrow('not the name of a declared list');
+  });
+
+  it('combines calls in order, and fails only the call whose value is invalid', async () => {
+    const { client, wishes } = await start();
+    const methods: string[] = [];
+    client.onStatus((_, activity) => activity && methods.push(activity.request.split(' ')[0]!));
+    await Promise.all(['a', 'b', 'c'].map((item) => wishes.add(item, { value: { note: item } })));
+    expect(methods).toEqual(['PUT', 'POST']);
+    const results = await Promise.allSettled([
+      wishes.remove('a'),
+      // @ts-expect-error A note is a string.
+      wishes.add('d', { value: { note: 7 } }),
+      wishes.add('e', { value }),
+    ]);
+    expect(results).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'REQUEST_INVALID' } }, { value: { value } }]);
+    expect((await wishes.all()).map((entry) => entry.value!.note)).toEqual(['b', 'c', 'signed']);
+  });
+});
+
+describe('the offline queue', () => {
+  function device(options: ClientOptions) {
+    const stored = new Map<string, string>();
+    const conflicts: Conflict<ListChange>[] = [];
+    const network = { isUp: true, lists: new Set<string>() };
+    const open = () => {
+      const client = createOfflineClient<ListChange>({
+        ...options,
+        fetch: (url, init) => {
+          network.lists.add(new URL(url).pathname.split('/').slice(3, 5).join('/'));
+          return network.isUp ? fetch(url, init as RequestInit) : Promise.reject(new TypeError('offline'));
+        },
+        queueStorage: {
+          getItem: (key) => stored.get(key),
+          setItem: (key, text) => stored.set(key, text),
+          removeItem: (key) => stored.delete(key),
+        },
+        onConflict: (conflict) => conflicts.push(conflict),
+      });
+      onTestFinished(() => client.close());
+      return client;
+    };
+    return { stored, conflicts, network, open };
+  }
+
+  it('shows changes offline, and after a restart sends them or holds those that conflict', async () => {
+    const { options, wishes, progress } = await start();
+    const { conflicts, network, open } = device(options);
+    await wishes.add('a', { value });
+    for (const item of ['a', 'b']) await progress.set(item, { page: 1 });
+    const first = open();
+    await Promise.all([first.list('wishlist').all(), first.list('pages').all()]);
+    first.close();
+
+    network.isUp = false;
+    const second = open();
+    await second.list<Wish>('wishlist').add('b', { value, position: 'first' });
+    await second.list('wishlist').remove('a');
+    for (const page of [5, 6]) for (const item of ['a', 'b']) await second.list<object>('pages').set(item, { page });
+    expect(await second.list('wishlist').all()).toMatchObject([{ itemId: 'b', value }]);
+    expect(await second.list('pages').getMany(['a', 'b'])).toMatchObject([{ value: { page: 6 } }, { value: { page: 6 } }]);
+    expect(second.queue.status.changes).toHaveLength(4);
+    second.close();
+
+    await progress.set('b', { page: 9 });
+    network.isUp = true;
+    const third = open();
+    await third.queue.flush();
+    const state = async () => [idsOf(await wishes.all()), (await progress.all()).map((entry) => entry.value!.page)];
+    expect(await state()).toEqual(['b', [6, 9]]);
+    const held = conflicts.filter(({ isApplied }) => !isApplied);
+    expect(held).toMatchObject([
+      { reason: 'changed', change: { list: 'pages', itemId: 'b', value: { page: 6 } }, theirs: { value: { page: 9 } } },
+    ]);
+    await third.queue.resolve(held[0]!, 'mine');
+    await third.queue.flush();
+    expect(await state()).toEqual(['b', [6, 6]]);
+    // The favorites, which this gateway lacks, do not keep the status at `connecting`.
+    await until(() => third.status.following === 'live');
+  });
+
+  it('holds an invalid value and a change to an unknown list, and sends the rest', async () => {
+    const { options, wishes } = await start();
+    const { conflicts, network, open } = device(options);
+    network.isUp = false;
+    const client = open();
+    await client.list('misspelt').add('a');
+    for (const [item, note] of [
+      ['a', 'one'],
+      ['b', 7],
+      ['c', 'two'],
+    ] as const)
+      await client.list<object>('wishlist').add(item, { value: { note } });
+    await until(() => client.queue.status.isDelayed);
+    network.isUp = true;
+    await client.queue.flush();
+    expect(idsOf(await wishes.all())).toBe('ac');
+    expect(conflicts.flatMap(({ code }) => code ?? [])).toEqual(['ROUTE_UNKNOWN', 'REQUEST_INVALID']);
+  });
+
+  it('serves a person and their groups, requests only those lists, and holds the changes of a removed member', async () => {
+    const { groups, options, client } = await start(true);
+    const { conflicts, network, open } = device(options);
+    network.isUp = false;
+    const first = open();
+    await first.list('shelf', { group: 'jones' }).add('j');
+    await first.list('shelf', { group: 'smith' }).add('s');
+    await first.list<Wish>('wishlist').add('w', { value });
+    expect(idsOf(await first.list('shelf', { group: 'smith' }).getMany(['s']))).toBe('s');
+    expect(() => first.list('shelf', { group: undefined! })).toThrow('not a valid group id');
+    first.close();
+
+    groups.delete('jones');
+    network.isUp = true;
+    const second = open();
+    await second.queue.flush();
+    const held = conflicts.filter(({ isApplied }) => !isApplied);
+    expect(held).toMatchObject([{ code: 'ACCESS_DENIED', change: { list: 'shelf', group: 'jones', itemId: 'j' } }]);
+    await expect(second.list('shelf', { group: 'jones' }).all()).rejects.toMatchObject({ status: 403, advice: 'correct' });
+    groups.add('jones');
+    await second.queue.resolve(held[0]!, 'mine');
+    await second.queue.flush();
+    const lists = [client.list('wishlist'), client.list('shelf', { group: 'smith' }), client.list('shelf', { group: 'jones' })];
+    expect((await Promise.all(lists.map((list) => list.all()))).map(idsOf)).toEqual(['w', 's', 'j']);
+    expect([...network.lists].sort()).toEqual(['ann/export', 'ann/wishlist', 'jones/shelf', 'smith/shelf']);
+  });
+
+  it('discards the copy of a list that only an earlier client opened', async () => {
+    const { options, wishes } = await start();
+    const { stored, open } = device(options);
+    await wishes.add('a', { value });
+    const first = open();
+    await first.list('wishlist').all();
+    first.close();
+    expect([...stored.values()].join()).toContain('signed');
+    await open().queue.discard();
+    expect([...stored.values()].join()).not.toContain('signed');
+  });
+});

@@ -1,0 +1,117 @@
+import { type DynamicModule, Module, type ModuleMetadata, type Provider, type Type } from '@nestjs/common';
+import { assert } from '@app/contracts';
+import { clientOf, isListDeclaration, type ListDeclaration, storedList } from '@app/services';
+import type { Clock } from '@app/time';
+import { AccessControl, isOpen } from '../access/access-control.js';
+import { forKnownCallers, SERVES_SHARED_LIST, type SharedListPolicy } from '../access/shared-lists.js';
+import { ProtectedServices } from '../services/protected-services.js';
+import { ServicesModule } from '../services/services.module.js';
+import { StoreConnection } from '../store/store-connection.js';
+import { CLOCK } from '../tokens.js';
+import { CutoverCheck } from './cutover-check.js';
+import { declaredRoutes } from './declared-routes.js';
+import { listController } from './list.controller.js';
+import { yieldToOwnRoutes } from './own-batch-route.js';
+import { TableActivation } from './table-activation.js';
+
+/** A class that extends `clientOf(list)`. */
+type ListClass = Type & { readonly declaration: ListDeclaration };
+
+/** A list for `ListsModule.forFeature`, with its access policy and whether it has REST routes. */
+export interface ListFeature {
+  /** The list's client class. You can pass the declaration instead if no class injects the client. */
+  readonly service: ListClass | ListDeclaration;
+  /** Whether to serve the list at `/v1/users/:userId/NAME`. Default: true. */
+  readonly routes?: boolean;
+  /** Required for a shared list: the singleton provider that decides who may use the list. */
+  readonly policy?: Type<SharedListPolicy>;
+  /** The modules that export the policy. Without them, the policy is created here, and can inject only global providers. */
+  readonly imports?: ModuleMetadata['imports'];
+}
+
+type Feature = ListFeature & { readonly service: ListClass };
+
+/** Holds the controllers of one `forFeature` call. */
+@Module({})
+class ListRoutesModule {}
+
+/** Holds the policy of one shared list. */
+@Module({})
+class ListPolicyModule {}
+
+function policyModule({ service, policy, imports }: Feature): DynamicModule[] {
+  if (policy === undefined) return [];
+  const { name } = service.declaration;
+  const registration: Provider = {
+    provide: Symbol(`the policy of ${name}`),
+    inject: [ProtectedServices, policy, AccessControl],
+    useFactory({ sharedLists }: ProtectedServices, instance: SharedListPolicy, access: AccessControl) {
+      sharedLists.policies.set(name, isOpen(access) ? { mayAccess: () => true } : forKnownCallers(instance));
+    },
+  };
+  const singletonCheck: Provider = {
+    provide: Symbol(`the scope of the policy of ${name}`),
+    inject: [ProtectedServices],
+    useFactory: ({ sharedLists }: ProtectedServices) => ({
+      onModuleInit: () => assert(sharedLists.policies.has(name), `the policy of the list ${name} must not be request-scoped`),
+    }),
+  };
+  const own = imports === undefined ? [policy] : [];
+  return [{ module: ListPolicyModule, imports: imports ?? [], providers: [...own, registration, singletonCheck] }];
+}
+
+function controllerOf({ service, policy }: Feature): Type {
+  const controller = listController(declaredRoutes(service));
+  if (policy !== undefined) Reflect.defineMetadata(SERVES_SHARED_LIST, true, controller);
+  return controller;
+}
+
+/** All `forFeature` calls share this module, so the tables are activated once. */
+@Module({ providers: [TableActivation, CutoverCheck], exports: [TableActivation] })
+class ListTablesModule {}
+
+/** Stores the lists that you declare with `defineList`, and provides their clients and REST routes. */
+@Module({})
+export class ListsModule {
+  /**
+   * Registers lists. Their clients can be injected in every module, so register each list once. Startup fails if a list has the
+   * name of another list or service.
+   */
+  static forFeature(...lists: readonly (ListFeature['service'] | ListFeature)[]): DynamicModule {
+    const features = lists.map(featureOf);
+    const services = features.map(({ service }) =>
+      ServicesModule.forFeature({
+        service,
+        inject: [StoreConnection, CLOCK],
+        useFactory: ({ store, hostList }: StoreConnection, clock: Clock) => {
+          const list = storedList(service.declaration, store, clock) as object;
+          return hostList?.(service.declaration, list) ?? list;
+        },
+      }),
+    );
+    const controllers = features.filter(({ routes }) => routes).map(controllerOf);
+    const routes =
+      controllers.length === 0 ? [] : [{ module: ListRoutesModule, controllers, providers: [yieldToOwnRoutes(controllers)] }];
+    // Activating the tables prevents a rollback of the store nodes, so do it only if a list is registered.
+    const tables = lists.length === 0 ? [] : [ListTablesModule];
+    const registration: Provider = {
+      provide: Symbol('the registration of lists'),
+      inject: [TableActivation],
+      useFactory: (activation: TableActivation) => activation.include(features.map(({ service }) => service.declaration)),
+    };
+    const providers = lists.length === 0 ? [] : [registration];
+    return { module: ListsModule, imports: [...services, ...features.flatMap(policyModule), ...routes, ...tables], providers };
+  }
+}
+
+function featureOf(list: ListFeature['service'] | ListFeature): Feature {
+  const feature: ListFeature = 'service' in list ? list : { service: list };
+  const { service: given, routes = true, policy } = feature;
+  const service = isListDeclaration(given) ? clientOf(given) : given;
+  assert(isListDeclaration(service.declaration), `${service.name} is not a list; declare it with defineList`);
+  const { name, list: options } = service.declaration;
+  if (options.shared === true)
+    assert(policy !== undefined, `the shared list ${name} needs a policy; use ListsModule.forFeature({ service, policy })`);
+  else assert(policy === undefined, `the list ${name} has a policy, so declare it with shared: true`);
+  return { ...feature, service, routes };
+}

@@ -1,0 +1,55 @@
+/** Builds the monitor of a gateway, which derives readiness, problems and log events from the running components. */
+import type { Logger } from 'pino';
+import type { SealSecret } from '@app/list-store';
+import { ProcessMonitor, type ProcessProblem } from '@app/metrics';
+import type { Clock, Random } from '@app/time';
+import { certificateProblem, slowdownFor } from '@app/wire';
+import type { RequestCounters } from '../admin/request-counters.js';
+import type { Admission } from '../http/admission.js';
+import type { ProtectedServices } from '../services/protected-services.js';
+import type { ClusterConnection } from '../store/cluster-connection.js';
+import { gatewayObservations } from './gateway-observations.js';
+import { SecretCheck } from './secret-check.js';
+
+export interface MonitoredGateway {
+  readonly connection: Pick<ClusterConnection, 'engine' | 'wire' | 'connections' | 'tlsState'>;
+  readonly secrets: readonly SealSecret[];
+  readonly agent: { problems(): ProcessProblem[] } | null;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly services: Pick<ProtectedServices, 'statistics'>;
+  readonly admission: Pick<Admission, 'state'>;
+  readonly counters: Pick<RequestCounters, 'routes'>;
+  readonly notReadyReason: () => string | null;
+}
+
+/** Creates the monitor and starts the secret check (secret-check.ts), which runs until the monitor is stopped. */
+export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
+  const { connection, secrets, clock, random, log, services, admission, counters, notReadyReason } = gateway;
+  const { engine: lists, connections } = connection;
+  const { identity } = connection.wire;
+  const store = () => lists.sides[lists.migration?.plan.serving ?? 'old']!.store;
+  const keyIds = (): string[] => secrets.map(({ id }) => id);
+  const secretCheck = new SecretCheck({ gateway: identity.name, keyIds, store, clock, random });
+  const checking = secretCheck.run().subscribe();
+  const problems = (): ProcessProblem[] => {
+    const detail = certificateProblem(connection.tlsState(), identity, clock.wallMs());
+    return [
+      ...(detail === null ? [] : [{ kind: 'certificate', detail }]),
+      ...secretCheck.problems(),
+      ...(gateway.agent?.problems() ?? []),
+    ];
+  };
+  const observations = () =>
+    gatewayObservations({
+      store: lists.state(),
+      connections: connections.connections,
+      serviceCircuits: services.statistics().circuits,
+      admission: admission.state(),
+      routes: counters.routes,
+    });
+  const onStop = (): void => checking.unsubscribe();
+  const slowdown = (): number => slowdownFor(connections.connections.size);
+  return new ProcessMonitor({ notReadyReason, problems, observations, connections, slowdown, onStop }, log, clock);
+}
