@@ -57,7 +57,7 @@ describe.each(HOSTS)('on %s', (kind) => {
 
   it("the device client resumes a long batch of a team's route", async () => {
     const { url, store, fakes } = await start();
-    const client = createClient({ urls: [url], user: 'ann', token: () => 'ann' });
+    const client = createClient({ gateways: [url], user: 'ann', token: () => 'ann' });
     onTestFinished(() => client.close());
     store.loseNextReply(true);
     await client.request('POST', OWN, { body: { add: newItems(300) } });

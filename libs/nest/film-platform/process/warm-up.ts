@@ -22,6 +22,7 @@ import {
   of,
   take,
 } from 'rxjs';
+import type { z } from 'zod';
 import { pause, withDeadline } from '@app/circuit';
 import { type CallContext, serviceContext, type TriptychError } from '@app/contracts';
 import { type SessionMemory, SessionToken } from '@app/list-store';
@@ -47,7 +48,7 @@ const USER = 'warm-up';
 export abstract class WarmUpRoutes {
   /** The module that serves the favorites. */
   abstract readonly favorites: Type;
-  abstract readonly home: Endpoint;
+  abstract readonly home: Endpoint<{ path: z.ZodObject; query: z.ZodObject }>;
 }
 
 export interface WarmUpPorts extends Pick<WarmUpRoutes, 'home'> {
