@@ -12,6 +12,10 @@ import { recorded } from './records.js';
 const INTERNAL: readonly string[] = [
   // Only the node's region code amends a membership. The package exports neither `Membership` nor `ChangeVerdict`.
   '.members.amend(argument 1)().reasonCode: is now required',
+  // The scope of a request is undocumented, and only the request layer handles its retry tokens.
+  '.scope.retried: is gone',
+  '.terms.retries: is gone',
+  '(argument 2).retried: is gone',
 ];
 
 let today: string;

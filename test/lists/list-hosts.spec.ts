@@ -35,6 +35,7 @@ describe.each(HOSTS)('on %s', (kind) => {
     });
     expect((await http.get(`${GENERATED}?cursor=${nextCursor}`)).body.code).toBe('CURSOR_INVALID');
     expect((await http.put(`${GENERATED}/a`).send({ position: 7 }).expect(400)).body.detail).toMatch(/^position: must be/);
+    await http.get(GENERATED).unset('authorization').expect(401);
     await http.post(`${GENERATED}?itemId=a`).send({ clear: true }).expect(400);
   });
 
@@ -60,11 +61,26 @@ describe.each(HOSTS)('on %s', (kind) => {
     const client = createClient({ gateways: [url], user: 'ann', token: () => 'ann' });
     onTestFinished(() => client.close());
     store.loseNextReply(true);
-    await client.request('POST', OWN, { body: { add: newItems(300) } });
+    await client.request('POST', OWN, { body: { add: newItems(300) } }).catch((error) => error.resume());
     expect(fakes.calls('wishes.writeAll').requests).toMatchObject([
       { pending: undefined },
       { pending: { state: expect.anything() } },
     ]);
+  });
+
+  it("a retry that fails at an earlier write keeps its batch's token", async () => {
+    const { http, store } = await start();
+    const attempt = (token: string, first?: string) =>
+      http
+        .post(OWN)
+        .set('retry-token', token)
+        .send({ first, add: newItems(1) });
+    store.loseNextReply(true);
+    const { headers } = await attempt('').expect(503);
+    await http.post(OWN).send({ clear: true }).expect(200);
+    store.loseNextReply(true);
+    await attempt((await attempt(headers['retry-token']!, 'a').expect(503)).headers['retry-token']!, 'a').expect(200);
+    expect((await http.get(OWN)).body.items).toEqual([{ itemId: 'a' }]);
   });
 
   it('the retry of a route that clears a list and then fills it leaves it filled', async () => {

@@ -63,12 +63,14 @@ export function ownController({ name, service, item, write, valueIn }: TestedLis
     @HttpCode(200)
     async change(@Param('owner') user: string, @Body() body: any, @Context() context: RequestContext) {
       const add = body.add?.map((one: any) => (item === 'film' ? one : { item: one.itemId, value: one.value }));
+      if (body.first) await firstValueFrom(this.put(user, body.first, {}, context));
       if (body.clear) await firstValueFrom(this.list.clear({ user }, context));
       if (add) await firstValueFrom(this.list.writeAll({ user, add }, context));
       return {};
     }
 
     @Post(':id/upload')
+    @Operation({ deadlineMs: 1_000 })
     async upload(@Param('owner') user: string, @Param('id') id: string, @Req() request: any, @Context() context: RequestContext) {
       await once((request.raw ?? request).resume(), 'end');
       return firstValueFrom(this.put(user, id, {}, context));

@@ -145,24 +145,24 @@ export function fly(
   };
   let sent = session.forRequest(asked);
   let sessionToken = sent.token;
-  let tokenOfBody: string | undefined;
+  // A team's own route can return tokens for the header and, if a batch's is long, for the body. A space separates the two.
+  let tokenOfBody = (retryToken || '').split(' ')[1];
   cancel = runCall(call, http, clock, {
     request({ gateway, sentMs, patienceMs: timeoutMs }) {
       const headers = { ...asked.headers };
       const now = session.forRequest(asked);
-      const token = call.retryToken;
-      // A team's own route can return the token of a batch. It is too long for a header if only the body had it.
-      const isInBody = token && (isBatch || token === tokenOfBody);
+      const [token] = (call.retryToken || '').split(' ');
+      const inBody = isBatch ? token : tokenOfBody;
       sessionToken = now.token;
       // An earlier attempt of a read may still get a response, so a read keeps the session state of its first attempt.
       if (isWrite) sent = now;
       if (sessionToken) headers['session-token'] = sessionToken;
-      if (token && !isInBody) headers['retry-token'] = token;
+      if (token && !isBatch) headers['retry-token'] = token;
       const levels = isWrite ? consistency : session.levelsOf(asked, consistency);
       if (levels) headers['consistency'] = levels;
       if (isWrite) headers['write-expires'] = String(times.after(gateway, Math.min(timeoutMs, deadlineMs - sentMs)));
       if (prefetch) headers['priority'] = 'u=5';
-      const json = JSON.stringify(isInBody ? { ...(body as object), retryToken: token } : body);
+      const json = JSON.stringify(inBody ? { ...(body as object), retryToken: inBody } : body);
       return { method, path, headers, body: json, redirect };
     },
     answered(attempt, result, verdict) {
@@ -174,8 +174,9 @@ export function fly(
         session.keep(asked, sent, { token, achieved, isUnsure: next !== 'done' && verdict.mayHaveApplied });
         if (next !== 'done') {
           const { retryToken } = Object(parsed(result.body));
-          if (retryToken && (isBatch || result.headers['retry-token']?.includes(retryToken) !== true))
-            call.retryToken = tokenOfBody = retryToken;
+          if (isBatch) call.retryToken = retryToken || call.retryToken;
+          else if (retryToken) tokenOfBody = (result.headers['retry-token'] || '').includes(retryToken) ? '' : retryToken;
+          if (tokenOfBody) call.retryToken = `${(call.retryToken || '').split(' ')[0]} ${tokenOfBody}`;
           if (onToken && call.retryToken) onToken(call.retryToken);
         }
       }

@@ -79,6 +79,7 @@ export function withHttpStatus(error: unknown): unknown {
     statusCode: status,
     code,
     message: status < 500 ? message : title,
+    ...(details['action'] && { action: details['action'] }),
     ...(details['retryToken'] && { retryToken: details['retryToken'] }),
   };
   const fields = { name, message, code, details, applied, breaker, about };

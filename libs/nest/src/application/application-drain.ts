@@ -2,7 +2,6 @@
  * Prepares an existing application for its shutdown, like the first step of a gateway's drain (drain.ts), and ends the streams of
  * its lists. Nest then closes the server, because the application may have long requests that a gateway's timeout would cut.
  */
-import type { Server } from 'node:http';
 import { type BeforeApplicationShutdown, Inject, Injectable, type OnModuleInit } from '@nestjs/common';
 import { HttpAdapterHost } from '@nestjs/core';
 import { Drain } from '../http/drain.js';
@@ -18,17 +17,20 @@ export class ApplicationDrain implements OnModuleInit, BeforeApplicationShutdown
 
   /** Nest awaits the adapter's `beforeClose` before its first shutdown hook, so the last requests can still use every provider. */
   onModuleInit(): void {
-    const adapter = this.adapterHost.httpAdapter as { beforeClose?(): unknown; getHttpServer(): Server | undefined } | null;
-    const noticeMs = this.placement.host?.drainNoticeMs;
+    const adapter = this.adapterHost.httpAdapter as { beforeClose?(): unknown } | null;
     const beforeClose = adapter?.beforeClose?.bind(adapter);
-    if (!adapter || !noticeMs) return;
-    adapter.beforeClose = async () => {
-      if (adapter.getHttpServer()?.listening) await new Promise<void>((over) => this.drain.announce(noticeMs, over));
-      return beforeClose?.();
-    };
+    if (beforeClose) adapter!.beforeClose = () => this.#announce().then(beforeClose);
   }
 
-  beforeApplicationShutdown(): void {
+  /** Early releases of Nest 11 have no `beforeClose`. */
+  async beforeApplicationShutdown(): Promise<void> {
+    await this.#announce();
     this.drain.endStreams();
+  }
+
+  async #announce(): Promise<void> {
+    const noticeMs = this.placement.host?.drainNoticeMs;
+    if (noticeMs && !this.drain.announced && this.adapterHost.httpAdapter?.getHttpServer()?.listening)
+      await new Promise<void>((over) => this.drain.announce(noticeMs, over));
   }
 }

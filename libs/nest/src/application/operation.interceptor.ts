@@ -11,8 +11,9 @@ import {
 } from '@nestjs/common';
 import { catchError, concatMap, defer, from, map, type Observable, throwError } from 'rxjs';
 import { asHttpException } from '@app/circuit/nest';
-import type { TriptychError } from '@app/contracts';
+import { TriptychError } from '@app/contracts';
 import { problemOf } from '@app/http';
+import { NOBODY } from '../access/caller.js';
 import { type CachePolicy, validate } from '../http/caching.js';
 import { routesOf } from '../http/controller-routes.js';
 import { accidentOf } from '../http/destructive-routes.js';
@@ -20,8 +21,10 @@ import { preconditionFailed } from '../http/entity-tags.js';
 import type { Preconditions } from '../http/preconditions.js';
 import type { Refusal } from '../http/refusal.js';
 import { SERVES_LIST } from '../lists/list-routes.js';
+import { methodsWithContext } from '../request/context.decorator.js';
 import { type Exchange, exchangeOf, type PlatformRequest } from '../request/exchange.js';
 import { termsOf } from '../request/operation.js';
+import { contextOf } from '../request/request-contexts.js';
 import type { ReplyHeaders } from '../request/response-head.js';
 
 /** What the responses of Express and Fastify have in common. */
@@ -57,11 +60,16 @@ export class OperationInterceptor implements NestInterceptor {
       if (accident) throw accident;
       if (!exchange.isWrite)
         return cache ? next.handle().pipe(map((body) => tagged(cache, exchange, body, reply))) : next.handle();
-      if (!this.preconditions.applyTo(exchange, this.#patterns.get(controller)?.get(handler) ?? '', request))
-        return next.handle();
-      return from(this.preconditions.evaluate(exchange)).pipe(
-        concatMap((failure) => (failure === null ? next.handle() : throwError(() => exceptionOf(failure)))),
-      );
+      const hasCondition = this.preconditions.applyTo(exchange, this.#patterns.get(controller)?.get(handler) ?? '', request);
+      const hasContext = methodsWithContext(controller).some((name) => controller.prototype[name] === handler);
+      const admit = async (): Promise<void> => {
+        const failure = hasCondition && (await this.preconditions.evaluate(exchange));
+        if (failure) throw exceptionOf(failure);
+        // An upload is admitted later, by `@Context()`.
+        if (hasContext && !exchange.isUploading)
+          await (exchange.admitted = exchange.host.admitWrite!(exchange, contextOf(request)));
+      };
+      return hasCondition || hasContext ? from(admit()).pipe(concatMap(() => next.handle())) : next.handle();
     });
     if (!Reflect.hasMetadata(SERVES_LIST, controller)) return result$;
     return result$.pipe(catchError((error: unknown) => throwError(() => withProblem(error, execution, exchange))));
@@ -80,7 +88,10 @@ const exceptionOf = ({ status, headers, bodyFor }: Refusal): HttpException =>
   new HttpException(String(headers['content-type']).includes('json') ? JSON.parse(bodyFor('')) : bodyFor(''), status);
 
 /** Adds the fields of a gateway's error to Nest's, so that a device can use a list's routes on either. */
-function withProblem(error: unknown, execution: ExecutionContext, { traceId = '' }: Exchange): unknown {
+function withProblem(thrown: unknown, execution: ExecutionContext, { traceId = '', caller }: Exchange): unknown {
+  // After a denial, a device would give up its queued changes instead of signing in again.
+  const isSignedOut = caller.principal === NOBODY && (thrown as TriptychError | null)?.code === 'ACCESS_DENIED';
+  const error = isSignedOut ? new TriptychError('AUTHENTICATION_REQUIRED', 'the caller is not signed in') : thrown;
   const exception = asHttpException(error, execution) as HttpException;
   if (exception !== error)
     Object.assign(exception.getResponse(), problemOf(error as TriptychError, exception.getStatus(), traceId));

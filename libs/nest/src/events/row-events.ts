@@ -140,7 +140,7 @@ export class RowEvents {
         // The stream reports a temporary failure in a way that lets an EventSource reconnect.
         return of<RowFeed<E>>({ ...feed, watch: () => throwError(() => error) });
       }),
-      concatMap((allowed) => (request.socket.destroyed ? of(null) : this.#stream(allowed, context, reply))),
+      concatMap((allowed) => this.#stream(allowed, context, reply)),
     );
   }
 
@@ -151,6 +151,8 @@ export class RowEvents {
   ): Observable<null> {
     const { clock, random } = this;
     const { raw: request, response, caller, traceId } = exchangeOfReply(reply);
+    // After a disconnect during a guard or a policy, nothing would end the stream.
+    if (request.socket.destroyed) return of(null);
     const takeOver = (): OutgoingHttpHeaders => {
       if ('hijack' in reply) reply.hijack();
       // An application's server does not close a connection that becomes idle during its shutdown.

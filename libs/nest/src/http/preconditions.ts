@@ -70,5 +70,10 @@ const hasNextPage = (body: string): boolean =>
 /** The default level of reads may be weaker than that of writes, so the read sets its level explicitly. */
 function headersOfRead(headers: IncomingHttpHeaders, traceId: string | undefined): IncomingHttpHeaders {
   const shared = Object.fromEntries(Object.entries(headers).filter(([name]) => !OF_THE_WRITE.test(name)));
-  return { ...shared, ...(traceId && { 'x-request-id': traceId }), consistency: headers['consistency'] || 'quorum' };
+  return {
+    ...(headers[':authority'] && { host: String(headers[':authority']) }),
+    ...shared,
+    ...(traceId && { 'x-request-id': traceId }),
+    consistency: headers['consistency'] || 'quorum',
+  };
 }

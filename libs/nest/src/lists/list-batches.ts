@@ -1,4 +1,4 @@
-/** Serves the batches and clears of a list. The request's scope handles their retry tokens (retried-batches.ts). */
+/** Serves the batches and clears of a list. The request's scope handles their retry tokens (retried-writes.ts). */
 import { map, type Observable, of } from 'rxjs';
 import { BATCH_ITEMS_MAX } from '@app/contracts';
 import { BATCH_TOKEN_MAX_LENGTH } from '@app/list-store';
@@ -19,7 +19,6 @@ export const BATCH_OPERATION = {
     'A batch is not atomic. If an error has a `retryToken`, repeat the request with that token in the body. The attempts then ' +
     'take effect only once. The URL must not have a trailing slash or a query.',
   headers: [SESSION_TOKEN_HEADER, CONSISTENCY_HEADER],
-  direct: true,
   destructive: true,
   bodyMaxBytes: BATCH_BODY_MAX_BYTES,
   weight: weightOf,

@@ -7,6 +7,7 @@ import { ANSWER_HEADERS } from '../openapi/documented-headers.js';
 import { Context } from '../request/context.decorator.js';
 import { Operation } from '../request/operation.js';
 import type { RequestContext } from '../request/request-context.js';
+import { SchemaPipe } from '../request/schema.pipe.js';
 import { EraseBody, Erasure, UserExport } from './privacy-views.js';
 import { UserData } from './user-data.js';
 
@@ -27,7 +28,10 @@ export class PrivacyController {
     deadlineMs: DEADLINE_MS,
     weight,
   })
-  exportUser(@Param({ schema: UserPath }) { userId }: UserPath, @Context() context: RequestContext): Observable<StreamableFile> {
+  exportUser(
+    @Param(new SchemaPipe(UserPath)) { userId }: UserPath,
+    @Context() context: RequestContext,
+  ): Observable<StreamableFile> {
     const level = context.scope.terms.levels.level === 'ALL' ? 'ALL' : 'QUORUM';
     return this.users.export(userId, context, level).pipe(concatMap(responseOf));
   }
@@ -44,8 +48,8 @@ export class PrivacyController {
     weight,
   })
   eraseUser(
-    @Param({ schema: UserPath }) { userId }: UserPath,
-    @Body({ schema: EraseBody }) _: EraseBody,
+    @Param(new SchemaPipe(UserPath)) { userId }: UserPath,
+    @Body(new SchemaPipe(EraseBody)) _: EraseBody,
     @Context() context: RequestContext,
   ): Observable<Erasure> {
     return this.users.erase(userId, context).pipe(map(erasureView));

@@ -24,7 +24,7 @@ export const Context: () => ParameterDecorator = createParamDecorator(
     if (execution.getType() !== 'http') return context;
     // Parameters are resolved after all interceptors, one of which may have read the body.
     const exchange = exchangeOf(execution.getArgByIndex<IncomingMessage>(0));
-    return (exchange.isWrite && exchange.host.admitWrite?.(exchange, context)) || context;
+    return (exchange.isWrite && (exchange.admitted ??= exchange.host.admitWrite?.(exchange, context))) || context;
   },
   [recordMethod],
 );

@@ -1,6 +1,7 @@
 import { type CallHandler, type ExecutionContext, Inject, Injectable, type NestInterceptor } from '@nestjs/common';
 import type { Observable } from 'rxjs';
 import { withDeadline } from '@app/circuit';
+import type { CallContext } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import { CLOCK } from '../tokens.js';
 import { contextIn } from './request-contexts.js';
@@ -8,26 +9,28 @@ import { contextIn } from './request-contexts.js';
 /** Cancels a request's work at its deadline, and fails the request with DEADLINE_EXCEEDED. */
 @Injectable()
 export class DeadlineInterceptor implements NestInterceptor {
-  readonly #clock: Clock;
-
-  constructor(@Inject(CLOCK) clock: Clock) {
-    // The services have the same deadline. They must time out first, so that a page can still respond without their data, and a
-    // write can still return its retry token.
-    this.#clock = runningLast(clock);
-  }
+  constructor(@Inject(CLOCK) private readonly clock: Clock) {}
 
   intercept(execution: ExecutionContext, next: CallHandler): Observable<unknown> {
-    return next.handle().pipe(withDeadline(this.#clock, contextIn(execution).deadlineMs));
+    const context = contextIn(execution);
+    return next.handle().pipe(withDeadline(runningLast(this.clock, context), context.deadlineMs));
   }
 }
 
-/** Wraps a clock so that its tasks run after all other tasks that are due at the same time. */
-function runningLast(clock: Clock): Clock {
+/**
+ * Wraps a clock so that its tasks run after the request's deadline, which an upload postpones, and after all other tasks that are due
+ * then. The services must time out first, so that a page can respond without their data, and a write can return its retry token.
+ */
+function runningLast(clock: Clock, context: CallContext): Clock {
   return {
     wallMs: () => clock.wallMs(),
     monotonicMs: () => clock.monotonicMs(),
     after(delayMs, task): Cancel {
-      let cancel = clock.after(delayMs, () => (cancel = clock.after(0, task)));
+      const due = (): void => {
+        const leftMs = context.deadlineMs - clock.monotonicMs();
+        cancel = leftMs >= 1 ? clock.after(leftMs, due) : clock.after(0, task);
+      };
+      let cancel = clock.after(delayMs, due);
       return () => cancel();
     },
   };

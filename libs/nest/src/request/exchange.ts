@@ -27,7 +27,7 @@ export interface RequestHost {
 
 export interface RouteTerms {
   /**
-   * Timeout in ms, in (0, 60,000], counted from the request's arrival, after which the response is 504. The `page-time` setting
+   * Timeout in ms, in (0, 60,000], counted from the arrival of the request's body, after which the response is 504. The `page-time` setting
    * scales it, and a client can shorten it with `Deadline-Ms`. By default, service calls have the general request timeout.
    */
   readonly deadlineMs?: number;
@@ -57,6 +57,8 @@ export class Exchange {
   /** Undefined if the route has no `@Operation`. */
   terms: (RouteTerms & { readonly destructive?: true }) | undefined;
   context: RequestContext | undefined;
+  /** The result of `RequestHost.admitWrite`. */
+  admitted: Promise<RequestContext> | undefined;
   /** The start of the deadline. The time that a device needs to send its body does not count, but a wait in this process does. */
   arrivedMs: number;
 
@@ -71,6 +73,8 @@ export class Exchange {
     this.arrivedMs = clock.monotonicMs();
     if (
       this.isWrite &&
+      !raw.complete &&
+      !raw.readableEnded &&
       (Number(raw.headers['content-length']) > 0 || raw.headers['transfer-encoding'] || this.#stream?.endAfterHeaders === false)
     )
       this.#followUpload(clock);

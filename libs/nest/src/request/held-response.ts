@@ -50,6 +50,11 @@ export class HeldResponse {
       const headers = Object.entries(argsOf('writeHead')?.at(-1) ?? {}).filter(([name]) => !/^content-/i.test(name));
       return sendProblem(response, this.#denial, this.traceId, Object.fromEntries(headers));
     }
-    for (const { name, args } of calls) response[name]!(...args);
+    try {
+      for (const { name, args } of calls) response[name]!(...args);
+    } catch (error) {
+      // The route would have received this error, for example for writing two heads.
+      response.destroy(error as Error);
+    }
   }
 }

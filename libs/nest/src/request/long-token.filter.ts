@@ -5,7 +5,7 @@ import { failOutsideHttp } from '@app/circuit/nest';
 import { TriptychError } from '@app/contracts';
 import { exchangeOf } from './exchange.js';
 import { sendProblem } from './response-head.js';
-import { BATCH_HEADER_MAX_LENGTH } from './retry-tokens.js';
+import { BATCH_HEADER_MAX_LENGTH } from './retried-writes.js';
 
 /** Matches an error whose retry token is too long for a header. */
 class WithLongToken {

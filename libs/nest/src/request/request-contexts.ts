@@ -28,7 +28,6 @@ import { HeldResponse } from './held-response.js';
 import { RequestContext } from './request-context.js';
 import { RequestScope } from './request-scope.js';
 import type { ResponseHead } from './response-head.js';
-import { RetryTokens } from './retry-tokens.js';
 
 /**
  * Returns the context that `@Context()` injects, for guards and interceptors that call services.
@@ -63,7 +62,7 @@ export class RequestContexts {
     private readonly levels: AchievedLevels,
   ) {}
 
-  create(exchange: Exchange, { params = {}, body }: PlatformRequest): RequestContext {
+  create(exchange: Exchange, request: PlatformRequest): RequestContext {
     const { raw, terms, trace, caller, isWrite } = exchange;
     const { headers } = raw;
     const settings = this.settings.current;
@@ -76,16 +75,14 @@ export class RequestContexts {
       priority: isWrite && terms?.destructive ? 'write' : priorityOf(raw),
       principal: caller.principal,
     };
-    const sender = { caller, params, headers, body };
-    const retryTokens = new RetryTokens(sender, this.secrets);
+    const sender = { caller, params: request.params ?? {}, headers, request, secrets: this.secrets };
     const scope = new RequestScope({
       levels: levelsOf(headers['consistency']),
       session: this.#sessionOf(sender),
       settings,
       isDirect: terms?.direct === true,
       isPage,
-      retries: () => retryTokens.open().writes,
-      retryTokens,
+      sender,
       owners: () => ownersOf(sender),
       isAbandoned: isWrite ? exchange.isAbandoned : undefined,
       response: terms?.direct ? undefined : new HeldResponse(exchange.response, context.traceId),
@@ -128,12 +125,9 @@ export class RequestContexts {
       this.levels.count(achieved);
       reply.header('consistency-achieved', consistencyAchieved(achieved));
     }
-    if ((scope.retried ?? scope.batches) === undefined || scope.isRetryInvalid) return;
+    if (scope.retried === undefined || scope.isRetryInvalid) return;
     const isInBody = scope.isDirect && reply.getHeader('content-type') === PROBLEM_JSON;
-    const tokens = scope.terms.retryTokens!.header(
-      scope.retried?.toSend(hasFailed),
-      isInBody ? '' : scope.batches?.token(hasFailed),
-    );
+    const tokens = scope.retried.header(hasFailed, !isInBody);
     if (tokens !== '') reply.header('retry-token', tokens);
   }
 }

@@ -15,9 +15,7 @@ import type { CallScope, ConsistencyOptions, ReplyMetadata } from '@app/services
 import type { Settings } from '@app/settings';
 import type { RequestedLevels } from '../http/consistency-header.js';
 import type { HeldResponse } from './held-response.js';
-import { RetriedBatches } from './retried-batches.js';
-import { RetriedWrites } from './retried-writes.js';
-import type { RetryTokens } from './retry-tokens.js';
+import { RetriedWrites, type TokenSender } from './retried-writes.js';
 
 /** The parts of a request that apply to all of its calls. */
 export interface RequestTerms {
@@ -29,13 +27,8 @@ export interface RequestTerms {
   readonly settings: Settings;
   /** See `CallScope.isDirect`. Default: false. */
   readonly isDirect?: boolean;
-  /**
-   * Opens the retry tokens that the client sent. It is called only if the request writes.
-   * @throws RETRY_TOKEN_INVALID
-   */
-  readonly retries?: () => readonly PendingWrite[];
-  /** @internal */
-  readonly retryTokens?: RetryTokens;
+  /** @internal The source of the retry tokens, which are opened only if the request writes. */
+  readonly sender?: TokenSender;
   /** @internal See `CallScope.isPage`. */
   readonly isPage?: boolean;
   /** @internal */
@@ -62,10 +55,8 @@ export class RequestScope implements CallScope {
   isHeavy = false;
   /** Whether a write rejected the client's retry token. */
   isRetryInvalid = false;
-  /** Undefined unless the client sent a retry token for a write, or the outcome of a write is unknown. */
+  /** @internal Undefined unless a write has a retry token or an unknown outcome, or is a batch. */
   retried: RetriedWrites | undefined;
-  /** @internal Undefined unless the request has made a batch or a clear. */
-  batches: RetriedBatches | undefined;
   /** How the cache served this request, by application. Undefined if the cache was not used. */
   cacheStatuses: Map<string, CacheStatus> | undefined;
   /** The merged `seen` of each row. The last reply to arrive may be older than the others. */
@@ -89,7 +80,7 @@ export class RequestScope implements CallScope {
 
   /** @internal */
   resumeBatch<T>(batch: RowKey & BatchItems, write: (pending: PendingBatch | undefined) => Observable<T>): Observable<T> {
-    return (this.batches ??= new RetriedBatches(this.terms.retryTokens, this.isDirect)).resume(batch, write);
+    return this.#retries().resumeBatch(batch, write);
   }
 
   /** The request's level overrides the settings, and the settings override the table's default. */
@@ -105,14 +96,8 @@ export class RequestScope implements CallScope {
     if (this.terms.isAbandoned?.() === true) throw new TriptychError('WRITE_EXPIRED', 'the client has disconnected');
   }
 
-  /** A request with several writes may carry tokens for only some of them. A direct request has one write, which must match. */
   pendingOf(row: RowKey, item: string): PendingWrite | undefined {
-    const sent = this.retried?.sent ?? this.terms.retries?.() ?? [];
-    if (sent.length > 0) this.retried ??= new RetriedWrites(sent);
-    const pending = this.retried?.pendingOf(row, item, this.batches?.hasCleared(row));
-    if (pending === undefined && sent.length > 0 && this.isDirect)
-      throw new TriptychError('RETRY_TOKEN_INVALID', 'the retry token belongs to another user or item');
-    return pending;
+    return (this.terms.sender?.headers['retry-token'] ? this.#retries() : this.retried)?.pendingOf(row, item);
   }
 
   recordReply(action: 'read' | 'write', row: RowKey, { achieved, seen }: ReplyMetadata, item?: string): void {
@@ -128,7 +113,7 @@ export class RequestScope implements CallScope {
   recordFailure(row: RowKey, error: unknown): void {
     const { code, seen, pending } = (error ?? {}) as Partial<WriteFailure>;
     this.isRetryInvalid ||= code === 'RETRY_TOKEN_INVALID';
-    if (pending !== undefined && !isUncertainBatch(error)) (this.retried ??= new RetriedWrites([])).recordUncertain(pending);
+    if (pending !== undefined && !isUncertainBatch(error)) this.#retries().recordUncertain(pending);
     if (seen === undefined) return;
     this.isSessionNeeded = true;
     this.#see(row, seen);
@@ -148,6 +133,10 @@ export class RequestScope implements CallScope {
     const values = (this.#values ??= new Map<object, unknown>());
     if (!values.has(key)) values.set(key, create());
     return values.get(key) as T;
+  }
+
+  #retries(): RetriedWrites {
+    return (this.retried ??= new RetriedWrites(this.terms.sender, this.isDirect));
   }
 
   /** Adds `seen` to the session. An empty value, which comes from a hosted service that does not track sessions, is ignored. */

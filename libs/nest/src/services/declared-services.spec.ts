@@ -323,9 +323,10 @@ describe.each([true, false])('a call on a stored row (direct: %s)', (isDirect) =
   it('keeps the retry token of a write that takes longer than the timeout of the circuit', () => {
     const error = Object.assign(new TriptychError('STORE_WRITE_TIMEOUT', 'too few replicas responded'), { pending });
     fakes.failing('favorites.add', { error, afterMs: 299 });
-    const context = request(ANN, { isDirect, retries: () => [pending] });
+    const context = request(ANN, { isDirect });
+    context.scope.recordFailure(pending, { pending: structuredClone(pending) });
     expect(run(favorites.add({ user: 'ann', ...HEAT }, context)).error).toBe(error);
-    expect(context.scope.retried?.toSend(true)).toEqual([pending]);
+    expect(context.scope.pendingOf(pending, HEAT.film)).toBe(pending);
     expect(fakes.calls('favorites.add').requests).toMatchObject([{ pending }]);
   });
 

@@ -77,10 +77,8 @@ export function inSession(
       }
       sent['seen'] ??= seen;
       if (item !== undefined) sent['pending'] ??= scope.pendingOf(key, item(request));
-      if (itemsOf === undefined || scope.resumeBatch === undefined) return send(sent);
-      return scope.resumeBatch({ ...key, ...itemsOf(request) }, (pending) =>
-        send({ ...sent, pending: sent['pending'] ?? pending }),
-      );
+      if (itemsOf === undefined || scope.resumeBatch === undefined || sent['pending']) return send(sent);
+      return scope.resumeBatch({ ...key, ...itemsOf(request) }, (pending) => send({ ...sent, pending }));
     },
     (reply) => {
       scope.recordReply(action, key!, reply, item?.(request));

@@ -5,8 +5,6 @@ import type { ListReply, ListStore, ListStoreRequest, RowReply } from '@app/list
 import type { Observable } from 'rxjs';
 import type { ConsistencyOptions, LookupReply, PageEnd, PageReply, PageRequest, ReplyMetadata } from '../service.js';
 
-export const consistencyOf = ({ level, fallback, seen }: ConsistencyOptions): ConsistencyOptions => ({ level, fallback, seen });
-
 export const metadataOf = ({ achieved, seen }: RowReply): ReplyMetadata => ({ achieved, seen });
 
 /**
