@@ -17,6 +17,9 @@ const SIZES = {
   /** The larger user count and the fixed request rate of the comparison with PostgreSQL. */
   comparedUsers: [100_000, 100],
   comparedPerSecond: [300, 50],
+  /** The rounds of each case in `duet`, and the workers of its hosts. Halving the error takes four times the rounds. */
+  duetRounds: [20, 2],
+  duetWorkers: [1, 1],
   /** The request rate of `housekeeping`, and the longest time for which it measures each kind of work. */
   housekeepingPerSecond: [150, 30],
   housekeepingSeconds: [15, 1],

@@ -20,6 +20,7 @@ import { catchUp } from './catch-up.js';
 import { comparison } from './comparison/comparison.js';
 import { diskPerFavorite } from './disk-per-favorite.js';
 import { drills } from './drills.js';
+import { duet } from './duet/duet.js';
 import { housekeeping } from './housekeeping/housekeeping.js';
 import { idleHosts, manyNodes } from './idle.js';
 import { largeCatalog } from './large-catalog.js';
@@ -62,7 +63,7 @@ const PARTS: Parts = {
   'cached-lists': cachedLists,
 };
 /** These parts run only if `--only` names them. */
-const ON_REQUEST: Parts = { soak, workers };
+const ON_REQUEST: Parts = { duet, soak, workers };
 
 // This file is dist/apps/bench/run.js.
 const programs = path.dirname(path.dirname(fileURLToPath(import.meta.url)));

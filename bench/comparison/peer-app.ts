@@ -12,6 +12,7 @@ import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { readFilms } from '@app/films';
 import type { Favorite } from './peer-favorites.js';
 import { FAILOVER_TIMEOUTS, postgresFavorites } from './postgres-favorites.js';
+import { homeController } from './postgres-home.js';
 import { redisFavorites } from './redis-favorites.js';
 
 const [database, port, ownAddress = '127.0.0.1', ownPort = '0'] = process.argv.slice(2);
@@ -36,7 +37,7 @@ class FavoritesController {
   }
 }
 
-@Module({ controllers: [FavoritesController] })
+@Module({ controllers: [FavoritesController, ...(database === 'postgres' ? [homeController(Number(port), readFilms())] : [])] })
 class PeerModule {}
 
 // During a failover, logging every failed request would take CPU time from the recovery.

@@ -6,6 +6,9 @@ import { INITIAL, type Workload } from './workload.js';
 const FILL_LISTS_AT_ONCE = 2_000;
 export const TABLE = `CREATE TABLE favorites (
   user_id text, film_id text, added_at timestamptz NOT NULL, zone text, device text, genre text, PRIMARY KEY (user_id, film_id))`;
+const MARK_TABLES = `
+  CREATE TABLE bookmarks (user_id text, film_id text, seconds int, at timestamptz, PRIMARY KEY (user_id, film_id));
+  CREATE TABLE ratings (user_id text, film_id text, stars int, at timestamptz, PRIMARY KEY (user_id, film_id))`;
 const ADD = 'INSERT INTO favorites VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING';
 const LIST = 'SELECT film_id, added_at, zone, device FROM favorites WHERE user_id = $1 ORDER BY added_at LIMIT $2';
 const FILL = 'INSERT INTO favorites (user_id, film_id, added_at, device) SELECT unnest($1::text[]), unnest($2::text[]), $3, $4';
@@ -56,6 +59,7 @@ export async function fillPostgres(port: number, workload: Workload): Promise<vo
   await client.connect();
   try {
     await client.query(TABLE);
+    await client.query(MARK_TABLES);
     const lists = [...workload.lists()];
     for (let first = 0; first < lists.length; first += FILL_LISTS_AT_ONCE) {
       const some = lists.slice(first, first + FILL_LISTS_AT_ONCE);

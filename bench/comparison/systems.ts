@@ -24,8 +24,9 @@ export async function startFilledHosts(
   place: Pick<Bench, 'programs' | 'directory'>,
   name: string,
   workload: Workload,
+  workers = 1,
 ): Promise<FilledServer & Hosts> {
-  const hosts = await startHosts(place, name);
+  const hosts = await startHosts(place, name, workers);
   try {
     const [catalog, lists] = ['films.json', 'lists.csv'].map((file) => path.join(place.directory, file));
     writeFileSync(catalog!, JSON.stringify(workload.films));

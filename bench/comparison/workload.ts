@@ -45,6 +45,10 @@ export class Workload {
     return { method: 'GET', url: `${this.#listUrl(urls, this.#anyOf(users))}?limit=${limit}` };
   }
 
+  home(urls: readonly string[], users: Users): LoadRequest {
+    return { method: 'GET', url: `${this.#random.pick(urls)}/v1/users/user-${this.#anyOf(users)}/home` };
+  }
+
   /** Returns the mixed workload, in which adds and reads alternate. */
   mixed(urls: readonly string[], writers: Users, readers: Users): (index: number) => LoadRequest {
     return (index) => (index % 2 === 0 ? this.add(urls, writers) : this.list(urls, readers));

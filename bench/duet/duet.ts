@@ -1,0 +1,105 @@
+/** Compares the CPU per request of this build with that of PostgreSQL and of `--against`, precisely enough to see a few percent. */
+import { lacks } from '../../test/support/capability.js';
+import type { Bench } from '../bench.js';
+import { whyNoPostgres } from '../comparison/postgres-group.js';
+import { type FilledServer, startFilledHosts, startPostgres } from '../comparison/systems.js';
+import { LIST_LENGTH, Workload } from '../comparison/workload.js';
+import { failuresText, inParallel, type LoadOptions, send } from '../load.js';
+import { type Finding, prose } from '../report.js';
+import { type Costs, inLockstep, mean, type Pace, ratioOf } from './lockstep.js';
+
+const SATURATED: Pace = { atOnce: 48, stepMs: 0 };
+const LOW_RATE: Pace = { atOnce: 2, stepMs: 20 };
+/** With more pages at once, some would be degraded, and therefore cheaper. */
+const PAGES: Pace = { atOnce: 2, stepMs: 0 };
+/** The users whose lists are long enough to be stored item by item. */
+const LONG = { first: 0, count: 10, length: 200 };
+
+interface Case {
+  readonly name: string;
+  readonly pace: Pace;
+  readonly requests: (workload: Workload, urls: readonly string[]) => LoadOptions['next'];
+}
+
+function casesOf({ users, comparedUsers }: Bench['size']): Case[] {
+  const [writers, readers] = [0, users].map((first) => ({ first: LONG.count + first, count: users }));
+  const many = { first: LONG.count + 2 * users, count: comparedUsers };
+  const ofMany: Case['requests'] = (workload, urls) => workload.mixed(urls, many, many);
+  return [
+    { name: prose`Mixed, ${comparedUsers} users`, pace: SATURATED, requests: ofMany },
+    { name: 'The same at 100 per second', pace: LOW_RATE, requests: ofMany },
+    {
+      name: prose`Mixed, ${users} users`,
+      pace: SATURATED,
+      requests: (workload, urls) => workload.mixed(urls, writers!, readers!),
+    },
+    {
+      name: `Home page, ${LIST_LENGTH} favorites`,
+      pace: PAGES,
+      requests: (workload, urls) => () => workload.home(urls, readers!),
+    },
+    { name: `Home page, ${LONG.length} favorites`, pace: PAGES, requests: (workload, urls) => () => workload.home(urls, LONG) },
+  ];
+}
+
+export async function duet(bench: Bench): Promise<Finding | null> {
+  const { against, directory, size, log } = bench;
+  const { duetRounds, duetWorkers, seconds, warmSeconds } = size;
+  const starts: ((workload: Workload) => Promise<FilledServer>)[] = [
+    (workload) => startFilledHosts(bench, 'This build', workload, duetWorkers),
+  ];
+  if (!lacks('postgres', whyNoPostgres())) starts.push((workload) => startPostgres(bench, workload));
+  if (against !== null)
+    starts.push((workload) => startFilledHosts({ programs: against, directory }, 'The other build', workload, duetWorkers));
+  if (starts.length === 1) return null;
+  const systems: { readonly server: FilledServer; readonly workload: Workload }[] = [];
+  const results = new Map<string, Costs[]>();
+  try {
+    for (const start of starts) {
+      const workload = new Workload(LONG.count + 2 * size.users + size.comparedUsers);
+      systems.push({ server: await start(workload), workload });
+      await lengthen(systems.at(-1)!.server, workload);
+    }
+    const warmed = new Set<Pace>([LOW_RATE]);
+    for (const { name, pace, requests } of casesOf(size)) {
+      for (const { server } of systems) await server.loadIntoMemory?.();
+      const sides = systems.map(({ server, workload }) => ({ server, next: requests(workload, server.urls) }));
+      await inLockstep(sides, pace, 1, warmed.has(pace) ? size.settleSeconds : warmSeconds);
+      warmed.add(pace);
+      results.set(name, await inLockstep(sides, pace, duetRounds, seconds));
+      log(rowOf(name, results.get(name)!).join(' | '));
+    }
+  } finally {
+    for (const { server } of systems.toReversed()) await server.stop();
+  }
+  const how = prose`All systems get the same requests at the same time, in ${duetRounds} rounds of ${seconds} s. Ratios have two standard errors.`;
+  const table = [
+    ['', 'CPU, µs', ...systems.slice(1).map(({ server }) => `Relative to ${server.name}`)],
+    ...[...results].map(([name, costs]) => rowOf(name, costs)),
+  ];
+  const failures = systems.map((_, side) => failuresText([...results.values()].flatMap((costs) => costs[side]!.failures)));
+  return {
+    name: 'Cost in lockstep',
+    summary: how,
+    summaryTable: table,
+    how,
+    goals: [],
+    table: [...table, ['Failed requests', ...failures]],
+  };
+}
+
+function rowOf(name: string, [ours, ...others]: readonly Costs[]): (string | number)[] {
+  const ratios = others.map((theirs) => ratioOf(ours!, theirs));
+  return [name, Math.round(mean(ours!.rounds)), ...ratios.map(({ ratio, error }) => `${ratio.toFixed(3)} ± ${error.toFixed(3)}`)];
+}
+
+function lengthen({ urls }: FilledServer, workload: Workload): Promise<void> {
+  return inParallel(
+    LONG.count,
+    (index) => index < LONG.count * (LONG.length - LIST_LENGTH),
+    async (index, agent) => {
+      const { failure } = await send(agent, workload.add(urls, { first: index % LONG.count, count: 1 }));
+      if (failure !== null) throw new Error(`could not fill a long list: ${failure}`);
+    },
+  );
+}

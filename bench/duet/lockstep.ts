@@ -1,0 +1,70 @@
+/**
+ * Loads several systems at the same time, with the same requests, so that the machine's noise hits them alike. They run in lockstep,
+ * because a system that is ahead would batch more and pull further ahead.
+ *
+ * Source: Bulej et al., Duet Benchmarking (ICPE 2020).
+ */
+import { Agent } from 'node:http';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type LoadOptions, send } from '../load.js';
+import { descendantsOf, sumOfCpu } from '../system-counters.js';
+import type { Server } from '../targets.js';
+
+export interface Side {
+  readonly server: Server;
+  readonly next: LoadOptions['next'];
+}
+
+export interface Pace {
+  /** The number of requests that each side gets in one step. */
+  readonly atOnce: number;
+  /** The shortest duration of a step. */
+  readonly stepMs: number;
+}
+
+export interface Costs {
+  /** The CPU time per request of each round, in µs. */
+  readonly rounds: number[];
+  readonly failures: string[];
+}
+
+/** The sides swap places at every step, because the first one finds the CPU's caches and clock in another state. */
+export async function inLockstep(
+  sides: readonly Side[],
+  { atOnce, stepMs }: Pace,
+  rounds: number,
+  seconds: number,
+): Promise<Costs[]> {
+  const agent = new Agent({ keepAlive: true });
+  const costs = sides.map((): Costs => ({ rounds: [], failures: [] }));
+  const order = [...sides.keys()];
+  const ask = async (side: number, index: number): Promise<void> => {
+    const { failure } = await send(agent, sides[side]!.next(index));
+    if (failure !== null) costs[side]!.failures.push(failure);
+  };
+  const pids = sides.map(({ server }) => Object.values(server.pids()).flat());
+  const cpuUs = (): number[] => pids.map((own) => sumOfCpu([...new Set(own.flatMap((pid) => [pid, ...descendantsOf(pid)]))]));
+  let before = cpuUs();
+  for (let round = 0; round < rounds; round++) {
+    let count = 0;
+    for (const endMs = performance.now() + 1_000 * seconds; performance.now() < endMs; count += atOnce) {
+      order.push(order.shift()!);
+      const requests = Array.from({ length: atOnce }, (_, at) => order.map((side) => ask(side, count + at))).flat();
+      await Promise.all(stepMs === 0 ? requests : [...requests, delay(stepMs)]);
+    }
+    const after = cpuUs();
+    costs.forEach((cost, side) => cost.rounds.push((after[side]! - before[side]!) / count));
+    before = after;
+  }
+  agent.destroy();
+  return costs;
+}
+
+export const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value) / values.length;
+
+/** Returns the mean of the rounds' ratios, and twice its standard error. */
+export function ratioOf(ours: Costs, theirs: Costs): { readonly ratio: number; readonly error: number } {
+  const ratios = ours.rounds.map((us, round) => us / theirs.rounds[round]!);
+  const ratio = mean(ratios);
+  return { ratio, error: 2 * Math.sqrt(mean(ratios.map((one) => (one - ratio) ** 2)) / (ratios.length - 1)) };
+}
