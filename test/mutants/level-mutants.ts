@@ -113,7 +113,7 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     name: 'items-taken-before-the-quorum',
     breaks: 'L9: a read returns the items of the state that its quorum agreed on',
     file: 'libs/store/src/node/replication/coordinator.ts',
-    find: 'const readValue = (): (Item | null)[] => request.items.map((item) => this.ports.rows.item(request, item));',
+    find: 'const readValue = (): (Item | null)[] => this.ports.rows.items(key, request.items);',
     replace:
       'const early = request.items.map((item) => this.ports.rows.item(request, item));\n      const readValue = (): (Item | null)[] => early;',
     foundBy: GET_SPEC,

@@ -120,9 +120,11 @@ function rowOf({ row: { id, title }, films, cells }: GridRow, degraded: Degraded
   return { id, title, degraded: films.degraded, cells: cells.map((cell) => cellOf(cell, id, degraded)) };
 }
 
-function cellOf({ filmId, film, bookmark, rating, isFavorite }: GridCell, row: string, degraded: DegradedParts): HomeCell {
-  const parts = { film, bookmark, rating, isFavorite };
-  const names = (Object.keys(parts) as CellPart[]).filter((name) => parts[name].degraded);
+const CELL_PARTS: readonly CellPart[] = ['film', 'bookmark', 'rating', 'isFavorite'];
+
+function cellOf(parts: GridCell, row: string, degraded: DegradedParts): HomeCell {
+  const { filmId, film, bookmark, rating, isFavorite } = parts;
+  const names = CELL_PARTS.filter((name) => parts[name].degraded);
   for (const name of names) degraded.note(name, parts[name], `${row}/${filmId}`);
   return {
     filmId,

@@ -17,7 +17,7 @@
 import { inCallerContext } from '@app/caller-context';
 import { TriptychError, assert, type CallContext, type Priority } from '@app/contracts';
 import { type Cancel, type Clock, emptyAsyncContext } from '@app/time';
-import { Observable, Subscription, defer } from 'rxjs';
+import { defer, map, Observable, type Subscriber, Subscription } from 'rxjs';
 import { assertCounts, isDuration } from '../circuit-policy.js';
 import { Attempt, type AttemptListener } from './attempt.js';
 import { deadlineError } from './with-timeout.js';
@@ -73,67 +73,31 @@ export class Collapser<K extends string | number, V> {
    * without an entry for the key.
    */
   load(key: K, context: CallContext): Observable<V> {
-    return new Observable<V>((subscriber) => {
-      const onValue = (value: V): void => {
-        subscriber.next(value);
-        subscriber.complete();
-      };
-      const caller = { key, context, onValue, onError: (error: unknown) => subscriber.error(error) };
-      const batch = this.#join(caller);
-      subscriber.add(() => batch?.leave(caller));
-    }).pipe(inCallerContext);
+    return this.loadAll([key], context).pipe(map(([value]) => value as V));
   }
 
   /** Emits the values of all keys in order, or fails with the first error. Much cheaper than one `load` per key. */
   loadAll(keys: readonly K[], context: CallContext): Observable<readonly V[]> {
     return new Observable<readonly V[]>((subscriber) => {
-      const values = new Array<V>(keys.length);
-      let awaited = keys.length;
-      const onError = (error: unknown): void => subscriber.error(error);
-      const onValueAt =
-        (at: number) =>
-        (value: V): void => {
-          values[at] = value;
-          awaited--;
-          if (awaited === 0) finish();
-        };
-      const finish = (): void => {
-        subscriber.next(values);
-        subscriber.complete();
-      };
-      if (awaited === 0) return finish();
-      const joined: { readonly batch: Batch<K, V> | null; readonly caller: Caller<K, V> }[] = [];
-      subscriber.add(() => {
-        for (const { batch, caller } of joined) batch?.leave(caller);
-      });
-      for (const [at, key] of keys.entries()) {
-        if (subscriber.closed) return;
-        const caller = { key, context, onValue: onValueAt(at), onError };
-        const batch = this.#join(caller);
-        joined.push({ batch, caller });
-        // The lookup failed while joining, before this caller was registered for teardown.
-        if (subscriber.closed) batch?.leave(caller);
+      const lookup = new Lookup<K, V>(subscriber, context, keys.length);
+      if (keys.length === 0) return lookup.finish();
+      this.#counts.callers += keys.length;
+      const lateMs = this.clock.monotonicMs() - context.deadlineMs;
+      if (lateMs >= 0) throw deadlineError(lateMs);
+      const group = this.groupOf(context);
+      subscriber.add(lookup);
+      for (let at = 0; at < keys.length && !subscriber.closed; at++) {
+        const batch = this.#gathering.get(group) ?? this.#open(group);
+        const caller = { key: keys[at]!, at, lookup, batch };
+        lookup.callers.push(caller);
+        batch.add(caller);
+        if (batch.keyCount >= this.policy.keysMax) batch.send();
       }
     }).pipe(inCallerContext);
   }
 
   statistics(): CollapseStatistics {
     return { ...this.#counts };
-  }
-
-  /** Adds the caller to a batch. If its deadline has passed, fails the caller and returns null. */
-  #join(caller: Caller<K, V>): Batch<K, V> | null {
-    const nowMs = this.clock.monotonicMs();
-    this.#counts.callers++;
-    if (nowMs >= caller.context.deadlineMs) {
-      caller.onError(deadlineError(nowMs - caller.context.deadlineMs));
-      return null;
-    }
-    const group = this.groupOf(caller.context);
-    const batch = this.#gathering.get(group) ?? this.#open(group);
-    batch.add(caller);
-    if (batch.keyCount >= this.policy.keysMax) batch.send();
-    return batch;
   }
 
   #open(group: string): Batch<K, V> {
@@ -154,15 +118,43 @@ export class Collapser<K extends string | number, V> {
   }
 }
 
+/** One key of a lookup. */
 interface Caller<K, V> {
   readonly key: K;
-  readonly context: CallContext;
-  readonly onValue: (value: V) => void;
-  readonly onError: (error: unknown) => void;
+  readonly at: number;
+  readonly lookup: Lookup<K, V>;
+  readonly batch: Batch<K, V>;
+}
+
+class Lookup<K, V> {
+  readonly callers: Caller<K, V>[] = [];
+  readonly #values: V[];
+
+  constructor(
+    readonly subscriber: Subscriber<readonly V[]>,
+    readonly context: CallContext,
+    private awaited: number,
+  ) {
+    this.#values = new Array<V>(awaited);
+  }
+
+  receive(at: number, value: V): void {
+    this.#values[at] = value;
+    if (--this.awaited === 0) this.finish();
+  }
+
+  finish(): void {
+    this.subscriber.next(this.#values);
+    this.subscriber.complete();
+  }
+
+  unsubscribe(): void {
+    if (this.awaited > 0) for (const caller of this.callers) caller.batch.leave(caller);
+  }
 }
 
 class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
-  readonly #waiting = new Map<K, Set<Caller<K, V>>>();
+  readonly #waiting = new Map<K, Caller<K, V>[]>();
   readonly #call = new Subscription();
   #cancelWindow: Cancel | null = null;
   #cancelDeadline: Cancel | null = null;
@@ -180,11 +172,11 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
   }
 
   add(caller: Caller<K, V>): void {
-    const { key, context } = caller;
+    const { key, lookup } = caller;
     const callers = this.#waiting.get(key);
-    if (callers === undefined) this.#waiting.set(key, new Set([caller]));
-    else callers.add(caller);
-    this.#watchDeadline(context.deadlineMs);
+    if (callers === undefined) this.#waiting.set(key, [caller]);
+    else callers.push(caller);
+    this.#watchDeadline(lookup.context.deadlineMs);
   }
 
   sendAfter(windowMs: number): void {
@@ -195,15 +187,15 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
     this.#stopWindow();
     this.closed();
     const keys = [...this.#waiting.keys()];
-    const context = contextOf(this.#callers().map((caller) => caller.context));
+    const context = contextOf(this.#lookups().map((lookup) => lookup.context));
     const entries$ = defer(() => this.batchCall(keys, context));
     emptyAsyncContext().runInAsyncScope(() => new Attempt(this).begin(entries$, this.#call));
   }
 
   onValue(entry: BatchEntry<K, V>): void {
-    for (const caller of this.#take(entry.key)) {
-      if ('error' in entry) caller.onError(entry.error);
-      else caller.onValue(entry.value);
+    for (const { lookup, at } of this.#take(entry.key)) {
+      if ('error' in entry) lookup.subscriber.error(entry.error);
+      else lookup.receive(at, entry.value);
     }
   }
 
@@ -233,7 +225,10 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
 
   leave(caller: Caller<K, V>): void {
     const callers = this.#waiting.get(caller.key);
-    if (callers === undefined || !callers.delete(caller) || callers.size > 0) return;
+    const at = callers?.indexOf(caller) ?? -1;
+    if (at < 0) return;
+    callers!.splice(at, 1);
+    if (callers!.length > 0) return;
     this.#waiting.delete(caller.key);
     this.#endWhenEmpty();
   }
@@ -258,19 +253,18 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
     const nowMs = this.clock.monotonicMs();
     this.#cancelDeadline = null;
     this.#deadlineTimerMs = Infinity;
-    const late: Caller<K, V>[] = [];
-    for (const caller of this.#callers()) {
-      if (caller.context.deadlineMs <= nowMs) late.push(caller);
-      else this.#watchDeadline(caller.context.deadlineMs);
+    for (const lookup of this.#lookups()) {
+      if (lookup.context.deadlineMs > nowMs) continue;
+      lookup.unsubscribe();
+      lookup.subscriber.error(deadlineError(nowMs - lookup.context.deadlineMs));
     }
-    for (const caller of late) {
-      this.leave(caller);
-      caller.onError(deadlineError(nowMs - caller.context.deadlineMs));
-    }
+    for (const { context } of this.#lookups()) this.#watchDeadline(context.deadlineMs);
   }
 
-  #callers(): Caller<K, V>[] {
-    return [...this.#waiting.values()].flatMap((callers) => [...callers]);
+  #lookups(): Lookup<K, V>[] {
+    const lookups = new Set<Lookup<K, V>>();
+    for (const callers of this.#waiting.values()) for (const { lookup } of callers) lookups.add(lookup);
+    return [...lookups];
   }
 
   #stopWindow(): void {

@@ -104,14 +104,15 @@ export class BoundServices implements RequestServices {
     const { registry, lastFilms, catalog } = this.layer;
     return defer(() => {
       this.layer.requireAccess('read', ALL_FILMS, this.context);
-      const invalid = films.find((film) => !ID_PATTERN.test(film));
-      if (invalid !== undefined) throw noId(invalid);
       // Films missing from the catalog are looked up again: they may have been added.
       const inMemory = catalog.fresh;
       const known = films.map((film) =>
         inMemory ? inMemory.film(film) : (lastFilms.recent(film, CATALOG_AGE_MAX_MS)?.value ?? null),
       );
       const asked = films.filter((_, at) => known[at] === null);
+      if (asked.length === 0) return of(known.map(fresh));
+      const invalid = asked.find((film) => !ID_PATTERN.test(film));
+      if (invalid !== undefined) throw noId(invalid);
       return this.lookUp(registry.client(filmsDeclaration).lookup, AT_ONE, asked).pipe(
         tap((found) => found.forEach((film, at) => lastFilms.remember(asked[at]!, film))),
         map((found) => found.map(fresh)),

@@ -123,8 +123,9 @@ export class Coordinator {
   get(request: GetRequest, context: CallContext, call: ClientCall<GetReply>): void {
     const terms = { ...readTermsOf(request, this.ports), isBasis: request.isBasis === true };
     checkItems(request.items);
-    const readValue = (): (Item | null)[] => request.items.map((item) => this.ports.rows.item(request, item));
-    this.#reads.read(call, request, terms, terms.level, context, readValue, (answer) =>
+    const key = namesOf(request);
+    const readValue = (): (Item | null)[] => this.ports.rows.items(key, request.items);
+    this.#reads.read(call, key, terms, terms.level, context, readValue, (answer) =>
       call.answer({ items: answer.value, ...replyOf(this.#basisOf(terms, answer)) }),
     );
   }

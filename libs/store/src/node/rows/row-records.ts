@@ -65,8 +65,11 @@ export class RowRecords {
   }
 
   versions(key: RowKey, item: string): readonly LiveDelta[] {
-    const inline = this.inlineItems(key);
-    if (inline !== null) return inline.versions(item);
+    return this.inlineItems(key)?.versions(item) ?? this.splitVersions(key, item);
+  }
+
+  /** Like `versions`, for a row that is known to have one record per item. */
+  splitVersions(key: RowKey, item: string): readonly LiveDelta[] {
     const bytes = this.engine.get(keysOf(key).item(item));
     return bytes === undefined ? [] : decodeItem(bytes, item);
   }

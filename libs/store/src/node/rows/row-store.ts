@@ -11,17 +11,17 @@
  */
 import { assert, TriptychError, type Item, type ItemChange, type RowKey } from '@app/contracts';
 import type { CausalContext } from '../../core/causality/causal-context.js';
-
 import {
   applyDelta,
+  asItem,
   coversKnowledge,
   knowledgeOfIntact,
   mergeKnowledge,
   mergeVersions,
-  sameKnowledge,
-  showItem,
   type RowKnowledge,
   type RowSnapshot,
+  sameKnowledge,
+  showItem,
   type ShownItem,
   type SiblingRule,
 } from '../../core/row/causal-map.js';
@@ -143,6 +143,15 @@ export class RowStore {
     return this.#readIntact(key, () => this.#records.item(key, item));
   }
 
+  /** Like `item` for each item, but reads a single-record row only once. */
+  items(key: RowKey, items: readonly string[]): (Item | null)[] {
+    const siblings = this.siblingRuleOf(key.table);
+    return this.versionsOfAll(key, items).map((versions) => {
+      const shown = versions.length === 0 ? null : showItem(versions, siblings);
+      return shown && asItem(shown);
+    });
+  }
+
   versions(key: RowKey, item: string): readonly LiveDelta[] {
     return this.#readIntact(key, () => this.#records.versions(key, item));
   }
@@ -151,7 +160,7 @@ export class RowStore {
   versionsOfAll(key: RowKey, items: readonly string[]): (readonly LiveDelta[])[] {
     return this.#readIntact(key, () => {
       const inline = isEmpty(this.header(key)) ? InlineItems.NONE : this.#records.inlineItems(key);
-      return items.map((item) => inline?.versions(item) ?? this.#records.versions(key, item));
+      return items.map((item) => inline?.versions(item) ?? this.#records.splitVersions(key, item));
     });
   }
 
