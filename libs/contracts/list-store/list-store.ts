@@ -33,14 +33,14 @@ export interface ListStoreRequest extends RowRequest {
   readonly fallback?: ConsistencyLevel;
 }
 
-/** An add, move or remove of one item in a row, for `ListStore.write`. */
+/** An add, move, update or remove of one item in a row, for `ListStore.write`. */
 export interface WriteRequest extends ListStoreRequest {
   readonly item: string;
   readonly operation: Operation;
   /**
    * An earlier write by this session to the same item, with an unknown outcome. If the operation is the same, this request
    * retries it, and the two take effect only once. A different add or remove overrides the earlier write, even if that write
-   * arrives later. A move overrides only its position.
+   * arrives later. A move overrides only its position, and an update only the fields that it names.
    */
   readonly pending?: PendingWrite;
   /**
@@ -202,7 +202,7 @@ export interface ItemCount {
 
 export interface ListStore {
   /**
-   * Adds, moves or removes one item. Fails with ITEM_NOT_FOUND (when moving a missing item), NEIGHBOUR_NOT_FOUND, LIST_FULL,
+   * Adds, moves, updates or removes one item. Fails with ITEM_NOT_FOUND (a move or an update), NEIGHBOUR_NOT_FOUND, LIST_FULL,
    * POSITION_EXHAUSTED, STORE_VALUE_TOO_LARGE or STORE_QUORUM_UNAVAILABLE (details: `needed`, `alive`). If the outcome is
    * unknown, fails with STORE_WRITE_UNCERTAIN or DEADLINE_EXCEEDED, as a WriteFailure with `pending`.
    */

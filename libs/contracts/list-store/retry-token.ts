@@ -52,7 +52,7 @@ export function openRetryToken(text: string, principalName: string, secrets: rea
 }
 
 function fieldsOf({ table, row, item, operation, delta, result, basis }: PendingWrite, keyId: string): Uint8Array[] {
-  const value = operation.kind === 'add' ? operation.value : NO_BYTES;
+  const value = valueOf(operation);
   // The result nearly always contains the added value, so avoid storing the value twice.
   const echo = result !== null && Buffer.compare(result.value, value) === 0;
   const writtenAtMs = Buffer.alloc(8);
@@ -75,6 +75,11 @@ function fieldsOf({ table, row, item, operation, delta, result, basis }: Pending
   ];
 }
 
+function valueOf(operation: Operation): Uint8Array {
+  if (operation.kind === 'update') return Buffer.from(JSON.stringify(operation.fields.map(({ name, json }) => [name, json])));
+  return operation.kind === 'add' ? operation.value : NO_BYTES;
+}
+
 function pendingOf(fields: readonly Buffer[]): PendingWrite {
   const [, table, row, item, kind, placement] = fields.map((field) => field.toString('utf8'));
   const [value, delta] = [own(fields[6]), own(fields[7])];
@@ -94,7 +99,9 @@ function operationOf(kind: string | undefined, placement: Placement | undefined,
   if (kind === 'add') return placement === undefined ? { kind, value } : { kind, value, placement };
   if (kind === 'remove') return { kind };
   if (kind === 'move' && placement !== undefined) return { kind, placement };
-  throw invalid();
+  if (kind !== 'update') throw invalid();
+  const fields = JSON.parse(Buffer.from(value).toString()) as [string, string | null][];
+  return { kind, fields: fields.map(([name, json]) => ({ name, json })) };
 }
 
 function resultOf([kind, item, position, value, writtenAtMs]: readonly Buffer[], echo: Uint8Array): Item | null {

@@ -21,6 +21,12 @@ export class UncertainWrite extends TriptychError implements WriteFailure {
 /** Whether two operations on an item are identical, so that one can be treated as a retry of the other. */
 export function sameOperation(a: Operation, b: Operation): boolean {
   if (a.kind === 'remove' || b.kind === 'remove') return a.kind === b.kind;
+  if (a.kind === 'update' && b.kind === 'update')
+    return (
+      a.fields.length === b.fields.length &&
+      a.fields.every((one) => b.fields.some(({ name, json }) => name === one.name && json === one.json))
+    );
+  if (a.kind === 'update' || b.kind === 'update') return false;
   if (a.kind === 'add' && b.kind === 'add')
     return Buffer.compare(a.value, b.value) === 0 && samePlacement(a.placement, b.placement);
   return a.kind === b.kind && samePlacement(a.placement, b.placement);

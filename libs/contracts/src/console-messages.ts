@@ -169,13 +169,13 @@ export interface HeldItem {
 }
 
 export interface HeldVersion {
-  readonly facet: 'cell' | 'place';
+  readonly facet: 'cell' | 'place' | 'update';
   /** `actor:counter`. */
   readonly dot: string;
   /** Write time, as Unix time in ms. */
   readonly atMs: number;
   readonly superseded: readonly string[];
-  /** Null for a `place` facet. */
+  /** Null for a `place` facet. For an `update`, its fields. */
   readonly value: string | null;
 }
 

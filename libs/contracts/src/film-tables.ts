@@ -11,7 +11,7 @@ export const FILM_TABLES = [
   { name: 'ratings', siblings: 'latest', maxItemsPerRow: 10_000 },
   // These two tables hold all declared lists (user-rows.ts).
   { name: 'user-sets', siblings: 'earliest', maxItemsPerRow: 10_000, addedLater: true, activatedByUse: true },
-  { name: 'user-maps', siblings: 'latest', maxItemsPerRow: 10_000, addedLater: true, activatedByUse: true },
+  { name: 'user-maps', siblings: 'latest', maxItemsPerRow: 10_000, addedLater: true, activatedByUse: true, updatable: true },
 ] as const;
 
 /** The only table without rows of users. It holds the catalog, the settings and the gateways' own rows. */

@@ -33,7 +33,7 @@ export interface Item {
   readonly position: string;
   /** The stored value, at most 8 KiB. */
   readonly value: Uint8Array;
-  /** When the value was written, as Unix time in ms on the coordinator's hybrid logical clock. */
+  /** When the value was written or last updated, as Unix time in ms on the coordinator's hybrid logical clock. */
   readonly writtenAtMs: number;
 }
 
@@ -87,7 +87,16 @@ export type Operation =
       readonly placement?: Placement;
     }
   | { readonly kind: 'remove' }
-  | { readonly kind: 'move'; readonly placement: Placement };
+  | { readonly kind: 'move'; readonly placement: Placement }
+  /** Changes one or more distinct fields of an existing item's value. The table must be `updatable`. */
+  | { readonly kind: 'update'; readonly fields: readonly FieldChange[]; readonly placement?: undefined };
+
+/** A top-level field of a value that consists of the byte 1 and a JSON object. */
+export interface FieldChange {
+  readonly name: string;
+  /** The new content as JSON text, or null to delete the field. */
+  readonly json: string | null;
+}
 
 /** PREPARE creates an operation without applying it. It can go to any replica, and be retried until the first COMMIT is sent. */
 export interface PrepareRequest extends RowRequest {
@@ -107,7 +116,7 @@ export interface PrepareRequest extends RowRequest {
 export interface PrepareReply extends RowReply {
   /** Pass this to COMMIT unchanged. Null if there is nothing to change, in which case no COMMIT is needed. */
   readonly delta: Uint8Array | null;
-  /** The item after the add or move, or the existing item if nothing changes. Null for a remove. */
+  /** The item after the write, or the existing item if nothing changes. Null for a remove. */
   readonly item: Item | null;
   /** Records this operation as having an unknown outcome. Send it with COMMIT, whose reply resolves the outcome. */
   readonly seen: Uint8Array;

@@ -58,6 +58,7 @@ export function needsPlaces(
 
 /** @throws TriptychError ITEM_NOT_FOUND, NEIGHBOUR_NOT_FOUND, POSITION_EXHAUSTED, LIST_FULL, STORE_VALUE_TOO_LARGE */
 export function planWrite(item: string, operation: Operation, read: RowCells, inputs: WriteInputs): PlannedWrite {
+  if (operation.kind === 'update') throw new TriptychError('REQUEST_INVALID', 'Cassandra does not support updates of fields');
   const found = read.items.find((stored) => stored.item === item) ?? null;
   const { stamp, places } = inputs;
   const itemCount = places?.length ?? read.head.itemCount;

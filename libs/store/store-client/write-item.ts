@@ -29,7 +29,7 @@ import {
 } from '@app/contracts';
 import { type PendingWrite, sameOperation, type WriteRequest } from '@app/list-store';
 import { decodeDelta, decodeSeen, type Delta, encodeSeen, seenStillAhead } from '@app/store';
-import { type Observable, of, throwError } from 'rxjs';
+import { catchError, type Observable, of, throwError } from 'rxjs';
 import { uncertainFailure } from './attempt-failure.js';
 import type { AttemptsFailed } from './attempt-run.js';
 import { decoded } from './batch-run.js';
@@ -79,19 +79,22 @@ export function writeItem(
         writtenBeforeMs,
       };
       const prepare = () => calls.ask(calls.phases.prepare, payload, until, (value: PrepareReply, node) => ({ value, node }));
-      return deferThen(prepare, ({ value: { delta, item: result, achieved, seen: seenThen, isLimited }, node }) => {
-        if (delta === null) return of({ item: result, achieved, seen: seenThen });
-        if (writtenBeforeMs !== undefined && isLimited !== true) return throwError(() => cannotLimit(node));
-        const prepared: PendingWrite = { table, row, item, operation, delta, result };
-        known = {
-          pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared,
-          seen: seenThen,
-          first: node,
-          isTokenAhead: achieved.tokenAhead,
-          effect: 'write',
-        };
-        return commitDelta(calls, known, terms, until);
-      });
+      return deferThen(
+        operation.kind === 'update' ? () => prepare().pipe(catchError(explainOlderNode)) : prepare,
+        ({ value: { delta, item: result, achieved, seen: seenThen, isLimited }, node }) => {
+          if (delta === null) return of({ item: result, achieved, seen: seenThen });
+          if (writtenBeforeMs !== undefined && isLimited !== true) return throwError(() => cannotLimit(node));
+          const prepared: PendingWrite = { table, row, item, operation, delta, result };
+          known = {
+            pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared,
+            seen: seenThen,
+            first: node,
+            isTokenAhead: achieved.tokenAhead,
+            effect: 'write',
+          };
+          return commitDelta(calls, known, terms, until);
+        },
+      );
     };
     if (known === null) return begin();
     const earlier = known;
@@ -144,6 +147,12 @@ function commitDelta(calls: ReplicaCalls, known: KnownWrite, terms: RowRequest, 
     return uncertainFailure(failed, pending, kept);
   };
   return calls.run(calls.phases.commit, payload, context, { effect, answer, failure }, first);
+}
+
+/** A node of an older release cannot decode an update, and gives no reason code. The caller should retry after the upgrade. */
+function explainOlderNode(cause: unknown): never {
+  if (!(cause instanceof TriptychError) || cause.code !== 'REQUEST_INVALID' || cause.message !== 'malformed message') throw cause;
+  throw new TriptychError('STORE_TABLE_UNKNOWN', 'a store node does not support field updates: upgrade it', {}, { cause });
 }
 
 const cannotLimit = (node: NodeId): TriptychError =>

@@ -16,6 +16,8 @@ export type OptionalPromise =
   | 'continues batches'
   /** As 'overrides by session', if one of the two writes is a batch or a clear. */
   | 'overrides batches by session'
+  /** `write` can update the fields of a value. */
+  | 'updates fields'
   /** A watcher receives changes as they happen. */
   | 'watches'
   /** A watcher that reconnects receives only the changes it missed. */

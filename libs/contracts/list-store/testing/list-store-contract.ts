@@ -15,6 +15,7 @@ import { declaredListsContract } from './declared-lists-contract.js';
 import { getContract } from './get-contract.js';
 import { ListStoreDriver, type ListStoreHarness } from './list-store-driver.js';
 import { setContract } from './set-contract.js';
+import { updateContract } from './update-contract.js';
 import { watchContract } from './watch-contract.js';
 
 export interface ListStoreHarnessOptions {
@@ -438,6 +439,7 @@ export function listStoreContract(
     setContract(clause);
     watchContract(clause);
     declaredListsContract(clause);
+    updateContract(clause);
   });
 }
 

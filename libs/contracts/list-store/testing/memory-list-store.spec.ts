@@ -48,6 +48,7 @@ listStoreContract(
   {
     levelsRefused: { LINEARIZABLE: 'it has no consensus' },
     notKept: {
+      'updates fields': 'it stores whole values',
       'names replicas': 'its driver does not tell',
       'overrides by session': 'it keeps no sessions',
       'overrides batches by session': 'it keeps no sessions',

@@ -7,7 +7,10 @@
  */
 import {
   type AddAllRequest,
+  checkUpdate,
   type CountRequest,
+  DECLARED_LIST_TABLES,
+  type FieldChange,
   FILM_TABLES,
   ITEMS_AT_ONCE_MAX,
   type GetRequest,
@@ -21,6 +24,7 @@ import {
   type RowKey,
   type RowRequest,
   TriptychError,
+  withFields,
 } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import type { ItemResult, LimitedClearRequest, RowEvent, WriteAllRequest } from '../list-store.js';
@@ -30,6 +34,10 @@ interface Row {
   readonly items: Map<string, Item>;
   /** For each item, the number of steps when its value was written. */
   readonly writtenAtStep: Map<string, number>;
+  /** For each item, the add that wrote its value. */
+  readonly adds: Map<string, Delta>;
+  /** For each item, its updates in the order of their ids. */
+  readonly updates: Map<string, Delta[]>;
   /** Ids of deltas that were applied, or superseded before they arrived. */
   readonly known: Set<number>;
   /** The change history: one step per known delta, in arrival order. */
@@ -58,6 +66,8 @@ interface Delta {
   readonly moves: boolean;
   /** Set for a removal in a batch, which does not remove a value that was written after this many steps. */
   readonly upToStep?: number;
+  /** Set for an update, which applies only to the adds whose ids are in `bases`. */
+  readonly update?: { readonly fields: readonly FieldChange[]; readonly bases: readonly number[] };
 }
 
 interface PrepareRequest extends RowRequest {
@@ -108,6 +118,7 @@ export class MemoryRows {
   prepare(request: PrepareRequest): Prepared & { readonly seen: Uint8Array } {
     const prepared = this.#prepare(request);
     if (prepared.delta === null) return { ...prepared, seen: this.seenAfter(request) };
+    if (request.operation.kind === 'update') return { ...prepared, seen: this.seenAfter(request) };
     const { count, pending } = decodeSeen(request.seen);
     return {
       ...prepared,
@@ -121,7 +132,8 @@ export class MemoryRows {
     const supersedes = decodeSeen(request.seen)
       .pending.filter((other) => other.item === item)
       .map(({ id }) => id);
-    if (request.pending !== undefined) supersedes.push(decode(request.pending).id);
+    if (request.pending !== undefined && decode(request.pending).update === undefined)
+      supersedes.push(decode(request.pending).id);
     const common = { id: ++this.#lastId, supersedes, item };
     const replaces = operation.kind === 'add' && REPLACED_BY_ADD.has(request.table);
     if (operation.kind === 'remove') {
@@ -130,8 +142,19 @@ export class MemoryRows {
       if (present === undefined && supersedes.length === 0) return { delta: null, item: null };
       return { delta: encode({ ...common, position: null, valueHex: '', writtenAtMs: 0, moves: false }), item: null };
     }
-    if (present === undefined && operation.kind === 'move')
+    if (operation.kind === 'update' && request.table !== DECLARED_LIST_TABLES.map)
+      throw new TriptychError('REQUEST_INVALID', `table ${request.table} does not support updates`);
+    if (present === undefined && operation.kind !== 'add')
       throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`);
+    if (operation.kind === 'update') {
+      const [{ fields }, add, writtenAtMs] = [operation, row.adds.get(item)!, this.options.wallMs()];
+      checkUpdate(present!.value, fields);
+      const update = { fields, bases: [add.id, ...supersedes] };
+      return {
+        delta: encode({ ...add, ...common, supersedes: [], valueHex: '', writtenAtMs, update }),
+        item: { ...present!, value: withFields(present!.value, fields), writtenAtMs },
+      };
+    }
     if (operation.kind === 'add') {
       if (operation.value.length > VALUE_MAX_BYTES) throw new TriptychError('STORE_VALUE_TOO_LARGE', 'the value is too large');
       if (present === undefined) this.#checkRoom(row.items.size + 1);
@@ -224,11 +247,7 @@ export class MemoryRows {
     learn(delta.id);
     if (delta.position === null) {
       if ((row.writtenAtStep.get(delta.item) ?? 0) <= (delta.upToStep ?? Infinity)) row.items.delete(delta.item);
-    } else if (!delta.moves || row.items.has(delta.item)) {
-      if (!delta.moves) row.writtenAtStep.set(delta.item, row.steps.length);
-      const { item, position, writtenAtMs, valueHex } = delta;
-      row.items.set(item, { item, position, writtenAtMs, value: Uint8Array.from(Buffer.from(valueHex, 'hex')) });
-    }
+    } else write(row, delta, delta.position);
     for (const listener of [...row.listeners]) listener();
   }
 
@@ -325,6 +344,8 @@ export class MemoryRows {
         (found = {
           items: new Map(),
           writtenAtStep: new Map(),
+          adds: new Map(),
+          updates: new Map(),
           known: new Set(),
           steps: [],
           forgottenCount: 0,
@@ -337,6 +358,31 @@ export class MemoryRows {
 
 export const errorOf = ({ code, message, details }: Pick<TriptychError, 'code' | 'message' | 'details'>): TriptychError =>
   new TriptychError(code, message, details);
+
+/** Applies an add, a move or an update. */
+function write(row: Row, delta: Delta, position: string): void {
+  const { item } = delta;
+  const present = row.items.get(item);
+  const isAdd = !delta.moves && delta.update === undefined;
+  if (delta.update)
+    row.updates.set(
+      item,
+      [...(row.updates.get(item) ?? []), delta].sort((a, b) => a.id - b.id),
+    );
+  if (isAdd) {
+    row.writtenAtStep.set(item, row.steps.length);
+    row.adds.set(item, delta);
+  } else if (present === undefined) return;
+  const add = row.adds.get(item)!;
+  const updates = (row.updates.get(item) ?? []).filter(({ update }) => update!.bases.includes(add.id));
+  const written: Uint8Array = Uint8Array.from(Buffer.from(add.valueHex, 'hex'));
+  row.items.set(item, {
+    item,
+    position: delta.update ? present!.position : position,
+    writtenAtMs: (updates.at(-1) ?? add).writtenAtMs,
+    value: updates.reduce((value, { update }) => withFields(value, update!.fields), written),
+  });
+}
 
 function changeOf(item: string, before: Item | null, now: Item | null): ItemChange[] {
   if (now === null) return before === null ? [] : [{ kind: 'removed', item }];

@@ -117,7 +117,11 @@ async function markAndCopy(backup: Backup, run: Run, sinceMs: number | null): Pr
     const { mark, epoch, members, marked, absences } = cluster;
     for (const absence of absences) run.details.warn(`${absence}; skipping this node`);
     const nodes = await copyNodes(backup, run, cluster, sinceMs);
-    const optional = { ...(secret === null && { withoutKeys: true }), ...(everyMs !== null && { everyMs }) };
+    const optional = {
+      ...(secret === null && { withoutKeys: true }),
+      ...(everyMs !== null && { everyMs }),
+      ...(marked.some(({ hasUpdates }) => hasUpdates) && { hasUpdates: true }),
+    };
     await orFail(run.to, () => backup.add({ format: 1, ...settings, ...optional, mark, epoch, members: [...members], nodes }));
     // The nodes export the time of the last backup as a metric. The alert works as long as at least one node records that time.
     await Promise.any(marked.map(({ remote }) => remote.completed(mark))).catch(({ errors }: AggregateError) =>

@@ -64,7 +64,7 @@ export function operationToSend(asked: Operation, pending: Operation): Operation
 }
 
 function intentOf(operation: Operation): unknown {
-  if (operation.kind === 'remove') return [operation.kind];
+  if (operation.kind === 'remove' || operation.kind === 'update') return [operation.kind];
   const { kind, placement = null } = operation;
   return kind === 'add' ? [kind, placement, decodeAddedFrom(operation.value).device] : [kind, placement];
 }

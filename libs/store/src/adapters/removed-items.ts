@@ -6,7 +6,7 @@
 import type { Item, RowKey } from '@app/contracts';
 import { sameDot } from '../core/causality/dot.js';
 import { asItem, hasSeen, showItem } from '../core/row/causal-map.js';
-import { isCell, isPlace, type LiveDelta } from '../core/row/delta.js';
+import { isCell, type LiveDelta } from '../core/row/delta.js';
 import { visitWrittenVersions } from '../node/backup/written-versions.js';
 import { rowId } from '../node/rows/row-records.js';
 import { ArchiveFolder } from './archive-folder.js';
@@ -46,7 +46,9 @@ export class RemovedItems {
     return [...(this.#rows.get(rowId(key))?.versions ?? [])].flatMap(([item, written]) => {
       const versions = [...this.before.versions(key, item), ...written];
       const latest = showItem(versions, 'latest');
-      return latest === null ? [] : [asItem(showItem([latest.cell, ...versions.filter(isPlace)], 'latest')!)];
+      return latest === null
+        ? []
+        : [asItem(showItem([latest.cell, ...versions.filter((version) => !isCell(version))], 'latest')!)];
     });
   }
 

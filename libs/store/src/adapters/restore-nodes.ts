@@ -74,8 +74,11 @@ export async function restoreNodes(options: RestoreOptions): Promise<void> {
     const rows = await RestoredRows.open({ ...merge, storeId, tables, directory: scratch, keeps });
     try {
       await edit?.(rows);
+      const hasUpdates = await rows.hasUpdates();
       const wallMs = systemClock.wallMs();
-      await runToEnd(fillDirectories(rows.records(), { directories, replicasOf, compressor: zstdCompressor, wallMs }));
+      await runToEnd(
+        fillDirectories(rows.records(), { directories, replicasOf, compressor: zstdCompressor, wallMs, hasUpdates }),
+      );
     } finally {
       await rows.close();
     }

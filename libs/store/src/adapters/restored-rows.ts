@@ -87,6 +87,10 @@ export class RestoredRows {
     return new LostWrites(this.knowledge(key), (item) => this.versions(key, item), seen);
   }
 
+  hasUpdates(): Promise<boolean> {
+    return runToEnd(this.copy.hasUpdates());
+  }
+
   /** Changes this copy, but not the backup. */
   edit(edits: Iterable<RowEdit>): Promise<void> {
     return runToEnd(editRows(this.copy, edits, actorIdFrom(systemRandom.bytes(8))));

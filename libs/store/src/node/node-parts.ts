@@ -7,7 +7,7 @@ import { TriptychError } from '@app/contracts';
 import type { CallContext, ListReply, ListRequest, NodeId, RowKey } from '@app/contracts';
 import { TokenBucket, type TokenBucketPolicy } from '@app/time';
 import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
-import { featuresKnown, featuresOnDemand, isTableInUse } from '../core/membership/features.js';
+import { featuresKnown, featuresOnDemand, isTableInUse, UPDATES_FEATURE } from '../core/membership/features.js';
 import { RowHasher } from '../core/row/row-header.js';
 import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
 import type { TableSchema } from '../core/row/table-schema.js';
@@ -359,6 +359,7 @@ export class NodeParts {
       },
       tables,
       requestTable,
+      requestUpdates: this.requestUpdates,
       detector: this.detector,
       storeHints,
       confirmations: this.#confirmations,
@@ -381,6 +382,7 @@ export class NodeParts {
       isDown,
       tables,
       requestTable,
+      requestUpdates: this.requestUpdates,
       tree,
       members: this.members,
       commitShipped: (write, context) =>
@@ -394,7 +396,15 @@ export class NodeParts {
     });
     // A directory that was restored from a backup has rows, but no active features.
     for (const table of waitingTables) if (rowsIn(engine, table).next().done !== true) requestTable(table);
+    if (options.recovery?.hasUpdates === true) this.requestUpdates();
   }
+
+  /** Returns whether field updates are active. If not, starts their activation. */
+  requestUpdates = (): boolean => {
+    if (this.members.membership?.features?.includes(UPDATES_FEATURE) === true) return true;
+    this.members.demandFeatures([UPDATES_FEATURE]);
+    return false;
+  };
 
   hasTable = (table: string): boolean => this.#tables.has(table);
 

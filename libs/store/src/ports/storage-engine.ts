@@ -168,4 +168,6 @@ export interface Recovery {
    * even if their setting has since changed.
    */
   readonly wasPeriodic: boolean;
+  /** True if the directory's format allows field updates. */
+  readonly hasUpdates?: boolean;
 }

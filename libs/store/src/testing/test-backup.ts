@@ -213,8 +213,11 @@ export function restoreInto(into: TestCluster, chains: readonly MemoryChain[], e
   });
   const replicasOf = ({ table, row }: RowKey) => into.ring.replicas(tokenOf(table, row));
   const wallMs = clock.wallMs();
-  for (const _ of fillDirectories(copy.records(), { directories, replicasOf, compressor: zstdCompressor, wallMs }))
-    clock.advance(1);
+  function* fill(): Generator<unknown> {
+    const hasUpdates = yield* copy.hasUpdates();
+    yield* fillDirectories(copy.records(), { directories, replicasOf, compressor: zstdCompressor, wallMs, hasUpdates });
+  }
+  for (const _ of fill()) clock.advance(1);
   let open = directories.length;
   for (const { disk } of directories) disk.close(() => open--);
   clock.runUntil(() => open === 0, 60_000);

@@ -62,6 +62,8 @@ export interface BackupStanding {
 
 /** A node's response to a mark. */
 export interface MarkAnswer extends BackupStanding {
+  /** Set if the cluster has activated field updates. */
+  readonly hasUpdates?: true;
   /** File name of the segment that contains the mark. */
   readonly segment: string;
   /** Identifies the data directory. It changes when the disk is lost or replaced, and the log then starts from scratch. */

@@ -12,12 +12,12 @@ import { isCell, type Delta } from '../row/delta.js';
 import { CausalContext } from './causal-context.js';
 import { sameDot, type ActorId } from './dot.js';
 import { seenAfterPrepare, withRecentAdds, type PendingDot, type SeenRow } from './seen-row.js';
+import { ANY_ITEM } from './seen-updates.js';
 
 /** Leaves room in the session token for the marker and a context of about eight actors. */
 const PENDING_MAX_BYTES = 600;
 /** Encoded size of a pending dot without the characters of its item's name. */
 const DOT_BYTES = 11;
-const ANY_ITEM = '*';
 
 /** A read does not advance the clock, so a clear can have the same basis as the batch before it. */
 const MARKER_ACTORS = { batch: '0'.repeat(16) as ActorId, clear: '1'.padStart(16, '0') as ActorId };

@@ -16,7 +16,8 @@ import { ByteWriter } from '../codec/byte-writer.js';
 import { hasSeen, type RowKnowledge } from '../row/causal-map.js';
 import { decodeDot, encodeDot, isCell, type Delta } from '../row/delta.js';
 import { CausalContext } from './causal-context.js';
-import { sameDot, type Dot } from './dot.js';
+import { sameDot } from './dot.js';
+import { withoutPendingUpdate, withPendingUpdate, type PendingDot } from './seen-updates.js';
 
 export interface SeenRow {
   readonly context: CausalContext;
@@ -47,10 +48,7 @@ export interface SeenRow {
   readonly recent?: readonly PendingDot[] | undefined;
 }
 
-export interface PendingDot {
-  readonly item: string;
-  readonly dot: Dot;
-}
+export type { PendingDot };
 
 export const NOTHING_SEEN: SeenRow = {
   context: CausalContext.EMPTY,
@@ -98,7 +96,7 @@ export function seenAfterWrite(seen: SeenRow, delta: Delta, isOnQuorum: boolean,
     context: seen.context.with(dot),
     isOnQuorum: seen.isOnQuorum && isOnQuorum,
     hlc,
-    pending,
+    pending: delta.version?.facet === 'update' ? withoutPendingUpdate(pending, delta.hlc) : pending,
   };
 }
 
@@ -120,6 +118,7 @@ function lastAdds(earlier: readonly PendingDot[], later: readonly PendingDot[]):
 }
 
 export function seenAfterPrepare(seen: SeenRow, { item, dot, hlc, supersedes, version }: Delta): SeenRow {
+  if (version?.facet === 'update') return { ...seen, pending: withPendingUpdate(seen.pending, hlc) };
   const replaced = version?.facet === 'cell' ? supersedes.filter((other) => !(seen.isOnQuorum && seen.context.has(other))) : [];
   const dots = [...replaced, dot];
   const pending = seen.pending.filter((other) => !dots.some((named) => sameDot(named, other.dot)));

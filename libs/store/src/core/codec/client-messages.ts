@@ -317,6 +317,7 @@ function readNames(reader: ByteReader): string[] {
 const ADD = 0;
 const REMOVE = 1;
 const MOVE = 2;
+const UPDATE = 3;
 
 function writeOperation(writer: ByteWriter, operation: Operation): void {
   switch (operation.kind) {
@@ -329,6 +330,12 @@ function writeOperation(writer: ByteWriter, operation: Operation): void {
     case 'move':
       writer.u8(MOVE);
       return writePlacement(writer, operation.placement);
+    case 'update':
+      writer.u8(UPDATE);
+      return writer.list(operation.fields, ({ name, json }) => {
+        writer.string(name);
+        writer.string(json ?? '');
+      });
     default:
       throw new TriptychError('REQUEST_INVALID', `unknown operation ${String((operation satisfies never as Operation).kind)}`);
   }
@@ -341,6 +348,8 @@ function readOperation(reader: ByteReader): Operation {
       Extract<Operation, { kind: 'add' }>
     >;
   if (kind === REMOVE) return { kind: 'remove' } satisfies AllFields<Extract<Operation, { kind: 'remove' }>>;
+  if (kind === UPDATE)
+    return { kind: 'update', fields: reader.list(() => ({ name: reader.string(), json: reader.string() || null })) };
   const placement = readPlacement(reader);
   if (kind !== MOVE || placement === undefined) throw reader.corrupt('unknown operation');
   return { kind: 'move', placement } satisfies AllFields<Extract<Operation, { kind: 'move' }>>;

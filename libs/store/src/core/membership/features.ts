@@ -13,6 +13,9 @@ export const REGIONS_FEATURE = 'regions';
 /** Activated only by the first change that gives a host several workers (hosts.ts). */
 export const WORKERS_FEATURE = 'workers';
 
+/** Activated only by the first update of a field (field-updates.ts). A node supports it if it has an `updatable` table. */
+export const UPDATES_FEATURE = 'field updates';
+
 /** Features of the store itself. Once a name has been released, its meaning must never change. */
 export const OWN_FEATURES: readonly string[] = [REGIONS_FEATURE, WORKERS_FEATURE];
 
@@ -20,6 +23,7 @@ interface TableNames {
   readonly name: string;
   readonly addedLater?: boolean;
   readonly activatedByUse?: boolean;
+  readonly updatable?: boolean;
 }
 
 export const tableFeature = (table: string): string => `table ${table}`;
@@ -28,6 +32,7 @@ export const tableFeature = (table: string): string => `table ${table}`;
 export function featuresKnown(tables: readonly TableNames[]): readonly string[] {
   return [
     ...OWN_FEATURES,
+    ...(tables.some(({ updatable }) => updatable === true) ? [UPDATES_FEATURE] : []),
     ...tables.filter(({ addedLater }) => addedLater === true).map(({ name }) => tableFeature(name)),
   ].sort();
 }

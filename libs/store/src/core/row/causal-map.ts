@@ -8,11 +8,12 @@
  * Sources: Bieniusa et al., An optimized conflict-free replicated set (2012); Almeida et al., Delta state replicated data types
  * (2016); Brown et al., Big(ger) sets (2016), for storing the row in parts.
  */
-import type { Item } from '@app/contracts';
+import { withFields, type Item } from '@app/contracts';
 import { CausalContext } from '../causality/causal-context.js';
-import { compareDots, sameDot, type Dot } from '../causality/dot.js';
+import { sameDot, type Dot } from '../causality/dot.js';
 import { physicalMs } from '../causality/hybrid-logical-clock.js';
-import { isCell, isPlace, type CellDelta, type Delta, type LiveDelta } from './delta.js';
+import { isCell, isPlace, isUpdate, type CellDelta, type Delta, type LiveDelta, type PlaceDelta } from './delta.js';
+import { fieldsOn, isLater, withoutOrphans } from './field-updates.js';
 
 export interface RowKnowledge {
   readonly context: CausalContext;
@@ -39,7 +40,8 @@ export function applyDelta(row: RowKnowledge, versions: readonly LiveDelta[], de
   for (const dot of delta.supersedes) if (!row.context.has(dot)) voided = voided.with(dot);
   const kept = versions.filter((version) => !delta.supersedes.some((dot) => sameDot(dot, version.dot)));
   if (delta.version !== null && !voided.has(delta.dot)) kept.push(delta as LiveDelta);
-  return { knowledge: { context: row.context.with(delta.dot), voided: voided.without(delta.dot) }, versions: kept };
+  const knowledge = { context: row.context.with(delta.dot), voided: voided.without(delta.dot) };
+  return { knowledge, versions: kept.some(isUpdate) ? withoutOrphans(kept, (dot) => hasSeen(knowledge, dot)) : kept };
 }
 
 /**
@@ -81,7 +83,8 @@ export function mergeVersions(
 ): readonly LiveDelta[] {
   const kept = held.filter((version) => !hasSeen(snapshot, version.dot) || snapshot.live.has(version.dot));
   const news = arriving.filter((version) => !hasSeen(mine, version.dot));
-  return kept.length === held.length && news.length === 0 ? held : [...kept, ...news];
+  const merged = withoutOrphans([...kept, ...news], (dot) => hasSeen(mine, dot) || hasSeen(snapshot, dot));
+  return merged.length === held.length && news.length === 0 ? held : merged;
 }
 
 /** Returns the knowledge that a damaged row can still claim, based on its intact versions (F8). */
@@ -97,11 +100,14 @@ export type SiblingRule = 'earliest' | 'latest';
 export interface ShownItem {
   readonly cell: CellDelta;
   readonly position: string;
+  /** The cell's value and timestamp, with its updates applied. */
+  readonly value: Uint8Array;
+  readonly hlc: number;
 }
 
 /**
- * Returns the item as readers see it, or null if it has no live cell. The value comes from the winning cell. The position comes
- * from the latest move that is based on a live cell, or from the winning cell if there is no such move.
+ * Returns the item as readers see it, or null if it has no live cell. The value comes from the winning cell and its updates. The
+ * position comes from the latest move that is based on a live cell, or from the winning cell if there is no such move.
  */
 export function showItem(versions: readonly LiveDelta[], siblings: SiblingRule): ShownItem | null {
   let cell: CellDelta | null = null;
@@ -110,20 +116,26 @@ export function showItem(versions: readonly LiveDelta[], siblings: SiblingRule):
     if (cell === null || (siblings === 'latest') === isLater(version, cell)) cell = version;
   }
   if (cell === null) return null;
-  let place: LiveDelta | null = null;
+  let place: PlaceDelta | null = null;
   for (const version of versions) {
     if (!isPlace(version)) continue;
     const isBased = version.version.bases.some((base) => versions.some((other) => isCell(other) && sameDot(other.dot, base)));
     if (isBased && (place === null || isLater(version, place))) place = version;
   }
-  return { cell, position: (place ?? cell).version.position };
+  const { position } = (place ?? cell).version;
+  const fields = versions.length > 1 && versions.some(isUpdate) ? fieldsOn(cell.dot, versions) : null;
+  if (fields === null || fields.length === 0) return { cell, position, value: cell.version.value, hlc: cell.hlc };
+  const hlc = fields.reduce((latest, field) => Math.max(latest, field.hlc), cell.hlc);
+  return { cell, position, value: withFields(cell.version.value, fields), hlc };
 }
 
 export const asItem = (shown: ShownItem): Item => ({
   item: shown.cell.item,
   position: shown.position,
-  value: shown.cell.version.value,
-  writtenAtMs: physicalMs(shown.cell.hlc),
+  value: shown.value,
+  writtenAtMs: physicalMs(shown.hlc),
 });
 
-const isLater = (a: Delta, b: Delta): boolean => a.hlc > b.hlc || (a.hlc === b.hlc && compareDots(a.dot, b.dot) > 0);
+/** Whether two states of an item show the same cell with the same updates. */
+export const sameValue = (a: ShownItem, b: ShownItem): boolean =>
+  sameDot(a.cell.dot, b.cell.dot) && a.hlc === b.hlc && Buffer.compare(a.value, b.value) === 0;

@@ -3,9 +3,10 @@
  * or how often they apply deltas. A live version is stored as its whole delta, including the dots that it supersedes. Without
  * those dots, an older version could reappear beside the live one (row model, F7).
  *
- * An item has two parts, called facets. Its **cell** holds the value, and alone determines whether the item is in the row. Its
- * **place** is its position in the list (F13).
+ * An item has three parts, called facets. Its **cell** holds the value, and alone determines whether the item is in the row. Its
+ * **place** is its position in the list (F13). Its **update** holds the fields that have changed since the cell was written (F26).
  */
+import type { FieldChange } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import type { ActorId, Dot } from '../causality/dot.js';
@@ -15,13 +16,13 @@ export interface Delta {
   readonly dot: Dot;
   /** Hybrid logical clock timestamp. It resolves concurrent values, but never determines whether an item is in the row. */
   readonly hlc: number;
-  /** The dots of the versions that this operation replaces. They belong to the same item, and may be cells or places. */
+  /** The dots of the versions that this operation replaces. They belong to the same item. */
   readonly supersedes: readonly Dot[];
   /** Null for a removal. */
   readonly version: Version | null;
 }
 
-export type Version = CellVersion | PlaceVersion;
+export type Version = CellVersion | PlaceVersion | UpdateVersion;
 
 export interface CellVersion {
   readonly facet: 'cell';
@@ -37,17 +38,35 @@ export interface PlaceVersion {
   readonly bases: readonly Dot[];
 }
 
+export interface UpdateVersion {
+  readonly facet: 'update';
+  readonly fields: readonly Field[];
+}
+
+/** `dot` and `hlc` are those of the update that changed the field. */
+export interface Field extends FieldChange {
+  readonly dot: Dot;
+  readonly hlc: number;
+  /** The cell that the update observed, followed by any pending writes that the field also applies to. */
+  readonly bases: readonly Dot[];
+}
+
 export type CellDelta = Delta & { readonly version: CellVersion };
 export type PlaceDelta = Delta & { readonly version: PlaceVersion };
-export type LiveDelta = CellDelta | PlaceDelta;
+export type UpdateDelta = Delta & { readonly version: UpdateVersion };
+export type LiveDelta = CellDelta | PlaceDelta | UpdateDelta;
 
 export const isCell = (delta: Delta): delta is CellDelta => delta.version?.facet === 'cell';
 export const isPlace = (delta: Delta): delta is PlaceDelta => delta.version?.facet === 'place';
+export const isUpdate = (delta: Delta): delta is UpdateDelta => delta.version?.facet === 'update';
 
 export const DELTA_FORMAT = 1;
 const REMOVAL = 0;
 export const CELL = 1;
 export const PLACE = 2;
+/** Written only once the cluster has activated UPDATES_FEATURE. */
+export const UPDATE = 3;
+const KINDS = { cell: CELL, place: PLACE, update: UPDATE };
 
 /**
  * A delta that keeps the bytes from which it was decoded. The encoding is canonical, so these bytes can be reused instead of
@@ -72,7 +91,7 @@ class DecodedDelta implements Delta {
   }
 }
 
-/** Layout: format, kind, item, dot, hlc, superseded dots; then position and value (cell) or position and bases (place). */
+/** Layout: format, kind, item, dot, hlc, superseded dots; then position and value (cell), position and bases (place), or fields. */
 export function encodeDelta(delta: Delta, into?: ByteWriter): Uint8Array {
   const known = DecodedDelta.bytesOf(delta);
   if (known !== undefined && into === undefined) return known;
@@ -82,12 +101,13 @@ export function encodeDelta(delta: Delta, into?: ByteWriter): Uint8Array {
     return writer.finish();
   }
   writer.u8(DELTA_FORMAT);
-  writer.u8(delta.version === null ? REMOVAL : delta.version.facet === 'cell' ? CELL : PLACE);
+  writer.u8(delta.version === null ? REMOVAL : KINDS[delta.version.facet]);
   writer.string(delta.item);
   encodeDot(delta.dot, writer);
   writer.varint(delta.hlc);
   encodeDots(delta.supersedes, writer);
-  if (delta.version !== null) {
+  if (delta.version?.facet === 'update') encodeFields(delta.version.fields, writer);
+  else if (delta.version !== null) {
     writer.string(delta.version.position);
     if (delta.version.facet === 'cell') writer.bytes(delta.version.value);
     else encodeDots(delta.version.bases, writer);
@@ -100,13 +120,14 @@ export function decodeDelta(bytes: Uint8Array): Delta {
   const reader = new ByteReader(bytes);
   reader.format('delta', DELTA_FORMAT);
   const kind = reader.u8();
-  if (kind > PLACE) throw reader.corrupt(`unknown delta kind ${kind}`);
+  if (kind > UPDATE) throw reader.corrupt(`unknown delta kind ${kind}`);
   const item = reader.string();
   const dot = decodeDot(reader);
   const hlc = reader.varint();
   const supersedes = decodeDots(reader);
   let version: Version | null = null;
-  if (kind !== REMOVAL) {
+  if (kind === UPDATE) version = { facet: 'update', fields: decodeFields(reader) };
+  else if (kind !== REMOVAL) {
     const position = reader.string();
     version =
       kind === CELL
@@ -115,6 +136,28 @@ export function decodeDelta(bytes: Uint8Array): Delta {
   }
   reader.end();
   return new DecodedDelta(item, dot, hlc, supersedes, version, bytes);
+}
+
+/** A deleted field has an empty text, which is not valid JSON. */
+export function encodeFields(fields: readonly Field[], writer: ByteWriter): void {
+  writer.list(fields, ({ name, json, dot, hlc, bases }) => {
+    writer.string(name);
+    writer.string(json ?? '');
+    encodeDot(dot, writer);
+    writer.varint(hlc);
+    encodeDots(bases, writer);
+  });
+}
+
+export function decodeFields(reader: ByteReader): Field[] {
+  const fields = reader.list(() => {
+    const [name, json, dot, hlc] = [reader.string(), reader.string() || null, decodeDot(reader), reader.varint()];
+    const bases = decodeDots(reader);
+    if (bases.length === 0) throw reader.corrupt('a field is not based on a cell');
+    return { name, json, dot, hlc, bases };
+  });
+  if (fields.length === 0) throw reader.corrupt('an update has no field');
+  return fields;
 }
 
 export function encodeDot(dot: Dot, writer: ByteWriter): void {

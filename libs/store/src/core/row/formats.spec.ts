@@ -9,6 +9,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CausalContext } from '../causality/causal-context.js';
 import type { ActorId, Dot } from '../causality/dot.js';
+import { showItem } from './causal-map.js';
 import { decodeDelta, encodeDelta, type Delta, type LiveDelta } from './delta.js';
 import { InlineItems } from './inline-items.js';
 import { decodeItem, decodeOrderEntry, encodeItem, encodeOrderEntry } from './item-record.js';
@@ -57,10 +58,13 @@ const header: RowHeader = {
 const live = [add, move] as LiveDelta[];
 
 /** Everything that is encoded, by name. */
+const field = { name: 'count', json: '2', dot: dot(A, 9), hlc: add.hlc + 1, bases: [add.dot] };
+const update: LiveDelta = { ...move, version: { facet: 'update', fields: [field, { ...field, name: 'note', json: null }] } };
+
 const written = (): Record<string, string> => {
   const hasher = new RowHasher(new Uint8Array(16).fill(1));
   const keys = new RowKeys('favorites', 'ann');
-  const shown = { cell: live[0]!, position: 'H2' } as never;
+  const shown = showItem(live, 'latest')!;
   const snapshot = {
     base: { context: CausalContext.EMPTY, voided },
     context,
@@ -72,6 +76,8 @@ const written = (): Record<string, string> => {
     'delta of an add': encodeDelta(add),
     'delta of a move': encodeDelta(move),
     'delta of a removal': encodeDelta(removal),
+    'delta of an update': encodeDelta(update),
+    'item record with an update': encodeItem([update]),
     'item record': encodeItem(live),
     'order entry': encodeOrderEntry(shown),
     'row header': encodeHeader(header),
@@ -103,9 +109,9 @@ describe('[T4] formats', () => {
   });
 
   it('decode to what was encoded', () => {
-    for (const delta of [add, move, removal]) expect(decodeDelta(encodeDelta(delta))).toEqual(delta);
+    for (const delta of [add, move, removal, update]) expect(decodeDelta(encodeDelta(delta))).toEqual(delta);
     expect(decodeItem(encodeItem(live), 'inception-2010')).toEqual(live);
-    expect(decodeOrderEntry(encodeOrderEntry({ cell: live[0]!, position: 'x' } as never))).toMatchObject({ hlc: add.hlc });
+    expect(decodeOrderEntry(encodeOrderEntry(showItem(live, 'latest')!))).toMatchObject({ hlc: add.hlc });
     const read = decodeHeader(encodeHeader(header));
     expect([read.itemCount, read.isDamaged, read.context.equals(context), read.voided.equals(voided)]).toEqual([
       12,
@@ -134,7 +140,7 @@ describe('[T4] formats', () => {
     const last = lastPosition(add.hlc, add.dot);
     const [short, long] = [at(last), at(firstPosition(add.hlc, add.dot))].map((delta) => encodeItem([delta]));
     expect(long!.length - short!.length).toBe(1 + last.length);
-    expect([short!, long!].map((bytes) => decodeItem(bytes, add.item)[0]!.version.position)).toEqual([
+    expect([short!, long!].map((bytes) => showItem(decodeItem(bytes, add.item), 'latest')!.position)).toEqual([
       last,
       firstPosition(add.hlc, add.dot),
     ]);
@@ -143,6 +149,7 @@ describe('[T4] formats', () => {
   it('refuse every truncation and every other format version', () => {
     const decoders = [
       [encodeDelta(add), decodeDelta],
+      [encodeDelta(update), decodeDelta],
       [encodeItem(live), (bytes: Uint8Array) => decodeItem(bytes, 'inception-2010')],
       [encodeHeader(header), decodeHeader],
       [encodeHeader({ ...header, isInline: true }, InlineItems.NONE.bytes), decodeHeader],

@@ -16,6 +16,8 @@ function anyItems(random: SeededRandom): InlineItems {
     const [dot, hlc] = [anyDot(), random.below(2 ** 30) * random.below(2 ** 22)];
     const position = random.pick([lastPosition(hlc, dot), 'H1', 'M'.repeat(200)]);
     const delta = { item, dot, hlc, supersedes: anyDots() };
+    const field = { name: 'größe', json: random.pick([null, '12']), dot, hlc, bases: [anyDot(), ...anyDots()] };
+    if (random.below(4) === 0) return { ...delta, version: { facet: 'update', fields: [field, field] } };
     if (random.below(4) === 0) return { ...delta, version: { facet: 'place', position, bases: anyDots() } };
     return { ...delta, version: { facet: 'cell', position, value: random.bytes(random.pick([0, 0, 5, 127, 128, 300])) } };
   };

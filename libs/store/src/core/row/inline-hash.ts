@@ -6,8 +6,8 @@
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import { sipHashWords } from '../codec/sip-hash.js';
-import { CELL, decodeDot, decodeDots, DELTA_FORMAT, PLACE } from './delta.js';
-import { ALL_FLAGS, HAS_SUPERSEDED, IS_PLACE, IS_PUT_LAST } from './item-record.js';
+import { CELL, decodeDot, decodeDots, decodeFields, DELTA_FORMAT, PLACE, UPDATE } from './delta.js';
+import { HAS_SUPERSEDED, IS_PLACE, IS_PUT_LAST, IS_UPDATE, readFlags } from './item-record.js';
 import { lastPosition } from './position.js';
 
 /** Room for the fields of a delta that the record omits. */
@@ -55,11 +55,11 @@ export function hashInlineItems(
     const valueNumbers = reader.list(() => reader.varint());
     let cellCount = 0;
     for (let left = reader.varint(); left > 0; left--) {
-      const flags = reader.u8();
-      if (flags > ALL_FLAGS) throw reader.corrupt(`unknown version flags ${flags}`);
+      const flags = readFlags(reader);
+      const kind = (flags & IS_UPDATE) !== 0 ? UPDATE : (flags & IS_PLACE) !== 0 ? PLACE : CELL;
       at = names.length;
       delta[at++] = DELTA_FORMAT;
-      delta[at++] = (flags & IS_PLACE) === 0 ? CELL : PLACE;
+      delta[at++] = kind;
       copy(nameStart, nameEnd);
       let start = reader.offset;
       const dot = decodeDot(reader);
@@ -68,15 +68,16 @@ export function hashInlineItems(
       copy(start);
       if ((flags & HAS_SUPERSEDED) === 0) delta[at++] = 0;
       start = reader.offset;
-      if ((flags & IS_PUT_LAST) === 0) skipText(reader, items);
+      if (kind === UPDATE) decodeFields(reader);
+      else if ((flags & IS_PUT_LAST) === 0) skipText(reader, items);
       else {
         const position = lastPosition(hlc, dot);
         delta[at++] = position.length;
         for (let i = 0; i < position.length; i++) delta[at++] = position.charCodeAt(i);
       }
-      if ((flags & IS_PLACE) !== 0) decodeDots(reader);
+      if (kind === PLACE) decodeDots(reader);
       copy(start);
-      if ((flags & IS_PLACE) === 0) {
+      if (kind === CELL) {
         const value = values[valueNumbers[cellCount++] ?? values.length];
         if (!value) throw reader.corrupt('an item refers to a missing value');
         delta.set(value, at);

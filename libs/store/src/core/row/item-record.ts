@@ -8,7 +8,16 @@
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import type { ShownItem } from './causal-map.js';
-import { decodeDelta, decodeDot, decodeDots, encodeDot, encodeDots, type LiveDelta } from './delta.js';
+import {
+  decodeDelta,
+  decodeDot,
+  decodeDots,
+  decodeFields,
+  encodeDot,
+  encodeDots,
+  encodeFields,
+  type LiveDelta,
+} from './delta.js';
 import { isLastPosition, lastPosition } from './position.js';
 
 const ITEM_FORMAT = 2;
@@ -16,7 +25,15 @@ const WHOLE_DELTAS = 1;
 export const IS_PLACE = 1;
 export const HAS_SUPERSEDED = 2;
 export const IS_PUT_LAST = 4;
-export const ALL_FLAGS = 7;
+export const IS_UPDATE = 8;
+const FACET_FLAGS = { cell: 0, place: IS_PLACE, update: IS_UPDATE };
+
+/** @throws TriptychError STORE_RECORD_CORRUPT */
+export function readFlags(reader: ByteReader): number {
+  const flags = reader.u8();
+  if ((flags & ~HAS_SUPERSEDED) > IS_UPDATE) throw reader.corrupt(`unknown version flags ${flags}`);
+  return flags;
+}
 
 export function encodeItem(versions: readonly LiveDelta[]): Uint8Array {
   const writer = new ByteWriter();
@@ -33,13 +50,15 @@ export function encodeVersions(
 ): void {
   writer.varint(versions.length);
   for (const { dot, hlc, supersedes, version } of versions) {
-    const isPutLast = isLastPosition(version.position, hlc, dot);
-    writer.u8(
-      (version.facet === 'place' ? IS_PLACE : 0) | (supersedes.length > 0 ? HAS_SUPERSEDED : 0) | (isPutLast ? IS_PUT_LAST : 0),
-    );
+    const isPutLast = version.facet !== 'update' && isLastPosition(version.position, hlc, dot);
+    writer.u8(FACET_FLAGS[version.facet] | (supersedes.length > 0 ? HAS_SUPERSEDED : 0) | (isPutLast ? IS_PUT_LAST : 0));
     encodeDot(dot, writer);
     writer.varint(hlc);
     if (supersedes.length > 0) encodeDots(supersedes, writer);
+    if (version.facet === 'update') {
+      encodeFields(version.fields, writer);
+      continue;
+    }
     if (!isPutLast) writer.string(version.position);
     if (version.facet === 'cell') writeValue(version.value);
     else encodeDots(version.bases, writer);
@@ -66,11 +85,12 @@ function decodeWhole(reader: ByteReader): LiveDelta {
 }
 
 function decodeVersion(reader: ByteReader, item: string, readValue: () => Uint8Array): LiveDelta {
-  const flags = reader.u8();
-  if (flags > ALL_FLAGS) throw reader.corrupt(`unknown version flags ${flags}`);
+  const flags = readFlags(reader);
   const dot = decodeDot(reader);
   const hlc = reader.varint();
   const supersedes = (flags & HAS_SUPERSEDED) === 0 ? [] : decodeDots(reader);
+  if ((flags & IS_UPDATE) !== 0)
+    return { item, dot, hlc, supersedes, version: { facet: 'update', fields: decodeFields(reader) } };
   const position = (flags & IS_PUT_LAST) === 0 ? reader.string() : lastPosition(hlc, dot);
   return (flags & IS_PLACE) === 0
     ? { item, dot, hlc, supersedes, version: { facet: 'cell', position, value: readValue() } }
@@ -87,11 +107,10 @@ export interface OrderEntry {
   readonly value: Uint8Array | null;
 }
 
-export function encodeOrderEntry(shown: ShownItem): Uint8Array {
-  const { value } = shown.cell.version;
+export function encodeOrderEntry({ value, hlc }: ShownItem): Uint8Array {
   const writer = new ByteWriter();
   writer.u8(ENTRY_FORMAT);
-  writer.varint(shown.cell.hlc);
+  writer.varint(hlc);
   if (value.length <= INLINE_VALUE_BYTES) {
     writer.u8(1);
     writer.bytes(value);

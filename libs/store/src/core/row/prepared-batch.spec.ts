@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { TriptychError } from '@app/contracts';
 import { actorIdFrom } from '../causality/dot.js';
-import { asItem } from './causal-map.js';
+import { asItem, showItem } from './causal-map.js';
 import type { CellDelta } from './delta.js';
 import { lastPosition } from './position.js';
 import { decodeBatch, encodeBatch, type PreparedItem } from './prepared-batch.js';
@@ -17,7 +17,7 @@ const prepared: fc.Arbitrary<PreparedItem> = fc.oneof(
   fc.tuple(head, value, fc.option(fc.string()), fc.constantFrom('added', 'present')).map(([delta, bytes, given, result]) => {
     const position = given ?? lastPosition(delta.hlc, delta.dot);
     const cell: CellDelta = { ...delta, version: { facet: 'cell', position, value: bytes } };
-    return { outcome: { result, item: asItem({ cell, position }) }, delta: cell };
+    return { outcome: { result, item: asItem(showItem([cell], 'latest')!) }, delta: cell };
   }),
   found.map((present): PreparedItem => ({ outcome: { result: 'present', item: present }, delta: null })),
   fc.tuple(found, removal).map(([gone, delta]): PreparedItem => ({ outcome: { result: 'removed', item: gone }, delta })),

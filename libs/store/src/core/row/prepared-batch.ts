@@ -8,7 +8,7 @@
 import { assert, TriptychError, type ErrorCode, type ErrorDetails, type Item } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
-import { asItem } from './causal-map.js';
+import { asItem, showItem } from './causal-map.js';
 import { decodeDot, decodeDots, encodeDot, encodeDots, isCell, type Delta } from './delta.js';
 import { decodeVersions, encodeVersions } from './item-record.js';
 
@@ -82,7 +82,7 @@ function decodeItem(reader: ByteReader, item: string): PreparedItem {
     const [cell] = decodeVersions(reader, item, () => reader.bytes());
     if (cell === undefined || !isCell(cell) || (result !== 'added' && result !== 'present'))
       throw reader.corrupt('an add in a batch has no cell');
-    return { outcome: { result, item: asItem({ cell, position: cell.version.position }) }, delta: cell };
+    return { outcome: { result, item: asItem(showItem([cell], 'latest')!) }, delta: cell };
   }
   const delta =
     kind === 'none'

@@ -12,8 +12,8 @@
 import type { ItemChange } from '@app/contracts';
 import type { CausalContext } from '../causality/causal-context.js';
 import { dotText, type Dot } from '../causality/dot.js';
-import { asItem, showItem, type ShownItem, type SiblingRule } from './causal-map.js';
-import type { Delta, LiveDelta } from './delta.js';
+import { asItem, sameValue, showItem, type ShownItem, type SiblingRule } from './causal-map.js';
+import { isUpdate, type Delta, type LiveDelta } from './delta.js';
 
 /** What the replica knows in the later state. */
 export interface KnownOperations {
@@ -40,7 +40,7 @@ export function rowChanges(
       item,
       visibleBefore(seen, deltas, versions, known.deltasOf(item), siblings),
       showItem(versions, siblings),
-      seen,
+      (cell) => seen.has(cell) && !deltas.some(isUpdate),
     );
     if (change !== null) changes.push(change);
   }
@@ -74,15 +74,15 @@ function visibleBefore(
   return showItem([...live.values()], siblings);
 }
 
+/** @param isUnchanged whether the earlier state had the cell and its updates; used if that state is unknown */
 function changeOf(
   item: string,
   before: ShownItem | null | 'unknown',
   now: ShownItem | null,
-  seen: CausalContext,
+  isUnchanged: (cell: Dot) => boolean,
 ): ItemChange | null {
   if (now === null) return before === null ? null : { kind: 'removed', item };
-  const isSameVersion =
-    before === 'unknown' ? seen.has(now.cell.dot) : before !== null && dotText(before.cell.dot) === dotText(now.cell.dot);
+  const isSameVersion = before === 'unknown' ? isUnchanged(now.cell.dot) : before !== null && sameValue(before, now);
   if (!isSameVersion) return { kind: 'added', item, now: asItem(now) };
   if (before !== 'unknown' && before?.position === now.position) return null;
   return { kind: 'moved', item, now: asItem(now) };

@@ -3,7 +3,7 @@
  * item), so reading a page of a list is one scan. The byte 0 is the separator, and never occurs in a name.
  *
  *     table 0 row 0 'h'                      the header; for a small row, the only record, which includes the items
- *     table 0 row 0 'i' item                 the live versions of one item, both facets
+ *     table 0 row 0 'i' item                 the live versions of one item, all facets
  *     table 0 row 0 'o' position 0 item      the order index, with the item data needed for a page
  *     0 name                                 the node's internal records, such as hints and the token index (token-index.ts)
  */

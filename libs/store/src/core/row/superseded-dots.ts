@@ -12,7 +12,8 @@
 import { sameDot, type Dot } from '../causality/dot.js';
 import type { SeenRow } from '../causality/seen-row.js';
 import { hasSeen, type RowKnowledge } from './causal-map.js';
-import { isCell, isPlace, type Delta, type LiveDelta } from './delta.js';
+import { isCell, isPlace, isUpdate, type Delta, type LiveDelta } from './delta.js';
+import { cellOf } from './field-updates.js';
 
 /** A session's earlier writes to one item, for which the session does not know whether they were applied. */
 export interface PendingWrites {
@@ -47,7 +48,10 @@ export interface ItemKnowledge {
 
 /** Returns the dots superseded by an add that writes the item's cell. */
 export function supersededByCell({ held, pending, read }: ItemKnowledge): Dot[] {
-  return dotsOf(held, [...pending.dots, ...(pending.delta?.supersedes ?? [])], read);
+  // An update is superseded only together with its cell, which would otherwise be shown without the update (F28).
+  const replaced = held.filter((version) => !isUpdate(version) || hasSeen(read, cellOf(version)));
+  const dots = dotsOf(replaced, [...pending.dots, ...(pending.delta?.supersedes ?? [])], read);
+  return withAll(dots, replaced.filter(isUpdate).map(cellOf));
 }
 
 /** Returns the dots superseded by a removal. */

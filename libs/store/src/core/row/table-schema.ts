@@ -16,6 +16,11 @@ export interface TableSchema {
   readonly maxItemsPerRow: number;
   /** Whether values use the format of attributes.ts, which allows lists to be filtered. */
   readonly attributes?: boolean;
+  /**
+   * Whether items accept the operation `update`. Needs `siblings: 'latest'`. The first update activates a data format that older
+   * releases cannot read, and is rejected with STORE_TABLE_UNKNOWN until every member has confirmed its support.
+   */
+  readonly updatable?: boolean;
   /** Whether nodes count the rows that contain each item (item-counts.ts). */
   readonly counted?: boolean;
   /**

@@ -11,6 +11,7 @@ import {
   type RestoreRequest,
   type RestoreStanding,
 } from '../../core/backup/restore-messages.js';
+import { UPDATES_FEATURE } from '../../core/membership/features.js';
 import { isRowName } from '../../core/row/row-keys.js';
 import { RowNames } from '../../core/row/row-names.js';
 import type { NodeParts } from '../node-parts.js';
@@ -27,6 +28,7 @@ type Parts = Pick<
   | 'regions'
   | 'rows'
   | 'requestTable'
+  | 'requestUpdates'
   | 'tablesWithRows'
   | 'witness'
 >;
@@ -68,9 +70,9 @@ function takeRecords(node: Parts, parts: readonly RecordPart[], epochMark: numbe
 }
 
 function inspect(node: Parts, ring: RingReply, activate: readonly string[]): RestoreStanding {
-  const unknown = activate.find((table) => !node.hasTable(table));
+  const unknown = activate.find((name) => name !== UPDATES_FEATURE && !node.hasTable(name));
   if (unknown !== undefined) throw tableUnknown(unknown);
-  const inactive = activate.filter((table) => !node.requestTable(table));
+  const inactive = activate.filter((name) => !(name === UPDATES_FEATURE ? node.requestUpdates() : node.requestTable(name)));
   return {
     notReadyReason: notReadyReason(node, inactive),
     epochMark: node.members.mark,
@@ -86,6 +88,7 @@ function notReadyReason({ members, witness }: Parts, inactive: readonly string[]
   const { phase } = members.status();
   if (phase === 'unknown' || !witness.isKnown || !witness.mayAcknowledge) return 'it is waiting for the other store nodes';
   if (phase === 'joint') return 'a membership change is in progress';
+  if (inactive[0] === UPDATES_FEATURE) return 'field updates are not active yet';
   return inactive.length === 0 ? null : `the table ${inactive[0]} is not active yet`;
 }
 

@@ -4,6 +4,7 @@
  */
 import type { BackupStanding, MarkAnswer } from '../../core/backup/backup-messages.js';
 import type { Mark } from '../../core/backup/mark.js';
+import { UPDATES_FEATURE } from '../../core/membership/features.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { ringOf } from '../membership/cluster-view.js';
 import type { StoreNode } from '../store-node.js';
@@ -42,6 +43,7 @@ export function markNode({ node, engine }: MarkedNode, mark: Mark, settled: (ans
     if (error !== null) return settled(error);
     const after = backupStanding(node);
     const isComplete = before.isComplete && after.isComplete && before.epoch === after.epoch;
-    settled({ ...after, isComplete, segment, directory: node.stats().witness.directory.id });
+    const hasUpdates = node.members.membership?.features?.includes(UPDATES_FEATURE) === true;
+    settled({ ...after, ...(hasUpdates && { hasUpdates }), isComplete, segment, directory: node.stats().witness.directory.id });
   });
 }

@@ -11,7 +11,13 @@ import type { Compressor } from '../../ports/compressor.js';
 import type { Disk } from '../../ports/disk.js';
 import type { OrderedTable, TableFiles } from '../../ports/ordered-table.js';
 import { checkpointName } from '../storage/checkpoints.js';
-import { markCleanStop, openDirectory, type DirectoryOwner } from '../storage/data-directory.js';
+import {
+  FORMAT_WITH_UPDATES,
+  markCleanStop,
+  openDirectory,
+  raiseFormat,
+  type DirectoryOwner,
+} from '../storage/data-directory.js';
 import { DEFAULT_SETTINGS } from '../storage/log-engine.js';
 import type { SealedRecord } from './archived-records.js';
 import { WritesInFlight, type Waiting } from './writes-in-flight.js';
@@ -35,6 +41,8 @@ export interface FillOptions {
   readonly replicasOf: (key: RowKey) => readonly { readonly node: string }[];
   readonly compressor: Compressor;
   readonly wallMs: number;
+  /** See `WorkingCopy.hasUpdates`. */
+  readonly hasUpdates?: boolean;
 }
 
 /**
@@ -81,6 +89,7 @@ class DirectoryWriter {
   ) {
     this.#disk = disk;
     openDirectory(disk, owner, false);
+    if (options.hasUpdates === true) raiseFormat(disk, FORMAT_WITH_UPDATES);
     this.#table = tables.create();
     this.#append([encodeFileHeader('checkpoint', LSN)]);
   }

@@ -14,7 +14,7 @@ import { TriptychError, type RowKey } from '@app/contracts';
 import { seal, unseal } from '../../core/codec/log-record.js';
 import { decodeHint, hintRange } from '../../core/hints/hint-record.js';
 import { coversKnowledge } from '../../core/row/causal-map.js';
-import { decodeDelta } from '../../core/row/delta.js';
+import { decodeDelta, isUpdate } from '../../core/row/delta.js';
 import { decodeHeader, EMPTY_HEADER, type RowHasher } from '../../core/row/row-header.js';
 import { RowKeys, rowOfRecordKey } from '../../core/row/row-keys.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
@@ -22,8 +22,9 @@ import { tokenIndexKey } from '../../core/row/token-index.js';
 import type { OrderedTable } from '../../ports/ordered-table.js';
 import { MAX_VALUE_BYTES, type StorageEngine } from '../../ports/storage-engine.js';
 import type { Settle } from '../rows/row-drafts.js';
-import type { RecordReader } from '../rows/row-records.js';
+import { RowRecords, type RecordReader } from '../rows/row-records.js';
 import { RowStore } from '../rows/row-store.js';
+import { rowsIn } from '../rows/rows-in.js';
 import { BufferedTable } from '../storage/buffered-table.js';
 import { recordsOf, type SealedRecord } from './archived-records.js';
 import { isSameRow, rehashed } from './row-copy.js';
@@ -58,7 +59,7 @@ export class WorkingCopy {
   constructor(
     table: OrderedTable,
     private readonly hasher: RowHasher,
-    tables: readonly TableSchema[],
+    private readonly tables: readonly TableSchema[],
   ) {
     this.#table = new BufferedTable(table);
     this.reader = readerOf(this.#table);
@@ -111,6 +112,23 @@ export class WorkingCopy {
       if (error !== undefined) throw error;
     });
     for (const settle of this.#settlements.splice(0)) settle();
+  }
+
+  /** Returns whether any row holds a field update, yielding every few rows. A cluster must activate updates to store such a row. */
+  *hasUpdates(): Generator<void, boolean> {
+    const records = new RowRecords(
+      this.reader,
+      () => 'latest',
+      () => undefined,
+    );
+    let count = 0;
+    for (const { name } of this.tables.filter(({ updatable }) => updatable === true)) {
+      for (const key of rowsIn(this.reader, name)) {
+        for (const versions of records.items(key).values()) if (versions.some(isUpdate)) return true;
+        if (++count % RECORDS_A_TURN === 0) yield;
+      }
+    }
+    return false;
   }
 
   /** Yields the token index and all rows as a node stores them, in key order. */

@@ -133,8 +133,9 @@ export class ClusterMembers {
     this.#activation = new FeatureActivation({ ...shared, features, onDemand, agreement: this.#agreement, gossip, isDown });
   }
 
-  demandFeatures(): void {
-    this.#activation.demand();
+  /** @param features defaults to those in `onDemand` */
+  demandFeatures(features?: readonly string[]): void {
+    this.#activation.demand(features);
   }
 
   /**

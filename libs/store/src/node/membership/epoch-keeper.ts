@@ -23,13 +23,18 @@ import {
   type Vote,
   type VoteAnswer,
 } from '../../core/membership/epoch-vote.js';
-import { WORKERS_FEATURE } from '../../core/membership/features.js';
+import { UPDATES_FEATURE, WORKERS_FEATURE } from '../../core/membership/features.js';
 import { allMembers, type Membership } from '../../core/membership/membership.js';
 import { decodeMembership, encodeMembership, membershipHash } from '../../core/membership/membership-record.js';
 import { nodeKey } from '../../core/row/row-keys.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { isPreferredFounding } from './preferred-founding.js';
-import { FORMAT_WITH_FEATURES, FORMAT_WITH_REGIONS, FORMAT_WITH_WORKERS } from '../storage/data-directory.js';
+import {
+  FORMAT_WITH_FEATURES,
+  FORMAT_WITH_REGIONS,
+  FORMAT_WITH_UPDATES,
+  FORMAT_WITH_WORKERS,
+} from '../storage/data-directory.js';
 import { rethrowViolation } from '../store-error.js';
 
 export interface KnownEpoch {
@@ -234,6 +239,7 @@ export class EpochKeeper {
 }
 
 function formatFor({ features, regions }: Membership): number {
+  if (features?.includes(UPDATES_FEATURE) === true) return FORMAT_WITH_UPDATES;
   if (features?.includes(WORKERS_FEATURE) === true) return FORMAT_WITH_WORKERS;
   return regions === undefined ? FORMAT_WITH_FEATURES : FORMAT_WITH_REGIONS;
 }

@@ -11,7 +11,7 @@
  */
 import type { NodeId } from '@app/contracts';
 import { type Cancel, pollTimers, repeat } from '@app/time';
-import { OWN_FEATURES } from '../../core/membership/features.js';
+import { OWN_FEATURES, UPDATES_FEATURE } from '../../core/membership/features.js';
 import { allMembers, beginFeatures } from '../../core/membership/membership.js';
 import { encodeMembership } from '../../core/membership/membership-record.js';
 import type { EpochAgreement, EpochAgreementPorts } from './epoch-agreement.js';
@@ -53,7 +53,9 @@ const OUT_OF_TURN_PROBABILITY = 0.02;
 
 export class FeatureActivation {
   #cancelChecks: Cancel | null = null;
-  #isDemanded = false;
+  readonly #demanded = new Set<string>();
+  #cancelEarlyCheck: Cancel | null = null;
+  #isStopped = false;
   #isProposing = false;
   /** The epoch and time at which all members were last asked for their features. Only later responses count. */
   #asked: { readonly epoch: number; readonly atMs: number } | null = null;
@@ -63,12 +65,14 @@ export class FeatureActivation {
     if (this.#wanted.length > 0) this.#startChecks();
   }
 
-  /** Starts to activate the features in `onDemand`. */
-  demand(): void {
-    if (this.#isDemanded) return;
-    this.#isDemanded = true;
+  /** Starts to activate optional features. */
+  demand(features = this.ports.onDemand): void {
+    if (this.#isStopped || features.every((feature) => this.#demanded.has(feature))) return;
+    for (const feature of features) this.#demanded.add(feature);
     this.#startChecks();
     this.#check();
+    // Gateways request their tables at startup, but a user is waiting for the first update.
+    if (features.includes(UPDATES_FEATURE)) this.#cancelEarlyCheck = this.ports.clock.after(ASK_AGAIN_MS, () => this.#check());
   }
 
   /** Asks every member whether it supports an inactive feature. `settle` receives the members that do not confirm in time. */
@@ -101,13 +105,14 @@ export class FeatureActivation {
 
   stop(): void {
     this.#cancelChecks?.();
-    // A late demand must not start the checks again.
-    this.#isDemanded = true;
+    this.#cancelEarlyCheck?.();
+    this.#isStopped = true;
   }
 
   get #wanted(): readonly string[] {
     const { features, onDemand } = this.ports;
-    return features.filter((feature) => !OWN_FEATURES.includes(feature) && (this.#isDemanded || !onDemand.includes(feature)));
+    const isOptional = (feature: string): boolean => feature === UPDATES_FEATURE || onDemand.includes(feature);
+    return features.filter((feature) => !OWN_FEATURES.includes(feature) && (this.#demanded.has(feature) || !isOptional(feature)));
   }
 
   #startChecks(): void {
@@ -136,7 +141,7 @@ export class FeatureActivation {
       for (const { node } of members) if (node !== self) gossip.exchangeWith(node);
     }
     const firstUp = members.find(({ node }) => node === self || !isDown(node));
-    if (this.#isDemanded || firstUp!.node === self || random.fraction() < OUT_OF_TURN_PROBABILITY)
+    if (this.#demanded.size > 0 || firstUp!.node === self || random.fraction() < OUT_OF_TURN_PROBABILITY)
       this.#proposeKnown(known, waiting);
   }
 

@@ -5,14 +5,17 @@
  * Calls bypass PeerCalls, because local epochs, clocks and failure verdicts must not depend on another region (G8).
  */
 import { Subscription } from 'rxjs';
-import type { NodeId, RowKey, TriptychError } from '@app/contracts';
+import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import { repeat, type Cancel, type Clock, type Random } from '@app/time';
+import { UPDATES_FEATURE } from '../../core/membership/features.js';
 import type { Contact, RegionLink } from '../../core/membership/membership.js';
 import { decodeMembership } from '../../core/membership/membership-record.js';
 import { isJoining } from '../../core/regions/region-change.js';
 import { regionTagOf } from '../../core/regions/region-tag.js';
 import { firstTokenOfSlot } from '../../core/ring/token-allocator.js';
 import type { TokenRing } from '../../core/ring/token-ring.js';
+import { isUpdate, type Delta } from '../../core/row/delta.js';
+import { encodeDifference, type RowDifference } from '../../core/row/row-difference.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { RegionReply, RegionRequest, RegionTransport } from '../../ports/region-transport.js';
 import { backgroundCall } from '../ask-peer.js';
@@ -37,6 +40,8 @@ export interface RegionRing {
   readonly isJoining: boolean;
   /** Maps each table that the region uses to its schema hash. */
   readonly tables: Readonly<Record<string, string>>;
+  /** Whether the region has activated field updates. */
+  readonly hasUpdates?: boolean;
   /** The region's own links. */
   readonly links: readonly RegionLink[];
 }
@@ -116,6 +121,21 @@ export class LinkedRegion {
   crosses(table: string): boolean {
     const hash = this.#ring?.tables[table];
     return typeof hash === 'string' && hash === this.ports.ownTables()[table];
+  }
+
+  /** Returns whether the region can store the deltas. It activates field updates once it learns that this region has done so. */
+  accepts(deltas: readonly Delta[]): boolean {
+    return this.#ring?.hasUpdates === true || !deltas.some(isUpdate);
+  }
+
+  /** @throws TriptychError STORE_QUORUM_UNAVAILABLE if the region cannot store the difference yet */
+  encode(difference: RowDifference): Uint8Array {
+    if (this.accepts(difference.kind === 'deltas' ? difference.deltas : difference.snapshot.versions))
+      return encodeDifference(difference);
+    throw new TriptychError('STORE_QUORUM_UNAVAILABLE', `region ${this.name} has not activated field updates`, {
+      needed: 1,
+      alive: 0,
+    });
   }
 
   /** Returns the replica sets that must each reach a quorum: two during a membership change, and none until the ring is known. */
@@ -206,6 +226,7 @@ export class LinkedRegion {
       replicationFactor,
       isJoining: isJoining({ clusterId: this.clusterId, storeId }, membership),
       tables,
+      hasUpdates: membership.features?.includes(UPDATES_FEATURE) === true,
       links: regions?.links ?? [],
     };
     this.ports.onRing(this.#ring);

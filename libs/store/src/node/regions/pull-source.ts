@@ -9,7 +9,7 @@ import { decodeLeaves, encodeLeafRows } from '../../core/merkle/leaf-rows.js';
 import { slotOfLeaf } from '../../core/merkle/merkle-tree.js';
 import { answerQuestion, rangeHashes, unpackBits, type RangeHash } from '../../core/regions/range-diff.js';
 import { SLOT_COUNT } from '../../core/ring/token-allocator.js';
-import { decodeKnowledge, encodeDifference } from '../../core/row/row-difference.js';
+import { decodeKnowledge } from '../../core/row/row-difference.js';
 import { namesOf } from '../../core/row/row-names.js';
 import { slotMap } from '../../core/sync/unsynced-slots.js';
 import type { PullReplyBody, PullRequestBody } from '../../ports/region-transport.js';
@@ -19,6 +19,7 @@ import type { RowTree } from '../repair/row-tree.js';
 import type { SlotSync } from '../repair/slot-sync.js';
 import type { RowStore } from '../rows/row-store.js';
 import { failureOf } from '../store-error.js';
+import type { LinkedRegion } from './linked-region.js';
 import type { RegionAnswers, RegionHandler } from './region-answers.js';
 import type { RegionLinks } from './region-links.js';
 import type { Scheduler } from '../../ports/scheduler.js';
@@ -72,7 +73,7 @@ export class PullSource {
       });
     answers.on('compare', (request, _from, settle) => inSlice(settle, () => this.#compare(request)));
     answers.on('list', (request, _from, settle) => inSlice(settle, () => this.#list(request)));
-    answers.on('pull', (request, _from, settle) => inSlice(settle, () => this.#pull(request)));
+    answers.on('pull', (request, from, settle) => inSlice(settle, () => this.#pull(request, from)));
   }
 
   #compare({ slots: given, hashes }: Request<'compare'>): PullReplyBody {
@@ -96,7 +97,7 @@ export class PullSource {
     return { kind: 'listed', rows: encodeLeafRows(page.rows), more: page.more, isIntact };
   }
 
-  #pull(request: Request<'pull'>): PullReplyBody {
+  #pull(request: Request<'pull'>, from: LinkedRegion): PullReplyBody {
     const wanted = request.rows.slice(0, ROWS_PER_PULL).map(([table, row, knowledge]) => ({ key: { table, row }, knowledge }));
     const slots = slotMap(wanted.map(({ key }) => namesOf(key).slot));
     this.#checkVote(slots);
@@ -106,19 +107,19 @@ export class PullSource {
     for (const { key, knowledge } of wanted) {
       if (byteCount >= PULL_BYTES) break;
       let difference = null as Uint8Array | null;
-      if (failureOf(() => (difference = this.#difference(key, knowledge))) !== undefined) isIntact = false;
+      if (failureOf(() => (difference = this.#difference(key, knowledge, from))) !== undefined) isIntact = false;
       differences.push(difference);
       byteCount += difference?.length ?? 0;
     }
     return { kind: 'differences', differences, isIntact: isIntact && this.#isIntact(slots) };
   }
 
-  /** @throws TriptychError if the row is damaged or regional, or its table is not in use */
-  #difference(key: RowKey, knowledge: Uint8Array): Uint8Array | null {
+  /** @throws TriptychError if the row is damaged or regional, or uses a table or a feature that is not active */
+  #difference(key: RowKey, knowledge: Uint8Array, from: LinkedRegion): Uint8Array | null {
     const rejection = this.ports.answers.rowRejection(key);
     if (rejection !== null) throw rejection;
     const difference = this.ports.rows.difference(key, decodeKnowledge(knowledge));
-    return difference && encodeDifference(difference);
+    return difference && from.encode(difference);
   }
 
   #checkVote(slots: Uint8Array): void {

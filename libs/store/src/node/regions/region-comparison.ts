@@ -239,7 +239,8 @@ export class RegionComparison {
     const reply$ = new Observable<Reply<Kind>>((subscriber) =>
       region.ask(source, { ...request(), epoch }, ANSWER_TIMEOUT_MS, (reply, error) => {
         if (reply?.kind !== expected) return subscriber.error(error ?? this.#malformed());
-        if (!(reply as PullReplyBody).isIntact) this.#problem = `${source} has damaged rows`;
+        if (!(reply as PullReplyBody).isIntact)
+          this.#problem = `${source} has damaged rows, or rows with field updates that are not active here`;
         subscriber.next(reply as PullReplyBody as Reply<Kind>);
         subscriber.complete();
       }),

@@ -8,7 +8,7 @@ import { tableHashes } from '../../core/row/schema-hash.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { RegionTransport } from '../../ports/region-transport.js';
 import type { ClusterView } from '../membership/cluster-view.js';
-import { LinkedRegion } from './linked-region.js';
+import { LinkedRegion, type RegionRing } from './linked-region.js';
 
 export interface RegionLinksPorts {
   readonly own: RegionIdentity;
@@ -19,6 +19,7 @@ export interface RegionLinksPorts {
   readonly tables: ReadonlyMap<string, TableSchema>;
   /** See NodeParts. */
   readonly requestTable: (table: string) => boolean;
+  readonly requestUpdates: () => boolean;
 }
 
 export class RegionLinks {
@@ -85,7 +86,7 @@ export class RegionLinks {
     this.#all = (regions?.links ?? []).map((link) => {
       const known = this.byClusterId(link.clusterId);
       known?.update(link);
-      return known ?? new LinkedRegion(link, { ...ports, onRing: (ring) => this.#ringLearnt(Object.keys(ring.tables)) });
+      return known ?? new LinkedRegion(link, { ...ports, onRing: (ring) => this.#ringLearnt(ring) });
     });
     for (const region of before) if (!this.#all.includes(region)) region.stop();
     this.#notify();
@@ -96,9 +97,10 @@ export class RegionLinks {
     for (const region of this.#all) region.stop();
   }
 
-  /** A table that is activated by use may have no clients in this region, so its use in another region activates it too. */
-  #ringLearnt(tables: readonly string[]): void {
-    for (const table of tables) this.ports.requestTable(table);
+  /** A feature that is activated by use may have no clients in this region, so its use in another region activates it too. */
+  #ringLearnt({ tables, hasUpdates }: RegionRing): void {
+    for (const table of Object.keys(tables)) this.ports.requestTable(table);
+    if (hasUpdates === true) this.ports.requestUpdates();
     this.#notify();
   }
 

@@ -8,13 +8,7 @@ import type { Cancel, Clock } from '@app/time';
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import { decodeSeen, encodeSeen, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
 import type { RowKnowledge } from '../../core/row/causal-map.js';
-import {
-  decodeDifference,
-  decodeKnowledge,
-  encodeDifference,
-  encodeKnowledge,
-  type RowDifference,
-} from '../../core/row/row-difference.js';
+import { decodeDifference, decodeKnowledge, encodeKnowledge, type RowDifference } from '../../core/row/row-difference.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { RegionReplyBody, RegionRequestBody } from '../../ports/region-transport.js';
 import type { RowStore } from '../rows/row-store.js';
@@ -55,8 +49,11 @@ const HEDGE_AFTER_MS = 200;
 
 export class RowFetch {
   constructor(private readonly ports: RowFetchPorts) {
-    ports.answers.on('fetch', (request, _from, settle, context) => {
-      const answering = this.#answer(request, context).subscribe({ next: settle, error: (error: Error) => settle(null, error) });
+    ports.answers.on('fetch', (request, from, settle, context) => {
+      const answering = this.#answer(request, from, context).subscribe({
+        next: settle,
+        error: (error: Error) => settle(null, error),
+      });
       return () => answering.unsubscribe();
     });
   }
@@ -67,13 +64,13 @@ export class RowFetch {
    */
   fetch(region: LinkedRegion, { table, row }: RowKey, context: CallContext, terms: FetchTerms = {}): Observable<RemoteRow> {
     const { seen, level, difference } = terms;
-    const pushed = difference && { difference: encodeDifference(difference) };
     const session = seen && {
       seen: encodeSeen({ ...NOTHING_SEEN, context: seen.context, forgotten: seen.forgotten, region: region.tag }),
     };
     const key = namesOf({ table, row });
     const part$ = this.#askAnyReplica(region, context, () => {
       const knowledge = encodeKnowledge(this.ports.rows.header(key));
+      const pushed = difference && { difference: region.encode(difference) };
       return { kind: 'fetch', table, row, knowledge, ...session, ...pushed, ...(level && { level }) };
     }).pipe(concatMap((reply) => this.#take(key, reply)));
     return part$.pipe(
@@ -149,7 +146,7 @@ export class RowFetch {
     );
   }
 
-  #answer(request: Fetch, context: CallContext): Observable<Fetched> {
+  #answer(request: Fetch, from: LinkedRegion, context: CallContext): Observable<Fetched> {
     const { rows, answers, list } = this.ports;
     const { table, row, seen, level, difference: pushed } = request;
     const rejection = answers.rowRejection(request);
@@ -163,7 +160,7 @@ export class RowFetch {
         const key = namesOf(request);
         const difference = rows.difference(key, decodeKnowledge(request.knowledge));
         const knowledge = encodeKnowledge(rows.header(key));
-        return { kind: 'fetched', knowledge, seen: reply.seen, difference: difference && encodeDifference(difference) };
+        return { kind: 'fetched', knowledge, seen: reply.seen, difference: difference && from.encode(difference) };
       }),
     );
   }

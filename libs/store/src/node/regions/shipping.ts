@@ -53,14 +53,14 @@ export class Shipping {
     return !deltas.every(({ dot }) => context.has(dot));
   }
 
-  /** Queues a write for every linked region. */
+  /** Queues a write for every linked region that can store it. Pull rounds deliver it to the others later. */
   ship(key: RowKey, deltas: readonly Delta[]): void {
     const { view } = this.ports;
     const { table, row } = key;
     const bytes = encodeWrite({ key, deltas });
     // Each local replica prefers a different replica in the other region, which spreads the work there.
     const lane = view.replicasOf(key).filter((node) => node < view.self).length;
-    for (const outbox of this.#outboxes.values()) outbox.add({ table, row }, bytes, lane);
+    for (const [region, outbox] of this.#outboxes) if (region.accepts(deltas)) outbox.add({ table, row }, bytes, lane);
   }
 
   /** Waits until the outboxes of all reachable regions are empty, or for two seconds. For graceful shutdown. */

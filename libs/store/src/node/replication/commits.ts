@@ -17,11 +17,19 @@ import { InFlightMap } from '@app/time';
 import { seenAfterWrite, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import type { ShippedWrite } from '../../core/regions/shipment.js';
-import type { Delta } from '../../core/row/delta.js';
+import { isUpdate, type Delta } from '../../core/row/delta.js';
 import { isRowName } from '../../core/row/row-keys.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { ClientCall } from './client-call.js';
-import { achievedBy, type CoordinatorPorts, isQuorum, placementOf, replyOf, sparesOf } from './coordinator-ports.js';
+import {
+  achievedBy,
+  type CoordinatorPorts,
+  isQuorum,
+  placementOf,
+  replyOf,
+  requireUpdates,
+  sparesOf,
+} from './coordinator-ports.js';
 import { QuorumWrite, type WritePlan } from './quorum-write.js';
 import { check, decodeRequestDelta, refuseLevel, writeTermsOf } from './request-terms.js';
 import { rowId } from '../rows/row-records.js';
@@ -90,6 +98,7 @@ export class Commits {
     reply: (achieved: Achieved, isOnQuorum: boolean) => T,
     origin: 'client' | 'import' | 'region' = 'client',
   ): void {
+    if (deltas.some(isUpdate)) requireUpdates(this.ports, key.table);
     const placement = placementOf(this.ports, key);
     const shipping = this.ports.shipping();
     const isShipped = origin !== 'region' && shipping.needsShipping(key, deltas);
@@ -127,6 +136,7 @@ export class Commits {
   }
 
   #storeHints(call: ClientCall<CommitReply>, request: CommitRequest, delta: Delta, seen: SeenRow): void {
+    if (isUpdate(delta)) requireUpdates(this.ports, request.table);
     const owners = this.ports.view.replicasOf(request);
     let [left, keptCount] = [owners.length, 0];
     for (const owner of owners) {

@@ -33,6 +33,7 @@ export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly minter: DotMinter;
   readonly tables: ReadonlyMap<string, TableSchema>;
   readonly requestTable: (table: string) => boolean;
+  readonly requestUpdates: () => boolean;
   readonly inReadOrder: (key: RowKey, others: readonly NodeId[]) => readonly NodeId[];
   readonly sessions: () => ForeignSessions;
   readonly storeAsStandIn: HintedHandoff['storeAsStandIn'];
@@ -53,6 +54,16 @@ export function placementOf(ports: CoordinatorPorts, key: RowKey): RowPlacement 
     throw new TriptychError('STORE_NOT_REPLICA', `${ports.self} is not a replica of row ${key.row}`, { node: ports.self });
   }
   return placement;
+}
+
+/** @throws TriptychError REQUEST_INVALID, or STORE_TABLE_UNKNOWN until the cluster has activated updates */
+export function requireUpdates(ports: CoordinatorPorts, table: string): void {
+  const schema = ports.tables.get(table);
+  if (schema?.updatable !== true || schema.siblings !== 'latest')
+    throw new TriptychError('REQUEST_INVALID', `table ${table} does not support updates`);
+  if (ports.requestUpdates()) return;
+  const message = 'field updates are not active yet: the cluster activates them once every store node is up and supports them';
+  throw new TriptychError('STORE_TABLE_UNKNOWN', message, { table }, { reasonCode: 'table-not-active' });
 }
 
 export function sparesOf(ports: CoordinatorPorts, key: RowKey): NodeId[] {

@@ -43,6 +43,7 @@ import {
   placementOf,
   type ReplyBasis,
   replyOf,
+  requireUpdates,
   sparesOf,
 } from './coordinator-ports.js';
 import { Reads } from './reads.js';
@@ -64,6 +65,7 @@ import {
 } from './request-terms.js';
 import { notSynced, type Page } from '../rows/row-records.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
+import { prepareUpdate } from './update-preparation.js';
 
 export const LIST_LIMIT_MAX = 500;
 
@@ -145,12 +147,16 @@ export class Coordinator {
     this.#checkCanMint(request);
     const { operation } = request;
     if (operation.kind === 'add') checkNewItem({ value: operation.value, writtenAtMs: request.writtenAtMs });
+    if (operation.kind === 'update') requireUpdates(this.ports, request.table);
     const pending = pendingOf(request, seen);
     // Later writes must be dated after the limit. The read below passes this time on to the other replicas.
     if (request.writtenBeforeMs !== undefined)
       this.ports.hlc.observe(readingAt(request.writtenBeforeMs), this.ports.clock.wallMs());
     const answer = (found: FoundItem | null, { achieved, seen: before }: ReplyBasis, latest?: readonly LiveDelta[]): void => {
-      const { delta, item } = this.#preparation.prepare(request, terms, pending, found, latest);
+      const { delta, item } =
+        operation.kind === 'update'
+          ? prepareUpdate(this.ports, request, operation.fields, terms, pending, found!)
+          : this.#preparation.prepare(request, terms, pending, found, latest);
       const after = delta === null ? before : seenAfterPrepare(before, delta);
       const reply = { achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item };
       call.answer(request.writtenBeforeMs === undefined ? reply : { ...reply, isLimited: true });

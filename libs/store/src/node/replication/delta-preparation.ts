@@ -83,6 +83,7 @@ export class DeltaPreparation {
     const { rows, minter, hlc, clock } = this.ports;
     const { schema } = terms;
     const { operation, item } = request;
+    assert(operation.kind !== 'update', 'update-preparation.ts prepares updates');
     assert(
       atQuorum !== null || (operation.kind === 'add' && !readsItemFirst(terms)),
       'only a plain add skips the read (F4, F20)',
@@ -203,7 +204,7 @@ function affectedBy({ operation, writtenBeforeMs }: PrepareRequest, versions: re
 
 function resultOf(delta: Delta, before: ShownItem | null): Item | null {
   const { version } = delta;
-  if (version === null) return null;
+  if (version === null || version.facet === 'update') return null;
   if (version.facet === 'place') return { ...asItem(before!), position: version.position };
   return { item: delta.item, position: version.position, value: version.value, writtenAtMs: physicalMs(delta.hlc) };
 }

@@ -19,7 +19,7 @@ import { MAX_PHYSICAL_MS, type HybridLogicalClock } from '../../core/causality/h
 import { decodeSeen, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
 import { parseLevel } from '../../core/quorum/consistency-level.js';
 import { matches } from '../../core/row/attributes.js';
-import { decodeDelta, type Delta } from '../../core/row/delta.js';
+import { decodeDelta, isUpdate, type Delta } from '../../core/row/delta.js';
 import { isRowName } from '../../core/row/row-keys.js';
 import { NOTHING_PENDING, type PendingWrites } from '../../core/row/superseded-dots.js';
 import { VALUE_MAX_BYTES, type TableSchema } from '../../core/row/table-schema.js';
@@ -170,6 +170,8 @@ export function pendingOf(request: PrepareRequest, seen: SeenRow): PendingWrites
   if (request.pending === undefined && seen.pending.length === 0) return NOTHING_PENDING;
   const dots = seen.pending.filter(({ item }) => item === request.item).map(({ dot }) => dot);
   const delta = request.pending === undefined ? null : decodeRequestDelta(request.pending, request.item);
+  // A pending update is never superseded. It ends with its cell, or loses to a later timestamp (F27).
+  if (delta !== null && isUpdate(delta)) return { dots, delta: { ...delta, supersedes: [] } };
   return { dots: delta === null ? dots : [...dots, delta.dot], delta };
 }
 

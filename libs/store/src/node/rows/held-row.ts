@@ -6,7 +6,7 @@ import type { ContextInterval, HeldItem, HeldRow, HeldVersion, RowKey } from '@a
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import { dotText } from '../../core/causality/dot.js';
 import { physicalMs } from '../../core/causality/hybrid-logical-clock.js';
-import { isCell, type LiveDelta } from '../../core/row/delta.js';
+import type { LiveDelta, Version } from '../../core/row/delta.js';
 import type { RowStore } from './row-store.js';
 
 const ITEMS_MAX = 200;
@@ -41,6 +41,11 @@ function versionOf(delta: LiveDelta): HeldVersion {
     dot: dotText(delta.dot),
     atMs: physicalMs(delta.hlc),
     superseded: delta.supersedes.map(dotText),
-    value: isCell(delta) ? Buffer.from(delta.version.value).toString() : null,
+    value: textOf(delta.version),
   };
+}
+
+function textOf(version: Version): string | null {
+  if (version.facet === 'update') return version.fields.map(({ name, json }) => `${name}: ${json ?? 'deleted'}`).join(', ');
+  return version.facet === 'cell' ? Buffer.from(version.value).toString() : null;
 }

@@ -7,7 +7,7 @@
  * rewritten in full every time it crossed the limit.
  */
 import { assert, type RowKey } from '@app/contracts';
-import { showItem, type RowKnowledge, type ShownItem, type SiblingRule } from '../../core/row/causal-map.js';
+import { sameValue, showItem, type RowKnowledge, type ShownItem, type SiblingRule } from '../../core/row/causal-map.js';
 import type { LiveDelta } from '../../core/row/delta.js';
 import type { InlineItems } from '../../core/row/inline-items.js';
 import { encodeItem, encodeOrderEntry } from '../../core/row/item-record.js';
@@ -108,7 +108,7 @@ export class RowBatch {
     mutations.push({ key: keys.item(item), value: versions.length === 0 ? null : encodeItem(versions) });
     if (before !== null && before.position !== shown?.position)
       mutations.push({ key: keys.order(before.position, item), value: null });
-    if (shown !== null && (shown.position !== before?.position || shown.cell !== before.cell)) {
+    if (shown !== null && (shown.position !== before?.position || !sameValue(shown, before))) {
       mutations.push({ key: keys.order(shown.position, item), value: encodeOrderEntry(shown) });
     }
   }

@@ -86,7 +86,7 @@ export function openLogEngine(options: EngineOptions): OpenedEngine {
   const { disk, settings } = options;
   const cutsTail = settings?.cutsTail ?? DEFAULT_SETTINGS.cutsTail;
   const directory = openDirectory(disk, options, cutsTail);
-  const { isNew, sameDirectory, wasPeriodic } = directory;
+  const { isNew, sameDirectory, wasPeriodic, hasUpdates } = directory;
   const trust = new TableTrust(disk, options.tables, directory, options.clock.wallMs());
   const segments = listSegments(disk);
   const files = { ...options, segments, checkpoints: listCheckpoints(disk), cutsTail: cutsTail || wasPeriodic };
@@ -94,7 +94,14 @@ export function openLogEngine(options: EngineOptions): OpenedEngine {
   removeOtherCheckpoints(disk, found.checkpoints);
   const { table, checkpoints: _, ...outcome } = found;
   trust.grant(table, found.durableLsn, found.method === 'log-tail');
-  const recovery: Recovery = { ...outcome, isNew, sameDirectory, wasPeriodic, cleanStop: found.method === 'none' && !isNew };
+  const recovery: Recovery = {
+    ...outcome,
+    isNew,
+    sameDirectory,
+    wasPeriodic,
+    ...(hasUpdates && { hasUpdates }),
+    cleanStop: found.method === 'none' && !isNew,
+  };
   const note = consumeStopNote(disk, recovery.cleanStop ? directory.stopNote : null);
   return { engine: new LogEngine(options, found, segments, trust, note), recovery };
 }

@@ -1,0 +1,153 @@
+/** Updates of fields in a simulated cluster, in the schedules that the simulator rarely finds. */
+import { describe, expect, it } from 'vitest';
+import { FILM_TABLES, type Operation } from '@app/contracts';
+import { openRetryToken, sealRetryToken } from '@app/list-store';
+import { objectIn, setOf, updateOf } from '@app/list-store/testing';
+import { decodeDelta, decodeSeen } from '@app/store';
+import { testCluster, type TestCluster, testRegions } from '@app/store/testing';
+
+const CART = { table: 'user-maps', row: 'smith@cart' };
+const OLDER_TABLES = FILM_TABLES.map((table) => ({ ...table, updatable: false }));
+const DAY_MS = 86_400_000;
+
+function cartIn(cluster: TestCluster) {
+  const prepare = (operation: Operation, via = 'a1', seen?: Uint8Array) =>
+    cluster.run(cluster.node(via).prepare({ ...CART, item: 'rice', operation, seen }, cluster.context()));
+  const commit = ({ delta, seen }: ReturnType<typeof prepare>) =>
+    cluster.run(cluster.node('a1').commit({ ...CART, delta: delta!, seen }, cluster.context()));
+  const read = (via = 'b1', seen?: Uint8Array) =>
+    cluster.run(cluster.node(via).list({ ...CART, limit: 9, seen }, cluster.context()));
+  return {
+    cluster,
+    prepare,
+    commit,
+    read,
+    write: (...args: Parameters<typeof prepare>) => commit(prepare(...args)),
+    rice: () => objectIn(read().items[0] ?? null),
+    stored: () => cluster.nodes.map((node) => cluster.node(node).rows.versions(CART, 'rice').length),
+  };
+}
+
+/** Activates the table, adds the item, and requests the activation of updates if `updates` is set. */
+function openCart(cluster = testCluster(), updates = true) {
+  const cart = cartIn(cluster);
+  expect(() => cart.read()).toThrow('table user-maps is not active yet');
+  cluster.advance(5_000);
+  cart.write(setOf({ count: 1 }));
+  if (updates) expect(() => cart.prepare(updateOf({ count: 2 }))).toThrow('field updates are not active yet');
+  cluster.advance(180);
+  return cart;
+}
+
+describe('[L12] updates', () => {
+  it.each([0, 1_900])(
+    '[F26] of different fields all survive, and merge into one version (inline bytes: %i)',
+    (inlineRowBytes) => {
+      const { cluster, prepare, commit, write, rice, stored } = openCart(testCluster({ settings: { inlineRowBytes } }));
+      const concurrent = cluster.nodes.map((via) => prepare(updateOf({ [via]: true }), via));
+      concurrent.toReversed().forEach(commit);
+      expect(rice()).toEqual({ count: 1, a1: true, b1: true, c1: true });
+      write(updateOf({ a1: false, b1: undefined }));
+      cluster.advance(100);
+      expect([rice(), stored()]).toEqual([{ count: 1, a1: false, c1: true }, [2, 2, 2]]);
+    },
+  );
+
+  it('[F27] win over an earlier update with a fast clock, even if a concurrent update carries it', () => {
+    const { cluster, prepare, commit, write, rice } = openCart();
+    cluster.skew('c1', DAY_MS);
+    write(updateOf({ count: 2 }), 'c1');
+    const tick = prepare(updateOf({ done: true }), 'c1');
+    write(updateOf({ count: 3 }));
+    commit(tick);
+    expect(rice()).toEqual({ count: 3, done: true });
+  });
+
+  it("[F27] win over the session's own late update with a fast clock", () => {
+    const { cluster, prepare, commit, write, read, rice } = openCart();
+    expect(decodeSeen(write(updateOf({ count: 0 })).seen).pending).toEqual([]);
+    cluster.skew('c1', DAY_MS);
+    const late = prepare(updateOf({ count: 2, done: true }), 'c1');
+    write(updateOf({ count: 3 }), 'a1', read('b1', late.seen).seen);
+    commit(late);
+    expect(rice()).toEqual({ count: 3, done: true });
+  });
+
+  it.each(['before', 'after'])('[F28] leave nothing behind if they arrive %s a concurrent removal', (when) => {
+    const { cluster, prepare, commit, stored } = openCart();
+    const both = [prepare(updateOf({ note: 'private' })), prepare({ kind: 'remove' })];
+    (when === 'before' ? both : both.toReversed()).forEach(commit);
+    cluster.advance(100);
+    expect(stored()).toEqual([0, 0, 0]);
+  });
+
+  it('[F28] leave nothing behind if they meet the removal in a snapshot', () => {
+    const { cluster, prepare } = openCart();
+    const deltas = [prepare(updateOf({ note: 'private' })), prepare({ kind: 'remove' })].map(({ delta }) => decodeDelta(delta!));
+    const [a, b] = [cluster.node('a1').rows, cluster.node('b1').rows];
+    [a, b].forEach((rows, at) => rows.apply(CART, deltas[at]!, () => {}));
+    cluster.advance(20);
+    a.takeStored([b.storedRow(CART, Infinity)!], () => {});
+    expect(a.latestVersions(CART, 'rice')).toEqual([]);
+  });
+
+  it('[F28] survive a write that has not seen their cell', () => {
+    const [here, there] = [openCart(), openCart(testCluster({ seed: 2 }))];
+    const add = there.prepare(setOf({ count: 5 }));
+    there.commit(add);
+    here.commit(there.prepare(updateOf({ done: true })));
+    here.write(updateOf({ count: 2 }));
+    here.write({ kind: 'remove' });
+    here.commit(add);
+    expect(here.rice()).toEqual({ count: 5, done: true });
+  });
+
+  it('fit in a retry token at their largest', () => {
+    const operation = updateOf({ note: '"'.repeat(500), count: undefined });
+    const { delta, item } = openCart().prepare(operation);
+    const pending = { ...CART, item: 'rice', operation, delta: Uint8Array.from(delta!), result: item };
+    const secrets = [{ id: 'one', key: new Uint8Array(32) }];
+    expect(openRetryToken(sealRetryToken(pending, 'ann', secrets)!, 'ann', secrets)).toEqual(pending);
+  });
+});
+
+describe('[M28] the format of updates', () => {
+  it.each([false, true])('prevents a rollback only after an update (updated: %s)', (updates) => {
+    let isOlder = false;
+    const { cluster } = openCart(testCluster({ tablesOf: () => (isOlder ? OLDER_TABLES : undefined) }), updates);
+    cluster.advance(60_000);
+    cluster.restart('b1');
+    expect(cluster.recovery('b1').hasUpdates === true).toBe(updates);
+    isOlder = true;
+    if (updates) expect(() => cluster.restart('b1')).toThrow('(field updates)');
+    else cluster.restart('b1');
+  });
+
+  it('is not stored until every member supports it', () => {
+    const { cluster, commit } = openCart(testCluster({ tablesOf: (node) => (node === 'c1' ? OLDER_TABLES : undefined) }));
+    cluster.advance(10_000);
+    expect(() => commit(openCart().prepare(updateOf({ count: 2 })))).toThrow('field updates are not active yet');
+    expect(cluster.node('a1').members.status().features.waiting).toEqual([{ feature: 'field updates', for: ['c1'] }]);
+  });
+
+  it('reaches another region only after its upgrade, and other lists do not wait', () => {
+    let older = 'eu';
+    const world = testRegions({
+      regions: ['us', 'eu'],
+      cluster: (name) => ({ tablesOf: () => (name === older ? OLDER_TABLES : undefined) }),
+    });
+    const [us, eu] = [openCart(world.region('us')), cartIn(world.region('eu'))];
+    world.advance(30_000);
+    const { seen } = us.write(updateOf({ count: 2 }));
+    us.cluster.add('ann', 'heat');
+    world.advance(30_000);
+    expect(eu.read('a1', seen).achieved.tokenAhead).toBe(true);
+    expect([eu.rice(), eu.cluster.list('ann')]).toEqual([{ count: 1 }, ['heat']]);
+    older = '';
+    for (const node of eu.cluster.nodes) eu.cluster.restart(node);
+    world.advance(60_000);
+    eu.write(updateOf({ done: true }));
+    world.advance(500);
+    expect([us.rice(), eu.rice()]).toEqual(Array(2).fill({ count: 2, done: true }));
+  });
+});
