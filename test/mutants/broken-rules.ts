@@ -5,12 +5,15 @@
 import type { Rule } from '@app/history';
 
 /**
- * Rules that plain seeds do not check against a history, or rarely reach. abandoned-seeds.ts covers `late-write`, and
- * position-seeds.ts covers `position-ignored`.
+ * Rules that plain seeds do not check against a history, or rarely reach. abandoned-seeds.ts covers `late-write`,
+ * position-seeds.ts covers `position-ignored`, and field-seeds.ts covers the rules for updates.
  */
 type NotInHistory =
   | 'late-write'
   | 'position-ignored'
+  | 'update-lost'
+  | 'older-update-won'
+  | 'field-outlived-item'
   | 'erased-came-back'
   | 'false-claim'
   | 'context-grew'

@@ -56,7 +56,7 @@ export const LINK_MUTANTS: readonly Mutant[] = [
     breaks: 'M28: a cluster with one region can still roll back',
     file: 'libs/store/src/node/membership/feature-activation.ts',
     find: '!OWN_FEATURES.includes(feature) &&',
-    replace: '(this.#isDemanded || !OWN_FEATURES.includes(feature)) &&',
+    replace: '(this.#demanded.size > 0 || !OWN_FEATURES.includes(feature)) &&',
     foundBy: LINKS_SPEC,
     test: 'never activates the feature',
   },

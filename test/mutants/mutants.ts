@@ -6,6 +6,7 @@ import { CONTROL_PLANE_MUTANTS } from './control-plane-mutants.js';
 import { COORDINATION_MUTANTS } from './coordination-mutants.js';
 import { DNS_MUTANTS } from './dns-mutants.js';
 import { ERASURE_MUTANTS } from './erasure-mutants.js';
+import { FIELD_MUTANTS } from './field-mutants.js';
 import { LATE_WRITE_MUTANTS } from './late-write-mutants.js';
 import { LEVEL_MUTANTS } from './level-mutants.js';
 import { MEMBERSHIP_MUTANTS } from './membership-mutants.js';
@@ -53,4 +54,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...DNS_MUTANTS,
   ...ABANDONED_WRITE_MUTANTS,
   ...CONTROL_PLANE_MUTANTS,
+  ...FIELD_MUTANTS,
 ];

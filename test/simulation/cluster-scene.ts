@@ -54,6 +54,7 @@ export class ClusterScene implements FaultScene, CheckedRun {
       ...profile.lists.map(({ user }) => user),
       ...(profile.plainUsers ?? []),
       ...(profile.placingUsers ?? []),
+      ...(profile.editingUsers ?? []),
       ...this.idleUsers,
     ];
     this.films = profile.films;

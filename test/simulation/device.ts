@@ -17,6 +17,7 @@ import { sameOperation, type PendingWrite, type WriteFailure, type WriteRequest 
 import type { Level, Operation, ReadOperation, WriteOperation } from '@app/history';
 import { favorites } from '@app/store/testing';
 import type { Observable, Subscription } from 'rxjs';
+import { objectIn } from '../../libs/contracts/list-store/testing/field-operations.js';
 import { DeviceBatches, type BatchWorld } from './batches.js';
 import { DeviceTokens, keyOf, type UnfinishedWrite } from './device-tokens.js';
 import { between } from './fault.js';
@@ -383,11 +384,22 @@ const textOf = (value: Uint8Array): string => Buffer.from(value).toString();
 export function shownOf(
   items: readonly (Item | null)[],
   { isSet }: SeedProfile,
-): Pick<ReadOperation, 'films' | 'positions' | 'values'> {
+): Pick<ReadOperation, 'films' | 'positions' | 'values' | 'fields'> {
   const found = items.filter((item) => item !== null);
+  // See editing-device.ts.
+  const edited = found
+    .filter(({ value }) => value[0] === 1)
+    .map((one) => {
+      const { value, ...fields } = objectIn(one) as Record<string, string>;
+      return { item: one.item, value, fields };
+    });
   return {
     films: found.map(({ item }) => item),
     positions: Object.fromEntries(found.map(({ item, position }) => [item, position])),
     ...(isSet && { values: Object.fromEntries(found.map(({ item, value }) => [item, textOf(value)])) }),
+    ...(edited.length > 0 && {
+      values: Object.fromEntries(edited.map(({ item, value }) => [item, value!])),
+      fields: Object.fromEntries(edited.map(({ item, fields }) => [item, fields])),
+    }),
   };
 }

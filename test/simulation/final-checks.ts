@@ -91,10 +91,9 @@ export class FinalChecks {
    */
   readBack(when: string): ReadOperation[] {
     const { profile, clients } = this.run;
-    const plainLists = [...(profile.plainUsers ?? []), ...(profile.placingUsers ?? [])].map((user) => ({
-      user,
-      reads: ['QUORUM'],
-    }));
+    const plainLists = [...(profile.plainUsers ?? []), ...(profile.placingUsers ?? []), ...(profile.editingUsers ?? [])].map(
+      (user) => ({ user, reads: ['QUORUM'] }),
+    );
     return [...profile.lists, ...plainLists].flatMap(({ user, reads }) =>
       clients.flatMap(({ store, name, region }): ReadOperation[] => {
         const level = reads.every((one) => one === 'LINEARIZABLE') ? 'LINEARIZABLE' : 'ALL';

@@ -17,6 +17,8 @@ it.each([
   { from: 1, count: 40, flags: ['--abandoned'] },
   { from: 1, count: 8, flags: ['--abandoned', '--regions'] },
   { from: 1, count: 10, flags: ['--positions'] },
+  { from: 1, count: 30, flags: ['--fields'] },
+  { from: 1, count: 4, flags: ['--fields', '--regions'] },
   { from: 1_001, count: LATER_SEEDS, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',

@@ -13,7 +13,7 @@ import { between } from './fault.js';
 import { REQUEST_TIMEOUT_MS } from './final-checks.js';
 import type { Gateway } from './gateway.js';
 
-type Kind = WriteOperation['kind'];
+type Kind = Exclude<WriteOperation['kind'], 'update'>;
 
 const FILMS = ['p1', 'p2', 'p3', 'p4', 'p5', 'p6'];
 const PAUSE_MS: readonly [number, number] = [0, 900];

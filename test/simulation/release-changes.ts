@@ -1,6 +1,6 @@
 /**
  * Performs a rolling upgrade of a simulated cluster under faults. Until the last node is upgraded, nodes are occasionally rolled
- * back. The old release cannot stream slots and lacks one table. No member may be locked out because the others use that table too early.
+ * back. The old release cannot stream slots or update fields, and lacks one table. No member may be locked out because the others use that table too early.
  *
  * Only members are rolled back. The cluster does not wait for non-members before it uses the table, because a node whose join was
  * rejected has no rows and may never join. Locking out such a node is correct; see docs/operate/upgrade.md.
@@ -32,7 +32,7 @@ export class ReleaseChanges {
     const isAdded = ({ name }: TableSchema): boolean => (name === 'favorites') === (olderRelease === 'without these lists');
     const added = olderRelease === 'none' ? undefined : tables.find(isAdded);
     this.#tables = tables.map((table) => (table === added ? { ...table, addedLater: true } : table));
-    this.#olderTables = tables.filter((table) => table !== added);
+    this.#olderTables = tables.filter((table) => table !== added).map((table) => ({ ...table, updatable: false }));
     if (added === undefined) return;
     for (const zone of ZONES.slice(0, copies))
       for (let number = 1; number <= nodesPerZone; number++) this.#older.add(`${zone}${number}`);

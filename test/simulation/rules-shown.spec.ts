@@ -4,7 +4,8 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { MUTANTS } from '../mutants/mutants.js';
 
-const RULES = [...readFileSync('docs/internals/row-model.md', 'utf8').matchAll(/^\*\*(F\d+) /gm)].map(([, rule]) => rule!);
+const MODEL = ['row-model', 'field-updates'].map((page) => readFileSync(`docs/internals/${page}.md`, 'utf8')).join('\n');
+const RULES = [...MODEL.matchAll(/^\*\*(F\d+) /gm)].map(([, rule]) => rule!);
 const specs = ['libs', 'test']
   .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => path.join(folder, file)))
   .filter((file) => file.endsWith('.spec.ts'))
@@ -26,8 +27,10 @@ const table = new Map(
 );
 
 describe('the rules of the row model', () => {
-  it('are F1 to F21 and F25', () =>
-    expect(RULES.toSorted()).toEqual([...Array.from({ length: 21 }, (_, i) => `F${i + 1}`), 'F25'].toSorted()));
+  it('are F1 to F21 and F25 to F28', () =>
+    expect(RULES.toSorted()).toEqual(
+      [...Array.from({ length: 21 }, (_, i) => `F${i + 1}`), 'F25', 'F26', 'F27', 'F28'].toSorted(),
+    ));
   it.each(RULES)('%s is tested in the files that docs/internals/testing.md lists', (rule) => {
     const files = table.get(rule) ?? [];
     expect(files.length).toBeGreaterThan(0);

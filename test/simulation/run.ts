@@ -8,6 +8,7 @@
  *     --erasures   adds users who erase their data, and ends every seed with a restore
  *     --abandoned  fails one zone at a time, and adds devices without tokens, whose abandoned writes must stay dead
  *     --positions  adds devices that place new films, whose acknowledged positions must take effect
+ *     --fields     adds devices that update the fields of one list's items
  *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed
  *     --record     writes the results to the docs
@@ -19,10 +20,10 @@ import { disableFastApiCalls } from '@app/runtime';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
-import { ABANDONED, BATCHES, ERASURES, MANY_ADDS, POSITIONS, REGIONS } from './simulation.js';
+import { ABANDONED, BATCHES, ERASURES, FIELDS, MANY_ADDS, POSITIONS, REGIONS } from './simulation.js';
 
 const USAGE =
-  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--regions] [--history] [--record]';
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--regions] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -36,6 +37,7 @@ interface Options {
   readonly withErasures: boolean;
   readonly withAbandoned: boolean;
   readonly withPositions: boolean;
+  readonly withFields: boolean;
   readonly withRegions: boolean;
   readonly withHistory: boolean;
   readonly isRecorded: boolean;
@@ -56,6 +58,7 @@ function parseOptions(): Options {
         erasures: { type: 'boolean', default: false },
         abandoned: { type: 'boolean', default: false },
         positions: { type: 'boolean', default: false },
+        fields: { type: 'boolean', default: false },
         regions: { type: 'boolean', default: false },
         history: { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
@@ -66,7 +69,7 @@ function parseOptions(): Options {
       throw new Error('--seeds, --from and --workers must be integers >= 1');
     if (values.backups && values['many-adds']) throw new Error('--backups and --many-adds cannot be combined');
     if (values.regions && (values.backups || values['many-adds'] || values.batches || values.erasures || values.positions))
-      throw new Error('--regions can be combined only with --abandoned');
+      throw new Error('--regions can be combined only with --abandoned and --fields');
     if (values.abandoned && (values.backups || values.erasures))
       throw new Error('--abandoned cannot be combined with --backups or --erasures');
     if (values.positions && (values.backups || values.erasures))
@@ -81,6 +84,7 @@ function parseOptions(): Options {
       withErasures: values.erasures,
       withAbandoned: values.abandoned,
       withPositions: values.positions,
+      withFields: values.fields,
       withRegions: values.regions,
       withHistory: values.history,
       isRecorded: values.record,
@@ -101,6 +105,7 @@ async function main({
   withErasures,
   withAbandoned,
   withPositions,
+  withFields,
   withRegions,
   withHistory,
   isRecorded,
@@ -112,6 +117,7 @@ async function main({
     ...(withErasures && ERASURES),
     ...(withAbandoned && ABANDONED),
     ...(withPositions && POSITIONS),
+    ...(withFields && FIELDS),
     ...(withRegions && REGIONS),
   };
   const flag =
@@ -120,6 +126,7 @@ async function main({
     (withErasures ? ' --erasures' : '') +
     (withAbandoned ? ' --abandoned' : '') +
     (withPositions ? ' --positions' : '') +
+    (withFields ? ' --fields' : '') +
     (withRegions ? ' --regions' : '');
   const tally = new RunTally();
   const progress = new Progress(count);

@@ -54,6 +54,8 @@ export interface SeedProfile {
   readonly plainUsers?: readonly string[];
   /** Each of these additional users has a device that keeps placing new films (placing-device.ts). */
   readonly placingUsers?: readonly string[];
+  /** Each of these additional users has three devices that update fields (editing-device.ts). */
+  readonly editingUsers?: readonly string[];
   readonly repair: keyof typeof REPAIR;
   /**
    * Whether the cluster starts on an old release and goes through a rolling upgrade with occasional rollbacks. The old release

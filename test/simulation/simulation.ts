@@ -10,6 +10,7 @@ import { restoreInto } from '../../libs/store/src/testing/test-backup.js';
 import { Backups, type RestorePoint } from './backups.js';
 import { ClusterScene } from './cluster-scene.js';
 import { Device, type DeviceWorld } from './device.js';
+import { beginEditing } from './editing-device.js';
 import { IDLE_FILM, REQUEST_TIMEOUT_MS } from './final-checks.js';
 import type { Gateway } from './gateway.js';
 import { Leavers } from './leavers.js';
@@ -44,6 +45,10 @@ export type SimulationOptions = Partial<
     | 'olderRelease'
     | 'plainUsers'
     | 'placingUsers'
+    | 'editingUsers'
+    | 'isSet'
+    | 'isSloppy'
+    | 'lists'
     | 'deviceCount'
   > & { hasRegions: boolean }
 >;
@@ -67,12 +72,22 @@ export const POSITIONS: SimulationOptions = {
   hasBackups: false,
 };
 
+/** Additional devices update the fields of the items in one list. */
+export const FIELDS: SimulationOptions = {
+  editingUsers: ['cart'],
+  isSet: true,
+  isSloppy: false,
+  lists: [{ user: 'ann', reads: ['QUORUM'], writes: ['QUORUM'] }],
+  deviceCount: 1,
+};
+
 /** Two or three linked clusters (regions/region-simulation.ts). */
 export const REGIONS: SimulationOptions = { hasRegions: true };
 
 /** @param options overrides for the seed's profile */
 export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
-  if (options.hasRegions === true) return simulateRegions(seed, options.plainUsers === undefined ? {} : ONE_FAULTY_ZONE);
+  if (options.hasRegions === true)
+    return simulateRegions(seed, { ...(options.plainUsers && ONE_FAULTY_ZONE), ...(options.editingUsers && FIELDS) });
   const first = new Simulation(seed, options);
   const result = first.run();
   const point = first.restorePoint();
@@ -130,6 +145,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
       if (this.restored === null) this.#begin();
       else this.#goOn(this.restored);
       if (erases(this.profile)) this.#leavers.begin();
+      beginEditing(this.profile.editingUsers, () => this, this.restored === null ? 'editor' : 'later-editor');
       this.beginFaults();
       if (this.profile.hasBackups) this.#backups.begin();
       record.runFor(cluster.clock, this.restored === null ? SHORTEST_RUN : RESTORED);

@@ -1,4 +1,5 @@
 /** Checks the guarantees against a history. */
+import { checkFields } from './field-rules.js';
 import { isRead, isWrite, type Operation } from './history.js';
 import { checkLateWrites } from './late-writes.js';
 import { findNonLinearizable } from './linearizability.js';
@@ -23,7 +24,8 @@ import type { Violation } from './violation.js';
  */
 export function checkHistory(history: readonly Operation[]): Violation[] {
   const violations: Violation[] = [];
-  for (const operations of Map.groupBy(history, ({ user }) => user).values()) {
+  for (const all of Map.groupBy(history, ({ user }) => user).values()) {
+    const operations = all.filter(({ kind }) => kind !== 'update');
     const answered = operations.filter(isRead).filter(({ outcome }) => outcome === 'acknowledged');
     const writes = operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused');
     const writesByFilm = Map.groupBy(writes, ({ film }) => film);
@@ -38,6 +40,7 @@ export function checkHistory(history: readonly Operation[]): Violation[] {
       ...checkSessions(operations),
       ...checkRegisters(operations),
       ...checkPositions(operations),
+      ...checkFields(all),
       ...checkLateWrites(operations),
       ...linearizable(operations),
     ];

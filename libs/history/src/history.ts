@@ -29,10 +29,14 @@ export interface OperationBase {
 }
 
 export interface WriteOperation extends OperationBase {
-  readonly kind: 'add' | 'remove' | 'move';
+  readonly kind: 'add' | 'remove' | 'move' | 'update';
   readonly film: string;
   /** The value that an add sets in a last-write-wins table. Unique within the history. */
   readonly value?: string;
+  /** The fields that an update changes. The values of each field are unique within the history. */
+  readonly fields?: Readonly<Record<string, string>>;
+  /** The `value` of the add that an update found, if a response or a retry token reported it. */
+  appliedTo?: string | undefined;
   /** Whether an add names a place in the list. A move always does. */
   readonly hasPlacement?: boolean;
   /** The film's position after the write, if a response or a retry token reported it. */
@@ -50,6 +54,8 @@ export interface ReadOperation extends OperationBase {
   films: readonly string[];
   /** The value of each film in the list, in tables where adds set values. */
   values?: Readonly<Record<string, string>>;
+  /** The fields of each film that have been updated since its add. */
+  fields?: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** The position of each film in the list, if the recorder can see positions. */
   positions?: Readonly<Record<string, string>>;
 }

@@ -4,6 +4,7 @@
  * rule. A premature watermark therefore appears as a lost add or as a removed film that came back.
  */
 import { Arrivals, type WatermarkSample } from './arrivals.js';
+import { checkFields } from './field-rules.js';
 import { addsLost, fromNowhere, quorumReadsOf, readsWentBack, removedCameBack, shownTwice } from './list-rules.js';
 import { isRead, isWrite, lastEffectMs, type Operation, type ReadOperation, type WriteOperation } from './history.js';
 import { checkLateWrites } from './late-writes.js';
@@ -38,7 +39,7 @@ export function checkRegionHistory(
     return [
       ...shownTwice(reads),
       ...fromNowhere(reads, byFilm(writes)),
-      ...checkSessions(operations, (other, write) =>
+      ...checkSessions(withoutUpdates(operations), (other, write) =>
         other.kind === 'add' ? knownToRemoveMs(arrivals, other, write) : lastEffectMs(other),
       ),
       ...regions.flatMap((region) => checkRegion(region, regions, arrivals, unlinks, reads, writes)),
@@ -69,7 +70,9 @@ function checkRegion(
     allReads.filter((read) => read.regions?.at(-1) === region || (read.level === 'EACH_QUORUM' && isLinked(read))),
   );
   const isOwn = ({ regions: origins }: WriteOperation): boolean => origins?.length === 1 && origins[0] === region;
-  const local = [...ownReads, ...writes.map((write) => (isOwn(write) ? write : endingAt(write, Infinity)))];
+  const all = [...ownReads, ...writes.map((write) => (isOwn(write) ? write : endingAt(write, Infinity)))];
+  const local = withoutUpdates(all);
+  const arrivedUpdates = writes.filter(({ kind }) => kind === 'update').map(arrived);
   return [
     // However late a remove arrives, it cannot undo an add that began after the remove was acknowledged.
     ...addsLost({ reads: bound, writesByFilm: byFilm([...arrivedAdds, ...removes]) }),
@@ -81,6 +84,8 @@ function checkRegion(
     ...checkRegisters(local),
     ...checkPositions(local),
     ...checkLateWrites(local),
+    ...checkFields(all),
+    ...checkFields([...ownReads, ...arrivedUpdates]).filter(({ rule }) => rule === 'update-lost'),
   ].map((violation) => ({ ...violation, what: `in ${region}: ${violation.what}` }));
 }
 
@@ -90,5 +95,7 @@ const knownToRemoveMs = (arrivals: Arrivals, add: WriteOperation, remove: WriteO
 
 const endingAt = (write: WriteOperation, endMs: number): WriteOperation =>
   endMs === Infinity ? { ...write, outcome: 'unknown', settledByMs: undefined } : { ...write, endMs };
+
+const withoutUpdates = (operations: readonly Operation[]): Operation[] => operations.filter(({ kind }) => kind !== 'update');
 
 const byFilm = (writes: readonly WriteOperation[]): Map<string, WriteOperation[]> => Map.groupBy(writes, ({ film }) => film);

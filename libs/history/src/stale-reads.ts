@@ -22,7 +22,7 @@ export function staleReads(history: readonly Operation[]): ReadonlyMap<Level, St
   const levels = new Map<Level, Staleness>();
   for (const operations of Map.groupBy(history, ({ user }) => user).values()) {
     const writesByFilm = Map.groupBy(
-      operations.filter(isWrite).filter(({ outcome, kind }) => outcome !== 'refused' && kind !== 'move'),
+      operations.filter(isWrite).filter(({ outcome, kind }) => outcome !== 'refused' && (kind === 'add' || kind === 'remove')),
       ({ film }) => film,
     );
     for (const read of operations.filter(isRead)) {

@@ -24,6 +24,10 @@ export type Rule =
   | 'not-a-register'
   // Moves, and adds with a placement
   | 'position-ignored'
+  // Updates of fields
+  | 'update-lost'
+  | 'older-update-won'
+  | 'field-outlived-item'
   // Lists accessed only at LINEARIZABLE
   | 'not-linearizable'
   // The consistency that responses claim

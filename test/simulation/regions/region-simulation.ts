@@ -9,6 +9,7 @@ import { SeededRandom } from '@app/time';
 import { restoreInto } from '../../../libs/store/src/testing/test-backup.js';
 import type { RestorePoint } from '../backups.js';
 import { Device, type DeviceWorld } from '../device.js';
+import { beginEditing } from '../editing-device.js';
 import { between } from '../fault.js';
 import { IDLE_FILM, leaksIn, MAX_RECOVERY_MS, POLL_EVERY_MS, REQUEST_TIMEOUT_MS } from '../final-checks.js';
 import type { Gateway } from '../gateway.js';
@@ -31,7 +32,7 @@ const BEFORE_JOIN_MS: readonly [number, number] = [2_000, 20_000];
 /** Long enough for a new region to start serving under faults in many seeds. */
 const AFTER_JOIN_MS = 45_000;
 
-type Overrides = Partial<Pick<SeedProfile, 'plainUsers' | 'deviceCount' | 'olderRelease'>>;
+type Overrides = Partial<SeedProfile>;
 
 export const simulateRegions = (seed: number, overrides: Overrides): SimulationResult =>
   new RegionSimulation(seed, overrides).run();
@@ -148,6 +149,7 @@ class RegionSimulation {
     for (let number = 0; number < this.#profile.deviceCount; number++)
       devices.push(new Device(this.#worldOfDevice(devices), `device-${number}`, lastWriter));
     for (const device of devices) device.scheduleNext();
+    beginEditing(this.#profile.editingUsers, () => this.#worldOfDevice(devices));
     // The guarantee for abandoned writes holds within a region, so these devices do not travel.
     for (const user of this.#profile.plainUsers ?? []) new PlainDevice(this.#random.pick(this.#regions), user).scheduleNext();
   }

@@ -1,0 +1,108 @@
+import { MAP, type Mutant } from './mutant.js';
+
+const FIELDS = 'libs/store/src/core/row/field-updates.ts';
+const PREPARATION = 'libs/store/src/node/replication/update-preparation.ts';
+const SEEDS = 'test/mutants/field-seeds.ts';
+const SPEC = 'libs/store/store-client/field-updates.spec.ts';
+
+export const FIELD_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'field-update-drops-other-fields',
+    breaks: 'F26: concurrent updates of different fields all survive',
+    file: FIELDS,
+    find: 'versions.filter(isUpdate).flatMap(',
+    replace: 'versions.filter(isUpdate).slice(-1).flatMap(',
+    foundBy: SEEDS,
+    test: 'update-lost',
+  },
+  {
+    name: 'field-update-writes-the-cell',
+    breaks: 'F26: an update never brings back a removed item',
+    file: PREPARATION,
+    find: "version: { facet: 'update', fields }",
+    replace: 'version: { ...shown.cell.version, position: shown.position }',
+    foundBy: SEEDS,
+    test: 'removed-came-back',
+  },
+  {
+    name: 'field-update-applies-to-any-cell',
+    breaks: 'F26: an item that is added again starts afresh',
+    file: FIELDS,
+    find: 'bases.some((base) => sameDot(base, cell))',
+    replace: 'bases.length > 0',
+    foundBy: SEEDS,
+    test: 'field-outlived-item',
+  },
+  {
+    name: 'field-update-trusts-its-clock',
+    breaks: 'F27: an update takes a later time than the versions that it read',
+    file: PREPARATION,
+    find: '...versions.map((each) => each.hlc), ',
+    replace: '',
+    foundBy: SEEDS,
+    test: 'older-update-won',
+  },
+  {
+    name: 'field-update-redates-carried-fields',
+    breaks: 'F27: a carried field keeps its time',
+    file: FIELDS,
+    find: '[field.name, field]',
+    replace: '[field.name, { ...field, ...stamp }]',
+    foundBy: SEEDS,
+    test: 'older-update-won',
+  },
+  {
+    name: 'field-update-replaces-those-of-other-cells',
+    breaks: 'F27: an update supersedes only the updates of its own cell',
+    file: PREPARATION,
+    find: 'sameDot(cellOf(update), shown.cell.dot)',
+    replace: 'true',
+    foundBy: SPEC,
+    test: 'has not seen their cell',
+  },
+  {
+    name: 'field-update-forgets-pending-updates',
+    breaks: "F27: an update takes a later time than its session's pending updates",
+    file: PREPARATION,
+    find: 'lastPendingUpdate(seen.pending), ',
+    replace: '',
+    foundBy: SPEC,
+    test: 'own late update',
+  },
+  {
+    name: 'field-update-outlives-its-cell',
+    breaks: 'F28: applying a delta drops the updates of a removed cell',
+    file: MAP,
+    find: 'kept.some(isUpdate) ?',
+    replace: 'false ?',
+    foundBy: SPEC,
+    test: 'a concurrent removal',
+  },
+  {
+    name: 'field-update-outlives-a-merge',
+    breaks: 'F28: a merge drops the updates of a removed cell',
+    file: MAP,
+    find: 'hasSeen(mine, dot) || hasSeen(snapshot, dot)',
+    replace: 'false',
+    foundBy: SPEC,
+    test: 'in a snapshot',
+  },
+  {
+    name: 'field-update-removed-before-its-cell',
+    breaks: 'F28: a removal spares an update whose cell it has not seen',
+    file: 'libs/store/src/core/row/superseded-dots.ts',
+    find: 'hasSeen(read, cellOf(version))',
+    replace: 'true',
+    foundBy: SPEC,
+    test: 'has not seen their cell',
+  },
+  {
+    name: 'field-update-sent-to-an-older-region',
+    breaks: 'M28: a region receives updates only after it has activated them',
+    file: 'libs/store/src/node/regions/linked-region.ts',
+    find: 'this.#ring?.hasUpdates === true ||',
+    replace: 'true ||',
+    foundBy: SPEC,
+    test: 'reaches another region',
+  },
+];

@@ -1,0 +1,131 @@
+/**
+ * Devices that edit one list together. They mostly update a few fields of two items, and sometimes set, move or remove an item.
+ * Some of their COMMITs are lost or arrive late. One device ignores all tokens.
+ */
+import { type Operation as StoreOperation, writeTimeoutMs } from '@app/contracts';
+import type { Operation, WriteOperation } from '@app/history';
+import type { PendingWrite, RowReply, WriteFailure } from '@app/list-store';
+import { favorites } from '@app/store/testing';
+import { setOf, updateOf } from '../../libs/contracts/list-store/testing/field-operations.js';
+import type { BatchWorld } from './batches.js';
+import { shownOf } from './device.js';
+import { between } from './fault.js';
+import { REQUEST_TIMEOUT_MS } from './final-checks.js';
+import { LATE_COMMIT_MS, LOSES_COMMITS, LOST_COMMIT_TIMEOUT_MS, type Gateway } from './gateway.js';
+
+const ITEMS = ['e1', 'e2'];
+const FIELDS = [['a'], ['b'], ['c'], ['a', 'b']];
+/** The devices act on a common beat, so that their operations overlap. */
+const BEAT_MS = 500;
+const JITTER_MS: readonly [number, number] = [0.01, 8];
+
+/** @param prefix distinguishes the devices of a restored cluster */
+export function beginEditing(users: readonly string[] = [], worldOf: () => BatchWorld, prefix = 'editor'): void {
+  for (const user of users)
+    for (const number of [0, 1, 2]) new EditingDevice(worldOf(), user, `${prefix}-${user}-${number}`, number > 0).act();
+}
+
+class EditingDevice {
+  #seen: Uint8Array | undefined;
+  #sessionNumber = 0;
+  #lastValue = 0;
+  readonly #absent = new Set<string>();
+  readonly #unfinished: { readonly recorded: WriteOperation; readonly pending: PendingWrite }[] = [];
+
+  constructor(
+    private readonly world: BatchWorld,
+    private readonly user: string,
+    private readonly name: string,
+    private readonly hasTokens: boolean,
+  ) {}
+
+  get #session(): string {
+    return `${this.name}.${this.#sessionNumber}`;
+  }
+
+  act(): void {
+    const { random, history, lostRegions = [] } = this.world;
+    if (random.fraction() < 0.35) return this.#read();
+    // After the loss of a region, a retry can be a new operation.
+    const retried = random.fraction() < 0.15 && lostRegions.length === 0 ? this.#unfinished.shift() : undefined;
+    if (retried !== undefined) return this.#send(retried.recorded, retried.pending.operation, retried.pending);
+    const [film, value, chance] = [random.pick(ITEMS), `${this.name}/${++this.#lastValue}`, random.fraction()];
+    const write = (operation: StoreOperation, more: Partial<WriteOperation> = {}): void =>
+      this.#send(
+        history.beginWrite({ kind: operation.kind, session: this.#session, user: this.user, film, level: 'QUORUM', ...more }),
+        operation,
+      );
+    if (this.#absent.delete(film) || chance < 0.05) return write(setOf({ value }), { value });
+    if (chance < 0.1) return write({ kind: 'move', placement: random.pick(['first', 'last'] as const) });
+    if (chance < 0.25 && film === ITEMS[0]) return write({ kind: 'remove' });
+    const fields = Object.fromEntries(random.pick(FIELDS).map((name) => [name, value]));
+    write(updateOf(fields), { fields });
+  }
+
+  #send(recorded: WriteOperation, operation: StoreOperation, pending?: PendingWrite): void {
+    const { world } = this;
+    const { random, profile } = world;
+    const { store } = this.#gatewayFor(recorded);
+    const request = { ...favorites(this.user), item: recorded.film, operation, level: 'QUORUM' } as const;
+    const losesCommit = this.hasTokens && random.fraction() < profile.habits.delaysCommit;
+    const context = losesCommit
+      ? { ...world.context(LOST_COMMIT_TIMEOUT_MS), traceId: LOSES_COMMITS }
+      : world.context(writeTimeoutMs(REQUEST_TIMEOUT_MS));
+    const note = (item: PendingWrite['result']): void => {
+      if (operation.kind === 'update') recorded.appliedTo = shownOf([item], profile).values![recorded.film];
+      else recorded.position = item?.position;
+    };
+    store.write({ ...request, pending, seen: this.#seen }, context).subscribe({
+      next: (reply) => {
+        note(reply.item);
+        this.#end(recorded, 'acknowledged', reply);
+      },
+      error: ({ code, applied, pending: left, seen }: WriteFailure) => {
+        if (code === 'ITEM_NOT_FOUND') this.#absent.add(recorded.film);
+        this.#end(recorded, applied === 'unknown' || left !== undefined ? 'unknown' : 'refused');
+        if (left === undefined) return;
+        note(left.result);
+        if (this.hasTokens) {
+          this.#seen = seen ?? this.#seen;
+          this.#unfinished.push({ recorded, pending: left });
+        } else if (operation.kind === 'update' && profile.plainUsers !== undefined)
+          recorded.settledByMs = recorded.endMs! + REQUEST_TIMEOUT_MS;
+        if (!losesCommit) return;
+        world.after(between(random, LATE_COMMIT_MS), () => {
+          const late = { ...request, pending: { ...left, basis: undefined } };
+          if (world.isHarming) store.write(late, world.context(REQUEST_TIMEOUT_MS)).subscribe({ error: () => undefined });
+        });
+      },
+    });
+  }
+
+  #read(): void {
+    const { world, user } = this;
+    const level = world.random.pick(['QUORUM', 'QUORUM', 'SESSION'] as const);
+    const read = world.history.beginRead({ session: this.#session, user, level });
+    const { store } = this.#gatewayFor(read);
+    store
+      .list({ ...favorites(user), level, limit: 100, seen: this.#seen }, world.context(REQUEST_TIMEOUT_MS))
+      .subscribe({
+        next: (reply) => this.#end(Object.assign(read, shownOf(reply.items, world.profile)), 'acknowledged', reply),
+        error: () => this.#end(read, 'refused'),
+      });
+  }
+
+  #gatewayFor(operation: Operation): Gateway {
+    const { random, clients, history } = this.world;
+    const gateway = random.pick(clients.filter(({ isFrozen }) => !isFrozen));
+    history.sentTo(operation, gateway.region);
+    return gateway;
+  }
+
+  #end(operation: Operation, outcome: Operation['outcome'], reply?: RowReply): void {
+    const { world } = this;
+    if (reply !== undefined && this.hasTokens) this.#seen = reply.seen;
+    if (reply?.achieved.tokenAhead === true) this.#sessionNumber++;
+    world.history.ended(operation, outcome, this.hasTokens && operation.session === this.#session);
+    world.count(`editing ${operation.kind}: ${outcome}`);
+    const pauseMs = world.random.fraction() < 0.3 ? 0 : BEAT_MS - (operation.endMs! % BEAT_MS);
+    world.after(pauseMs + between(world.random, JITTER_MS), () => world.isHarming && this.act());
+  }
+}
