@@ -66,6 +66,13 @@ export function checkBody(body: unknown, method?: string): unknown {
   }
 }
 
+/** Returns a copy of the fields of an update. */
+export function checkFields(fields: unknown): object {
+  const copy = checkBody(fields) as object;
+  if (/^{"/.test(JSON.stringify(copy))) return copy;
+  throw mistake('an update needs an object with at least one field');
+}
+
 /** Requires a function rather than the token itself, because tokens expire. */
 export function checkToken(token: unknown): void {
   if (token && typeof token !== 'function') throw mistake('`token` must be a function that returns the bearer token');

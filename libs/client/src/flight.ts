@@ -22,6 +22,8 @@ import type { StatusBoard } from './status-board.js';
 export interface Asked {
   readonly method: HttpRequest['method'];
   readonly path: string;
+  /** Appended to the path of a write. It begins with `?`. */
+  readonly query?: string | undefined;
   readonly body?: unknown;
   /** Names are lowercase. */
   readonly headers?: HttpRequest['headers'];
@@ -163,7 +165,7 @@ export function fly(
       if (isWrite) headers['write-expires'] = String(times.after(gateway, Math.min(timeoutMs, deadlineMs - sentMs)));
       if (prefetch) headers['priority'] = 'u=5';
       const json = JSON.stringify(inBody ? { ...(body as object), retryToken: inBody } : body);
-      return { method, path, headers, body: json, redirect };
+      return { method, path: path + (asked.query || ''), headers, body: json, redirect };
     },
     answered(attempt, result, verdict) {
       const { next, code } = verdict;

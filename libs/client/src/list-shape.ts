@@ -17,6 +17,8 @@ export interface ListShape {
   readonly batchMax: number;
   /** Returns the value to send. @throws ClientError if it is invalid */
   readonly checkValue: (value: unknown) => unknown;
+  /** The query of a `set`. It makes a gateway reject the call for a set, which would keep its old value. */
+  readonly setQuery?: string;
   readonly addBody: (position: unknown, value: unknown, device?: string) => object;
   readonly batchBody: (add: readonly NewItem[], remove: readonly string[], device?: string) => object;
   /** Returns the entry that a write at that time would create. */
@@ -26,6 +28,7 @@ export interface ListShape {
 const DECLARED: ListShape = {
   noun: 'item',
   batchMax: 30,
+  setQuery: '?kind=map',
   checkValue: checkBody,
   addBody: (position, value) => ({ position, value }),
   batchBody: (add, remove) => ({ add, remove }),
@@ -36,6 +39,7 @@ const marks = (field: string, min: number, max: number): ListShape => ({
   ...DECLARED,
   noun: 'film',
   isItemwise: true,
+  setQuery: undefined,
   checkValue: (value) => checkNumber(value, field, min, max),
   addBody: (_, value) => ({ [field]: value }),
   entry: (filmId, value, at) => ({ filmId, [field]: value, at }),

@@ -35,10 +35,16 @@ export function listWrites(environment: CallEnvironment, path: string, shape: Li
   let resuming: Flight | null = null;
   /** Number of error responses to that batch. Network failures do not count, because they would block other writes too. */
   let failures = 0;
+  /** Whether a `set` has succeeded. Until then, each is sent alone, because a batch does not check the kind of the list. */
+  let isMap = false;
 
   /** A write that supersedes one with an unknown outcome needs its own session token. */
   const canCombine = (ticket: Ticket): boolean =>
-    !!ticket.asked.item && !ticket.retryToken && !singles.has(ticket) && !environment.session.isUnsure(ticket.asked.path);
+    !!ticket.asked.item &&
+    (isMap || !ticket.asked.query) &&
+    !ticket.retryToken &&
+    !singles.has(ticket) &&
+    !environment.session.isUnsure(ticket.asked.path);
 
   /** Returns the calls at the front of the queue that can share a request. A batch cannot name an item twice. */
   const front = (first: Ticket): Ticket[] => {
@@ -79,6 +85,7 @@ export function listWrites(environment: CallEnvironment, path: string, shape: Li
     const ended = (outcome: Outcome): void => {
       const status = outcome.code && outcome.status;
       const { retryToken, mayHaveApplied } = flight.machine;
+      if (asked.query && !outcome.code) isMap = true;
       // After 400 or 405, the gateways no longer accept the retry token.
       if (!outcome.code || status === 400 || status === 405) open = null;
       const isSplit = isCombined && /400|405|413/.test(`${status}`) && !retryToken;

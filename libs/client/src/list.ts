@@ -9,7 +9,7 @@ export interface ListEntry<Value> {
   readonly itemId: string;
   /** Null if the stored value no longer fits the list's schema. Absent if the list has no values. */
   readonly value: Value | null;
-  /** When the value was written, in ISO 8601. */
+  /** When the value was written or last updated, in ISO 8601. */
   readonly writtenAt: string;
 }
 
@@ -29,7 +29,9 @@ export interface ListResult<Value> extends Pick<FavoriteResult, 'result' | 'erro
   readonly entry?: ListEntry<Value>;
 }
 
-/** The methods work like those of `Favorites`. A set has `add` and `move`, and a map has `set` instead. */
+export type ListFields<Value> = { readonly [Name in keyof Value]?: Value[Name] | (undefined extends Value[Name] ? null : never) };
+
+/** The methods work like those of `Favorites`. A call that the list does not support fails with REQUEST_INVALID. */
 export interface List<Value> {
   /** Adds an item to a set. An item that is already in the list keeps its value. */
   add(
@@ -40,7 +42,12 @@ export interface List<Value> {
   ): Promise<ListEntry<Value>>;
   move(item: string, position: NonNullable<AddOptions['position']>, options?: CallOptions): Promise<ListEntry<Value>>;
   /** Sets or replaces the value of an item in a map. The last write wins. */
-  set(item: string, value: Value, options?: CallOptions): Promise<ListEntry<Value>>;
+  set(item: string, value: Value, options?: AddOptions): Promise<ListEntry<Value>>;
+  /**
+   * Changes the named top-level fields of an item in an `updatable` map, and keeps the others. Null deletes an optional field that
+   * cannot be null. Fails with ITEM_NOT_FOUND if the item is not in the list.
+   */
+  update(item: string, fields: ListFields<Value>, options?: CallOptions): Promise<ListEntry<Value>>;
   remove(item: string, options?: CallOptions): Promise<void>;
   /** Adds or sets, and removes, up to 500 items in one request. Returns a result for each item, adds first. */
   batch(

@@ -1,7 +1,7 @@
 /** Maps the methods of any list to its routes. */
 import type { AddOptions, CallOptions } from './call-options.js';
 import type { Ask } from './calls.js';
-import { checkId, checkPosition } from './check.js';
+import { checkFields, checkId, checkPosition } from './check.js';
 import { idOf, isSameList, type Listed } from './core/followed-list.js';
 import type { Asked, CallEnvironment } from './flight.js';
 import { type Following, makeFollow } from './follow.js';
@@ -13,7 +13,8 @@ import { type Read, readMany, readOne } from './reads.js';
 /** The methods that `Favorites`, `Marks` and `List` describe, for any kind of entry. */
 export interface ListMethods {
   add(item: string, options?: AddOptions & { readonly value?: unknown }): Promise<any>;
-  set(item: string, value: unknown, options?: CallOptions): Promise<any>;
+  set(item: string, value: unknown, options?: AddOptions): Promise<any>;
+  update(item: string, fields: unknown, options?: CallOptions): Promise<any>;
   remove(item: string, options?: CallOptions): Promise<void>;
   move(item: string, position: AddOptions['position'], options?: CallOptions): Promise<any>;
   batch(changes: { readonly add?: readonly any[]; readonly remove?: readonly string[] }, options?: CallOptions): Promise<any>;
@@ -69,10 +70,16 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
 
   const { follow, written } = makeFollow(environment, path, all);
 
-  const write = async (method: Asked['method'], item: string, options?: CallOptions, body?: any): Promise<any> => {
-    // A batch cannot hold a position.
+  const write = async (
+    method: Asked['method'],
+    item: string,
+    options?: CallOptions,
+    body?: any,
+    query?: string,
+  ): Promise<any> => {
+    // A batch cannot hold a position or an update.
     const result = await ask(
-      { method, path: `${path}/${checked(item)}`, body, item: body && body.position ? undefined : item },
+      { method, path: `${path}/${checked(item)}`, query, body, item: body && (body.position || body.fields) ? undefined : item },
       options,
     );
     written(item, !!body);
@@ -92,13 +99,16 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
     ? readOne(read, path)
     : async (item, options) => (await getMany([item], options))[0] || null;
 
+  const put = async (item: string, value: unknown, options: AddOptions = {}, query?: string): Promise<any> => {
+    const { position } = options;
+    if (position !== undefined) checkPosition(position, noun);
+    return write('PUT', item, options, shape.addBody(position, checkValue(value), device), query);
+  };
+
   const methods: ListMethods = {
-    async add(item, options = {}) {
-      const { position, value } = options;
-      if (position !== undefined) checkPosition(position, noun);
-      return write('PUT', item, options, shape.addBody(position, checkValue(value), device));
-    },
-    set: (item, value, options) => methods.add(item, { ...options, value }),
+    add: (item, options) => put(item, options && options.value, options),
+    set: (item, value, options) => put(item, value, options, shape.setQuery),
+    update: async (item, fields, options) => write('PATCH', item, options, { fields: checkFields(fields) }),
     remove: async (item, options) => void (await write('DELETE', item, options)),
     async move(item, position, options) {
       checkPosition(position, noun);

@@ -10,7 +10,7 @@ export const isItemwise = ({ list }: Pick<AnyChange, 'list'>): boolean => !!shap
 
 /** Returns a change without the queue's own fields. */
 export function changeOf(change: AnyChange): AnyChange {
-  const { id, list, type, position, value, madeAt } = change;
+  const { id, list, type, position, value, fields, madeAt } = change;
   return {
     id,
     list,
@@ -18,6 +18,7 @@ export function changeOf(change: AnyChange): AnyChange {
     [`${shapeOf(list).noun}Id`]: idOf(change),
     ...(position && { position }),
     ...(value !== undefined && { value }),
+    ...(fields && { fields }),
     madeAt,
   };
 }
@@ -27,5 +28,8 @@ export function publicChange(change: AnyChange): QueuedChange {
   const [list, group] = splitKey(change.list);
   return { ...changeOf(change), list, ...(group && { group }) } as QueuedChange;
 }
+
+/** Whether the change leaves the rest of the item as it is. */
+export const isPartial = ({ type }: AnyChange): boolean => type === 'move' || type === 'update';
 
 export const isSameItem = (a: AnyChange, b: AnyChange): boolean => a.list === b.list && idOf(a) === idOf(b);

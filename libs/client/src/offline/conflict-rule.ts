@@ -3,6 +3,7 @@
  * records what this device had seen when the user made it. Any difference on the server counts as a later change.
  */
 import { idOf, type Listed, valueOf, writeOf } from '../core/followed-list.js';
+import { parsed } from '../outcome.js';
 import { type AnyChange, isItemwise } from './change.js';
 
 /** An entry has a `position` only if it came from the event stream. */
@@ -57,6 +58,18 @@ export interface Entry extends AnyChange {
 export const stampOf = (item: Placed | null | undefined): Stamp | null =>
   item ? { written: writeOf(item), position: item.position } : null;
 
+/** Returns the fields of the value that a stamp describes. */
+const fieldsIn = (stamp: Stamp | null): any => Object(stamp && Object(parsed(stamp.written.replace(/^[^[]*/, '')))[0]);
+
+/** Returns the entry that the user has seen after their own update. `item` may also have other devices' fields. */
+export function stampAfterUpdate({ base, fields }: Entry, item: Placed): Stamp | null {
+  if (!base) return stampOf(item);
+  const [seen, now] = [fieldsIn(base), Object(item.value)];
+  const value = { ...now, ...seen };
+  for (const name in value) value[name] = (name in fields! ? now : seen)[name];
+  return stampOf({ ...item, value, position: base.position });
+}
+
 export function listStampOf({ items, version }: ListState): ListStamp {
   let hash = 0;
   let newest = '';
@@ -96,18 +109,31 @@ export type Decision = 'send' | 'unsure' | 'done' | 'changed' | 'unknown';
  * @param theirs the item's entry on the server
  * @param isInPlace for a move, whether the item is already at the requested position
  */
-export function decide({ type, value, base, isBlind, doubt }: Entry, theirs: Placed | null, isInPlace: boolean): Decision {
+export function decide(
+  { type, value, fields, base, isBlind, doubt }: Entry,
+  theirs: Placed | null,
+  isInPlace: boolean,
+): Decision {
   const now = stampOf(theirs);
   const different = isBlind && !base ? 'unknown' : 'changed';
   if (!theirs || !now) {
     if (type === 'remove') return 'done';
-    if (base || type === 'move') return different;
+    if (base || type === 'move' || fields) return different;
     return doubt === NONE ? 'send' : doubt === LIKELY ? 'unknown' : 'unsure';
+  }
+  if (fields) {
+    // In an array, a missing field becomes null.
+    const differsFrom = (other: any) => (name: string) =>
+      JSON.stringify([Object(theirs.value)[name]]) !== JSON.stringify([other[name]]);
+    const left = Object.keys(fields).filter(differsFrom(fields));
+    return left.length === 0 ? 'done' : !base || left.some(differsFrom(fieldsIn(base))) ? different : 'send';
   }
   const isSame = !!base && base.written === now.written;
   if (type === 'add' && !isSame) return 'done';
   if (type === 'set' ? JSON.stringify(valueOf(theirs)) === JSON.stringify(value) && !isSame : type !== 'remove' && isInPlace)
     return 'done';
+  // A new value does not conflict with a move. An item that was added again has a new position.
+  if (type === 'move' && theirs.itemId && base && base.position && base.position === now.position) return 'send';
   if (!isSame) return different;
   if (base.position && now.position) return base.position === now.position ? 'send' : 'changed';
   // Without both positions, a move by another device cannot be seen.

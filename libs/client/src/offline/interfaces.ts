@@ -2,7 +2,7 @@
 import type { AddFavorite, Bookmark, Favorite, Rating } from '../api-types.js';
 import type { ClientError } from '../client-error.js';
 import type { Client, ClientOptions } from '../interfaces.js';
-import type { ListEntry } from '../list.js';
+import type { ListEntry, ListFields } from '../list.js';
 
 /** A key-value store such as `localStorage`. Its methods may return promises. */
 export interface QueueStorage {
@@ -26,12 +26,15 @@ export interface QueuedChange {
 }
 
 /** A change to a declared list. Pass this type to `createOfflineClient` if you use `client.list`. */
-export interface ListChange<Value = unknown> extends Pick<QueuedChange, 'id' | 'type' | 'position' | 'madeAt'> {
+export interface ListChange<Value = unknown> extends Pick<QueuedChange, 'id' | 'position' | 'madeAt'> {
+  readonly type: QueuedChange['type'] | 'update';
   readonly list: string;
   /** The group that was passed to `client.list`, if any. */
   readonly group?: string;
   readonly itemId: string;
   readonly value?: Value;
+  /** The fields of an `update`. */
+  readonly fields?: ListFields<Value>;
 }
 
 /** A queued change that the gateway rejected, or that may collide with another device's change. */

@@ -2,6 +2,7 @@
 import type { Cancel, ClientClock } from '../core/index.js';
 import { idOf, isSameList, type Listed, type Named, writeOf } from '../core/followed-list.js';
 import { parsed } from '../outcome.js';
+import { isPartial } from './change.js';
 import type { ListState, Placed } from './conflict-rule.js';
 import type { QueueStorage } from './interfaces.js';
 import { type ShownChange, shows, withChanges } from './overlay.js';
@@ -121,7 +122,7 @@ export class KnownLists {
 
   /** Shows a change until the server's list does, or until `forget` is called. */
   acknowledge(change: ShownChange): void {
-    const others = this.acknowledged.filter((each) => idOf(each) !== idOf(change) || change.type === 'move');
+    const others = this.acknowledged.filter((each) => idOf(each) !== idOf(change) || isPartial(change));
     const isShown = !!this.served && others.length === 0 && shows(this.served.items, change);
     // If this change undoes one that the stream has not shown, the list looks as before, but its version has changed.
     if (others.length < this.acknowledged.length) this.dropVersion();

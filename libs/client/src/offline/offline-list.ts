@@ -1,6 +1,6 @@
 /** The methods of any list, with the offline queue. */
 import type { CallOptions } from '../call-options.js';
-import { checkId, checkNumber, checkPosition } from '../check.js';
+import { checkFields, checkId, checkNumber, checkPosition } from '../check.js';
 import type { ClientParts } from '../client.js';
 import { ClientError, mistake } from '../client-error.js';
 import { idOf, isSameList, type Listed } from '../core/followed-list.js';
@@ -198,13 +198,18 @@ export function offlineList(
     const value = 'value' in fields ? checkValue(fields.value) : undefined;
     if (given && given.signal && given.signal.aborted) throw new ClientError('ABORTED', 'the change was cancelled');
     const change = await queued.enqueue({ list: name, type, itemId: item, ...fields, value });
+    if (type === 'update')
+      return (
+        withChanges(knownItems() || glimpsed(), own()).find((each) => idOf(each) === item) || entryOf({ ...change, value: null })
+      );
     return (type !== 'set' && (knownItems() || glimpsed()).find((each) => idOf(each) === item)) || entryOf(change, device);
   };
 
   return {
     add: (item, given = {}) => write('add', item, { position: given.position, value: given.value }, given),
     move: (item, position, given) => write('move', item, { position }, given),
-    set: (item, value, given) => write('set', item, { value }, given),
+    set: (item, value, given) => write('set', item, { value, position: given && given.position }, given),
+    update: async (item, fields, given) => write('update', item, { fields: checkFields(fields) }, given),
     remove: async (item, given) => void (await write('remove', item, {}, given)),
     batch: (changes, given) =>
       afterQueue(() =>

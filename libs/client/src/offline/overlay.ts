@@ -1,13 +1,24 @@
 /** Applies queued changes to what the server returned, so that the user sees them at once. */
 import { idOf, isSameList, type Listed } from '../core/followed-list.js';
 import { shapeOf } from '../list-shape.js';
-import type { AnyChange } from './change.js';
+import { type AnyChange, isPartial } from './change.js';
 
 /** An acknowledged change carries the entry that the server created. */
 export type ShownChange = AnyChange & { readonly entry?: Listed | undefined };
 
 export const entryOf = (change: AnyChange, device?: string): Listed =>
   shapeOf(change.list).entry(idOf(change), change.value, change.madeAt, device);
+
+/** Returns `known` itself if the change makes no difference to it. */
+function entryAfter(known: Listed | undefined, change: ShownChange, device?: string): Listed {
+  const { type, fields, entry } = change;
+  const written = entry || entryOf(change, device);
+  if (!known) return written;
+  // A response can be older than the list, which may have merged it with other updates.
+  if (fields && entry) return known.writtenAt! >= entry.writtenAt! ? known : entry;
+  if (fields) return known.value ? { ...known, value: { ...known.value, ...fields } } : known;
+  return type !== 'set' || isSameList([known], [written]) || (entry && known.writtenAt! > entry.writtenAt!) ? known : written;
+}
 
 /** Returns the list after its changes. An item whose neighbour is missing stays in place, or is appended. */
 export function withChanges<Entry extends Listed>(
@@ -22,8 +33,7 @@ export function withChanges<Entry extends Listed>(
     const id = idOf(change);
     let at = ids.indexOf(id);
     if (at < 0 && type !== 'add' && type !== 'set') continue;
-    const written = change.entry || entryOf(change, device);
-    const entry = list[at] && (type !== 'set' || isSameList([list[at]!], [written])) ? list[at]! : written;
+    const entry = entryAfter(list[at], change, device);
     if (at < 0) at = ids.length;
     list.splice(at, 1);
     ids.splice(at, 1);
@@ -47,6 +57,6 @@ export function shows(items: readonly Listed[], change: AnyChange): boolean {
 
 /** Returns each item's latest queued entry in one list, or null if it is removed. */
 export function queuedEntries(list: string, changes: readonly AnyChange[]): Map<string, Listed | null> {
-  const writes = changes.filter((change) => change.list === list && change.type !== 'move');
+  const writes = changes.filter((change) => change.list === list && !isPartial(change));
   return new Map(writes.map((change) => [idOf(change), change.type === 'remove' ? null : entryOf(change)]));
 }

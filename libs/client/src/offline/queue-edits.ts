@@ -1,15 +1,28 @@
 /** The transitions of the stored queue. */
-import { changeOf, isItemwise, isSameItem } from './change.js';
+import { type AnyChange, changeOf, isItemwise, isPartial, isSameItem } from './change.js';
 import { type Entry, type Stamp } from './conflict-rule.js';
 import type { AnyConflict, QueueState } from './queue-state.js';
 
 /** The application has been told of every conflict, so the oldest can be dropped if it never resolves them. */
 const CONFLICTS_MAX = 1_000;
 
-/** Appends a change. It replaces an unsent bookmark, rating or value of a map, and any held change, of the same item. */
+/** Whether a change makes an earlier change of the same item obsolete. */
+const overrides = (later: AnyChange, earlier: AnyChange): boolean =>
+  later.fields
+    ? !!earlier.fields && Object.keys(earlier.fields).every((name) => name in later.fields!)
+    : !isPartial(later) || !/set|update/.test(earlier.type);
+
+/** Appends a change. It replaces an unsent bookmark, rating, value or update, and any held change, that it makes obsolete. */
 export function withEntry(state: QueueState, entry: Entry, changesMax: number): QueueState {
   const earlier = state.changes.filter((each) => isSameItem(each, entry)).pop();
-  const changes = state.changes.filter((each) => each !== earlier || !(isItemwise(each) || each.type === 'set') || each.wasSent);
+  const changes = state.changes.filter(
+    (each) =>
+      each !== earlier ||
+      !(isItemwise(each) || /set|update/.test(each.type)) ||
+      each.wasSent ||
+      each.position ||
+      !overrides(entry, each),
+  );
   if (changes.length >= changesMax) return state;
   return {
     ...state,
@@ -18,7 +31,9 @@ export function withEntry(state: QueueState, entry: Entry, changesMax: number): 
       ...changes,
       earlier ? { ...entry, base: earlier.base, isBlind: earlier.isBlind, isUnsure: earlier.isUnsure } : entry,
     ],
-    conflicts: state.conflicts.filter(({ change, isApplied }) => isApplied || !isSameItem(change, entry)),
+    conflicts: state.conflicts.filter(
+      ({ change, isApplied }) => isApplied || !isSameItem(change, entry) || !overrides(entry, change),
+    ),
   };
 }
 

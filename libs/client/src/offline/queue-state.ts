@@ -1,5 +1,5 @@
 /** The stored queue, and how to read it back from text that may be damaged. */
-import { checkId, checkPosition } from '../check.js';
+import { checkFields, checkId, checkPosition } from '../check.js';
 import { FILM_LISTS, listKey, shapeOf, splitKey } from '../list-shape.js';
 import { parsed } from '../outcome.js';
 import type { AnyChange } from './change.js';
@@ -79,16 +79,17 @@ export function readQueue(text: string | null | undefined): { readonly state: Qu
 }
 
 function isChange(change: unknown): boolean {
-  const { id, list, type, filmId, itemId, position, value, madeAt } = Object(change) as AnyChange;
+  const { id, list, type, filmId, itemId, position, value, fields, madeAt } = Object(change) as AnyChange;
   const { noun, isItemwise, checkValue } = shapeOf(list);
   try {
     if (!FILM_LISTS.has(list)) listKey(...splitKey(list));
     checkId(noun === 'film' ? filmId : itemId, noun);
     if (type === 'set') checkValue(value);
+    if (type === 'update') checkFields(fields);
     if (position !== undefined || type === 'move') checkPosition(position, 'item');
   } catch {
     return false;
   }
-  const isKnown = (isItemwise ? /^(set|remove)$/ : /^(add|move|set|remove)$/).test(type);
+  const isKnown = (isItemwise ? /^(set|remove)$/ : /^(add|move|set|update|remove)$/).test(type);
   return isKnown && typeof id === 'string' && typeof madeAt === 'string';
 }

@@ -26,6 +26,7 @@ import {
   NONE,
   type Placed,
   POSSIBLE,
+  stampAfterUpdate,
   stampOf,
 } from './conflict-rule.js';
 import type { OfflineOptions } from './interfaces.js';
@@ -55,7 +56,7 @@ export interface RunEnvironment extends Pick<OfflineOptions, 'whenUnsure'> {
 }
 
 /** Whether a batch can hold the change. For a value of a map, its result would not tell which value was replaced. */
-const isPlain = ({ list, type, position }: Entry): boolean => !isItemwise({ list }) && type !== 'set' && !position;
+const isPlain = ({ list, type, position }: Entry): boolean => !isItemwise({ list }) && !/set|update/.test(type) && !position;
 
 /** Whether the error is a rejection of the change itself. After any other error, it stays in the queue. */
 const isRejection = ({ advice, code }: ClientError): boolean =>
@@ -209,6 +210,7 @@ export class SendRun {
     const isOurs = entry.wasSent && !(entry.type === 'add' && this.isForeign(theirs, this.environment.parts.device));
     this.environment.sent(entry, undefined, isOurs);
     const conflict = isOurs && entry.isUnsure ? conflictOf('unknown', true, null) : undefined;
+    if (entry.fields) return this.end([{ entry, conflict, written: stampAfterUpdate(entry, theirs!) }]);
     return this.end([{ entry, conflict, written: isOurs ? stampOf(theirs) : undefined, isGuess: true }]);
   }
 
@@ -251,7 +253,7 @@ export class SendRun {
       // One invalid value rejects a whole batch, so send its changes one by one.
       const isInvalid = group.length > 1 && /^(REQUEST_INVALID|STORE_VALUE_TOO_LARGE)$/.test(error.code);
       if (isInvalid || (error.status === 405 && request.isBatch)) this.hasBatches = false;
-      else if (error.code === 'NEIGHBOUR_NOT_FOUND' && group[0]!.type === 'add') await update(() => ({ position: undefined }));
+      else if (error.code === 'NEIGHBOUR_NOT_FOUND' && group[0]!.type !== 'move') await update(() => ({ position: undefined }));
       else if (error.code !== 'RETRY_TOKEN_INVALID') return this.reject(group, error);
       this.checkedMs.clear();
       return step((before) => ({ ...before, resumable: null }));
@@ -270,7 +272,8 @@ export class SendRun {
         !isKnown && (type === 'move' || result === 'present' || (type === 'add' && this.isForeign(item, request.device)));
       const checked = request.isBatch ? this.checked(entry) : theirs;
       const items = withChanges(this.itemsOf(entry), [{ ...entry, entry: item || undefined }]);
-      this.lists.set(entry.list, { items: items.map((each) => (idOf(each) === id ? item! : each)), version: null });
+      const placed = entry.fields && checked ? { ...item, position: checked.position } : item!;
+      this.lists.set(entry.list, { items: items.map((each) => (idOf(each) === id ? placed : each)), version: null });
       sent(entry, request.retryToken ? undefined : item, !this.isPrompt(entry));
       const conflict =
         result === 'removed' && !isPrompt && !isKnown
@@ -278,14 +281,14 @@ export class SendRun {
           : entry.isUnsure && result !== 'present'
             ? conflictOf('unknown', true, checked)
             : undefined;
-      return { entry, conflict, written: isTheirs ? base : stampOf(item) };
+      return { entry, conflict, written: entry.fields ? stampAfterUpdate(entry, item!) : isTheirs ? base : stampOf(item) };
     });
     return this.end(endings);
   }
 
   private requestOf(group: readonly Entry[], { isBatch, device }: Resumable): Asked {
-    const { list, type, position, value } = group[0]!;
-    const { addBody, batchBody } = shapeOf(list);
+    const { list, type, position, value, fields } = group[0]!;
+    const { addBody, batchBody, setQuery } = shapeOf(list);
     const listPath = this.environment.parts.listOf(list).path;
     if (isBatch) {
       const add = group.filter((each) => each.type === 'add').map((each) => ({ itemId: idOf(each), value: each.value }));
@@ -293,8 +296,8 @@ export class SendRun {
     }
     const path = `${listPath}/${idOf(group[0]!)}`;
     if (type === 'remove') return { method: 'DELETE', path };
-    if (type === 'move') return { method: 'PATCH', path, body: { position } };
-    return { method: 'PUT', path, body: addBody(position, value, device) };
+    if (type === 'move' || fields) return { method: 'PATCH', path, body: { position, fields } };
+    return { method: 'PUT', path, query: type === 'set' ? setQuery : undefined, body: addBody(position, value, device) };
   }
 
   private async reject(group: readonly Entry[], error: ClientError): Promise<void> {
