@@ -9,6 +9,7 @@ import { PAGE } from './load/action.js';
 import { filmsIn, listPath } from './load/checked-list.js';
 import { closedLoop } from './load/closed-loop.js';
 import { Device, type DeviceEnvironment } from './load/device.js';
+import { FieldEditors } from './load/field-editors.js';
 import {
   FillFailed,
   type FromGenerator,
@@ -25,7 +26,7 @@ import { NodeHttp } from './load/node-http.js';
 import { OpenLoop } from './load/open-loop.js';
 import { pace } from './load/pace.js';
 import { PlainDevice } from './load/plain-devices.js';
-import { filmName, linearizableUsers, ownUsers, plainUsers, Population, userName } from './load/population.js';
+import { editingUser, filmName, linearizableUsers, ownUsers, plainUsers, Population, userName } from './load/population.js';
 import type { ClaimedAnswer, Sample } from './load/sample.js';
 import { Watchers } from './load/watchers.js';
 
@@ -128,7 +129,7 @@ class Generator implements GeneratorCalls {
     const loopBefore = performance.eventLoopUtilization();
     lateness.start();
     watchers?.start();
-    const plainDevices = this.#plainDevices();
+    const plainDevices = [...this.#plainDevices(), ...this.#fieldEditors()];
     for (const device of plainDevices) device.start();
     await new Promise<void>((resolve) => loop.start(resolve, startMs));
     await Promise.all(plainDevices.map((device) => new Promise<void>((resolve) => device.stop(resolve))));
@@ -211,6 +212,11 @@ class Generator implements GeneratorCalls {
       const environment = { http: new NodeHttp(gateways, ACCESS), clock, recorder: this.#recorder };
       return own.includes(user) ? new PlainDevice(user, index, { ...this.#plan, requestTimeoutMs }, environment) : [];
     });
+  }
+
+  #fieldEditors(): FieldEditors[] {
+    if (!ownUsers(this.#plan).includes(editingUser(this.#plan))) return [];
+    return [new FieldEditors(this.#plan, { http: this.#http, clock, recorder: this.#recorder })];
   }
 
   #watchers(): Watchers | null {

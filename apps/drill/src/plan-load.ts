@@ -55,7 +55,7 @@ export async function planLoad(
   const missing = [!hasHome && 'home pages', !hasEvents && 'events'].filter(Boolean);
   if (missing.length > 0) output.print(`the load omits ${missing.join(' and ')}, which ${gateways[0]![0]} does not serve`);
   const operations = {
-    mix: { ...mix, ...(!hasHome && { home: 0 }), ...(list?.kind === 'map' && { move: 0 }) },
+    mix: { ...mix, ...(!hasHome && { home: 0 }), ...(list?.isFixed && { move: 0 }) },
     routes: withChecks(routes, list),
   };
   if (Object.values(operations.mix).every((weight) => weight === 0))

@@ -113,7 +113,7 @@ class Search {
   }
 
   #beginUnknown({ kind, film }: WriteOperation): void {
-    if (kind === 'move') return; // It adds or removes nothing, and no response shows that it found the film.
+    if (kind === 'move' || kind === 'update') return; // It adds or removes nothing, and no response shows that it found the film.
     const mask = this.#maskOf([film]);
     const same = this.#unknown.find((each) => each.kind === kind && each.mask === mask);
     if (same === undefined) this.#unknown.push({ kind, mask, begun: 1 });

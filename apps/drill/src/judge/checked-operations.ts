@@ -10,7 +10,11 @@ export function checkedFigures({ plan: { mix, routes = {} }, history, run }: Evi
   const isInMix = mix.list + mix.add + mix.remove + mix.move > 0 || Object.values(routes).some(({ checkedAs }) => checkedAs);
   const checked = history.filter(({ outcome, startMs }) => isInMix && outcome === 'acknowledged' && startMs >= run.startMs);
   const reads = checked.filter(({ kind }) => kind === 'read').length;
-  return { 'checked.reads': reads, 'checked.writes': checked.length - reads };
+  return {
+    'checked.reads': reads,
+    'checked.writes': checked.length - reads,
+    'checked.updates': checked.filter(({ kind }) => kind === 'update').length,
+  };
 }
 
 export const hasCheckedOperations = (figures: Figures): boolean => Boolean(figures['checked.reads'] || figures['checked.writes']);

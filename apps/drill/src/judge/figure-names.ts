@@ -6,9 +6,9 @@ const GROUPS = {
   survivors: 'operations failed slowestMs longestDarkMs baselineWindowMs worstWindowMs worstWindowTimesBaseline backWithinMs',
   cutOff: 'operations unanswered slowestMs slowestPageMs answeredShare backWithinMs',
   faultyZone: 'servedShare',
-  checked: 'reads writes',
+  checked: 'reads writes updates',
   promises:
-    'addsLost removedReturned readsWentBack ownWritesUnseen sessionsWentBack notLinearizable fromNowhere falseClaims lateWrites repeatedWrites',
+    'addsLost removedReturned updatesLost readsWentBack ownWritesUnseen sessionsWentBack notLinearizable fromNowhere falseClaims lateWrites repeatedWrites',
   plain: 'abandonedWrites',
   divergence: 'lists settledAfterMs',
   linearizable: 'notJudged',

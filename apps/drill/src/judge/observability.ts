@@ -37,6 +37,9 @@ export function notesOn(evidence: Evidence): string[] {
       'the load balancer repeated a write whose response was lost, which can bring back a removed film: turn off its retries of writes',
     repeatsWrites === null &&
       'could not test whether the load balancer repeats writes: a request failed, or the gateway ignored Drop-Response',
+    plan.list?.fields !== undefined &&
+      !evidence.history.some(({ kind, outcome }) => kind === 'update' && outcome === 'acknowledged') &&
+      `no update of ${plan.list.name} succeeded, so updates were not checked`,
     unused.length > 0 && `no response came from a gateway of ${unused.join(' or ')}, so the load did not test those gateways`,
     notCompared !== undefined && `the replicas were not compared, only the responses of the gateways: ${notCompared}`,
     share > 0.5 / zones.length &&

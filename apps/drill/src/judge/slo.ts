@@ -43,6 +43,7 @@ const CUT = ['zone-partition', 'zone-partition-one-way'];
 export const PROMISES: readonly Goal[] = [
   goal(['*'], 'promises.addsLost', none),
   goal(['*'], 'promises.removedReturned', none),
+  goal(['*'], 'promises.updatesLost', none),
   goal(['*'], 'promises.readsWentBack', none),
   goal(['*'], 'promises.ownWritesUnseen', none),
   goal(['*'], 'promises.sessionsWentBack', none),

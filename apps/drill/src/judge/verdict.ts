@@ -84,6 +84,7 @@ export function judge(evidence: Evidence): Verdict {
     ...checkedFigures(evidence),
     'promises.addsLost': rules.get('add-lost') ?? 0,
     'promises.removedReturned': rules.get('removed-came-back') ?? 0,
+    'promises.updatesLost': (rules.get('update-lost') ?? 0) + (rules.get('older-update-won') ?? 0),
     'promises.readsWentBack': rules.get('read-went-back') ?? 0,
     'promises.ownWritesUnseen': rules.get('own-write-unseen') ?? 0,
     'promises.sessionsWentBack': rules.get('session-went-back') ?? 0,

@@ -5,6 +5,10 @@ export interface DeclaredList {
   readonly kind: 'set' | 'map';
   /** The JSON body of an add. */
   readonly body: string;
+  /** Set if the gateways cannot move its items. */
+  readonly isFixed?: true;
+  /** If the list is updatable, two values for each field that the drill changes. */
+  readonly fields?: Readonly<Record<string, readonly unknown[]>>;
 }
 
 /** Undefined means the favorites. */

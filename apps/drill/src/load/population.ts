@@ -125,9 +125,10 @@ export const userName = ({ userPrefix }: Names, index: number): string => `${use
 export const filmName = ({ films }: Pick<LoadPlan, 'films'>, index: number): string => films?.[index] ?? `film-${index}`;
 export const isMadeUpFilm = (id: string): boolean => /^(film|kept)-\d+$/.test(id);
 /** Returns all users: first those with linearizable lists and plain devices, then the others from most to least active. */
-export const allUsers = (plan: Names & Pick<LoadPlan, 'users' | 'requestTimeoutMs'>): string[] => [
+export const allUsers = (plan: Names & Pick<LoadPlan, 'users' | 'requestTimeoutMs' | 'list'>): string[] => [
   ...linearizableUsers(plan),
   ...(plan.requestTimeoutMs === undefined ? [] : plainUsers(plan)),
+  ...(plan.list?.fields === undefined ? [] : [editingUser(plan)]),
   ...Array.from({ length: plan.users }, (_, index) => userName(plan, index)),
 ];
 /** Returns the users of one generator. Users are assigned round-robin, so that each generator has active and inactive users. */
@@ -135,6 +136,7 @@ export const ownUsers = (plan: LoadPlan): string[] =>
   allUsers(plan).filter((_, index) => index % (plan.generators ?? 1) === (plan.generatorIndex ?? 0));
 export const linearizableUsers = ({ userPrefix, hasLinearizable = true }: Names): string[] =>
   Array.from({ length: hasLinearizable ? LINEARIZABLE_USERS : 0 }, (_, index) => `${userPrefix}one-${index}`);
+export const editingUser = ({ userPrefix }: Names): string => `${userPrefix}editing`;
 export const plainUsers = ({ userPrefix }: Names): string[] =>
   Array.from({ length: PLAIN_USERS }, (_, index) => `${userPrefix}plain-${index}`);
 

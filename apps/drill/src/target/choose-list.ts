@@ -8,7 +8,7 @@ import { writtenItem } from '../load/own-routes.js';
 import { suggestion } from '../suggestion.js';
 import { requestOnce } from './entrance.js';
 import { type Api, type Description, requireAccess } from './rest-api.js';
-import { sampleOf } from './sample-value.js';
+import { fieldChoices, sampleOf } from './sample-value.js';
 import { newUserPrefix } from './test-users.js';
 
 const ITEM_PATH = /^\/v1\/users\/\{userId\}\/([a-z0-9-]+)\/\{itemId\}$/;
@@ -50,20 +50,30 @@ export async function chooseList(
       ? (ownAdds.find((add) => add.name === name)?.body ??
         JSON.stringify(sampleOf(schema, description?.components?.schemas) ?? {}))
       : `{"value":${value}}`;
-  const isSet = item === undefined ? await canMove(api, name) : 'patch' in item;
-  return { name, kind: isSet ? 'set' : 'map', body };
+  const status = item === undefined ? await statusOfMove(api, name) : null;
+  const isFixed = item === undefined ? status === 405 : !('patch' in item);
+  const isMap = isFixed || status === 400 || item?.['put']?.operationId?.startsWith('set');
+  const patch = item?.['patch']?.requestBody?.content?.['application/json']?.schema;
+  const fields = (description?.components?.schemas?.[patch?.$ref?.split('/').at(-1) ?? ''] ?? patch)?.properties?.['fields'];
+  return {
+    name,
+    kind: isMap ? 'map' : 'set',
+    body,
+    ...(isFixed && { isFixed }),
+    ...(fields && { fields: fieldChoices(fields) }),
+  };
 }
 
-/** Moves an item in an empty list, which fails in either kind of list, but for different reasons. */
-async function canMove({ gateways, access }: Api, name: string): Promise<boolean> {
-  const path = `${listPath({ name }, `${newUserPrefix()}0`)}/none`;
+/** Moves an item in an empty set. That fails with 404, but for a map with 400, or with 405 in an earlier release. */
+async function statusOfMove({ gateways, access }: Api, name: string): Promise<number> {
+  const path = `${listPath({ name }, `${newUserPrefix()}0`)}/none?kind=set`;
   const { status, body } = await requestOnce(gateways[0]![0]!, access, {
     method: 'PATCH',
     path,
     headers: {},
     body: '{"position":"first"}',
   });
-  if (status === 404 || status === 405) return status === 404;
+  if ([400, 404, 405].includes(status)) return status;
   throw new CommandError(
     `cannot tell whether ${name} is a set or a map: the gateway responded with ${status} ${codeIn(body) ?? ''}`,
   );

@@ -40,6 +40,7 @@ export interface Description {
 }
 
 interface DescribedOperation {
+  readonly operationId?: string;
   readonly requestBody?: { readonly content?: Readonly<Record<string, { readonly schema?: Schema }>> };
 }
 

@@ -4,6 +4,7 @@ export interface Schema {
   readonly $ref?: string;
   readonly type?: string;
   readonly format?: string;
+  readonly pattern?: string;
   readonly enum?: readonly unknown[];
   readonly default?: unknown;
   readonly example?: unknown;
@@ -45,4 +46,22 @@ export function sampleOf(schema: Schema | undefined, named: Readonly<Record<stri
   if (type === 'string') return FORMATS[schema.format ?? ''] ?? 'x'.repeat(schema.minLength ?? 1);
   if (type === 'number' || type === 'integer') return Math.min(maximum, Math.max(minimum, 1));
   return type === 'boolean' ? true : null;
+}
+
+/** Returns two different values for each of the first three fields of an object that allow it. */
+export function fieldChoices({ properties = {} }: Schema): Record<string, readonly unknown[]> {
+  const all = Object.entries(properties).map(([name, schema]) => [name, choicesOf(schema).slice(0, 2)] as const);
+  return Object.fromEntries(all.filter(([, choices]) => choices.length === 2).slice(0, 3));
+}
+
+function choicesOf(schema: Schema): readonly unknown[] {
+  const { type, minimum = -Infinity, maximum = Infinity, minLength = 1 } = schema;
+  const [first] = schema.anyOf ?? schema.oneOf ?? schema.allOf ?? [];
+  if (first !== undefined) return choicesOf(first);
+  if (schema.enum !== undefined) return schema.enum;
+  if (type === 'boolean') return [true, false];
+  if (type === 'string' && (schema.format ?? schema.pattern) === undefined)
+    return ['x', 'y'].map((one) => one.repeat(minLength || 1));
+  const low = Math.min(maximum - 1, Math.max(minimum, 1));
+  return (type === 'number' || type === 'integer') && low >= minimum ? [low + 1, low] : [];
 }
