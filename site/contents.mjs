@@ -13,7 +13,7 @@ const CONTENTS = [
   {
     text: 'Nest teams',
     items: [
-      ...pagesIn('extend', 'index tutorial gateway controllers services remote-services lists endpoints cache circuits'),
+      ...pagesIn('extend', 'index tutorial gateway controllers services remote-services lists updates endpoints cache circuits'),
       ...pagesIn('extend', 'recipes testing nest-applications ship libraries'),
     ],
   },

@@ -2,7 +2,7 @@
 import { Test } from '@nestjs/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { HistoryRecorder } from '@app/history';
+import { checkHistory, HistoryRecorder } from '@app/history';
 import { defineList } from '@app/services';
 import { SeededRandom, systemClock } from '@app/time';
 import { ListsModule } from '@app/nest/lists/lists.module';
@@ -10,6 +10,7 @@ import { createTestGateway } from '@app/film-platform/testing/create-test-gatewa
 import type { OwnRoutes } from '../../apps/drill/src/load/action.js';
 import type { CheckedList } from '../../apps/drill/src/load/checked-list.js';
 import { DEFAULT_PATIENCE } from '../../apps/drill/src/load/device.js';
+import { FieldEditors } from '../../apps/drill/src/load/field-editors.js';
 import { DEFAULT_MIX } from '../../apps/drill/src/load/load-plan.js';
 import { NodeHttp } from '../../apps/drill/src/load/node-http.js';
 import { withChecks } from '../../apps/drill/src/load/own-routes.js';
@@ -30,7 +31,11 @@ const Wish = z.object({
   due: z.iso.datetime(),
   tags: z.array(z.boolean()).min(1),
 });
-const LISTS = [defineList('wishlist', { kind: 'set', value: Wish }), defineList('pages', { kind: 'map', value: z.int() })];
+const LISTS = [
+  defineList('wishlist', { kind: 'set', value: Wish }),
+  defineList('pages', { kind: 'map', value: z.int() }),
+  defineList('cart', { kind: 'map', value: Wish, updatable: true }),
+];
 const NO_MIX = { list: 0, add: 0, remove: 0, move: 0, home: 0 };
 const TURN: OwnRoutes = { turn: { method: 'PUT', path: '/v1/users/{user}/pages/{film}', body: '{"value":7}', okStatuses: [] } };
 
@@ -83,6 +88,25 @@ it('checks the declared list to which the custom routes of a mix write', async (
   expect(recorder.operations).toMatchObject([{ kind: 'add', outcome: 'acknowledged' }]);
   const batch: OwnRoutes = { wipe: { method: 'POST', path: '/v1/users/{user}/pages', okStatuses: [] } };
   expect(() => withChecks(batch, list)).toThrow('the route wipe changes pages');
+});
+
+it.each([false, true])('checks the updates of a list (a proxy drops one field: %s)', async (isFaulty) => {
+  const { api, http, recorder, planOf, description } = await start([]);
+  const list = await chooseList(api, description, { mix: DEFAULT_MIX, list: 'cart' });
+  expect(Object.keys(list!.fields!)).toEqual(['itemId', 'format', 'copies']);
+  const send: typeof http.send = (gateway, request, done) =>
+    http.send(
+      gateway,
+      isFaulty && request.body?.includes('{"copies"') ? { ...request, body: '{"position":"last"}' } : request,
+      done,
+    );
+  const plan = { ...planOf(list), ratePerS: 1_000, durationMs: 0, patience: { ...DEFAULT_PATIENCE, patienceMs: 30_000 } };
+  const editors = new FieldEditors(plan, { http: { send }, clock: systemClock, recorder });
+  editors.start();
+  await until(() => recorder.operations.filter(({ kind }) => kind === 'read').length >= 2, 20_000);
+  await new Promise<void>((resolve) => editors.stop(resolve));
+  expect(recorder.operations.filter(({ outcome }) => outcome !== 'acknowledged')).toEqual([]);
+  expect([...new Set(checkHistory(recorder.operations).map(({ rule }) => rule))]).toEqual(isFaulty ? ['update-lost'] : []);
 });
 
 it('needs --list if the description is hidden, and names the cause of a wrong choice', async () => {

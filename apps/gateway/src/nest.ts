@@ -28,6 +28,7 @@ export {
   type ServiceDeclaration,
   type ServicePolicy,
   type SetService,
+  type UpdatableMapService,
   stream,
   type Transport,
   type WithFallback,

@@ -47,7 +47,9 @@ export function dualWrite(
   return writeOne(first, request, context).pipe(
     concatMap((reply) => {
       const date = reply.item !== null && { writtenAtMs: reply.item.writtenAtMs };
-      const copy = { ...key, operation, level: 'QUORUM', ...date } as const;
+      // An update cannot be given a date, and the other store may not support updates.
+      const copied = operation.kind === 'update' && reply.item ? ({ kind: 'add', value: reply.item.value } as const) : operation;
+      const copy = { ...key, operation: copied, level: 'QUORUM', ...date } as const;
       const copied$ =
         pending === undefined
           ? second.store.write(copy, context)

@@ -29,9 +29,17 @@ export type {
 } from './film-marks.js';
 export type { FilmsLookup, FilmsPage, FilmsPageRequest, FilmsService } from './films-service.js';
 export { defineList, isListDeclaration, type ListDeclaration, listRow } from './lists/list-declaration.js';
-export type { ListEntry, ListEvent, ListResult, MapService, PlacedEntry, SetService } from './lists/list-service.js';
+export type {
+  ListEntry,
+  ListEvent,
+  ListResult,
+  MapService,
+  PlacedEntry,
+  SetService,
+  UpdatableMapService,
+} from './lists/list-service.js';
 export { LIST_NAMES, type ListCalls, type ListNames, type Named } from './lists/list-methods.js';
-export { LIST_VALUE_MAX_BYTES } from './lists/list-value.js';
+export { fieldsSchema } from './lists/list-fields.js';
 export { storedList } from './lists/stored-list.js';
 export { readInPages } from './read-in-pages.js';
 export type { FilmRow, RowFilmsRequest, RowsRequest, RowsService } from './rows-service.js';

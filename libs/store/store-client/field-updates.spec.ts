@@ -1,10 +1,12 @@
 /** Updates of fields in a simulated cluster, in the schedules that the simulator rarely finds. */
-import { describe, expect, it } from 'vitest';
-import { FILM_TABLES, type Operation } from '@app/contracts';
+import { throwError } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import { FILM_TABLES, type Operation, TriptychError } from '@app/contracts';
 import { openRetryToken, sealRetryToken } from '@app/list-store';
 import { objectIn, setOf, updateOf } from '@app/list-store/testing';
 import { decodeDelta, decodeSeen } from '@app/store';
 import { testCluster, type TestCluster, testRegions } from '@app/store/testing';
+import { clientOf } from './testing/client-of-cluster.js';
 
 const CART = { table: 'user-maps', row: 'smith@cart' };
 const OLDER_TABLES = FILM_TABLES.map((table) => ({ ...table, updatable: false }));
@@ -128,6 +130,14 @@ describe('[M28] the format of updates', () => {
     cluster.advance(10_000);
     expect(() => commit(openCart().prepare(updateOf({ count: 2 })))).toThrow('field updates are not active yet');
     expect(cluster.node('a1').members.status().features.waiting).toEqual([{ feature: 'field updates', for: ['c1'] }]);
+  });
+
+  it("is not reported as the caller's mistake by a node that cannot decode it", () => {
+    const cluster = testCluster();
+    const { store, transport } = clientOf(cluster);
+    vi.spyOn(transport, 'call').mockReturnValue(throwError(() => new TriptychError('REQUEST_INVALID', 'malformed message')));
+    const update$ = store.write({ ...CART, item: 'rice', operation: updateOf({ count: 2 }) }, cluster.context());
+    expect(() => cluster.run(update$)).toThrow('a store node does not support field updates');
   });
 
   it('reaches another region only after its upgrade, and other lists do not wait', () => {

@@ -23,6 +23,11 @@ export function serviceMetrics(text: MetricsText, { services, extraLoad }: Regis
       'Replies that came from the declared fallback of a service.',
       each(({ fallbacks }) => fallbacks),
     )
+    .counter(
+      'triptych_list_values_unreadable_total',
+      'Values that were read as null because they did not fit the schema of their list.',
+      each(({ unreadableValues = 0 }) => unreadableValues),
+    )
     .gauge(
       'triptych_service_calls_in_flight',
       'Calls in flight to the service.',

@@ -1,8 +1,8 @@
 /** The routes of a declared list, derived from its value schema. */
 import type { Type } from '@nestjs/common';
 import { z } from 'zod';
-import { BATCH_ITEMS_MAX } from '@app/contracts';
-import { LIST_NAMES, LIST_VALUE_MAX_BYTES, type ListDeclaration, type ListEntry } from '@app/services';
+import { BATCH_ITEMS_MAX, LIST_VALUE_MAX_BYTES } from '@app/contracts';
+import { fieldsSchema, LIST_NAMES, type ListDeclaration, type ListEntry } from '@app/services';
 import { LastEventId } from '../events/row-events.js';
 import { Id, positionOf } from '../http/schemas.js';
 import { ItemListQuery, PAGE_FIELDS } from '../paging/list-query.js';
@@ -12,7 +12,17 @@ import type { ListOperation, ListRoutes } from './list-routes.js';
 
 const Position = positionOf('item');
 
-const MoveBody = z.strictObject({ position: Position }).meta({ id: 'MoveItem' });
+const MoveBody = z
+  .strictObject(
+    { position: Position },
+    {
+      error: (issue) =>
+        issue.code === 'unrecognized_keys' && issue.keys.includes('fields')
+          ? 'only a map that is declared with updatable: true accepts fields'
+          : undefined,
+    },
+  )
+  .meta({ id: 'MoveItem' });
 
 interface NewEntry {
   readonly itemId: string;
@@ -30,7 +40,11 @@ export function declaredRoutes(service: Type & { readonly declaration: ListDecla
     writtenAt: z.iso.datetime({ precision: 3 }),
   });
   const entry = fields.meta({ id: `${title}Entry` });
-  const body = z.strictObject({ ...(value && { value }), ...(isSet && { position: Position.nullish() }) });
+  const body = z.strictObject({ ...(value && { value }), position: Position.nullish() });
+  const error = isSet ? `${name} is a set, whose values cannot be replaced: use add` : `${name} is a map`;
+  const query = z.object({
+    kind: z.literal(list.kind, { error }).optional().describe('Rejects the write if the list is of another kind.'),
+  });
   return {
     service,
     title: `${title}List`,
@@ -54,16 +68,31 @@ export function declaredRoutes(service: Type & { readonly declaration: ListDecla
         summary: isSet
           ? 'Adds an item; an item already in the list keeps its value, and its position unless a position is given'
           : 'Sets or replaces the value of an item; the last write wins',
+        query,
         body: (value === undefined ? body.default({}) : body).meta({ id: `${title}EntryBody` }),
         output: entry,
       },
       remove: { operationId: `remove${title}Entry`, summary: 'Removes an item; succeeds if it is not in the list' },
-      ...(isSet && {
-        patch: { operationId: `move${title}Entry`, summary: 'Moves an item within the list', body: MoveBody, output: entry },
-      }),
+      patch: { ...patchOperation(title, list), query, output: entry },
       change: batchOperation(title, list, entry),
       watch: watchOperation(title, fields),
     },
+  };
+}
+
+function patchOperation(title: string, { updatable, value }: ListDeclaration['list']): ListOperation {
+  if (updatable !== true) return { operationId: `move${title}Entry`, summary: 'Moves an item within the list', body: MoveBody };
+  const fields = fieldsSchema(value!).meta({
+    description: 'The fields to change. Null deletes an optional field that cannot be null.',
+    minProperties: 1,
+  });
+  return {
+    operationId: `update${title}Entry`,
+    summary: 'Changes some fields of an item, or moves the item',
+    body: z
+      .strictObject({ fields: fields.nullish(), position: Position.nullish() })
+      .refine((body) => !body.fields !== !body.position, 'must have either fields or position')
+      .meta({ id: `${title}EntryUpdate` }),
   };
 }
 

@@ -19,6 +19,9 @@ const pages = defineList('pages', { kind: 'map', value: z.object({ page: z.int()
 const value: Wish = { note: 'signed' };
 const idsOf = (items: readonly { readonly itemId: string }[]): string => items.map(({ itemId }) => itemId).join('');
 
+const Line = z.object({ count: z.int(), done: z.boolean().default(false), note: z.string().optional() });
+type Line = z.input<typeof Line>;
+const cart = defineList('cart', { kind: 'map', value: Line, updatable: true });
 const shelf = defineList('shelf', { kind: 'set', shared: true });
 
 async function start(accessControl = false) {
@@ -28,7 +31,7 @@ async function start(accessControl = false) {
   }
   const imports = [
     GatewayModule.forRoot({ features: [] }),
-    ListsModule.forFeature(wishlist, pages, { service: shelf, policy: Policy }),
+    ListsModule.forFeature(wishlist, pages, cart, { service: shelf, policy: Policy }),
   ];
   const app = await createTestGateway(Test.createTestingModule({ imports }), { accessControl });
   await app.listen(0, '127.0.0.1');
@@ -61,6 +64,26 @@ describe('client.list', () => {
     expect([idsOf(await wishes.all()), await wishes.has('a'), await wishes.get('x')]).toEqual(['ba', true, null]);
     expect([await wishes.clear(), (await progress.list()).total]).toEqual([2, 1]);
     for (const name of ['favorites', 'erase', '../x']) expect(() => client.list(name)).toThrow('not the name of a declared list');
+  });
+
+  it('updates and moves the items of a map, and fails a call that a list does not support', async () => {
+    const { client, wishes, progress } = await start();
+    const lines = client.list<Line>('cart');
+    await Promise.all([
+      lines.set('a', { count: 1, note: 'x' }),
+      lines.set('b', { count: 1 }),
+      lines.update('a', { done: true }),
+      lines.update('a', { count: 2, note: null }),
+      lines.move('b', 'first'),
+      lines.set('c', { count: 1 }, { position: { after: 'b' } }),
+    ]);
+    expect([idsOf(await lines.all()), (await lines.get('a'))!.value]).toEqual(['bca', { count: 2, done: true }]);
+    await expect(lines.update('x', { count: 1 })).rejects.toMatchObject({ code: 'ITEM_NOT_FOUND' });
+    await expect(lines.update('a', {})).rejects.toThrow('at least one field');
+    await expect(progress.update('a', { page: 1 })).rejects.toThrow('updatable: true');
+    const body = { fields: { count: 3 }, position: 'first' };
+    await expect(client.request('PATCH', '/v1/users/ann/cart/a', { body })).rejects.toThrow('either fields or position');
+    await Promise.all(['a', 'b', 'c'].map((item) => expect(wishes.set(item, value)).rejects.toThrow('wishlist is a set')));
   });
 
   it('combines calls in order, and fails only the call whose value is invalid', async () => {
@@ -139,6 +162,54 @@ describe('the offline queue', () => {
     expect(await state()).toEqual(['b', [6, 6]]);
     // The favorites, which this gateway lacks, do not keep the status at `connecting`.
     await until(() => third.status.following === 'live');
+  });
+
+  it('merges delayed updates with those of another device, and holds only real conflicts', async () => {
+    const { options, client } = await start();
+    const { conflicts, network, open } = device(options);
+    const theirs = client.list<Line>('cart');
+    for (const item of 'abcde') await theirs.set(item, { count: 1 });
+    const first = open();
+    await first.list('cart').all();
+    await until(() => first.status.following === 'live');
+    first.close();
+
+    network.isUp = false;
+    const second = open();
+    const mine = second.list<Line>('cart');
+    await mine.set('f', { count: 1 });
+    for (const item of 'abcdef') await mine.update(item, { count: 2 });
+    for (const item of 'bdef') await mine.update(item, { done: true });
+    await mine.update('b', { note: 'mine' });
+    await mine.move('a', 'last');
+    for (const item of 'de') await mine.remove(item);
+    expect((await mine.update('a', { count: 3 })).value).toEqual({ count: 3, done: false });
+    second.close();
+
+    for (const item of 'abd') await theirs.update(item, { note: 'theirs' });
+    await theirs.remove('c');
+    network.isUp = true;
+    const third = open();
+    await third.queue.flush();
+    const held = conflicts.filter(({ isApplied }) => !isApplied);
+    expect(held.map(({ change }) => change)).toMatchObject([
+      { itemId: 'c', type: 'update' },
+      { itemId: 'b', fields: { note: 'mine' } },
+      { itemId: 'd', type: 'remove' },
+    ]);
+    await third.list<Line>('cart').update('b', { count: 4 });
+    await third.queue.resolve(held[1]!, 'mine');
+    await third.queue.flush();
+    const all = await theirs.all();
+    expect(all.map(({ itemId, value }) => [itemId, ...Object.values(value!)].join())).toEqual([
+      'b,4,true,mine',
+      'd,2,false,theirs',
+      'f,2,true',
+      'a,3,false,theirs',
+    ]);
+    let shown: unknown;
+    third.list('cart').follow(({ items }) => (shown = items));
+    await expect.poll(() => shown, { timeout: 20_000 }).toEqual(all);
   });
 
   it('holds an invalid value and a change to an unknown list, and sends the rest', async () => {

@@ -137,6 +137,7 @@ export function listController(routes: ListRoutes): Type {
       @ItemParam { userId: user, [idField]: item }: Named,
       @valid(Body, operations.put?.body) body: Named,
       @Context() context: RequestContext,
+      @valid(Query, operations.put?.query) _query?: Named,
     ): Observable<object> {
       return this.list[put]({ user, [names.item]: item, ...routes.writeOf(body) }, context).pipe(entryView);
     }
@@ -149,9 +150,11 @@ export function listController(routes: ListRoutes): Type {
     @Route(Patch(`:${idField}`), operations.patch, { refusals: [404, 409] })
     patch(
       @ItemParam { userId: user, [idField]: item }: Named,
-      @valid(Body, operations.patch?.body) { position }: Named,
+      @valid(Body, operations.patch?.body) { position, fields }: Named,
       @Context() context: RequestContext,
+      @valid(Query, operations.patch?.query) _query?: Named,
     ): Observable<object> {
+      if (fields) return this.list.update({ user, [names.item]: item, fields }, context).pipe(entryView);
       return this.list.move({ user, [names.item]: item, position }, context).pipe(entryView);
     }
   }

@@ -15,6 +15,7 @@ import { memoryConnection } from '@app/film-platform/testing/create-test-gateway
 import { ownLists } from '../access/policy.js';
 import { isEventStream } from '../http/refusal.js';
 import { UserPath } from '../http/schemas.js';
+import { ProtectedServices } from '../services/protected-services.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { EventListener } from '../../../../apps/gateway/src/testing/event-listener.js';
 import { testGateway, type TestGatewayOptions } from '../../../../apps/gateway/src/testing/test-gateway.js';
@@ -62,12 +63,12 @@ describe('the routes of a list', () => {
     expect(await idsIn(SET)).toEqual(['c', 'b']);
   });
 
-  it('replace the values of a map, which has no positions', async () => {
+  it('replace the values of a map, and move its items', async () => {
     const { http } = await start();
     for (const note of ['one', 'two']) await http.put(`${MAP}/a`).send({ value: note }).expect(200);
     expect((await http.get(`${MAP}/a`)).body.value).toBe('two');
-    await http.put(`${MAP}/a`).send({ value: 'three', position: 'first' }).expect(400);
-    await http.patch(`${MAP}/a`).send({ position: 'first' }).expect(405);
+    await http.put(`${MAP}/a`).send({ value: 'three', position: 'first' }).expect(200);
+    await http.patch(`${MAP}/a`).send({ position: 'first' }).expect(200);
   });
 
   it('need no body for a set without values', async () => {
@@ -211,7 +212,7 @@ describe('the routes of a list', () => {
     const { paths, components } = (await (await start()).http.get('/docs/json').expect(200)).body;
     const { schemas } = components;
     expect(Object.keys(paths['/v1/users/{userId}/not-interested/{itemId}']).sort()).toEqual(['delete', 'get', 'patch', 'put']);
-    expect(Object.keys(paths['/v1/users/{userId}/notes/{itemId}']).sort()).toEqual(['delete', 'get', 'put']);
+    expect(Object.keys(paths['/v1/users/{userId}/notes/{itemId}']).sort()).toEqual(['delete', 'get', 'patch', 'put']);
     expect(schemas.NotInterestedEntryBody).toMatchObject({
       required: ['value'],
       properties: { value: { required: ['reason'] } },
@@ -304,5 +305,51 @@ describe('without a gateway', () => {
   it('rejects two lists with one name', async () => {
     const lists = [notes, defineList('notes', { kind: 'set' })].map((service) => ({ service, routes: false }));
     await expect(compile(ListsModule.forFeature(...lists))).rejects.toThrow('two services are named "notes"');
+  });
+});
+
+describe('an updatable map', () => {
+  const cart = defineList('cart', { kind: 'map', updatable: true, value: z.object({ count: z.int(), done: z.boolean() }) });
+  const RICE = '/v1/users/ann/cart/rice';
+
+  it('resumes an update with its retry token, exports it, and does not restore it after an erasure', async () => {
+    const store = new MemoryListStore(new SimClock());
+    const { http } = await start({ store, imports: [ListsModule.forFeature(cart)] });
+    await http
+      .put(RICE)
+      .send({ value: { count: 1, done: false } })
+      .expect(200);
+    const update = () => http.patch(RICE).send({ fields: { count: 2, done: true } });
+    store.loseNextReply(false);
+    const token = (await update().expect(503)).headers['retry-token']!;
+    await http
+      .patch(RICE)
+      .send({ fields: { count: 3 } })
+      .expect(200);
+    await update().set('Retry-Token', token).expect(200);
+    expect((await http.get('/v1/users/ann/export').expect(200)).text).toContain('{"count":3,"done":true}');
+    await http.post('/v1/users/ann/erase').expect(200);
+    await update().set('Retry-Token', token);
+    await http.get(RICE).expect(404);
+  });
+
+  it('counts the values that do not fit the schema, and logs the first', async () => {
+    const store = new MemoryListStore(new SimClock());
+    const older = await start({ store, imports: [ListsModule.forFeature(defineList('cart', { kind: 'map', value: z.int() }))] });
+    await older.http.put(RICE).send({ value: 1 }).expect(200);
+    const { http, app, logged } = await start({ store, imports: [ListsModule.forFeature(cart)] });
+    for (const _ of [1, 2]) expect((await http.get(RICE)).body.value).toBeNull();
+    expect(logged.filter(({ msg }) => msg.includes('does not fit'))).toMatchObject([{ list: 'cart' }]);
+    expect(app.get(ProtectedServices).registry.statistics().services.at(-1)).toMatchObject({
+      service: 'cart',
+      unreadableValues: 2,
+    });
+  });
+
+  it('is rejected at startup on Cassandra', async () => {
+    const imports = [TriptychModule.forRoot({ seeds: [], clusterId: 'test', zone: 'zone-a' }), ListsModule.forFeature(cart)];
+    const connection = memoryConnection({ store: new MemoryListStore(new SimClock()), replacements: {}, usesCassandra: true });
+    const compiling = Test.createTestingModule({ imports }).overrideProvider(StoreConnection).useValue(connection).compile();
+    await expect(compiling).rejects.toThrow('the list cart is updatable, which Cassandra does not support');
   });
 });

@@ -82,9 +82,19 @@ export class ListsModule {
     const services = features.map(({ service }) =>
       ServicesModule.forFeature({
         service,
-        inject: [StoreConnection, CLOCK],
-        useFactory: ({ store, hostList }: StoreConnection, clock: Clock) => {
-          const list = storedList(service.declaration, store, clock) as object;
+        inject: [StoreConnection, CLOCK, ProtectedServices],
+        useFactory: (
+          { store, hostList, usesCassandra }: StoreConnection,
+          clock: Clock,
+          { registry, ports }: ProtectedServices,
+        ) => {
+          const { name, list: options } = service.declaration;
+          assert(!options.updatable || !usesCassandra, `the list ${name} is updatable, which Cassandra does not support`);
+          const onUnreadable = (): void => {
+            if (registry.countUnreadable(name) === 1)
+              ports.log.warn({ list: name }, 'a stored value does not fit the schema of its list, and is read as null');
+          };
+          const list = storedList(service.declaration, store, clock, onUnreadable) as object;
           return hostList?.(service.declaration, list) ?? list;
         },
       }),

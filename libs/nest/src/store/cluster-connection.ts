@@ -36,6 +36,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
   readonly engine: ConfiguredEngine;
   readonly store: ListStore;
   readonly migration: StoreConnection['migration'];
+  readonly usesCassandra: boolean;
   readonly cache: ZonedCache;
   readonly sessionMemory: SessionMemory;
   readonly wire: StoreConnection['wire'];
@@ -74,6 +75,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     const cluster = { seeds, clusterId, nodeId: nodeId(name), zone, replicationFactor, cassandra, migration };
     const currentSeeds = () => agent?.storeAddresses() ?? [];
     this.engine = configuredEngine(cluster, { ...link, ...named, localNode, currentSeeds, cache: this.cache }, settings);
+    this.usesCassandra = Boolean(cassandra ?? migration?.cassandra);
     this.store = this.engine.store;
     this.migration = this.engine.migration ?? undefined;
     this.sessionMemory = this.engine.sessionMemory;

@@ -19,6 +19,8 @@ export abstract class StoreConnection {
   abstract readonly replacements: { readonly [Name in keyof Services]?: Services[Name] | Transport };
   /** @internal Lets a test wrap the implementation of a declared list. */
   declare readonly hostList?: (declaration: ListDeclaration, implementation: object) => object;
+  /** True if Cassandra stores the lists, or is one side of a migration. */
+  declare readonly usesCassandra?: boolean;
   /** True if the lists are in this process's memory, as in a test. No partition can then separate the gateway from them. */
   declare readonly isInMemory?: boolean;
   /** Returns the reason why lists cannot be served, such as an unknown ring or no reachable quorum, or null if they can. */

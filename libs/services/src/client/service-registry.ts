@@ -26,6 +26,8 @@ export interface ServiceStatistics {
   readonly bulkhead: BulkheadStatistics;
   /** Cumulative number of replies that came from a declared fallback. */
   readonly fallbacks: number;
+  /** For a list, the cumulative number of values read that did not fit its schema. Absent while there were none. */
+  readonly unreadableValues?: number;
   /** The counts of each batched method. */
   readonly batches: Readonly<Record<string, CollapseStatistics>>;
 }
@@ -44,6 +46,7 @@ interface Registered extends FaultableService {
 export class ServiceRegistry {
   readonly faults: ServiceFaults;
   readonly #services = new Map<string, Registered>();
+  readonly #unreadable = new Map<string, number>();
   readonly #budget = new ExtraLoadBudget(tenPercentMore);
   readonly #connections: { close(): void | Promise<void> }[] = [];
 
@@ -93,6 +96,11 @@ export class ServiceRegistry {
     return this.#registered(name).implementation as S;
   }
 
+  /** @internal Counts a value of a list that did not fit its schema, and returns the new count. */
+  countUnreadable(list: string): number {
+    return this.#unreadable.set(list, (this.#unreadable.get(list) ?? 0) + 1).get(list)!;
+  }
+
   statistics(): RegistryStatistics {
     const all = [...this.#services.values()].map(({ name, transport, protection, methods }) => {
       const { circuit, bulkhead } = protection.statistics();
@@ -104,7 +112,15 @@ export class ServiceRegistry {
       const { policy } = protection;
       return {
         circuit,
-        service: { service: name, transport, policy, bulkhead, fallbacks, batches: Object.fromEntries(batches) },
+        service: {
+          service: name,
+          transport,
+          policy,
+          bulkhead,
+          fallbacks,
+          unreadableValues: this.#unreadable.get(name),
+          batches: Object.fromEntries(batches),
+        },
       };
     });
     return {

@@ -4,6 +4,7 @@ import { deferMap } from '@app/circuit';
 import {
   assert,
   type CallContext,
+  type FieldChange,
   type Item,
   type ListRequest,
   type Operation,
@@ -27,6 +28,8 @@ export interface ListFormat {
    * @throws REQUEST_INVALID, STORE_VALUE_TOO_LARGE
    */
   readonly encode: (write: Named) => Uint8Array;
+  /** Required for `update`. @throws REQUEST_INVALID */
+  readonly encodeFields?: (fields: unknown) => readonly FieldChange[];
   /** Returns null to leave an unreadable item out of pages and lookups. */
   readonly entryOf: (item: Item) => object | null;
   /** Returns the filter of a page request, if it has one. */
@@ -51,7 +54,7 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
     return store.write({ ...first, operation: operationToSend?.(asked, pending.operation) ?? asked, pending }, context);
   };
   const entryReply = ({ achieved, seen, item }: WriteReply): Named<ReplyMetadata> => {
-    assert(item !== null, 'the store replies to an add or a move with the item');
+    assert(item !== null, 'the store replies to every write but a removal with the item');
     return { achieved, seen, [names.entry]: entryOf(item) };
   };
   const add = (request: Named, placement: Placement | undefined, context: CallContext): Observable<unknown> =>
@@ -75,7 +78,9 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
       return storedLookup(store, rowOf(request.user), request, items, entryOf, context);
     },
     add: (request, context) => add(request, request.position, context),
-    set: (request, context) => add(request, undefined, context),
+    set: (request, context) => add(request, request.position, context),
+    update: (request, context) =>
+      deferMap(() => write(request, { kind: 'update', fields: format.encodeFields!(request.fields) }, context), entryReply),
     move: (request, context) =>
       deferMap(() => write(request, { kind: 'move', placement: request.position }, context), entryReply),
     remove: (request, context) => deferMap(() => write(request, { kind: 'remove' }, context), metadataOf),

@@ -10,14 +10,20 @@ import {
   sharedRowName,
 } from '@app/contracts';
 import { defineService, type ServiceDeclaration } from '../declaration/service-declaration.js';
+import { requireIndependentFields } from './list-fields.js';
 import { LIST_NAMES, listMethods } from './list-methods.js';
-import type { MapService, SetService } from './list-service.js';
+import type { MapService, SetService, UpdatableMapService } from './list-service.js';
 
 export interface ListOptions {
   /** Whether the list belongs to a group instead of a user. It then needs a policy in `ListsModule.forFeature`. Default: false. */
   readonly shared?: boolean;
   readonly kind: 'set' | 'map';
   readonly value?: z.ZodType;
+  /**
+   * Gives a map the method `update`. Its value must be an object without a rule that spans fields. Not supported on Cassandra.
+   * Default: false.
+   */
+  readonly updatable?: boolean;
 }
 
 export interface ListDeclaration<S = unknown> extends ServiceDeclaration<S> {
@@ -49,10 +55,18 @@ export function defineList<Value, Input>(
 ): ListDeclaration<SetService<Value, Input>>;
 export function defineList<Value, Input>(
   name: string,
+  options: Pick<ListOptions, 'shared'> & {
+    readonly kind: 'map';
+    readonly value: z.ZodType<Value, Input>;
+    readonly updatable: true;
+  },
+): ListDeclaration<UpdatableMapService<Value, Input>>;
+export function defineList<Value, Input>(
+  name: string,
   options: Pick<ListOptions, 'shared'> & { readonly kind: 'map'; readonly value: z.ZodType<Value, Input> },
 ): ListDeclaration<MapService<Value, Input>>;
 export function defineList(name: string, list: ListOptions): ListDeclaration {
-  const { kind, value } = list;
+  const { kind, value, updatable = false } = list;
   const quoted = JSON.stringify(name);
   assert(LIST_NAME_PATTERN.test(name), `the list name ${quoted} must be 1 to 40 characters of a-z 0-9 -, starting with a letter`);
   assert(!TAKEN.includes(name), `the list name ${quoted} is taken by a built-in service or route; choose another name`);
@@ -61,8 +75,15 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
     `the list ${name} must be a set, or a map with a value schema`,
   );
   if (value !== undefined) requireJsonOutput(name, value);
-  const { add, move, set, lookup, ...others } = listMethods(LIST_NAMES, (user) => listRow({ name, list }, user));
-  const methods = { ...others, lookup: { ...lookup, request: Lookup }, ...(kind === 'set' ? { add, move } : { set }) };
+  assert(!updatable || kind === 'map', `the list ${name} is updatable, so it must be a map`);
+  if (updatable) requireIndependentFields(name, value!);
+  const { add, set, update, lookup, ...others } = listMethods(LIST_NAMES, (user) => listRow({ name, list }, user));
+  const methods = {
+    ...others,
+    lookup: { ...lookup, request: Lookup },
+    ...(kind === 'set' ? { add } : { set }),
+    ...(updatable && { update }),
+  };
   // The store client hedges, because it can choose another replica.
   return { ...defineService<unknown>(name, methods, { hedge: false }), list };
 }

@@ -17,7 +17,7 @@ export const LIST_NAMES: ListNames = { item: 'item', items: 'items', entry: 'ent
 /** A request or reply in which some fields are named by `ListNames`. The public interface of each service has their types. */
 export type Named<Known = unknown> = Known & Readonly<Record<string, any>>;
 
-export type ListMethod = 'page' | 'lookup' | 'add' | 'set' | 'move' | 'remove' | 'writeAll' | 'clear' | 'watch';
+export type ListMethod = 'page' | 'lookup' | 'add' | 'set' | 'update' | 'move' | 'remove' | 'writeAll' | 'clear' | 'watch';
 
 /** The methods of a list, or of its client. Each kind of list exposes a subset. */
 export type ListCalls = Readonly<Record<ListMethod, ServiceCall<any, any>>>;
@@ -41,6 +41,7 @@ export function listMethods(
     },
     add: writeItem,
     set: writeItem,
+    update: writeItem,
     move: writeItem,
     remove: writeItem,
     writeAll: { ...write<any, any>({ row }), itemsOf },

@@ -8,7 +8,7 @@ export interface ListEntry<Value> {
   readonly item: string;
   /** Null if the list has no value schema, or if the stored value no longer fits the schema. */
   readonly value: Value | null;
-  /** When the value was written: ISO 8601, UTC, with milliseconds. */
+  /** When the value was written or last updated: ISO 8601, UTC, with milliseconds. */
   readonly writtenAt: string;
 }
 
@@ -49,6 +49,11 @@ export interface ListWatch {
   readonly seen?: Uint8Array;
   /** The session's `seen` for the list. The first event is at least as recent, provided that a quorum has that state. */
   readonly atLeast?: Uint8Array;
+}
+
+/** By default, a new item goes last, and an existing item stays in place. */
+export interface PlacedWrite extends ListWrite {
+  readonly position?: Placement;
 }
 
 export type EntryReply<Value> = ReplyMetadata & { readonly entry: ListEntry<Value> };
@@ -97,8 +102,23 @@ export interface SetService<Value, Input = Value> extends ListService<Value, Inp
   readonly move: ServiceCall<ListWrite & { readonly position: Placement }, EntryReply<Value>>;
 }
 
-/** A map, like ratings. Its entries are ordered by when each item was first set. */
+/** An ordered map, in which a new item goes last by default. */
 export interface MapService<Value, Input = Value> extends ListService<Value, Input> {
   /** Replaces any earlier value. If two values are set concurrently, the one with the later timestamp wins. */
-  readonly set: ServiceCall<ListWrite & WithValue<Input>, EntryReply<Value>>;
+  readonly set: ServiceCall<PlacedWrite & WithValue<Input>, EntryReply<Value>>;
+  readonly move: ServiceCall<ListWrite & { readonly position: Placement }, EntryReply<Value>>;
+}
+
+/** A map that is declared with `updatable: true`. */
+export interface UpdatableMapService<Value, Input = Value> extends MapService<Value, Input> {
+  /**
+   * Changes the named top-level fields, and keeps all others. Concurrent updates of different fields all survive. Null deletes an
+   * optional field that cannot be null. Fails with ITEM_NOT_FOUND if the item is not in the list.
+   */
+  readonly update: ServiceCall<
+    ListWrite & {
+      readonly fields: { readonly [Name in keyof Input]?: Input[Name] | (undefined extends Input[Name] ? null : never) };
+    },
+    EntryReply<Value>
+  >;
 }

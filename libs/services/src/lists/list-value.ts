@@ -1,11 +1,8 @@
 /** Encodes the values of a declared list as a version byte (1), followed by the output of the list's schema as JSON. */
 import { z } from 'zod';
-import { TriptychError } from '@app/contracts';
+import { LIST_VALUE_MAX_BYTES, TriptychError } from '@app/contracts';
 import { parsed } from '../client/call-steps.js';
 import type { ListDeclaration } from './list-declaration.js';
-
-/** Maximum size of a value as JSON, in bytes. A retry token holds up to three values, and an event holds a whole list. */
-export const LIST_VALUE_MAX_BYTES = 1024;
 
 const VERSION = 1;
 const NO_VALUE = z.undefined({ error: 'this list has no values' });
@@ -25,14 +22,19 @@ export function encodeValue(declaration: ListDeclaration, input: unknown): Uint8
 }
 
 /** Returns null if the value is unreadable or does not fit the schema, so that the item itself is still listed. */
-export function decodeValue({ list }: ListDeclaration, bytes: Uint8Array): unknown {
-  if (list.value === undefined || bytes[0] !== VERSION) return null;
+export function decodeValue({ list }: ListDeclaration, bytes: Uint8Array, onUnreadable?: () => void): unknown {
+  if (list.value === undefined) return null;
   try {
     const json = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8', 1);
-    return list.value.safeParse(JSON.parse(json)).data ?? null;
+    const stored: unknown = JSON.parse(json);
+    const { success, data } = list.value.safeParse(stored);
+    // An omitted value is stored as null.
+    if (bytes[0] === VERSION && (success || stored === null)) return data ?? null;
   } catch {
-    return null;
+    // Reported below.
   }
+  onUnreadable?.();
+  return null;
 }
 
 const jsonOf = (value: unknown): string => JSON.stringify(value ?? null);

@@ -144,3 +144,48 @@ it.each([
     expect(run(service.page({ user, limit: 5 }, fakes.context(timeoutMs)))).toMatchObject(outcome);
   },
 );
+
+describe('an updatable map', () => {
+  const Line = z.object({
+    count: z.int().min(1),
+    done: z.boolean().default(false),
+    note: z.string().optional(),
+    by: z.string().nullish(),
+  });
+  const older = defineList('cart', { kind: 'map', updatable: true, value: Line });
+  const newer = defineList('cart', { kind: 'map', updatable: true, value: Line.extend({ unit: z.string().default('piece') }) });
+  const rice = { user, item: 'rice' };
+
+  it('keeps the fields that an update omits, or that its schema does not know', () => {
+    const { context, open, run } = world();
+    run(open(newer).set({ ...rice, value: { count: 1, unit: 'kg', done: true, note: 'brown', by: 'bob' } }, context));
+    const { entry } = run(
+      open(older).update({ ...rice, fields: { count: 2, note: null, by: null, done: undefined } }, context),
+    ).value!;
+    expect(entry.value).toEqual({ count: 2, done: true, by: null });
+    const loose = open(defineList('cart', { kind: 'map', value: z.looseObject(Line.shape) }));
+    const read = run(loose.page({ user, limit: 1 }, context)).value!.items[0]!.value!;
+    run(loose.set({ ...rice, value: read }, context));
+    expect(run(open(newer).page({ user, limit: 1 }, context)).value!.items[0]!.value).toEqual({ ...entry.value, unit: 'kg' });
+  });
+
+  it.each([
+    [{}, 'at least one field'],
+    [null, 'at least one field'],
+    [{ count: 0 }, 'the field count of cart is invalid'],
+    [{ count: null }, 'the field count of cart is invalid'],
+    [{ constructor: 1 }, 'has no field "constructor"'],
+    [{ count: 1 }, 'rice is not in the list'],
+  ])('rejects the fields %j', (fields, message) => {
+    const { context, open, run } = world();
+    expect(String(run(open(older).update({ ...rice, fields: fields as {} }, context)).error)).toContain(message);
+  });
+
+  it.each([
+    [{ value: Line.refine(({ count, done }) => !done || count > 1) }, 'a rule that spans its fields'],
+    [{ value: z.union([Line, z.object({})]) }, 'must be a z.object'],
+    [{ value: Line, kind: 'set' }, 'must be a map'],
+  ])('rejects a declaration whose fields cannot be merged (%#)', (options, message) => {
+    expect(() => defineList('cart', { kind: 'map', updatable: true, ...options } as never)).toThrow(message);
+  });
+});

@@ -6,6 +6,7 @@ import type { Clock } from '@app/time';
 import { isoOf } from '../stored/written-at.js';
 import { listCalls, type ListFormat, type RowStore } from './list-calls.js';
 import { type ListDeclaration, listRow } from './list-declaration.js';
+import { encodeFields } from './list-fields.js';
 import { LIST_NAMES, type ListMethod } from './list-methods.js';
 import type { ListEntry } from './list-service.js';
 import { decodeValue, encodeValue } from './list-value.js';
@@ -13,16 +14,20 @@ import { decodeValue, encodeValue } from './list-value.js';
 /** A cluster rejects requests for about half a second while it activates the tables of declared lists, on their first use. */
 const ACTIVATION = { retries: 6, pauseMs: 200 };
 
-/** Implements a list. list-service.ts describes the methods and their errors. */
-export function storedList<S>(declaration: ListDeclaration<S>, store: RowStore, clock: Clock): S {
+/**
+ * Implements a list. list-service.ts describes the methods and their errors.
+ * @param onUnreadable called whenever a stored value does not fit the schema
+ */
+export function storedList<S>(declaration: ListDeclaration<S>, store: RowStore, clock: Clock, onUnreadable?: () => void): S {
   const format: ListFormat = {
     names: LIST_NAMES,
     rowOf: (user) => listRow(declaration, checkId('user', user)),
     checkItem: (item) => checkId('item', item),
     encode: ({ value }) => encodeValue(declaration, value),
+    encodeFields: (fields) => encodeFields(declaration.name, declaration.list.value!, fields),
     entryOf: ({ item, value, writtenAtMs }): ListEntry<unknown> => ({
       item,
-      value: decodeValue(declaration, value),
+      value: decodeValue(declaration, value, onUnreadable),
       writtenAt: isoOf(writtenAtMs),
     }),
   };

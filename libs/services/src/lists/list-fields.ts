@@ -1,0 +1,50 @@
+/** Validates and encodes the fields of an update. Each field is checked alone, because the store merges it without the schema. */
+import { z } from 'zod';
+import { assert, type FieldChange, TriptychError } from '@app/contracts';
+import { parsed } from '../client/call-steps.js';
+
+const shapeOf = (value: z.ZodType): Readonly<Record<string, z.ZodType>> => (value as z.ZodObject).shape;
+
+/** @throws InvariantViolation unless valid fields always merge into a valid value */
+export function requireIndependentFields(name: string, value: z.ZodType): void {
+  const { type, checks = [] } = value.def;
+  assert(type === 'object', `the list ${name} is updatable, so its value must be a z.object or a z.looseObject`);
+  assert(
+    checks.length === 0,
+    `the list ${name} is updatable, so concurrent updates could break a rule that spans its fields: ` +
+      'put those fields and the rule in a nested object, which is updated as a whole',
+  );
+  const [filled] = Object.keys(fieldsSchema(value).safeParse({}).data ?? {});
+  assert(filled === undefined, `the list ${name} is updatable, so .default() must apply to the whole field ${filled}`);
+}
+
+/** Returns the schema of an update's fields. It has no defaults, which would overwrite the fields that an update omits. */
+export function fieldsSchema(value: z.ZodType): z.ZodType<object> {
+  const bare = (field: z.ZodType): z.ZodType => ('innerType' in field.def ? bare(field.def.innerType as z.ZodType) : field);
+  const fields = Object.entries(shapeOf(value)).map(([name, field]) => {
+    const takesNull = field.safeParse(null).success || isDeletedByNull(field);
+    return [name, z.optional(takesNull ? z.nullable(bare(field)) : bare(field))];
+  });
+  return z.strictObject(Object.fromEntries(fields));
+}
+
+const isDeletedByNull = (field: z.ZodType): boolean => !field.safeParse(null).success && field.safeParse(undefined).success;
+
+/** @throws TriptychError REQUEST_INVALID, or INTERNAL if a field's schema cannot read back its own output */
+export function encodeFields(list: string, value: z.ZodType, fields: unknown): FieldChange[] {
+  const shape = shapeOf(value);
+  const given = Object.entries(Object(fields) as object).filter(([, input]) => input !== undefined);
+  if (given.length === 0) throw new TriptychError('REQUEST_INVALID', 'fields: an update needs at least one field');
+  return given.map(([name, input]) => {
+    if (!Object.hasOwn(shape, name))
+      throw new TriptychError('REQUEST_INVALID', `fields: ${list} has no field ${JSON.stringify(name)}`);
+    const field = shape[name]!;
+    const output =
+      input === null && isDeletedByNull(field)
+        ? undefined
+        : parsed(field, input, 'REQUEST_INVALID', `the field ${name} of ${list}`);
+    const json = JSON.stringify(output) ?? null;
+    if (json === null || JSON.stringify(field.safeParse(JSON.parse(json)).data) === json) return { name, json };
+    throw new TriptychError('INTERNAL', `the value schema of ${list} must accept its own output as JSON, unchanged`);
+  });
+}
