@@ -12,6 +12,9 @@ import { freePortBlock } from '@app/local-cluster';
 import { systemClock } from '@app/time';
 import type { DrillReport } from '../../apps/drill/src/report/drill-report.js';
 import { AUDIENCE, IdentityProvider, ISSUER } from '../../apps/gateway/src/testing/identity-provider.js';
+import { lacks } from '../support/capability.js';
+import { cartDevices } from '../support/cart-page.js';
+import { NO_BROWSER } from '../support/chromium.js';
 import {
   compileAsUser,
   type InstalledPackage,
@@ -25,7 +28,12 @@ import { lacksNode20, NODE_20 } from '../support/node-20.js';
 const ZONES = ['a', 'b', 'c'] as const;
 type Zone = (typeof ZONES)[number];
 const POLL = { timeout: 120_000, interval: 250 };
-const VARIABLES = { TRIPTYCH_WARM_UP: 'off', TRIPTYCH_DRAIN_MS: '100', TRIPTYCH_LOG_LEVEL: 'error' };
+const VARIABLES = {
+  TRIPTYCH_WARM_UP: 'off',
+  TRIPTYCH_DRAIN_MS: '100',
+  TRIPTYCH_LOG_LEVEL: 'error',
+  TRIPTYCH_CORS: 'http://127.0.0.1:*',
+};
 
 /** The compiler options of `nest new` that matter to a library. */
 const STOCK_OPTIONS =
@@ -72,9 +80,10 @@ function start(name: string, variables: NodeJS.ProcessEnv, command: string, ...w
   running.set(name, child);
 }
 
-async function stop(name: string): Promise<void> {
+async function stop(name: string, signal?: 'SIGKILL'): Promise<void> {
   const child = running.get(name)!;
-  child.kill();
+  if (signal === undefined) child.kill();
+  else process.kill(-child.pid!, signal);
   await once(child, 'exit');
 }
 
@@ -170,6 +179,7 @@ async function buildStockProject(): Promise<void> {
     'reflect-metadata',
     'rxjs',
     'jose@6',
+    'zod@4',
     await packedTarball(),
   ]);
   stock.write('package.json', JSON.stringify({ name: 'old-shop', version: '7.1.0' }));
@@ -183,7 +193,7 @@ describe('the book shop', { timeout: 400_000 }, () => {
     installed = await installPackage();
     await Promise.all([buildGateway(), buildStockProject()]);
     provider = await IdentityProvider.withKey(systemClock);
-    for (const user of ['ann', 'bob']) tokens[user] = await provider.tokenFor(user);
+    for (const user of ['ann', 'bob', 'cat']) tokens[user] = await provider.tokenFor(user);
     tokens['service'] = await provider.tokenFor('service', { claims: { roles: ['triptych-service'] } });
     installed.write('keys.json', provider.keySet);
     firstPort = await freePortBlock('127.0.0.1', 36);
@@ -262,7 +272,43 @@ describe('the book shop', { timeout: 400_000 }, () => {
   });
 
   it('keeps the guarantees as a gateway while a zone is frozen', async () => {
-    expectKept(await drill(['store-b', 'gateway-b']));
+    const report = await drill(['store-b', 'gateway-b'], '--list', 'cart');
+    expectKept(report);
+    expect(report.figures['checked.updates']).toBeGreaterThan(0);
+  });
+
+  it.skipIf(lacks('chromium', NO_BROWSER))('two browsers edit the cart while one is offline and a zone is down', async () => {
+    await untilServed(() => as('service', 'gateway', 'a').put('/v1/users/smith/members/cat'));
+    const open = await cartDevices(
+      at('node_modules/@triptych-queue/triptych/dist/client/offline.js'),
+      ZONES.map((zone) => urlOf('gateway', zone)),
+    );
+    const [ann, cat] = [await open('ann', tokens['ann']!), await open('cat', tokens['cat']!)];
+    const expectShown = (...carts: string[]) =>
+      expect.poll(() => Promise.all([ann, cat].map((page) => page.textContent('pre'))), POLL).toEqual(carts);
+    const untilSent = (page: typeof ann) => expect.poll(() => page.evaluate('client.queue.status.changes'), POLL).toEqual([]);
+    for (const book of ['emma', 'dune'])
+      await untilServed(() =>
+        as('ann', 'gateway', 'a')
+          .put(`/v1/users/smith/cart/${book}`)
+          .send({ value: { quantity: 1 } }),
+      );
+    await expectShown('1 emma, 1 dune', '1 emma, 1 dune');
+
+    await cat.context().setOffline(true);
+    await Promise.all([stop('store-b', 'SIGKILL'), stop('gateway-b', 'SIGKILL')]);
+    await cat.evaluate(
+      `Promise.all([cart.update('emma', { isGift: true }), cart.update('dune', { quantity: 5 }), cart.move('dune', 'first')])`,
+    );
+    await ann.evaluate(`Promise.all([cart.update('emma', { quantity: 3 }), cart.update('dune', { note: 'signed' })])`);
+    await untilSent(ann);
+    expect(await cat.evaluate('client.queue.status.changes.length')).toBe(3);
+    await cat.context().setOffline(false);
+    await untilSent(cat);
+    await expectShown('5 dune signed, 3 emma gift', '5 dune signed, 3 emma gift');
+    expect([await ann.evaluate('held'), await cat.evaluate('held')]).toEqual([[], []]);
+    startUnit('store', 'store-only.conf', 'b');
+    startUnit('gateway', 'book-shop.service', 'b');
   });
 
   it('keeps the guarantees in the existing application while a zone is frozen', async () => {

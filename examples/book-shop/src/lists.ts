@@ -1,10 +1,14 @@
 import { Injectable } from '@nestjs/common';
 import { clientOf, defineList, Id, ListsModule, type Principal, type SharedListPolicy } from '@triptych-queue/triptych/nest';
 import { map } from 'rxjs';
+import { z } from 'zod';
 
 export class Wishes extends clientOf(defineList('wishes', { kind: 'set' })) {}
 export class Shelf extends clientOf(defineList('shelf', { kind: 'set', shared: true })) {}
 export class Members extends clientOf(defineList('members', { kind: 'set', shared: true })) {}
+
+const Line = z.object({ quantity: z.int().min(1), isGift: z.boolean().default(false), note: z.string().max(200).optional() });
+export class Cart extends clientOf(defineList('cart', { kind: 'map', value: Line, shared: true, updatable: true })) {}
 
 @Injectable()
 export class MembersOnly implements SharedListPolicy {
@@ -26,5 +30,6 @@ export class ServicesOnly implements SharedListPolicy {
 export const bookLists = ListsModule.forFeature(
   Wishes,
   { service: Shelf, policy: MembersOnly },
+  { service: Cart, policy: MembersOnly },
   { service: Members, policy: ServicesOnly },
 );
