@@ -100,6 +100,7 @@ class Comparison {
       const allowsNewCodes = direction === 'out' && membersOf(target).filter(isErrorCode).length > 1;
       return membersOf(source).flatMap((member) => {
         if (allowsNewCodes && isErrorCode(member)) return [];
+        if (direction === 'out' && this.#isFieldUpdate(member)) return [];
         let closest: string[] | undefined;
         for (const other of membersOf(target).toSorted((a, b) => this.#likeness(member, b) - this.#likeness(member, a))) {
           const changes = direction === 'out' ? this.#types(other, member, 'out') : this.#types(member, other, 'in');
@@ -228,6 +229,13 @@ class Comparison {
     return parameters.filter(
       ({ valueDeclaration: node }) => node && ts.isParameter(node) && !node.questionToken && !node.dotDotDotToken,
     ).length;
+  }
+
+  /** Operations and versions gained this kind in 0.4.0. A program receives it only after it declares an updatable list. */
+  #isFieldUpdate(type: ts.Type): boolean {
+    const tag = type.getProperty('kind') ?? type.getProperty('facet');
+    const name = tag === undefined ? type : this.checker.getTypeOfSymbol(tag);
+    return name.isStringLiteral() && name.value === 'update';
   }
 
   /** Ranks the members of a union, so that a change is reported against the member that it most likely concerns. */
