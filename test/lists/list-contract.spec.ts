@@ -27,7 +27,7 @@ describe.each(HOSTS)('on %s', (kind) => {
       host.fakes.healed().store.delayMs = 0;
     });
 
-    const ask = (method: 'get' | 'put' | 'post' | 'delete', rest = '', headers = {}, sent?: object) =>
+    const ask = (method: 'get' | 'put' | 'patch' | 'post' | 'delete', rest = '', headers = {}, sent?: object) =>
       host.overTime(
         supertest(host.url)
           [method](path + rest)
@@ -99,6 +99,17 @@ describe.each(HOSTS)('on %s', (kind) => {
       host.fakes.failing(name);
       expect((await put('a')).status).toBe(503);
     });
+
+    if ('update' in service.declaration.methods)
+      it('the retry of an uncertain update does not undo a later one', async () => {
+        const first = { fields: { text: 'second', page: 2 } };
+        await put('a');
+        host.store.loseNextReply(true);
+        const { headers } = await ask('patch', '/a', {}, first);
+        await ask('patch', '/a', {}, { fields: { page: 3 } });
+        expect((await ask('patch', '/a', { 'retry-token': headers['retry-token'] }, first)).status).toBe(200);
+        expect((await ask('get', '/a')).body.value).toEqual({ text: 'second', page: 3 });
+      });
 
     if (!('watch' in service.declaration.methods)) return;
 

@@ -112,7 +112,7 @@ describe.each(HOSTS)('on %s', (kind) => {
     const { http, app } = await start();
     await http.get('/health/ready').expect(200);
     app.get(ReadinessChecks).register('database', () => false);
-    await http.get('/health/ready').expect(503);
+    expect((await http.get('/health/ready').expect(503)).body.code).toBe('SERVICE_UNREACHABLE');
   });
 
   // A gateway accepts only JSON.

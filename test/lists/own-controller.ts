@@ -9,6 +9,7 @@ import {
   Inject,
   NotFoundException,
   Param,
+  Patch,
   Post,
   Put,
   Req,
@@ -21,7 +22,7 @@ import type { ListCalls } from '@app/services';
 import type { TestedList } from './tested-lists.js';
 
 export function ownController({ name, service, item, write, valueIn }: TestedList): Type {
-  const view = (entry: any) => ({ [`${item}Id`]: entry[item] });
+  const view = (entry: any) => ({ [`${item}Id`]: entry[item], value: entry.value ?? undefined });
 
   @Controller(`own/:owner/${name}`)
   class OwnController {
@@ -50,6 +51,11 @@ export function ownController({ name, service, item, write, valueIn }: TestedLis
     @Put(':id')
     put(@Param('owner') user: string, @Param('id') id: string, @Body() body: object, @Context() context: RequestContext) {
       return this.list[write]({ user, [item]: id, value: valueIn?.(body) }, context).pipe(map(() => ({})));
+    }
+
+    @Patch(':id')
+    update(@Param('owner') user: string, @Param('id') id: string, @Body() { fields }: any, @Context() context: RequestContext) {
+      return this.list.update({ user, item: id, fields }, context).pipe(map(() => ({})));
     }
 
     @Delete(':id')

@@ -3,7 +3,9 @@ import { clientOf, defineList, FavoritesService, RatingsService } from '@triptyc
 import { z } from 'zod';
 
 export class Wishes extends clientOf(defineList('wishes', { kind: 'set' })) {}
-export class Notes extends clientOf(defineList('notes', { kind: 'map', value: z.string() })) {}
+export class Notes extends clientOf(
+  defineList('notes', { kind: 'map', value: z.object({ text: z.string(), page: z.int() }), updatable: true }),
+) {}
 export class Shelf extends clientOf(defineList('shelf', { kind: 'set', shared: true })) {}
 
 export interface TestedList {
@@ -20,6 +22,13 @@ export const LISTS: readonly TestedList[] = [
   { name: 'favorites', service: FavoritesService, item: 'film', write: 'add', body: {} },
   { name: 'ratings', service: RatingsService, item: 'film', write: 'set', body: { stars: 4 }, valueIn: ({ stars }) => stars },
   { name: 'wishes', service: Wishes, item: 'item', write: 'add', body: {} },
-  { name: 'notes', service: Notes, item: 'item', write: 'set', body: { value: 'text' }, valueIn: ({ value }) => value },
+  {
+    name: 'notes',
+    service: Notes,
+    item: 'item',
+    write: 'set',
+    body: { value: { text: 'first', page: 1 } },
+    valueIn: ({ value }) => value,
+  },
   { name: 'shelf', service: Shelf, item: 'item', write: 'add', body: {} },
 ];

@@ -6,34 +6,11 @@
  * During the rollout of access control, the reverse can also happen: a gateway without access control receives a value that was
  * sealed for a named caller. Such a gateway allows everything anyway, so it trusts the identity that the client claims.
  */
-import type { IncomingHttpHeaders } from 'node:http';
 import type { Principal } from '@app/contracts';
-import { ANONYMOUS, type Caller, NOBODY } from './caller.js';
-import { namesIn } from './claims.js';
-import { unverifiedClaims } from './token-authenticator.js';
-
-/** The parts of a request that tell who sent it. */
-export interface Sender {
-  readonly caller: Caller;
-  readonly params: unknown;
-  readonly headers: IncomingHttpHeaders;
-}
+import { ANONYMOUS, NOBODY } from './caller.js';
 
 /** Returns the owner for which to seal a value. The values of an anonymous caller remain valid after the caller has signed in. */
 export const ownerOf = ({ name }: Principal): string => (name === NOBODY.name ? ANONYMOUS : name);
-
-/** Yields the owners for which a value in this request may have been sealed, most likely first. */
-export function* ownersOf({ caller, params, headers }: Sender): Generator<string> {
-  const name = ownerOf(caller.principal);
-  yield name;
-  if (name !== ANONYMOUS) {
-    yield ANONYMOUS;
-    return;
-  }
-  const { userId } = params as { readonly userId?: string };
-  if (userId !== undefined) yield userId;
-  yield* namesIn(unverifiedClaims(headers.authorization));
-}
 
 /** Calls `open` with each possible owner, and returns the first result. Throws the last error if every call throws. */
 export function openFor<T>(owners: Iterable<string>, open: (owner: string) => T): T {

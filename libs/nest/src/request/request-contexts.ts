@@ -15,7 +15,10 @@ import { PROBLEM_JSON } from '@app/http';
 import { type SealSecret, SessionToken } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import type { Clock } from '@app/time';
-import { openFor, ownerOf, ownersOf, type Sender } from '../access/owners.js';
+import { ANONYMOUS } from '../access/caller.js';
+import { namesIn } from '../access/claims.js';
+import { openFor, ownerOf } from '../access/owners.js';
+import { unverifiedClaims } from '../access/token-authenticator.js';
 import { AchievedLevels } from '../admin/achieved-levels.js';
 import { SECRETS } from '../configuration/gateway-options.js';
 import { priorityOf } from '../http/admission.js';
@@ -28,6 +31,7 @@ import { HeldResponse } from './held-response.js';
 import { RequestContext } from './request-context.js';
 import { RequestScope } from './request-scope.js';
 import type { ResponseHead } from './response-head.js';
+import type { TokenSender } from './retried-writes.js';
 
 /**
  * Returns the context that `@Context()` injects, for guards and interceptors that call services.
@@ -75,7 +79,8 @@ export class RequestContexts {
       priority: isWrite && terms?.destructive ? 'write' : priorityOf(raw),
       principal: caller.principal,
     };
-    const sender = { caller, params: request.params ?? {}, headers, request, secrets: this.secrets };
+    const owners = (): Iterable<string> => ownersOf(exchange, request);
+    const sender = { caller, owners, headers, request, secrets: this.secrets };
     const scope = new RequestScope({
       levels: levelsOf(headers['consistency']),
       session: this.#sessionOf(sender),
@@ -83,7 +88,7 @@ export class RequestContexts {
       isDirect: terms?.direct === true,
       isPage,
       sender,
-      owners: () => ownersOf(sender),
+      owners,
       isAbandoned: isWrite ? exchange.isAbandoned : undefined,
       response: terms?.direct ? undefined : new HeldResponse(exchange.response, context.traceId),
     });
@@ -99,12 +104,12 @@ export class RequestContexts {
   }
 
   /** @throws SESSION_TOKEN_INVALID */
-  #sessionOf(request: Sender): SessionToken {
+  #sessionOf(request: TokenSender): SessionToken {
     const token = request.headers['session-token'];
     const { sessionMemory } = this.connection;
     // Many clients send an empty header for a value that they do not have yet.
     if (!token) return SessionToken.begin(sessionMemory);
-    return openFor(ownersOf(request), (owner) => SessionToken.open(String(token), owner, this.secrets, sessionMemory));
+    return openFor(request.owners(), (owner) => SessionToken.open(String(token), owner, this.secrets, sessionMemory));
   }
 
   /** Adds the tokens and the achieved consistency to a response. */
@@ -130,4 +135,17 @@ export class RequestContexts {
     const tokens = scope.retried.header(hasFailed, !isInBody);
     if (tokens !== '') reply.header('retry-token', tokens);
   }
+}
+
+/** Yields the owners for which a value in this request may have been sealed, most likely first. */
+function* ownersOf({ caller, raw: { headers } }: Exchange, { params = {} }: PlatformRequest): Generator<string> {
+  const name = ownerOf(caller.principal);
+  yield name;
+  if (name !== ANONYMOUS) {
+    yield ANONYMOUS;
+    return;
+  }
+  const { userId } = params as { readonly userId?: string };
+  if (userId !== undefined) yield userId;
+  yield* namesIn(unverifiedClaims(headers.authorization));
 }

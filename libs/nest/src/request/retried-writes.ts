@@ -5,6 +5,7 @@
  * Tokens travel in the `Retry-Token` header, separated by commas. Those of batches and clears travel in the `retryToken` field of the
  * bodies, and also in the header if they are short enough. libs/contracts/list-store defines the tokens.
  */
+import type { IncomingHttpHeaders } from 'node:http';
 import { catchError, type Observable, tap } from 'rxjs';
 import { type RowKey, TriptychError } from '@app/contracts';
 import {
@@ -19,12 +20,16 @@ import {
   sealRetryToken,
   type SealSecret,
 } from '@app/list-store';
-import { openFor, ownerOf, ownersOf, type Sender } from '../access/owners.js';
+import type { Caller } from '../access/caller.js';
+import { openFor, ownerOf } from '../access/owners.js';
 
 /** By default, nginx accepts 4 KiB of response headers. */
 export const BATCH_HEADER_MAX_LENGTH = 2 * 1024;
 
-export interface TokenSender extends Sender {
+export interface TokenSender {
+  readonly caller: Caller;
+  readonly headers: IncomingHttpHeaders;
+  readonly owners: () => Iterable<string>;
   /** The body is read late, because a hook can create the context before the body has been parsed. */
   readonly request: { readonly body?: any };
   readonly secrets: readonly SealSecret[];
@@ -57,7 +62,7 @@ export class RetriedWrites {
       try {
         this.#openBatch(token);
       } catch {
-        const pending = openFor(ownersOf(sender!), (owner) => openRetryToken(token, owner, sender!.secrets));
+        const pending = openFor(sender!.owners(), (owner) => openRetryToken(token, owner, sender!.secrets));
         this.#writes.set(keyOf(pending, pending.item), { pending, state: 'sent' });
       }
     }
@@ -126,7 +131,7 @@ export class RetriedWrites {
   }
 
   #openBatch(token: string): void {
-    const pending = openFor(ownersOf(this.sender!), (owner) => openBatchToken(token, this.#holder(owner), this.sender!.secrets));
+    const pending = openFor(this.sender!.owners(), (owner) => openBatchToken(token, this.#holder(owner), this.sender!.secrets));
     this.#batches.set(pending.requestHash.join(), { pending, state: 'sent' });
   }
 

@@ -28,7 +28,7 @@ const LOOKUPS: ServicePolicy = { timeoutMs: 120, slowMs: 100, hedge: false };
 const ROW_CALLS: ServicePolicy = { timeoutMs: 70, slowMs: 60, hedge: false };
 
 const batch = { keys: 'films', values: 'found', keysMax: LOOKUP_MAX } as const;
-const { set: _, ...favorites } = listMethods(FAVORITE_NAMES, favoritesRow);
+const { set: _, update: __, ...favorites } = listMethods(FAVORITE_NAMES, favoritesRow);
 const favoritesOf = ({ user }: { readonly user: string }): RowKey => favoritesRow(user);
 
 /** Declares the built-in `favorites` service, which reads, changes and watches a user's list, so that you can call or host it. */

@@ -31,7 +31,7 @@ export function storedFavorites(
 ): Required<FavoritesService> {
   const encode = ({ device = null, genre }: Named): Uint8Array => encodeAddedFrom({ zone, device }, genre);
   const format = { names: FAVORITE_NAMES, rowOf: favoritesRow, encode, entryOf: favoriteOf, whereOf, operationToSend };
-  const { set: _, ...list } = listCalls(format, listStore);
+  const { set: _, update: __, ...list } = listCalls(format, listStore);
   return {
     ...list,
     add: (request, context) =>
