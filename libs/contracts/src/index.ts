@@ -1,3 +1,4 @@
+export * from './application-rights.js';
 export * from './cache-nodes.js';
 export * from './call-context.js';
 export type * from './console-messages.js';

@@ -3,6 +3,7 @@
  * tables, where the row name is `USER:LIST`. Neither part can contain a colon, so a user's lists are adjacent when rows are
  * sorted by name.
  */
+import { SHARED_TABLE } from './film-tables.js';
 import { ID_PATTERN } from './ids.js';
 import type { RowKey } from './store-messages.js';
 
@@ -12,6 +13,9 @@ export const DECLARED_LIST_TABLES = { set: 'user-sets', map: 'user-maps' } as co
 export const USER_TABLES = [...BUILT_IN_LIST_TABLES, DECLARED_LIST_TABLES.set, DECLARED_LIST_TABLES.map] as const;
 
 export type UserTable = (typeof USER_TABLES)[number];
+
+/** Has an item `TABLE.LIST` for each declared list that the cluster has ever stored. */
+export const LIST_REGISTRY: RowKey = { table: SHARED_TABLE, row: 'declared-lists' };
 
 export const LIST_NAME_PATTERN = /^[a-z][a-z0-9-]{0,39}$/;
 

@@ -5,6 +5,6 @@ export { erasedAt, type ListedErasure, listErasures, listSweeps } from './erasur
 export { type Erasure, isErasureRow, isOpenErasureRow, type SweptErasure } from './erasure-rows.js';
 export { exportUser, storedValue } from './export-user.js';
 export { guardedStore, type GuardOptions } from './guarded-store.js';
-export { registryOf } from './list-registry.js';
+export { registryOf, rowsOfUser } from './list-registry.js';
 export { erasureView, parseErasures, parseUserIds } from './saved-files.js';
 export { sweepContinuously } from './sweep.js';

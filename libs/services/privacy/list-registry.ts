@@ -4,11 +4,10 @@
  * first write, and never unregistered. The registry is one row of the shared table, with an item `TABLE.LIST` for each list.
  */
 import { defer, map, type Observable, of, tap } from 'rxjs';
-import { BUILT_IN_LIST_TABLES, declaredListOf, listRowPrefix, type RowKey, SHARED_TABLE } from '@app/contracts';
+import { BUILT_IN_LIST_TABLES, declaredListOf, LIST_REGISTRY, listRowPrefix, type RowKey } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import type { NextContext, RowReader } from './read-row.js';
 
-const REGISTRY: RowKey = { table: SHARED_TABLE, row: 'declared-lists' };
 const REGISTER = { kind: 'add', value: new Uint8Array(0) } as const;
 
 const registries = new WeakMap<object, ListRegistry>();
@@ -36,7 +35,7 @@ class ListRegistry {
       if (!this.lacks(key)) return of(null);
       const item = nameOf(key)!;
       return this.store
-        .write({ ...REGISTRY, item, operation: REGISTER, level: 'QUORUM' }, context())
+        .write({ ...LIST_REGISTRY, item, operation: REGISTER, level: 'QUORUM' }, context())
         .pipe(tap(() => this.#registered.add(item)));
     });
   }
@@ -49,7 +48,7 @@ function nameOf(key: RowKey): string | null {
 
 /** Emits the keys of all rows that may hold data of the user: the built-in lists, and then the declared lists by name. */
 export function rowsOfUser(store: RowReader, user: string, context: NextContext): Observable<RowKey[]> {
-  return readList(store, REGISTRY, context).pipe(
+  return readList(store, LIST_REGISTRY, context).pipe(
     map((items) =>
       items.map(({ item }) => {
         const dot = item.indexOf('.');

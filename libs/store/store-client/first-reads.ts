@@ -86,7 +86,7 @@ export class FirstReads {
 function rowInEachPart(table: string): Iterable<RowKey> {
   const rows = new Map<bigint, RowKey>();
   for (let number = 0; rows.size < PARTS; number++) {
-    const row = `first-read-${number}`;
+    const row = `first-read:${number}`;
     const part = tokenOf(table, row) >> BigInt(64 - PARTS_BITS);
     if (!rows.has(part)) rows.set(part, { table, row });
   }

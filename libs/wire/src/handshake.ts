@@ -10,7 +10,7 @@
  * Layout: four magic bytes, the lowest and highest version (2 bytes each), and a msgpack map whose unknown keys are ignored. This
  * layout must never change, or an old process could not reject a new one cleanly.
  */
-import { certificateUri, TriptychError } from '@app/contracts';
+import { certificateUri, type ListRights, TriptychError } from '@app/contracts';
 import { Packr } from 'msgpackr';
 import type { PeerCertificate } from './byte-channel.js';
 import { OLDEST_WIRE_VERSION, WIRE_VERSION } from './frame.js';
@@ -55,6 +55,8 @@ export interface Peer {
   readonly remote: string;
   /** The build that the peer runs, if reported. */
   readonly release?: string;
+  /** Set if the peer has an application's certificate: the only lists that it may use. Its role is then `application`. */
+  readonly rights?: ListRights;
 }
 
 export type RefusalReason =

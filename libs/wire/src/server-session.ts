@@ -4,7 +4,7 @@
  * the deadline, or when the connection is lost.
  */
 import { crc32 } from 'node:zlib';
-import { TriptychError } from '@app/contracts';
+import { certifiedRights, TriptychError } from '@app/contracts';
 import { type Cancel, InFlightMap } from '@app/time';
 import { FrameKind, GOAWAY_REPLACE, OLDEST_WIRE_VERSION, readUint32 } from './frame.js';
 import { FrameLink, type LinkOwner, type LinkPorts } from './frame-link.js';
@@ -168,11 +168,16 @@ export class ServerSession implements LinkOwner, CallSession {
     const theirs = decodeGreeting(bytes.subarray(start, end));
     const { name, role, release } = theirs;
     this.peer = { name, role, remote: this.peer.remote, ...(release !== undefined && { release }) };
+    const { certificate } = this.link;
+    const rights = certificate && certifiedRights(certificate.uris, theirs);
+    if (rights !== undefined) this.peer = { ...this.peer, role: 'application', rights };
     this.link.peer = theirs.name;
     const { maxFrameBytes, maxVersion } = this.ports.limits;
     const ours = greetingOf(identity, maxFrameBytes, maxVersion);
     const refused =
-      certificateRefusal(this.link.certificate, theirs) ?? refusalOf(ours, theirs) ?? this.#localRefusal(theirs.name);
+      (rights ? undefined : certificateRefusal(certificate, theirs)) ??
+      refusalOf(ours, theirs) ??
+      this.#localRefusal(theirs.name);
     this.#cancelHelloTimeout();
     if (refused !== undefined) {
       this.link.refuse(refused);

@@ -7,6 +7,7 @@ import { catchError } from 'rxjs';
 import { systemClock } from '@app/time';
 import { tcpNetwork, tlsNetwork, type TlsNetworkOptions, type WireHandler, type WireReport } from '@app/wire';
 import { WireTransport } from '@app/wire/nest';
+import { checkHostedRights } from '../remote/hosted-rights.js';
 import { inEnvelopes, withTimeToReply } from '../remote/serve-service.js';
 import { microserviceError } from '../transports/service-errors.js';
 
@@ -50,14 +51,15 @@ export class ServiceTransport extends WireTransport {
   protected override nestHandler(pattern: string): WireHandler | undefined {
     const handler = super.nestHandler(pattern);
     if (handler === undefined) return undefined;
-    return inEnvelopes((request, context, peer, demand) =>
-      handler(request, withTimeToReply(context, systemClock), peer, demand).pipe(
+    return inEnvelopes((request, context, peer, demand) => {
+      if (peer.rights) checkHostedRights(peer.rights, pattern);
+      return handler(request, withTimeToReply(context, systemClock), peer, demand).pipe(
         catchError((error: unknown) => {
           // Nest's filters turn exceptions into plain objects. The wire layer reports an Error that they let through.
           throw error instanceof Error ? error : microserviceError(pattern.split('.')[0]!, error);
         }),
-      ),
-    );
+      );
+    });
   }
 }
 

@@ -11,6 +11,7 @@ import { BACKUP_ROLE, TriptychError, type CallContext } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { WireHandler } from '@app/wire';
 import type { ServiceCall } from '../service.js';
+import { checkHostedRights } from './hosted-rights.js';
 import { envelopeOfFailure, type ReplyEnvelope } from './reply-envelope.js';
 import { methodsOf, type ServiceDeclaration } from '../declaration/service-declaration.js';
 
@@ -28,8 +29,10 @@ export function serveService<S>(declaration: ServiceDeclaration<S>, service: S, 
     if (substitute !== undefined && service[method as keyof S] === undefined) continue;
     const pattern = `${declaration.name}.${method}`;
     const call = (service[method as keyof S] as ServiceCall<unknown, unknown>).bind(service);
-    const handler: WireHandler = (request, context) =>
-      kind === 'stream' ? call(request, context) : onlyReply(call(request, withTimeToReply(context, clock)), pattern);
+    const handler: WireHandler = (request, context, { rights }) => {
+      if (rights) checkHostedRights(rights, pattern, declaration as ServiceDeclaration<unknown>);
+      return kind === 'stream' ? call(request, context) : onlyReply(call(request, withTimeToReply(context, clock)), pattern);
+    };
     server.handle(pattern, inEnvelopes(handler));
   }
 }

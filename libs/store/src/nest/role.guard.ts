@@ -7,7 +7,7 @@ import { checkRole } from '../server/check-role.js';
 export class RoleGuard implements CanActivate {
   canActivate(context: ExecutionContext): boolean {
     const wire = context.switchToRpc().getContext<WireContext>();
-    checkRole(wire.getPattern(), wire.peer);
+    checkRole(wire.getPattern(), wire.peer, context.switchToRpc().getData());
     return true;
   }
 }

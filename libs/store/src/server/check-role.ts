@@ -1,12 +1,14 @@
 import { BACKUP_ROLE, PATTERNS, REGION_ROLE, TriptychError } from '@app/contracts';
 import type { Peer } from '@app/wire';
+import { checkRights } from './check-rights.js';
 
 /**
  * Checks that the caller's role may send a message. With TLS, the handshake has verified the role against the caller's
  * certificate.
  * @throws TriptychError ACCESS_DENIED
  */
-export function checkRole(pattern: string, { role }: Peer): void {
+export function checkRole(pattern: string, { role, rights }: Peer, payload: unknown): void {
+  if (rights !== undefined) return checkRights(pattern, payload, rights);
   if (role === REGION_ROLE) {
     if (pattern !== PATTERNS.region) throw denied('Other regions may not send this message.', role);
   } else if (pattern === PATTERNS.region) throw denied('Only other regions may send this message.', role);

@@ -23,8 +23,10 @@ import type { ServedBackups } from '../adapters/served-backups.js';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
 import type { StoreNode } from '../node/store-node.js';
 import type { PeerReply } from '../ports/transport.js';
+import { isListRegistry } from './check-rights.js';
 import { checkRole } from './check-role.js';
 import type { PeerMessageCounts } from './peer-message-counts.js';
+import { registerList } from './register-list.js';
 import { ofKnownTable } from './requested-table.js';
 
 /** Registers the handlers for reads and writes. All messages except `get` and the batch messages have their own binary codecs. */
@@ -44,7 +46,10 @@ export function handleHotMessages(
   server.handle(PATTERNS.get, (request, context) => node.get(ofKnownTable(node, request as GetRequest), context));
   server.handle(
     PATTERNS.prepare,
-    (payload, context) => node.prepare(ofKnownTable(node, PREPARE.decodeRequest(payload)), context),
+    (payload, context, { rights }) => {
+      const request = ofKnownTable(node, PREPARE.decodeRequest(payload));
+      return rights && isListRegistry(request) ? registerList(node, request.item, context) : node.prepare(request, context);
+    },
     PREPARE.encodeReply,
   );
   server.handle(PATTERNS.prepareBatch, (request, context) =>
@@ -79,7 +84,7 @@ export function checkingRoles(server: Pick<WireServer, 'handle'>): Pick<WireServ
   return {
     handle(pattern, handler, encode) {
       const checked: typeof handler = (payload, context, peer, demand) => {
-        checkRole(pattern, peer);
+        checkRole(pattern, peer, payload);
         return handler(payload, context, peer, demand);
       };
       return server.handle(pattern, checked, encode);

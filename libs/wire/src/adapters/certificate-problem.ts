@@ -1,5 +1,5 @@
 /** Checks this process's certificate as its peers will, so that a process can report a problem with its own certificate. */
-import { certificateUri, type CertifiedName } from '@app/contracts';
+import { certificateUri, type CertifiedName, certifiedRights } from '@app/contracts';
 import type { TlsState } from './tls-network.js';
 
 /**
@@ -12,7 +12,8 @@ export function certificateProblem(tls: TlsState | null, process: CertifiedName,
   const expected = certificateUri(process);
   const { names = [expected], validFrom, validUntil } = tls;
   const owner = names.join(', ') || 'no process';
-  if (!names.includes(expected)) return `the certificate is for ${owner}, but this process is ${expected}`;
+  if (!names.includes(expected) && certifiedRights(names, process) === undefined)
+    return `the certificate is for ${owner}, but this process is ${expected}`;
   if (Date.parse(validUntil) < nowMs) return `the certificate expired at ${validUntil}`;
   if (validFrom !== undefined && nowMs < Date.parse(validFrom)) return `the certificate is not valid before ${validFrom}`;
   return null;

@@ -1,0 +1,115 @@
+/**
+ * Decides what an application may do, from the rights in its certificate. A message or a row that this file does not name is denied.
+ * docs/reference/threat-model.md has the resulting table.
+ */
+import {
+  type CommitAllRequest,
+  type CommitRequest,
+  DECLARED_LIST_TABLES,
+  isBuiltInList,
+  LIST_REGISTRY,
+  listOfRow,
+  type ListRights,
+  PATTERNS,
+  type PrepareRequest,
+  requireList,
+  type RowKey,
+  SHARED_TABLE,
+  TriptychError,
+} from '@app/contracts';
+import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
+import { MAX_POSITION_LENGTH } from '../core/row/position.js';
+import { check, checkItem, checkNewItem, decodeRequestDelta } from '../node/replication/request-terms.js';
+
+/** The rows that every process reads, by table. None of them holds a user's list. */
+const COMMON_ROWS: ReadonlyMap<string, RegExp> = new Map([
+  // The settings, the catalog, the probe for partitions, and what a writer needs to respect erasures.
+  [
+    SHARED_TABLE,
+    /^(?:settings|films(?:\.\d+)?|film-stamps|top-rated|loaded|genre\..+|probe-.+|declared-lists|open-erasures\.\d+)$/,
+  ],
+  // Empty rows that are read at startup. A user's id has no colon.
+  ['favorites', /^(?:warm-up|first-read):/],
+  [DECLARED_LIST_TABLES.set, /^activation$/],
+]);
+/** A writer asks whether one user was erased. It has no need to list all erased users. */
+const ERASURE_RECORDS = /^erasures\.\d+$/;
+/** Keeps every storage key of a row within the engine's limit. */
+const ROW_NAME_MAX_LENGTH = 256;
+const POSITION = new RegExp(`^[0-9A-Za-z]{0,${MAX_POSITION_LENGTH - 1}}[1-9A-Za-z]$`);
+
+/** @throws TriptychError ACCESS_DENIED, or the error for a malformed request */
+export function checkRights(pattern: string, payload: unknown, rights: ListRights): void {
+  switch (pattern) {
+    case PATTERNS.ring:
+      return;
+    case PATTERNS.count:
+      return checkRow(rights, 'read', { ...(payload as RowKey), row: '' });
+    case PATTERNS.list:
+      return checkRow(rights, 'read', LIST.decodeRequest(payload));
+    case PATTERNS.watch:
+      return checkRow(rights, 'read', payload);
+    case PATTERNS.get: {
+      const key = keyOf(payload);
+      return key.table === SHARED_TABLE && ERASURE_RECORDS.test(key.row) ? undefined : checkRow(rights, 'read', key);
+    }
+    case PATTERNS.prepare: {
+      const request = PREPARE.decodeRequest(payload);
+      return isListRegistry(keyOf(request)) ? checkRegistration(rights, request) : checkRow(rights, 'write', request);
+    }
+    case PATTERNS.prepareAll:
+    case PATTERNS.prepareBatch:
+      return checkRow(rights, 'write', payload);
+    case PATTERNS.commit: {
+      const request: CommitRequest = COMMIT.decodeRequest(payload);
+      checkRow(rights, 'write', request);
+      return checkDeltas([request.delta]);
+    }
+    case PATTERNS.commitAll:
+      checkRow(rights, 'write', payload);
+      return checkDeltas((payload as CommitAllRequest).deltas);
+    default:
+      throw denied('Applications may not send this message.');
+  }
+}
+
+export const isListRegistry = ({ table, row }: RowKey): boolean => table === LIST_REGISTRY.table && row === LIST_REGISTRY.row;
+
+function keyOf(request: unknown): RowKey {
+  const { table, row } = Object(request) as RowKey;
+  const isKey = typeof table === 'string' && typeof row === 'string' && row.length <= ROW_NAME_MAX_LENGTH;
+  check(isKey, `a request must name a table, and a row of at most ${ROW_NAME_MAX_LENGTH} characters`);
+  return { table, row };
+}
+
+function checkRow(rights: ListRights, action: keyof ListRights, request: unknown): void {
+  const key = keyOf(request);
+  if (action === 'read' && COMMON_ROWS.get(key.table)?.test(key.row) === true) return;
+  const list = listOfRow(key);
+  if (list === null) throw denied(`Applications may not ${action} this row.`);
+  requireList(rights, action, list);
+}
+
+/** See register-list.ts. */
+function checkRegistration(rights: ListRights, { item, operation }: PrepareRequest): void {
+  checkItem(item);
+  const table = Object.values(DECLARED_LIST_TABLES).find((name) => item.startsWith(`${name}.`));
+  const list = table && item.slice(table.length + 1);
+  if (operation?.kind !== 'add' || !list || isBuiltInList(list)) throw denied('Applications may only register their lists.');
+  requireList(rights, 'read', list);
+}
+
+/** A delta need not come from PREPARE, so the limits that protect the storage are checked again. */
+function checkDeltas(deltas: readonly Uint8Array[]): void {
+  check(Array.isArray(deltas), 'deltas must be a list');
+  for (const bytes of deltas) {
+    const { item, version } = decodeRequestDelta(bytes);
+    checkItem(item);
+    if (version === null) continue;
+    check(POSITION.test(version.position), 'the delta has an invalid position');
+    if (version.facet === 'cell') checkNewItem(version);
+  }
+}
+
+const denied = (message: string): TriptychError =>
+  new TriptychError('ACCESS_DENIED', message, { role: 'application' }, { reasonCode: 'role-not-allowed' });
