@@ -7,7 +7,7 @@ import path from 'node:path';
 import { runStoreNode } from '@app/favorites-service';
 import { AppModule, runGateway } from '@app/gateway';
 import { workerCount } from '@app/environment';
-import { openHost, readServeFlags, rolesOfVariables } from '@app/host';
+import { hasCredential, openHost, readServeFlags, rolesOfVariables } from '@app/host';
 import { disableFastApiCalls, ignoreHangUps, releaseIn, respondTo, type WorkerChannel, workerChannel } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
 import { runServer } from './run-server.js';
@@ -32,6 +32,7 @@ async function prepare(): Promise<WorkerStart | null> {
     const { directory, application, role } = flags;
     if (application !== undefined && !existsSync(application))
       throw new UsageError(`--gateway ${application} does not exist: build your application first`);
+    if (hasCredential(process.env)) return { gateway: process.env, application };
     const release = releaseIn(BUILD);
     const ports = { environment: process.env, release, signal: stopped.signal };
     const host = directory === undefined ? null : await openHost(directory, flags, ports);

@@ -90,7 +90,7 @@ function acceptor({ server: http }: FastifyInstance, remote: RemoteListener): (s
   });
   tls.on('tlsClientError', (_, socket) => socket.destroy());
   tls.on('secureConnection', (socket) => {
-    if (!remote.isKnown(socket)) closeLater(socket);
+    if (!remote.isKnown(socket)) closeLater(socket, () => !remote.isKnown(socket));
     http.emit('connection', socket);
   });
   return (socket) => {
@@ -107,9 +107,9 @@ function acceptor({ server: http }: FastifyInstance, remote: RemoteListener): (s
   };
 }
 
-/** Destroys the socket after UNKNOWN_PEER_MS. Returns a function that cancels the timer. */
-function closeLater(socket: Socket): () => void {
-  const timer = setTimeout(() => socket.destroy(), UNKNOWN_PEER_MS);
+/** Destroys the socket after UNKNOWN_PEER_MS, if its peer is still unknown. Returns a function that cancels the timer. */
+function closeLater(socket: Socket, isUnknown: () => boolean = () => true): () => void {
+  const timer = setTimeout(() => isUnknown() && socket.destroy(), UNKNOWN_PEER_MS);
   const cancel = (): void => clearTimeout(timer);
   socket.once('close', cancel);
   return cancel;

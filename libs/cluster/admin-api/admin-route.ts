@@ -14,7 +14,7 @@ export type Access = 'read' | 'write' | 'process' | 'store' | 'region' | 'public
 export interface Caller {
   /** The name of an operator or a process. */
   readonly name: string;
-  readonly role: 'admin' | 'read-only' | 'store' | 'gateway' | 'region' | 'anonymous';
+  readonly role: 'admin' | 'read-only' | 'store' | 'gateway' | 'application' | 'region' | 'anonymous';
   /** The fingerprint of the key that the caller presented over TLS. Absent for the admin token and for forwarded calls. */
   readonly key?: string;
   /** The IP address of a caller that has a `key`. */
@@ -56,6 +56,7 @@ export const accessOf = ({ access, method }: AdminHandler): Access => access ?? 
 const GRANTS: Readonly<Record<Caller['role'], readonly Access[]>> = {
   store: ['public', 'read', 'write', 'process', 'store'],
   gateway: ['public', 'read', 'process'],
+  application: ['public'],
   admin: ['public', 'read', 'write'],
   'read-only': ['public', 'read'],
   region: ['public', 'region'],

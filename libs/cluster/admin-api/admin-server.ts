@@ -121,7 +121,8 @@ function requireAccess(caller: Caller, access: Access): void {
   if (caller.role === 'anonymous')
     throw new TriptychError('AUTHENTICATION_REQUIRED', 'the cluster does not know this credential');
   const owners = access === 'region' ? 'the store nodes of linked regions' : 'the processes of the cluster';
-  const needed = access === 'write' ? 'needs the role admin' : `is only for ${owners}`;
+  const needed =
+    access === 'read' ? 'is only for operators' : access === 'write' ? 'needs the role admin' : `is only for ${owners}`;
   throw new TriptychError(
     'ACCESS_DENIED',
     `${caller.name} has the role ${caller.role}, and this call ${needed}`,

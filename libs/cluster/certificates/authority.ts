@@ -55,10 +55,10 @@ export const authorityNameOf = ({ certificate }: CertifiedKey): string => new X5
 
 const nameIn = ({ subject }: X509Certificate): string => subject.replace('CN=', '');
 
-/** Issues a client and server certificate for a new key, with one or more names. It never outlives the authority. */
+/** Issues a client and server certificate for a new key, with one or more names or URIs. It never outlives the authority. */
 export function certify(
   authority: CertifiedKey,
-  names: CertifiedName | readonly CertifiedName[],
+  names: CertifiedName | readonly (CertifiedName | string)[],
   nowMs: number,
   days: number,
 ): CertifiedKey {
@@ -66,7 +66,11 @@ export function certify(
   const { privateKey, publicKey } = newKeys();
   const certificate = signed({
     issuer: { name: nameIn(issuer), key: createPrivateKey(authority.key) },
-    subject: { name: 'Triptych process', key: publicKey, uris: [names].flat().map(certificateUri) },
+    subject: {
+      name: 'Triptych process',
+      key: publicKey,
+      uris: [names].flat().map((name) => (typeof name === 'string' ? name : certificateUri(name))),
+    },
     ...{ nowMs, untilMs: Math.min(nowMs + days * DAY_MS, Date.parse(issuer.validTo)), isAuthority: false },
   });
   return { certificate, key: pemOf(privateKey) };

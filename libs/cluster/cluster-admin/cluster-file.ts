@@ -9,6 +9,7 @@ import type { Address, Engine, TlsMode } from '@app/environment';
 import { replaceFile } from '@app/files';
 import type { Survival } from '@app/store';
 import { CommandError } from '@app/terminal';
+import type { DescribedCredential } from '@app/cluster-agent';
 
 export const CLUSTER_FORMAT = 1;
 export const CLUSTER_FILE = 'cluster.json';
@@ -51,6 +52,9 @@ export interface ProcessRecord extends PlannedProcess {
   readonly application?: string;
   /** In production: set if that program is an existing application, which does not serve the REST API. */
   readonly isEmbedded?: true;
+  /** In production: set for a process that has only an application's rights, to the name of that application. */
+  readonly replicaOf?: string;
+  readonly credentialId?: string;
 }
 
 /** The store nodes that have joined since the cluster was created, in order, and the names of the nodes that have left. */
@@ -93,6 +97,8 @@ export interface ClusterRecord {
   /** The failure that the cluster must survive. It is fixed when the cluster is created. */
   readonly survive?: Survival;
   readonly changes?: LayoutChanges;
+  /** The credentials of applications in a production deployment. Absent if there are none. */
+  readonly credentials?: readonly DescribedCredential[];
   /** Processes that have joined a production deployment, but have no address yet. Absent if there are none. */
   readonly neverStarted?: readonly { readonly name: string; readonly role: 'store' | 'gateway'; readonly zone: string }[];
   /**

@@ -54,6 +54,7 @@ export { setDrained, unlinkGoneRegion, unlinkRegion } from './regions/unlink-reg
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
 export { detailLines, historyLines, problemLines, problemsOf } from './status-report.js';
 export { cacheLines, cacheStatusOf, cacheZonesOf } from './status/cache-status.js';
+export { rightsText } from './status/credentials.js';
 export { healthOf, lastBackupLine, lastBackupOf } from './status/process-table.js';
 export { type PurgeStatus, purgeStatusOf } from './status/purge-status.js';
 export { surveyCluster } from './status/survey.js';

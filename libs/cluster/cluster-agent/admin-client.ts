@@ -7,7 +7,6 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import { Agent, type AgentOptions, request as httpsRequest, type RequestOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import { createSecureContext, type TLSSocket } from 'node:tls';
 import { type CertifiedKey, fingerprintOf } from '@app/certificates';
 import { ERRORS, type ErrorCode, knownReasonCode, TriptychError } from '@app/contracts';
@@ -22,6 +21,8 @@ export interface AdminCall {
   readonly timeoutMs: number;
   /** Multiplies `timeoutMs` and the timeout for connecting. Default: 1. */
   readonly patience?: number;
+  /** A longer response fails the call. Default: no limit. */
+  readonly responseMaxBytes?: number;
 }
 
 type AbortableCall = AdminCall & { readonly signal?: AbortSignal };
@@ -105,7 +106,7 @@ export class AdminClient {
   /** Works like `call`, for a body that depends on the server's key. */
   async callWith<T>(
     target: AdminTarget,
-    { method, path, timeoutMs, patience, signal }: AbortableCall,
+    { method, path, timeoutMs, patience, signal, responseMaxBytes = Infinity }: AbortableCall,
     bodyFor: (serverKey: string) => object | undefined,
     headers: Readonly<Record<string, string>> = {},
   ): Promise<T> {
@@ -121,7 +122,7 @@ export class AdminClient {
       const sent = bodyFor(serverKey);
       if (sent === undefined) request.removeHeader('content-type');
       const [response] = (await once(request.end(sent && JSON.stringify(sent)), 'response')) as [IncomingMessage];
-      return { status: response.statusCode!, body: JSON.parse(await text(response)) as unknown };
+      return { status: response.statusCode!, body: JSON.parse(await textOf(response, responseMaxBytes)) as unknown };
     });
     if (status < 300) return body as T;
     const { code, detail, reason, reasonCode } = body as {
@@ -198,6 +199,16 @@ export class AdminClient {
       clearTimeout(responding);
     }
   }
+}
+
+async function textOf(response: AsyncIterable<Buffer>, maxBytes: number): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response) {
+    if ((bytes += chunk.length) > maxBytes) throw new Error(`its response exceeds ${maxBytes} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
 }
 
 function secureSocketOf(request: ClientRequest): Promise<TLSSocket> {

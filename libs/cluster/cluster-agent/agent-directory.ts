@@ -7,9 +7,11 @@
  */
 import path from 'node:path';
 import type { CertifiedKey } from '@app/certificates';
+import type { ListRights } from '@app/contracts';
 import { CommandError } from '@app/terminal';
 import type { Clock } from '@app/time';
 import { type AgentFiles, systemFiles } from './agent-ports.js';
+import type { ReplicaPass } from './applications/replica-messages.js';
 import { ClusterState, type StateEntries } from './cluster-state.js';
 import type { ProcessRole } from './state-keys.js';
 
@@ -18,6 +20,13 @@ export interface AgentIdentity {
   readonly name: string;
   readonly role: ProcessRole;
   readonly credential: CertifiedKey;
+  /** Set for a replica of an application. */
+  readonly replica?: ReplicaIdentity;
+}
+
+export interface ReplicaIdentity {
+  readonly pass: ReplicaPass;
+  readonly rights: ListRights;
 }
 
 const FORMAT = 1;

@@ -13,11 +13,14 @@ import { type AdminCall, NoResponse } from './admin-client.js';
 import { type AgentIdentity, createAgentDirectory, openState, readIdentity } from './agent-directory.js';
 import type { AgentLog, AgentOptions } from './agent-options.js';
 import { type AdminCaller, type AgentPorts, systemPorts } from './agent-ports.js';
-import type { ClusterState } from './cluster-state.js';
+import { ReplicaList } from './applications/replica-list.js';
+import { ReplicaReports } from './applications/replica-reports.js';
+import { replicaView } from './applications/replica-view.js';
+import type { ClusterState, StateEntries } from './cluster-state.js';
 import { issue, type IssuedCertificate, ManagedCertificates } from './managed-certificates.js';
-import { isRemoved, processesIn, storesIn } from './principals.js';
+import { credentialWith, isRemoved, processesIn, storesIn } from './principals.js';
 import { RegionTrust } from './regions/region-trust.js';
-import { change, type AuditEntry, type NamedProcess, type StateChanges } from './state-keys.js';
+import { change, type AuditEntry, type CredentialEntry, type NamedProcess, type StateChanges } from './state-keys.js';
 import { StatePulls } from './sync/state-pulls.js';
 import { StatePushes } from './sync/state-pushes.js';
 
@@ -34,6 +37,8 @@ const COPY_REPORTED_MS = 3_600_000;
 const EXIT_AFTER_REMOVAL_MS = 5_000;
 /** The first certificate normally arrives within a few seconds. */
 const FIRST_CERTIFICATE_LATE_MS = 30_000;
+/** Keeps an application from exhausting the memory of the store node that calls it. */
+const REPLICA_RESPONSE = { responseMaxBytes: 4 * 1024 * 1024 };
 const RENEWAL = { method: 'POST', path: 'cluster/certificate', timeoutMs: 3_000 } as const;
 
 export class ClusterAgent {
@@ -45,9 +50,14 @@ export class ClusterAgent {
   readonly expelled$: Observable<string>;
   /** Only a store node uses it. */
   readonly regions: RegionTrust;
+  /** The replicas of applications that report to this store node. */
+  readonly replicas: ReplicaList;
+  /** Null unless this process is a replica of an application. */
+  readonly replica: ReplicaReports | null;
   readonly clock: Clock;
   readonly random: Random;
   readonly #client: AdminCaller;
+  readonly #files: AgentPorts['files'];
   readonly #pulls: StatePulls;
   readonly #pushes: StatePushes;
   readonly #certificates: ManagedCertificates | null;
@@ -67,6 +77,7 @@ export class ClusterAgent {
   static async open(options: AgentOptions, log: AgentLog, ports: AgentPorts = systemPorts): Promise<ClusterAgent> {
     const stored = readIdentity(options.directory, ports.files);
     const agent = new ClusterAgent(options, ownIdentity(options, stored, ports), log, ports);
+    if (agent.replica !== null) return agent.#start().then(() => agent);
     const conflict = stored === null ? null : await agent.#pulls.claimBeforeStart();
     if (conflict !== null) {
       await agent.stop();
@@ -80,7 +91,7 @@ export class ClusterAgent {
 
   private constructor(
     readonly options: AgentOptions,
-    { credential }: AgentIdentity,
+    { credential, replica }: AgentIdentity,
     readonly log: AgentLog,
     { clock, random, files, clientOf }: AgentPorts,
   ) {
@@ -88,6 +99,7 @@ export class ClusterAgent {
     this.credential = credential;
     this.clock = clock;
     this.random = random;
+    this.#files = files;
     this.#openedAtMs = clock.monotonicMs();
     // A process with seeds can enroll again, so it may start with an empty state if state.json is missing or damaged.
     this.state = openState(directory, clock, { mayStartEmpty: options.seeds.length > 0, files });
@@ -95,6 +107,8 @@ export class ClusterAgent {
     const context = { options, state: this.state, client: this.#client, log, clock, random };
     this.#pulls = new StatePulls(context);
     this.#pushes = new StatePushes(context);
+    this.replicas = new ReplicaList(this.state, clock);
+    this.replica = replica === undefined ? null : new ReplicaReports(context, replica);
     this.#certificates = managesCertificates
       ? new ManagedCertificates(path.join(directory, 'tls'), { clusterId, role, name }, this.state, clock)
       : null;
@@ -104,9 +118,10 @@ export class ClusterAgent {
       startWith(undefined),
       filter(() => this.isRemoved),
       delayWhen(() => new Observable((due) => clock.after(EXIT_AFTER_REMOVAL_MS, () => due.next(null)))),
-      map(
-        () =>
-          `${name} was removed from the cluster: to use this machine again, delete its data directory and add it as a new host`,
+      map(() =>
+        replica
+          ? `the credential ${replica.pass.credentialId} has been revoked`
+          : `${name} was removed from the cluster: to use this machine again, delete its data directory and add it as a new host`,
       ),
     );
     this.expelled$ = merge(removal$, this.#pulls.calls.conflict$).pipe(take(1));
@@ -195,7 +210,13 @@ export class ClusterAgent {
 
   /** Sends the current state to every process, and returns the names of those that have not stored it within the timeout. */
   untilApplied(timeoutMs: number): Promise<string[]> {
-    return this.#pushes.untilApplied(timeoutMs);
+    const views = this.replicas.all().map((one) => [one, this.viewFor(credentialWith(this.state, one.credentialId)!)] as const);
+    return this.#pushes.untilApplied(timeoutMs, new Map(views));
+  }
+
+  /** Returns the part of the state that the holder of a credential may have. */
+  viewFor(credential: CredentialEntry): StateEntries {
+    return replicaView(this.state, this.tokenSecrets(), credential);
   }
 
   /**
@@ -203,37 +224,55 @@ export class ClusterAgent {
    * @throws TriptychError with the process's problem; ITEM_NOT_FOUND if it is unknown; SERVICE_UNREACHABLE if it does not respond
    */
   async call<T>(name: string, call: AdminCall, headers?: Readonly<Record<string, string>>): Promise<T> {
-    const { address, key } = this.processes().find((process) => process.name === name) ?? {};
+    const member = this.processes().find((process) => process.name === name);
+    const { address, key } = member ?? this.replicas.all().find((replica) => replica.name === name) ?? {};
     if (address === undefined) throw new TriptychError('ITEM_NOT_FOUND', `the cluster has no process ${JSON.stringify(name)}`);
     if (address === null)
       throw new TriptychError('SERVICE_UNREACHABLE', `${name} has never been started`, {}, { reasonCode: 'never-started' });
     // A host cannot always reach its own advertised address.
     const host = name === this.options.name ? '127.0.0.1' : address.host;
     try {
-      return await this.#client.call<T>({ host, port: address.adminPort, isTrusted: (shown) => shown === key }, call, headers);
+      const target = { host, port: address.adminPort, isTrusted: (shown: string) => shown === key };
+      return await this.#client.call<T>(target, member ? call : { ...call, ...REPLICA_RESPONSE }, headers);
     } catch (error) {
       throw error instanceof NoResponse ? new TriptychError('SERVICE_UNREACHABLE', `${name} at ${error.message}`) : error;
     }
   }
 
   /** Signs a certificate for the wire, on a store node. Returns null if the cluster does not manage its certificates. */
-  issue(names: readonly CertifiedName[]): IssuedCertificate | null {
+  issue(names: readonly (CertifiedName | string)[]): IssuedCertificate | null {
     return this.#certificates === null ? null : issue(this.state, names, this.clock.wallMs());
   }
 
   /** Adds an entry to the audit log without waiting for other nodes, so that operators can still act during an outage. */
   record(entry: AuditEntry): void {
     if (this.options.role === 'gateway') return this.#pulls.calls.report(entry);
+    this.#append('audit', entry);
+  }
+
+  /**
+   * Audits the use of a reusable secret, on a store node.
+   * @param group the application, or the admin token
+   */
+  recordEnrollment(group: string, by: string, call: string): void {
+    this.log.info({ by, call }, 'a process enrolled');
+    const at = new Date(this.clock.wallMs()).toISOString();
+    this.#append(`enrollment/${group}`, { at, by, via: this.options.name, call, outcome: 'done' });
+  }
+
+  #append(prefix: 'audit' | `enrollment/${string}`, entry: AuditEntry): void {
     // The counter keeps the order of calls within one millisecond.
     const id = `${entry.at} ${entry.via} ${String(this.#recorded++).padStart(9, '0')}`;
-    this.write(change(`audit/${id}`, entry)).catch(() => {});
+    this.write(change(`${prefix}/${id}`, entry)).catch(() => {});
   }
 
   async stop(): Promise<void> {
     if (this.#running.closed) return;
     this.#running.unsubscribe();
-    await this.#pulls.leave();
+    await (this.replica ?? this.#pulls).leave();
     this.#client.close();
+    // Nest ends a process with a signal, after which no exit handler runs.
+    if (this.replica !== null) this.#files.remove(this.options.directory);
   }
 
   /** Called by Nest. */
@@ -257,7 +296,7 @@ export class ClusterAgent {
     let hasLoggedRemoval = false;
     const tick = async (): Promise<void> => {
       if (state.saveFailure !== null) state.save();
-      if (!this.isRemoved) await this.#pulls.pullFromNext();
+      if (!this.isRemoved) await (this.replica ? this.replica.tick() : this.#pulls.pullFromNext());
       else if (!hasLoggedRemoval) {
         hasLoggedRemoval = true;
         this.log.warn({}, 'this process was removed from the cluster, and can no longer serve requests');
@@ -307,8 +346,7 @@ export class ClusterAgent {
       const isDue = certificates.isDue && !this.isRemoved;
       certificates.write(isDue && role === 'store' ? this.issue([{ clusterId, role, name }]) : null);
       if (isDue && role === 'gateway') {
-        this.#renewal ??= this.#pulls
-          .callStore<CertifiedKey>(RENEWAL)
+        this.#renewal ??= (this.replica?.renewCertificate() ?? this.#pulls.callStore<CertifiedKey>(RENEWAL))
           .then((renewed) => certificates.write(renewed))
           .finally(() => (this.#renewal = null));
         await this.#renewal;

@@ -26,11 +26,16 @@ export interface StateEntry {
 }
 export type StateEntries = Readonly<Record<string, StateEntry>>;
 
+/** The version of a value that a store node has read from a file for a replica. The last such value to arrive wins. */
+export const UNVERSIONED = -1;
+
 export const AUDIT_ENTRIES_MAX = 1_000;
+/** For each application, and for the admin token. */
+export const ENROLLMENTS_MAX = 100;
 /** How long expired invitations and deleted processes are remembered. */
 const REMEMBERED_MS = 30 * 24 * 60 * 60 * 1000;
 
-type Prefix = 'process' | 'operator' | 'removed' | 'invitation' | 'audit' | 'region';
+type Prefix = 'process' | 'operator' | 'removed' | 'invitation' | 'audit' | 'region' | 'credential' | 'enrollment';
 
 export class ClusterState {
   #entries: Map<string, StateEntry>;
@@ -130,12 +135,16 @@ const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown])
 
 function supersedes(entry: StateEntry, held: StateEntry | undefined): boolean {
   if (entry.version !== held?.version) return entry.version > (held?.version ?? -Infinity);
-  return JSON.stringify(entry.value) > JSON.stringify(held.value);
+  const [text, heldText] = [JSON.stringify(entry.value), JSON.stringify(held.value)];
+  return entry.version === UNVERSIONED ? text !== heldText : text > heldText;
 }
 
 function prune(entries: Map<string, StateEntry>, nowMs: number): void {
   const audit = [...entries.keys()].filter((key) => key.startsWith('audit/')).sort();
   for (const key of audit.slice(0, -AUDIT_ENTRIES_MAX)) entries.delete(key);
+  const enrollments = [...entries.keys()].filter((key) => key.startsWith('enrollment/')).sort();
+  for (const [at, key] of enrollments.entries())
+    if (enrollments[at + ENROLLMENTS_MAX]?.split('/')[1] === key.split('/')[1]) entries.delete(key);
   for (const [key, { version, value }] of entries) {
     const isInvitation = key.startsWith('invitation/');
     if (!isInvitation && !(key.startsWith('process/') && value === null)) continue;

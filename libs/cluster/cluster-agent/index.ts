@@ -3,6 +3,9 @@ export { type AdminCall, AdminClient, type AdminTarget, NoResponse } from './adm
 export { type AgentIdentity, createAgentDirectory, openState, readIdentity } from './agent-directory.js';
 export { type AgentLog, type AgentOptions, agentOptionsOf } from './agent-options.js';
 export { type AdminCaller, type AgentFiles, type AgentPorts, systemFiles, systemPorts } from './agent-ports.js';
+export { type ApplicationCredential, readCredential } from './applications/credential.js';
+export { enrollReplica } from './applications/enroll-replica.js';
+export { UserDataRequest } from './applications/replica-messages.js';
 export {
   type BackupRun,
   type BackupSchedule,
@@ -22,6 +25,7 @@ export { processesIn, type StartedProcess, storesIn } from './principals.js';
 export { acceptedSecrets, currentSecrets, keySourcesOf } from './process-keys.js';
 export { createCluster, type HostRequest, type ProvisionedHost, redeem, redeemInvitation } from './provision.js';
 export type { UnreachedRegion } from './regions/region-trust.js';
+export type { CreatedCredential, DescribedCredential } from './routes/application-routes.js';
 export type { ClusterDescription } from './routes/cluster-routes.js';
 export type { CreatedInvitation, InvitationState } from './routes/invitation-routes.js';
 export type { CommandCertificate } from './routes/operator-routes.js';

@@ -24,6 +24,8 @@ export const textOfToken = (token: JoinToken): string =>
  * @throws UsageError, whose message does not repeat the token
  */
 export function readJoinToken(text: string): JoinToken {
+  if (text.includes('triptych-application.'))
+    throw new UsageError("this is an application's credential, which needs no join: put it in TRIPTYCH_CREDENTIAL");
   const [, kind, encoded = '', id, secret] = TOKEN.exec(text.replaceAll(/[\s"'`‘’“”]/g, '')) ?? [];
   const decoded = Buffer.from(encoded, 'base64url').toString();
   const [address] = (/^[\w.:%[\]-]+$/.test(decoded) && readAddresses(decoded)) || [];

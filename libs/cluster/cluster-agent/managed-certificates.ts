@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { type Observable, Subject } from 'rxjs';
 import { type CertifiedKey, certify, newAuthority } from '@app/certificates';
-import { type CertifiedName, certificateUri } from '@app/contracts';
+import { applicationUri, type CertifiedName, certificateUri } from '@app/contracts';
 import { replaceFile } from '@app/files';
 import type { Clock } from '@app/time';
 import type { ClusterState } from './cluster-state.js';
@@ -26,7 +26,7 @@ export interface IssuedCertificate extends CertifiedKey {
 }
 
 /** Signs a certificate on a store node. Returns null if the cluster has no CA. */
-export function issue(state: ClusterState, names: readonly CertifiedName[], nowMs: number): IssuedCertificate | null {
+export function issue(state: ClusterState, names: readonly (CertifiedName | string)[], nowMs: number): IssuedCertificate | null {
   const [signer] = state.get('authorities') ?? [];
   return signer === undefined ? null : { ...certify(signer, names, nowMs, CERTIFICATE_DAYS), trusted: trustedIn(state) };
 }
@@ -74,10 +74,15 @@ export class ManagedCertificates {
   /** Writes the trusted CAs, the revoked identities and, if given, a new certificate. */
   write(renewed: CertifiedKey | null = null): void {
     const trusted = trustedIn(this.state);
-    const revoked = revokedNames(this.state, this.name.clusterId).map((name) => `${certificateUri(name)}\n`);
+    const { clusterId } = this.name;
+    const credentials = this.state.list('removed').filter(([, { role }]) => role === 'application');
+    const revoked = [
+      ...revokedNames(this.state, clusterId).map(certificateUri),
+      ...credentials.map(([id]) => applicationUri(clusterId, 'credential', id)),
+    ];
     const hasChanged = updateFiles(this.directory, {
       ...(trusted !== '' && { 'ca.crt': trusted }),
-      'revoked.txt': revoked.join(''),
+      'revoked.txt': revoked.map((uri) => `${uri}\n`).join(''),
       ...(renewed !== null && { 'tls.key': renewed.key, 'tls.crt': renewed.certificate }),
     });
     if (renewed !== null)

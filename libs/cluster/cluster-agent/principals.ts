@@ -4,7 +4,14 @@ import type { Caller } from '@app/admin-api';
 import type { CertifiedName } from '@app/contracts';
 import type { ClusterState } from './cluster-state.js';
 import { linkedRegionsIn, regionCallerName, regionNames } from './regions/region-keys.js';
-import { change, type NamedProcess, type OperatorEntry, type ProcessAddress, type StateChanges } from './state-keys.js';
+import {
+  change,
+  type CredentialEntry,
+  type NamedProcess,
+  type OperatorEntry,
+  type ProcessAddress,
+  type StateChanges,
+} from './state-keys.js';
 
 export type StartedProcess = NamedProcess & { readonly address: ProcessAddress };
 
@@ -38,6 +45,17 @@ export const revocationOf = (name: string, { role, key, id }: OperatorEntry): St
   ...change(`removed/${key}`, { name, role }),
   ...change(`removed/${id}`, { name, role }),
 });
+
+/** Returns undefined if the credential is unknown or revoked. */
+export const credentialWith = (state: ClusterState, id: string): CredentialEntry | undefined =>
+  isRemoved(state, id) ? undefined : state.get(`credential/${id}`);
+
+/** Returns the valid credentials of all applications, oldest first. */
+export const credentialsIn = (state: ClusterState): (CredentialEntry & { readonly id: string })[] =>
+  state
+    .list('credential')
+    .flatMap(([id, entry]) => (isRemoved(state, id) ? [] : { id, ...entry }))
+    .sort((a, b) => a.createdAt.localeCompare(b.createdAt));
 
 const regionStoresIn = (state: ClusterState): Required<Pick<Caller, 'name' | 'role' | 'key'>>[] =>
   linkedRegionsIn(state).flatMap(({ clusterId, keys }) =>

@@ -18,12 +18,14 @@ import type { AgentLog } from './agent-options.js';
 import { auditEntryOf } from './audit-entry.js';
 import type { ClusterAgent } from './cluster-agent.js';
 import { callerWith, isRemoved } from './principals.js';
+import { applicationRoutes } from './routes/application-routes.js';
 import { rivalRoute } from './routes/claim-routes.js';
 import { auditNoteRoute, auditRoute, clusterRoutes, FORWARDED_FOR } from './routes/cluster-routes.js';
 import { enrollRoute } from './routes/enroll-route.js';
 import { invitationRoutes } from './routes/invitation-routes.js';
 import { operatorRoutes } from './routes/operator-routes.js';
 import { regionTrustRoutes } from './routes/region-routes.js';
+import { replicaRoutes } from './routes/replica-routes.js';
 import { rotationRoutes } from './routes/rotation-routes.js';
 import { entriesRoute, syncRoutes } from './routes/sync-routes.js';
 import { workerRoute } from './routes/worker-route.js';
@@ -36,7 +38,7 @@ export interface AdminOptions extends Pick<AdminPorts, 'token' | 'random'> {
 }
 
 /** Calls from operators count as activity. Calls from other processes do not, so the process can still become idle. */
-const POLLING_ROLES: readonly Caller['role'][] = ['store', 'gateway', 'region'];
+const POLLING_ROLES: readonly Caller['role'][] = ['store', 'gateway', 'application', 'region'];
 
 /** Returns the routes that the agent of a store node adds. */
 export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
@@ -44,6 +46,8 @@ export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
     ...clusterRoutes(agent),
     ...invitationRoutes(agent),
     ...operatorRoutes(agent),
+    ...applicationRoutes(agent),
+    ...replicaRoutes(agent),
     ...rotationRoutes(agent),
     ...regionTrustRoutes(agent),
     auditRoute(agent),
@@ -55,7 +59,7 @@ export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
 }
 
 /** @throws the system's error if the port is unavailable */
-export function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }: AdminOptions): Promise<AdminListener> {
+export async function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }: AdminOptions): Promise<AdminListener> {
   const isStore = agent?.options.role === 'store';
   const routes: AdminRoute[] = [...own, openApiRoute(() => routes)];
   if (agent !== null) routes.push(entriesRoute(agent), rivalRoute(agent), ...(isStore ? storeAgentRoutes(agent) : []));
@@ -75,17 +79,24 @@ export function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }
     callerOf(agent, peerKeyOf(socket as TLSSocket), headers[FORWARDED_FOR], socket.remoteAddress);
   const server = adminServer(routes, { ...ports, audit, onCall, callerOf: callerOfRequest });
   if (isStore) server.server.on('connect', (request, socket, head) => openTunnel(agent, request.url ?? '', socket, head));
-  const isKnown = (socket: TLSSocket): boolean => callerWith(agent.state, peerKeyOf(socket)).role !== 'anonymous';
+  const isKnown = (socket: TLSSocket): boolean => knownCaller(agent, peerKeyOf(socket)).role !== 'anonymous';
   const { listenHost: host, sockets } = agent.options;
   const failed = ({ message }: Error): void =>
     ports.log.warn(
       { reason: message },
       'cannot create a Unix socket; the processes of this host must reach its advertised address',
     );
-  return listenAdmin(server, port, {
+  const listener = await listenAdmin(server, port, {
     ...{ ...agent.credential, host, isKnown },
     listenLocally: (bound, accept) => sockets?.listen(bound, accept, failed),
   });
+  agent.replica?.listensOn(listener.port);
+  return listener;
+}
+
+function knownCaller({ state, replicas }: Pick<ClusterAgent, 'state' | 'replicas'>, key: string): Caller {
+  const replica = replicas.withKey(key);
+  return replica === undefined ? callerWith(state, key) : { name: replica.name, role: 'application', key };
 }
 
 /**
@@ -94,7 +105,7 @@ export function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }
  * @throws TriptychError if the caller or this process has been removed
  */
 export function callerOf(
-  { state, options, isRemoved: isSelfRemoved }: ClusterAgent,
+  { state, replicas, options, isRemoved: isSelfRemoved }: ClusterAgent,
   key: string,
   forwarded: unknown,
   remoteAddress: string | undefined,
@@ -103,7 +114,7 @@ export function callerOf(
   if (isSelfRemoved)
     throw new TriptychError('SERVICE_UNREACHABLE', `${options.name} was removed from the cluster`, { reason: 'removed' });
   if (isRemoved(state, key)) throw new TriptychError('ACCESS_DENIED', 'this credential has been revoked', { reason: 'revoked' });
-  const caller = callerWith(state, key);
+  const caller = knownCaller({ state, replicas }, key);
   if (caller.role !== 'store' || typeof forwarded !== 'string')
     return { ...caller, remoteAddress: remoteAddress?.replace(/^::ffff:/, '') };
   return { ...(JSON.parse(forwarded) as Pick<Caller, 'name' | 'role'>), isForwarded: true };

@@ -1,6 +1,7 @@
 /** The keys and values of the cluster state. A process keeps and passes on keys that its release does not know. */
 import type { CertifiedKey } from '@app/certificates';
-import type { RingMember } from '@app/contracts';
+import type { ListRights, RingMember } from '@app/contracts';
+import type { CredentialVerifier } from './applications/credential.js';
 import type { BackupRun, BackupSchedule, RestoreState } from './backup-state.js';
 
 export type ProcessRole = 'store' | 'gateway';
@@ -62,6 +63,19 @@ export interface OperatorEntry {
   readonly id: string;
 }
 
+/** A credential of an application. */
+export interface CredentialEntry extends ListRights, CredentialVerifier {
+  readonly application: string;
+  /** Whether the application may export and erase users. */
+  readonly privacy: boolean;
+  /** The ids of the cluster's token secrets that the application receives unchanged, because its devices hold such tokens. */
+  readonly keptSecrets: readonly string[];
+  /** Signs the passes of enrolled replicas. */
+  readonly ticketSecret: string;
+  /** ISO 8601. */
+  readonly createdAt: string;
+}
+
 /** What a join token allows. A `host` runs a store node and a gateway. */
 export type Grant =
   | ({ readonly for: 'host'; readonly zone?: string | undefined } & Omit<JoinRequest, 'by'>)
@@ -109,11 +123,14 @@ export interface RegionKeys {
 export interface StateValues {
   readonly [process: `process/${string}`]: ProcessEntry;
   readonly [operator: `operator/${string}`]: OperatorEntry;
-  /** By key fingerprint or operator id. These entries are permanent, so a concurrent write cannot undo a revocation. */
-  readonly [key: `removed/${string}`]: { readonly name: string; readonly role: ProcessRole | OperatorRole };
+  /** By key fingerprint, operator id or credential id. These entries are permanent, so a concurrent write cannot undo a revocation. */
+  readonly [key: `removed/${string}`]: { readonly name: string; readonly role: ProcessRole | OperatorRole | 'application' };
+  readonly [id: `credential/${string}`]: CredentialEntry;
   readonly [id: `invitation/${string}`]: Invitation;
   /** The ids sort by time. */
   readonly [id: `audit/${string}`]: AuditEntry;
+  /** Audit entries as `enrollment/GROUP/ID`. Each group has its own limit, so that restarts cannot displace other entries. */
+  readonly [id: `enrollment/${string}`]: AuditEntry;
   /** Other regions, by cluster id. Only operators write these entries, so that a poll of a region's keys cannot undo an unlink. */
   readonly [clusterId: `region/${string}`]: { readonly name: string; readonly isLinked: boolean };
   readonly [clusterId: `region-keys/${string}`]: RegionKeys;

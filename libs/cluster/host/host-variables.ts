@@ -18,7 +18,7 @@ export interface Host {
 }
 
 /** Long enough for a load balancer that probes every second or two. */
-const DRAIN_MS = 5_000;
+export const DRAIN_MS = 5_000;
 
 /**
  * Returns the variables of one role. Until the cluster has initial members, TRIPTYCH_MEMBERS is a placeholder, so that the other
@@ -66,7 +66,7 @@ export function hostVariables(host: Host, { clusterId, name, role }: AgentIdenti
   };
 }
 
-function listenHostFor(advertised: string): string {
+export function listenHostFor(advertised: string): string {
   if (isLoopback(advertised)) return advertised;
   const hasIPv6 = Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ family }) => family === 'IPv6'));
   // `::` includes IPv4, but cannot be used if IPv6 is disabled.
@@ -74,9 +74,13 @@ function listenHostFor(advertised: string): string {
 }
 
 /** If the cluster's variables contain the identity provider's keys themselves, writes these keys to `file`. */
-function withKeyFile(variables: Environment, file: string): Environment {
+export function withKeyFile(variables: Environment, file: string): Environment {
   const keys = variables.TRIPTYCH_AUTH_KEYS;
   if (!keys?.startsWith('{')) return variables;
   if (!existsSync(file) || readFileSync(file, 'utf8') !== keys) replaceFile(file, keys);
   return { ...variables, TRIPTYCH_AUTH_KEYS: file };
 }
+
+/** An empty variable counts as unset. */
+export const withoutEmpty = (variables: Environment): Environment =>
+  Object.fromEntries(Object.entries(variables).filter(([, value]) => value));

@@ -2,5 +2,6 @@
 export { initHost, joinHost } from './create-host.js';
 export { PORTS_PER_WORKER, type Role, storeNodesOfHost } from './host-directory.js';
 export { applicationVariables, openHost } from './open-host.js';
+export { hasCredential, replicaConfiguration } from './replica-configuration.js';
 export { type RoleVariables, rolesOfVariables } from './role-variables.js';
 export { readServeFlags, SERVE_FLAGS, type ServeFlags } from './serve-flags.js';

@@ -7,7 +7,7 @@ import { createLogger } from '@app/logging';
 import { CommandError, UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { filesOf, type HostFiles, type Role, ROLES } from './host-directory.js';
-import { type Host, hostVariables } from './host-variables.js';
+import { type Host, hostVariables, withoutEmpty } from './host-variables.js';
 import type { RoleVariables } from './role-variables.js';
 import type { ServeFlags } from './serve-flags.js';
 import { readSettings, saveSetting, saveWorkers } from './settings-file.js';
@@ -121,7 +121,3 @@ function lock(files: HostFiles, role: Role, directory: string): { release(): voi
   if (held !== null) return held;
   throw new CommandError(`another process is already running the ${role === 'store' ? 'store node' : role} of ${directory}`);
 }
-
-/** An empty variable counts as unset. */
-const withoutEmpty = (variables: Environment): Environment =>
-  Object.fromEntries(Object.entries(variables).filter(([, value]) => value));

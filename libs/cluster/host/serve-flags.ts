@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 import { type Environment, localPath } from '@app/environment';
 import { UsageError } from '@app/terminal';
 import { type Role, ROLES } from './host-directory.js';
+import { hasCredential } from './replica-configuration.js';
 
 export const SERVE_FLAGS = {
   data: { type: 'string', value: 'dir', help: 'data directory that `init` or `join` created (default: TRIPTYCH_DATA)' },
@@ -31,7 +32,10 @@ export function readServeFlags(args: readonly string[], environment: Environment
     throw new UsageError(`--role is ${JSON.stringify(named)}: expected gateway or store`);
   if (gateway !== undefined && role === 'store')
     throw new UsageError('--gateway runs only a gateway: run the store node in a second process, with --role store');
-  if (data === undefined && !environment.TRIPTYCH_NODE_ID)
+  if (hasCredential(environment)) {
+    if (gateway === undefined || data !== undefined || (workers ?? '1') !== '1')
+      throw new UsageError("an application's credential runs one replica: give --gateway, and neither --data nor --workers");
+  } else if (data === undefined && !environment.TRIPTYCH_NODE_ID)
     throw new UsageError('--data <dir> is required: give the directory that `triptych init` or `triptych join` created');
   if (data === undefined && advertise !== undefined)
     throw new UsageError('--advertise needs --data: without a data directory, set TRIPTYCH_ADVERTISE instead');

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { ID_PATTERN } from '@app/contracts';
 import { authOf, authVariables } from './auth-variables.js';
 import { ConfigurationError, type Environment, readEnvironment } from './read-environment.js';
-import { file, name, wholeNumber } from './values.js';
+import { type Address, addresses, file, name, wholeNumber } from './values.js';
 import { variable } from './variable.js';
 
 const HOST_NAME = /^(?=.{1,253}$)(?![\d.]+$)\w[\w-]*(\.\w[\w-]*)*\.?$/;
@@ -84,6 +84,25 @@ export const workerCount = ({ workers }: HostFlags, environment: Environment): n
 /** @throws ConfigurationError */
 export const joinConfiguration = (flags: HostFlags, environment: Environment): NewHost =>
   readEnvironment(z.object(newHostVariables).transform(newHostOf), ...withFlags(flags, environment));
+
+const BUILT_IN_ONLY = "because only the built-in engine can enforce an application's rights";
+
+/**
+ * Reads what an application's replica needs before it enrolls, except for the credential, which no error may repeat.
+ * @throws ConfigurationError
+ */
+export function replicaSettings(environment: Environment): { file: string | undefined; seeds: Address[] | undefined } {
+  const schema = z.object({
+    TRIPTYCH_CREDENTIAL_FILE: file.optional(),
+    TRIPTYCH_ZONE: zone,
+    TRIPTYCH_ADVERTISE: advertise.optional(),
+    TRIPTYCH_ADMIN_SEEDS: addresses.optional(),
+    TRIPTYCH_ENGINE: z.literal('triptych', `triptych, ${BUILT_IN_ONLY}`).optional(),
+    TRIPTYCH_MIGRATE_TO: z.undefined(`no value, ${BUILT_IN_ONLY}`).optional(),
+  });
+  const read = readEnvironment(schema, environment);
+  return { file: read.TRIPTYCH_CREDENTIAL_FILE, seeds: read.TRIPTYCH_ADMIN_SEEDS };
+}
 
 /**
  * @param flags `auth` is false for `--no-auth`

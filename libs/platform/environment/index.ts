@@ -9,6 +9,7 @@ export {
   joinConfiguration,
   type NewCluster,
   type NewHost,
+  replicaSettings,
   workerCount,
   WORKERS_MAX,
 } from './host-configuration.js';

@@ -1,7 +1,8 @@
 import { Argument } from '@commander-js/extra-typings';
+import type { ClusterConnection } from '@app/cluster-admin';
 import { localPath } from '@app/environment';
 import { Migration, nextStep, statusLines } from '@app/migration-control';
-import { UsageError, userName } from '@app/terminal';
+import { CommandError, UsageError, userName } from '@app/terminal';
 import type { Context } from '../context.js';
 import { pacedCommand, rejectConflicts, runJob } from '../list-job.js';
 import { jsonOption, report } from '../options.js';
@@ -13,9 +14,12 @@ export function migrate(context: Context) {
     .description('Moves all lists between Cassandra and the built-in engine while devices continue to use them.')
     .configureHelp({ showGlobalOptions: true });
   /** A step fails by returning false. */
-  const run = (step: (migration: Migration) => Promise<boolean | void>, json = false): Promise<void> =>
-    runJob(context, { ...command.opts(), json }, async (connection, ports) => {
-      return (await step(new Migration(connection, userName(), ports))) ?? true;
+  const run = (
+    step: (migration: Migration, cluster: ClusterConnection) => Promise<boolean | void>,
+    json = false,
+  ): Promise<void> =>
+    runJob(context, { ...command.opts(), json }, async (connection, ports, cluster) => {
+      return (await step(new Migration(connection, userName(), ports), cluster)) ?? true;
     });
 
   command
@@ -75,8 +79,16 @@ export function migrate(context: Context) {
     .summary('cut over to the new store, or back to the old one')
     .description('Copies the remaining differences, holds writes briefly, and switches the serving store. Requires dual writes.')
     .addArgument(new Argument('<store>', 'the store that is to serve devices').choices(['new', 'old'] as const))
-    .action((side) => run((migration) => migration.cutOver(side)));
+    .action((side) => run((migration, cluster) => requireNoApplications(cluster).then(() => migration.cutOver(side))));
   return rejectConflicts(command);
+}
+
+/** An application's replicas write only to the built-in engine, so a cutover would lose their writes. */
+async function requireNoApplications(cluster: ClusterConnection): Promise<void> {
+  if (!cluster.hasCredential || cluster.origin.kind === 'local') return;
+  const [first] = (await cluster.status()).credentials ?? [];
+  if (first === undefined) return;
+  throw new CommandError(`${first.application} cannot follow a cutover: run it as a gateway, and revoke its credentials first`);
 }
 
 const readShare =

@@ -113,3 +113,14 @@ it('works behind a proxy that hides the API description, and skips films that ha
   const api = { gateways: [[url]], access: {} };
   expect([await descriptionOf(api), await catalogOf(api)]).toEqual([null, ['heat-1995']]);
 });
+
+it("loads the replicas of only one application, because they do not accept another's tokens", async () => {
+  const start = async (replicaOf: string, status: number): Promise<ProcessRecord> => {
+    const { port } = new URL(await fakeGateway(() => ({ status })));
+    return { ...gatewayIn('a', '127.0.0.1'), port: Number(port), replicaOf };
+  };
+  const all = await Promise.all([start('denied', 403), start('shop', 200), start('other', 200), start('shop', 200)]);
+  const output = plainOutput(() => {});
+  expect(await servingProcesses(all, 'wishes', {}, output)).toEqual([all[1], all[3]]);
+  expect(await servingProcesses(all, undefined, {}, output)).toEqual([]);
+});

@@ -18,7 +18,7 @@ export async function servingProcesses(
   access: Access,
   output: Output,
 ): Promise<ProcessRecord[]> {
-  const own = processes.filter(({ isEmbedded }) => !isEmbedded);
+  const own = processes.filter(({ isEmbedded, replicaOf }) => !isEmbedded && !replicaOf);
   if (list === undefined || list === 'favorites') return own;
   const request = {
     method: 'GET',
@@ -27,12 +27,19 @@ export async function servingProcesses(
   } as const;
   const omissionOf = (process: ProcessRecord): Promise<string | null> =>
     requestOnce(urlOf(process), access, request).then(
-      ({ status }) => (status === 404 ? `does not serve the list ${list}` : null),
+      ({ status }) => (status === 404 || (status === 403 && process.replicaOf) ? `does not serve the list ${list}` : null),
       // An application need not serve HTTP. An unreachable gateway is reported later.
       () => (process.isEmbedded ? `does not respond at ${urlOf(process)}` : null),
     );
-  const all = [...own, ...processes.filter(({ isEmbedded }) => isEmbedded)];
+  const all = [
+    ...own,
+    ...processes.filter(({ isEmbedded, replicaOf }) => replicaOf && !isEmbedded),
+    ...processes.filter(({ isEmbedded }) => isEmbedded),
+  ];
   const omissions = await Promise.all(all.map(async (process) => (process.role === 'gateway' ? omissionOf(process) : null)));
+  const first = all.find(({ role }, at) => role === 'gateway' && omissions[at] === null);
+  for (const [at, { role, replicaOf }] of all.entries())
+    if (role === 'gateway' && replicaOf !== first?.replicaOf) omissions[at] ??= `does not accept the tokens of ${first?.name}`;
   const serving = all.filter((_, at) => omissions[at] === null);
   for (const [at, omission] of omissions.entries())
     if (omission !== null) output.print(`the load omits ${all[at]!.name}, which ${omission}`);

@@ -43,8 +43,17 @@ export function fail(error: unknown): never {
 }
 
 /** No supervisor watches these processes, so each one counts as running until a call to it fails. */
-function recordOf({ clusterId, replicationFactor, tls, processes }: ClusterDescription): ClusterRecord {
-  const started = processes.flatMap(({ name, role, zone, address, workerOf, program, join }): ProcessRecord[] => {
+function recordOf({
+  clusterId,
+  replicationFactor,
+  tls,
+  processes,
+  credentials = [],
+  replicas = [],
+}: ClusterDescription): ClusterRecord {
+  const started = [...processes, ...replicas].flatMap((process): ProcessRecord[] => {
+    const { name, role, zone, address, workerOf, program, join } = process;
+    const credential = credentials.find(({ id }) => 'credentialId' in process && id === process.credentialId);
     const unknown = { region: '', dataDirectory: null, pid: null, since: '', exit: null };
     return address === null
       ? []
@@ -59,6 +68,7 @@ function recordOf({ clusterId, replicationFactor, tls, processes }: ClusterDescr
             ...(workerOf && { workerOf }),
             ...(join && { isJoining: true as const }),
             ...program,
+            ...(credential && { replicaOf: credential.application, credentialId: credential.id }),
           },
         ];
   });
@@ -73,6 +83,7 @@ function recordOf({ clusterId, replicationFactor, tls, processes }: ClusterDescr
     ...{ format: CLUSTER_FORMAT, clusterId, zones, nodesPerZone: Math.ceil(hostCount / zones), replicationFactor },
     ...(tls !== 'off' && { tls }),
     ...(neverStarted.length > 0 && { neverStarted }),
+    ...(credentials.length > 0 && { credentials }),
     supervisor: null,
     processes: [...stores, ...started.filter(({ role }) => role !== 'store')],
   };

@@ -90,7 +90,7 @@ async function callAnyGateway<T>(
   call: Omit<AdminCall, 'timeoutMs'>,
 ): Promise<T> {
   const rank = ({ version }: GatewayVersion): number => (typeof version === 'number' ? version : -1);
-  const usable = versions.filter(({ version }) => version !== 'older' && version !== 'silent');
+  const usable = versions.filter(({ gateway, version }) => !gateway.replicaOf && version !== 'older' && version !== 'silent');
   let failure = versions.some(({ version }) => version === 'older')
     ? 'all gateways run a release without runtime settings: upgrade them first'
     : 'no gateway responds';

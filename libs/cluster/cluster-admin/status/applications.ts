@@ -29,14 +29,15 @@ export function applicationsOf(survey: Survey): Application[] {
     .sort((a, b) => a.name.localeCompare(b.name));
 }
 
-/** Returns the gateways that serve the REST API. An existing application that embeds `TriptychModule` does not. */
+/** Returns the gateways that serve the whole REST API. An existing application or one with limited rights does not. */
 export const apiGatewaysOf = ({ record, gateways }: Survey): string[] =>
-  record.processes.flatMap(({ name, role, isEmbedded }) =>
-    role === 'gateway' && !(gateways.get(name)?.isEmbedded ?? isEmbedded) ? name : [],
+  record.processes.flatMap(({ name, role, isEmbedded, replicaOf }) =>
+    role === 'gateway' && replicaOf === undefined && !(gateways.get(name)?.isEmbedded ?? isEmbedded) ? name : [],
   );
 
 /** The cluster state remembers the application of a process that does not respond. */
 function applicationNameOf({ gateways }: Survey, process: ProcessRecord): string | null {
+  if (process.replicaOf !== undefined) return process.replicaOf;
   const { application, isEmbedded } = gateways.get(process.name) ?? process;
   // Two versions run side by side during a rollout. A scoped name starts with an @ too.
   return application?.replace(/(?<=.)@.*/, '') ?? (isEmbedded ? 'the unnamed application' : null);

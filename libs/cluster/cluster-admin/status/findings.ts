@@ -103,9 +103,14 @@ function processFinding(survey: Survey, process: ProcessRecord, isMember: boolea
   return unreached.length === 0 ? null : finding(`${name} cannot reach ${unreached.join(', ')}`, NETWORK_REMEDY);
 }
 
-function remedyFor({ kind }: Fault, { name: own, host, workerOf, isEmbedded }: ProcessRecord, isMember: boolean): string | null {
+function remedyFor(
+  { kind }: Fault,
+  { name: own, host, workerOf, isEmbedded, replicaOf }: ProcessRecord,
+  isMember: boolean,
+): string | null {
   const name = workerOf ?? own;
   const start = `check that it is running on ${host}, and that its admin port is reachable`;
+  if (replicaOf !== undefined && kind === 'unresponsive') return `${start}. A replica that has stopped expires within 30 seconds`;
   const remedies: Readonly<Record<Fault['kind'], string | null>> = {
     unresponsive: workerOf
       ? `read the log of ${workerOf}, and check that all ports of its workers are reachable`

@@ -3,6 +3,7 @@ import type { StoreReport } from '@app/admin-api';
 import { textOfAddresses } from '@app/environment';
 import { commandTo, tableOf } from '@app/terminal';
 import { cellsOf, type ProcessRecord } from '../cluster-file.js';
+import { credentialLines } from './credentials.js';
 import { gatewayFault, storeFault } from './process-faults.js';
 import type { Survey } from './survey.js';
 
@@ -52,16 +53,25 @@ export function productionLines(survey: Survey): string[] {
   const summaryOf = (name = ''): string => `${health[name]?.state} ${health[name]?.release} ${health[name]?.application}`;
   // A further worker has its own row only if it differs from the first.
   const listed = processes.filter(({ name, workerOf }) => summaryOf(name) !== summaryOf(workerOf));
-  const rows = listed.map(({ name, role, zone, host, port, workerOf }) => {
+  const rows = listed.map(({ name, role, zone, host, port, workerOf, replicaOf }) => {
     const { release, state, disk, application } = health[name]!;
     const address = textOfAddresses([{ host, port }]);
     const workers = workerOf ? '-' : String(1 + processes.filter((other) => other.workerOf === name).length);
-    return [name, role, zone ?? '-', address, release ?? '-', state, ...diskCells(disk), ...laterCells(application, workers)];
+    return [
+      name,
+      replicaOf ? 'application' : role,
+      zone ?? '-',
+      address,
+      release ?? '-',
+      state,
+      ...diskCells(disk),
+      ...laterCells(application, workers),
+    ];
   });
   for (const { name, role, zone } of survey.record.neverStarted ?? [])
     rows.push([name, role, zone, '-', '-', 'never-started', ...diskCells(undefined), ...laterCells()]);
   const header = ['name', 'role', 'zone', 'address', 'release', 'state', ...DISK_HEADER, ...laterCells('application', 'workers')];
-  return [`cluster ${survey.record.clusterId}`, ...tableOf([header, ...rows])];
+  return [`cluster ${survey.record.clusterId}`, ...tableOf([header, ...rows]), ...credentialLines(survey)];
 }
 
 /** Scripts read these lines, so new columns are only appended. */

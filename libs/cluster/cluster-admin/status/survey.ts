@@ -4,6 +4,7 @@ import { latestFirst } from '@app/store';
 import type { AdminConnection } from '../admin-call.js';
 import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
 import { pollProcesses } from '../poll-processes.js';
+import { checkedReplicaReport } from './replica-report.js';
 
 export interface Survey {
   readonly record: ClusterRecord;
@@ -29,6 +30,7 @@ export async function surveyCluster(cluster: AdminConnection): Promise<Survey> {
     const poll = async (process: ProcessRecord): Promise<T | null> => {
       const sentAtMs = Date.now();
       const [report = null] = await pollProcesses<T>(cluster, [process], 'state');
+      if (process.replicaOf !== undefined) return checkedReplicaReport(report) as T | null;
       if (report?.wallMs !== undefined)
         clocks.set(process.name, { leastMs: report.wallMs - Date.now(), mostMs: report.wallMs - sentAtMs });
       return report;

@@ -4,9 +4,11 @@ import { adminRoute, type AdminRoute, type Caller } from '@app/admin-api';
 import { authorityNameOf } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import type { TlsMode } from '@app/environment';
+import type { Replica } from '../applications/replica-list.js';
 import type { ClusterAgent } from '../cluster-agent.js';
-import { removalOf } from '../principals.js';
+import { credentialsIn, removalOf } from '../principals.js';
 import type { NamedProcess, StateChanges } from '../state-keys.js';
+import { describeCredential, type DescribedCredential } from './application-routes.js';
 
 export interface ClusterDescription {
   readonly clusterId: string;
@@ -24,6 +26,9 @@ export interface ClusterDescription {
   /** The names of the CAs of managed certificates. The first one signs. */
   readonly authorities: readonly string[];
   readonly processes: readonly NamedProcess[];
+  /** The credentials of applications, and the replicas that use them. Absent in earlier releases. */
+  readonly credentials?: readonly DescribedCredential[];
+  readonly replicas?: readonly Replica[];
 }
 
 /** Names the original caller of a forwarded call. Processes accept this header only from store nodes. */
@@ -50,7 +55,7 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
       path: 'cluster',
       description:
         'Returns the `clusterId`, the `caller` and the `processes`. Each process has a `name`, `role`, `zone`, `key` and ' +
-        '`address`. The address is null until the process first starts.',
+        '`address`. The address is null until the process first starts. The `credentials` and `replicas` are those of applications.',
       handle(_body, _parameters, { name, role }): ClusterDescription {
         const { clusterId, replicationFactor, tls, managesCertificates } = options;
         const processes = agent.processes();
@@ -65,6 +70,8 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
           tls,
           managesCertificates,
           processes,
+          credentials: credentialsIn(state).map(describeCredential),
+          replicas: agent.replicas.all(),
         };
       },
     },
@@ -104,8 +111,12 @@ export function auditRoute(agent: ClusterAgent): AdminRoute {
     method: 'GET',
     path: 'audit',
     description:
-      'Returns `{"entries": [...]}` with the last 1,000 changes in the whole cluster, oldest first. Each entry has the time ' +
+      'Returns `{"entries": [...]}` with the last 1,000 changes in the whole cluster, and the last 100 enrollments of each application, ' +
+      'oldest first. Each entry has the time ' +
       '(`at`), the caller (`by`), the receiving process (`via`), the `call`, its `body` and its `outcome`.',
-    handle: () => ({ entries: agent.state.list('audit').map(([, entry]) => entry) }),
+    handle() {
+      const entries = [...agent.state.list('audit'), ...agent.state.list('enrollment')].map(([, entry]) => entry);
+      return { entries: entries.sort((a, b) => a.at.localeCompare(b.at)) };
+    },
   };
 }

@@ -42,6 +42,8 @@ export function enrollRoute(agent: ClusterAgent): AdminRoute {
         applicant.for === 'process'
           ? withAdminToken(agent, applicant, proof, keys)
           : withInvitation(agent, applicant, proof, keys);
+      if (applicant.for === 'process' && Object.keys(changes).length > 0)
+        agent.recordEnrollment('admin token', applicant.name, `enrolled as a ${applicant.role} with the admin token`);
       // `write` applies the changes locally before its first `await`, so two requests cannot redeem the same token. The
       // enrollment succeeds even without a majority, because this node has stored it.
       await agent.write(changes).catch((error: unknown) => {

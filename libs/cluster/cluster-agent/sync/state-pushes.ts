@@ -7,6 +7,7 @@ import { processesIn, type StartedProcess, storesIn } from '../principals.js';
 import type { StateChanges } from '../state-keys.js';
 import { patienceIn, SYNC_TIMEOUT_MS, type SyncContext, waitAtMost, withMajority } from './sync-context.js';
 
+const ACKNOWLEDGEMENT_MAX_BYTES = 64 * 1024;
 const PUSH_AGAIN_MS = 200;
 /** A gateway that is restored from an old directory needs the state again. */
 const PUSH_TO_GATEWAY_AGAIN_MS = 300_000;
@@ -23,7 +24,7 @@ export class StatePushes {
     const { state } = this.context;
     const changed = state.set(changes);
     // Earlier entries are sent too, so that no node receives a new key without the revocation that caused it.
-    const earlier = Object.entries(state.entriesFor('store')).filter(([key]) => !key.startsWith('audit/'));
+    const earlier = Object.entries(state.entriesFor('store')).filter(([key]) => !/^(?:audit|enrollment)\//.test(key));
     const entries = { ...Object.fromEntries(earlier), ...changed };
     for (const store of storesIn(state)) if (store.workerOf !== undefined) void this.#push(store, entries);
     const failed = await withMajority(state, async (store) => {
@@ -35,12 +36,17 @@ export class StatePushes {
   }
 
   /** See `ClusterAgent.untilApplied`. */
-  async untilApplied(timeoutMs: number): Promise<string[]> {
+  async untilApplied(timeoutMs: number, replicas: ReadonlyMap<StartedProcess, StateEntries>): Promise<string[]> {
     const { state, clock } = this.context;
-    const started = processesIn(state).filter((process): process is StartedProcess => process.address !== null);
+    const own = processesIn(state).filter((process): process is StartedProcess => process.address !== null);
+    const started = [...own, ...replicas.keys()];
     const lagging = new Set(started.map(({ name }) => name));
     const pushTo = async (process: StartedProcess, signal: AbortSignal): Promise<void> => {
-      await waitUntil(() => this.#push(process, state.entriesFor(process.role)), { intervalMs: PUSH_AGAIN_MS, signal, clock });
+      await waitUntil(() => this.#push(process, replicas.get(process) ?? state.entriesFor(process.role)), {
+        intervalMs: PUSH_AGAIN_MS,
+        signal,
+        clock,
+      });
       lagging.delete(process.name);
     };
     await waitAtMost(clock, timeoutMs, (signal) => Promise.allSettled(started.map((process) => pushTo(process, signal))));
@@ -72,8 +78,12 @@ export class StatePushes {
     const { options, state, client } = this.context;
     if (name === options.name) return state.saveFailure === null;
     const target = { host: address.host, port: address.adminPort, isTrusted: (shown: string) => shown === key };
-    const timing = { timeoutMs: SYNC_TIMEOUT_MS, patience: patienceIn(this.context) };
-    return client.call(target, { method: 'POST', path: 'cluster/entries', body: { entries }, ...timing }).then(
+    const limits = {
+      responseMaxBytes: ACKNOWLEDGEMENT_MAX_BYTES,
+      timeoutMs: SYNC_TIMEOUT_MS,
+      patience: patienceIn(this.context),
+    };
+    return client.call(target, { method: 'POST', path: 'cluster/entries', body: { entries }, ...limits }).then(
       () => true,
       () => false,
     );

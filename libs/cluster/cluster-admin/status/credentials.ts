@@ -1,0 +1,29 @@
+/** Describes the credentials of applications for `triptych status`, and names the applications that run without one. */
+import type { DescribedCredential } from '@app/cluster-agent';
+import { counted } from '@app/terminal';
+import { applicationsOf } from './applications.js';
+import type { Survey } from './survey.js';
+
+export function rightsText({ read, write, privacy }: DescribedCredential): string {
+  const rights = [
+    ...(write.length > 0 ? [`writes ${write.join(', ')}`] : []),
+    ...(read.length > 0 ? [`reads ${read.join(', ')}`] : []),
+    ...(privacy ? ['exports and erases users'] : []),
+  ];
+  return rights.join('; ') || 'uses no lists';
+}
+
+export function credentialLines(survey: Survey): string[] {
+  const { processes, credentials = [] } = survey.record;
+  const described = credentials.map((credential) => {
+    const { id, application, createdAt } = credential;
+    const replicas = counted(processes.filter(({ credentialId }) => credentialId === id).length, 'replica');
+    return `application ${application}: credential ${id} of ${createdAt.slice(0, 10)}, ${replicas}, ${rightsText(credential)}`;
+  });
+  const unlimited = applicationsOf({
+    ...survey,
+    record: { ...survey.record, processes: processes.filter(({ replicaOf }) => !replicaOf) },
+  });
+  const advice = "has all of a gateway's rights: limit them with triptych invite --application (docs/operate/upgrade.md)";
+  return [...described, ...unlimited.map(({ name }) => `${name} ${advice}`)];
+}

@@ -1,0 +1,123 @@
+/** A replica's side of replica-messages.ts, after its enrollment. It takes the place of ../sync/state-pulls.ts. */
+import type { CertifiedKey } from '@app/certificates';
+import { type ListRights, TriptychError } from '@app/contracts';
+import type { Address } from '@app/environment';
+import { type AdminCall, NoResponse } from '../admin-client.js';
+import type { ReplicaIdentity } from '../agent-directory.js';
+import { storesIn } from '../principals.js';
+import { change, type ProcessAddress } from '../state-keys.js';
+import { placeOf } from '../sync/pull-schedule.js';
+import { SYNC_TIMEOUT_MS, type SyncContext, waitAtMost } from '../sync/sync-context.js';
+import type { ReplicaReport, ReportReply, UserDataRequest } from './replica-messages.js';
+
+/** A store node that has restarted lists the replica again within this time. */
+const REPORT_EVERY_MS = 5_000;
+const LEAVE_TIMEOUT_MS = 500;
+const USER_DATA_TIMEOUT_MS = 30_000;
+
+export class ReplicaReports {
+  /** For the process's own decisions. The store nodes enforce the rights in its certificate. */
+  readonly rights: ListRights;
+  #address: ProcessAddress | null = null;
+  #digest = '';
+  #turn = 0;
+  /** When each store node last responded, by its address. A failure deletes the entry. */
+  readonly #reachedAtMs = new Map<string, number>();
+  readonly #inFlight = new Map<string, Promise<unknown>>();
+
+  constructor(
+    private readonly context: SyncContext,
+    private readonly identity: ReplicaIdentity,
+  ) {
+    this.rights = identity.rights;
+  }
+
+  /** Lists this replica at all store nodes. Call it once the admin port is open. */
+  listensOn(adminPort: number): void {
+    this.#address = { ...this.context.options.address, adminPort };
+    this.#reachedAtMs.clear();
+    this.tick();
+  }
+
+  /** Reports to the next store node, and to all that are due. Call it about once a second. */
+  tick(): void {
+    const stores = this.#stores();
+    const next = stores[this.#turn++ % stores.length];
+    const nowMs = this.context.clock.monotonicMs();
+    for (const store of stores) {
+      const place = placeOf(store);
+      const isDue = store === next || nowMs - (this.#reachedAtMs.get(place) ?? -Infinity) >= REPORT_EVERY_MS;
+      if (!isDue || this.#inFlight.has(place)) continue;
+      const settled = (): boolean => this.#inFlight.delete(place);
+      this.#inFlight.set(place, this.#report(store).then(settled, settled));
+    }
+  }
+
+  /** @throws TriptychError with the reason */
+  async renewCertificate(): Promise<CertifiedKey> {
+    return (await this.#atAnyStore((store) => this.#report(store, true))).issued!;
+  }
+
+  /**
+   * Has a built-in gateway export or erase a user, which involves lists that this application cannot reach.
+   * @throws TriptychError ACCESS_DENIED if the credential does not allow it, SERVICE_UNREACHABLE, or the gateway's error
+   */
+  userData<T>(request: UserDataRequest): Promise<T> {
+    const body = { pass: this.identity.pass, request };
+    const call = { method: 'POST', path: 'replicas/user-data', body, timeoutMs: USER_DATA_TIMEOUT_MS } as const;
+    return this.#atAnyStore((store) => this.#call<T>(store, call));
+  }
+
+  /** A store node that misses this lists the replica until it expires. */
+  leave(): Promise<void> {
+    this.#address = null;
+    const leaveAt = async (store: Address): Promise<void> => {
+      await this.#inFlight.get(placeOf(store));
+      await this.#report(store);
+    };
+    return waitAtMost(this.context.clock, LEAVE_TIMEOUT_MS, () => Promise.allSettled(this.#stores().map(leaveAt)));
+  }
+
+  async #report(store: Address, needsCertificate = false): Promise<ReportReply> {
+    const { options, state, client, clock } = this.context;
+    const { name, zone, program } = options;
+    const { pass } = this.identity;
+    const body: ReplicaReport = { pass, zone, program, address: this.#address, digest: this.#digest, needsCertificate };
+    try {
+      const call = { method: 'POST', path: 'replicas/report', body, timeoutMs: SYNC_TIMEOUT_MS } as const;
+      const reply = await this.#call<ReportReply>(store, call);
+      this.#reachedAtMs.set(placeOf(store), clock.monotonicMs());
+      this.#digest = reply.digest;
+      if (reply.entries !== undefined) state.merge(reply.entries);
+      return reply;
+    } catch (error) {
+      this.#reachedAtMs.delete(placeOf(store));
+      if (error instanceof TriptychError && error.reasonCode === 'revoked')
+        state.set(change(`removed/${client.key}`, { name, role: 'application' }));
+      throw error;
+    }
+  }
+
+  /** Begins with the node that responded last, and tries another only if the call was not received. */
+  async #atAnyStore<T>(send: (store: Address) => Promise<T>): Promise<T> {
+    const reachedAtMs = (store: Address): number => this.#reachedAtMs.get(placeOf(store)) ?? -1;
+    for (const store of this.#stores().sort((a, b) => reachedAtMs(b) - reachedAtMs(a)))
+      try {
+        return await send(store);
+      } catch (error) {
+        if (!(error instanceof NoResponse)) throw error;
+        if (error.kind === 'lost')
+          throw new TriptychError('DEADLINE_EXCEEDED', 'a store node did not respond', {}, { cause: error });
+      }
+    throw new TriptychError('SERVICE_UNREACHABLE', 'no store node responds on its admin port');
+  }
+
+  #call<T>(store: Address, call: AdminCall): Promise<T> {
+    const { client, state } = this.context;
+    return client.call({ ...store, isTrusted: (shown) => storesIn(state).some(({ key }) => key === shown) }, call);
+  }
+
+  #stores(): Address[] {
+    return storesIn(this.context.state).map(({ address }) => ({ host: address.host, port: address.adminPort }));
+  }
+}

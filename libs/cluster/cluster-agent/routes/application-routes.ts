@@ -1,0 +1,114 @@
+/** Admin calls for the credentials of applications. The rights of a credential never change, so no certificate can outlive them. */
+import { z } from 'zod';
+import { adminRoute, type AdminRoute, newSecret, secretOf } from '@app/admin-api';
+import { LIST_NAME_PATTERN, TriptychError } from '@app/contracts';
+import type { Address } from '@app/environment';
+import { textOfCredential, verifierOf } from '../applications/credential.js';
+import type { ClusterAgent } from '../cluster-agent.js';
+import { neighborsOf } from '../neighbors.js';
+import { credentialsIn, storesIn } from '../principals.js';
+import { acceptedSecrets } from '../process-keys.js';
+import { change, type CredentialEntry, type StateChanges } from '../state-keys.js';
+import { tokenSecretsOf } from './rotation-routes.js';
+
+export interface DescribedCredential extends Pick<CredentialEntry, 'application' | 'read' | 'write' | 'privacy' | 'createdAt'> {
+  readonly id: string;
+}
+
+export interface CreatedCredential extends DescribedCredential {
+  readonly credential: string;
+  /** The ids of the application's other credentials, which remain valid. */
+  readonly earlier: readonly string[];
+}
+
+const NAME_EXPECTED = '1 to 40 characters of a-z 0-9 -, starting with a letter';
+const Lists = z.array(z.string().regex(LIST_NAME_PATTERN, { error: NAME_EXPECTED })).max(100);
+const Request = z.strictObject({
+  read: Lists.optional(),
+  write: Lists.optional(),
+  privacy: z.boolean().optional(),
+  keepSessions: z.boolean().optional(),
+});
+
+/** Leaves out the keys. */
+export const describeCredential = ({
+  id,
+  application,
+  read,
+  write,
+  privacy,
+  createdAt,
+}: DescribedCredential): DescribedCredential => ({ id, application, read, write, privacy, createdAt });
+
+export function applicationRoutes(agent: ClusterAgent): AdminRoute[] {
+  const credentialsOf = (name: string) => credentialsIn(agent.state).filter(({ application }) => application === name);
+  return [
+    adminRoute({
+      method: 'POST',
+      path: 'applications/:name/credentials',
+      description:
+        'Creates a credential for an application. The body is `{"read": ["favorites"], "write": ["wishes"]}`, and optionally has ' +
+        '`privacy` and `keepSessions`, as in `triptych invite`. Without lists, the rights of the newest credential are copied. ' +
+        'Returns the `credential`, its `id` and its rights, and the ids of the `earlier` credentials.',
+      body: Request,
+      async handle(request, { name: application = '' }): Promise<CreatedCredential> {
+        if (!LIST_NAME_PATTERN.test(application)) throw invalid(`the name of an application must be ${NAME_EXPECTED}`);
+        if (agent.options.tls !== 'required' || !agent.options.managesCertificates)
+          throw new TriptychError(
+            'REQUEST_CONFLICT',
+            'store nodes enforce rights only with TRIPTYCH_TLS=required, and with certificates that the cluster manages',
+          );
+        await agent.refresh();
+        const earlier = credentialsOf(application);
+        const newest = earlier.at(-1);
+        const rights = request.read === undefined && request.write === undefined ? newest : request;
+        if (rights === undefined) throw invalid(`${application} has no credential yet: name the lists that it may read or write`);
+        const secrets = acceptedSecrets(agent, tokenSecretsOf(agent).map(secretOf));
+        const [id, secret] = [Buffer.from(agent.random.bytes(8)).toString('hex'), newSecret()];
+        const write = [...new Set(rights.write)].sort();
+        const entry: CredentialEntry = {
+          ...{ application, write, ...verifierOf(secret), ticketSecret: newSecret() },
+          read: [...new Set(rights.read)].filter((list) => !write.includes(list)).sort(),
+          privacy: request.privacy ?? rights.privacy ?? false,
+          // Replicas with the old and the new credential must accept each other's tokens.
+          keptSecrets: newest?.keptSecrets ?? (request.keepSessions ? secrets.map((kept) => kept.id) : []),
+          // The order of credentials must not depend on which node's clock is ahead.
+          createdAt: new Date(Math.max(agent.clock.wallMs(), newest ? Date.parse(newest.createdAt) + 1 : 0)).toISOString(),
+        };
+        if (request.keepSessions && entry.keptSecrets.length === 0)
+          throw invalid(`${application} already has token secrets of its own: revoke its credentials first`);
+        await agent.write(change(`credential/${id}`, entry));
+        const credential = textOfCredential({ addresses: seedsOf(agent), id, secret });
+        return { ...describeCredential({ id, ...entry }), credential, earlier: earlier.map((one) => one.id) };
+      },
+    }),
+    {
+      method: 'DELETE',
+      path: 'applications/:name/credentials/:id',
+      description:
+        'Revokes a credential of an application, or all of them if the id is `all`, and disconnects their replicas. Returns ' +
+        '`{"revoked": [...]}` with the ids.',
+      async handle(_, { name = '', id: wanted }) {
+        // A node that is cut off still revokes what it knows, and its write then reports that it has no majority.
+        await agent.refresh().catch(() => {});
+        const revoked = credentialsOf(name).flatMap(({ id }) => (wanted === 'all' || wanted === id ? id : []));
+        if (revoked.length === 0)
+          throw new TriptychError('ITEM_NOT_FOUND', `${JSON.stringify(name)} has no such credential: triptych status lists them`);
+        const changes = revoked.flatMap((id) => [
+          change(`removed/${id}`, { name, role: 'application' }),
+          change(`credential/${id}`, null),
+        ]);
+        await agent.write(Object.assign({}, ...changes) as StateChanges);
+        return { revoked };
+      },
+    },
+  ];
+}
+
+const invalid = (message: string): TriptychError => new TriptychError('REQUEST_INVALID', message);
+
+/** Returns the admin ports of a few hosts in different zones. */
+function seedsOf({ state }: ClusterAgent): Address[] {
+  const hosts = storesIn(state).filter(({ workerOf }) => workerOf === undefined);
+  return neighborsOf('', hosts).map(({ address }) => ({ host: address.host, port: address.adminPort }));
+}

@@ -1,0 +1,146 @@
+/** The store node's side of ../applications/replica-messages.ts. These are the only admin calls that an application can make. */
+import { createHash } from 'node:crypto';
+import { z } from 'zod';
+import { adminRoute, type AdminRoute, type Caller } from '@app/admin-api';
+import { listOfRow, mayUseList, type ReasonCode, replicaUris, TriptychError } from '@app/contracts';
+import { isSignature } from '../applications/credential.js';
+import {
+  type EnrolledReplica,
+  ReplicaClaim,
+  ReplicaPass,
+  ReplicaReport,
+  type ReportReply,
+  UserDataRequest,
+} from '../applications/replica-messages.js';
+import type { ClusterAgent } from '../cluster-agent.js';
+import { isProof, proofOf } from '../enrollment.js';
+import type { IssuedCertificate } from '../managed-certificates.js';
+import { credentialWith, isRemoved } from '../principals.js';
+import type { CredentialEntry } from '../state-keys.js';
+
+/** Each certificate costs the node a key, and each enrollment costs every node a write. */
+const CERTIFICATES_PER_WINDOW = 100;
+const WINDOW_MS = 10_000;
+const USER_DATA = { method: 'POST', path: 'cluster/user-data', timeoutMs: 25_000, responseMaxBytes: 64 * 1024 * 1024 } as const;
+
+interface KnownReplica {
+  readonly name: string;
+  readonly key: string;
+  readonly credentialId: string;
+  readonly credential: CredentialEntry;
+}
+
+const denied = (reasonCode: ReasonCode, message: string): TriptychError =>
+  new TriptychError('ACCESS_DENIED', message, {}, { reasonCode });
+const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
+
+export function replicaRoutes(agent: ClusterAgent): AdminRoute[] {
+  const issue = limitedIssuer(agent);
+  return [
+    adminRoute({
+      method: 'POST',
+      path: 'replicas/enroll',
+      description: "Enrolls a replica of an application, in exchange for proof of the application's credential.",
+      access: 'public',
+      body: ReplicaClaim,
+      handle(claim, _, caller): EnrolledReplica {
+        const replica = claimant(agent, claim, caller);
+        const { name, key, credentialId, credential } = replica;
+        const { application, read, write, serverSecret, ticketSecret } = credential;
+        const { clusterId, replicationFactor } = agent.options;
+        const { remoteAddress: host = '' } = caller;
+        const [issued, entries] = [issue(replica), agent.viewFor(credential)];
+        agent.recordEnrollment(application, name, `enrolled from ${host} with the credential ${credentialId}`);
+        return {
+          ...{ clusterId, replicationFactor, name, host, issued, entries, rights: { read, write } },
+          proof: proofOf('server', serverSecret, { client: key, server: agent.key }),
+          ticket: proofOf('client', ticketSecret, { client: key, server: '' }),
+        };
+      },
+    }),
+    adminRoute({
+      method: 'POST',
+      path: 'replicas/report',
+      description: 'Lists the calling replica, and returns its part of the cluster state and, on request, a certificate.',
+      access: 'public',
+      body: ReplicaReport,
+      handle({ pass, zone, address, program, digest: known, needsCertificate }, _, caller): ReportReply {
+        const replica = passHolder(agent, pass, caller);
+        const { name, key, credentialId, credential } = replica;
+        if (address === null) agent.replicas.left(key);
+        else agent.replicas.reported({ name, key, credentialId, role: 'gateway', zone, address, program });
+        const entries = agent.viewFor(credential);
+        const digest = sha256(JSON.stringify(entries));
+        return { digest, ...(digest !== known && { entries }), ...(needsCertificate && { issued: issue(replica) }) };
+      },
+    }),
+    adminRoute({
+      method: 'POST',
+      path: 'replicas/user-data',
+      description: 'Has a built-in gateway export or erase a user for the calling replica.',
+      access: 'public',
+      body: z.object({ pass: ReplicaPass, request: UserDataRequest }),
+      handle({ pass, request }, _, caller) {
+        const { name, credential } = passHolder(agent, pass, caller);
+        if (!credential.privacy)
+          throw denied('role-not-allowed', 'the credential of this application does not allow it to export or erase users');
+        // A forged session could make a row discard later writes.
+        const session = request.session.filter((key) => mayUseList(credential, 'write', listOfRow(key) ?? ''));
+        agent.log.info({ by: name, action: request.action }, "an application requested a user's data");
+        return callBuiltInGateway(agent, { ...request, session });
+      },
+    }),
+  ];
+}
+
+/** @throws TriptychError ACCESS_DENIED unless the holder of a valid credential has signed the caller's key */
+function claimant({ state }: ClusterAgent, { credentialId, signature }: ReplicaClaim, { key = '' }: Caller): KnownReplica {
+  if (key === '') throw denied('tls', 'this call requires TLS with a client certificate');
+  if (isRemoved(state, credentialId)) throw denied('revoked', `the credential ${credentialId} has been revoked`);
+  const credential = credentialWith(state, credentialId);
+  if (credential === undefined || !isSignature(signature, credential, key))
+    throw denied(
+      'credential-unknown',
+      `the cluster does not know the credential ${credentialId}: it may be from another cluster`,
+    );
+  return { name: `${credential.application}-${sha256(key).slice(0, 10)}`, key, credentialId, credential };
+}
+
+/** @throws TriptychError ACCESS_DENIED unless the caller has also enrolled */
+function passHolder(agent: ClusterAgent, pass: ReplicaPass, caller: Caller): KnownReplica {
+  const replica = claimant(agent, pass, caller);
+  if (isProof(pass.ticket, 'client', replica.credential.ticketSecret, { client: replica.key, server: '' })) return replica;
+  throw denied('credential-unknown', 'this replica has not enrolled');
+}
+
+function limitedIssuer(agent: ClusterAgent): (replica: KnownReplica) => IssuedCertificate {
+  const counts = new Map<string, number>();
+  let windowEndMs = -Infinity;
+  return ({ name, credentialId, credential }) => {
+    const nowMs = agent.clock.monotonicMs();
+    if (nowMs >= windowEndMs) {
+      counts.clear();
+      windowEndMs = nowMs + WINDOW_MS;
+    }
+    const count = (counts.get(credentialId) ?? 0) + 1;
+    if (count > CERTIFICATES_PER_WINDOW)
+      throw new TriptychError('GATEWAY_OVERLOADED', `too many replicas of ${credential.application} are starting at once`);
+    counts.set(credentialId, count);
+    const issued = agent.issue(replicaUris(agent.options.clusterId, credentialId, name, credential));
+    if (issued === null) throw new TriptychError('REQUEST_CONFLICT', `${agent.options.name} does not manage certificates`);
+    return issued;
+  };
+}
+
+/** Prefers this node's zone. An export and an erasure are both safe to repeat. */
+async function callBuiltInGateway(agent: ClusterAgent, body: UserDataRequest): Promise<unknown> {
+  const gateways = agent.processes().filter(({ role, program, workerOf }) => role === 'gateway' && !program && !workerOf);
+  const isNear = ({ zone }: { readonly zone: string }): number => Number(zone === agent.options.zone);
+  for (const { name } of gateways.sort((a, b) => isNear(b) - isNear(a)))
+    try {
+      return await agent.call(name, { ...USER_DATA, body });
+    } catch (error) {
+      if (!['SERVICE_UNREACHABLE', 'ROUTE_UNKNOWN'].includes((error as TriptychError).code)) throw error;
+    }
+  throw new TriptychError('SERVICE_UNREACHABLE', `no built-in gateway could ${body.action} the user`);
+}
