@@ -14,6 +14,7 @@ import { regionRoutes } from '../../apps/favorites-service/src/admin/region-rout
 import { rowRoutes } from '../../apps/favorites-service/src/admin/row-route.js';
 import { restoreRoutes } from '../../apps/favorites-service/src/backup/restore-routes.js';
 import { scheduleRoutes } from '../../apps/favorites-service/src/backup/schedule-routes.js';
+import { userDataRoute } from '@app/nest/privacy/delegated-user-data';
 
 type RouteFactory = (...dependencies: never[]) => AdminRoute | AdminRoute[];
 
@@ -25,6 +26,7 @@ export const GATEWAY = [
   keysRoute,
   loopDelayRoute,
   drainRoute,
+  userDataRoute,
   faultRoutes,
 ];
 export const STORE = [

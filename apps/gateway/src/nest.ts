@@ -71,6 +71,6 @@ export {
 export { orMissing } from '@app/nest/services/or-missing';
 export { implementationOf, type ServiceProvider, ServicesModule } from '@app/nest/services/services.module';
 export { StoreConnection } from '@app/nest/store/store-connection';
-export type { JoinedOptions, TriptychModuleOptions } from '@app/nest/store/triptych-options';
+export type { JoinedOptions, ReplicaOptions, TriptychModuleOptions } from '@app/nest/store/triptych-options';
 export { TriptychModule } from '@app/film-platform/triptych.module';
 export { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '@app/nest/tokens';

@@ -20,12 +20,13 @@ import { StoreConnection } from '@app/nest/store/store-connection';
 import {
   GIVEN_OPTIONS,
   type JoinedOptions,
+  type ReplicaOptions,
   TRIPTYCH_OPTIONS,
   type TriptychModuleOptions,
 } from '@app/nest/store/triptych-options';
 import { FilmServicesModule } from './services/film-services.module.js';
 
-const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<TriptychModuleOptions | JoinedOptions>({
+const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<TriptychModuleOptions | JoinedOptions | ReplicaOptions>({
   optionsInjectionToken: GIVEN_OPTIONS,
 })
   .setClassMethodName('forRoot')

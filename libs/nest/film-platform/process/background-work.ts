@@ -1,6 +1,8 @@
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy, Optional } from '@nestjs/common';
 import type { Logger } from 'pino';
 import { Subscription } from 'rxjs';
+import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
+import { BUILT_IN_LIST_TABLES, mayUseList } from '@app/contracts';
 import type { GatewayConfiguration } from '@app/environment';
 import { sweepContinuously } from '@app/privacy';
 import type { LocalNode } from '@app/store-client';
@@ -31,15 +33,18 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
     private readonly readiness: Readiness,
     private readonly admission: Admission,
     @Optional() @Inject(LOCAL_NODE) private readonly localNode?: LocalNode,
+    @Optional() @Inject(CLUSTER_AGENT.gateway) private readonly agent?: ClusterAgent | null,
   ) {}
 
   onApplicationBootstrap(): void {
     const { configuration, connection, readiness, clock, log } = this;
+    const rights = this.agent?.replica?.rights;
     const warmUp = new WarmUp(this.layer, {
       clock,
       home: this.routes.home,
       sessionMemory: connection.sessionMemory,
       obstacle: () => readiness.obstacle(),
+      skipsPages: rights && !BUILT_IN_LIST_TABLES.every((list) => mayUseList(rights, 'read', list)),
     });
     readiness.waitFor(warmUp);
     // Halve the rounds if this process also runs a store node. The warm-up of that node has already run the other half through
@@ -50,9 +55,11 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
     );
     this.#running.add(this.catalog.following$.subscribe());
     const onFailure = (count: number, err: unknown): void => log.warn({ count, err }, 'could not finish erasures; will retry');
-    this.#running.add(
-      sweepContinuously({ store: connection.store, migration: connection.migration, clock, onFailure }).subscribe(),
-    );
+    // A sweep needs all lists, so an application leaves it to the built-in gateways.
+    if (rights === undefined)
+      this.#running.add(
+        sweepContinuously({ store: connection.store, migration: connection.migration, clock, onFailure }).subscribe(),
+      );
     this.admission.eventLoopLag.start();
   }
 

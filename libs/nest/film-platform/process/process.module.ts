@@ -1,5 +1,5 @@
 import { type DynamicModule, Module, type Type } from '@nestjs/common';
-import { type Environment, gatewayConfiguration } from '@app/environment';
+import { type Environment, localPath } from '@app/environment';
 import { OperatorInterfaces } from '@app/nest/admin/operator-interfaces';
 import { LiveConfiguration } from '@app/nest/process/live-configuration';
 import { EndpointFilesModule } from '../endpoints/endpoint-files.module.js';
@@ -10,7 +10,8 @@ import { BackgroundWork } from './background-work.js';
 export class ProcessModule {
   /** @throws ConfigurationError if the files in `TRIPTYCH_ENDPOINTS` cannot be loaded */
   static async around(application: Type | DynamicModule, environment: Environment): Promise<DynamicModule> {
-    const files = environment['TRIPTYCH_ENDPOINTS'] && gatewayConfiguration(environment).endpointsFile;
+    const { TRIPTYCH_ENDPOINTS: given } = environment;
+    const files = given && localPath(given, 'TRIPTYCH_ENDPOINTS');
     return { module: ProcessModule, imports: [application, ...(files ? [await EndpointFilesModule.load(files)] : [])] };
   }
 }

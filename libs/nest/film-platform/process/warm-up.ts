@@ -55,6 +55,8 @@ export interface WarmUpPorts extends Pick<WarmUpRoutes, 'home'> {
   readonly clock: Clock;
   readonly sessionMemory: SessionMemory;
   readonly obstacle: () => TriptychError | null;
+  /** Set if the gateway may not read all lists of the home page. */
+  readonly skipsPages?: boolean | undefined;
 }
 
 export class WarmUp {
@@ -79,7 +81,7 @@ export class WarmUp {
     const { clock } = this.ports;
     const within = (timeoutMs: number, step$: Observable<never>): Observable<never> =>
       defer(() => step$.pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs))).pipe(catchError(() => EMPTY));
-    const pages$ = concat(this.#readLists(), this.#makePages());
+    const pages$ = this.ports.skipsPages ? EMPTY : concat(this.#readLists(), this.#makePages());
     const steps$ = concat(this.#untilReachable(), within(REHEARSAL_MAX_MS, rehearsal$), within(PAGES_MAX_MS, pages$));
     const subscription = steps$.subscribe({ complete: () => (this.#isOver = true) });
     return () => subscription.unsubscribe();

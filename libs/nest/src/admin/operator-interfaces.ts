@@ -14,6 +14,7 @@ import { Admission } from '../http/admission.js';
 import { Drain } from '../http/drain.js';
 import { Listener } from '../http/listener.js';
 import { gatewayMonitor } from '../monitor/gateway-monitor.js';
+import { userDataRoute } from '../privacy/delegated-user-data.js';
 import { LiveConfiguration } from '../process/live-configuration.js';
 import { ProtectedServices } from '../services/protected-services.js';
 import type { ClusterConnection } from '../store/cluster-connection.js';
@@ -120,6 +121,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       servicesState(this.services),
       keysRoute(() => this.live.reloadKeys()),
       loopDelayRoute(),
+      userDataRoute(connection, clock, random),
       ...(this.listener ? [drainRoute(this.listener, this.configuration.drainNoticeMs, clock)] : []),
       ...settingsRoutes(settings, this.options?.environment ?? process.env, { store, clock, random, copies, isSharedByRegions }),
       ...this.featureRoutes(),

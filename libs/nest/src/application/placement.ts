@@ -1,9 +1,9 @@
-/** Determines how an existing application reaches its cluster: from its options, or from the directory of `triptych join`. */
+/** Determines how an existing application reaches its cluster: from its options, its credential, or the directory of `triptych join`. */
 import path from 'node:path';
 import { ConfigurationError, type GatewayConfiguration, gatewayConfiguration } from '@app/environment';
-import { applicationVariables } from '@app/host';
+import { applicationVariables, hasCredential, replicaConfiguration } from '@app/host';
 import { connectionOptionsOf } from '../configuration/configuration-providers.js';
-import type { JoinedOptions, TriptychModuleOptions } from '../store/triptych-options.js';
+import type { JoinedOptions, ReplicaOptions, TriptychModuleOptions } from '../store/triptych-options.js';
 
 /** Injects the `Placement`. */
 export const PLACEMENT = Symbol.for('triptych.placement');
@@ -15,8 +15,17 @@ export interface Placement {
 }
 
 /** @throws ConfigurationError or UsageError */
-export function placementOf(options: TriptychModuleOptions | JoinedOptions): Placement {
+export function placementOf(options: TriptychModuleOptions | JoinedOptions | ReplicaOptions): Placement | Promise<Placement> {
   const { data, seeds } = options as Partial<TriptychModuleOptions & JoinedOptions>;
+  if (hasCredential(process.env)) {
+    if (data !== undefined || seeds !== undefined)
+      throw new ConfigurationError("with an application's credential, TriptychModule takes neither the option data nor seeds");
+    return replicaConfiguration(process.env).then((host) => ({ connection: connectionOptionsOf(host), host }));
+  }
+  if (!('data' in options || 'seeds' in options))
+    throw new ConfigurationError(
+      'TriptychModule needs TRIPTYCH_CREDENTIAL, TRIPTYCH_CREDENTIAL_FILE or the option seeds. In a test, use withMemoryStore',
+    );
   if (!('data' in options) || (data === undefined && seeds !== undefined))
     return { connection: options as TriptychModuleOptions, host: null };
   if (seeds !== undefined) throw new ConfigurationError('TriptychModule takes either the option data or seeds, not both');

@@ -4,6 +4,7 @@ import type { Logger } from 'pino';
 import { adminToken } from '@app/admin-api';
 import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent, currentSecrets } from '@app/cluster-agent';
 import { type GatewayConfiguration, gatewayConfiguration } from '@app/environment';
+import { hasCredential, replicaConfiguration } from '@app/host';
 import { createLogger, SummarizedLog } from '@app/logging';
 import { releaseIn } from '@app/runtime';
 import { systemClock } from '@app/time';
@@ -17,7 +18,8 @@ export const CONFIGURATION_PROVIDERS: readonly Provider[] = [
   {
     provide: CONFIGURATION,
     inject: [GATEWAY_OPTIONS],
-    useFactory: ({ environment = process.env }: GatewayModuleOptions) => gatewayConfiguration(environment),
+    useFactory: ({ environment = process.env }: GatewayModuleOptions) =>
+      hasCredential(environment) ? replicaConfiguration(environment) : gatewayConfiguration(environment),
   },
   {
     provide: LOGGER,

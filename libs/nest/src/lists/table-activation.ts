@@ -7,9 +7,9 @@
  * shared table, whatever its own consistency level.
  */
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
-import { concatMap, defer, retry, Subscription } from 'rxjs';
+import { concatMap, defer, EMPTY, retry, Subscription } from 'rxjs';
 import { pause } from '@app/circuit';
-import { DECLARED_LIST_TABLES, serviceContext } from '@app/contracts';
+import { DECLARED_LIST_TABLES, serviceContext, type TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { registryOf } from '@app/privacy';
 import { type ListDeclaration, listRow } from '@app/services';
@@ -61,14 +61,17 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
       if (failures === WARN_AFTER_FAILURES) log.warn({ err }, warning);
       return pause(clock, RETRY_MS);
     };
+    const unlessDenied = ({ code, message }: TriptychError) => {
+      if (code !== 'ACCESS_DENIED') return pause(clock, RETRY_MS);
+      log.warn({ reason: message }, 'cannot use a declared list: create a credential that names it');
+      return EMPTY;
+    };
     const context = () => serviceContext('lists', clock.monotonicMs() + TIMEOUT_MS);
     const registry = registryOf(this.connection.store);
     const activated$ = defer(() => store.list({ ...UNUSED_ROW, limit: 1, level: 'ONE' }, context())).pipe(
       retry({ delay }),
       concatMap(() => this.#lists),
-      concatMap((list) =>
-        registry.register(listRow(list, UNUSED_ROW.row), context).pipe(retry({ delay: () => pause(clock, RETRY_MS) })),
-      ),
+      concatMap((list) => registry.register(listRow(list, UNUSED_ROW.row), context).pipe(retry({ delay: unlessDenied }))),
     );
     this.#reading.add(activated$.subscribe());
   }

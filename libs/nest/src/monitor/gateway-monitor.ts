@@ -14,7 +14,7 @@ import { SecretCheck } from './secret-check.js';
 export interface MonitoredGateway {
   readonly connection: Pick<ClusterConnection, 'engine' | 'wire' | 'connections' | 'tlsState'>;
   readonly secrets: readonly SealSecret[];
-  readonly agent: { problems(): ProcessProblem[] } | null;
+  readonly agent: { problems(): ProcessProblem[]; readonly replica?: object | null } | null;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -32,7 +32,8 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
   const store = () => lists.sides[lists.migration?.plan.serving ?? 'old']!.store;
   const keyIds = (): string[] => secrets.map(({ id }) => id);
   const secretCheck = new SecretCheck({ gateway: identity.name, keyIds, store, clock, random });
-  const checking = secretCheck.run().subscribe();
+  // An application's replicas have secrets of their own.
+  const checking = gateway.agent?.replica ? null : secretCheck.run().subscribe();
   const problems = (): ProcessProblem[] => {
     const detail = certificateProblem(connection.tlsState(), identity, clock.wallMs());
     return [
@@ -49,7 +50,7 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
       admission: admission.state(),
       routes: counters.routes,
     });
-  const onStop = (): void => checking.unsubscribe();
+  const onStop = (): void => checking?.unsubscribe();
   const slowdown = (): number => slowdownFor(connections.connections.size);
   return new ProcessMonitor({ notReadyReason, problems, observations, connections, slowdown, onStop }, log, clock);
 }

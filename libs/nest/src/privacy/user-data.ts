@@ -1,12 +1,14 @@
-import { Inject, Injectable } from '@nestjs/common';
+import { Inject, Injectable, Optional } from '@nestjs/common';
 import { concatMap, defer, from, last, map, mergeMap, type Observable, type ObservableInput, toArray } from 'rxjs';
+import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { type AccessPolicy, assert, BUILT_IN_LIST_TABLES, type CallContext } from '@app/contracts';
-import { type Erasure, eraseUser, type ErasingSession, exportUser } from '@app/privacy';
+import { type Erasure, eraseUser, type ErasingSession, exportUser, rowsOfUser } from '@app/privacy';
 import type { ScopedContext } from '@app/services';
 import type { Clock, Random } from '@app/time';
 import { requireAccess } from '../access/policy.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { ACCESS_POLICY, CLOCK, RANDOM } from '../tokens.js';
+import { delegatedErasure, delegatedExport } from './delegated-user-data.js';
 
 /** Data about users that an application keeps outside Triptych. Each method returns a Promise or an Observable. */
 export interface UserDataSource {
@@ -35,6 +37,7 @@ export class UserData {
     @Inject(ACCESS_POLICY) private readonly policy: AccessPolicy,
     @Inject(CLOCK) private readonly clock: Clock,
     @Inject(RANDOM) private readonly random: Random,
+    @Optional() @Inject(CLUSTER_AGENT.gateway) private readonly agent?: unknown,
   ) {}
 
   /**
@@ -53,7 +56,11 @@ export class UserData {
       this.#requireAccess('read', user, context);
       return this.#fromSources((source) => source.export(user, context));
     }).pipe(
-      map((external) => exportUser({ store: connection.store, clock, context: this.#calls(context), level, external }, user)),
+      map((external) =>
+        this.#replica
+          ? delegatedExport(this.#replica, user, level, external)
+          : exportUser({ store: connection.store, clock, context: this.#calls(context), level, external }, user),
+      ),
     );
   }
 
@@ -63,8 +70,16 @@ export class UserData {
     const { store, migration } = connection;
     return defer(() => {
       this.#requireAccess('write', user, context);
-      return eraseUser({ store, migration, clock, random }, user, this.#calls(context), sessionOf(context));
+      const [calls, session] = [this.#calls(context), sessionOf(context)];
+      return this.#replica
+        ? delegatedErasure(this.#replica, user, rowsOfUser(store, user, calls), session)
+        : eraseUser({ store, migration, clock, random }, user, calls, session);
     }).pipe(concatMap((erasure) => this.#fromSources((source) => source.erase(user, context)).pipe(map(() => erasure))));
+  }
+
+  /** The constructor leaves the agent untyped, to keep it out of the package's declarations. */
+  get #replica(): ClusterAgent['replica'] | undefined {
+    return (this.agent as ClusterAgent | null | undefined)?.replica;
   }
 
   #requireAccess(action: 'read' | 'write', user: string, context: CallContext): void {

@@ -60,6 +60,9 @@ export interface JoinedOptions extends Pick<
   readonly data: string;
 }
 
+/** The options of an application that finds its cluster through TRIPTYCH_CREDENTIAL or TRIPTYCH_CREDENTIAL_FILE. */
+export type ReplicaOptions = Omit<JoinedOptions, 'data'>;
+
 /** Injects the options that an application gave to `TriptychModule`. */
 export const GIVEN_OPTIONS = Symbol.for('triptych.given-options');
 /** Injects the `TriptychModuleOptions`. */
