@@ -11,13 +11,6 @@ images:
   - name: triptych
     newName: registry.example/triptych
     newTag: 0.4.0-pre
-  # Used only with the component below.
-  - name: own-gateway
-    newName: registry.example/my-gateway
-    newTag: 0.0.1
-
-# To run your own gateway, set its image above, and uncomment this line; see docs/extend/ship.md.
-# components: [own-gateway]
 
 configMapGenerator:
   - name: triptych

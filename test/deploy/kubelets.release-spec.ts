@@ -71,13 +71,21 @@ const readiness = (): Promise<string[]> => podsWith('status.conditions[?(@.type=
 const untilReady = (): Promise<void> =>
   expect.poll(readiness, PATIENCE).toSatisfy((all: string[]) => all.length >= 3 && all.every((one) => one === 'True'));
 const restartZones = (): Promise<string> => run(block('ok-to-stop zone-a'));
-const rollOut = (image: string, pods = 'store-a-0 store-b-0 store-c-0'): Promise<string> =>
-  run(
-    block('kubectl set image')
-      .replace(IMAGES.nextGateway, image)
-      .replace(/ in .*;/, ` in ${pods};`),
-  );
-const gatewayImages = (): Promise<string[]> => podsWith('spec.containers[1].image');
+
+/** Writes the manifests of the team's gateway. The identity provider's keys are beside its credential. */
+function writeGatewayManifests(image: string): void {
+  const text = readFileSync('examples/new-app/deploy/kubernetes.yaml', 'utf8')
+    .replaceAll('new-app', 'my-gateway')
+    .replace(IMAGES.gateway, image)
+    .replace('https://id.example/.well-known/jwks.json', '/secrets/keys.json');
+  mkdirSync(path.join(cluster.control.directory, 'manifests/deploy'), { recursive: true });
+  writeFileSync(path.join(cluster.control.directory, 'manifests/deploy/kubernetes.yaml'), text);
+}
+
+function rollOut(image: string): Promise<string> {
+  writeGatewayManifests(image);
+  return run(block('create namespace my-gateway').split('\n').slice(2).join('\n'));
+}
 
 async function forwardPort(): Promise<void> {
   await forwarding?.stop('INT').catch(() => {});
@@ -286,26 +294,26 @@ describe.skipIf(lacks('kubelets', whyNot()))('the Kubernetes guides on real kube
     await expectServed(late);
   });
 
-  it('switch to your own gateway', async () => {
+  it('install your own gateway', async () => {
     await cluster.importImage(archiveOf(images, IMAGES.gateway));
-    editKustomization('# components:', 'components:');
-    await expectUnnoticed('Switch to your own gateway', restartZones);
+    writeGatewayManifests(IMAGES.gateway);
+    await run(`kubectl exec store-a-0 -- ${block('--application')}`);
+    await run(block('create namespace my-gateway').replace('--from-file credential', '$& --from-file keys.json'));
+    serviceUrl = `http://${await run('kubectl -n my-gateway get service my-gateway -o jsonpath={.spec.clusterIP}')}`;
+    expect(await run('kubectl exec store-a-0 -- triptych status')).toContain('3 replicas');
   });
 
   it('roll out your own gateway', async () => {
     await cluster.importImage(archiveOf(images, IMAGES.nextGateway));
-    editKustomization('newTag: 0.0.1', 'newTag: 0.0.2');
-    await run('kubectl apply -k .');
     await expectUnnoticed('Roll out', () => rollOut(IMAGES.nextGateway));
     expect((await run('kubectl exec store-a-0 -- triptych status')).match(/my-gateway@0\.0\.2/g)).toHaveLength(3);
   });
 
-  it('a broken gateway stops at the first pod, and is rolled back', async () => {
+  it('a broken gateway receives no requests, and is rolled back', async () => {
     await cluster.importImage(archiveOf(images, IMAGES.brokenGateway));
     await expectUnnoticed('Broken rollout and rollback', async () => {
-      await rollOut(IMAGES.brokenGateway);
-      expect(await gatewayImages()).toEqual([IMAGES.brokenGateway, IMAGES.nextGateway, IMAGES.nextGateway]);
-      await rollOut(IMAGES.nextGateway, 'store-a-0');
+      await expect(rollOut(IMAGES.brokenGateway)).rejects.toThrow('timed out');
+      await rollOut(IMAGES.nextGateway);
     });
   });
 
@@ -317,8 +325,7 @@ describe.skipIf(lacks('kubelets', whyNot()))('the Kubernetes guides on real kube
       await expect.poll(() => run('triptych status'), PATIENCE).toMatch(/last backup: .* ago/);
     });
 
-    await run('kubectl delete namespace triptych');
-    editKustomization('\ncomponents:', '\n# components:');
+    await run('kubectl delete namespace triptych my-gateway');
     editKustomization('TRIPTYCH_CLUSTER_ID=films', 'TRIPTYCH_CLUSTER_ID=restored');
     setVariable('TRIPTYCH_AWAIT_RESTORE=on');
     await run(block('create secret generic triptych \\').replace(/.*triptych status.*/, ''));

@@ -8,11 +8,10 @@ const PROPAGATION_S = 5;
 
 const manifest = (file: string): any => load(readFileSync(`deploy/kubernetes/${file}`, 'utf8'));
 const [store] = manifest('base/statefulset.yaml').spec.template.spec.containers;
-const patches = load(manifest('own-gateway/kustomization.yaml').patches[0].patch) as any[];
-const gateway = patches.find(({ path }) => path.endsWith('/containers/-')).value;
+const [gateway] = manifest('../../examples/new-app/deploy/kubernetes.yaml').items[0].spec.template.spec['<<'].containers;
 
-it.each([store, gateway])('the container $name leaves the Service before its drain ends', ({ readinessProbe }) => {
-  const drainS = store.env.find(({ name }: any) => name === 'TRIPTYCH_DRAIN_MS').value / 1_000;
+it.each([store, gateway])('the container $name leaves the Service before its drain ends', ({ readinessProbe, env }) => {
+  const drainS = env.find(({ name }: any) => name === 'TRIPTYCH_DRAIN_MS').value / 1_000;
   expect(readinessProbe.httpGet.path).toBe('/health/ready?scope=pod');
   expect(readinessProbe.periodSeconds * readinessProbe.failureThreshold + PROPAGATION_S).toBeLessThan(drainS);
 });

@@ -150,20 +150,26 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
     ).toBe(3);
   });
 
-  it('can run your own gateway beside each store node, with the same variables and within Pod Security restricted', async () => {
-    cpSync(path.join(directory, 'copy'), path.join(directory, 'own'), { recursive: true });
-    const settings = path.join(directory, 'own/kustomization.yaml');
-    writeFileSync(settings, readFileSync(settings, 'utf8').replace('# components:', 'components:'));
-    const { items } = JSON.parse((await api.kubectl(['apply', '-k', 'own', '--dry-run=server', '-o', 'json'])).stdout);
-    const pods = items.filter(({ kind }: any) => kind === 'StatefulSet').map((set: any) => podOf(set, 7));
-    expect(pods).toHaveLength(3);
-    await api.kubectl(['create', '--dry-run=server', '-f', '-'], { apiVersion: 'v1', kind: 'List', items: pods });
-    const entry = JSON.parse(/^ENTRYPOINT (.*)/m.exec(readFileSync('examples/new-app/Containerfile', 'utf8'))![1]!).join(' ');
-    for (const [store, gateway] of pods.map(({ spec }: any) => spec.containers)) {
-      expect(store.command[2]).toMatch(/exec triptych serve --role store$/);
-      expect(gateway.command[2]).toContain(`exec ${entry}`);
-      expect(gateway).toMatchObject({ image: 'registry.example/my-gateway:0.0.1', env: store.env, envFrom: store.envFrom });
-    }
+  it('accepts the manifests of your own gateway within Pod Security restricted', async () => {
+    const flags = [
+      '--dry-run=server',
+      '-n',
+      'triptych',
+      '-o',
+      'json',
+      '-f',
+      path.resolve('examples/new-app/deploy/kubernetes.yaml'),
+    ];
+    const { stdout, stderr } = await api.kubectl(['apply', ...flags]);
+    const pods = JSON.parse(stdout).items.flatMap(({ metadata: { name }, spec: { template } }: any) =>
+      template ? { apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec: template.spec } : [],
+    );
+    expect([new Set(pods.map(({ spec }: any) => JSON.stringify(spec.nodeSelector))).size, stderr]).toEqual([3, '']);
+    await api.kubectl(['create', '--dry-run=server', '-n', 'triptych', '-f', '-'], {
+      apiVersion: 'v1',
+      kind: 'List',
+      items: pods,
+    });
   });
 
   it('lists members that survive the loss of a zone, under fully qualified names', () => {

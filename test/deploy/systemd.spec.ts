@@ -21,16 +21,20 @@ describe('deploy/systemd', () => {
     expect(setting('Environment')).toBe(`HOME=/var/cache/${setting('CacheDirectory')}`);
   });
 
-  it.skipIf(lacks('systemd', analyze('--version').error === undefined ? null : 'there is no systemd-analyze'))(
-    'is accepted by systemd',
-    () => {
-      const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-units-'));
-      onTestFinished(() => rmSync(scratch, { recursive: true }));
-      const file = path.join(scratch, 'triptych.service');
-      // Triptych and its user are not installed here.
-      writeFileSync(file, UNIT.replace(/^ExecStart=\S+/m, 'ExecStart=/bin/true').replace(/^User=.*/m, 'User=root'));
-      const { status, stderr } = analyze('verify', '--man=no', file);
-      expect({ status, said: stderr.split('\n').filter((line) => line.includes('triptych')) }).toEqual({ status: 0, said: [] });
-    },
-  );
+  it
+    .skipIf(lacks('systemd', analyze('--version').error === undefined ? null : 'there is no systemd-analyze'))
+    .each(['deploy/systemd/triptych.service', 'examples/new-app/deploy/new-app.service'])('%s is accepted by systemd', (unit) => {
+    const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-units-'));
+    onTestFinished(() => rmSync(scratch, { recursive: true }));
+    const file = path.join(scratch, 'triptych-unit.service');
+    // Triptych and its user are not installed here.
+    writeFileSync(
+      file,
+      readFileSync(unit, 'utf8')
+        .replace(/^ExecStart=\S+/m, 'ExecStart=/bin/true')
+        .replace(/^User=.*/m, 'User=root'),
+    );
+    const { status, stderr } = analyze('verify', '--man=no', file);
+    expect({ status, said: stderr.split('\n').filter((line) => line.includes('triptych')) }).toEqual({ status: 0, said: [] });
+  });
 });

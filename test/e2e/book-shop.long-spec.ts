@@ -87,15 +87,10 @@ async function stop(name: string, signal?: 'SIGKILL'): Promise<void> {
   await once(child, 'exit');
 }
 
-/** Runs the command of a generated systemd file, with this test's directories. */
-function startUnit(name: string, file: string, zone: Zone, release = own.project): void {
-  const [command, ...words] = /^ExecStart=(.+)/m
-    .exec(readFileSync(path.join(own.project, 'deploy', file), 'utf8'))![1]!
-    .replaceAll('/usr/local/lib/book-shop/current', release)
-    .replace('/usr/local/lib/triptych', installed.project)
-    .replace('/var/lib/triptych', at(`gateway-${zone}`))
-    .split(' ');
-  start(`${name}-${zone}`, {}, command!, ...words);
+/** Runs the gateway in a host's directory, as the units of 0.3.0 do. test/rights runs it with a credential. */
+function startGateway(zone: Zone, release = own.project): void {
+  const flags = ['--data', at(`gateway-${zone}`), '--gateway', path.join(release, 'dist/main.js')];
+  start(`gateway-${zone}`, {}, path.join(release, 'node_modules/.bin/triptych'), 'serve', ...flags);
 }
 
 async function join(program: 'gateway' | 'shop', zone: Zone, ...how: string[]): Promise<void> {
@@ -184,6 +179,8 @@ async function buildStockProject(): Promise<void> {
   ]);
   stock.write('package.json', JSON.stringify({ name: 'old-shop', version: '7.1.0' }));
   copyExample(stock.project, 'lists.ts', 'shop.module.ts', 'token.guard.ts');
+  const module = readFileSync(path.join(stock.project, 'shop.module.ts'), 'utf8');
+  stock.write('shop.module.ts', module.replace('forRoot({', '$& data: process.env.SHOP_DATA!,'));
   stock.write('main.ts', STOCK_MAIN);
   expect(await compileAsUser(stock, ...STOCK_OPTIONS.split(' '), 'main.ts')).toBe('');
 }
@@ -213,8 +210,8 @@ describe('the book shop', { timeout: 400_000 }, () => {
     const auth = ['--auth-issuer', ISSUER, '--auth-audience', AUDIENCE, '--auth-keys', at('keys.json')];
     for (const zone of ZONES) {
       await join('gateway', zone, ...(zone === 'a' ? ['init', ...auth] : []));
-      startUnit('store', 'store-only.conf', zone);
-      startUnit('gateway', 'book-shop.service', zone);
+      start(`store-${zone}`, {}, 'node_modules/.bin/triptych', 'serve', '--data', at(`gateway-${zone}`), '--role', 'store');
+      startGateway(zone);
       await expect.poll(() => fetch(`${urlOf('gateway', zone)}/health/live`).then(({ ok }) => ok, String), POLL).toBe(true);
     }
     await operate('status', '--wait', '2m');
@@ -234,6 +231,8 @@ describe('the book shop', { timeout: 400_000 }, () => {
       [`gateway-${zone}2`, 'old-shop@7.1.0'],
     ]);
     await expect.poll(applications, POLL).toEqual(Object.fromEntries(expected));
+    const advised = (await operate('status').catch(String)).match(/^\S+(?= has all of a gateway's rights)/gm);
+    expect(advised).toEqual(['book-shop', 'old-shop']);
   });
 
   it('opens the shelf only to the family, and each form accepts the tokens of the other', async () => {
@@ -324,7 +323,7 @@ describe('the book shop', { timeout: 400_000 }, () => {
     writeFileSync(path.join(faulty, 'dist/main.js'), FAULTY_MAIN);
     const switchTo = async (release: string, version: string): Promise<void> => {
       await stop('gateway-c');
-      startUnit('gateway', 'book-shop.service', 'c', release);
+      startGateway('c', release);
       await expect.poll(applications, POLL).toMatchObject({ 'gateway-b1': 'book-shop@0.0.1', 'gateway-c1': version });
     };
     await switchTo(faulty, 'book-shop@0.0.2');

@@ -21,6 +21,7 @@ import { PlainClient } from '../support/hosts/plain-client.js';
 import { RemoteDevices } from '../support/hosts/remote-devices.js';
 import { installFromGit, installPackage, type InstalledPackage } from '../support/installed-package.js';
 import { patientCall } from '../support/patient-requests.js';
+import { unitOf } from '../support/systemd-unit.js';
 
 const FORMER_RELEASE = '89ff0744';
 const DATA = '--data /var/lib/triptych';
@@ -111,18 +112,23 @@ const restartWith = (installed: InstalledPackage, command = SERVE, values = {}):
     running.set(letter, guide.start(hosts[letter]!, command, values));
   });
 
-/** Runs the command of one of the team's systemd files. */
-function startUnit(name: string, letter: string, file: string): void {
-  const command = /^ExecStart=(.+)/m
-    .exec(readFileSync(path.join(team.project, 'deploy', file), 'utf8'))![1]!
-    .replaceAll('/usr/local/lib/my-gateway/current', team.project)
-    .replace('/usr/local/lib/triptych', current.project)
-    .replace('/var/lib/triptych', path.join(hosts[letter]!.directory, 'data'));
-  running.set(name, hosts[letter]!.start(...command.split(' ')));
+/** Runs the team's systemd unit on the host of a zone. */
+function startUnit(zone: string, letter: string): void {
+  const { command, variables } = unitOf(team.project, directory);
+  const all = { ...variables, TRIPTYCH_ZONE: zone, TRIPTYCH_ADDRESS_HEADER: 'x-forwarded-for' };
+  running.set(`gateway-${letter}`, hosts[letter]!.start('env', ...Object.entries(all).map((pair) => pair.join('=')), ...command));
 }
 
 const untilGatewayReady = (letter: string): Promise<void> =>
   hosts[letter]!.shell(/^curl .*health\/ready$/m.exec(readFileSync('docs/extend/ship.md', 'utf8'))![0]);
+
+/** Sends a host's requests to the team's gateway. */
+async function balanceToUnit(letter: string): Promise<void> {
+  const [address] = (await balancer.start('getent', 'hosts', `${letter}.example`).ended).stdout.split(' ');
+  const commands = ['gateways', 'live'].map((backend) => `set server ${backend}/zone-${letter} addr ${address} port 8000`);
+  const socket = connect(path.join(balancer.directory, 'admin'));
+  expect(await text(socket.end(`${commands.join('; ')}\n`))).toContain('8000');
+}
 
 /** Adds a host to the load balancer, or takes it out. */
 async function balance(letter: string, state: 'ready' | 'maint'): Promise<void> {
@@ -161,6 +167,7 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
     team = current.inside('my-gateway');
     await team.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline');
     await team.run('npm', 'run', 'build');
+    await team.run('env', 'TRIPTYCH_CACHE=.cache', 'npx', 'triptych', 'node', '--version');
 
     network = await HostNetwork.create(directory);
     const add = (name: string): Promise<Host> => network.add(`${name}.example`, environmentOf(current));
@@ -253,19 +260,21 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
   });
 
   procedure("the move to a team's gateway", async () => {
-    await restartZones((letter) => {
-      startUnit(letter, letter, 'store-only.conf');
-      startUnit(`gateway-${letter}`, letter, 'my-gateway.service');
-    });
-    for (const letter of Object.values(zones)) await untilGatewayReady(letter);
+    const [invite] = /^triptych invite .*> /m.exec(readFileSync('docs/extend/ship.md', 'utf8'))!;
+    await laptop.shell(invite + path.join(directory, 'triptych'));
+    for (const [zone, letter] of Object.entries(zones)) {
+      startUnit(zone, letter);
+      await untilGatewayReady(letter);
+      await balanceToUnit(letter);
+    }
     await expectRows(/my-gateway@0\.0\.1/g, 3);
   });
 
   procedure("the rollout of a team's gateway", async () => {
     await team.run('npm', 'version', '0.0.2', '--no-git-tag-version');
-    for (const letter of Object.values(zones)) {
+    for (const [zone, letter] of Object.entries(zones)) {
       await stop(`gateway-${letter}`);
-      startUnit(`gateway-${letter}`, letter, 'my-gateway.service');
+      startUnit(zone, letter);
       await untilGatewayReady(letter);
     }
     await expectRows(/my-gateway@0\.0\.2/g, 3);

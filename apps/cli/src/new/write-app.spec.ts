@@ -30,15 +30,19 @@ it('writes a project that depends on its own copy of the package', () => {
 it('writes the files that ship the project, under its name', () => {
   writeApp('shop', parent, installed);
   const read = (file: string): string => readFileSync(path.join(parent, 'shop', file), 'utf8');
-  for (const file of ['Containerfile', 'deploy/shop.service', 'deploy/store-only.conf'])
+  for (const file of ['Containerfile', 'deploy/shop.service', 'deploy/kubernetes.yaml'])
     expect(read(file)).not.toContain('new-app');
   for (const file of ['.gitignore', '.dockerignore']) expect(read(file)).toMatch(/^\.env$/m);
   expect(read('.dockerignore')).toMatch(/^\*\*\/\.npmrc$/m);
   // The last stage is the image. It copies named build results, and never the project.
   expect(read('Containerfile').split('\nFROM ').at(-1)).not.toMatch(/^COPY (?!--from=build \/app\/\S)/m);
   expect(read('.github/workflows/ci.yml')).toContain('npm run drill');
+  // The team's code has its own user, and no secret but its credential.
+  expect(read('deploy/shop.service')).toMatch(/^DynamicUser=yes$/m);
+  expect(read('deploy/shop.service')).not.toMatch(/^(User|StateDirectory|CacheDirectory)=|--data/m);
+  expect(read('deploy/kubernetes.yaml').match(/secret(Name|Ref|KeyRef): \S+|claimName|hostPath/g)).toEqual(['secretName: shop']);
   // The unit is as hardened as Triptych's own, and stops in the same way.
-  const supervision = (unit: string): string => unit.slice(unit.indexOf('Restart=always'));
+  const supervision = (unit: string): string => unit.slice(unit.indexOf('Restart=always')).replaceAll(/^#.*/gm, '');
   expect(supervision(read('deploy/shop.service'))).toBe(supervision(readFileSync('deploy/systemd/triptych.service', 'utf8')));
 });
 

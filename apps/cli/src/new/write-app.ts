@@ -48,7 +48,7 @@ function copyTemplate(template: string, project: string, name: string): void {
     renameSync(path.join(project, file), path.join(project, file.slice(1)));
   const unit = `deploy/${name}.service`;
   renameSync(path.join(project, 'deploy/new-app.service'), path.join(project, unit));
-  for (const file of ['package.json', 'README.md', 'Containerfile', 'deploy/store-only.conf', unit].map((one) =>
+  for (const file of ['package.json', 'README.md', 'Containerfile', 'deploy/kubernetes.yaml', unit].map((one) =>
     path.join(project, one),
   ))
     writeFileSync(file, readFileSync(file, 'utf8').replaceAll('new-app', name).replace('triptych.tgz', TARBALL));
