@@ -51,7 +51,7 @@ export const mayUseList = ({ read, write }: ListRights, action: keyof ListRights
 export function requireList(rights: ListRights, action: keyof ListRights, list: string): void {
   if (mayUseList(rights, action, list)) return;
   const message = `the credential of this application does not allow it to ${action} the list ${list}`;
-  throw new TriptychError('ACCESS_DENIED', message, { list }, { reasonCode: 'list-not-granted' });
+  throw new TriptychError('ACCESS_DENIED', message, { list }, { reasonCode: 'role-not-allowed' });
 }
 
 export const isBuiltInList = (name: string): boolean => (BUILT_IN_LIST_TABLES as readonly string[]).includes(name);

@@ -64,11 +64,9 @@ export const REASON_CODES = {
     'join-token-expired',
     'join-token-withdrawn',
     'join-token-wrong-kind',
-    'credential-unknown',
   ],
   admin: [
     'role-not-allowed',
-    'list-not-granted',
     'host-not-allowed',
     'origin-not-allowed',
     'revoked',

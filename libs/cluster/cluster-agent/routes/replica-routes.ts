@@ -100,7 +100,7 @@ function claimant({ state }: ClusterAgent, { credentialId, signature }: ReplicaC
   const credential = credentialWith(state, credentialId);
   if (credential === undefined || !isSignature(signature, credential, key))
     throw denied(
-      'credential-unknown',
+      'join-token-unknown',
       `the cluster does not know the credential ${credentialId}: it may be from another cluster`,
     );
   return { name: `${credential.application}-${sha256(key).slice(0, 10)}`, key, credentialId, credential };
@@ -110,7 +110,7 @@ function claimant({ state }: ClusterAgent, { credentialId, signature }: ReplicaC
 function passHolder(agent: ClusterAgent, pass: ReplicaPass, caller: Caller): KnownReplica {
   const replica = claimant(agent, pass, caller);
   if (isProof(pass.ticket, 'client', replica.credential.ticketSecret, { client: replica.key, server: '' })) return replica;
-  throw denied('credential-unknown', 'this replica has not enrolled');
+  throw denied('join-token-unknown', 'this replica has not enrolled');
 }
 
 function limitedIssuer(agent: ClusterAgent): (replica: KnownReplica) => IssuedCertificate {
