@@ -154,7 +154,7 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
     const flags = [
       '--dry-run=server',
       '-n',
-      'triptych',
+      NAMESPACE,
       '-o',
       'json',
       '-f',
@@ -165,7 +165,7 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
       template ? { apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec: template.spec } : [],
     );
     expect([new Set(pods.map(({ spec }: any) => JSON.stringify(spec.nodeSelector))).size, stderr]).toEqual([3, '']);
-    await api.kubectl(['create', '--dry-run=server', '-n', 'triptych', '-f', '-'], {
+    await api.kubectl(['create', '--dry-run=server', '-n', NAMESPACE, '-f', '-'], {
       apiVersion: 'v1',
       kind: 'List',
       items: pods,
@@ -252,6 +252,24 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
       const headers = { authorization: `Bearer ${await provider.tokenFor('ann')}` };
       const send = (method: string, film = '') =>
         fetch(`http://${host.name}:3000/v1/users/ann/favorites${film}`, { method, headers, dispatcher });
+      // Unlike hosts, these pods read the token secret from a file, and have no shared variables.
+      const { stdout: credential } = await host.start(...'triptych invite --application shop --read favorites'.split(' ')).ended;
+      const shop = await network.add(
+        'shop.example',
+        environmentOf({ TRIPTYCH_CREDENTIAL: credential, TRIPTYCH_ZONE: 'zone-a', TMPDIR: directory }),
+      );
+      const replica = shop.start(process.execPath, `${PROGRAMS}/gateway/main.js`);
+      const readAtShop = (list: string) =>
+        fetch(`http://shop.example:3000/v1/users/ann/${list}`, { dispatcher }).then(
+          (response) => response.status,
+          () => replica.output(),
+        );
+      await expect
+        .poll(() => Promise.all(['favorites', 'ratings'].map(readAtShop)), { timeout: 60_000, interval: 500 })
+        .toEqual([200, 403]);
+      expect((await host.start('triptych', 'audit').ended).stdout).toContain('enrolled as a gateway with the admin token');
+      await replica.stop();
+
       const readiness = () => Promise.all([{ isReady }, ...pods].map((pod) => pod.isReady()));
       // While the other two accept writes, the disruption budget must count the read-only pod as unavailable.
       await fillDisk();
