@@ -87,6 +87,9 @@ async function stop(name: string, signal?: 'SIGKILL'): Promise<void> {
   await once(child, 'exit');
 }
 
+const startStore = (zone: Zone): void =>
+  start(`store-${zone}`, {}, 'node_modules/.bin/triptych', 'serve', '--data', at(`gateway-${zone}`), '--role', 'store');
+
 /** Runs the gateway in a host's directory, as the units of 0.3.0 do. test/rights runs it with a credential. */
 function startGateway(zone: Zone, release = own.project): void {
   const flags = ['--data', at(`gateway-${zone}`), '--gateway', path.join(release, 'dist/main.js')];
@@ -210,7 +213,7 @@ describe('the book shop', { timeout: 400_000 }, () => {
     const auth = ['--auth-issuer', ISSUER, '--auth-audience', AUDIENCE, '--auth-keys', at('keys.json')];
     for (const zone of ZONES) {
       await join('gateway', zone, ...(zone === 'a' ? ['init', ...auth] : []));
-      start(`store-${zone}`, {}, 'node_modules/.bin/triptych', 'serve', '--data', at(`gateway-${zone}`), '--role', 'store');
+      startStore(zone);
       startGateway(zone);
       await expect.poll(() => fetch(`${urlOf('gateway', zone)}/health/live`).then(({ ok }) => ok, String), POLL).toBe(true);
     }
@@ -306,8 +309,8 @@ describe('the book shop', { timeout: 400_000 }, () => {
     await untilSent(cat);
     await expectShown('5 dune signed, 3 emma gift', '5 dune signed, 3 emma gift');
     expect([await ann.evaluate('held'), await cat.evaluate('held')]).toEqual([[], []]);
-    startUnit('store', 'store-only.conf', 'b');
-    startUnit('gateway', 'book-shop.service', 'b');
+    startStore('b');
+    startGateway('b');
   });
 
   it('keeps the guarantees in the existing application while a zone is frozen', async () => {

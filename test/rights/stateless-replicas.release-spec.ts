@@ -99,7 +99,7 @@ describe('stateless replicas of the book shop', { timeout: 900_000 }, () => {
     await shop.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline');
     await shop.run('npm', 'run', 'build');
     await hosts.create();
-    await invite('--write wishes,shelf,members');
+    await invite('--write wishes,shelf,members,cart');
     for (const at of ZONES.keys()) await replace(at);
     // The tables of declared lists are activated in the background.
     expect((await patientFetch(`http://127.0.0.1:${replicas[0]!.port}/v1/users/ann/wishes`)).status).toBe(200);
@@ -119,6 +119,15 @@ describe('stateless replicas of the book shop', { timeout: 900_000 }, () => {
     expect(job.output().match(/^\w+$/gm)).toEqual(['ACCESS_DENIED', 'added']);
     expect(job.output()).toContain('cannot use a declared list');
     expect(readdirSync(path.join(hosts.directory, 'tmp')).filter((name) => name.includes('replica'))).toHaveLength(3);
+  });
+
+  it('update the fields of a shared list', async () => {
+    const send = async (method: string, body: object): Promise<string> => {
+      const request = { method, headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+      return (await fetch(`http://127.0.0.1:${replicas[0]!.port}/v1/users/smith/cart/emma`, request)).text();
+    };
+    await expect.poll(() => send('PUT', { value: { quantity: 1 } }), { timeout: 30_000 }).toContain('"quantity":1');
+    await expect.poll(() => send('PATCH', { fields: { quantity: 2 } }), { timeout: 30_000 }).toContain('"quantity":2');
   });
 
   it(`are replaced ${REPLACEMENTS} times, which leaves only audit entries behind`, async () => {
@@ -147,7 +156,7 @@ describe('stateless replicas of the book shop', { timeout: 900_000 }, () => {
       for (const at of ZONES.keys()) await replace(at);
       await hosts.operate(`invite --application book-shop --revoke ${old}`);
       expect((await hosts.operate('status --wait 2m')).match(/^application .*/gm)).toEqual([
-        expect.stringMatching(`${credentialId()} .* 3 replicas, writes members, shelf, wishes`),
+        expect.stringMatching(`${credentialId()} .* 3 replicas, writes cart, members, shelf, wishes`),
       ]);
     }));
 

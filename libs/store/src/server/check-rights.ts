@@ -106,7 +106,8 @@ function checkDeltas(deltas: readonly Uint8Array[]): void {
     const { item, version } = decodeRequestDelta(bytes);
     checkItem(item);
     if (version === null) continue;
-    check(POSITION.test(version.position), 'the delta has an invalid position');
+    if (version.facet === 'update') checkNewItem({ value: bytes });
+    else check(POSITION.test(version.position), 'the delta has an invalid position');
     if (version.facet === 'cell') checkNewItem(version);
   }
 }
