@@ -16,6 +16,10 @@ export type UserTable = (typeof USER_TABLES)[number];
 
 /** Has an item `TABLE.LIST` for each declared list that the cluster has ever stored. */
 export const LIST_REGISTRY: RowKey = { table: SHARED_TABLE, row: 'declared-lists' };
+/** The same for shared lists. */
+export const SHARED_LIST_REGISTRY: RowKey = { table: SHARED_TABLE, row: 'shared-lists' };
+/** Has an item `TABLE.STORED-NAME.OWNER.NAME` for each declaration, where OWNER is `user` or `group`. */
+export const LIST_DECLARATIONS: RowKey = { table: SHARED_TABLE, row: 'list-declarations' };
 
 export const LIST_NAME_PATTERN = /^[a-z][a-z0-9-]{0,39}$/;
 

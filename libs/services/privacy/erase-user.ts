@@ -1,5 +1,7 @@
 /**
- * Erases a user. The erasure is recorded before its rows are cleared, so that removed data has a record that prevents a restore
+ * Erases a user or another subject (subjects.ts).
+ *
+ * The erasure is recorded before its rows are cleared, so that removed data has a record that prevents a restore
  * from bringing it back. Only oversized rows are cleared first; see `fitted`. A retry is a new erasure, which needs no token.
  */
 import {

@@ -11,8 +11,8 @@ import {
   type Item,
   listRowPrefix,
   type NewItem,
-  ownerOfRow,
   type RowKey,
+  sharedRowName,
 } from '@app/contracts';
 import {
   CLOCK_SKEW_MAX_MS,
@@ -23,9 +23,11 @@ import {
   openErasureIn,
   RECORD_ROWS,
   recordIn,
+  recordNameOf,
   recordRowOf,
   recordValue,
 } from './erasure-rows.js';
+import { coveringSubjects, isRowOfSubject, partsOfSubject, subjectOfRow } from './subjects.js';
 
 export interface BackupRows {
   rowsOf(table: string, prefix: string): Iterable<RowKey>;
@@ -91,8 +93,11 @@ export class ErasedInBackup {
    * @param later the erasures in that later state
    */
   without(key: RowKey, written: readonly Item[], later: ErasedInBackup): Item[] {
-    const user = ownerOfRow(key);
-    if (user === null || (this.cutoffOf(user) === 0 && !this.#open.has(user))) return [...written];
+    return coveringSubjects(subjectOfRow(key) ?? '').reduce((kept, user) => this.#without(user, kept, later), [...written]);
+  }
+
+  #without(user: string, written: readonly Item[], later: ErasedInBackup): Item[] {
+    if (this.cutoffOf(user) === 0 && !this.#open.has(user)) return [...written];
     const kept =
       later.cutoffOf(user) === Infinity ? [] : written.filter(({ writtenAtMs }) => writtenAtMs > this.latest.get(user)!);
     if (kept.length < written.length) this.leftOut.add(user);
@@ -115,12 +120,19 @@ export class ErasedInBackup {
       }
     }
     for (const [key, erasures] of Map.groupBy(unrecorded, ({ user }) => recordRowOf(user)))
-      yield { key, put: erasures.map((one) => ({ item: one.user, value: recordValue(one), writtenAtMs: one.erasedAtMs })) };
+      yield {
+        key,
+        put: erasures.map((one) => ({ item: recordNameOf(one.user), value: recordValue(one), writtenAtMs: one.erasedAtMs })),
+      };
   }
 }
 
-/** Returns the keys of the user's built-in lists, and of the declared lists that the backup has for the user. */
-export const backupRowsOfUser = (rows: Pick<BackupRows, 'rowsOf'>, user: string): RowKey[] => [
-  ...BUILT_IN_LIST_TABLES.map((table) => ({ table, row: user })),
-  ...Object.values(DECLARED_LIST_TABLES).flatMap((table) => [...rows.rowsOf(table, listRowPrefix(user))]),
-];
+/** Returns the keys of a subject's built-in lists, and of the declared lists that the backup has for it. */
+export function backupRowsOfUser(rows: Pick<BackupRows, 'rowsOf'>, subject: string): RowKey[] {
+  const { id, isGroup } = partsOfSubject(subject);
+  const prefix = isGroup ? sharedRowName(id, '') : listRowPrefix(id);
+  return [
+    ...BUILT_IN_LIST_TABLES.map((table) => ({ table, row: id })),
+    ...Object.values(DECLARED_LIST_TABLES).flatMap((table) => [...rows.rowsOf(table, prefix)]),
+  ].filter((key) => isRowOfSubject(key, subject));
+}

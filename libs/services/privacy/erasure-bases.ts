@@ -8,7 +8,7 @@ import { catchError, concatMap, defer, from, map, mergeMap, type Observable, of,
 import { type CallContext, type ConsistencyLevel, type RowKey, TriptychError } from '@app/contracts';
 import { type ListStore, readList, type RowReply } from '@app/list-store';
 import type { Clock } from '@app/time';
-import type { RowBasis } from './erasure-rows.js';
+import { recordNameOf, type RowBasis } from './erasure-rows.js';
 import { rowsOfUser } from './list-registry.js';
 import { inEveryRegion, type NextContext, type RowReader } from './read-row.js';
 
@@ -71,7 +71,7 @@ export function readBases(
     );
   const basisOf = ({ key, dates }: GatheredRow): Observable<ReadBasis> => {
     const read = (seen: Uint8Array | undefined): Observable<ReadBasis> =>
-      defer(() => store.get({ ...key, items: [user], level: 'QUORUM', seen }, context())).pipe(
+      defer(() => store.get({ ...key, items: [recordNameOf(user)], level: 'QUORUM', seen }, context())).pipe(
         map((reply) => ({
           ...key,
           read: reply,

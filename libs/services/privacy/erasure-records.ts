@@ -12,6 +12,7 @@ import {
   openValue,
   RECORD_ROWS,
   recordIn,
+  recordNameOf,
   recordRowOf,
   recordValue,
   SWEPT_ROWS,
@@ -21,18 +22,22 @@ import {
   sweptValue,
 } from './erasure-rows.js';
 import type { NextContext, RowReader } from './read-row.js';
+import { coveringSubjects } from './subjects.js';
 
 const ROWS_AT_ONCE = 8;
 
-/** Emits the time of the user's latest recorded erasure, or null if there is none. */
+/** Emits the time of the latest recorded erasure that covers the subject, or null if there is none. */
 export function erasedAt(
   store: Pick<ListStore, 'get'>,
   user: string,
   context: NextContext,
   levels: Pick<ListStoreRequest, 'level' | 'fallback'> = { level: 'QUORUM' },
 ): Observable<number | null> {
-  return defer(() => store.get({ ...recordRowOf(user), ...levels, items: [user] }, context())).pipe(
-    map(({ items: [item] }) => (item ? recordIn(item).erasedAtMs : null)),
+  return defer(() =>
+    store.get({ ...recordRowOf(user), ...levels, items: coveringSubjects(user).map(recordNameOf) }, context()),
+  ).pipe(
+    map(({ items }) => items.flatMap((item) => (item ? recordIn(item).erasedAtMs : []))),
+    map((times) => (times.length === 0 ? null : Math.max(...times))),
   );
 }
 
@@ -44,11 +49,12 @@ export function recordErasure(
 ): Observable<unknown> {
   const { user, erasedAtMs } = erasure;
   const operation = { kind: 'add', value: recordValue(erasure) } as const;
-  return erasedAt(store, user, context).pipe(
+  return defer(() => store.get({ ...recordRowOf(user), level: 'QUORUM', items: [recordNameOf(user)] }, context())).pipe(
+    map(({ items: [item] }) => (item ? recordIn(item).erasedAtMs : null)),
     concatMap((knownMs) =>
       knownMs !== null && knownMs >= erasedAtMs
         ? of(null)
-        : store.write({ ...recordRowOf(user), item: user, operation, level: 'QUORUM' }, context()),
+        : store.write({ ...recordRowOf(user), item: recordNameOf(user), operation, level: 'QUORUM' }, context()),
     ),
   );
 }
@@ -68,7 +74,9 @@ export function openErasure(
 
 export function recordSweep(store: Pick<ListStore, 'write'>, swept: SweptErasure, context: NextContext): Observable<unknown> {
   const operation = { kind: 'add', value: sweptValue(swept) } as const;
-  return defer(() => store.write({ ...sweptRowOf(swept.user), item: swept.user, operation, level: 'QUORUM' }, context()));
+  return defer(() =>
+    store.write({ ...sweptRowOf(swept.user), item: recordNameOf(swept.user), operation, level: 'QUORUM' }, context()),
+  );
 }
 
 /** Emits the result of each user's latest sweep. Older releases record none. */
@@ -91,11 +99,13 @@ export const isOpen = (store: Pick<ListStore, 'get'>, { user, id }: OpenErasure,
     map(({ items: [item] }) => item !== null),
   );
 
-/** Emits the open erasures of one user, or by default of all users. */
+/** Emits the open erasures that cover a subject, or by default all of them. */
 export function openErasures(store: RowReader, context: NextContext, user?: string): Observable<OpenErasure[]> {
-  return from(user === undefined ? OPEN_ROWS : [openRowOf(user)]).pipe(
+  return from(user === undefined ? OPEN_ROWS : new Set(coveringSubjects(user).map(openRowOf))).pipe(
     concatMap((key) => readList(store, key, context)),
-    concatMap((items) => items.map(openErasureIn).filter((open) => user === undefined || open.user === user)),
+    concatMap((items) =>
+      items.map(openErasureIn).filter((open) => user === undefined || coveringSubjects(user).includes(open.user)),
+    ),
     toArray(),
   );
 }

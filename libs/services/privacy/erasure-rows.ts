@@ -10,10 +10,13 @@
  *
  * Older releases write an open item as {"user", "wallMs"}, and sweep it by date (dated-sweep.ts).
  */
+import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { type Item, type RowKey, SHARED_TABLE } from '@app/contracts';
+import { coveringSubjects } from './subjects.js';
 
 export interface Erasure {
+  /** The id of a user, or another subject (subjects.ts). */
   readonly user: string;
   /** In ms since 1970. It is later than the user's previous erasure, and than the dates of the erased items. */
   readonly erasedAtMs: number;
@@ -48,21 +51,40 @@ const rowsNamed = (name: string, count: number): readonly RowKey[] =>
 
 /** A row holds 10,000 items, so a cluster can record about 2.4 million users. The number of rows is part of the format. */
 export const RECORD_ROWS = rowsNamed('erasures', 256);
-/** Every gateway polls these rows, so there are few of them. */
-export const OPEN_ROWS = rowsNamed('open-erasures', 16);
+const USERS_OPEN_ROWS = 16;
+/**
+ * Every gateway polls these rows, so there are few of them. The last is for groups and single lists. Releases before 0.4.0 do not
+ * read it, and would otherwise close such an erasure without sweeping its rows.
+ */
+export const OPEN_ROWS = rowsNamed('open-erasures', USERS_OPEN_ROWS + 1);
 export const SWEPT_ROWS = rowsNamed('swept-erasures', 256);
 
-export const sweptRowOf = (user: string): RowKey => SWEPT_ROWS[crc32(user) % SWEPT_ROWS.length]!;
-export const recordRowOf = (user: string): RowKey => RECORD_ROWS[crc32(user) % RECORD_ROWS.length]!;
-export const openRowOf = (user: string): RowKey => OPEN_ROWS[crc32(user) % OPEN_ROWS.length]!;
+const isUser = (subject: string): boolean => !/[@/]/.test(subject);
+/** All records of an owner share a row, so that one read finds those that cover a list. */
+const shardOf = (subject: string): number => crc32(coveringSubjects(subject)[0]!) % RECORD_ROWS.length;
+
+/**
+ * Returns the item name of a subject's record. Only a user's id is a valid name, so any other subject is hashed, and is kept in the
+ * value. A user with the same name has a record in another row, and so cannot overwrite this one.
+ */
+export function recordNameOf(subject: string): string {
+  if (isUser(subject)) return subject;
+  let name = hash('sha256', subject);
+  while (shardOf(name) === shardOf(subject)) name = hash('sha256', name);
+  return name;
+}
+
+export const sweptRowOf = (user: string): RowKey => SWEPT_ROWS[shardOf(user)]!;
+export const recordRowOf = (user: string): RowKey => RECORD_ROWS[shardOf(user)]!;
+export const openRowOf = (user: string): RowKey => OPEN_ROWS[isUser(user) ? crc32(user) % USERS_OPEN_ROWS : USERS_OPEN_ROWS]!;
 
 export const isErasureRow = ({ table, row }: RowKey): boolean => table === SHARED_TABLE && /^(open-)?erasures\.\d+$/.test(row);
 
 export const isOpenErasureRow = (key: RowKey): boolean => isErasureRow(key) && key.row.startsWith('open-');
 
-export const recordValue = ({ erasedAtMs }: Erasure): Uint8Array => encode({ erasedAtMs });
-export const sweptValue = ({ erasedAtMs, sweptAtMs, keptItems }: SweptErasure): Uint8Array =>
-  encode({ erasedAtMs, sweptAtMs, keptItems });
+export const recordValue = ({ user, erasedAtMs }: Erasure): Uint8Array => encode({ erasedAtMs, ...(!isUser(user) && { user }) });
+export const sweptValue = ({ user, erasedAtMs, sweptAtMs, keptItems }: SweptErasure): Uint8Array =>
+  encode({ erasedAtMs, sweptAtMs, keptItems, ...(!isUser(user) && { user }) });
 
 /** An older release reads `wallMs` as the time of the erasure, so its sweep finds nothing that is old enough to remove. */
 export const openValue = ({ user, erasedAtMs, bases = [], isPartial }: Omit<OpenErasure, 'id'>): Uint8Array =>
@@ -74,11 +96,14 @@ export const openValue = ({ user, erasedAtMs, bases = [], isPartial }: Omit<Open
     bases: bases.map(({ table, row, within }) => [table, row, ...within.map((seen) => Buffer.from(seen).toString('base64'))]),
   });
 
-export const recordIn = ({ item, value }: Item): Erasure => ({ user: item, erasedAtMs: decode(value).erasedAtMs });
+export function recordIn(record: Item): Erasure {
+  const { user, erasedAtMs } = sweptIn(record);
+  return { user, erasedAtMs };
+}
 
 export function sweptIn({ item, value }: Item): SweptErasure {
-  const { erasedAtMs, sweptAtMs, keptItems } = decode(value);
-  return { user: item, erasedAtMs, sweptAtMs, keptItems };
+  const { user, erasedAtMs, sweptAtMs, keptItems } = decode(value);
+  return { user: user ?? item, erasedAtMs, sweptAtMs, keptItems };
 }
 
 export function openErasureIn({ item: id, value, writtenAtMs }: Item): OpenErasure {

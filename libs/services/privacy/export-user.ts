@@ -1,14 +1,16 @@
 /**
- * Exports everything that the store holds about a user, as one JSON document. Values are exported as they are stored, without the
+ * Exports everything that the store holds about a subject, as one JSON document. Values are exported as they are stored, without the
  * schema of their list, so the export also has fields and lists that no gateway declares any longer.
  */
 import { lastValueFrom } from 'rxjs';
-import { BUILT_IN_LIST_TABLES, declaredListOf, type Item, type RowKey } from '@app/contracts';
+import { BUILT_IN_LIST_TABLES, type Item, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { erasedAt } from './erasure-records.js';
 import { rowsOfUser } from './list-registry.js';
 import { type NextContext, readStableRow } from './read-row.js';
+import { subjectView } from './saved-files.js';
+import { coveringSubjects, partsOfRow } from './subjects.js';
 
 export interface ExportPorts {
   readonly store: Pick<ListStore, 'list' | 'get'>;
@@ -44,20 +46,27 @@ export async function* exportUser(ports: ExportPorts, user: string): AsyncGenera
   const read = (key: RowKey): Promise<Item[]> => lastValueFrom(readStableRow(store, key, context, level));
   const erasedAtMs = await lastValueFrom(erasedAt(store, user, context, { level }));
   const keys = await lastValueFrom(rowsOfUser(store, user, context));
-  const head = { userId: user, exportedAt: isoOf(clock.wallMs()), erasedAt: erasedAtMs === null ? null : isoOf(erasedAtMs) };
+  const head = {
+    ...subjectView(coveringSubjects(user)[0]!),
+    exportedAt: isoOf(clock.wallMs()),
+    erasedAt: erasedAtMs === null ? null : isoOf(erasedAtMs),
+  };
   yield `${JSON.stringify(head).slice(0, -1)},`;
   for (const table of BUILT_IN_LIST_TABLES) {
+    const key = keys.find((one) => one.table === table);
+    if (key === undefined) continue;
     const entryOf = ({ item, value, writtenAtMs }: Item): Fields => {
       const stored = storedValue(value);
       const fields = typeof stored === 'object' && !Array.isArray(stored) ? { ...stored } : { value: stored };
       return { filmId: item, ...ENTRIES[table](fields, isoOf(writtenAtMs)) };
     };
-    yield `"${table}":${JSON.stringify((await read({ table, row: user })).map(entryOf))},`;
+    yield `"${table}":${JSON.stringify((await read(key)).map(entryOf))},`;
   }
   yield '"lists":{';
+  const declared = keys.filter(({ table }) => !(table in ENTRIES));
   let separator = '';
   // A name that was declared first as a set and later as a map has a row in each table.
-  for (const [name, rows] of Map.groupBy(keys.filter(declaredListOf), (key) => declaredListOf(key)!.list)) {
+  for (const [name, rows] of Map.groupBy(declared, (key) => partsOfRow(key)!.list.name)) {
     const items = (await Promise.all(rows.map(read))).flat();
     const entries = items.map(({ item, value, writtenAtMs }) => ({
       itemId: item,

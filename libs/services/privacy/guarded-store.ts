@@ -8,7 +8,7 @@
  *   whose sweep would remove it as old data.
  */
 import { catchError, concatMap, defer, map, type Observable, of, throwError, toArray } from 'rxjs';
-import { type CallContext, type NewItem, ownerOfRow, type RowKey, TriptychError } from '@app/contracts';
+import { type CallContext, type NewItem, type RowKey, TriptychError } from '@app/contracts';
 import {
   type ListStore,
   type ListStoreRequest,
@@ -29,6 +29,7 @@ import { RecentErasures } from './recent-erasures.js';
 import { addItem, completeBatch } from './repeated-adds.js';
 import { clearErased } from './sweep.js';
 import type { UserStores } from './user-stores.js';
+import { subjectOfRow } from './subjects.js';
 
 /** The state of a pending batch is prefixed with the time of the first attempt. */
 const TIME_BYTES = 6;
@@ -47,7 +48,7 @@ export function guardedStore(
   const recent = sharesErasureReads ? new RecentErasures(store, clock) : null;
 
   const closeErasures = (key: RowKey, context: CallContext): Observable<unknown> => {
-    const user = ownerOfRow(key);
+    const user = subjectOfRow(key);
     if (user === null) return of(null);
     const mayBeOpen$ = recent?.has(user, context) ?? of(true);
     return mayBeOpen$.pipe(concatMap((mayBeOpen) => (mayBeOpen ? closeErasuresOf(stores, user, key, context) : of(null))));
@@ -130,7 +131,7 @@ function closeErasuresOf(stores: UserStores, user: string, key: RowKey, context:
         : sweepErasure(stores, erasure, next).pipe(
             concatMap(() => closeErasure(stores.store, erasure, next)),
             catchError((cause: Error) => {
-              const message = `${user} was erased recently, and all replicas must confirm the erasure before an import: ${cause.message}`;
+              const message = `${erasure.user} was erased recently, and all replicas must confirm the erasure before an import: ${cause.message}`;
               throw new TriptychError('STORE_QUORUM_UNAVAILABLE', message, {}, { cause });
             }),
           ),
@@ -141,7 +142,7 @@ function closeErasuresOf(stores: UserStores, user: string, key: RowKey, context:
 
 /** The two times may come from different clocks, so a write that began shortly after the erasure is rejected too. */
 function rejectIfErased(store: ListStore, request: ListStoreRequest, beganMs: number, context: CallContext): Observable<unknown> {
-  const user = ownerOfRow(request);
+  const user = subjectOfRow(request);
   if (user === null) return of(null);
   // A write that does not need a quorum must not fail because no quorum is available.
   const needsQuorum = request.fallback === undefined && request.level !== 'ONE' && request.level !== 'ANY';

@@ -1,10 +1,33 @@
-/** Export and erasure of a user's data, over any ListStore. See docs/internals/erasure.md. */
+/** Export and erasure of the data of users and groups, and the names of the stored lists, over any ListStore. See docs/internals/erasure.md. */
 export { eraseUser, eraseUsers, type ErasingSession } from './erase-user.js';
 export { backupRowsOfUser, ErasedInBackup, erasuresIn } from './erased-in-backup.js';
 export { erasedAt, type ListedErasure, listErasures, listSweeps } from './erasure-records.js';
 export { type Erasure, isErasureRow, isOpenErasureRow, type SweptErasure } from './erasure-rows.js';
 export { exportUser, storedValue } from './export-user.js';
 export { guardedStore, type GuardOptions } from './guarded-store.js';
+export {
+  BUILT_IN_LISTS,
+  declarationsIn,
+  findList,
+  fullNameOf,
+  isRowOfList,
+  knownLists,
+  listsNamed,
+  type NamedList,
+  publishList,
+  requireOwnerOf,
+} from './list-directory.js';
 export { registryOf, rowsOfUser } from './list-registry.js';
-export { erasureView, parseErasures, parseUserIds } from './saved-files.js';
+export { registerStoredLists, scanRows } from './list-scan.js';
+export { erasureView, parseErasures, parseUserIds, savedErasure, subjectView } from './saved-files.js';
+export {
+  coveringSubjects,
+  declaredRow,
+  isRowOfSubject,
+  partsOfRow,
+  type Owner,
+  partsOfSubject,
+  subjectOf,
+  subjectOfRow,
+} from './subjects.js';
 export { sweepContinuously } from './sweep.js';

@@ -2,12 +2,22 @@
  * The names of all declared lists that the cluster has ever stored. Rows are partitioned by a hash, so a user's declared lists
  * cannot be found by a scan, and a process knows only the lists that it declares itself. A list is therefore registered before its
  * first write, and never unregistered. The registry is one row of the shared table, with an item `TABLE.LIST` for each list.
+ * Shared lists have a second row, because earlier releases would take them for lists of users.
  */
 import { defer, map, type Observable, of, tap } from 'rxjs';
-import { BUILT_IN_LIST_TABLES, declaredListOf, LIST_REGISTRY, listRowPrefix, type RowKey } from '@app/contracts';
+import {
+  BUILT_IN_LIST_TABLES,
+  declaredListOf,
+  LIST_REGISTRY,
+  type RowKey,
+  SHARED_LIST_REGISTRY,
+  sharedListOf,
+} from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import type { NextContext, RowReader } from './read-row.js';
+import { declaredRow, isRowOfSubject, partsOfSubject, type StoredList } from './subjects.js';
 
+const registryRow = (isShared: boolean): RowKey => (isShared ? SHARED_LIST_REGISTRY : LIST_REGISTRY);
 const REGISTER = { kind: 'add', value: new Uint8Array(0) } as const;
 
 const registries = new WeakMap<object, ListRegistry>();
@@ -33,31 +43,42 @@ class ListRegistry {
   register(key: RowKey, context: NextContext): Observable<unknown> {
     return defer(() => {
       if (!this.lacks(key)) return of(null);
-      const item = nameOf(key)!;
+      const name = nameOf(key)!;
       return this.store
-        .write({ ...LIST_REGISTRY, item, operation: REGISTER, level: 'QUORUM' }, context())
-        .pipe(tap(() => this.#registered.add(item)));
+        .write(
+          { ...registryRow(name.includes('@')), item: name.replace('@', ''), operation: REGISTER, level: 'QUORUM' },
+          context(),
+        )
+        .pipe(tap(() => this.#registered.add(name)));
     });
   }
 }
 
 function nameOf(key: RowKey): string | null {
   const declared = declaredListOf(key);
-  return declared && `${key.table}.${declared.list}`;
+  if (declared !== null) return `${key.table}.${declared.list}`;
+  const shared = sharedListOf(key);
+  return shared && `${key.table}.@${shared.list}`;
 }
 
-/** Emits the keys of all rows that may hold data of the user: the built-in lists, and then the declared lists by name. */
-export function rowsOfUser(store: RowReader, user: string, context: NextContext): Observable<RowKey[]> {
-  return readList(store, LIST_REGISTRY, context).pipe(
-    map((items) =>
-      items.map(({ item }) => {
-        const dot = item.indexOf('.');
-        return { table: item.slice(0, dot), row: listRowPrefix(user) + item.slice(dot + 1) };
-      }),
-    ),
+/** Parses `TABLE.LIST`. */
+function listIn(item: string, isShared: boolean): StoredList {
+  const dot = item.indexOf('.');
+  return { table: item.slice(0, dot), name: item.slice(dot + 1), isShared };
+}
+
+export const registeredLists = (store: RowReader, isShared: boolean, context: NextContext): Observable<StoredList[]> =>
+  readList(store, registryRow(isShared), context).pipe(map((items) => items.map(({ item }) => listIn(item, isShared))));
+
+/** Emits the keys of all rows that may hold data of the subject: the built-in lists, and then the declared lists by name. */
+export function rowsOfUser(store: RowReader, subject: string, context: NextContext): Observable<RowKey[]> {
+  const { id, isGroup } = partsOfSubject(subject);
+  return registeredLists(store, isGroup, context).pipe(
+    map((lists) => lists.map((list) => declaredRow(list, id))),
     map((declared) => [
-      ...BUILT_IN_LIST_TABLES.map((table) => ({ table, row: user })),
+      ...BUILT_IN_LIST_TABLES.map((table) => ({ table, row: id })),
       ...declared.sort((a, b) => Number(a.row > b.row) - Number(a.row < b.row)),
     ]),
+    map((keys) => keys.filter((key) => isRowOfSubject(key, subject))),
   );
 }

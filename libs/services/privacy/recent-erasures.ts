@@ -6,9 +6,10 @@
 import type { CallContext } from '@app/contracts';
 import { readList } from '@app/list-store';
 import type { Clock } from '@app/time';
-import { defer, map, type Observable, shareReplay, tap } from 'rxjs';
+import { defer, forkJoin, map, type Observable, shareReplay, tap } from 'rxjs';
 import { openErasureIn, openRowOf } from './erasure-rows.js';
 import type { RowReader } from './read-row.js';
+import { coveringSubjects } from './subjects.js';
 
 /** Writes reuse the result of a read for this long, measured from the start of the read. */
 export const READ_SHARED_FOR_MS = 1_000;
@@ -27,8 +28,12 @@ export class RecentErasures {
     private readonly clock: Pick<Clock, 'monotonicMs'>,
   ) {}
 
-  /** Emits whether a recent read found an open erasure of the user. Fails like `ListStore.list`. */
-  has(user: string, context: CallContext): Observable<boolean> {
+  /** Emits whether a recent read found an open erasure that covers the subject. Fails like `ListStore.list`. */
+  has(subject: string, context: CallContext): Observable<boolean> {
+    return forkJoin(coveringSubjects(subject).map((one) => this.#has(one, context))).pipe(map((found) => found.includes(true)));
+  }
+
+  #has(user: string, context: CallContext): Observable<boolean> {
     return defer(() => {
       const key = openRowOf(user);
       const nowMs = this.clock.monotonicMs();

@@ -5,12 +5,13 @@
  * This is best-effort, because a failed erasure, like a failed clear, may take effect at any later time.
  */
 import { catchError, concatMap, from, map, type Observable, of, throwError, toArray } from 'rxjs';
-import { type CallContext, type Item, ownerOfRow, type RowKey, TriptychError } from '@app/contracts';
+import { type CallContext, type Item, type RowKey, TriptychError } from '@app/contracts';
 import type { WriteAllReply, WriteAllRequest, WriteReply, WriteRequest } from '@app/list-store';
 import { removeErased } from './dated-sweep.js';
 import { erasedAt, openErasures } from './erasure-records.js';
 import { clearErased } from './sweep.js';
 import { enginesOf, type UserStores } from './user-stores.js';
+import { subjectOfRow } from './subjects.js';
 
 /** A reply does not say whether its item is new, so a recent item counts as new. The margin keeps skew from slowing every add. */
 const NEW_FOR_MS = 1_000;
@@ -59,7 +60,7 @@ export function completeBatch(
  * leave the other items alone, because another region may have imported them since, and only the sweep checks every region.
  */
 function sweepIfErased(stores: UserStores, key: RowKey, items: readonly Item[], context: CallContext): Observable<Item[]> {
-  const user = ownerOfRow(key);
+  const user = subjectOfRow(key);
   if (user === null) return of([]);
   const next = (): CallContext => context;
   const remove = (old: readonly Item[]) =>
