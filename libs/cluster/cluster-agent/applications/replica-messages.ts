@@ -57,7 +57,8 @@ export interface ReportReply {
 /** Asks a built-in gateway to export or erase a user. */
 export const UserDataRequest = z.object({
   action: z.enum(['export', 'erase']),
-  user: Name,
+  /** A user's id, or `@` and a group's id. */
+  user: z.string().refine((subject) => Name.safeParse(subject.replace(/^@/, '')).success, 'must name a user or a group'),
   level: z.enum(['QUORUM', 'ALL']).default('QUORUM'),
   /** What the erasing session has seen of each row, in base64. */
   session: z.array(z.object({ table: z.string(), row: z.string(), seen: z.string() })).default([]),

@@ -32,8 +32,10 @@ export const forKnownCallers = (policy: SharedListPolicy): SharedListPolicy => (
 export const SERVES_SHARED_LIST = Symbol.for('triptych.serves-shared-list');
 
 export class SharedLists {
-  /** The policy of each list, by the list's name. A list without a policy is closed to all devices. */
+  /** The policy of each list, by its stored name. A list without a policy is closed to all devices. */
   readonly policies = new Map<string, SharedListPolicy>();
+  /** The class of each of those policies. */
+  readonly policyClasses = new Map<string, unknown>();
 
   constructor(private readonly environment: Pick<ClientEnvironment, 'clock' | 'settings'>) {}
 

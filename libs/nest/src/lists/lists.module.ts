@@ -41,11 +41,14 @@ class ListPolicyModule {}
 
 function policyModule({ service, policy, imports }: Feature): DynamicModule[] {
   if (policy === undefined) return [];
-  const { name } = service.declaration;
+  const name = service.declaration.list.storedAs ?? service.declaration.name;
   const registration: Provider = {
     provide: Symbol(`the policy of ${name}`),
     inject: [ProtectedServices, policy, AccessControl],
     useFactory({ sharedLists }: ProtectedServices, instance: SharedListPolicy, access: AccessControl) {
+      const earlier = sharedLists.policyClasses.get(name) ?? policy;
+      assert(earlier === policy, `the lists that are stored as ${name} must have the same policy`);
+      sharedLists.policyClasses.set(name, policy);
       sharedLists.policies.set(name, isOpen(access) ? { mayAccess: () => true } : forKnownCallers(instance));
     },
   };

@@ -4,15 +4,15 @@
  * arrives. During a migration, both stores need the tables, because dual writes and the cutover use both.
  *
  * It then registers the lists for export and erasure. A list's first write would do that too, but would then need a quorum of the
- * shared table, whatever its own consistency level.
+ * shared table, whatever its own consistency level. It also publishes the declarations, for commands such as `import`.
  */
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
-import { concatMap, defer, EMPTY, retry, Subscription } from 'rxjs';
+import { concatMap, defer, EMPTY, map, retry, Subscription } from 'rxjs';
 import { pause } from '@app/circuit';
 import { DECLARED_LIST_TABLES, serviceContext, type TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { registryOf } from '@app/privacy';
-import { type ListDeclaration, listRow } from '@app/services';
+import { publishList, registryOf } from '@app/privacy';
+import { describeList, type ListDeclaration, listRow } from '@app/services';
 import type { Clock } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
@@ -66,12 +66,19 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
       log.warn({ reason: message }, 'cannot use a declared list: create a credential that names it');
       return EMPTY;
     };
+    const unlessReadOnly = ({ code }: TriptychError) => (code === 'ACCESS_DENIED' ? EMPTY : pause(clock, RETRY_MS));
     const context = () => serviceContext('lists', clock.monotonicMs() + TIMEOUT_MS);
     const registry = registryOf(this.connection.store);
     const activated$ = defer(() => store.list({ ...UNUSED_ROW, limit: 1, level: 'ONE' }, context())).pipe(
       retry({ delay }),
       concatMap(() => this.#lists),
-      concatMap((list) => registry.register(listRow(list, UNUSED_ROW.row), context).pipe(retry({ delay: unlessDenied }))),
+      concatMap((list) =>
+        registry.register(listRow(list, UNUSED_ROW.row), context).pipe(
+          retry({ delay: unlessDenied }),
+          map(() => list),
+        ),
+      ),
+      concatMap((list) => publishList(this.connection.store, describeList(list), context).pipe(retry({ delay: unlessReadOnly }))),
     );
     this.#reading.add(activated$.subscribe());
   }

@@ -1,7 +1,8 @@
-import { lastValueFrom, of, throwError } from 'rxjs';
+import { concatMap, lastValueFrom, of, throwError, toArray } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { serviceContext, TriptychError } from '@app/contracts';
+import { findList, knownLists } from '@app/privacy';
 import { defineList } from '@app/services';
 import { ListsModule } from '../lists/lists.module.js';
 import { StoreConnection } from '../store/store-connection.js';
@@ -106,6 +107,65 @@ it("includes an application's own data, and does not acknowledge an erasure that
   expect((await ask('POST', `${ANN}/erase`)).status).toBe(500);
   expect((await ask('POST', `${ANN}/erase`)).status).toBe(200);
   expect((await ask('GET', `${ANN}/export`)).body.external).toEqual({ newsletter: null });
+});
+
+class Smiths {
+  mayAccess = (_who: unknown, _action: unknown, group: string): boolean => group === 'smith';
+}
+const SHELF = { service: defineList('shelf', { kind: 'set', shared: true }), policy: Smiths };
+const BOOKS = { service: defineList('books', { kind: 'set', shared: true, storedAs: 'shelf' }), policy: Smiths };
+
+it("runs sources first, so that one can find the user's groups in a list and erase them", async () => {
+  const { app, ask } = await open({ imports: [ListsModule.forFeature(defineList('homes', { kind: 'set' }), SHELF)] });
+  for (const path of ['ann/homes/smith', 'smith/shelf/emma', 'smith/homes/own']) await ask('PUT', `/v1/users/${path}`);
+  const users = app.get(UserData);
+  const exported = async () =>
+    JSON.parse(
+      (
+        await lastValueFrom(
+          users.exportGroup('smith').pipe(
+            concatMap((pieces) => pieces),
+            toArray(),
+          ),
+        )
+      ).join(''),
+    );
+  users.register('homes', {
+    export: () => of(null),
+    async erase(user) {
+      for (const { itemId } of (await ask('GET', `/v1/users/${user}/homes`)).body.items)
+        await lastValueFrom(users.eraseGroup(itemId));
+    },
+  });
+  await expect(lastValueFrom(users.erase('@smith', CALL))).rejects.toThrow('not a valid user id');
+  await expect(lastValueFrom(users.eraseGroup('smith/shelf'))).rejects.toThrow('not a valid group id');
+  expect(await exported()).toMatchObject({ groupId: 'smith', erasedAt: null, lists: { shelf: [{ itemId: 'emma' }] } });
+  expect((await ask('POST', `${ANN}/erase`)).status).toBe(200);
+  expect(await exported()).toMatchObject({ erasedAt: expect.any(String), lists: { shelf: [] } });
+  expect((await ask('GET', '/v1/users/smith/export')).body).toMatchObject({ erasedAt: null, lists: { homes: [{}] } });
+});
+
+it('a renamed list keeps its items, is erased, and is known to commands by its new name', async () => {
+  const before = await open({ imports: [ListsModule.forFeature(NOTES, SHELF, BOOKS)] });
+  await before.ask('PUT', `${ANN}/notes/alien`, { body: { value: { text: 'again' } } });
+  await before.ask('PUT', '/v1/users/smith/shelf/emma');
+  const remarks = defineList('remarks', { kind: 'map', value: z.object({ text: z.string() }), storedAs: 'notes' });
+  const { ask, store } = await open({
+    store: before.store,
+    clock: before.clock,
+    imports: [ListsModule.forFeature(remarks, BOOKS)],
+  });
+  expect((await ask('GET', '/v1/users/smith/books')).body.items).toMatchObject([{ itemId: 'emma' }]);
+  expect((await ask('GET', `${ANN}/remarks/alien`)).body.value).toEqual({ text: 'again' });
+  expect(findList(await lastValueFrom(knownLists(store, () => CALL)), 'remarks')).toMatchObject({
+    name: 'notes',
+    schema: { required: ['text'] },
+  });
+  await ask('POST', `${ANN}/erase`);
+  expect((await ask('GET', `${ANN}/remarks`)).body.items).toEqual([]);
+  await expect(open({ imports: [ListsModule.forFeature(SHELF, { ...BOOKS, policy: class extends Smiths {} })] })).rejects.toThrow(
+    'same policy',
+  );
 });
 
 it("makes the erasure part of the device's session", async () => {

@@ -1,8 +1,16 @@
 import { Inject, Injectable, Optional } from '@nestjs/common';
 import { concatMap, defer, from, last, map, mergeMap, type Observable, type ObservableInput, toArray } from 'rxjs';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
-import { type AccessPolicy, assert, BUILT_IN_LIST_TABLES, type CallContext } from '@app/contracts';
-import { type Erasure, eraseUser, type ErasingSession, exportUser, rowsOfUser } from '@app/privacy';
+import {
+  type AccessPolicy,
+  assert,
+  BUILT_IN_LIST_TABLES,
+  type CallContext,
+  ID_PATTERN,
+  serviceContext,
+  TriptychError,
+} from '@app/contracts';
+import { type Erasure, eraseUser, type ErasingSession, exportUser, rowsOfUser, subjectOf } from '@app/privacy';
 import type { ScopedContext } from '@app/services';
 import type { Clock, Random } from '@app/time';
 import { requireAccess } from '../access/policy.js';
@@ -14,7 +22,7 @@ import { delegatedErasure, delegatedExport } from './delegated-user-data.js';
 export interface UserDataSource {
   /** Produces any JSON value. If it fails, the export fails. */
   export(user: string, context: CallContext): ObservableInput<unknown>;
-  /** Must be idempotent. If it fails, the erase request fails, and the caller has to repeat it. */
+  /** Runs before the lists are erased, and must be idempotent. If it fails, the caller has to repeat the erase request. */
   erase(user: string, context: CallContext): ObservableInput<unknown>;
 }
 
@@ -27,7 +35,12 @@ const sessionOf = ({ scope }: ScopedContext): ErasingSession | undefined =>
     record: (key, reply) => scope.recordReply('write', key, reply),
   };
 
-/** Exports and erases users. Import `PrivacyModule` to inject it. */
+function groupSubject(id: string): string {
+  if (typeof id === 'string' && ID_PATTERN.test(id)) return subjectOf({ id, isGroup: true });
+  throw new TriptychError('REQUEST_INVALID', `${JSON.stringify(id)} is not a valid group id`);
+}
+
+/** Exports and erases users and groups. Import `PrivacyModule` to inject it. */
 @Injectable()
 export class UserData {
   readonly #sources = new Map<string, UserDataSource>();
@@ -51,30 +64,50 @@ export class UserData {
 
   /** Emits the pieces of the user's export, which are read as they are consumed. Fails with ACCESS_DENIED, or as a source does. */
   export(user: string, context: CallContext, level: 'QUORUM' | 'ALL' = 'QUORUM'): Observable<AsyncGenerator<string>> {
-    const { connection, clock } = this;
     return defer(() => {
       this.#requireAccess('read', user, context);
       return this.#fromSources((source) => source.export(user, context));
-    }).pipe(
-      map((external) =>
-        this.#replica
-          ? delegatedExport(this.#replica, user, level, external)
-          : exportUser({ store: connection.store, clock, context: this.#calls(context), level, external }, user),
-      ),
-    );
+    }).pipe(map((external) => this.#export(user, context, level, external)));
   }
 
   /** Emits once the store and all sources have erased the user. Fails with ACCESS_DENIED, or as the store or a source does. */
   erase(user: string, context: CallContext): Observable<Erasure> {
-    const { connection, clock, random } = this;
-    const { store, migration } = connection;
     return defer(() => {
       this.#requireAccess('write', user, context);
-      const [calls, session] = [this.#calls(context), sessionOf(context)];
-      return this.#replica
-        ? delegatedErasure(this.#replica, user, rowsOfUser(store, user, calls), session)
-        : eraseUser({ store, migration, clock, random }, user, calls, session);
-    }).pipe(concatMap((erasure) => this.#fromSources((source) => source.erase(user, context)).pipe(map(() => erasure))));
+      return this.#fromSources((source) => source.erase(user, context));
+    }).pipe(concatMap(() => this.#erase(user, context)));
+  }
+
+  /** Like `export`, for the shared lists of a group. Consults no policy and no source. Fails with REQUEST_INVALID for a bad id. */
+  exportGroup(group: string): Observable<AsyncGenerator<string>> {
+    return defer(() => [this.#export(groupSubject(group), serviceContext('groups', Infinity), 'QUORUM', {})]);
+  }
+
+  /** Permanently erases the shared lists of a group. Consults no policy and no source. Fails with REQUEST_INVALID, or as the store does. */
+  eraseGroup(group: string): Observable<Pick<Erasure, 'erasedAtMs'>> {
+    return defer(() => this.#erase(groupSubject(group), serviceContext('groups', Infinity, 'write'))).pipe(
+      map(({ erasedAtMs }) => ({ erasedAtMs })),
+    );
+  }
+
+  #export(
+    subject: string,
+    context: CallContext,
+    level: 'QUORUM' | 'ALL',
+    external: Record<string, unknown>,
+  ): AsyncGenerator<string> {
+    const { connection, clock } = this;
+    if (this.#replica) return delegatedExport(this.#replica, subject, level, external);
+    return exportUser({ store: connection.store, clock, context: this.#calls(context), level, external }, subject);
+  }
+
+  #erase(subject: string, context: CallContext): Observable<Erasure> {
+    const { connection, clock, random } = this;
+    const { store, migration } = connection;
+    const [calls, session] = [this.#calls(context), sessionOf(context)];
+    return this.#replica
+      ? delegatedErasure(this.#replica, subject, rowsOfUser(store, subject, calls), session)
+      : eraseUser({ store, migration, clock, random }, subject, calls, session);
   }
 
   /** The constructor leaves the agent untyped, to keep it out of the package's declarations. */
@@ -83,6 +116,8 @@ export class UserData {
   }
 
   #requireAccess(action: 'read' | 'write', user: string, context: CallContext): void {
+    // Such an id would name a group or a single list.
+    if (/[@/]/.test(user)) throw new TriptychError('REQUEST_INVALID', `${JSON.stringify(user)} is not a valid user id`);
     for (const table of BUILT_IN_LIST_TABLES) requireAccess(this.policy, action, { table, row: user }, context);
   }
 

@@ -17,6 +17,8 @@ import type { MapService, SetService, UpdatableMapService } from './list-service
 export interface ListOptions {
   /** Whether the list belongs to a group instead of a user. It then needs a policy in `ListsModule.forFeature`. Default: false. */
   readonly shared?: boolean;
+  /** The name under which the items are stored. To rename a list, set this to its first name. Default: the list's name. */
+  readonly storedAs?: string;
   readonly kind: 'set' | 'map';
   readonly value?: z.ZodType;
   /**
@@ -39,23 +41,23 @@ const Lookup = z.looseObject({
 });
 
 /**
- * Declares a list that every user or group has. The name, the kind and `shared` identify the stored data, so changing any of them
- * starts an empty list.
+ * Declares a list that every user or group has. `storedAs` or the name, the kind and `shared` identify the stored data, so changing
+ * any of them starts an empty list.
  * @param name 1 to 40 characters of a-z, 0-9 and -, starting with a letter
  * @throws InvariantViolation if the name is malformed or built in, if a map has no value schema, or if the schema's output is not
  *   JSON
  */
 export function defineList(
   name: string,
-  options: Pick<ListOptions, 'shared'> & { readonly kind: 'set' },
+  options: Pick<ListOptions, 'shared' | 'storedAs'> & { readonly kind: 'set' },
 ): ListDeclaration<SetService<null, undefined>>;
 export function defineList<Value, Input>(
   name: string,
-  options: Pick<ListOptions, 'shared'> & { readonly kind: 'set'; readonly value: z.ZodType<Value, Input> },
+  options: Pick<ListOptions, 'shared' | 'storedAs'> & { readonly kind: 'set'; readonly value: z.ZodType<Value, Input> },
 ): ListDeclaration<SetService<Value, Input>>;
 export function defineList<Value, Input>(
   name: string,
-  options: Pick<ListOptions, 'shared'> & {
+  options: Pick<ListOptions, 'shared' | 'storedAs'> & {
     readonly kind: 'map';
     readonly value: z.ZodType<Value, Input>;
     readonly updatable: true;
@@ -63,7 +65,7 @@ export function defineList<Value, Input>(
 ): ListDeclaration<UpdatableMapService<Value, Input>>;
 export function defineList<Value, Input>(
   name: string,
-  options: Pick<ListOptions, 'shared'> & { readonly kind: 'map'; readonly value: z.ZodType<Value, Input> },
+  options: Pick<ListOptions, 'shared' | 'storedAs'> & { readonly kind: 'map'; readonly value: z.ZodType<Value, Input> },
 ): ListDeclaration<MapService<Value, Input>>;
 export function defineList(name: string, list: ListOptions): ListDeclaration {
   const { kind, value, updatable = false } = list;
@@ -73,6 +75,11 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
   assert(
     kind === 'set' || (kind === 'map' && value !== undefined),
     `the list ${name} must be a set, or a map with a value schema`,
+  );
+  const { storedAs = name } = list;
+  assert(
+    LIST_NAME_PATTERN.test(storedAs) && !TAKEN.includes(storedAs),
+    `storedAs of ${name} must be a valid name for a declared list`,
   );
   if (value !== undefined) requireJsonOutput(name, value);
   assert(!updatable || kind === 'map', `the list ${name} is updatable, so it must be a map`);
@@ -101,7 +108,7 @@ function requireJsonOutput(name: string, value: z.ZodType): void {
 
 export const listRow = ({ name, list }: Pick<ListDeclaration, 'name' | 'list'>, user: string): RowKey => ({
   table: DECLARED_LIST_TABLES[list.kind],
-  row: list.shared === true ? sharedRowName(user, name) : listRowPrefix(user) + name,
+  row: list.shared === true ? sharedRowName(user, list.storedAs ?? name) : listRowPrefix(user) + (list.storedAs ?? name),
 });
 
 /** Tests by shape, because an endpoint file has its own copy of this library. */

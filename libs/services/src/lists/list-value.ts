@@ -16,7 +16,7 @@ export function encodeValue(declaration: ListDeclaration, input: unknown): Uint8
     const message = `the value for ${name} has ${size} bytes as JSON, but the limit is ${LIST_VALUE_MAX_BYTES}`;
     throw new TriptychError('STORE_VALUE_TOO_LARGE', message, { max: LIST_VALUE_MAX_BYTES });
   }
-  const bytes = Buffer.from(String.fromCharCode(VERSION) + json);
+  const bytes = storedJson(json);
   if (jsonOf(decodeValue(declaration, bytes)) === json) return bytes;
   throw new TriptychError('INTERNAL', `the value schema of ${name} must accept its own output as JSON, unchanged`);
 }
@@ -36,5 +36,8 @@ export function decodeValue({ list }: ListDeclaration, bytes: Uint8Array, onUnre
   onUnreadable?.();
   return null;
 }
+
+/** Encodes JSON without checking it. */
+export const storedJson = (json: string): Uint8Array => Buffer.from(String.fromCharCode(VERSION) + json);
 
 const jsonOf = (value: unknown): string => JSON.stringify(value ?? null);

@@ -7,6 +7,7 @@ import {
   type CommitRequest,
   DECLARED_LIST_TABLES,
   isBuiltInList,
+  LIST_DECLARATIONS,
   LIST_REGISTRY,
   listOfRow,
   type ListRights,
@@ -14,6 +15,7 @@ import {
   type PrepareRequest,
   requireList,
   type RowKey,
+  SHARED_LIST_REGISTRY,
   SHARED_TABLE,
   TriptychError,
 } from '@app/contracts';
@@ -26,7 +28,7 @@ const COMMON_ROWS: ReadonlyMap<string, RegExp> = new Map([
   // The settings, the catalog, the probe for partitions, and what a writer needs to respect erasures.
   [
     SHARED_TABLE,
-    /^(?:settings|films(?:\.\d+)?|film-stamps|top-rated|loaded|genre\..+|probe-.+|declared-lists|open-erasures\.\d+)$/,
+    /^(?:settings|films(?:\.\d+)?|film-stamps|top-rated|loaded|genre\..+|probe-.+|declared-lists|shared-lists|open-erasures\.\d+)$/,
   ],
   // Empty rows that are read at startup. A user's id has no colon.
   ['favorites', /^(?:warm-up|first-read):/],
@@ -73,7 +75,8 @@ export function checkRights(pattern: string, payload: unknown, rights: ListRight
   }
 }
 
-export const isListRegistry = ({ table, row }: RowKey): boolean => table === LIST_REGISTRY.table && row === LIST_REGISTRY.row;
+export const isListRegistry = ({ table, row }: RowKey): boolean =>
+  [LIST_REGISTRY, SHARED_LIST_REGISTRY, LIST_DECLARATIONS].some((key) => table === key.table && row === key.row);
 
 function keyOf(request: unknown): RowKey {
   const { table, row } = Object(request) as RowKey;
@@ -91,12 +94,15 @@ function checkRow(rights: ListRights, action: keyof ListRights, request: unknown
 }
 
 /** See register-list.ts. */
-function checkRegistration(rights: ListRights, { item, operation }: PrepareRequest): void {
+function checkRegistration(rights: ListRights, { row, item, operation }: PrepareRequest): void {
   checkItem(item);
   const table = Object.values(DECLARED_LIST_TABLES).find((name) => item.startsWith(`${name}.`));
-  const list = table && item.slice(table.length + 1);
+  const isDeclaration = row === LIST_DECLARATIONS.row;
+  const list =
+    table && (isDeclaration ? /^[^.]+\.([^.]+)\.(?:user|group)\.[^.]+$/.exec(item)?.[1] : item.slice(table.length + 1));
   if (operation?.kind !== 'add' || !list || isBuiltInList(list)) throw denied('Applications may only register their lists.');
-  requireList(rights, 'read', list);
+  // A schema decides what an import writes, so a reader may not replace it.
+  requireList(rights, isDeclaration ? 'write' : 'read', list);
 }
 
 /** A delta need not come from PREPARE, so the limits that protect the storage are checked again. */

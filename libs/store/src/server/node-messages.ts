@@ -48,7 +48,7 @@ export function handleHotMessages(
     PATTERNS.prepare,
     (payload, context, { rights }) => {
       const request = ofKnownTable(node, PREPARE.decodeRequest(payload));
-      return rights && isListRegistry(request) ? registerList(node, request.item, context) : node.prepare(request, context);
+      return rights && isListRegistry(request) ? registerList(node, request, context) : node.prepare(request, context);
     },
     PREPARE.encodeReply,
   );
