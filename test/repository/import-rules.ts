@@ -147,6 +147,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'list-store',
     'migration',
     'migration-control',
+    'privacy',
     'runtime',
     'services',
     'settings',

@@ -32,8 +32,12 @@ const OTHER_LISTS = [
   'user-maps smith@notes',
   'user-sets ann:favorites',
 ];
-const COMMON = ['settings', 'films.3', 'film-stamps', 'declared-lists', 'open-erasures.1'].map((row) => `catalog ${row}`);
-const INTERNAL = ['gateways', 'gateway-keys', 'swept-erasures.1', 'of-a-later-release'].map((row) => `catalog ${row}`);
+const COMMON = ['settings', 'films.3', 'film-stamps', 'declared-lists', 'shared-lists', 'open-erasures.1'].map(
+  (row) => `catalog ${row}`,
+);
+const INTERNAL = ['gateways', 'gateway-keys', 'list-declarations', 'swept-erasures.1', 'of-a-later-release'].map(
+  (row) => `catalog ${row}`,
+);
 /** The store's rows that each line of the table is about, as `TABLE ROW`. */
 const ROWS: Readonly<Record<string, readonly string[]>> = {
   'Read a list of --read or --write': [...READABLE, ...WRITABLE],
@@ -173,14 +177,24 @@ describe('the threat model', { timeout: 300_000 }, () => {
 
   it('an application registers only its own lists for export and erasure', async () => {
     const operation = { kind: 'add', value: Uint8Array.of() };
-    const register = (item: string): Promise<boolean> =>
-      maySend(callers['Application']!, PATTERNS.prepare, { table: 'catalog', row: 'declared-lists', item, operation });
-    expect(await Promise.all(['user-sets.wishes', 'user-sets.notes', 'catalog.wishes'].map(register))).toEqual([
+    const register = (item: string, row = 'declared-lists'): Promise<boolean> =>
+      maySend(callers['Application']!, PATTERNS.prepare, { table: 'catalog', row, item, operation });
+    expect(await Promise.all(['user-sets.wishes', 'user-sets.notes', 'catalog.wishes'].map((item) => register(item)))).toEqual([
       true,
       false,
       false,
     ]);
     expect(JSON.parse(await hosts.operate('users export ann')).lists).toEqual({ wishes: [] });
+    const publish = (list: string) =>
+      Promise.all([
+        register(`user-sets.${list}`, 'shared-lists'),
+        register(`user-sets.${list}.group.wishes`, 'list-declarations'),
+      ]);
+    expect(await Promise.all(['wishes', 'prices', 'notes'].map(publish))).toEqual([
+      [true, true],
+      [true, false],
+      [false, false],
+    ]);
   });
 
   it('a revocation closes the connections of a process that ignores it', async () => {

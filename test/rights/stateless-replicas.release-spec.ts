@@ -29,6 +29,15 @@ const JOB = `
     console.log(await lastValueFrom(app.get(list).add({ user: 'bob', item: 'emma' })).then(() => 'added', ({ code }) => code));
   await app.close();`;
 
+const ERASE_GROUP = `
+  import { NestFactory } from '@nestjs/core';
+  import { PrivacyModule, TriptychModule, UserData } from '@triptych-queue/triptych/nest';
+  import { lastValueFrom } from 'rxjs';
+
+  const imports = [TriptychModule.forRoot({ connectTimeoutMs: 60000 }), PrivacyModule];
+  const app = await NestFactory.createApplicationContext({ module: class Job {}, imports }, { logger: ['error'] });
+  await lastValueFrom(app.get(UserData).eraseGroup('smith')).finally(() => app.close());`;
+
 interface Replica extends Started {
   readonly port: number;
 }
@@ -159,6 +168,29 @@ describe('stateless replicas of the book shop', { timeout: 900_000 }, () => {
         expect.stringMatching(`${credentialId()} .* 3 replicas, writes cart, members, shelf, wishes`),
       ]);
     }));
+
+  it('publish a shared list, which the data commands import, erase and drop', async () => {
+    const triptych = (command: string) =>
+      installed.run('node_modules/.bin/triptych', ...command.split(' '), '--data', path.join(hosts.directory, 'a'));
+    const shelf = async (group: string) =>
+      (await patientFetch(`http://127.0.0.1:${replicas[1]!.port}/v1/users/${group}/shelf`)).json();
+    installed.write('shelf.csv', 'family_id,book_id,created_at\nsmith,emma,2024-01-05 14:00:00+01\njones,kim,2024-01-06\n');
+    await expect.poll(() => triptych('import shelf.csv --list shelf').catch(String), POLL).toContain('2 lists found');
+    expect(await shelf('smith')).toMatchObject({ items: [{ itemId: 'emma', writtenAt: '2024-01-05T13:00:00.000Z' }] });
+    shop.write('erase.mjs', ERASE_GROUP);
+    const erase = (credential: string) =>
+      hosts.start(
+        { TRIPTYCH_CREDENTIAL: credential, TRIPTYCH_ZONE: 'a' },
+        process.execPath,
+        path.join(shop.project, 'erase.mjs'),
+      );
+    expect(await erase(readFileSync(credentialFile(), 'utf8')).ended).toBe(1);
+    const job = erase(await hosts.operate('invite --application accounts --read wishes --privacy'));
+    expect(await job.ended, job.output()).toBe(0);
+    expect((await triptych('lists owners shelf')).trim()).toBe('jones');
+    await triptych('lists drop shelf --yes');
+    expect(await shelf('jones')).toMatchObject({ items: [] });
+  });
 
   it('stop when it is revoked, and cannot start again', async () => {
     await hosts.operate('invite --application book-shop --revoke all');

@@ -12,6 +12,7 @@ import { audit, operators } from './commands/operators.js';
 import { drill } from './commands/drill.js';
 import { generate } from './commands/new.js';
 import { gateway, node, serve, store } from './commands/processes.js';
+import { lists } from './commands/lists.js';
 import { members } from './commands/members.js';
 import { processCommand } from './commands/process.js';
 import { settings } from './commands/settings.js';
@@ -45,7 +46,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
 
   'Backup and restore': [backup, restore, exportCommand],
 
-  'Import and migration': [catalog, importCommand, migrate],
+  'Import and migration': [catalog, importCommand, lists, migrate],
 
   Privacy: [users],
 

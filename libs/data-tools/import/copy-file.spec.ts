@@ -60,7 +60,7 @@ describe('a copy from a file', () => {
     const { run, sent, films } = await open(users(60));
     expect(await run()).toMatchObject({ lists: 60, copied: 60, items: 180, left: 0 });
     const counts = Object.entries(Object.groupBy(sent, (pattern) => pattern)).map(([pattern, calls]) => [pattern, calls!.length]);
-    expect(Object.fromEntries(counts)).toEqual({ [PATTERNS.list]: 16, [PATTERNS.prepareAll]: 60, [PATTERNS.commitAll]: 60 });
+    expect(Object.fromEntries(counts)).toEqual({ [PATTERNS.list]: 17, [PATTERNS.prepareAll]: 60, [PATTERNS.commitAll]: 60 });
     expect(films('user-59')).toBe('cab');
   });
 

@@ -52,6 +52,17 @@ export async function importLists(from: string, options: SourceOptions, ports: I
   const stopRefreshing = repeat(clock, () => GENRE_REFRESH_MS, refreshGenres);
   try {
     opened.reading.forEach(output.print);
+    if (options.dryRun && 'listsIn' in opened.source) {
+      output.print('the file is valid; nothing was written');
+      return {
+        table: opened.table,
+        isComplete: true,
+        lists: opened.source.lists,
+        failedLists: 0,
+        copiedLists: 0,
+        copiedItems: 0,
+      };
+    }
     return await copyFrom(opened, options.follow ?? false, ports);
   } finally {
     stopRefreshing();

@@ -43,5 +43,7 @@ export function timeOf(option: string, text: string): number {
 export function readTable(text: string): string {
   const names: string[] = FILM_TABLES.map(({ name }) => name);
   if (names.includes(text)) return text;
-  throw new UsageError(`there is no table ${JSON.stringify(text)}: choose one of ${names.join(', ')}`);
+  throw new UsageError(
+    `there is no table ${JSON.stringify(text)}: choose one of ${names.join(', ')}, or name a list with --list`,
+  );
 }

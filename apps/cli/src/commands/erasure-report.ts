@@ -1,9 +1,9 @@
 /** Formats what `triptych users erasures` shows. */
 import type { PurgeStatus } from '@app/cluster-admin';
-import { erasureView, type ListedErasure, type SweptErasure } from '@app/privacy';
+import { type ListedErasure, partsOfSubject, savedErasure, type SweptErasure } from '@app/privacy';
 import { counted, tableOf } from '@app/terminal';
 
-export interface ErasureState extends ReturnType<typeof erasureView> {
+export interface ErasureState extends ReturnType<typeof savedErasure> {
   readonly state: 'sweeping' | 'complete';
   /** See `SweptErasure`. */
   readonly keptItems: number;
@@ -27,20 +27,27 @@ export function erasureReport(
     const purged = purge && !erasure.isOpen && purge.purgedBeforeMs > sweptAtMs;
     const isDue = purged === false && !erasure.isOpen && purge!.obstacles.length === 0;
     const purgeDueAt = isDue ? new Date(sweptAtMs + purge!.withinMs).toISOString() : null;
-    return { ...erasureView(erasure), state: erasure.isOpen ? 'sweeping' : 'complete', keptItems, purged, purgeDueAt };
+    return { ...savedErasure(erasure), state: erasure.isOpen ? 'sweeping' : 'complete', keptItems, purged, purgeDueAt };
   });
-  const rows = views.map((view) => [view.userId, view.erasedAt, view.state, diskState(view)]);
-  const kept = views.filter(({ keptItems }) => keptItems > 0);
+  const named = views.map((view, at) => ({ ...view, name: subjectText(erasures[at]!.user) }));
+  const rows = named.map((view) => [view.name, view.erasedAt, view.state, diskState(view)]);
+  const kept = named.filter(({ keptItems }) => keptItems > 0);
   const lines = [
     ...tableOf([['user', 'erased at', 'state', 'on disk'], ...rows]),
     ...(purge?.obstacles ?? []).map((obstacle) => `No purge can be confirmed: ${obstacle}`),
     ...kept.map(
-      ({ userId, keptItems }) =>
-        `${userId} still has ${counted(keptItems, 'item')} that may predate the erasure, because a replica or a region was ` +
+      ({ name, keptItems }) =>
+        `${name} still has ${counted(keptItems, 'item')} that may predate the erasure, because a replica or a region was ` +
         'unreachable, or a migration was running. Erase the user again, unless the id has been reused.',
     ),
   ];
   return { views, lines };
+}
+
+/** For example `ann`, `group smith` or `notes of ann`. */
+export function subjectText(subject: string): string {
+  const { id, isGroup, list } = partsOfSubject(subject);
+  return `${list === undefined ? '' : `${list} of `}${isGroup ? 'group ' : ''}${id}`;
 }
 
 function diskState({ purged, purgeDueAt }: ErasureState): string {

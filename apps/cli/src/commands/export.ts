@@ -1,27 +1,33 @@
 import { Command } from '@commander-js/extra-typings';
 import { exportTable } from '@app/backup';
+import { UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
-import { withClusterOptions } from '../options.js';
+import { readUser, withClusterOptions } from '../options.js';
 import { atOption, fromOption, keyFileOf, keyFileOption, readTable } from './backup-options.js';
 import { erasuresOfOrigin, erasuresOption, savedErasures } from './erasure-sources.js';
+import { groupOption, ownerOf } from './list-options.js';
 
 export const exportCommand = (context: Context) =>
   withClusterOptions(new Command('export'))
-    .summary('print a table of a backup as JSON lines')
+    .summary('print a table or a list of a backup as JSON lines')
     .description(
-      'Prints a table of a backup to standard output, as one JSON object per item. It does not need a running cluster, ' +
+      'Prints a table or a list of a backup to standard output, as one JSON object per item. It does not need a running cluster, ' +
         'but if one is selected, it also leaves out the users who have been erased there.',
     )
-    .argument('<table>', 'the table, such as favorites', readTable)
+    .argument('[table]', 'the table, such as favorites', readTable)
+    .option('--list <name>', 'print this list instead of a whole table')
+    .option('--user <user>', 'print only the items of this user', readUser)
+    .addOption(groupOption('print only the items of this group'))
     .addOption(fromOption())
     .addOption(atOption())
     .addOption(keyFileOption())
     .addOption(erasuresOption())
-    .action((table, { from, at = null, keyFile, erasures, data, context: name }) => {
+    .action((table, { from, at = null, keyFile, erasures, data, context: name, list, ...owner }) => {
+      if (table === undefined && list === undefined) throw new UsageError('specify a table, or pass --list');
       context.failOnOutputError?.('the export is incomplete');
       const source = { backup: from, atMs: at, keyFile: keyFileOf(keyFile, context), erasures: savedErasures(erasures) };
       return exportTable(
-        table,
+        { table, list, owner: ownerOf(owner) },
         { ...source, erasuresOfOrigin: erasuresOfOrigin(context, { data, context: name }) },
         context.output,
       );

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import { Option } from '@commander-js/extra-typings';
+import { BUILT_IN_LIST_TABLES } from '@app/contracts';
 import {
   checkPersonal,
   checkSource,
@@ -10,6 +11,8 @@ import {
   PERSONAL_FIELDS,
   ROUNDINGS,
 } from '@app/import';
+import type { Connection } from '@app/migration-control';
+import { BUILT_IN_LISTS } from '@app/privacy';
 import { UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
 import { pacedCommand, rejectConflicts, runJob } from '../list-job.js';
@@ -24,15 +27,28 @@ import {
   exactIdsOption,
   headerOption,
 } from './file-options.js';
+import { groupOption, listNamed, ownerOf } from './list-options.js';
 
 const PERSONAL_ONLY = PERSONAL_FIELDS.filter((field) => !(FIELDS as readonly string[]).includes(field));
+
+const DECLARED_FIELDS = ['user', 'group', 'item', 'date', 'order', 'value'];
+const NOT_PERSONAL = ['duplicates', 'exactIds', 'between', 'listsPerSecond'] as const;
+
+const flagOf = (option: string): string => `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
+
+/** The fields of a value are checked once the list's schema is known. */
+const readColumn = (text: string, columns?: Partial<Record<string, string>>): Partial<Record<string, string>> =>
+  columnParser([...new Set([...FIELDS, ...PERSONAL_ONLY, ...DECLARED_FIELDS, ...(/^value\.[^=]+/.exec(text) ?? [])])])(
+    text,
+    columns,
+  );
 
 /** The arguments and options, without the action. */
 export function importSyntax() {
   const command = pacedCommand('import')
     .summary('import lists from a file, Redis or Cassandra')
     .description(
-      'Adds favorites, bookmarks or ratings to a running cluster. A file is validated before anything is written. With --user, ' +
+      'Adds items to any list of a running cluster. A file is validated before anything is written. With --user and a built-in list, ' +
         "the file is one person's list from IMDb, Letterboxd, Netflix or Trakt, whose films are looked up in the catalog.",
     )
     .argument('<source>', 'a CSV or JSON file, or a redis://, rediss:// or cassandra:// URL')
@@ -41,10 +57,12 @@ export function importSyntax() {
     .addOption(jsonOption())
     .optionsGroup('Source options:')
     .addOption(choice('--table <table>', 'the table to import into', ['favorites', 'bookmarks', 'ratings']))
+    .addOption(new Option('--list <name>', 'the list to import into, such as a declared list').conflicts('table'))
+    .addOption(groupOption('import only the items of this group, or give it all items if the file names no group'))
     .option(
       '--column <field=name>',
-      `the column or JSON path that holds a field (${FIELDS.join(', ')}; with --user also ${PERSONAL_ONLY.join(', ')}); repeatable`,
-      columnParser([...FIELDS, ...PERSONAL_ONLY]),
+      `the column or JSON path that holds a field (${FIELDS.join(', ')}; with --user also ${PERSONAL_ONLY.join(', ')}; for a declared list ${DECLARED_FIELDS.join(', ')}, value.FIELD); repeatable`,
+      readColumn,
     )
     .addOption(headerOption())
     .addOption(encodingOption())
@@ -62,15 +80,11 @@ export function importSyntax() {
     .addOption(choice('--scores <meaning>', 'treat the scores of Redis sorted sets as positions, not dates', ['order']))
     .option('--skip-other-keys', 'skip Redis keys whose user part is not a valid id')
     .optionsGroup("Options for one person's list:")
-    .addOption(
-      new Option('--user <user>', 'the user whose list receives the films')
-        .argParser(readUser)
-        .conflicts(['duplicates', 'exactIds', 'between', 'listsPerSecond']),
-    )
+    .addOption(new Option('--user <user>', 'the user whose list receives the items').argParser(readUser))
     .option('--profile <name>', 'the profile to import from a file with several (default: the one named after the user)')
     .option('--thumbs <stars>', 'the stars for a thumb down, a thumb up and two thumbs up, such as 1,4,5', readThumbs)
     .option('--report <file>', 'write the list as a CSV file in which you can choose the films that were not found')
-    .option('--dry-run', 'report what would be imported, and change nothing')
+    .option('--dry-run', 'with --user or a declared list: report what would be imported, and change nothing')
     // Commander's own error would repeat the arguments, and a URL may contain a password.
     .allowExcessArguments()
     .hook('preAction', ({ args }) => {
@@ -80,14 +94,36 @@ export function importSyntax() {
 }
 
 export const importCommand = (context: Context) =>
-  importSyntax().action((source, options) => {
-    const { user, json, column = {} } = options;
+  importSyntax().action((source, given) => {
+    const table = given.table ?? BUILT_IN_LIST_TABLES.find((name) => name === given.list);
+    const options = { ...given, ...(table && { table }) };
+    const { list: name, user, json, column = {} } = options;
     const job = { ...options, reportsAs: `import-${hostname()}-${process.pid}` };
+    const personal = (['profile', 'thumbs', 'report', 'dryRun'] as const).find((option) => options[option] !== undefined);
+    const run = (optionsOf: (engine: Connection['engine']) => Promise<Parameters<typeof importLists>[1]>): Promise<void> =>
+      runJob(context, job, async ({ engine }, ports) => {
+        const summary = await importLists(source, await optionsOf(engine), { ...ports, target: engine.store });
+        report(context, json, summary, []);
+        return summary.isComplete;
+      });
+    if (name !== undefined && table === undefined) {
+      if (personal !== undefined && personal !== 'dryRun')
+        throw new UsageError(`--${personal} does not apply to a declared list`);
+      const owner = ownerOf(options);
+      return run(async (engine) => {
+        const list = await listNamed(engine, name, owner?.isGroup);
+        if (BUILT_IN_LISTS.includes(list)) throw new UsageError(`use --list ${list.name}`);
+        return { ...options, column: {}, declared: { list, owner: owner?.id, columns: column } };
+      });
+    }
+    if (options.group !== undefined) throw new UsageError('--group needs --list with a shared list');
     const fields: readonly string[] = user === undefined ? FIELDS : PERSONAL_FIELDS;
     const misplaced = Object.keys(column).find((field) => !fields.includes(field));
     if (user !== undefined) {
       if (misplaced !== undefined)
         throw new UsageError(`--column ${misplaced} does not apply with --user: expected one of ${fields.join(', ')}`);
+      const other = NOT_PERSONAL.find((option) => options[option] !== undefined);
+      if (other !== undefined) throw new UsageError(`--user cannot be used with ${flagOf(other)}`);
       checkPersonal(source, { ...options, user }, Date.now());
       return runJob(context, job, async ({ engine }, ports) => {
         const summary = await importPersonal(source, { ...options, user }, { ...ports, target: engine.store });
@@ -95,15 +131,13 @@ export const importCommand = (context: Context) =>
         return summary.found > 0;
       });
     }
-    const personal = (['profile', 'thumbs', 'report', 'dryRun'] as const).find((name) => options[name] !== undefined);
-    if (personal !== undefined) throw new UsageError(`--${personal === 'dryRun' ? 'dry-run' : personal} needs --user`);
-    if (misplaced !== undefined) throw new UsageError(`--column ${misplaced} needs --user`);
+    if (personal !== undefined) throw new UsageError(`${flagOf(personal)} needs --user`);
+    if (misplaced !== undefined)
+      throw new UsageError(
+        `--column ${misplaced} needs ${(PERSONAL_ONLY as string[]).includes(misplaced) ? '--user' : '--list with a declared list'}`,
+      );
     checkSource(source, options, Date.now());
-    return runJob(context, job, async ({ engine }, ports) => {
-      const summary = await importLists(source, options, { ...ports, target: engine.store });
-      report(context, json, summary, []);
-      return summary.isComplete;
-    });
+    return run(async () => options);
   });
 
 function readScale(text: string): number {

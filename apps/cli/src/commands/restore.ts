@@ -11,32 +11,48 @@ import type { Context } from '../context.js';
 import { readUser, withClusterOptions } from '../options.js';
 import { atOption, clusterOf, fromOption, keyFileOf, keyFileOption, readTable, timeOf } from './backup-options.js';
 import { erasuresOfOrigin, erasuresOption, savedErasures } from './erasure-sources.js';
+import { groupOption, ownerOf } from './list-options.js';
 
-const NOT_WITH_UNDO = ['user', 'table', 'at'];
-const NOT_WITH_CANCEL = [...NOT_WITH_UNDO, 'from', 'erasures', 'undoRemovals', 'withRemoved', 'dryRun', 'zones', 'nodesPerZone'];
+const NOT_WITH_UNDO = ['at', 'withRemoved'];
+const NOT_WITH_CANCEL = [
+  ...NOT_WITH_UNDO,
+  'user',
+  'group',
+  'list',
+  'table',
+  'from',
+  'erasures',
+  'undoRemovals',
+  'dryRun',
+  'zones',
+  'nodesPerZone',
+];
 
 export const restore = (context: Context) =>
   withClusterOptions(new Command('restore'))
     .summary('restore a cluster or some lists from a backup')
     .description(
       'Restores a whole backup into a new, empty, running cluster. If the command is interrupted, run it again. With --user, ' +
-        '--table or --undo-removals, restores some lists into a cluster that is in use. The command can also restore ' +
+        '--group, --list, --table or --undo-removals, restores some lists into a cluster that is in use; ' +
+        'combine them to narrow the selection. The command can also restore ' +
         'into the empty data directory of a new local cluster, or of one store node if its environment variables are set.',
     )
     .addOption(fromOption().makeOptionMandatory(false))
     .addOption(atOption())
     .addOption(keyFileOption())
     .addOption(erasuresOption())
-    .addOption(new Option('--user <user>', "put back the items of this user's lists").argParser(readUser).conflicts('table'))
+    .addOption(new Option('--user <user>', "put back the items of this user's lists").argParser(readUser))
+    .addOption(groupOption("put back the items of this group's shared lists"))
+    .option('--list <name>', 'restore only this list; by itself, works like --table')
     .option('--table <table>', 'replay the adds and removals that this table has lost', readTable)
-    .option('--with-removed', 'with --table: put back every item that the table had, even if it was removed since')
+    .option('--with-removed', 'with --table or --list: put back every item that the backup has, even if it was removed since')
     .addOption(new Option('--undo-removals <times...>', 'put back the items removed between two times').conflicts(NOT_WITH_UNDO))
     .option('--dry-run', 'list the changes to a running cluster without making them')
     .option('--zones <n>', 'zones of a new local cluster, 1 to 9 (default: as in the backup)')
     .option('--nodes-per-zone <n>', 'store nodes per zone of a new local cluster, 1 to 9 (default: as in the backup)')
     .addOption(new Option('--cancel', 'stop waiting for a restore, and serve empty lists').conflicts(NOT_WITH_CANCEL))
     .action(async (options) => {
-      const { from, at = null, keyFile, user, table, withRemoved = false, undoRemovals, dryRun = false, data } = options;
+      const { from, at = null, keyFile, list, table, withRemoved = false, undoRemovals, dryRun = false, data } = options;
       const { environment, output } = context;
       if (options.cancel) return cancelRestore(await clusterOf(options, context), output);
       if (from === undefined) throw new UsageError('--from <dir> is required');
@@ -47,11 +63,14 @@ export const restore = (context: Context) =>
         erasures: savedErasures(options.erasures),
         erasuresOfOrigin: erasuresOfOrigin(context),
       };
-      if (withRemoved && table === undefined) throw new UsageError('--with-removed needs --table');
-      let scope: RestoreScope | undefined = undoRemovals && removalsBetween(undoRemovals);
-      if (user !== undefined) scope = { kind: 'user', user };
-      if (table !== undefined) scope = { kind: 'table', table, withRemoved };
-      if (dryRun && !scope) throw new UsageError('--dry-run needs --user, --table or --undo-removals');
+      if (withRemoved && (table ?? list) === undefined) throw new UsageError('--with-removed needs --table or --list');
+      const owner = ownerOf(options);
+      const kind = withRemoved || (owner && table === undefined) ? 'items' : 'lost writes';
+      const scope: RestoreScope | undefined =
+        (undoRemovals ?? owner ?? list ?? table) === undefined
+          ? undefined
+          : { ...(undoRemovals ? removalsBetween(undoRemovals) : { kind }), table, list, owner };
+      if (dryRun && !scope) throw new UsageError('--dry-run needs --user, --group, --list, --table or --undo-removals');
 
       const target = scope ? 'running' : await targetOf(options, context);
       if (typeof target === 'string' && (options.zones ?? options.nodesPerZone) !== undefined)

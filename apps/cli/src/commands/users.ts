@@ -4,34 +4,53 @@ import { buffer } from 'node:stream/consumers';
 import { Command } from '@commander-js/extra-typings';
 import { lastValueFrom } from 'rxjs';
 import { purgeStatusOf, surveyCluster } from '@app/cluster-admin';
-import { type CallContext, ID_PATTERN, serviceContext } from '@app/contracts';
+import { ID_PATTERN } from '@app/contracts';
 import { localPath } from '@app/environment';
 import { replaceFile } from '@app/files';
-import { erasureView, eraseUsers, exportUser, listErasures, listSweeps, parseUserIds } from '@app/privacy';
+import type { Connection } from '@app/migration-control';
+import {
+  eraseUsers,
+  exportUser,
+  listErasures,
+  listSweeps,
+  parseUserIds,
+  partsOfSubject,
+  savedErasure,
+  subjectOf,
+  subjectView,
+} from '@app/privacy';
 import { CommandError, counted, UsageError } from '@app/terminal';
 import { systemClock, systemRandom } from '@app/time';
 import { confirm } from '../confirm.js';
 import type { Context } from '../context.js';
 import { type JobOptions, runJob } from '../list-job.js';
 import { jsonOption, report, withClusterOptions } from '../options.js';
-import { erasureReport } from './erasure-report.js';
+import { erasureReport, subjectText } from './erasure-report.js';
+import { callContext, registerAll, storedNameOf } from './list-options.js';
 
-const CALL_TIMEOUT_MS = 30_000;
-const callContext = (): CallContext => serviceContext('users', systemClock.monotonicMs() + CALL_TIMEOUT_MS);
+interface Selection {
+  readonly group?: boolean;
+  readonly list?: string;
+}
 
 export function users(context: Context): Command {
   const run = (options: Omit<JobOptions, 'workers'>, job: Parameters<typeof runJob>[2]) =>
     runJob(context, { ...options, workers: 1 }, job);
   const group = new Command('users')
-    .summary("export or erase a user's data")
-    .description('Exports or erases everything that a running cluster stores about a user, including all declared lists.');
+    .summary('export or erase the data of a user or a group')
+    .description(
+      'Exports or erases everything that a running cluster stores about a user or a group, including all declared lists.',
+    );
   withClusterOptions(group.command('export'))
     .description('print everything that is stored about a user, as JSON')
     .argument('<user>', 'the user id', readUser)
+    .option('--group', 'the id is that of a group: print its shared lists')
+    .option('--list <name>', 'print only this list')
     .action((user, options) => {
       context.failOnOutputError?.('the export is incomplete');
-      return run({ ...options, audit: { action: 'export user', user } }, async ({ engine: { store } }) => {
-        for await (const line of exportUser({ store, clock: systemClock, context: callContext }, user))
+      return run({ ...options, audit: { action: `export ${nounOf(options)}`, user } }, async ({ engine }) => {
+        const [subject] = await subjectsOf(engine, [user], options);
+        for await (const line of exportUser({ store: engine.store, clock: systemClock, context: callContext }, subject!))
           context.output.print(line);
         return true;
       });
@@ -40,33 +59,41 @@ export function users(context: Context): Command {
     .description('erase users permanently, and exclude their data from later restores')
     .argument('[users...]', 'user ids')
     .option('--file <file>', 'also erase the ids in this file, one per line; - reads standard input')
+    .option('--group', 'the ids are those of groups: erase their shared lists')
+    .option('--list <name>', 'erase only this list')
     .option('--yes', 'do not ask for confirmation')
     .addOption(jsonOption())
     .action(async (given, { file, yes, ...options }) => {
       const ids = [...new Set([...given.map(readUser), ...(file === undefined ? [] : await readIds(file))])];
       if (ids.length === 0)
         throw new UsageError(file === undefined ? 'specify a user id, or pass --file' : `${file} has no user ids`);
-      if (!yes) await confirmErasure(ids);
-      const terms = { reportsAs: `users-${hostname()}-${process.pid}`, audit: { action: 'erase users', count: ids.length } };
+      if (!yes) await confirmErasure(ids, options);
+      const noun = nounOf(options);
+      const part = options.list === undefined ? '' : `the list ${options.list} of `;
+      const terms = {
+        reportsAs: `users-${hostname()}-${process.pid}`,
+        audit: { action: `erase ${part}${noun}s`.slice(0, 100), count: ids.length },
+      };
       return run({ ...options, ...terms }, async ({ engine }, { output, signal }) => {
-        const progress = output.progress({ label: 'erasing', unit: 'users', total: ids.length });
+        const subjects = await subjectsOf(engine, ids, options);
+        const progress = output.progress({ label: 'erasing', unit: `${noun}s`, total: ids.length });
         const ports = { ...engine, clock: systemClock, random: systemRandom };
         const onProgress = (done: number): void => progress.update({ done });
         const { erased, withoutData, failed } = await lastValueFrom(
-          eraseUsers(ports, ids, callContext, { signal, onProgress }),
+          eraseUsers(ports, subjects, callContext, { signal, onProgress }),
         ).finally(progress.end);
-        for (const { user, error } of failed) output.warn(`could not erase ${user}: ${error.message}`);
+        for (const { user, error } of failed) output.warn(`could not erase ${subjectText(user)}: ${error.message}`);
         const left = ids.length - erased.length;
         const result = {
-          erased: erased.map(erasureView),
-          withoutData: withoutData.toSorted(),
-          failed: failed.map(({ user, error }) => ({ userId: user, error: error.message })),
+          erased: erased.map(savedErasure),
+          withoutData: withoutData.map((subject) => partsOfSubject(subject).id).sort(),
+          failed: failed.map(({ user, error }) => ({ ...subjectView(user), error: error.message })),
           left,
         };
         const remedy = left === 0 ? '' : ` ${left} ${left === 1 ? 'is' : 'are'} not completely erased: run the command again.`;
-        const lines = [`Erased ${counted(erased.length, 'user')}.${remedy}`];
+        const lines = [`Erased ${part}${counted(erased.length, noun)}.${remedy}`];
         if (withoutData.length > 0)
-          lines.push(`${counted(withoutData.length, 'user')} had no data: ${result.withoutData.join(', ')}`);
+          lines.push(`${counted(withoutData.length, noun)} had no data: ${result.withoutData.join(', ')}`);
         report(context, options.json, result, lines);
         return left === 0;
       });
@@ -84,7 +111,7 @@ export function users(context: Context): Command {
         const { views, lines: table } = erasureReport(all, sweeps, purge);
         let lines = table;
         if (save !== undefined) {
-          saveTo(localPath(save, '--save'), `[${all.map((one) => `\n${JSON.stringify(erasureView(one))}`).join()}\n]\n`);
+          saveTo(localPath(save, '--save'), `[${all.map((one) => `\n${JSON.stringify(savedErasure(one))}`).join()}\n]\n`);
           lines = [`Saved ${counted(all.length, 'erasure record')} to ${save}.`];
         }
         report(context, options.json, views, lines);
@@ -92,6 +119,18 @@ export function users(context: Context): Command {
       }),
     );
   return group;
+}
+
+const nounOf = ({ group }: Selection): string => (group ? 'group' : 'user');
+
+async function subjectsOf(
+  engine: Connection['engine'],
+  ids: readonly string[],
+  { group: isGroup = false, list }: Selection,
+): Promise<string[]> {
+  if (isGroup && list === undefined) await registerAll(engine);
+  const name = list === undefined ? undefined : await storedNameOf(engine, list, isGroup);
+  return ids.map((id) => subjectOf({ id, isGroup }, name));
 }
 
 function readUser(text: string): string {
@@ -115,8 +154,10 @@ function saveTo(file: string, text: string): void {
   }
 }
 
-function confirmErasure(ids: readonly string[]): Promise<void> {
-  const who = ids.length <= 5 ? ids.join(', ') : counted(ids.length, 'user');
+function confirmErasure(ids: readonly string[], selection: Selection): Promise<void> {
+  const { group, list } = selection;
+  const owners = ids.length <= 5 ? `${group ? 'group ' : ''}${ids.join(', ')}` : counted(ids.length, nounOf(selection));
+  const who = list === undefined ? owners : `${owners} in the list ${list}`;
   return confirm({
     question: `Erase all data of ${who}? This cannot be undone.`,
     risk: `erasing ${who} cannot be undone`,

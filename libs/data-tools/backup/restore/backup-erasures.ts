@@ -5,7 +5,7 @@
 import path from 'node:path';
 import { rmSync } from 'node:fs';
 import { FILM_TABLES } from '@app/contracts';
-import { ErasedInBackup, type Erasure, erasuresIn, isErasureRow } from '@app/privacy';
+import { ErasedInBackup, type Erasure, erasuresIn, isErasureRow, partsOfSubject } from '@app/privacy';
 import { RestoredRows } from '@app/store/adapters';
 import { counted } from '@app/terminal';
 import { timeOf, type RestorePoint } from '../format/restore-point.js';
@@ -47,7 +47,11 @@ export class BackupErasures {
     const records = `Erasure records: ${counts.join(', ')}.`;
     // A count of zero would suggest that the data includes no erased user.
     if (leftOut.size === 0 && !this.knowsLaterErasures) return [records];
-    return [records, `Left out the data of ${counted(leftOut.size, 'erased user')}.`];
+    const kinds = Map.groupBy(Array.from(leftOut, partsOfSubject), ({ isGroup, list }) =>
+      list ? 'list' : isGroup ? 'group' : 'user',
+    );
+    const subjects = Array.from(kinds, ([kind, { length }]) => counted(length, `erased ${kind}`)).join(' and ');
+    return [records, `Left out the data of ${subjects || '0 erased users'}.`];
   }
 }
 

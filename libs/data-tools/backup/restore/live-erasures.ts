@@ -1,9 +1,9 @@
 /** Reads erasure records from a cluster rather than from a backup. */
 import { lastValueFrom } from 'rxjs';
 import type { ClusterRecord, ProcessRecord } from '@app/cluster-admin';
-import { FILM_TABLES, ownerOfRow, type RowKey, SHARED_TABLE } from '@app/contracts';
+import { FILM_TABLES, type RowKey, SHARED_TABLE } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { type Erasure, erasedAt, erasuresIn, listErasures } from '@app/privacy';
+import { coveringSubjects, type Erasure, erasedAt, erasuresIn, listErasures, subjectOfRow } from '@app/privacy';
 import { readStoppedNode } from '@app/store/adapters';
 import { connectListStore, type ListStoreConnectionOptions, whenReady } from '@app/store-client';
 import { CommandError } from '@app/terminal';
@@ -54,9 +54,10 @@ export async function unlessErasedSince(
   known: ReadonlyMap<string, number>,
   change: () => Promise<readonly string[]>,
 ): Promise<void> {
-  const user = ownerOfRow(key);
+  const user = subjectOfRow(key);
+  const knownMs = Math.max(...coveringSubjects(user ?? '').map((subject) => known.get(subject) ?? 0));
   const isErased = async (): Promise<boolean> =>
-    user !== null && ((await lastValueFrom(erasedAt(store, user, callContext))) ?? 0) > (known.get(user) ?? 0);
+    user !== null && ((await lastValueFrom(erasedAt(store, user, callContext))) ?? 0) > knownMs;
   if (await isErased()) return;
   const restored = await change();
   if (restored.length === 0 || !(await isErased())) return;

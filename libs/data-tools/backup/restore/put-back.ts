@@ -1,6 +1,6 @@
 /**
  * Restores items from a backup into a running cluster, even if they were removed since. Used by `triptych restore` with
- * --undo-removals, --user, or --table --with-removed.
+ * --undo-removals, --user, --group or --with-removed.
  *
  * It makes ordinary writes, and never removes or overwrites anything. Each missing item is added with its original date, at its
  * former position among the items that are present.
@@ -8,7 +8,6 @@
 import { lastValueFrom } from 'rxjs';
 import { TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { backupRowsOfUser } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
 import { callContext, readList, type ChangeOptions } from './list-changes.js';
 
@@ -18,13 +17,6 @@ export interface RowToFill {
   readonly items: readonly Item[];
   /** The items to put back if they are missing. */
   readonly wanted: ReadonlySet<string>;
-}
-
-export function* rowsOfUser(rows: RestoredRows, user: string): Generator<RowToFill> {
-  for (const key of backupRowsOfUser(rows, user)) {
-    const row = wholeRow(rows, key);
-    if (row.items.length > 0) yield row;
-  }
 }
 
 export function wholeRow(rows: RestoredRows, key: RowKey): RowToFill {

@@ -12,11 +12,14 @@ import type { RowToFill } from './put-back.js';
 import { inTurns, withBackup, type ReadBackup } from './read-backup.js';
 import { readNumbered } from '../format/read-restore-points.js';
 import { readerOf } from '../storage/storage-at.js';
+import { type RowSelection, selectRows } from './row-selection.js';
 
 export interface RemovalWindow extends Pick<BackupSource, 'backup' | 'keyFile' | 'erasures' | 'erasuresOfOrigin'> {
   /** In ms since 1970. */
   readonly fromMs: number;
   readonly toMs: number;
+  /** Given the rows at the end of the range, returns those to consider. Default: all. */
+  readonly select?: (rows: RestoredRows) => Promise<RowSelection>;
 }
 
 export interface Removals {
@@ -43,7 +46,8 @@ export async function withRemovals(
 ): Promise<void> {
   await awaitContinuousBackup(window, output);
   const exactly = { isExact: true, timeOption: '--undo-removals' };
-  await withBackup({ ...window, ...exactly, atMs: window.toMs }, output, (after, later) => {
+  await withBackup({ ...window, ...exactly, atMs: window.toMs }, output, async (after, later) => {
+    const selected = await (window.select?.(after) ?? selectRows(after, {}));
     const { backup, keyFile, fromMs: atMs } = window;
     const erasures = later.applied.sources.map((source) => ({ ...source, isLatestPoint: true as const }));
     return withBackup({ backup, keyFile, erasures, ...exactly, atMs }, output, async (before, earlier) => {
@@ -52,7 +56,7 @@ export async function withRemovals(
       const { erased } = earlier.applied;
       const { leftOut } = erased;
       const found = { rows: written.rows, items: (key: RowKey) => erased.without(key, written.items(key), later.applied.erased) };
-      await use({ rows: removedBetween(before, after, found), gap, applied: later.applied, leftOut });
+      await use({ rows: removedBetween(before, after, found, selected), gap, applied: later.applied, leftOut });
     });
   });
 }
@@ -127,12 +131,14 @@ async function* removedBetween(
   before: RestoredRows,
   after: RestoredRows,
   written: Pick<RemovedItems, 'rows' | 'items'>,
+  selected: RowSelection,
 ): AsyncGenerator<RowToFill> {
   const keys = function* (): Generator<RowKey> {
     for (const table of USER_TABLES) for (const key of before.rowsOf(table)) if (written.items(key).length === 0) yield key;
     for (const key of written.rows) if (written.items(key).length > 0) yield key;
   };
   for await (const key of inTurns(keys())) {
+    if (!selected.has(key)) continue;
     const left = after.items(key);
     const removed = new Map([...before.items(key), ...written.items(key)].map((item) => [item.item, item]));
     for (const { item } of left) removed.delete(item);

@@ -162,7 +162,9 @@ it.concurrent('--dry-run lists what --user and --table would put back, and chang
     expect.stringMatching(/^the backup has no items for nobody as of 20/),
   );
   expect(await cluster.list()).toEqual(['brazil']);
-  await expect(restore(cluster, '--dry-run')).rejects.toThrow('--dry-run needs --user, --table or --undo-removals');
+  await expect(restore(cluster, '--dry-run')).rejects.toThrow(
+    '--dry-run needs --user, --group, --list, --table or --undo-removals',
+  );
 });
 
 it.concurrent('[B9] restore --table repeats the adds and removals that the cluster has lost, and undoes nothing written since', async ({

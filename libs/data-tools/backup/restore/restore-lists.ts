@@ -3,7 +3,7 @@ import { lastValueFrom } from 'rxjs';
 import type { ClusterConnection } from '@app/cluster-admin';
 import { zoneId, type RowKey } from '@app/contracts';
 import { backupConfiguration } from '@app/environment';
-import { isOpenErasureRow, registryOf } from '@app/privacy';
+import { isOpenErasureRow, knownLists, type NamedList, registryOf } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
 import { connectListStore, whenReady, type ListStoreConnectionOptions } from '@app/store-client';
 import { CommandError, counted, orFail, type Output } from '@app/terminal';
@@ -11,16 +11,15 @@ import { timeOf } from '../format/restore-point.js';
 import type { BackupSource } from './choose-restore-point.js';
 import { erasuresOfCluster, unlessErasedSince } from './live-erasures.js';
 import { callContext, ListChanges, type ChangeOptions, type Rows } from './list-changes.js';
-import { putBack, rowsOfUser, wholeRow } from './put-back.js';
-import { countRows, inTurns, withBackup } from './read-backup.js';
+import { putBack, wholeRow } from './put-back.js';
+import { withBackup } from './read-backup.js';
 import { withRemovals } from './removed-between.js';
 import { repairRow, type RepairedStore } from './repair-row.js';
+import { type RowFilter, type RowSelection, selectRows } from './row-selection.js';
 
 /** What to restore. Times are in ms since 1970. */
-export type RestoreScope =
-  | { readonly kind: 'user'; readonly user: string }
-  | { readonly kind: 'table'; readonly table: string; readonly withRemoved: boolean }
-  | { readonly kind: 'removals'; readonly fromMs: number; readonly toMs: number };
+export type RestoreScope = RowFilter &
+  ({ readonly kind: 'items' | 'lost writes' } | { readonly kind: 'removals'; readonly fromMs: number; readonly toMs: number });
 
 export interface ListRestoreRequest extends BackupSource {
   readonly scope: RestoreScope;
@@ -38,8 +37,10 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     return [{ ...(await erasuresOfCluster(cluster)), isOtherCluster: true }, ...ofOrigin];
   };
   const source = { ...request, erasuresOfOrigin };
+  const live = scope.list === undefined ? [] : await listsOfCluster(cluster);
+  const select = (rows: RestoredRows): Promise<RowSelection> => selectRows(rows, scope, live);
   if (scope.kind === 'removals') {
-    return withRemovals({ ...source, ...scope }, output, async ({ rows, gap, applied, leftOut }) => {
+    return withRemovals({ ...source, ...scope, select }, output, async ({ rows, gap, applied, leftOut }) => {
       await change({ cluster, isDryRun, output, erased: applied.erased.latest }, rows, putBack);
       for (const line of applied.lines(leftOut)) output.print(line);
       if (gap === null) return;
@@ -52,16 +53,15 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
   await withBackup(source, output, async (rows, { atMs, applied }) => {
     const { latest: erased, leftOut } = applied.erased;
     const target = { cluster, isDryRun, output, erased };
-    const inScope = scope.kind === 'user' ? new Set([scope.user].filter((user) => leftOut.has(user))) : leftOut;
-    for (const line of applied.lines(inScope)) output.print(line);
+    const selected = await select(rows);
+    for (const line of applied.lines(selected.among(leftOut))) output.print(line);
     const asOf = `as of ${timeOf(atMs)}`;
-    if (scope.kind === 'user') {
-      if (rowsOfUser(rows, scope.user).next().done === true) output.print(`the backup has no items for ${scope.user} ${asOf}`);
-      return change(target, rowsOfUser(rows, scope.user), putBack);
-    }
-    const table = { ...target, total: await countRows(rows, scope.table) };
-    const keys = keysOf(rows, scope.table);
-    if (scope.withRemoved) return change(table, keys, (store, { key }, options) => putBack(store, wholeRow(rows, key), options));
+    if (scope.owner && (await selected.count((key) => rows.items(key).length > 0)) === 0)
+      output.print(`the backup has no items for ${scope.owner.id} ${asOf}`);
+    const table = { ...target, total: await selected.count() };
+    const keys = keysOf(selected);
+    if (scope.kind === 'items')
+      return change(table, keys, (store, { key }, options) => putBack(store, wholeRow(rows, key), options));
     const ifUnchanged = `found no lost writes in the backup ${asOf}: if data was lost before then, choose an earlier time with --at`;
     return change({ ...table, ifUnchanged }, keys, (store, { key }, options) => repairRow(store, rows, key, options));
   });
@@ -71,8 +71,15 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
  * Yields the key of every row. Rows that are empty in the backup are included, because the cluster may have lost the removals
  * that emptied them. Open erasures are skipped, because one that is reopened would remove data that was imported since.
  */
-async function* keysOf(rows: RestoredRows, table: string): AsyncGenerator<{ readonly key: RowKey }> {
-  for await (const key of inTurns(rows.rowsOf(table))) if (!isOpenErasureRow(key)) yield { key };
+async function* keysOf(selected: RowSelection): AsyncGenerator<{ readonly key: RowKey }> {
+  for await (const key of selected.keys()) if (!isOpenErasureRow(key)) yield { key };
+}
+
+async function listsOfCluster(cluster: ListStoreConnectionOptions): Promise<NamedList[]> {
+  const connection = connectListStore(cluster);
+  const read = (): Promise<NamedList[]> =>
+    whenReady(connection).then(() => lastValueFrom(knownLists(connection.store, callContext)));
+  return orFail('cannot read the lists of the cluster', read).finally(() => connection.close());
 }
 
 export async function storeOptionsOf(connection: ClusterConnection): Promise<ListStoreConnectionOptions> {

@@ -134,7 +134,7 @@ export class WireCluster {
   async write(item: string, operation: Operation, row = { table: 'favorites', row: 'ann' }): Promise<void> {
     const [{ node, context }] = this.nodes.values() as unknown as [RunningNode];
     const { delta } = await firstValueFrom(node.prepare({ ...row, item, operation }, context()));
-    await firstValueFrom(node.commit({ ...row, delta: delta! }, context()));
+    if (delta !== null) await firstValueFrom(node.commit({ ...row, delta }, context()));
   }
 
   /**

@@ -18,6 +18,7 @@ export interface CsvReaderOptions {
   readonly escapes: Escapes | { readonly compared: readonly number[]; readonly lastLine?: number };
   /** See `CsvDialect`. */
   readonly isUnquoted?: boolean;
+  readonly quotedEmpty?: string;
 }
 
 export class CsvReader {
@@ -41,13 +42,13 @@ export class CsvReader {
   async *batches(): AsyncGenerator<Iterable<CsvRecord>> {
     const { file, header, options } = this;
     const { separator } = header;
-    const { escapes: given, isUnquoted = false } = options;
+    const { escapes: given, isUnquoted = false, quotedEmpty = '' } = options;
     const escapes =
       typeof given === 'string'
         ? given
         : async (): Promise<Escapes> =>
             (this.detectedEscapes ??= await escapesOf(file, separator, given.compared, given.lastLine));
-    for await (const records of csvChunks(file, { separator, escapes, isUnquoted })) yield this.#rowsOf(records);
+    for await (const records of csvChunks(file, { separator, escapes, isUnquoted, quotedEmpty })) yield this.#rowsOf(records);
   }
 
   /** @throws SourceError if the row has more values than the header, or is the incomplete end of a truncated file */

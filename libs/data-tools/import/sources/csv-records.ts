@@ -25,6 +25,8 @@ export interface CsvDialect {
   readonly escapes: Escapes | (() => Promise<Escapes>);
   /** Whether quotes are ordinary text, so that no value can contain a separator or a line break. Default: false. */
   readonly isUnquoted?: boolean;
+  /** The cell to return for `""`. Default: an empty one. */
+  readonly quotedEmpty?: string;
 }
 
 /**
@@ -46,7 +48,7 @@ export async function* csvRecords(
  */
 export async function* csvChunks(
   file: Pick<TextFile, 'name' | 'stream'>,
-  { separator, escapes, isUnquoted = false }: CsvDialect,
+  { separator, escapes, isUnquoted = false, quotedEmpty = '' }: CsvDialect,
   lastLine = Infinity,
 ): AsyncGenerator<Iterable<CsvRecord>> {
   let [line, rest] = [1, ''];
@@ -61,7 +63,7 @@ export async function* csvChunks(
   }
   for await (const { chunk, isLast } of chunksOf(file)) {
     if (typeof escapes === 'function' && chunk.includes('\\')) escapes = await escapes();
-    const scanner = new RecordScanner(rest + chunk, isLast, separator, escapes === 'backslash', isUnquoted);
+    const scanner = new RecordScanner(rest + chunk, isLast, separator, escapes === 'backslash', isUnquoted, quotedEmpty);
     yield recordsOf(scanner);
     if (line > lastLine) return;
     rest = scanner.rest;
@@ -89,6 +91,7 @@ class RecordScanner {
     private readonly separator: string,
     private readonly hasEscapes: boolean,
     private readonly isUnquoted: boolean,
+    private readonly quotedEmpty: string,
   ) {
     this.#separatorCode = separator.charCodeAt(0);
     this.#padding = new RegExp(`[${' \t'.replace(separator, '')}]*`, 'y');
@@ -148,6 +151,7 @@ class RecordScanner {
     this.#at = this.#skip(this.#padding, close + 1);
     if (this.#endsCell(this.#at)) {
       this.innerLineEnds += lineEnds;
+      if (content === '') return this.quotedEmpty;
       return this.hasEscapes ? unescaped(content) : content.replaceAll('""', '"');
     }
     // In `"Big" TV`, the quotes are part of the value. This is unambiguous only if they enclose no separator or line break.

@@ -1,8 +1,18 @@
 import type { Item } from '@app/contracts';
+import type { NamedList } from '@app/privacy';
 import type { NamedColumns } from './columns.js';
 import type { Escapes } from './field-rows.js';
 import type { ListOptions } from './film-list.js';
 import type { ListTable, RecordOptions } from './film-record.js';
+
+/** The declared list that receives a file. Its records are read like favorites: `user` is the owner, and `film` the item. */
+export interface DeclaredTarget {
+  readonly list: NamedList;
+  /** The only owner to import, or the owner of all records if the file names none. */
+  readonly owner?: string | undefined;
+  /** The values of `--column`. */
+  readonly columns: Partial<Record<string, string>>;
+}
 
 export interface FileOptions
   extends
@@ -12,6 +22,7 @@ export interface FileOptions
   readonly nowMs: number;
   /** Default: favorites, provided that the file has no seconds or stars. */
   readonly table?: ListTable | undefined;
+  readonly declared?: DeclaredTarget | undefined;
   readonly columns?: NamedColumns | undefined;
   /** The column names, for a file without a header. */
   readonly header?: readonly string[] | undefined;
@@ -34,7 +45,7 @@ export interface FileList {
 }
 
 export interface FileSource {
-  readonly table: ListTable;
+  readonly table: string;
   readonly lists: number;
   readonly films: number;
   /** Lines that tell the user how the file was interpreted. */

@@ -1,9 +1,10 @@
 /**
- * Reads favorites, bookmarks or ratings from a CSV or JSON file that has one record per user and film.
+ * Reads lists from a CSV or JSON file that has one record per owner and item.
  *
  * The whole file is validated before the first list is copied, so an invalid file changes nothing. A user's records can be
  * anywhere in the file, so they are first partitioned on disk into groups that are small enough to sort in memory.
  */
+import { DeclaredRows } from '../declared/declared-rows.js';
 import { csvTable } from './csv-rows.js';
 import type { FileOptions, FileSource } from './file-options.js';
 import { GroupedScratch } from './grouped-scratch.js';
@@ -23,13 +24,19 @@ const GZIP_RATIO = 8;
 export async function fileSource(name: string, options: FileOptions): Promise<FileSource> {
   const file = await openText(name, options.encoding, options.signal);
   const naming = { ...options, columns: options.columns ?? {}, isUndated: options.undatedMs !== undefined };
-  const rows = isJson(file) ? jsonTable(file, naming) : await csvTable(file, naming);
+  const { declared } = options;
+  const rows = declared
+    ? new DeclaredRows(file, declared, options)
+    : isJson(file)
+      ? jsonTable(file, naming)
+      : await csvTable(file, naming);
   const groupCount = Math.ceil((file.sizeBytes * (file.isGzipped ? GZIP_RATIO : 1)) / GROUP_BYTES);
   const scratch = new GroupedScratch(Math.min(Math.max(groupCount, 1), GROUPS_MAX));
   try {
     const { table, reading } = await sortRows(file, rows, scratch, options);
     const undatedMs = options.undatedMs ?? Math.floor(Math.min(file.modifiedMs, options.nowMs));
-    return await new SortedLists(file.name, scratch, reading, { ...options, table, undatedMs }).checked(options.signal);
+    const order = options.order ?? (rows.isOrdered ? 'rows' : undefined);
+    return await new SortedLists(file.name, scratch, reading, { ...options, table, undatedMs, order }).checked(options.signal);
   } catch (error) {
     scratch.close();
     throw error;

@@ -2,12 +2,12 @@
 import { hash } from 'node:crypto';
 import type { Item, ListRequest } from '@app/contracts';
 import type { ListReply } from '@app/list-store';
-import { encodeAddedFrom, encodeMark } from '@app/services';
+import { encodeAddedFrom, encodeMark, storedJson } from '@app/services';
 import { placeOf } from '@app/settings';
-import { type FilmRecord, type ListTable, MARKS, maxFilmsOf } from './film-record.js';
+import { type FilmRecord, type ListTable, MARKS, maxFilmsOf, nounOf, type RecordOptions } from './film-record.js';
 import { quoted, SourceError } from './source-error.js';
 
-export interface ListOptions {
+export interface ListOptions extends Pick<RecordOptions, 'declared'> {
   readonly table: ListTable;
   /**
    * How to order films that have no position. By default, the films keep the source order, and the list is rejected if their
@@ -36,16 +36,22 @@ export function filmsOf(
   const films = inOrder(eachOnce(records, options, place), options, place);
   const max = maxFilmsOf(options.table);
   if (films.length > max)
-    throw new SourceError(`the list of ${quoted(films[0]!.user)} has ${films.length} films, but the maximum is ${max}`);
+    throw new SourceError(
+      `the list of ${quoted(films[0]!.user)} has ${films.length} ${nounOf(options)}s, but the maximum is ${max}`,
+    );
   return films;
 }
 
-export function itemsOf(films: readonly FilmRecord[], { table, genreOf, undatedMs }: ListOptions): Item[] {
+export function itemsOf(films: readonly FilmRecord[], { table, genreOf, undatedMs, declared }: ListOptions): Item[] {
   const kind = MARKS[table];
   return films.map(({ film, atMs, value }, at) => ({
     item: film,
     position: String(at).padStart(5, '0'),
-    value: kind === null ? addedFrom(value as string | null, genreOf?.(film) ?? null) : encodeMark(kind, value as number),
+    value: declared
+      ? storedJson(value as string)
+      : kind === null
+        ? addedFrom(value as string | null, genreOf?.(film) ?? null)
+        : encodeMark(kind, value as number),
     writtenAtMs: atMs ?? undatedMs,
   }));
 }
@@ -80,7 +86,7 @@ export function datedItemsOf(
 
 function eachOnce(
   records: readonly FilmRecord[],
-  { takesLatest }: ListOptions,
+  { takesLatest, declared }: ListOptions,
   place: (record: FilmRecord) => string,
 ): FilmRecord[] {
   const films = new Map<string, FilmRecord>();
@@ -94,7 +100,7 @@ function eachOnce(
       films.set(record.film, record);
     } else if (record.atMs !== other.atMs || record.order !== other.order || record.value !== other.value) {
       throw new SourceError(
-        `${place(other)} and ${place(record)} have the film ${quoted(record.film)} of ${quoted(record.user)} with different data: correct one of them, or keep the later one with --duplicates latest`,
+        `${place(other)} and ${place(record)} have the ${nounOf({ declared })} ${quoted(record.film)} of ${quoted(record.user)} with different data: correct one of them, or keep the later one with --duplicates latest`,
       );
     }
   }
@@ -107,7 +113,7 @@ function eachOnce(
  */
 export function inOrder<T extends FilmRecord>(
   films: T[],
-  { table, order, undatedMs }: ListOptions,
+  { table, order, undatedMs, declared }: ListOptions,
   place: (record: FilmRecord) => string,
 ): T[] {
   const byDate = (): T[] => films.toSorted((a, b) => (a.atMs ?? undatedMs) - (b.atMs ?? undatedMs));
@@ -115,13 +121,15 @@ export function inOrder<T extends FilmRecord>(
   const unplaced = films.find((film) => film.order === null);
   if (unplaced === undefined) return films.toSorted((a, b) => a.order! - b.order!);
   if (films.some((film) => film.order !== null))
-    throw new SourceError(`${place(unplaced)} has no position, but other films of ${quoted(unplaced.user)} do`);
+    throw new SourceError(
+      `${place(unplaced)} has no position, but other ${nounOf({ declared })}s of ${quoted(unplaced.user)} do`,
+    );
   if (order !== undefined) return order === 'dates' ? byDate() : films;
   const dated = films.filter(({ atMs }) => atMs !== null);
   const at = dated.findIndex(({ atMs }, index) => index > 0 && atMs! < dated[index - 1]!.atMs!);
   if (at === -1) return films;
   throw new SourceError(
-    `the films of ${quoted(dated[at]!.user)} are not in date order (${place(dated[at - 1]!)} and ${place(dated[at]!)}): choose the list order with --order dates (oldest first) or --order rows (as in the source)`,
+    `the ${nounOf({ declared })}s of ${quoted(dated[at]!.user)} are not in date order (${place(dated[at - 1]!)} and ${place(dated[at]!)}): choose the list order with --order dates (oldest first) or --order rows (as in the source)`,
   );
 }
 

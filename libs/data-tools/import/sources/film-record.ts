@@ -1,5 +1,6 @@
 /** Parses the text fields of one record, and rejects values that the services would not accept. */
 import { FILM_TABLES, ID_PATTERN } from '@app/contracts';
+import type { NamedList } from '@app/privacy';
 import { BOOKMARKS, type MarkKind, RATINGS } from '@app/services';
 import type { Field } from './columns.js';
 import { type OrderOptions, readDate } from './date-order.js';
@@ -17,7 +18,7 @@ export interface FilmRecord {
   readonly atMs: number | null;
   /** The film's position in the list, or null if the record has none. Positions may start at any number. */
   readonly order: number | null;
-  /** The device of a favorite, the seconds of a bookmark, or the stars of a rating. */
+  /** The device of a favorite, the seconds of a bookmark, the stars of a rating, or the JSON of a declared list's value. */
   readonly value: string | number | null;
   /** The record's line or entry number in the source. */
   readonly line: number;
@@ -27,6 +28,7 @@ export type FieldTexts = Readonly<Partial<Record<Field, string>>>;
 
 export interface RecordOptions extends OrderOptions, StarOptions {
   readonly table: ListTable;
+  readonly declared?: { readonly list: NamedList } | undefined;
   /** The time zone of dates that have none. Default: UTC. */
   readonly timeZone?: TimeZone | undefined;
   /** The decimal separator, which decides how 1,234 is read. */
@@ -46,6 +48,8 @@ export const MARKS: Readonly<Record<ListTable, MarkKind<unknown> | null>> = {
   ratings: RATINGS,
 };
 export const maxFilmsOf = (table: ListTable): number => FILM_TABLES.find(({ name }) => name === table)!.maxItemsPerRow;
+
+export const nounOf = ({ declared }: Pick<RecordOptions, 'declared'>): 'item' | 'film' => (declared ? 'item' : 'film');
 
 const DEVICE_MAX_LENGTH = 128;
 /** The stores accept dates up to one minute in the future, to allow for clock skew. */
@@ -79,8 +83,8 @@ export const isEmpty = (texts: FieldTexts): boolean => Object.values(texts).ever
 /** @throws SourceError that quotes the value; the caller adds the location */
 export function recordOf(texts: FieldTexts, line: number, options: RecordOptions): FilmRecord {
   return {
-    user: idOf('user', texts.user, options),
-    film: idOf('film', texts.film, options),
+    user: idOf(options.declared?.list.isShared ? 'group' : 'user', texts.user, options),
+    film: idOf(nounOf(options), texts.film, options),
     atMs: dateMsOf(given(texts.date), options),
     order: placeOf(given(texts.order), options),
     value: valueOf(texts, options),
@@ -90,7 +94,7 @@ export function recordOf(texts: FieldTexts, line: number, options: RecordOptions
 
 /** @throws SourceError */
 export function idOf(
-  what: 'user' | 'film' | 'id',
+  what: 'user' | 'group' | 'film' | 'item' | 'id',
   id: string | undefined,
   { exactIds }: Pick<RecordOptions, 'exactIds'>,
 ): string {

@@ -6,7 +6,7 @@ import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeSync } from 'n
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { FilmRecord } from './film-record.js';
-import { readRecords, RECORD_MAX_BYTES, writeRecord } from './scratch-record.js';
+import { maxBytesOf, readRecords, writeRecord } from './scratch-record.js';
 import { SourceError } from './source-error.js';
 
 const BLOCK_BYTES = 1 << 14;
@@ -48,8 +48,8 @@ export class GroupedScratch {
         'a few users have more than 64 MiB of rows: remove repeated rows, or unpack the file if it is gzipped',
       );
     }
+    if (group.usedBytes + maxBytesOf(record) > BLOCK_BYTES) this.#write(group);
     group.usedBytes = writeRecord(record, group.buffer, group.usedBytes);
-    if (group.usedBytes > BLOCK_BYTES - RECORD_MAX_BYTES) this.#write(group);
   }
 
   /** Visits a group's records in the order in which they were added. */

@@ -1,4 +1,6 @@
 /** Reads the fields of JSON objects, from a file or from Redis. */
+import { DECLARED_LIST_TABLES } from '@app/contracts';
+import { partsOfRow } from '@app/privacy';
 import { type Columns, columnsOf, type Field, type NamedColumns } from './columns.js';
 import { looksLikeDate } from './date-order.js';
 import { asksForDate, type FieldRows, type TableOptions, unknownDates, within } from './field-rows.js';
@@ -6,6 +8,7 @@ import type { FieldTexts } from './film-record.js';
 import { isNested, JsonReader, rejectCsvOptions, requireNamedKeys } from './json-reader.js';
 import { JsonNumber, type JsonObject, jsonRecords } from './json-records.js';
 import { unambiguous } from './number-text.js';
+import { entriesIn, isExportedLine, isOwnersExport } from './own-export.js';
 import { quoted, SourceError } from './source-error.js';
 import type { TextFile } from './text-file.js';
 
@@ -13,12 +16,27 @@ import type { TextFile } from './text-file.js';
 export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
   rejectCsvOptions(file, options);
   const shapes = new ObjectShapes(options.columns, asksForDate(options));
+  let isOrdered = false;
+  const recordsIn = (object: JsonObject): JsonObject[] => {
+    const isLine = isExportedLine(object);
+    const list = isLine && partsOfRow({ table: DECLARED_LIST_TABLES.set, row: textIn(object['row'], 'row', 'id') })?.list;
+    if (list) throw new SourceError(`this item belongs to a declared list: add --list ${list.name}`);
+    isOrdered = isLine || isOwnersExport(object);
+    if (!isOwnersExport(object)) return [object];
+    if (options.table === undefined) throw new SourceError('this export can hold several lists: choose one with --list');
+    return entriesIn(object[options.table]).map((entry) => ({ user: object['userId'], ...entry }));
+  };
   return {
+    get isOrdered() {
+      return isOrdered;
+    },
     names: options.columns,
     notes: () => [],
     async *batches() {
       for await (const { object, line } of jsonRecords(file)) {
-        yield [{ line, texts: within(file, line, () => shapes.textsOf(object)) }];
+        yield within(file, line, () =>
+          recordsIn(object).map((one) => ({ line, isExact: isOrdered, texts: shapes.textsOf(one) })),
+        );
       }
       requireNamedKeys(file, options.columns, shapes);
     },
@@ -37,7 +55,7 @@ export class ObjectShapes extends JsonReader<Field, { readonly columns: Columns 
 
   /** @throws SourceError if the object has no user or film, or if its keys are ambiguous */
   textsOf(given: JsonObject): FieldTexts {
-    const object: JsonObject = isExported(given)
+    const object: JsonObject = isExportedLine(given)
       ? { user: given['row'], film: given['item'], date: given['writtenAt'], ...(given['value'] as JsonObject | null) }
       : this.withNamedPaths(given);
     const keys = Object.keys(object);
@@ -65,9 +83,6 @@ function listColumnsOf(keys: readonly string[], named: NamedColumns): Columns {
     );
   return columns;
 }
-
-/** Returns whether the object has the format that `triptych export` writes. */
-const isExported = (object: JsonObject): boolean => ['row', 'item', 'writtenAt', 'value'].every((key) => key in object);
 
 /** Returns the first key that holds a date, in the form that `--column` accepts. */
 function dateKey(entries: readonly (readonly [string, unknown])[]): string | undefined {

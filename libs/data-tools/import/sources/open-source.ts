@@ -8,7 +8,7 @@ import type { NamedColumns } from './columns.js';
 import { dateOf } from './date-text.js';
 import type { FileOptions, FileSource } from './file-options.js';
 import { fileSource } from './file-source.js';
-import { AHEAD_MAX_MS, type ListTable } from './film-record.js';
+import { AHEAD_MAX_MS, nounOf } from './film-record.js';
 import { withHome } from './home-path.js';
 import type { LiveSource } from './live-source.js';
 import { redisSource } from './redis-source.js';
@@ -18,7 +18,18 @@ import { chosenTable } from './table-choice.js';
 /** Each field corresponds to the command-line option of the same name. */
 export interface SourceOptions extends Pick<
   FileOptions,
-  'table' | 'header' | 'encoding' | 'escapes' | 'dates' | 'timeZone' | 'decimal' | 'order' | 'exactIds' | 'scale' | 'round'
+  | 'table'
+  | 'declared'
+  | 'header'
+  | 'encoding'
+  | 'escapes'
+  | 'dates'
+  | 'timeZone'
+  | 'decimal'
+  | 'order'
+  | 'exactIds'
+  | 'scale'
+  | 'round'
 > {
   readonly column?: NamedColumns;
   readonly duplicates?: 'latest';
@@ -28,11 +39,12 @@ export interface SourceOptions extends Pick<
   readonly scores?: 'order';
   readonly skipOtherKeys?: boolean;
   readonly follow?: boolean;
+  readonly dryRun?: boolean;
 }
 
 export interface OpenedSource {
   readonly source: FileSource | LiveSource;
-  readonly table: ListTable;
+  readonly table: string;
   /** Lines that tell the user how the source was interpreted. */
   readonly reading: readonly string[];
 }
@@ -79,13 +91,14 @@ export function kindOf(from: string): SourceKind {
  */
 export function checkSource(from: string, options: SourceOptions, nowMs: number): void {
   const kind = kindOf(from);
+  if (options.declared && kind !== 'files') throw new UsageError('a declared list is imported from a CSV or JSON file');
   for (const [option, ...kinds] of APPLIES_TO) {
     if (options[option] === undefined || kinds.includes(kind)) continue;
     throw new UsageError(`--${option.replace(/[A-Z]/g, '-$&').toLowerCase()} applies only to ${kinds.join(' and ')}`);
   }
   if (options.undated !== undefined) readUndated(options.undated, nowMs);
   const forStars = (['scale', 'round'] as const).find((option) => options[option] !== undefined);
-  if (forStars !== undefined && (options.table ?? 'ratings') !== 'ratings')
+  if (forStars !== undefined && (options.declared || (options.table ?? 'ratings') !== 'ratings'))
     throw new UsageError(`--${forStars} applies only to ratings`);
   if (kind !== 'Redis') return;
   if (options.keyPattern === undefined)
@@ -122,7 +135,7 @@ export async function openSource(from: string, options: SourceOptions, ports: So
       return live(await cassandraSource(from, common, openCql));
     case 'files': {
       const source = await fileSource(withHome(from), { ...common, nowMs: clock.wallMs(), signal });
-      const size = `${counted(source.films, 'film')} in ${counted(source.lists, 'list')}`;
+      const size = `${counted(source.films, nounOf(options))} in ${counted(source.lists, 'list')}`;
       return { source, table: source.table, reading: [size, ...source.reading] };
     }
   }

@@ -5,16 +5,20 @@
  *     date, position, line, numeric value    four doubles; NaN stands for null
  *     lengths of the user and the film       one byte each
  *     length of the text                     two bytes
- *     text                                   the user, the film and any device, in UTF-8
+ *     text                                   the user, the film and any device or value, in UTF-8
  */
 import type { FilmRecord } from './film-record.js';
 
 const [DATE, ORDER, LINE, NUMBER, USER_LENGTH, FILM_LENGTH, TEXT_LENGTH, TEXT] = [0, 8, 16, 24, 32, 33, 34, 36];
 
-/** Ids have at most 128 ASCII characters. A device has 1 to 128 characters of at most three bytes. */
-export const RECORD_MAX_BYTES = TEXT + 5 * 128;
+/** Keeps a record within one block of the temporary file. */
+export const VALUE_MAX_BYTES = 16_000;
 
-/** Returns the offset after the record. The buffer must have room for RECORD_MAX_BYTES at `at`. */
+/** Ids have at most 128 ASCII characters, and any other character has at most three bytes. */
+export const maxBytesOf = ({ value }: FilmRecord): number =>
+  TEXT + 2 * 128 + (typeof value === 'string' ? Math.min(3 * value.length, VALUE_MAX_BYTES) : 0);
+
+/** Returns the offset after the record. The buffer must have room for `maxBytesOf(record)` at `at`. */
 export function writeRecord({ user, film, atMs, order, value, line }: FilmRecord, buffer: Buffer, at: number): number {
   buffer.writeDoubleLE(atMs ?? NaN, at + DATE);
   buffer.writeDoubleLE(order ?? NaN, at + ORDER);

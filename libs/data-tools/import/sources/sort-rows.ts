@@ -85,8 +85,12 @@ export class RowParser implements SortedRows {
   }
 
   /** @throws SourceError with the file name and line number */
-  recordOf({ texts, line }: FieldRow): FilmRecord {
-    return within(this.file, line, () => recordOf(texts, line, this.#recordOptions));
+  recordOf({ texts, line, isExact, value }: FieldRow): FilmRecord {
+    const options = isExact ? { ...this.#recordOptions, exactIds: true } : this.#recordOptions;
+    return within(this.file, line, () => {
+      const record = recordOf(texts, line, options);
+      return value ? { ...record, value: value(options) } : record;
+    });
   }
 
   /**

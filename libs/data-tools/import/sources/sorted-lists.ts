@@ -1,15 +1,16 @@
 /** Serves the lists of a file from its groups on disk. */
 import { setImmediate } from 'node:timers/promises';
+import { declaredRow } from '@app/privacy';
 import { counted } from '@app/terminal';
 import type { FileList, FileSource } from './file-options.js';
 import { filmsOf, inOrder, itemsOf, type ListOptions, orderWithoutEffect } from './film-list.js';
-import type { FilmRecord, ListTable } from './film-record.js';
+import { type FilmRecord, nounOf } from './film-record.js';
 import type { GroupedScratch } from './grouped-scratch.js';
 import { ErrorCollector } from './error-collector.js';
 import { SourceError } from './source-error.js';
 
 export class SortedLists implements FileSource {
-  readonly table: ListTable;
+  readonly table: string;
   lists = 0;
   films = 0;
   /** The groups in which a list has several records for one film. Other groups are not checked for duplicates again. */
@@ -21,7 +22,7 @@ export class SortedLists implements FileSource {
     public reading: readonly string[],
     private readonly options: ListOptions,
   ) {
-    this.table = options.table;
+    this.table = options.declared?.list.table ?? options.table;
   }
 
   /**
@@ -47,10 +48,14 @@ export class SortedLists implements FileSource {
       }
     }
     errors.raise();
-    if (this.films === 0) throw new SourceError(`${this.name} has no films`);
+    const { declared } = this.options;
+    if (this.films === 0)
+      throw new SourceError(
+        declared ? [`${this.name} has no items to import`, ...this.reading].join('; ') : `${this.name} has no films`,
+      );
     if (this.options.order !== undefined && unplaced === 0) throw orderWithoutEffect();
     const undatedAt = new Date(this.options.undatedMs).toISOString();
-    if (undated > 0) this.reading = [...this.reading, `default date for ${counted(undated, 'film')}: ${undatedAt}`];
+    if (undated > 0) this.reading = [...this.reading, `default date for ${counted(undated, nounOf(this.options))}: ${undatedAt}`];
     return this;
   }
 
@@ -62,7 +67,11 @@ export class SortedLists implements FileSource {
     const filmsIn = (records: FilmRecord[]): FilmRecord[] =>
       this.#withRepeats.has(group) ? this.#filmsOf(records) : inOrder(records, this.options, this.#place);
     const lists = [...this.#recordsIn(group)].sort(([a], [b]) => (a < b ? -1 : 1));
-    return lists.map(([row, records]) => ({ row, items: () => itemsOf(filmsIn(records), this.options) }));
+    const { declared } = this.options;
+    return lists.map(([owner, records]) => ({
+      row: declared ? declaredRow(declared.list, owner).row : owner,
+      items: () => itemsOf(filmsIn(records), this.options),
+    }));
   }
 
   close(): void {

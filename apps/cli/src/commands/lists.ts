@@ -1,0 +1,96 @@
+import { hostname } from 'node:os';
+import { Command } from '@commander-js/extra-typings';
+import { concatMap, lastValueFrom } from 'rxjs';
+import type { RowKey } from '@app/contracts';
+import { type Connection, type JobPorts, pacedPorts } from '@app/migration-control';
+import {
+  BUILT_IN_LISTS,
+  fullNameOf,
+  isRowOfList,
+  knownLists,
+  partsOfRow,
+  listsNamed,
+  type NamedList,
+  scanRows,
+} from '@app/privacy';
+import { concurrently } from '@app/runtime';
+import { CommandError, counted } from '@app/terminal';
+import { confirm } from '../confirm.js';
+import type { Context } from '../context.js';
+import { pacedCommand, runJob } from '../list-job.js';
+import { callContext, listNamed, servingStore } from './list-options.js';
+
+export function lists(context: Context): Command {
+  const owners = pacedCommand('owners')
+    .description('print the id of each user or group that has items in a list, one per line')
+    .argument('<list>', 'the name of the list')
+    .action((name, options) => {
+      context.failOnOutputError?.('the list of owners is incomplete');
+      return runJob(context, options, async ({ engine }, ports) => {
+        await forEachRow(engine, await listNamed(engine, name), ports, (key) => context.output.print(partsOfRow(key)!.owner.id));
+        return true;
+      });
+    });
+  const drop = pacedCommand('drop')
+    .description('remove the items of all owners from a declared list; if it is interrupted, run it again')
+    .argument('<list>', 'the name of the list')
+    .option('--yes', 'do not ask for confirmation')
+    .action(async (name, { yes, ...options }) => {
+      const risk = `dropping ${name} removes the items of all its owners`;
+      if (!yes)
+        await confirm({ question: `Remove the items of all owners from ${name}?`, risk, declined: 'nothing was removed' });
+      const terms = { reportsAs: `lists-${hostname()}-${process.pid}`, audit: { action: `drop list ${name}`.slice(0, 100) } };
+      return runJob(context, { ...options, ...terms }, async ({ engine }, ports) => {
+        const list = await listToDrop(engine, name);
+        const count = { items: 0, owners: 0 };
+        try {
+          await forEachRow(engine, list, ports, async (key) => {
+            const { removed } = await lastValueFrom(engine.store.clear({ ...key, level: 'QUORUM' }, callContext()));
+            count.items += removed;
+            count.owners++;
+          });
+        } finally {
+          ports.output.print(
+            `Removed ${counted(count.items, 'item')} of ${counted(count.owners, list.isShared ? 'group' : 'user')}.`,
+          );
+        }
+        return true;
+      });
+    });
+  return new Command('lists')
+    .summary("print a list's owners, or drop a list")
+    .description('Works on one list of a running cluster, across all of its users or groups.')
+    .addCommand(owners)
+    .addCommand(drop);
+}
+
+async function listToDrop(engine: Connection['engine'], name: string): Promise<NamedList> {
+  const list = await listNamed(engine, name);
+  if (BUILT_IN_LISTS.includes(list)) throw new CommandError(`${name} is a built-in list, and cannot be dropped`);
+  const fullName = fullNameOf(list);
+  const known = listsNamed(await lastValueFrom(knownLists(engine.store, callContext)), fullName);
+  const other = known.find(({ declaredAs = name }) => declaredAs !== name);
+  // After a rename, the retired name still refers to the items that are in use.
+  if (other === undefined || name === fullName) return list;
+  throw new CommandError(`${name} has the same items as the list ${other.declaredAs}: to drop both, use the name ${fullName}`);
+}
+
+/** Visits the rows of the list that have items. */
+async function forEachRow(
+  engine: Connection['engine'],
+  list: NamedList,
+  ports: JobPorts,
+  visit: (key: RowKey) => unknown,
+): Promise<void> {
+  const { turn, concurrency } = pacedPorts(ports);
+  async function* keys(): AsyncGenerator<RowKey> {
+    for await (const key of scanRows(servingStore(engine), list.table, callContext)) {
+      ports.signal.throwIfAborted();
+      if (isRowOfList(key, list)) yield key;
+    }
+  }
+  await concurrently(keys(), concurrency, async (key) => {
+    const page$ = turn().pipe(concatMap(() => engine.store.list({ ...key, limit: 1, level: 'QUORUM' }, callContext())));
+    if ((await lastValueFrom(page$)).items.length > 0) await visit(key);
+  });
+}

@@ -1,0 +1,161 @@
+/** Runs the data commands on declared lists, against real store nodes. The user `smith` has the same id as a group. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { lastValueFrom } from 'rxjs';
+import { expect, vi } from 'vitest';
+import { z } from 'zod';
+import { connectCluster } from '@app/cluster-admin';
+import { publishList } from '@app/privacy';
+import { defineList, describeList, type ListDeclaration } from '@app/services';
+import { connectListStore, whenReady } from '@app/store-client';
+import { triptych } from '../../../apps/cli/src/testing/triptych.js';
+import { callContext } from './restore/list-changes.js';
+import { storeOptionsOf } from './restore/restore-lists.js';
+import { it } from './testing/cluster-test.js';
+import type { WireCluster } from './testing/wire-cluster.js';
+
+const CART = { kind: 'map', shared: true, value: z.object({ quantity: z.number(), isTicked: z.boolean() }) } as const;
+const DUMP = 'libs/data-tools/import/testing/postgres/cart.csv';
+const ROWS = ['smith@shelf', 'smith@members', 'jones@shelf', 'jones@members', 'smith:notes', 'smith:wishes'];
+
+/** Writes the rows as an earlier release does, without registering their lists. */
+async function toolsOf(cluster: WireCluster) {
+  const run = async (command: string, environment = cluster.environment): Promise<string[]> => {
+    const args = command.split(' ').map((word) => (word.startsWith('./') ? cluster.in(word) : word));
+    if (/^(restore|export)/.test(command)) args.push('--from', cluster.in('backup'));
+    const { code, lines, errors } = await triptych(args, { TRIPTYCH_ZONE: 'a', ...environment });
+    if (code !== 0) throw new Error(errors.join('\n'));
+    return lines;
+  };
+  const write = async (kind: 'add' | 'remove', item = 'a'): Promise<void> => {
+    for (const row of ROWS)
+      await cluster.write(item, kind === 'add' ? { kind, value: new Uint8Array(0) } : { kind }, { table: 'user-sets', row });
+  };
+  await vi.waitFor(() => write('add'), { timeout: 30_000 });
+  return {
+    run,
+    write,
+    backUp: async () => new Date(await cluster.backUp()).toISOString(),
+    /** Returns the rows that have the item. */
+    having: async (item = 'a') => {
+      const lists = await Promise.all(ROWS.map((row) => cluster.list('user-sets', row)));
+      return ROWS.filter((_, at) => lists[at]!.includes(item));
+    },
+    declare: async (list: ListDeclaration) => {
+      const connection = connectListStore(await storeOptionsOf(connectCluster(undefined, cluster.environment)));
+      await whenReady(connection);
+      await lastValueFrom(publishList(connection.store, describeList(list), callContext)).finally(() => connection.close());
+    },
+  };
+}
+
+it.concurrent('every partial restore can name a list and a group', async ({ cluster }) => {
+  const { run, write, backUp, having, declare } = await toolsOf(cluster);
+  const from = await backUp();
+  await write('remove');
+  const undo = `--undo-removals ${from} ${await backUp()}`;
+  await declare(defineList('books', { kind: 'set', shared: true, storedAs: 'shelf' }));
+  for (const [flags, rows] of [
+    [`${undo} --group smith --list shelf`, ['smith@shelf']],
+    [`${undo} --list books`, ['smith@shelf', 'jones@shelf']],
+    [`${undo} --user smith`, ['smith:notes', 'smith:wishes']],
+    [`--at ${from} --group smith`, ['smith@shelf', 'smith@members']],
+    [`--at ${from} --user smith --list notes`, ['smith:notes']],
+    [`--at ${from} --list members`, []],
+    [`--at ${from} --list members --with-removed`, ['smith@members', 'jones@members']],
+  ] as const) {
+    await run(`restore ${flags}`);
+    expect([flags, await having()]).toEqual([flags, rows]);
+    await write('remove');
+  }
+  await expect(run('restore --user jones')).rejects.toThrow('use --group jones');
+  await expect(run('restore --group smiht')).rejects.toThrow('no group smiht');
+  await expect(run('restore --group smith --list notes')).rejects.toThrow('notes belongs to users');
+  await expect(run(`restore ${undo} --list shlef`)).rejects.toThrow(/no list "shlef": choose one of .*shelf/);
+});
+
+it.concurrent('a group, or one list of an owner, stays erased after every kind of restore', async ({ cluster }) => {
+  const { run, write, backUp, having } = await toolsOf(cluster);
+  const from = await backUp();
+  await write('add', 'b');
+  const items = [{ itemId: 'a' }, { itemId: 'b' }];
+  expect(JSON.parse((await run('users export smith --group')).join(''))).toMatchObject({
+    groupId: 'smith',
+    lists: { members: items, shelf: items },
+  });
+  expect(await run('users erase --group smith --yes')).toEqual(['Erased 1 group.']);
+  await run('users erase smith --list notes --yes');
+  await run('users erase --group jones --list shelf --yes');
+  const kept = ['jones@members', 'smith:wishes'];
+  expect(await having()).toEqual(kept);
+  expect((await run('users erasures')).join('\n')).toMatch(/^group smith [^]*^notes of smith [^]*^shelf of group jones /m);
+
+  await run('users erasures --save ./saved');
+  expect(JSON.parse(readFileSync(cluster.in('saved'), 'utf8')).filter((record: object) => 'userId' in record)).toEqual([]);
+  expect((await run('export user-sets --erasures ./saved', {})).map((line) => JSON.parse(line).row)).toEqual(kept);
+  expect(await run('restore --group smith')).toContain('Left out the data of 1 erased group.');
+  await run('restore --table user-sets --with-removed');
+  await write('add', 'new');
+  await write('remove', 'new');
+  await run(`restore --undo-removals ${from} ${await backUp()}`);
+  expect([await having(), await having('b'), await having('new')]).toEqual([kept, kept, ROWS]);
+
+  await run(`restore --at ${from} --data ./whole`, {}).then((lines) => expect(lines.join()).toMatch(/1 erased group/));
+});
+
+it.concurrent('a dump is imported, and both kinds of export import again unchanged after a rename and a drop', async ({
+  cluster,
+}) => {
+  const { run, backUp, having, declare } = await toolsOf(cluster);
+  const save = (name: string, lines: string[]): void => writeFileSync(cluster.in(name), lines.join('\n'));
+  const exported = (): Promise<string[]> => backUp().then(() => run('export --list cart'));
+  await expect(run(`import ${DUMP} --list cart`)).rejects.toThrow('first start the application');
+  await declare(defineList('cart', CART));
+  await run(`import ${DUMP} --list cart --dry-run`);
+  expect(await run('lists owners cart')).toEqual([]);
+  await run(`import ${DUMP} --list cart`);
+  const lines = await exported();
+  expect(lines.slice(1).map((line) => JSON.parse(line))).toEqual([
+    { row: 'smith@cart', item: 'milk', writtenAt: '2024-03-17T08:00:00.000Z', value: { quantity: 1200, isTicked: true } },
+    { row: 'smith@cart', item: 'rice', writtenAt: '2024-01-05T13:04:05.123Z', value: { quantity: 2.5, isTicked: false } },
+  ]);
+  expect(await run('export --list cart --group jones')).toEqual(lines.slice(0, 1));
+  save('lines', lines);
+  save('smith', await run('users export smith --group'));
+
+  await declare(defineList('basket', { ...CART, storedAs: 'cart' }));
+  expect((await run('lists owners basket')).sort()).toEqual(['jones', 'smith']);
+  await expect(run('lists drop cart --yes')).rejects.toThrow('same items as the list basket');
+  await expect(run('lists drop ratings --yes')).rejects.toThrow('built-in');
+  expect(await run('lists drop user-maps.@cart --yes')).toEqual(['Removed 3 items of 2 groups.']);
+  expect([await run('lists owners basket'), await having()]).toEqual([[], ROWS]);
+
+  await run('import ./smith --list basket');
+  expect(await exported()).toEqual(lines.slice(1));
+  await expect(run('import ./lines')).rejects.toThrow('add --list cart');
+  expect(JSON.parse((await run('import ./lines --list basket --json')).join(''))).toMatchObject({ lists: 2, copiedItems: 1 });
+  expect(await exported()).toEqual(lines);
+
+  await run('lists drop shelf --yes');
+  expect(await having()).toEqual(ROWS.filter((row) => !row.endsWith('shelf')));
+  await declare(defineList('members', CART));
+  await expect(run('lists drop members --yes')).rejects.toThrow('choose user-maps.@members or user-sets.@members');
+});
+
+it.concurrent('exported favorites import again in their order, and an unknown name activates no table', async ({ cluster }) => {
+  const run = (...args: string[]) => triptych(args, { TRIPTYCH_ZONE: 'a', ...cluster.environment });
+  await cluster.add('alien', 'brazil');
+  await cluster.write('brazil', { kind: 'move', placement: 'first' });
+  await cluster.backUp();
+  for (const command of [
+    ['users', 'export', 'ann'],
+    ['export', 'favorites', '--from', cluster.in('backup')],
+  ]) {
+    writeFileSync(cluster.in('file'), (await run(...command)).lines.join('\n'));
+    for (const film of ['alien', 'brazil']) await cluster.remove(film);
+    expect(await run('import', cluster.in('file'), '--list', 'favorites')).toMatchObject({ code: 0 });
+    expect((await cluster.list()).map((entry) => entry.split('=')[0])).toEqual(['brazil', 'alien']);
+  }
+  expect((await run('lists', 'owners', 'nothing')).errors.join()).toContain('there is no list "nothing"');
+  expect((await run('lists', 'owners', 'favorites')).lines).toEqual(['ann']);
+  expect(cluster.nodes.get('a1')!.node.members.status().features.active).toEqual([]);
+});

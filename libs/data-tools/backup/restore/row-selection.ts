@@ -1,0 +1,99 @@
+/** Narrows a restore or an export to one owner, to one list, or to both. */
+import { DECLARED_LIST_TABLES, LIST_DECLARATIONS, type RowKey, USER_TABLES } from '@app/contracts';
+import {
+  backupRowsOfUser,
+  BUILT_IN_LISTS,
+  coveringSubjects,
+  declarationsIn,
+  findList,
+  fullNameOf,
+  isRowOfList,
+  isRowOfSubject,
+  partsOfRow,
+  type NamedList,
+  type Owner,
+  requireOwnerOf,
+  subjectOf,
+} from '@app/privacy';
+import type { RestoredRows } from '@app/store/adapters';
+import { CommandError } from '@app/terminal';
+import { inTurns } from './read-backup.js';
+
+/** A row must match every field that is given. */
+export interface RowFilter {
+  readonly table?: string | undefined;
+  readonly list?: string | undefined;
+  readonly owner?: Owner | undefined;
+}
+
+export interface RowSelection {
+  readonly has: (key: RowKey) => boolean;
+  /** Yields the selected rows, including empty ones. */
+  readonly keys: () => AsyncGenerator<RowKey>;
+  readonly count: (matches?: (key: RowKey) => boolean) => Promise<number>;
+  /** Returns those subjects of erasures that concern the selected owner. */
+  readonly among: (subjects: ReadonlySet<string>) => ReadonlySet<string>;
+}
+
+/**
+ * @param live the lists of the running cluster, which may have been renamed since the backup
+ * @throws CommandError if the list or the group is unknown, or if the filter contradicts itself
+ */
+export async function selectRows(
+  rows: RestoredRows,
+  { table, list: name, owner }: RowFilter,
+  live: readonly NamedList[] = [],
+): Promise<RowSelection> {
+  const list = name === undefined ? undefined : chooseList([...live, ...(await listsIn(rows))], name, owner);
+  if (list && table !== undefined && list.table !== table)
+    throw new CommandError(`the list ${name} is in the table ${list.table}, not ${table}`);
+  if (owner) requireOwner(rows, owner);
+  const only = table ?? list?.table;
+  const subject = owner && subjectOf(owner);
+  const has = (key: RowKey): boolean =>
+    (only === undefined || key.table === only) && (!list || isRowOfList(key, list)) && (!subject || isRowOfSubject(key, subject));
+  async function* keys(): AsyncGenerator<RowKey> {
+    const sources = subject ? [backupRowsOfUser(rows, subject)] : (only ? [only] : USER_TABLES).map((one) => rows.rowsOf(one));
+    for (const source of sources) for await (const key of inTurns(source)) if (has(key)) yield key;
+  }
+  return {
+    has,
+    keys,
+    async count(matches = () => true) {
+      let count = 0;
+      for await (const key of keys()) if (matches(key)) count++;
+      return count;
+    },
+    among: (subjects) => new Set([...subjects].filter((one) => !subject || coveringSubjects(one).includes(subject))),
+  };
+}
+
+function chooseList(lists: readonly NamedList[], name: string, owner: Owner | undefined): NamedList {
+  try {
+    const list = findList(lists, name);
+    if (owner) requireOwnerOf(list, owner.isGroup);
+    return list;
+  } catch (cause) {
+    throw new CommandError((cause as Error).message, { cause });
+  }
+}
+
+async function listsIn(rows: RestoredRows): Promise<NamedList[]> {
+  const stored = new Map<string, NamedList>();
+  for (const table of Object.values(DECLARED_LIST_TABLES)) {
+    for await (const key of inTurns(rows.rowsOf(table))) {
+      const list = partsOfRow(key)?.list;
+      if (list) stored.set(fullNameOf(list), list);
+    }
+  }
+  return [...BUILT_IN_LISTS, ...declarationsIn(rows.items(LIST_DECLARATIONS)), ...stored.values()];
+}
+
+/** An unknown user is no error, as in earlier releases, unless a group has that id. */
+function requireOwner(rows: RestoredRows, { id, isGroup }: Owner): void {
+  const hasGroup = backupRowsOfUser(rows, subjectOf({ id, isGroup: true })).length > 0;
+  if (isGroup && !hasGroup) throw new CommandError(`the backup has no group ${id} at that time`);
+  const exists = ({ table, row }: RowKey): boolean => [...rows.rowsOf(table, row)].some((key) => key.row === row);
+  if (!isGroup && hasGroup && !backupRowsOfUser(rows, id).some(exists))
+    throw new CommandError(`the backup has no user ${id}, but a group with that id: use --group ${id}`);
+}

@@ -1,0 +1,178 @@
+/** Reads the entries of a declared list from a CSV or JSON table, or from Triptych's own export. */
+import { ID_PATTERN } from '@app/contracts';
+import { isRowOfList, partsOfRow } from '@app/privacy';
+import { headerOf } from '../sources/csv-header.js';
+import { CsvReader, withoutTextMarks } from '../sources/csv-reader.js';
+import type { CsvRecord } from '../sources/csv-records.js';
+import { looksLikeDate } from '../sources/date-order.js';
+import { type FieldRow, type FieldRows, unknownDates, within } from '../sources/field-rows.js';
+import type { DeclaredTarget, FileOptions } from '../sources/file-options.js';
+import { bare } from '../sources/film-record.js';
+import { isJson, JsonReader, rejectCsvOptions, requireNamedKeys } from '../sources/json-reader.js';
+import { type JsonObject, jsonRecords } from '../sources/json-records.js';
+import { textIn } from '../sources/json-rows.js';
+import { entriesIn, isExportedLine, isOwnersExport } from '../sources/own-export.js';
+import { VALUE_MAX_BYTES } from '../sources/scratch-record.js';
+import { quoted, SourceError } from '../sources/source-error.js';
+import { nameOf, type TextFile, textOf } from '../sources/text-file.js';
+import { type Columns, limited, ListLayout } from './list-layout.js';
+
+/** Stands for `""`, which PostgreSQL distinguishes from an empty cell (NULL). Its text cannot contain this character. */
+const EMPTY_TEXT = '\0';
+const NOTES_MAX = 20;
+
+export class DeclaredRows implements FieldRows {
+  readonly names: Record<string, string> = {};
+  isOrdered = false;
+  readonly #layout: ListLayout;
+  readonly #notes = new Set<string>();
+
+  constructor(
+    private readonly file: TextFile,
+    private readonly target: DeclaredTarget,
+    private readonly options: FileOptions,
+  ) {
+    this.#layout = new ListLayout(target);
+  }
+
+  notes(): string[] {
+    return [...this.#notes];
+  }
+
+  batches(): AsyncIterable<Iterable<FieldRow>> {
+    return isJson(this.file) ? this.#json() : this.#csv();
+  }
+
+  async *#csv(): AsyncGenerator<Iterable<FieldRow>> {
+    const { file, target, options } = this;
+    const { needed, ownerField } = this.#layout;
+    const header = await headerOf<string>(file, options.header, target.columns, {
+      needed,
+      examples: { column: `--column ${ownerField}=owner_no --column item=id`, header: `${ownerField},item,date` },
+      columnsOf: (cells, named) => {
+        const columns = this.#layout.columnsOf(cells, named);
+        return columns && Object.keys(named).every((field) => field in columns) ? columns : null;
+      },
+      isFilm: (cells, columns) => needed.every((field) => ID_PATTERN.test(cells[columns[field]!]!.trim())),
+    });
+    const { cells: names, columns, separator } = header;
+    const used = Object.values(columns) as number[];
+    this.#describe(names, columns);
+    const reader = new CsvReader(file, header, {
+      imported: used,
+      identifying: needed.map((field) => columns[field]!),
+      isExact: options.exactIds,
+      // JSON in a CSV cell has backslashes of its own. PostgreSQL's text format, which has tabs, escapes them.
+      escapes: options.escapes ?? (separator === '\t' ? { compared: used } : 'none'),
+      quotedEmpty: EMPTY_TEXT,
+    });
+    // Spaces are part of a text, unless the header shows that one follows every separator.
+    const isSpaced = header.line > 0 && names.slice(1).every((name) => name.startsWith(' '));
+    const rowsOf = (record: CsvRecord): FieldRow[] => {
+      const isTextFormat = separator === '\t' && (options.escapes ?? reader.detectedEscapes) === 'backslash';
+      const texts = isSpaced ? record.cells.map((cell) => cell.replace(/^ /, '')) : record.cells;
+      const cells = texts.map((cell, at) =>
+        (cell === '' && !isTextFormat) || cell === '\\N'
+          ? null
+          : cell === EMPTY_TEXT
+            ? ''
+            : used.includes(at)
+              ? textOf(cell)
+              : nameOf(cell),
+      );
+      if (cells.every((cell) => bare(cell ?? '') === '')) return [];
+      reader.checkWidth({ ...record, cells: cells.map((cell) => cell ?? '') });
+      return this.#rowOf(names, cells, columns, record.line);
+    };
+    function* rowsIn(records: Iterable<CsvRecord>): Generator<FieldRow> {
+      for (const record of records) yield* within(file, record.line, () => rowsOf(record));
+    }
+    for await (const records of reader.batches()) yield rowsIn(records);
+  }
+
+  async *#json(): AsyncGenerator<Iterable<FieldRow>> {
+    const { file, target } = this;
+    rejectCsvOptions(file, this.options);
+    const reader = new JsonReader(target.columns, (keys) => {
+      const columns = this.#layout.columnsOf(keys, target.columns);
+      if (columns === null)
+        throw new SourceError(
+          `no ${this.#layout.needed.join(' and ')} among ${keys.slice(0, 10).map(quoted).join(', ')}: name the keys, for example --column item=id`,
+        );
+      this.#describe(keys, columns);
+      return { columns };
+    });
+    for await (const { object, line } of jsonRecords(file)) {
+      yield within(file, line, () => {
+        if (isExportedLine(object) || isOwnersExport(object)) return this.#exported(object, line);
+        const flat = reader.withNamedPaths(object);
+        return this.#rowOf(Object.keys(flat), Object.values(flat), reader.layoutOf(Object.keys(flat)).columns, line);
+      });
+    }
+    requireNamedKeys(file, target.columns, reader);
+  }
+
+  /** Values are taken as they were stored, because they may have been written with an earlier or a later schema. */
+  #exported(object: JsonObject, line: number): FieldRow[] {
+    const { list } = this.target;
+    this.isOrdered = true;
+    const key = { table: list.table, row: textIn(object['row'], 'row', 'id') };
+    const [owner, entries] = isOwnersExport(object)
+      ? [object[`${this.#layout.ownerField}Id`], entriesIn((object['lists'] as JsonObject)[list.name])]
+      : [isRowOfList(key, list) ? partsOfRow(key)!.owner.id : undefined, [object]];
+    if (typeof owner !== 'string') this.#note('the items of other lists are skipped');
+    if (typeof owner !== 'string' || !this.#isWanted(owner)) return [];
+    return entries.map((entry) => ({
+      line,
+      isExact: true,
+      texts: {
+        user: owner,
+        film: textIn(entry['item'] ?? entry['itemId'], 'item', 'id'),
+        date: textIn(entry['writtenAt'], 'writtenAt', 'date'),
+      },
+      // Concurrent updates of fields can make a value larger than any single write.
+      value: () => limited(entry['value'], VALUE_MAX_BYTES),
+    }));
+  }
+
+  #rowOf(names: readonly string[], cells: readonly unknown[], columns: Columns, line: number): FieldRow[] {
+    const { exactIds, undatedMs } = this.options;
+    const textAt = (field: string, kind: string): string | undefined => {
+      const at = columns[field];
+      const text = at === undefined ? undefined : bare(textIn(cells[at], names[at]!, kind));
+      return text === undefined || exactIds ? text : withoutTextMarks(text);
+    };
+    const user = textAt(this.#layout.ownerField, 'id') ?? this.target.owner!;
+    if (!this.#isWanted(user)) return [];
+    const date = textAt('date', 'date');
+    if (date === undefined && undatedMs === undefined) {
+      const ids = [columns[this.#layout.ownerField], columns['item']];
+      const dated = cells.findIndex((cell, at) => !ids.includes(at) && typeof cell === 'string' && looksLikeDate(cell));
+      if (dated >= 0) throw unknownDates('column', names[dated]!, 'items');
+    }
+    const texts = {
+      user,
+      film: textAt('item', 'id')!,
+      order: textAt('order', 'order') ?? '',
+      ...(date !== undefined && { date }),
+    };
+    return [{ line, texts, value: (options) => this.#layout.valueOf(cells, columns, options, isJson(this.file)) }];
+  }
+
+  #isWanted(id: string): boolean {
+    const { owner = id } = this.target;
+    if (owner !== id) this.#note(`only the items of ${owner} are imported`);
+    return owner === id;
+  }
+
+  #describe(names: readonly string[], columns: Columns): void {
+    for (const [field, at] of Object.entries(columns)) this.names[field] = names[at!]!;
+    const ignored = names.filter((name, at) => name.trim() !== '' && !Object.values(columns).includes(at));
+    if (ignored.length > 0) this.#note(`ignored columns: ${ignored.map(quoted).join(', ')}`);
+    for (const field of this.#layout.missingIn(columns)) this.#note(`no column for ${field}`);
+  }
+
+  #note(note: string): void {
+    if (this.#notes.size < NOTES_MAX) this.#notes.add(note);
+  }
+}
