@@ -100,16 +100,15 @@ describe.each(HOSTS)('on %s', (kind) => {
       expect((await put('a')).status).toBe(503);
     });
 
-    if ('update' in service.declaration.methods)
-      it('the retry of an uncertain update does not undo a later one', async () => {
-        const first = { fields: { text: 'second', page: 2 } };
-        await put('a');
-        host.store.loseNextReply(true);
-        const { headers } = await ask('patch', '/a', {}, first);
-        await ask('patch', '/a', {}, { fields: { page: 3 } });
-        expect((await ask('patch', '/a', { 'retry-token': headers['retry-token'] }, first)).status).toBe(200);
-        expect((await ask('get', '/a')).body.value).toEqual({ text: 'second', page: 3 });
-      });
+    it.runIf('update' in service.declaration.methods)('the retry of an uncertain update does not undo a later one', async () => {
+      const first = { fields: { text: 'second', page: 2 } };
+      await put('a');
+      host.store.loseNextReply(true);
+      const { headers } = await ask('patch', '/a', {}, first);
+      await ask('patch', '/a', {}, { fields: { page: 3 } });
+      expect((await ask('patch', '/a', { 'retry-token': headers['retry-token'] }, first)).status).toBe(200);
+      expect((await ask('get', '/a')).body.value).toEqual({ text: 'second', page: 3 });
+    });
 
     if (!('watch' in service.declaration.methods)) return;
 

@@ -18,7 +18,7 @@ export interface NamedList extends StoredList {
 }
 
 /** A larger schema would not fit into an item, and is left out. */
-const SCHEMA_MAX_BYTES = 60_000;
+const SCHEMA_MAX_BYTES = 8_000;
 
 export const BUILT_IN_LISTS: readonly NamedList[] = BUILT_IN_LIST_TABLES.map((table) => ({
   table,

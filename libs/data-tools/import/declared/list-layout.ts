@@ -87,7 +87,7 @@ export class ListLayout {
     if (schema === null) return 'null';
     if (schema === undefined)
       throw new SourceError(
-        `the cluster does not know the schema of ${name}: start the application that declares it with this release`,
+        `the cluster does not know the schema of ${name}: start the application that declares it with this release; its JSON Schema may have up to 8 kB`,
       );
     const read = (field: string, type: ValueField): unknown => {
       const at = columns[field];
