@@ -4,7 +4,10 @@ import { shapeOf, splitKey } from '../list-shape.js';
 import type { ListChange, QueuedChange } from './interfaces.js';
 
 /** `list` is the list's key. A release without groups rejects a group's key, instead of writing to the user's own list. */
-export interface AnyChange extends Omit<ListChange, 'itemId' | 'group'>, Named {}
+export interface AnyChange extends Omit<ListChange, 'itemId' | 'group'>, Named {
+  /** For a set or an update, the fields that this device has updated since. Null if it has replaced or removed the value. */
+  readonly later?: object | null | undefined;
+}
 
 export const isItemwise = ({ list }: Pick<AnyChange, 'list'>): boolean => !!shapeOf(list).isItemwise;
 

@@ -121,14 +121,17 @@ export function decide(
     if (base || type === 'move' || fields) return different;
     return doubt === NONE ? 'send' : doubt === LIKELY ? 'unknown' : 'unsure';
   }
+  const isSame = !!base && base.written === now.written;
   if (fields) {
     // In an array, a missing field becomes null.
     const differsFrom = (other: any) => (name: string) =>
       JSON.stringify([Object(theirs.value)[name]]) !== JSON.stringify([other[name]]);
     const left = Object.keys(fields).filter(differsFrom(fields));
-    return left.length === 0 ? 'done' : !base || left.some(differsFrom(fieldsIn(base))) ? different : 'send';
+    if (left.length === 0) return 'done';
+    if (!base || left.some(differsFrom(fieldsIn(base)))) return different;
+    // An item that was added again looks like one that was both moved and updated.
+    return !isSame && base.position && now.position && base.position !== now.position ? 'unknown' : 'send';
   }
-  const isSame = !!base && base.written === now.written;
   if (type === 'add' && !isSame) return 'done';
   if (type === 'set' ? JSON.stringify(valueOf(theirs)) === JSON.stringify(value) && !isSame : type !== 'remove' && isInPlace)
     return 'done';

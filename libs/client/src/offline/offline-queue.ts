@@ -13,7 +13,7 @@ import type { Conflict, OfflineOptions, OfflineQueue, QueueStatus } from './inte
 import { KnownLists } from './known-lists.js';
 import { type ListCopy, openListCopy } from './list-copy.js';
 import type { OfflinePorts } from './ports.js';
-import { withEntry, withoutConflict } from './queue-edits.js';
+import { changesToKeep, withEntry, withoutConflict } from './queue-edits.js';
 import { type AnyConflict, EMPTY } from './queue-state.js';
 import { openQueueStore } from './queue-store.js';
 import type { RunEnvironment } from './send-run.js';
@@ -227,9 +227,10 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       await reload();
       const held = store.state.conflicts.find((each) => each.change.id === change.id && !each.isApplied);
       if (!held) return;
-      await (keep === 'mine'
-        ? enqueue({ ...change, list: held.change.list })
-        : store.save((state) => withoutConflict(state, change.id)));
+      const { list, later } = held.change;
+      if (keep === 'mine') await Promise.all(changesToKeep({ ...change, list, later }).map(enqueue));
+      // A change that is queued again as a whole has replaced its conflict.
+      if (keep !== 'mine' || later !== undefined) await store.save((state) => withoutConflict(state, change.id));
     },
     async discard() {
       await loaded;

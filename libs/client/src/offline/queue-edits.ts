@@ -24,17 +24,31 @@ export function withEntry(state: QueueState, entry: Entry, changesMax: number): 
       !overrides(entry, each),
   );
   if (changes.length >= changesMax) return state;
+  const noted = <Change extends AnyChange>(each: Change): Change =>
+    isSameItem(each, entry) && !isItemwise(each) && /set|update/.test(each.type) && each.later !== null && entry.type !== 'move'
+      ? { ...each, later: entry.fields ? { ...each.later, ...entry.fields } : null }
+      : each;
   return {
     ...state,
     // The user saw the earlier queued change, not any later state of the server.
     changes: [
-      ...changes,
+      ...changes.map(noted),
       earlier ? { ...entry, base: earlier.base, isBlind: earlier.isBlind, isUnsure: earlier.isUnsure } : entry,
     ],
-    conflicts: state.conflicts.filter(
-      ({ change, isApplied }) => isApplied || !isSameItem(change, entry) || !overrides(entry, change),
-    ),
+    conflicts: state.conflicts
+      .filter(({ change, isApplied }) => isApplied || !isSameItem(change, entry) || !overrides(entry, change))
+      .map((conflict) => ({ ...conflict, change: noted(conflict.change) })),
   };
+}
+
+/** Returns the changes that apply a held change without undoing this device's later changes. */
+export function changesToKeep(change: AnyChange): AnyChange[] {
+  const { later } = change;
+  if (!later) return later === null ? [] : [change];
+  if (!change.fields) return [change, { ...change, type: 'update', fields: { ...later }, value: undefined, position: undefined }];
+  const fields: Record<string, unknown> = { ...change.fields };
+  for (const name in later) delete fields[name];
+  return Object.keys(fields).length > 0 ? [{ ...change, fields }] : [];
 }
 
 export const withEach = (state: QueueState, update: (entry: Entry) => Partial<Entry> | false): QueueState => ({
@@ -61,15 +75,16 @@ export function withEndings(state: QueueState, endings: readonly Ending[]): Queu
   return endings.reduce((before, { entry, conflict, written, isGuess }): QueueState => {
     const changes = before.changes.filter(({ id }) => id !== entry.id);
     if (changes.length === before.changes.length) return before;
-    const conflicts = conflict ? [...before.conflicts, { change: changeOf(entry), ...conflict }] : before.conflicts;
+    const { later } = before.changes.find(({ id }) => id === entry.id)!;
+    const conflicts = conflict ? [...before.conflicts, { change: { ...changeOf(entry), later }, ...conflict }] : before.conflicts;
     // Changes to a rejected list are settled out of order, while an earlier request may still need its retry token.
     const resumable = before.resumable && before.resumable.ids.includes(entry.id) ? null : before.resumable;
     const rest = { ...before, changes, conflicts: conflicts.slice(-CONFLICTS_MAX), resumable };
     if (written === undefined) return rest;
-    return withEach(rest, (later) => ({
+    return withEach(rest, (next) => ({
       // This write has changed the list's version, so the version can no longer rule out other changes.
-      ...(entry.list === later.list && !isItemwise(later) && { listBase: null }),
-      ...(isSameItem(later, entry) && { base: written, isUnsure: later.isUnsure || !!isGuess }),
+      ...(entry.list === next.list && !isItemwise(next) && { listBase: null }),
+      ...(isSameItem(next, entry) && { base: written, isUnsure: next.isUnsure || !!isGuess }),
     }));
   }, state);
 }

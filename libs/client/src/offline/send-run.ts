@@ -131,7 +131,7 @@ export class SendRun {
       }
       const stamp = listStampOf(list);
       own.forEach((entry) => doubts.set(entry.id, Math.max(entry.doubt, doubtOf(entry, list, stamp))));
-      // An erasure spares the lists of groups.
+      // The export reveals only an erasure of the whole user, and not that of a group or of a single list.
       if (!splitKey(name)[1]) emptied.push(...own.filter(({ listBase }) => mayBeEmptied(listBase, list)));
       this.lists.set(name, list);
     }
@@ -281,7 +281,9 @@ export class SendRun {
           : entry.isUnsure && result !== 'present'
             ? conflictOf('unknown', true, checked)
             : undefined;
-      return { entry, conflict, written: entry.fields ? stampAfterUpdate(entry, item!) : isTheirs ? base : stampOf(item) };
+      // This device's own move is no sign that the item was added again.
+      const seen = base && type === 'move' && entry.itemId ? { written: base.written } : base;
+      return { entry, conflict, written: entry.fields ? stampAfterUpdate(entry, item!) : isTheirs ? seen : stampOf(item) };
     });
     return this.end(endings);
   }

@@ -212,6 +212,56 @@ describe('the offline queue', () => {
     await expect.poll(() => shown, { timeout: 20_000 }).toEqual(all);
   });
 
+  /** Opens a device that has seen the cart and then lost its network. */
+  async function offlineCart(items: string) {
+    const { options, client } = await start();
+    const { network, open } = device(options);
+    const theirs = client.list<Line>('cart');
+    for (const item of items) await theirs.set(item, { count: 1 });
+    const first = open();
+    await first.list('cart').all();
+    await until(() => first.status.following === 'live');
+    first.close();
+    network.isUp = false;
+    const second = open();
+    const reconnect = async () => {
+      second.close();
+      network.isUp = true;
+      const third = open();
+      await third.list('cart').all();
+      await third.queue.flush();
+      return third;
+    };
+    const values = async () => (await theirs.all()).map(({ itemId, value }) => [itemId, ...Object.values(value!)].join());
+    return { theirs, mine: second.list<Line>('cart'), reconnect, values };
+  }
+
+  it.each(['slice', 'toReversed'] as const)("keeps later changes when held ones are resolved with 'mine' (%s)", async (order) => {
+    const { theirs, mine, reconnect, values } = await offlineCart('abcde');
+    for (const item of 'abe') await mine.set(item, { count: 2, note: 'old' });
+    for (const item of 'cd') await mine.update(item, { count: 2, note: 'old' });
+    for (const item of 'bde') await mine.update(item, { count: 3 });
+    await mine.update('a', { done: true, note: null });
+    await mine.set('e', { count: 4 });
+    for (const item of 'abcde') await theirs.update(item, { count: 9 });
+    const client = await reconnect();
+    await client.list<Line>('cart').update('c', { note: 'new' });
+    for (const held of client.queue.status.conflicts[order]()) await client.queue.resolve(held, 'mine');
+    await client.queue.flush();
+    expect(await values()).toEqual(['a,2,true', 'b,3,false,old', 'c,2,false,new', 'd,3,false,old', 'e,4,false']);
+    expect(client.queue.status.conflicts).toEqual([]);
+  });
+
+  it('holds an update of an item that was added again, but not of one that was moved', async () => {
+    const { theirs, mine, reconnect, values } = await offlineCart('abc');
+    for (const fields of [{ count: 2 }, { done: true }]) for (const item of 'ab') await mine.update(item, fields);
+    await theirs.remove('a');
+    await theirs.set('a', { count: 1, note: 'again' });
+    await theirs.move('b', 'last');
+    expect((await reconnect()).queue.status.conflicts.map(({ reason }) => reason)).toEqual(['unknown', 'unknown']);
+    expect(await values()).toEqual(['c,1,false', 'a,1,false,again', 'b,2,true']);
+  });
+
   it('holds an invalid value and a change to an unknown list, and sends the rest', async () => {
     const { options, wishes } = await start();
     const { conflicts, network, open } = device(options);
