@@ -10,6 +10,7 @@ import type { RowReply } from '@app/list-store';
 import { type ErasingSession, type Erasure, eraseUser, exportUser } from '@app/privacy';
 import type { Clock, Random } from '@app/time';
 import type { StoreConnection } from '../store/store-connection.js';
+import { findSharedLists } from './find-shared-lists.js';
 
 type Replica = NonNullable<ClusterAgent['replica']>;
 
@@ -23,7 +24,8 @@ const CALL_TIMEOUT_MS = 10_000;
 
 const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
 
-export function userDataRoute({ store, migration }: StoreConnection, clock: Clock, random: Random): AdminRoute {
+export function userDataRoute(connection: StoreConnection, clock: Clock, random: Random): AdminRoute {
+  const { store, migration } = connection;
   const context = (): CallContext => serviceContext('user-data', clock.monotonicMs() + CALL_TIMEOUT_MS, 'write');
   return adminRoute({
     method: 'POST',
@@ -32,6 +34,7 @@ export function userDataRoute({ store, migration }: StoreConnection, clock: Cloc
     access: 'store',
     body: UserDataRequest,
     async handle({ action, user, level, session }): Promise<unknown> {
+      await lastValueFrom(findSharedLists(connection, user, context));
       if (action === 'export') {
         const pieces = await lastValueFrom(from(exportUser({ store, clock, context, level }, user)).pipe(toArray()));
         return JSON.parse(pieces.join(''));

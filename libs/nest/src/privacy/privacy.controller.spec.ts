@@ -1,4 +1,4 @@
-import { concatMap, lastValueFrom, of, throwError, toArray } from 'rxjs';
+import { concatMap, lastValueFrom, type Observable, of, throwError, toArray } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { serviceContext, TriptychError } from '@app/contracts';
@@ -187,4 +187,25 @@ it('rejects a retry token from before the erasure', async () => {
   await ask('POST', `${ANN}/erase`);
   expect((await ask('PUT', `${ANN}/favorites/alien`, { headers })).body).toMatchObject({ code: 'RETRY_TOKEN_INVALID' });
   expect((await ask('GET', `${ANN}/favorites`)).body.items).toEqual([]);
+});
+
+it.each(['export', 'erase'])('the %s of a group covers a shared list that only an earlier release declared', async (action) => {
+  const { app, store } = await open();
+  const key = { table: 'user-sets', row: 'smith@retired' };
+  await lastValueFrom(store.addAll({ ...key, items: [{ item: 'emma', value: new Uint8Array(0) }] }, CALL));
+  Object.assign(app.get(StoreConnection), { servingEngine: () => store });
+  const scan = vi.spyOn(store, 'scan').mockImplementationOnce(noQuorum);
+  const users = app.get(UserData);
+  const result$: Observable<unknown> =
+    action === 'erase'
+      ? users.eraseGroup('smith').pipe(concatMap(() => store.list({ ...key, limit: 1 }, CALL)))
+      : users.exportGroup('smith').pipe(
+          concatMap((pieces) => pieces),
+          toArray(),
+        );
+  await expect(lastValueFrom(result$)).rejects.toThrow('no quorum');
+  expect(JSON.stringify(await lastValueFrom(result$)).includes('emma')).toBe(action === 'export');
+  scan.mockClear();
+  await lastValueFrom(result$);
+  expect(scan).not.toHaveBeenCalled();
 });

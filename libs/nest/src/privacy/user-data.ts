@@ -17,6 +17,7 @@ import { requireAccess } from '../access/policy.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { ACCESS_POLICY, CLOCK, RANDOM } from '../tokens.js';
 import { delegatedErasure, delegatedExport } from './delegated-user-data.js';
+import { findSharedLists } from './find-shared-lists.js';
 
 /** Data about users that an application keeps outside Triptych. Each method returns a Promise or an Observable. */
 export interface UserDataSource {
@@ -80,14 +81,23 @@ export class UserData {
 
   /** Like `export`, for the shared lists of a group. Consults no policy and no source. Fails with REQUEST_INVALID for a bad id. */
   exportGroup(group: string): Observable<AsyncGenerator<string>> {
-    return defer(() => [this.#export(groupSubject(group), serviceContext('groups', Infinity), 'QUORUM', {})]);
+    return this.#group(group).pipe(map((subject) => this.#export(subject, serviceContext('groups', Infinity), 'QUORUM', {})));
   }
 
   /** Permanently erases the shared lists of a group. Consults no policy and no source. Fails with REQUEST_INVALID, or as the store does. */
   eraseGroup(group: string): Observable<Pick<Erasure, 'erasedAtMs'>> {
-    return defer(() => this.#erase(groupSubject(group), serviceContext('groups', Infinity, 'write'))).pipe(
+    return this.#group(group).pipe(
+      concatMap((subject) => this.#erase(subject, serviceContext('groups', Infinity, 'write'))),
       map(({ erasedAtMs }) => ({ erasedAtMs })),
     );
+  }
+
+  /** Emits the group's subject once its lists are known. A replica leaves the search to the gateway that it delegates to. */
+  #group(id: string): Observable<string> {
+    return defer(() => {
+      const [subject, calls] = [groupSubject(id), this.#calls(serviceContext('groups', Infinity))];
+      return this.#replica ? [subject] : findSharedLists(this.connection, subject, calls).pipe(map(() => subject));
+    });
   }
 
   #export(

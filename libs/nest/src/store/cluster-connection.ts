@@ -12,7 +12,7 @@ import { catchError, EMPTY, filter, firstValueFrom, lastValueFrom, NEVER, Subscr
 import { nodeId, type Tracing, type TriptychError } from '@app/contracts';
 import { type ConfiguredEngine, configuredEngine } from '@app/engines';
 import { type Address, ConfigurationError, readAddresses } from '@app/environment';
-import type { ListStore, SessionMemory } from '@app/list-store';
+import type { ListStore, SessionMemory, TableScan } from '@app/list-store';
 import { ConnectionLog } from '@app/logging';
 import { overWire } from '@app/services';
 import { followSettings, LiveSettings } from '@app/settings';
@@ -83,6 +83,11 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     this.wire = { ...link, identity, clock: systemClock, random: systemRandom };
     this.replacements = Object.fromEntries(Object.entries(hostedServices).map(([service, at]) => [service, overWire(at)]));
     this.#firstSettings = new FirstSettings(settings, systemClock);
+  }
+
+  /** @internal */
+  servingEngine(): TableScan {
+    return this.engine.sides[this.engine.migration?.plan.serving ?? 'old']!.store;
   }
 
   obstacle(): TriptychError | null {

@@ -1,6 +1,6 @@
 import type { ZonedCache } from '@app/cache';
 import type { TriptychError } from '@app/contracts';
-import type { ListStore, SessionMemory } from '@app/list-store';
+import type { ListStore, SessionMemory, TableScan } from '@app/list-store';
 import type { MigratingStore } from '@app/migration';
 import type { ListDeclaration, Services, Transport, TransportEnvironment } from '@app/services';
 
@@ -19,6 +19,8 @@ export abstract class StoreConnection {
   abstract readonly replacements: { readonly [Name in keyof Services]?: Services[Name] | Transport };
   /** @internal Lets a test wrap the implementation of a declared list. */
   declare readonly hostList?: (declaration: ListDeclaration, implementation: object) => object;
+  /** @internal Absent in tests, whose stores have no data of earlier releases. */
+  declare readonly servingEngine?: () => TableScan;
   /** True if Cassandra stores the lists, or is one side of a migration. */
   declare readonly usesCassandra?: boolean;
   /** True if the lists are in this process's memory, as in a test. No partition can then separate the gateway from them. */
