@@ -20,7 +20,7 @@ import type { Load } from './plan-load.js';
 import { RegionWatch } from './region-watch.js';
 import { carryOutScript } from './script/carry-out-script.js';
 import type { DrillScript } from './script/drill-script.js';
-import { copiesOf, type ListCopies, whyNoCopies } from './target/list-copies.js';
+import { copiesOf, type ListCopies, rowPathsOf, whyNoCopies } from './target/list-copies.js';
 import { repeatsWrites } from './target/repeated-writes.js';
 import { requestTimeoutOf } from './target/request-timeout.js';
 import type { TestedCluster } from './target/tested-cluster.js';
@@ -53,9 +53,7 @@ export async function runDrill(
   };
   const stores = processes.filter(({ role }) => role === 'store');
   const compared = allUsers(plan).slice(0, COMPARED_MAX);
-  const notCompared = await whyNoCopies(cluster, stores, compared[0]!);
-  const copiesNow = async (users: readonly string[]): Promise<ListCopies[]> =>
-    notCompared === null ? copiesOf(cluster!, stores, plan.list, users, plan.setUpPerS) : [];
+  let notCompared = await whyNoCopies(cluster, stores, compared[0]!);
   const phase = <T>(label: string, work: Promise<T>): Promise<T> => inPhase(output, label, unlessAborted(work, signal));
   const generator = startGenerator(build, access);
   let injector: FaultInjector | null = null;
@@ -65,6 +63,10 @@ export async function runDrill(
   try {
     const { lists, films } = await phase('filling lists', generator.prepare(plan));
     output.print(`      filled ${lists} lists with ${films} ${plan.list === undefined ? 'films' : 'items'}`);
+    const pathOf = notCompared === null && (await unlessAborted(rowPathsOf(cluster!, stores, plan.list, compared[0]!), signal));
+    if (!pathOf) notCompared ??= 'the rows of the list were not found on the store nodes';
+    const copiesNow = async (users: readonly string[]): Promise<ListCopies[]> =>
+      pathOf ? copiesOf(cluster!, stores, pathOf, users, plan.setUpPerS) : [];
     const copiesBefore = await unlessAborted(copiesNow(compared), signal);
     const volumesBefore = cluster && (await volumesOf(cluster, processes));
     const view = liveView(script, zones, output);

@@ -1,6 +1,6 @@
 /** Reads each store node's copy of a list from its admin port. A gateway would hide a stale copy by using another replica. */
 import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
-import { DECLARED_LIST_TABLES, type HeldRow, listRowPrefix, sharedRowName } from '@app/contracts';
+import { DECLARED_LIST_TABLES, type HeldRow, LIST_DECLARATIONS, listRowPrefix, sharedRowName } from '@app/contracts';
 import { concurrently } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import type { CheckedList } from '../load/checked-list.js';
@@ -32,35 +32,42 @@ export async function whyNoCopies(
 }
 
 /**
- * Returns a function that gives the path of a user's row. The API does not tell whether a list is shared, so this looks for the row.
+ * Returns a function that gives the path of a user's row. The API does not tell whether a list is shared or renamed, so this
+ * looks for the row. Returns null if there is none, because empty rows would always be equal.
  * @param filled a user whose list has items
  */
-async function rowPathsOf(
+export async function rowPathsOf(
   cluster: ClusterConnection,
   stores: readonly ProcessRecord[],
   list: CheckedList,
   filled: string,
-): Promise<(user: string) => string> {
+): Promise<((user: string) => string) | null> {
   if (list === undefined) return (user) => `rows/favorites/${user}`;
   const table = `rows/${DECLARED_LIST_TABLES[list.kind]}`;
-  const shared = (user: string): string => `${table}/${sharedRowName(user, list.name)}`;
-  const rows = await Promise.all(stores.map((store) => tryAdmin<HeldRow>(cluster, store, shared(filled))));
-  return rows.some((row) => row && row.context.length > 0) ? shared : (user) => `${table}/${listRowPrefix(user)}${list.name}`;
+  const read = (path: string) => Promise.all(stores.map((store) => tryAdmin<HeldRow>(cluster, store, path)));
+  const declarations = (await read(`rows/${LIST_DECLARATIONS.table}/${LIST_DECLARATIONS.row}`)).flatMap(
+    (row) => row?.items ?? [],
+  );
+  // A declaration is named TABLE.STORED_NAME.OWNER.NAME.
+  const storedNames = declarations.flatMap(({ item }) => (item.endsWith(`.${list.name}`) ? item.split('.')[1]! : []));
+  for (const name of new Set([...storedNames, list.name])) {
+    for (const isShared of [true, false]) {
+      const pathOf = (user: string): string => `${table}/${isShared ? sharedRowName(user, name) : listRowPrefix(user) + name}`;
+      if ((await read(pathOf(filled))).some((row) => row && row.context.length > 0)) return pathOf;
+    }
+  }
+  return null;
 }
 
-/**
- * @param users starting with one whose list has been filled
- * @param perS limit on the rows that are read per second
- */
+/** @param perS limit on the rows that are read per second */
 export async function copiesOf(
   cluster: ClusterConnection,
   stores: readonly ProcessRecord[],
-  list: CheckedList,
+  pathOf: (user: string) => string,
   users: readonly string[],
   perS?: number,
 ): Promise<ListCopies[]> {
   const copies: ListCopies[] = [];
-  const pathOf = await rowPathsOf(cluster, stores, list, users[0]!);
   const next = pace(perS && perS / Math.min(REPLICAS, stores.length));
   await concurrently(users, AT_ONCE, async (user) => {
     await next();
