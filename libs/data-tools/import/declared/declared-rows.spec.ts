@@ -119,6 +119,13 @@ it('keeps large values that span blocks of the temporary file', async () => {
   expect((await imported(text, z.string())).items.map((item) => item[3])).toEqual(values);
 });
 
+it("reads an owner's export that is larger than any other record may be", async () => {
+  const cart = Array.from({ length: 3_000 }, (_, at) => ({ itemId: `i${at}`, value: 'x'.repeat(999), writtenAt: '2024-01-01' }));
+  const text = JSON.stringify({ groupId: 's', exportedAt: '2024-01-01', lists: { cart } }, null, 2);
+  expect((await imported(text, z.string())).items).toHaveLength(cart.length);
+  await expect(imported(text.replace('exportedAt', 'at'), z.string())).rejects.toThrow('larger than 1 MiB');
+});
+
 it('reads any array that PostgreSQL prints, and rejects other text with a SourceError', () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'NULL', ' ', ',', '"', '\\', '{', '}', '\n', '\u00a0') });
   const printed = (one: string | null): string =>

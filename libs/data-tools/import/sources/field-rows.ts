@@ -9,8 +9,8 @@ export interface FieldRow {
   readonly line: number;
   /** Whether the ids come from Triptych, so that none is a placeholder or a reformatted number. */
   readonly isExact?: boolean;
-  /** Returns the value of an item in a declared list, as JSON. @throws SourceError */
-  readonly value?: (options: RecordOptions) => string;
+  /** Returns the value of an item in a declared list, or of an exported favorite, as JSON. @throws SourceError */
+  readonly value?: ((options: RecordOptions) => string) | undefined;
 }
 
 export interface FieldRows {

@@ -42,12 +42,12 @@ export function filmsOf(
   return films;
 }
 
-export function itemsOf(films: readonly FilmRecord[], { table, genreOf, undatedMs, declared }: ListOptions): Item[] {
+export function itemsOf(films: readonly FilmRecord[], { table, genreOf, undatedMs }: ListOptions): Item[] {
   const kind = MARKS[table];
-  return films.map(({ film, atMs, value }, at) => ({
+  return films.map(({ film, atMs, value, isJson }, at) => ({
     item: film,
     position: String(at).padStart(5, '0'),
-    value: declared
+    value: isJson
       ? storedJson(value as string)
       : kind === null
         ? addedFrom(value as string | null, genreOf?.(film) ?? null)

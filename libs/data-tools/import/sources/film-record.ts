@@ -18,8 +18,10 @@ export interface FilmRecord {
   readonly atMs: number | null;
   /** The film's position in the list, or null if the record has none. Positions may start at any number. */
   readonly order: number | null;
-  /** The device of a favorite, the seconds of a bookmark, the stars of a rating, or the JSON of a declared list's value. */
+  /** The device of a favorite, the seconds of a bookmark, the stars of a rating, or JSON. */
   readonly value: string | number | null;
+  /** Set if `value` is the JSON to store. */
+  readonly isJson?: true;
   /** The record's line or entry number in the source. */
   readonly line: number;
 }

@@ -3,7 +3,15 @@
  * at a time, after its size and depth have been checked.
  */
 import { within } from './field-rows.js';
-import { RECORD_MAX_BYTES, RECORD_MAX_DEPTH, RECORD_MAX_VALUES, tooDeep, tooLarge, tooManyValues } from './record-limits.js';
+import {
+  EXPORT_MAX_BYTES,
+  RECORD_MAX_BYTES,
+  RECORD_MAX_DEPTH,
+  RECORD_MAX_VALUES,
+  tooDeep,
+  tooLarge,
+  tooManyValues,
+} from './record-limits.js';
 import { quoted, SourceError } from './source-error.js';
 import { chunksOf, lineEndsIn, type TextFile, textOf } from './text-file.js';
 
@@ -29,6 +37,8 @@ export interface JsonRecord {
 const ENVELOPE =
   /^\{((?:\s*"[^"\\]*"\s*:\s*(?:"(?:[^"\\]|\\.)*"|[-+.\w]+|\{[^{}]*\})\s*,)*)\s*"(?:(results|films|movies)|items|data|records|catalog)"\s*:\s*\[(?=\s*[{\]])/i;
 const ENVELOPE_MAX_LENGTH = 4_096;
+/** The start of the output of `triptych users export`. */
+const OWNERS_EXPORT = /\{\s*"(?:user|group)Id"\s*:\s*"[^"]*"\s*,\s*"exportedAt"/y;
 
 /** Returns the length of the envelope's start, or 0 if the object is a record. */
 function envelopeAt(text: string, start: number): number {
@@ -58,8 +68,12 @@ function envelopeEnd(text: string, start: number, isLast: boolean): number | nul
 export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>, opensEnvelopes = false): AsyncGenerator<JsonRecord> {
   const gap = /[ \t\r\n,]*/y;
   let [line, rest, isInArray, isInEnvelope] = [1, '', false, false];
+  let scannedLength = 0;
   for await (const { chunk, isLast } of chunksOf(file)) {
     const text = rest + chunk;
+    rest = text;
+    // Scanning a large export again after every chunk would take quadratic time.
+    if (!isLast && scannedLength > RECORD_MAX_BYTES && text.length < 1.5 * scannedLength) continue;
     /** The offset after the last record or bracket. `line` is the line number at this offset. */
     let done = 0;
     for (;;) {
@@ -91,6 +105,7 @@ export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>, open
       [done, line] = [extent.end, startLine + lineEndsIn(bytes)];
     }
     rest = text.slice(done);
+    scannedLength = rest.length;
   }
   if (isInArray) throw new SourceError(`${file.name} is truncated: its JSON array is not closed`);
 }
@@ -105,10 +120,14 @@ export const objectIn = (text: string): JsonObject => parsed(text, extentOf(text
 function extentOf(text: string, start: number, isLast: boolean): { readonly end: number; readonly keyCount: number } | null {
   const malformed = (): SourceError => notAnObject(text.slice(start, start + 100).split(/[\r\n]/)[0]!);
   if (text[start] !== '{') throw malformed();
+  OWNERS_EXPORT.lastIndex = start;
+  const isExport = OWNERS_EXPORT.test(text);
+  const maxBytes = isExport ? EXPORT_MAX_BYTES : RECORD_MAX_BYTES;
   const open: string[] = [];
   let [keyCount, previous, isInString] = [0, '', false];
   for (let at = start; at < text.length; at++) {
-    if (at - start >= RECORD_MAX_BYTES) throw tooLarge();
+    if (at - start >= maxBytes)
+      throw isExport ? new SourceError('the export is larger than 256 MiB: export one list with --list') : tooLarge();
     const character = text[at]!;
     if (isInString) {
       if (character === '\\') at++;

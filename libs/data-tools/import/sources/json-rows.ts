@@ -8,7 +8,7 @@ import type { FieldTexts } from './film-record.js';
 import { isNested, JsonReader, rejectCsvOptions, requireNamedKeys } from './json-reader.js';
 import { JsonNumber, type JsonObject, jsonRecords } from './json-records.js';
 import { unambiguous } from './number-text.js';
-import { entriesIn, isExportedLine, isOwnersExport } from './own-export.js';
+import { entriesIn, exportedFavorite, isExportedLine, isOwnersExport } from './own-export.js';
 import { quoted, SourceError } from './source-error.js';
 import type { TextFile } from './text-file.js';
 
@@ -16,6 +16,7 @@ import type { TextFile } from './text-file.js';
 export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
   rejectCsvOptions(file, options);
   const shapes = new ObjectShapes(options.columns, asksForDate(options));
+  const isFavorites = (options.table ?? 'favorites') === 'favorites';
   let isOrdered = false;
   const recordsIn = (object: JsonObject): JsonObject[] => {
     const isLine = isExportedLine(object);
@@ -35,7 +36,12 @@ export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
     async *batches() {
       for await (const { object, line } of jsonRecords(file)) {
         yield within(file, line, () =>
-          recordsIn(object).map((one) => ({ line, isExact: isOrdered, texts: shapes.textsOf(one) })),
+          recordsIn(object).map((one) => ({
+            line,
+            isExact: isOrdered,
+            texts: shapes.textsOf(one),
+            value: isOrdered && isFavorites ? exportedFavorite(one) : undefined,
+          })),
         );
       }
       requireNamedKeys(file, options.columns, shapes);

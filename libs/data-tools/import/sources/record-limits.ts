@@ -3,6 +3,8 @@ import { SourceError } from './source-error.js';
 
 /** The maximum size of a CSV row, a JSON object or a Redis entry. */
 export const RECORD_MAX_BYTES: number = 2 ** 20;
+/** The maximum size of the export of a user or a group, which is one JSON object. */
+export const EXPORT_MAX_BYTES: number = 2 ** 28;
 /** Maximum number of values in a row, or keys in an object. It equals a spreadsheet's column limit. */
 export const RECORD_MAX_VALUES = 16_384;
 /** Maximum nesting depth of objects and arrays, counting the record itself. */

@@ -2,7 +2,7 @@
  * The encoding of a validated film record in the temporary file. Numbers are binary, because formatting and parsing them would cost
  * about as much as reading the source again.
  *
- *     date, position, line, numeric value    four doubles; NaN stands for null
+ *     date, position, line, numeric value    four doubles; NaN stands for null, and an infinite value marks the text as JSON
  *     lengths of the user and the film       one byte each
  *     length of the text                     two bytes
  *     text                                   the user, the film and any device or value, in UTF-8
@@ -19,11 +19,11 @@ export const maxBytesOf = ({ value }: FilmRecord): number =>
   TEXT + 2 * 128 + (typeof value === 'string' ? Math.min(3 * value.length, VALUE_MAX_BYTES) : 0);
 
 /** Returns the offset after the record. The buffer must have room for `maxBytesOf(record)` at `at`. */
-export function writeRecord({ user, film, atMs, order, value, line }: FilmRecord, buffer: Buffer, at: number): number {
+export function writeRecord({ user, film, atMs, order, value, isJson, line }: FilmRecord, buffer: Buffer, at: number): number {
   buffer.writeDoubleLE(atMs ?? NaN, at + DATE);
   buffer.writeDoubleLE(order ?? NaN, at + ORDER);
   buffer.writeDoubleLE(line, at + LINE);
-  buffer.writeDoubleLE(typeof value === 'number' ? value : NaN, at + NUMBER);
+  buffer.writeDoubleLE(typeof value === 'number' ? value : isJson ? Infinity : NaN, at + NUMBER);
   buffer[at + USER_LENGTH] = user.length;
   buffer[at + FILM_LENGTH] = film.length;
   const textBytes = buffer.write(user + film + (typeof value === 'string' ? value : ''), at + TEXT);
@@ -48,6 +48,7 @@ export function readRecords(block: Buffer, visit: (record: FilmRecord) => void):
       atMs: numberAt(at + DATE),
       order: numberAt(at + ORDER),
       value: filmEnd < text.length ? text.slice(filmEnd) : numberAt(at + NUMBER),
+      ...(numberAt(at + NUMBER) === Infinity && { isJson: true }),
       line: numberAt(at + LINE)!,
     });
     at = end;

@@ -89,7 +89,7 @@ export class RowParser implements SortedRows {
     const options = isExact ? { ...this.#recordOptions, exactIds: true } : this.#recordOptions;
     return within(this.file, line, () => {
       const record = recordOf(texts, line, options);
-      return value ? { ...record, value: value(options) } : record;
+      return value ? { ...record, value: value(options), isJson: true } : record;
     });
   }
 
