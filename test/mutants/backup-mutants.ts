@@ -117,8 +117,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'repair-undoes-later-writes',
     breaks: 'B9: a repair from a backup leaves an item alone that was written since',
     file: 'libs/store/src/core/backup/lost-writes.ts',
-    find: 'if (!dots.every((dot) => hasSeen(this.backup, dot))) return NOTHING;',
-    replace: 'if (!dots.some((dot) => hasSeen(this.backup, dot))) return NOTHING;',
+    find: 'if (!dots.every((dot) => hasSeen(this.backup, dot)))',
+    replace: 'if (!dots.some((dot) => hasSeen(this.backup, dot)))',
     foundBy: 'libs/data-tools/backup/restore/restore-lists.spec.ts',
   },
   {

@@ -4,11 +4,14 @@ import { lastValueFrom } from 'rxjs';
 import { expect, vi } from 'vitest';
 import { z } from 'zod';
 import { connectCluster } from '@app/cluster-admin';
+import { setOf, updateOf } from '@app/list-store/testing';
 import { publishList } from '@app/privacy';
 import { defineList, describeList, type ListDeclaration } from '@app/services';
 import { connectListStore, whenReady } from '@app/store-client';
 import { triptych } from '../../../apps/cli/src/testing/triptych.js';
+import { recordNameOf, recordRowOf, recordValue } from '../../services/privacy/erasure-rows.js';
 import { callContext } from './restore/list-changes.js';
+import { withBackup } from './restore/read-backup.js';
 import { storeOptionsOf } from './restore/restore-lists.js';
 import { it } from './testing/cluster-test.js';
 import type { WireCluster } from './testing/wire-cluster.js';
@@ -60,13 +63,15 @@ it.concurrent('every partial restore can name a list and a group', async ({ clus
     [`${undo} --user smith`, ['smith:notes', 'smith:wishes']],
     [`--at ${from} --group smith`, ['smith@shelf', 'smith@members']],
     [`--at ${from} --user smith --list notes`, ['smith:notes']],
-    [`--at ${from} --list members`, []],
+    [`--at ${from} --table user-sets --list members`, []],
+    [`--at ${from} --table user-sets --list members --group smith`, []],
     [`--at ${from} --list members --with-removed`, ['smith@members', 'jones@members']],
   ] as const) {
     await run(`restore ${flags}`);
     expect([flags, await having()]).toEqual([flags, rows]);
     await write('remove');
   }
+  await expect(run('restore --list members')).rejects.toThrow('--list only narrows');
   await expect(run('restore --user jones')).rejects.toThrow('use --group jones');
   await expect(run('restore --group smiht')).rejects.toThrow('no group smiht');
   await expect(run('restore --group smith --list notes')).rejects.toThrow('notes belongs to users');
@@ -141,11 +146,13 @@ it.concurrent('a dump is imported, and both kinds of export import again unchang
   await expect(run('lists drop members --yes')).rejects.toThrow('choose user-maps.@members or user-sets.@members');
 });
 
-it.concurrent('exported favorites import again in their order, and an unknown name activates no table', async ({ cluster }) => {
+it.concurrent('exported favorites import again unchanged, and an unknown name activates no table', async ({ cluster }) => {
   const run = (...args: string[]) => triptych(args, { TRIPTYCH_ZONE: 'a', ...cluster.environment });
-  await cluster.add('alien', 'brazil');
+  await cluster.write('alien', setOf({ zone: 'zone-b', device: 'tv', genre: 'horror' }));
+  await cluster.write('brazil', setOf({ zone: 'zone-a', device: null }));
   await cluster.write('brazil', { kind: 'move', placement: 'first' });
   await cluster.backUp();
+  const before = await cluster.list();
   for (const command of [
     ['users', 'export', 'ann'],
     ['export', 'favorites', '--from', cluster.in('backup')],
@@ -153,9 +160,84 @@ it.concurrent('exported favorites import again in their order, and an unknown na
     writeFileSync(cluster.in('file'), (await run(...command)).lines.join('\n'));
     for (const film of ['alien', 'brazil']) await cluster.remove(film);
     expect(await run('import', cluster.in('file'), '--list', 'favorites')).toMatchObject({ code: 0 });
-    expect((await cluster.list()).map((entry) => entry.split('=')[0])).toEqual(['brazil', 'alien']);
+    expect(await cluster.list()).toEqual(before);
   }
   expect((await run('lists', 'owners', 'nothing')).errors.join()).toContain('there is no list "nothing"');
   expect((await run('lists', 'owners', 'favorites')).lines).toEqual(['ann']);
   expect(cluster.nodes.get('a1')!.node.members.status().features.active).toEqual([]);
+});
+
+const SMITHS = { table: 'user-maps', row: 'smith@cart' };
+
+/** Fills a cart whose first item has been updated, and therefore has the later date. */
+async function cartOf(cluster: WireCluster) {
+  const tools = await toolsOf(cluster);
+  const update = (item: string, fields: object) =>
+    vi.waitFor(() => cluster.write(item, updateOf(fields), SMITHS), { timeout: 30_000 });
+  const empty = await tools.backUp();
+  for (const item of ['rice', 'milk']) await cluster.write(item, setOf({ a: 1, b: 1 }), SMITHS);
+  const filled = await tools.backUp();
+  await update('rice', { a: 2 });
+  const cart = async () => (await cluster.list(SMITHS.table, SMITHS.row)).join(' ').replaceAll(/[^\w ]/g, '');
+  const clear = () => Promise.all(['rice', 'milk'].map((item) => cluster.write(item, { kind: 'remove' }, SMITHS)));
+  return { ...tools, empty, filled, update, cart, clear };
+}
+
+it.concurrent('updated items keep their fields and order in an import and an undo', async ({ cluster }) => {
+  const { run, backUp, declare, empty, filled, cart, clear } = await cartOf(cluster);
+  await declare(defineList('cart', CART));
+  writeFileSync(cluster.in('smith'), (await run('users export smith --group')).join('\n'));
+  await clear();
+  const end = await backUp();
+  for (const command of [
+    'import ./smith --list cart',
+    ...[empty, filled].map((from) => `restore --undo-removals ${from} ${end}`),
+  ]) {
+    await run(command);
+    expect([command, await cart()]).toEqual([command, 'ricea2b1 milka1b1']);
+    await clear();
+  }
+});
+
+it.concurrent('an update between an erasure and its clear does not let an undo bring the item back', async ({ cluster }) => {
+  const { run, backUp, empty, filled, update, cart, clear } = await cartOf(cluster);
+  const erasure = { user: '@smith', erasedAtMs: Date.parse(filled) };
+  await cluster.write(recordNameOf(erasure.user), { kind: 'add', value: recordValue(erasure) }, recordRowOf(erasure.user));
+  await clear();
+  await cluster.write('tea', setOf({}), SMITHS);
+  await update('tea', { a: 1 });
+  await cluster.write('tea', { kind: 'remove' }, SMITHS);
+  await run(`restore --list cart --undo-removals ${empty} ${await backUp()}`);
+  expect(await cart()).toBe('teaa1');
+});
+
+it.concurrent('--table replays lost updates, and keeps the fields and values written since', async ({ cluster }) => {
+  const { run, backUp, update, cart } = await cartOf(cluster);
+  await cluster.write('tea', setOf({ a: 1, b: 1 }), SMITHS);
+  const staleMs = await cluster.backUp();
+  for (const item of ['rice', 'milk', 'tea']) await update(item, { a: 3, b: 3 });
+  await backUp();
+  for (const { node } of cluster.members) await cluster.stopNode(node);
+  await cluster.restoreNodes(staleMs);
+  await cluster.startAll();
+  await update('rice', { b: 4 });
+  await cluster.write('tea', setOf({ a: 5 }), SMITHS);
+  // This read also fills the node's cache of first pages.
+  expect(await cart()).toBe('ricea2b4 milka1b1 teaa5');
+  expect(await run('restore --table user-maps')).toEqual(['2 items put back, in 1 list']);
+  expect(await cart()).toBe('ricea3b4 milka3b3 teaa5');
+  await update('milk', { a: 6 });
+  expect(await cart()).toBe('ricea3b4 milka6b3 teaa5');
+});
+
+it.concurrent('the erasures of an owner and of one list can edit the same row of a backup', async ({ cluster }) => {
+  const key = { table: 'favorites', row: 'ann' };
+  await cluster.add('alien');
+  await cluster.backUp();
+  await cluster.add('brazil');
+  await cluster.backUp();
+  await withBackup({ backup: cluster.in('backup'), atMs: null }, cluster.output, async (rows) => {
+    await rows.edit(rows.items(key).map(({ writtenAtMs }) => ({ key, removeBeforeMs: writtenAtMs + 1 })));
+    expect(rows.items(key)).toEqual([]);
+  });
 });

@@ -3,7 +3,7 @@
  * before that time. A write with an explicit date closes such erasures first (guarded-store.ts).
  */
 import { concatMap, EMPTY, from, map, mergeMap, type Observable, reduce } from 'rxjs';
-import type { Item, RowKey } from '@app/contracts';
+import { DECLARED_LIST_TABLES, type Item, type RowKey } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import { isOpen, recordErasure } from './erasure-records.js';
 import { type OpenErasure, openRowOf } from './erasure-rows.js';
@@ -51,12 +51,22 @@ export function sweepEngine(
       concatMap((open) => (open.some(({ item }) => item === erasure.id) ? remove$ : EMPTY)),
     );
   const reach = (reader: RowReader): RowReader => (level === 'ALL' ? inEveryRegion(reader) : reader);
+  const isOld = ({ writtenAtMs }: Item): boolean => writtenAtMs < erasure.erasedAtMs;
+  const read = (key: RowKey): Observable<Item[]> => readList(reach(engine), key, context, level);
+  const countRemoved = (key: RowKey, items: readonly Item[]): Observable<number> =>
+    read(key).pipe(
+      map((left) => new Set(left.map(({ item }) => item))),
+      map((left) => items.filter((one) => isOld(one) || !left.has(one.item)).length),
+    );
   const sweepRow = (key: RowKey): Observable<number> =>
-    readList(reach(engine), key, context, level).pipe(
-      map((items) => items.filter(({ writtenAtMs }) => writtenAtMs < erasure.erasedAtMs)),
-      concatMap((items) =>
-        items.length === 0 ? EMPTY : ifOpenEverywhere(removeErased(stores, engine, erasure, { key, items, level }, context)),
-      ),
+    read(key).pipe(
+      // An updated item shows the date of its update, so only the store can tell whether an item of a map is old.
+      map((items) => (key.table === DECLARED_LIST_TABLES.map ? items : items.filter(isOld))),
+      concatMap((items) => {
+        if (items.length === 0) return EMPTY;
+        const removed$ = ifOpenEverywhere(removeErased(stores, engine, erasure, { key, items, level }, context));
+        return items.every(isOld) ? removed$ : removed$.pipe(concatMap(() => countRemoved(key, items)));
+      }),
     );
   return rowsOfUser(reach(store), erasure.user, context).pipe(
     concatMap((keys) => keys),

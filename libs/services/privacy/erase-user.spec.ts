@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { CassandraListStore, MemoryCells } from '@app/cassandra-store/testing';
 import { TriptychError } from '@app/contracts';
 import { type ListStore, readList, type UncertainBatch, type WriteFailure } from '@app/list-store';
-import { MemoryListStore } from '@app/list-store/testing';
+import { MemoryListStore, updateOf } from '@app/list-store/testing';
 import { addOf, testCluster } from '@app/store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { clientOf } from '../../store/store-client/testing/client-of-cluster.js';
@@ -359,4 +359,20 @@ it('a backup that is later than an erasure but lacks its record keeps the newer 
 it('a backup that lacks a later erasure of its own cluster keeps no items, whatever the clocks said', () => {
   const erasures = [{ user: 'ann', erasedAtMs: 1_000 }];
   expect(new ErasedInBackup({ rowsOf: () => [], items: () => [] }, 600_000, [], erasures).cutoffOf('ann')).toBe(Infinity);
+});
+
+it.each(['cluster', 'memory'])("an update does not save an item from an older release's erasure, in %s", (engine) => {
+  const clock = new SimClock();
+  const user = engine === 'cluster' ? onCluster().user : new TestUser({ store: new MemoryListStore(clock) }, clock);
+  const notes = { table: 'user-maps', row: 'ann:notes' };
+  const update = { ...notes, item: 'old', operation: updateOf({ a: 1 }) };
+  user.add('old', notes);
+  // The first update activates the format.
+  user.store.write(update, user.context()).subscribe({ error: () => {} });
+  user.clock.advance(5_000);
+  user.eraseAsOlderRelease(true);
+  user.add('new', notes);
+  user.run(user.store.write(update, user.context()));
+  user.sweep();
+  expect([user.items(), user.erasures()]).toMatchObject([['new'], [{ isOpen: false }]]);
 });

@@ -44,6 +44,9 @@ interface RowEdit {
   readonly put?: readonly Required<NewItem>[];
 }
 
+/** An update of fields advances `writtenAtMs`, but does not make the rest of the item newer than an erasure. */
+type AddedItem = Item & { readonly addedAtMs: number };
+
 const recordsIn = (rows: Pick<BackupRows, 'items'>): Erasure[] => RECORD_ROWS.flatMap((key) => rows.items(key).map(recordIn));
 const openIn = (rows: Pick<BackupRows, 'items'>): OpenErasure[] => OPEN_ROWS.flatMap((key) => rows.items(key).map(openErasureIn));
 
@@ -92,14 +95,13 @@ export class ErasedInBackup {
    * Filters erased items out of `written`: the items added after this state of the backup and removed before a later state.
    * @param later the erasures in that later state
    */
-  without(key: RowKey, written: readonly Item[], later: ErasedInBackup): Item[] {
+  without(key: RowKey, written: readonly AddedItem[], later: ErasedInBackup): AddedItem[] {
     return coveringSubjects(subjectOfRow(key) ?? '').reduce((kept, user) => this.#without(user, kept, later), [...written]);
   }
 
-  #without(user: string, written: readonly Item[], later: ErasedInBackup): Item[] {
+  #without(user: string, written: readonly AddedItem[], later: ErasedInBackup): AddedItem[] {
     if (this.cutoffOf(user) === 0 && !this.#open.has(user)) return [...written];
-    const kept =
-      later.cutoffOf(user) === Infinity ? [] : written.filter(({ writtenAtMs }) => writtenAtMs > this.latest.get(user)!);
+    const kept = later.cutoffOf(user) === Infinity ? [] : written.filter(({ addedAtMs }) => addedAtMs > this.latest.get(user)!);
     if (kept.length < written.length) this.leftOut.add(user);
     return kept;
   }

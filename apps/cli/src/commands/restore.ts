@@ -33,8 +33,8 @@ export const restore = (context: Context) =>
     .summary('restore a cluster or some lists from a backup')
     .description(
       'Restores a whole backup into a new, empty, running cluster. If the command is interrupted, run it again. With --user, ' +
-        '--group, --list, --table or --undo-removals, restores some lists into a cluster that is in use; ' +
-        'combine them to narrow the selection. The command can also restore ' +
+        '--group, --table or --undo-removals, restores some lists into a cluster that is in use; ' +
+        '--list, --user and --group narrow such a restore. The command can also restore ' +
         'into the empty data directory of a new local cluster, or of one store node if its environment variables are set.',
     )
     .addOption(fromOption().makeOptionMandatory(false))
@@ -43,7 +43,7 @@ export const restore = (context: Context) =>
     .addOption(erasuresOption())
     .addOption(new Option('--user <user>', "put back the items of this user's lists").argParser(readUser))
     .addOption(groupOption("put back the items of this group's shared lists"))
-    .option('--list <name>', 'restore only this list; by itself, works like --table')
+    .option('--list <name>', 'restore only this list')
     .option('--table <table>', 'replay the adds and removals that this table has lost', readTable)
     .option('--with-removed', 'with --table or --list: put back every item that the backup has, even if it was removed since')
     .addOption(new Option('--undo-removals <times...>', 'put back the items removed between two times').conflicts(NOT_WITH_UNDO))
@@ -65,6 +65,11 @@ export const restore = (context: Context) =>
       };
       if (withRemoved && (table ?? list) === undefined) throw new UsageError('--with-removed needs --table or --list');
       const owner = ownerOf(options);
+      if (list !== undefined && !withRemoved && (undoRemovals ?? owner ?? table) === undefined)
+        throw new UsageError(
+          '--list only narrows a restore: add --user, --group, --with-removed or --undo-removals to put back removed items, ' +
+            'or --table to replay lost writes',
+        );
       const kind = withRemoved || (owner && table === undefined) ? 'items' : 'lost writes';
       const scope: RestoreScope | undefined =
         (undoRemovals ?? owner ?? list ?? table) === undefined

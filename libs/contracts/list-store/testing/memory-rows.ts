@@ -137,7 +137,7 @@ export class MemoryRows {
     const common = { id: ++this.#lastId, supersedes, item };
     const replaces = operation.kind === 'add' && REPLACED_BY_ADD.has(request.table);
     if (operation.kind === 'remove') {
-      if (present !== undefined && present.writtenAtMs >= (request.writtenBeforeMs ?? Infinity))
+      if (present !== undefined && row.adds.get(item)!.writtenAtMs >= (request.writtenBeforeMs ?? Infinity))
         return { delta: null, item: null };
       if (present === undefined && supersedes.length === 0) return { delta: null, item: null };
       return { delta: encode({ ...common, position: null, valueHex: '', writtenAtMs: 0, moves: false }), item: null };

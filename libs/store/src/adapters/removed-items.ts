@@ -5,6 +5,7 @@
  */
 import type { Item, RowKey } from '@app/contracts';
 import { sameDot } from '../core/causality/dot.js';
+import { physicalMs } from '../core/causality/hybrid-logical-clock.js';
 import { asItem, hasSeen, showItem } from '../core/row/causal-map.js';
 import { isCell, type LiveDelta } from '../core/row/delta.js';
 import { visitWrittenVersions } from '../node/backup/written-versions.js';
@@ -41,14 +42,14 @@ export class RemovedItems {
     return Array.from(this.#rows.values(), ({ key }) => key);
   }
 
-  /** Returns each item with its last value and position. */
-  items(key: RowKey): Item[] {
+  /** Returns each item with its last value and position, and with the date that it had before any update of its fields. */
+  items(key: RowKey): (Item & { readonly addedAtMs: number })[] {
     return [...(this.#rows.get(rowId(key))?.versions ?? [])].flatMap(([item, written]) => {
       const versions = [...this.before.versions(key, item), ...written];
       const latest = showItem(versions, 'latest');
-      return latest === null
-        ? []
-        : [asItem(showItem([latest.cell, ...versions.filter((version) => !isCell(version))], 'latest')!)];
+      if (latest === null) return [];
+      const shown = showItem([latest.cell, ...versions.filter((version) => !isCell(version))], 'latest')!;
+      return { ...asItem(shown), addedAtMs: physicalMs(latest.cell.hlc) };
     });
   }
 

@@ -3,7 +3,7 @@
  *
  * A removal leaves no record, but it can be inferred. If the backup's causal context covers an item's dots (operation ids, see
  * dot.ts) but the backup no longer holds the item, the item was removed. If the backup has never seen one of the dots, the item
- * was written after the backup, and is left unchanged.
+ * was written after the backup, and gets back only its lost updates of fields.
  *
  * A context does not record which item a dot belongs to. It therefore cannot show whether a user removed an item after the
  * cluster had lost it. An item for which this is possible is marked as doubtful.
@@ -12,7 +12,8 @@ import type { CausalContext } from '../causality/causal-context.js';
 import { sameDot, type Dot } from '../causality/dot.js';
 import { decodeSeen } from '../causality/seen-row.js';
 import { hasSeen, type RowKnowledge } from '../row/causal-map.js';
-import { decodeDelta, encodeDelta, isCell, type LiveDelta } from '../row/delta.js';
+import { decodeDelta, encodeDelta, isCell, isUpdate, type LiveDelta } from '../row/delta.js';
+import { cellOf } from '../row/field-updates.js';
 
 export interface ItemRepair {
   /** Encoded deltas to commit again. A replica ignores a delta if it has already seen a removal that supersedes the delta. */
@@ -61,9 +62,15 @@ export class LostWrites {
    */
   ofPresent(item: string, removal: Uint8Array): ItemRepair {
     const dots = decodeDelta(removal).supersedes;
-    if (!dots.every((dot) => hasSeen(this.backup, dot))) return NOTHING;
+    if (!dots.every((dot) => hasSeen(this.backup, dot))) return this.#lostUpdates(item, dots);
     const isHeld = (dot: Dot): boolean => this.versionsOf(item).some((version) => isCell(version) && sameDot(version.dot, dot));
     return { writes: this.#lostVersions(item).map((delta) => encodeDelta(delta)), isOutdated: !dots.some(isHeld) };
+  }
+
+  /** An update of a cell that is still live cannot undo later writes, because each field has its own time (F27). */
+  #lostUpdates(item: string, live: readonly Dot[]): ItemRepair {
+    const lost = this.#lostVersions(item).filter((delta) => isUpdate(delta) && live.some((dot) => sameDot(dot, cellOf(delta))));
+    return { writes: lost.map((delta) => encodeDelta(delta)), isOutdated: false };
   }
 
   #lostVersions(item: string): LiveDelta[] {

@@ -26,7 +26,6 @@ export interface RowEdit {
 
 /**
  * Yields every few edits.
- * @param edits at most one for each row
  * @param actor must never have been used
  * @throws the first write error
  */
@@ -43,7 +42,11 @@ export function* editRows(copy: WorkingCopy, edits: Iterable<RowEdit>, actor: Ac
     const isWithin = (dot: Dot): boolean =>
       limits.some((seen) => seen.context.has(dot) || listedWrites(seen).some((write) => sameDot(write.dot, dot)));
     const deltas: Delta[] = [];
-    const nextDot = (): Dot => ({ actor, counter: deltas.length + 1 });
+    // An earlier edit of the same row has used the first counters.
+    const { context } = copy.rows.header(key);
+    let counter = 0;
+    while (context.has({ actor, counter: counter + 1 })) counter++;
+    const nextDot = (): Dot => ({ actor, counter: ++counter });
     for (const [item, versions] of held) {
       const supersedes = versions
         .filter(({ hlc, dot }) => physicalMs(hlc) < removeBeforeMs || isWithin(dot))
