@@ -1,15 +1,15 @@
 /** Runs the data commands on declared lists, against real store nodes. The user `smith` has the same id as a group. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { lastValueFrom } from 'rxjs';
+import { concatMap, defer, lastValueFrom } from 'rxjs';
 import { expect, vi } from 'vitest';
 import { z } from 'zod';
 import { connectCluster } from '@app/cluster-admin';
 import { setOf, updateOf } from '@app/list-store/testing';
-import { publishList } from '@app/privacy';
+import { eraseUser, guardedStore, publishList, registryOf } from '@app/privacy';
 import { defineList, describeList, type ListDeclaration } from '@app/services';
 import { connectListStore, whenReady } from '@app/store-client';
+import { systemClock, systemRandom } from '@app/time';
 import { triptych } from '../../../apps/cli/src/testing/triptych.js';
-import { recordNameOf, recordRowOf, recordValue } from '../../services/privacy/erasure-rows.js';
 import { callContext } from './restore/list-changes.js';
 import { withBackup } from './restore/read-backup.js';
 import { storeOptionsOf } from './restore/restore-lists.js';
@@ -200,10 +200,15 @@ it.concurrent('updated items keep their fields and order in an import and an und
 });
 
 it.concurrent('an update between an erasure and its clear does not let an undo bring the item back', async ({ cluster }) => {
-  const { run, backUp, empty, filled, update, cart, clear } = await cartOf(cluster);
-  const erasure = { user: '@smith', erasedAtMs: Date.parse(filled) };
-  await cluster.write(recordNameOf(erasure.user), { kind: 'add', value: recordValue(erasure) }, recordRowOf(erasure.user));
-  await clear();
+  const { run, backUp, empty, update, cart } = await cartOf(cluster);
+  const connection = connectListStore(await storeOptionsOf(connectCluster(undefined, cluster.environment)));
+  await whenReady(connection);
+  const store = guardedStore(connection, systemClock);
+  await lastValueFrom(registryOf(store).register(SMITHS, callContext));
+  const clear: typeof store.clear = (...args) =>
+    defer(() => update('rice', { b: 2 })).pipe(concatMap(() => store.clear(...args)));
+  const ports = { store: { ...store, clear }, clock: systemClock, random: systemRandom };
+  await lastValueFrom(eraseUser(ports, '@smith', callContext)).finally(() => connection.close());
   await cluster.write('tea', setOf({}), SMITHS);
   await update('tea', { a: 1 });
   await cluster.write('tea', { kind: 'remove' }, SMITHS);

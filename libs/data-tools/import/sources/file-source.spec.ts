@@ -114,7 +114,7 @@ describe('the same lists come from', () => {
     ['JSON lines in UTF-16 with empty lines', utf16(`\uFEFF${[ann1, '', bob1, ' ', ann2].join('\r\n')}`)],
     [
       'a table of a backup',
-      `{"row":"bob","item":"heat-1995","writtenAt":"2022-02-17T22:10:30.000Z","value":{"zone":"zone-a","device":null}}\n${ann1}\n${ann2}`,
+      `{"row":"bob","item":"heat-1995","writtenAt":"2022-02-17T22:10:30.000Z","value":{"zone":null,"device":null}}\n${ann1}\n${ann2}`,
     ],
     ['a JSON array', `[${[ann1, bob1, ann2].join(',\n')}]\n`],
     ['a JSON array on one line', JSON.stringify([ann1, bob1, ann2].map((text) => JSON.parse(text) as unknown))],
