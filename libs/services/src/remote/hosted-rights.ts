@@ -8,12 +8,13 @@ const READS = ['page', 'lookup', 'count', 'watch'];
 
 /**
  * A team's own service decides for itself whom it serves.
- * @param declaration without it, only the built-in lists are recognized
+ * @param declaration without it, any service except the catalog may be a list, so the credential must name it
  * @throws TriptychError ACCESS_DENIED
  */
 export function checkHostedRights(rights: ListRights, pattern: string, declaration?: ServiceDeclaration<unknown>): void {
   const [name = '', method = ''] = pattern.split('.');
   if (name === 'rows') return requireList(rights, 'read', 'favorites');
-  if (!isBuiltInList(name) && !isListDeclaration(declaration)) return;
-  requireList(rights, READS.includes(method) ? 'read' : 'write', name);
+  const list = isListDeclaration(declaration) ? declaration.list : undefined;
+  if (name === 'films' || (declaration !== undefined && list === undefined && !isBuiltInList(name))) return;
+  requireList(rights, READS.includes(method) ? 'read' : 'write', list?.storedAs ?? name);
 }
