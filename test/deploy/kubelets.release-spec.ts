@@ -298,7 +298,7 @@ describe.skipIf(lacks('kubelets', whyNot()))('the Kubernetes guides on real kube
     await cluster.importImage(archiveOf(images, IMAGES.gateway));
     writeGatewayManifests(IMAGES.gateway);
     await run(`kubectl exec store-a-0 -- ${block('--application')}`);
-    await run(block('create namespace my-gateway').replace('--from-file credential', '$& --from-file keys.json'));
+    await run(block('create namespace my-gateway').replace('--from-file ../credential', '$& --from-file keys.json'));
     serviceUrl = `http://${await run('kubectl -n my-gateway get service my-gateway -o jsonpath={.spec.clusterIP}')}`;
     expect(await run('kubectl exec store-a-0 -- triptych status')).toContain('3 replicas');
   });

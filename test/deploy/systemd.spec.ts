@@ -38,3 +38,9 @@ describe('deploy/systemd', () => {
     expect({ status, said: stderr.split('\n').filter((line) => line.includes('triptych')) }).toEqual({ status: 0, said: [] });
   });
 });
+
+it('ship.md installs the unit before npm runs any scripts, and keeps the credential out of the project', () => {
+  const page = readFileSync('docs/extend/ship.md', 'utf8');
+  expect(page).toMatch(/^install .*my-gateway\.service[^]*^npm ci/m);
+  expect(page).not.toMatch(/(?:>|600|--from-file) credential\b/);
+});
