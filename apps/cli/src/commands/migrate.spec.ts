@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { triptych } from '../testing/triptych.js';
+import { requireNoApplications } from './migrate.js';
 
 /** This directory holds no cluster, so a valid command line passes parsing and then fails with exit code 1. */
 const NO_CLUSTER = import.meta.dirname;
@@ -54,4 +55,15 @@ describe('migrate and import', () => {
     expect([code, errors.join('\n')]).toEqual([2, expect.stringContaining(message)]);
     expect(errors.join('\n')).not.toContain('secret');
   });
+});
+
+it('an application blocks dual writes and a cutover toward Cassandra, but not toward the built-in engine', async () => {
+  const cluster = { hasCredential: true, origin: {}, status: async () => ({ credentials: [{ application: 'shop' }] }) };
+  const sides = { old: { engine: 'triptych' }, new: { engine: 'cassandra' } };
+  const check = (serving: string, target?: 'old' | 'new') =>
+    requireNoApplications(cluster as never, { sides, migration: { plan: { serving } } } as never, target);
+  await expect(check('old')).rejects.toThrow('shop cannot follow');
+  await expect(check('old', 'new')).rejects.toThrow('shop cannot follow');
+  await check('new');
+  await check('new', 'old');
 });

@@ -1,7 +1,8 @@
 import { Argument } from '@commander-js/extra-typings';
 import type { ClusterConnection } from '@app/cluster-admin';
 import { localPath } from '@app/environment';
-import { Migration, nextStep, statusLines } from '@app/migration-control';
+import { otherSide, type Side } from '@app/migration';
+import { type Connection, Migration, nextStep, statusLines } from '@app/migration-control';
 import { CommandError, UsageError, userName } from '@app/terminal';
 import type { Context } from '../context.js';
 import { pacedCommand, rejectConflicts, runJob } from '../list-job.js';
@@ -15,11 +16,11 @@ export function migrate(context: Context) {
     .configureHelp({ showGlobalOptions: true });
   /** A step fails by returning false. */
   const run = (
-    step: (migration: Migration, cluster: ClusterConnection) => Promise<boolean | void>,
+    step: (migration: Migration, cluster: ClusterConnection, engine: Connection['engine']) => Promise<boolean | void>,
     json = false,
   ): Promise<void> =>
     runJob(context, { ...command.opts(), json }, async (connection, ports, cluster) => {
-      return (await step(new Migration(connection, userName(), ports), cluster)) ?? true;
+      return (await step(new Migration(connection, userName(), ports), cluster, connection.engine)) ?? true;
     });
 
   command
@@ -73,22 +74,40 @@ export function migrate(context: Context) {
     .summary('turn dual writes on or off')
     .description('Turns dual writes on or off. While they are on, a write is acknowledged only once both stores have it.')
     .addArgument(new Argument('<state>', 'whether to write to both stores').choices(['on', 'off'] as const))
-    .action((state) => run((migration) => migration.setDualWrites(state === 'on')));
+    .action((state) =>
+      run(async (migration, cluster, engine) => {
+        if (state === 'on') await requireNoApplications(cluster, engine);
+        await migration.setDualWrites(state === 'on');
+      }),
+    );
   command
     .command('serve')
     .summary('cut over to the new store, or back to the old one')
     .description('Copies the remaining differences, holds writes briefly, and switches the serving store. Requires dual writes.')
     .addArgument(new Argument('<store>', 'the store that is to serve devices').choices(['new', 'old'] as const))
-    .action((side) => run((migration, cluster) => requireNoApplications(cluster).then(() => migration.cutOver(side))));
+    .action((side) =>
+      run(async (migration, cluster, engine) => {
+        await requireNoApplications(cluster, engine, side);
+        return migration.cutOver(side);
+      }),
+    );
   return rejectConflicts(command);
 }
 
-/** An application's replicas write only to the built-in engine, so a cutover would lose their writes. */
-async function requireNoApplications(cluster: ClusterConnection): Promise<void> {
+/**
+ * Rejects a step toward Cassandra, which would lack the writes of an application's replicas.
+ * @param target default: the store that is not serving
+ */
+export async function requireNoApplications(
+  cluster: ClusterConnection,
+  engine: Connection['engine'],
+  target: Side = otherSide(engine.migration!.plan.serving),
+): Promise<void> {
+  if (engine.sides[target]?.engine !== 'cassandra') return;
   if (!cluster.hasCredential || cluster.origin.kind === 'local') return;
   const [first] = (await cluster.status()).credentials ?? [];
   if (first === undefined) return;
-  throw new CommandError(`${first.application} cannot follow a cutover: run it as a gateway, and revoke its credentials first`);
+  throw new CommandError(`${first.application} cannot follow a migration: run it as a gateway, and revoke its credentials first`);
 }
 
 const readShare =
