@@ -112,6 +112,8 @@ export interface GatewayState extends CommonState {
   readonly application?: string | null;
   /** True for an existing application that embeds `TriptychModule`, and does not serve the REST API. */
   readonly isEmbedded?: boolean;
+  /** Also true during a migration. */
+  readonly usesCassandra?: boolean;
   /** The runtime setting `drained`. */
   readonly drained?: boolean;
   /** Null until the settings have been read. */

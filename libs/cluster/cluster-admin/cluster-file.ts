@@ -99,6 +99,8 @@ export interface ClusterRecord {
   readonly changes?: LayoutChanges;
   /** The credentials of applications in a production deployment. Absent if there are none. */
   readonly credentials?: readonly DescribedCredential[];
+  /** The applications that have token secrets which other gateways accept. Absent if there are none. */
+  readonly secretHolders?: readonly string[];
   /** Processes that have joined a production deployment, but have no address yet. Absent if there are none. */
   readonly neverStarted?: readonly { readonly name: string; readonly role: 'store' | 'gateway'; readonly zone: string }[];
   /**

@@ -35,7 +35,7 @@ export { changeMembers } from './membership/change-members.js';
 export { localNodes, type StoreProcesses } from './membership/local-nodes.js';
 export { listMembers, memberListLines } from './membership/member-list.js';
 export { type MembersState, readMembers } from './membership/read-members.js';
-export { pollProcesses, runningProcesses } from './poll-processes.js';
+export { pollProcesses, runningProcesses, trustedGateways } from './poll-processes.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { reasonCodeOf } from './reason-code.js';
 export { gatewayNotReadyReason, membershipProblem, notServingReason, readFeatures, syncProgress } from './process-health.js';
@@ -54,7 +54,7 @@ export { setDrained, unlinkGoneRegion, unlinkRegion } from './regions/unlink-reg
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
 export { detailLines, historyLines, problemLines, problemsOf } from './status-report.js';
 export { cacheLines, cacheStatusOf, cacheZonesOf } from './status/cache-status.js';
-export { rightsText } from './status/credentials.js';
+export { rightsText, secretsWarning } from './status/credentials.js';
 export { healthOf, lastBackupLine, lastBackupOf } from './status/process-table.js';
 export { type PurgeStatus, purgeStatusOf } from './status/purge-status.js';
 export { surveyCluster } from './status/survey.js';

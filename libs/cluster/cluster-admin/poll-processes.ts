@@ -18,3 +18,10 @@ export function pollProcesses<T>(
 ): Promise<(T | null)[]> {
   return Promise.all(processes.map((process) => cluster.admin<T>(process, { method: 'GET', path, timeoutMs }).catch(() => null)));
 }
+
+/** Omits replicas, whose reports an application's code writes, unless there are no other gateways. */
+export function trustedGateways(processes: readonly ProcessRecord[]): ProcessRecord[] {
+  const gateways = processes.filter(({ role }) => role === 'gateway');
+  const members = gateways.filter(({ replicaOf }) => replicaOf === undefined);
+  return members.length > 0 ? members : gateways;
+}

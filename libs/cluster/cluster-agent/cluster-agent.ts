@@ -16,7 +16,7 @@ import { type AdminCaller, type AgentPorts, systemPorts } from './agent-ports.js
 import { ReplicaList } from './applications/replica-list.js';
 import { ReplicaReports } from './applications/replica-reports.js';
 import { replicaView } from './applications/replica-view.js';
-import type { ClusterState, StateEntries } from './cluster-state.js';
+import { type ClusterState, GATEWAY_CALLS, type StateEntries } from './cluster-state.js';
 import { issue, type IssuedCertificate, ManagedCertificates } from './managed-certificates.js';
 import { credentialWith, isRemoved, processesIn, storesIn } from './principals.js';
 import { RegionTrust } from './regions/region-trust.js';
@@ -258,6 +258,11 @@ export class ClusterAgent {
     this.log.info({ by, call }, 'a process enrolled');
     const at = new Date(this.clock.wallMs()).toISOString();
     this.#append(`enrollment/${group}`, { at, by, via: this.options.name, call, outcome: 'done' });
+  }
+
+  /** Audits a call that a gateway says it has received. Such entries displace only each other. */
+  recordGatewayCall(entry: AuditEntry): void {
+    this.#append(GATEWAY_CALLS, entry);
   }
 
   #append(prefix: 'audit' | `enrollment/${string}`, entry: AuditEntry): void {

@@ -32,6 +32,8 @@ export const UNVERSIONED = -1;
 export const AUDIT_ENTRIES_MAX = 1_000;
 /** For each application, and for the admin token. */
 export const ENROLLMENTS_MAX = 100;
+/** The group of the calls that gateways report. It is not a valid name for an application. */
+export const GATEWAY_CALLS = 'enrollment/gateway calls';
 /** How long expired invitations and deleted processes are remembered. */
 const REMEMBERED_MS = 30 * 24 * 60 * 60 * 1000;
 
@@ -143,8 +145,10 @@ function prune(entries: Map<string, StateEntry>, nowMs: number): void {
   const audit = [...entries.keys()].filter((key) => key.startsWith('audit/')).sort();
   for (const key of audit.slice(0, -AUDIT_ENTRIES_MAX)) entries.delete(key);
   const enrollments = [...entries.keys()].filter((key) => key.startsWith('enrollment/')).sort();
-  for (const [at, key] of enrollments.entries())
-    if (enrollments[at + ENROLLMENTS_MAX]?.split('/')[1] === key.split('/')[1]) entries.delete(key);
+  for (const [at, key] of enrollments.entries()) {
+    const kept = key.startsWith(GATEWAY_CALLS) ? AUDIT_ENTRIES_MAX : ENROLLMENTS_MAX;
+    if (enrollments[at + kept]?.split('/')[1] === key.split('/')[1]) entries.delete(key);
+  }
   for (const [key, { version, value }] of entries) {
     const isInvitation = key.startsWith('invitation/');
     if (!isInvitation && !(key.startsWith('process/') && value === null)) continue;

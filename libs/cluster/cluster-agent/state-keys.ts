@@ -70,6 +70,8 @@ export interface CredentialEntry extends ListRights, CredentialVerifier {
   readonly privacy: boolean;
   /** The ids of the cluster's token secrets that the application receives unchanged, because its devices hold such tokens. */
   readonly keptSecrets: readonly string[];
+  /** Set once replicas have run in several zones at the same time. The verdicts need this after replicas have expired. */
+  readonly isMultiZone?: true | undefined;
   /** Signs the passes of enrolled replicas. */
   readonly ticketSecret: string;
   /** ISO 8601. */
@@ -124,7 +126,11 @@ export interface StateValues {
   readonly [process: `process/${string}`]: ProcessEntry;
   readonly [operator: `operator/${string}`]: OperatorEntry;
   /** By key fingerprint, operator id or credential id. These entries are permanent, so a concurrent write cannot undo a revocation. */
-  readonly [key: `removed/${string}`]: { readonly name: string; readonly role: ProcessRole | OperatorRole | 'application' };
+  readonly [key: `removed/${string}`]: {
+    readonly name: string;
+    readonly role: ProcessRole | OperatorRole | 'application';
+    readonly keptSecrets?: readonly string[];
+  };
   readonly [id: `credential/${string}`]: CredentialEntry;
   readonly [id: `invitation/${string}`]: Invitation;
   /** The ids sort by time. */

@@ -1,5 +1,5 @@
 /** `triptych invite --application`, which creates and revokes the credentials of an application. */
-import { type ClusterConnection, rightsText } from '@app/cluster-admin';
+import { type ClusterConnection, rightsText, secretsWarning } from '@app/cluster-admin';
 import type { CreatedCredential } from '@app/cluster-agent';
 import { commandTo, type Output, UsageError } from '@app/terminal';
 
@@ -37,6 +37,7 @@ export async function inviteApplication(
   const created = await cluster.call<CreatedCredential>({ method: 'POST', path, body, timeoutMs });
   output.warn(`With the credential ${created.id}, ${name} ${rightsText(created)}. It is valid until you revoke it.`);
   output.warn('Give it to each replica in TRIPTYCH_CREDENTIAL, or in a file that TRIPTYCH_CREDENTIAL_FILE names.');
+  if (created.holdsSecrets) output.warn(secretsWarning(name));
   for (const id of created.earlier)
     output.warn(`Once no replica uses the earlier credential, run: triptych invite --application ${name} --revoke ${id}`);
   output.print(created.credential);

@@ -23,6 +23,7 @@ import {
   type Verdict,
   verdictLines,
   waitForVerdict,
+  trustedGateways,
 } from '@app/cluster-admin';
 import { readDuration } from '@app/terminal';
 import type { Context } from '../context.js';
@@ -93,7 +94,8 @@ async function readStatus(cluster: ClusterConnection) {
   const problems = problemsOf(survey);
   const lastBackupMs = lastBackupOf(survey);
   const backups = cluster.recordedBackups();
-  const regions = view && regionStatusOf(view, survey.gateways.values());
+  const reports = trustedGateways(survey.record.processes).map(({ name }) => survey.gateways.get(name) ?? null);
+  const regions = view && regionStatusOf(view, reports);
   const regionSummary = regions === null ? [] : regionLines(regions);
   const cache = cacheStatusOf(survey);
   const result = {

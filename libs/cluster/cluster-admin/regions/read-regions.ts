@@ -4,7 +4,7 @@ import { latestFirst } from '@app/store';
 import { CommandError, commandTo } from '@app/terminal';
 import type { AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
-import { pollProcesses, runningProcesses } from '../poll-processes.js';
+import { pollProcesses, runningProcesses, trustedGateways } from '../poll-processes.js';
 import { ageText } from '../status/process-table.js';
 
 export interface LinkView {
@@ -86,7 +86,7 @@ export async function requireRegions(cluster: AdminConnection): Promise<RegionsV
 
 /** Like `requireRegions`, but also asks the gateways whether the region is drained. */
 export async function readRegionStatus(cluster: AdminConnection): Promise<RegionStatus> {
-  const gateways = await runningProcesses(cluster, 'gateway');
+  const gateways = trustedGateways(await runningProcesses(cluster, 'gateway'));
   const [view, reports] = await Promise.all([requireRegions(cluster), pollProcesses<GatewayReport>(cluster, gateways, 'state')]);
   return regionStatusOf(view, reports);
 }
@@ -94,7 +94,7 @@ export async function readRegionStatus(cluster: AdminConnection): Promise<Region
 /** Takes `drained` from the gateway with the latest settings, because an isolated gateway may have missed a change. */
 export function regionStatusOf(view: RegionsView, gateways: Iterable<GatewayReport | null>): RegionStatus {
   const [latest] = [...gateways]
-    .flatMap((report) => (report?.drained === undefined ? [] : report))
+    .flatMap((report) => (typeof report?.drained === 'boolean' ? report : []))
     .sort((a, b) => (b.settingsVersion ?? -1) - (a.settingsVersion ?? -1));
   return { ...view, drained: latest?.drained ?? null };
 }

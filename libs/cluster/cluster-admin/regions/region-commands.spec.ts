@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { plainOutput } from '@app/terminal';
 import { linkRegions, serveRegion } from './link-regions.js';
+import { readRegionStatus } from './read-regions.js';
 import type { RegionConnection } from './region-steps.js';
 import { unlinkRegion } from './unlink-region.js';
 
@@ -54,6 +55,21 @@ function region(name: string, options: Options = {}): RegionConnection & { reado
   };
   return { ...(connection as unknown as RegionConnection), changes };
 }
+
+it.each([null, { drained: false, settingsVersion: 99 }])('a region is drained although a replica reports %j', async (reply) => {
+  const [us, plain] = [region('us', { linkedTo: 'eu', watermarksMs: [1] }), region('eu', { linkedTo: 'us' })];
+  const record = await plain.status();
+  const processes = [...record.processes, { ...record.processes.at(-1)!, name: 'shop-1', replicaOf: 'shop' }];
+  const eu: RegionConnection = {
+    ...plain,
+    status: async () => ({ ...record, processes }),
+    admin: (process, call) => (process.name === 'shop-1' ? Promise.resolve(reply as never) : plain.admin(process, call)),
+  };
+  expect((await readRegionStatus(eu)).drained).toBe(true);
+  const warnings: string[] = [];
+  await unlinkRegion(us, eu, { ...output, warn: (line) => warnings.push(line) });
+  expect(warnings).toContainEqual(expect.stringContaining('shop-1'));
+});
 
 describe('unlinkRegion', () => {
   it("waits until the watermark has passed the clocks of all store nodes, although the operator's clock is behind", async () => {

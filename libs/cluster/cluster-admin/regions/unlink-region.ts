@@ -2,7 +2,7 @@
 import type { GatewayReport } from '@app/admin-api';
 import { CommandError, commandTo, type Output } from '@app/terminal';
 import type { AdminConnection } from '../admin-call.js';
-import { pollProcesses, runningProcesses } from '../poll-processes.js';
+import { pollProcesses, runningProcesses, trustedGateways } from '../poll-processes.js';
 import { changeSettings, type Report } from '../settings/cluster-settings.js';
 import { type LinkView, type RegionsView, requireRegions, SLOW_POLL_TIMEOUT_MS, watermarkText } from './read-regions.js';
 import { CALL_TIMEOUT_MS, changeRegion, type RegionConnection, waitForRegion } from './region-steps.js';
@@ -27,7 +27,7 @@ export async function unlinkRegion(cluster: RegionConnection, leaving: RegionCon
   if ((link ?? reverse) !== undefined && other.state === 'serving') {
     requireLink(own, other);
     requireLink(other, own);
-    await requireDrained(leaving, other.name);
+    await requireDrained(leaving, other.name, output);
     // No node's clock has passed this time yet, so a later watermark comes from rounds that begin after the check above.
     const { nowMs } = await requireRegions(cluster);
     await waitForRegion(cluster, `waiting for the last writes of ${other.name}`, { output }, (view, progress) => {
@@ -88,15 +88,19 @@ function requireLink(from: RegionsView, to: RegionsView): LinkView {
   );
 }
 
-async function requireDrained(cluster: RegionConnection, name: string): Promise<void> {
+async function requireDrained(cluster: RegionConnection, name: string, output: Output): Promise<void> {
   const gateways = await runningProcesses(cluster, 'gateway');
   const states = await pollProcesses<GatewayReport>(cluster, gateways, 'state', SLOW_POLL_TIMEOUT_MS);
-  const silent = gateways.find((_, at) => states[at] === null);
+  const trusted = trustedGateways(gateways);
+  const undrained = gateways.filter((_, at) => states[at]?.drained !== true);
+  const silent = gateways.find((gateway, at) => trusted.includes(gateway) && states[at] === null);
   if (silent !== undefined) throw new CommandError(`${silent.name} of ${name} does not respond, so it may still accept writes`);
-  if (states.some((state) => state?.drained !== true))
+  if (undrained.some((gateway) => trusted.includes(gateway)))
     throw new CommandError(
       `${name} is not drained, so devices may still write there: first run ${commandTo('region', 'drain')} or ${commandTo('settings', 'drained=on')} in ${name}`,
     );
+  for (const replica of undrained)
+    output.warn(`${replica.name} has not confirmed the drain. Stop it, because its later writes stay in ${name}.`);
 }
 
 async function removeLink(cluster: RegionConnection, view: RegionsView, name: string): Promise<void> {

@@ -50,6 +50,7 @@ function recordOf({
   processes,
   credentials = [],
   replicas = [],
+  secretHolders = [],
 }: ClusterDescription): ClusterRecord {
   const started = [...processes, ...replicas].flatMap((process): ProcessRecord[] => {
     const { name, role, zone, address, workerOf, program, join } = process;
@@ -84,6 +85,7 @@ function recordOf({
     ...(tls !== 'off' && { tls }),
     ...(neverStarted.length > 0 && { neverStarted }),
     ...(credentials.length > 0 && { credentials }),
+    ...(secretHolders.length > 0 && { secretHolders }),
     supervisor: null,
     processes: [...stores, ...started.filter(({ role }) => role !== 'store')],
   };

@@ -13,36 +13,56 @@ const POLL_EVERY_MS = 200;
 /** A process is skipped only after this long without a response, because a process that is merely slow still serves requests. */
 const UNREACHABLE_AFTER_MS = 5_000;
 const STAGE_TIMEOUT_MS = 60_000;
+/** An application's code controls the responses of its replicas, so they can delay a stage, but cannot fail it. */
+const REPLICA_TIMEOUT_MS = 30_000;
 
 /** The keys of the processes that responded, by process name. */
 export type KeysByProcess = ReadonlyMap<string, ProcessKeys>;
 
 export class KeyWatch {
   readonly #silentSinceMs = new Map<string, number>();
+  readonly #replicas = new Set<string>();
+  readonly #skipped = new Set<string>();
 
   constructor(
     private readonly cluster: AdminConnection,
     private readonly clock: WatchClock,
   ) {}
 
-  /** The processes that did not respond to the last poll. */
+  /** The processes that did not respond to the last poll, and the replicas that did not apply a stage. */
   get unreachable(): string[] {
-    return [...this.#silentSinceMs.keys()].toSorted();
+    return [...new Set([...this.#silentSinceMs.keys(), ...this.#skipped])].toSorted();
   }
 
   /**
-   * Polls until every reachable process has responded and `problemOf` returns null.
+   * Polls until every reachable process has responded and `problemOf` returns null. The result omits replicas.
    * @throws CommandError with the last problem after 60 seconds, or if no process responds
    */
   until(problemOf: (keys: KeysByProcess) => string | null): Promise<KeysByProcess> {
     const { clock } = this;
+    const beganMs = clock.monotonicMs();
     const check = async (): Promise<KeysByProcess | string> => {
-      const keys = await this.#poll();
+      const polled = [...(await this.#poll())];
+      const keys = new Map(polled.filter(([name]) => !this.#replicas.has(name)));
       const nowMs = clock.monotonicMs();
-      const slow = [...this.#silentSinceMs].find(([, sinceMs]) => nowMs - sinceMs < UNREACHABLE_AFTER_MS);
-      if (slow !== undefined) return `${slow[0]} responds only intermittently`;
+      const slow = [...this.#silentSinceMs].flatMap(([name, sinceMs]) => (nowMs - sinceMs < UNREACHABLE_AFTER_MS ? name : []));
+      const slowMember = slow.find((name) => !this.#replicas.has(name));
+      if (slowMember !== undefined) return `${slowMember} responds only intermittently`;
       if (keys.size === 0) throw new CommandError('no gateway or store node responds: run triptych status');
-      return problemOf(keys) ?? keys;
+      const problem = problemOf(keys);
+      if (problem !== null) return problem;
+      const agrees = (name: string, response: ProcessKeys): boolean => {
+        try {
+          return keys.has(name) || problemOf(new Map(keys).set(name, response)) === null;
+        } catch {
+          return false;
+        }
+      };
+      const behind = [...slow, ...polled.flatMap(([name, response]) => (agrees(name, response) ? [] : name))];
+      const awaited = behind.find((name) => !this.#skipped.has(name));
+      if (awaited !== undefined && nowMs - beganMs < REPLICA_TIMEOUT_MS) return `the changed keys have not reached ${awaited}`;
+      for (const name of behind) this.#skipped.add(name);
+      return keys;
     };
     return waitUntil(check, {
       intervalMs: POLL_EVERY_MS,
@@ -61,7 +81,8 @@ export class KeyWatch {
     const responses = await Promise.all(processes.map((process) => this.#keysOf(process)));
     const keys = new Map<string, ProcessKeys>();
     this.#silentSinceMs.clear();
-    for (const [index, { name, state }] of processes.entries()) {
+    for (const [index, { name, state, replicaOf }] of processes.entries()) {
+      if (replicaOf !== undefined) this.#replicas.add(name);
       const response = responses[index];
       if (response) keys.set(name, response);
       else this.#silentSinceMs.set(name, state === 'exited' ? -Infinity : (before.get(name) ?? beganMs));

@@ -18,7 +18,8 @@ const PROCESSES = [
 ];
 
 /** A local cluster whose processes load their files only when polled. Every poll checks that they accept each other's keys. */
-function localCluster() {
+function localCluster(replicaReply?: object) {
+  const replicas = replicaReply ? [{ role: 'gateway', name: 'shop-1', state: 'running', replicaOf: 'shop' }] : [];
   const dataDirectory = mkdtempSync(path.join(tmpdir(), 'rotation-'));
   onTestFinished(() => rmSync(dataDirectory, { recursive: true }));
   const [secretFile, directory] = [path.join(dataDirectory, 'cluster.secret'), path.join(dataDirectory, 'certificates')];
@@ -51,9 +52,10 @@ function localCluster() {
   };
   const cluster = {
     ...localConnection(dataDirectory, {}),
-    status: async () => ({ clusterId: 'films', processes: PROCESSES }) as unknown as ClusterRecord,
+    status: async () => ({ clusterId: 'films', processes: [...replicas, ...PROCESSES] }) as unknown as ClusterRecord,
     call: () => Promise.reject(new Error('a local cluster keeps its keys in files')),
     async admin<T>(process: ProcessRecord): Promise<T> {
+      if (process.replicaOf) return replicaReply as T;
       const keys = process.role === 'store' ? world.storeNode(() => load(process)) : load(process);
       loaded.set(process.name, keys);
       for (const signer of loaded.values())
@@ -65,6 +67,17 @@ function localCluster() {
   };
   return world;
 }
+
+it.each([
+  { tokenKeyIds: 5, tls: { authorities: 5 } },
+  { tokenKeyIds: ['x'], tls: { authorities: ['x'] }, hasManagedSecrets: true, regions: [{ name: 'x', isLinked: true }] },
+])('a rotation skips and names a replica that responds with %j', async (reply) => {
+  const { run, lines } = localCluster(reply);
+  for (const rotation of [rotateTokenSecret, retireTokenSecrets, replaceAuthority]) {
+    await run(rotation);
+    expect(lines.at(-1)).toContain('shop-1');
+  }
+});
 
 describe('rotating the token secret', () => {
   it('signs with the new secret only once a slow process accepts it, and keeps the old secret until it is retired', async () => {

@@ -14,17 +14,28 @@ export interface Application {
    * loss, so it qualifies a verdict but never makes it negative. Otherwise it would block every rolling restart.
    */
   readonly onlyZone: string | null;
+  /**
+   * Whether all processes are replicas whose admin ports do not respond, as behind a firewall. They have reported recently, so they
+   * count as ready, and qualify the verdicts.
+   */
+  readonly isUnchecked: boolean;
 }
+
+/** Replicas expire, so only the credentials show that these applications were deployed to survive a loss. */
+export const multiZoneApplicationsOf = ({ record }: Survey): Set<string> =>
+  new Set(record.credentials?.flatMap(({ application, isMultiZone }) => (isMultiZone ? application : [])));
 
 /** Returns the applications, sorted by name. The built-in gateways are not among them. */
 export function applicationsOf(survey: Survey): Application[] {
   const groups = Map.groupBy(survey.record.processes, (process) => applicationNameOf(survey, process));
+  const multiZone = multiZoneApplicationsOf(survey);
   return [...groups]
     .flatMap(([name, processes]) => {
       if (name === null) return [];
       const { zone } = processes[0]!;
-      const onlyZone = processes.every((process) => process.zone === zone) ? zone : null;
-      return { name, processes: processes.map((process) => process.name), onlyZone };
+      const onlyZone = !multiZone.has(name) && processes.every((process) => process.zone === zone) ? zone : null;
+      const isUnchecked = processes.every((process) => process.replicaOf !== undefined && !survey.gateways.has(process.name));
+      return { name, processes: processes.map((process) => process.name), onlyZone, isUnchecked };
     })
     .sort((a, b) => a.name.localeCompare(b.name));
 }

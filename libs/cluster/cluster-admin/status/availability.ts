@@ -9,7 +9,7 @@ import type { GatewayReport } from '@app/admin-api';
 import { nodeId, type RingMember } from '@app/contracts';
 import { replicaSets, replicasRequired, ringOf } from '@app/store';
 import type { ClusterRecord } from '../cluster-file.js';
-import { apiGatewaysOf } from './applications.js';
+import { apiGatewaysOf, applicationsOf } from './applications.js';
 import { gatewayFault, storeFault } from './process-faults.js';
 import { membershipOf, type Survey } from './survey.js';
 
@@ -33,6 +33,7 @@ export function outageCheckOf(survey: Survey): OutageCheck {
     ...record.processes.flatMap(({ name, role, state }) => (role === 'cassandra' && state === 'running' ? name : [])),
   ]);
   const ready = [...gateways].filter(([name, report]) => gatewayFault(name, report) === null);
+  const unchecked = applicationsOf(survey).flatMap(({ processes, isUnchecked }) => (isUnchecked ? processes : []));
   const areLinked = (a: string, b: string): boolean => a === b || !(isCutOff(survey, a, b) || isCutOff(survey, b, a));
 
   return (stopped, serving = apiGatewaysOf(survey)) => {
@@ -45,7 +46,7 @@ export function outageCheckOf(survey: Survey): OutageCheck {
     };
     const lost = lostRange(() => true);
     if (lost !== undefined) return `the lists on ${[...new Set(lost.flat())].join(', ')} would have no quorum`;
-    if (serving.length === 0) return null;
+    if (serving.length === 0 || unchecked.some((name) => serving.includes(name) && !stopped.has(name))) return null;
     const remaining = ready.filter(([name]) => serving.includes(name) && !stopped.has(name));
     if (remaining.length === 0) return 'no gateway would be ready';
     const serves = remaining.some(([, report]) => lostRange((node) => !unreachedBy(report).includes(node)) === undefined);

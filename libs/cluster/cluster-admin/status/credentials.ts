@@ -13,17 +13,20 @@ export function rightsText({ read, write, privacy }: DescribedCredential): strin
   return rights.join('; ') || 'uses no lists';
 }
 
+export const secretsWarning = (application: string): string =>
+  `${application} has the cluster's token secrets from --keep-sessions, so it can forge writes to any list: ` +
+  'run triptych rotate token-secret in each region, and later again with --retire';
+
 export function credentialLines(survey: Survey): string[] {
-  const { processes, credentials = [] } = survey.record;
+  const { processes, credentials = [], secretHolders = [] } = survey.record;
   const described = credentials.map((credential) => {
     const { id, application, createdAt } = credential;
     const replicas = counted(processes.filter(({ credentialId }) => credentialId === id).length, 'replica');
     return `application ${application}: credential ${id} of ${createdAt.slice(0, 10)}, ${replicas}, ${rightsText(credential)}`;
   });
-  const unlimited = applicationsOf({
-    ...survey,
-    record: { ...survey.record, processes: processes.filter(({ replicaOf }) => !replicaOf) },
-  });
+  const unlimited = applicationsOf(survey).filter((application) =>
+    processes.some(({ name, replicaOf }) => !replicaOf && application.processes.includes(name)),
+  );
   const advice = "has all of a gateway's rights: limit them with triptych invite --application (docs/operate/upgrade.md)";
-  return [...described, ...unlimited.map(({ name }) => `${name} ${advice}`)];
+  return [...described, ...secretHolders.map(secretsWarning), ...unlimited.map(({ name }) => `${name} ${advice}`)];
 }

@@ -110,7 +110,8 @@ function remedyFor(
 ): string | null {
   const name = workerOf ?? own;
   const start = `check that it is running on ${host}, and that its admin port is reachable`;
-  if (replicaOf !== undefined && kind === 'unresponsive') return `${start}. A replica that has stopped expires within 30 seconds`;
+  if (replicaOf !== undefined && kind === 'unresponsive')
+    return `${start}: behind a firewall, set and open TRIPTYCH_PORT_ADMIN. A replica that has stopped expires within 30 seconds`;
   const remedies: Readonly<Record<Fault['kind'], string | null>> = {
     unresponsive: workerOf
       ? `read the log of ${workerOf}, and check that all ports of its workers are reachable`

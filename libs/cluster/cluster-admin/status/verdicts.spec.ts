@@ -4,6 +4,7 @@ import { ringOf, type Survival, type Token } from '@app/store';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ProcessRecord } from '../cluster-file.js';
+import { credentialLines } from './credentials.js';
 import { pendingOf, workerChangesOf } from './findings.js';
 import { lastBackupLine, lastBackupOf, productionLines } from './process-table.js';
 import type { Survey } from './survey.js';
@@ -218,6 +219,35 @@ describe('an application', () => {
   }
   const [A, B] = ['gateway-a2', 'gateway-b2'];
   const status = (survey: Survey) => [survivalVerdict(survey).ok, survivalVerdict(survey).summary];
+
+  /** The replicas that are still listed, of an application that has run in several zones. */
+  function replicas(names: readonly string[], faults: World['faults'] = {}): Survey {
+    const survey = shop(names, faults);
+    const processes = survey.record.processes.map((one) => (names.includes(one.name) ? { ...one, replicaOf: 'shop' } : one));
+    const credential = { id: '1', application: 'shop', read: [], write: [], privacy: false, createdAt: '' };
+    return { ...survey, record: { ...survey.record, processes, credentials: [{ ...credential, isMultiZone: true }] } };
+  }
+
+  it('keeps its last replica after the others have expired', () => {
+    expect(status(replicas([B]))).toEqual([false, 'shop does not survive the loss of zone b']);
+    expect(stopVerdict(replicas([B]), ['b']).ok).toBe(false);
+    expect(status(replicas([]))).toEqual([true, expect.stringMatching(/except that shop has no replicas$/)]);
+    expect(stopVerdict(replicas([]), ['b']).ok).toBe(true);
+  });
+
+  it('behind a firewall is judged by the replicas that are listed', () => {
+    const survey = replicas([A, B], { [A]: 'silent', [B]: 'silent' });
+    expect(status(survey)).toEqual([true, expect.stringContaining('except that the readiness of shop is unknown')]);
+    expect(stopVerdict(survey, ['a']).summary).toMatch(/^ok .*, but the readiness of shop is unknown/);
+    expect(stopVerdict(survey, [A, B]).ok).toBe(false);
+    expect(stopVerdict(replicas([A, B], { [A]: 'silent' }), ['b']).ok).toBe(false);
+  });
+
+  it("is named if it holds the cluster's token secrets", () => {
+    const survey = surveyOf({});
+    const lines = credentialLines({ ...survey, record: { ...survey.record, secretHolders: ['shop'] } });
+    expect(lines).toEqual([expect.stringMatching(/^shop .* forge writes .* --retire/)]);
+  });
 
   it('in several zones must survive the loss of each', () => {
     expect(status(shop([A, B]))).toEqual([true, 'survives the loss of any zone']);

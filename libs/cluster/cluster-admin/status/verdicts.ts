@@ -2,7 +2,7 @@
 import type { StoreReport } from '@app/admin-api';
 import { checkLayout, type Survival } from '@app/store';
 import { UsageError } from '@app/terminal';
-import { apiGatewaysOf, applicationsOf } from './applications.js';
+import { apiGatewaysOf, applicationsOf, multiZoneApplicationsOf } from './applications.js';
 import { cassandraRingOf, hasGateways, type OutageCheck, outageCheckOf } from './availability.js';
 import { type Finding, findingsOf, pendingChangesOf } from './findings.js';
 import { catchUpProblem, gatewayFault, storeFault } from './process-faults.js';
@@ -61,7 +61,11 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
     const problem = outageWithout(new Set(), processes) === null ? weaknessOf(processes) : 'is unavailable now';
     return problem === null ? [] : { detail: `${name} ${problem}`, isFatal: onlyZone === null };
   });
-  const details = weakApplications.map(({ detail }) => detail).join(', and ');
+  // An application without replicas may be a job that has ended.
+  const gone = [...multiZoneApplicationsOf(survey)].flatMap((name) =>
+    survey.record.processes.some(({ replicaOf }) => replicaOf === name) ? [] : `${name} has no replicas`,
+  );
+  const details = [...weakApplications.map(({ detail }) => detail), ...uncheckedApplications(survey), ...gone].join(', and ');
   if (weakApplications.some(({ isFatal }) => isFatal)) return verdict(false, details);
   if (details !== '') return verdict(true, `${SURVIVES[survive]}, except that ${details}`);
   if (!hasGateways(survey))
@@ -101,7 +105,9 @@ export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict
     interrupted.find(({ isAvoidable }) => isAvoidable)?.detail ??
     imminentChange(survey, processes);
   const findings = [...findingsOf(survey), ...behind].filter(({ process }) => !processes.includes(process));
-  const caveats = interrupted.map(({ detail }, at) => `, ${at === 0 ? 'but' : 'and'} ${detail}`).join('');
+  const caveats = [...interrupted.map(({ detail }) => detail), ...uncheckedApplications(survey)]
+    .map((detail, at) => `, ${at === 0 ? 'but' : 'and'} ${detail}`)
+    .join('');
   const summary = outage === null ? `ok to stop ${named}${caveats}` : `not ok to stop ${named}: ${outage}`;
   return { ok: outage === null, summary, findings, processes };
 }
@@ -111,6 +117,9 @@ export const verdictLines = ({ summary, findings }: Verdict, prefix: string = ''
   ...findings.flatMap(({ detail, remedy }) => (remedy === null ? detail : [detail, `  ${remedy}`])),
   `${prefix}${summary}`,
 ];
+
+const uncheckedApplications = (survey: Survey): string[] =>
+  applicationsOf(survey).flatMap(({ name, isUnchecked }) => (isUnchecked ? `the readiness of ${name} is unknown` : []));
 
 function unknownMembersReason(survey: Survey): string | null {
   if (membershipOf(survey) !== null || survey.record.processes.every(({ role }) => role !== 'store')) return null;

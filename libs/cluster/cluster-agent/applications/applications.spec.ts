@@ -17,16 +17,20 @@ import { REPLICA_EXPIRY_MS, ReplicaList } from './replica-list.js';
 import { replicaView } from './replica-view.js';
 
 async function scene(options = {}) {
-  const cluster = agentCluster(() => [{ method: 'GET', path: 'large', description: '', handle: () => ['x'.repeat(5e6)] }]);
+  const cluster = agentCluster(({ options: { name } }) => [
+    { method: 'GET', path: 'large', description: '', handle: () => ['x'.repeat(5e6)] },
+    { method: 'GET', path: 'state', description: '', handle: () => ({ usesCassandra: true }) },
+    { method: 'POST', path: 'cluster/user-data', description: '', handle: () => ({ name }) },
+  ]);
   const { agent: store } = await cluster.init('a', options);
   const call = <T>(method: AdminCall['method'], route: string, body?: object, at = 'a1'): Promise<T> =>
     store.call<T>(at, { method, path: route, timeoutMs: 20_000, ...(body && { body }) });
   const invite = (body: object = { write: ['wishes'] }, name = 'shop') =>
     call<CreatedCredential>('POST', `applications/${name}/credentials`, body);
-  const start = async ({ credential }: Pick<CreatedCredential, 'credential'>) => {
+  const start = async ({ credential }: Pick<CreatedCredential, 'credential'>, zone = 'a') => {
     const directory = mkdtempSync(path.join(cluster.root, 'replica-'));
     await enrollReplica(readCredential(credential, 'the test'), directory);
-    const replica = await cluster.start(directory);
+    const replica = await cluster.start(directory, { zone });
     await cluster.eventually(() => expect(store.replicas.withKey(replica.agent.key)).toBeDefined());
     return { ...replica, directory };
   };
@@ -39,7 +43,17 @@ async function scene(options = {}) {
       post: (route: string, body: object) => client.call(target, { method: 'POST', path: route, body, timeoutMs: 20_000 }),
     };
   };
-  return { ...cluster, store, call, invite, start, callAs };
+  const startGateway = async (over = {}) => {
+    const { agent } = await cluster.start(cluster.directoriesOf('a').gateway, {
+      seeds: [{ host: '127.0.0.1', port: store.options.address.adminPort }],
+      ...over,
+    });
+    await cluster.eventually(() =>
+      expect(store.state.get('process/gateway-a1')).toMatchObject({ address: agent.options.address, ...over }),
+    );
+    return agent;
+  };
+  return { ...cluster, startGateway, store, call, invite, start, callAs };
 }
 
 it('a credential is read as people save it, and no error repeats it', () => {
@@ -150,4 +164,59 @@ it('a credential is not created without rights, or where they cannot be enforced
   await expect(invite({ read: [] }, 'My_Shop')).rejects.toThrow('the name of an application');
   await expect(call('DELETE', `applications/other/credentials/${(await invite()).id}`)).rejects.toThrow('no such credential');
   await expect((await scene({ tls: 'optional' })).invite()).rejects.toThrow('TRIPTYCH_TLS=required');
+});
+
+it('a credential remembers that its replicas ran in several zones at once', async () => {
+  const { invite, start, call } = await scene();
+  const created = await invite();
+  await (await start(created, 'a')).stop();
+  await start(created, 'b');
+  expect(await call('GET', 'cluster')).not.toHaveProperty('credentials.0.isMultiZone');
+  await (await start(created, 'c')).stop();
+  expect(await call('GET', 'cluster')).toHaveProperty('credentials.0.isMultiZone', true);
+});
+
+it('an application is named until the secrets that it kept are retired, even after a revocation', async () => {
+  const { store, invite, call } = await scene();
+  expect(await invite({ read: [] }, 'other')).toMatchObject({ holdsSecrets: false });
+  expect(await invite({ read: [], keepSessions: true })).toMatchObject({ holdsSecrets: true });
+  const next = newSecret();
+  await store.write({ 'token-secrets': [next, ...store.tokenSecrets()] });
+  await call('DELETE', 'applications/shop/credentials/all');
+  expect(await call('GET', 'cluster')).toMatchObject({ secretHolders: ['shop'] });
+  await store.write({ 'token-secrets': [next] });
+  expect(await call('GET', 'cluster')).toMatchObject({ secretHolders: [] });
+});
+
+it("a team's gateway exports a user if there is no built-in one", async () => {
+  const { invite, start, startGateway } = await scene();
+  const { agent } = await start(await invite({ read: [], privacy: true }));
+  await startGateway({ program: { application: 'own@1' } });
+  expect(await agent.replica!.userData({ action: 'export', user: 'ann' })).toEqual({ name: 'gateway-a1' });
+});
+
+it('during a migration, a credential can be rotated, but no application can be added', async () => {
+  const { invite, startGateway } = await scene();
+  await invite();
+  await startGateway();
+  await invite({});
+  await expect(invite({ read: [] }, 'other')).rejects.toThrow('finish the migration');
+});
+
+it('a replica logs that the cluster no longer knows its credential', async () => {
+  const { store, invite, start, eventually, warnings } = await scene();
+  const created = await invite();
+  await start(created);
+  store.state.set(change(`credential/${created.id}`, null));
+  await eventually(() => expect(warnings).toEqual([expect.stringContaining('does not know the credential')]));
+});
+
+it("a gateway's audit entries cannot pass for an operator's, or displace them", async () => {
+  const { store, startGateway, callAs, call } = await scene();
+  const { credential, options } = await startGateway();
+  const audit = Array.from({ length: 60 }, () => ({ by: 'ann', call: 'POST /admin/members', outcome: 'done' }));
+  await callAs(credential).post('cluster/sync', { digest: '', address: options.address, audit });
+  const { entries } = await call<{ entries: { by: string }[] }>('GET', 'audit');
+  expect(entries.map(({ by }) => by)).toEqual(Array(50).fill('gateway-a1 for ann'));
+  expect(store.state.list('audit')).toEqual([]);
 });

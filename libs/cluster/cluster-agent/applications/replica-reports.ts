@@ -12,6 +12,8 @@ import type { ReplicaReport, ReportReply, UserDataRequest } from './replica-mess
 
 /** A store node that has restarted lists the replica again within this time. */
 const REPORT_EVERY_MS = 5_000;
+/** A store node that restarts, or has yet to learn of the credential, fails a few reports. */
+const WARN_AT_FAILURES = 10;
 const LEAVE_TIMEOUT_MS = 500;
 const USER_DATA_TIMEOUT_MS = 30_000;
 
@@ -23,6 +25,8 @@ export class ReplicaReports {
   #turn = 0;
   /** When each store node last responded, by its address. A failure deletes the entry. */
   readonly #reachedAtMs = new Map<string, number>();
+  /** The number of consecutive failures, by address. */
+  readonly #failures = new Map<string, number>();
   readonly #inFlight = new Map<string, Promise<unknown>>();
 
   constructor(
@@ -79,7 +83,7 @@ export class ReplicaReports {
   }
 
   async #report(store: Address, needsCertificate = false): Promise<ReportReply> {
-    const { options, state, client, clock } = this.context;
+    const { options, state, client, clock, log } = this.context;
     const { name, zone, program } = options;
     const { pass } = this.identity;
     const body: ReplicaReport = { pass, zone, program, address: this.#address, digest: this.#digest, needsCertificate };
@@ -87,11 +91,19 @@ export class ReplicaReports {
       const call = { method: 'POST', path: 'replicas/report', body, timeoutMs: SYNC_TIMEOUT_MS } as const;
       const reply = await this.#call<ReportReply>(store, call);
       this.#reachedAtMs.set(placeOf(store), clock.monotonicMs());
+      this.#failures.delete(placeOf(store));
       this.#digest = reply.digest;
       if (reply.entries !== undefined) state.merge(reply.entries);
       return reply;
     } catch (error) {
       this.#reachedAtMs.delete(placeOf(store));
+      const failures = (this.#failures.get(placeOf(store)) ?? 0) + 1;
+      this.#failures.set(placeOf(store), failures);
+      if (failures === WARN_AT_FAILURES)
+        log.warn(
+          { address: placeOf(store), reason: (error as Error).message },
+          'cannot report to a store node; will retry. A cluster that was restored from a backup must issue a new credential',
+        );
       if (error instanceof TriptychError && error.reasonCode === 'revoked')
         state.set(change(`removed/${client.key}`, { name, role: 'application' }));
       throw error;

@@ -1,6 +1,6 @@
 /** Admin calls for the credentials of applications. The rights of a credential never change, so no certificate can outlive them. */
 import { z } from 'zod';
-import { adminRoute, type AdminRoute, newSecret, secretOf } from '@app/admin-api';
+import { adminRoute, type AdminRoute, type GatewayReport, newSecret, secretOf } from '@app/admin-api';
 import { LIST_NAME_PATTERN, TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
 import { textOfCredential, verifierOf } from '../applications/credential.js';
@@ -11,7 +11,10 @@ import { acceptedSecrets } from '../process-keys.js';
 import { change, type CredentialEntry, type StateChanges } from '../state-keys.js';
 import { tokenSecretsOf } from './rotation-routes.js';
 
-export interface DescribedCredential extends Pick<CredentialEntry, 'application' | 'read' | 'write' | 'privacy' | 'createdAt'> {
+export interface DescribedCredential extends Pick<
+  CredentialEntry,
+  'application' | 'read' | 'write' | 'privacy' | 'createdAt' | 'isMultiZone'
+> {
   readonly id: string;
 }
 
@@ -19,6 +22,8 @@ export interface CreatedCredential extends DescribedCredential {
   readonly credential: string;
   /** The ids of the application's other credentials, which remain valid. */
   readonly earlier: readonly string[];
+  /** Whether the application has token secrets that other gateways accept. */
+  readonly holdsSecrets: boolean;
 }
 
 const NAME_EXPECTED = '1 to 40 characters of a-z 0-9 -, starting with a letter';
@@ -38,7 +43,25 @@ export const describeCredential = ({
   write,
   privacy,
   createdAt,
-}: DescribedCredential): DescribedCredential => ({ id, application, read, write, privacy, createdAt });
+  isMultiZone,
+}: DescribedCredential): DescribedCredential => ({ id, application, read, write, privacy, createdAt, isMultiZone });
+
+/** Returns the applications that have received a token secret that is still accepted. A revocation does not make them forget it. */
+export function secretHoldersOf(agent: ClusterAgent): string[] {
+  const isAccepted = (kept: string): boolean => {
+    try {
+      return acceptedSecrets(agent, agent.tokenSecrets().map(secretOf)).some(({ id }) => id === kept);
+    } catch {
+      // The secret file is unreadable, which must not break `status`.
+      return true;
+    }
+  };
+  const holders = [
+    ...credentialsIn(agent.state).map(({ application: name, keptSecrets }) => ({ name, keptSecrets })),
+    ...agent.state.list('removed').map(([, entry]) => entry),
+  ];
+  return [...new Set(holders.flatMap(({ name, keptSecrets }) => (keptSecrets?.some(isAccepted) ? name : [])))];
+}
 
 export function applicationRoutes(agent: ClusterAgent): AdminRoute[] {
   const credentialsOf = (name: string) => credentialsIn(agent.state).filter(({ application }) => application === name);
@@ -63,6 +86,7 @@ export function applicationRoutes(agent: ClusterAgent): AdminRoute[] {
         const newest = earlier.at(-1);
         const rights = request.read === undefined && request.write === undefined ? newest : request;
         if (rights === undefined) throw invalid(`${application} has no credential yet: name the lists that it may read or write`);
+        if (newest === undefined) await requireBuiltInEngine(agent);
         const secrets = acceptedSecrets(agent, tokenSecretsOf(agent).map(secretOf));
         const [id, secret] = [Buffer.from(agent.random.bytes(8)).toString('hex'), newSecret()];
         const write = [...new Set(rights.write)].sort();
@@ -79,7 +103,12 @@ export function applicationRoutes(agent: ClusterAgent): AdminRoute[] {
           throw invalid(`${application} already has token secrets of its own: revoke its credentials first`);
         await agent.write(change(`credential/${id}`, entry));
         const credential = textOfCredential({ addresses: seedsOf(agent), id, secret });
-        return { ...describeCredential({ id, ...entry }), credential, earlier: earlier.map((one) => one.id) };
+        return {
+          ...describeCredential({ id, ...entry }),
+          credential,
+          earlier: earlier.map((one) => one.id),
+          holdsSecrets: secretHoldersOf(agent).includes(application),
+        };
       },
     }),
     {
@@ -91,21 +120,34 @@ export function applicationRoutes(agent: ClusterAgent): AdminRoute[] {
       async handle(_, { name = '', id: wanted }) {
         // A node that is cut off still revokes what it knows, and its write then reports that it has no majority.
         await agent.refresh().catch(() => {});
-        const revoked = credentialsOf(name).flatMap(({ id }) => (wanted === 'all' || wanted === id ? id : []));
+        const revoked = credentialsOf(name).filter(({ id }) => wanted === 'all' || wanted === id);
         if (revoked.length === 0)
           throw new TriptychError('ITEM_NOT_FOUND', `${JSON.stringify(name)} has no such credential: triptych status lists them`);
-        const changes = revoked.flatMap((id) => [
-          change(`removed/${id}`, { name, role: 'application' }),
+        const changes = revoked.flatMap(({ id, keptSecrets }) => [
+          change(`removed/${id}`, { name, role: 'application', keptSecrets }),
           change(`credential/${id}`, null),
         ]);
         await agent.write(Object.assign({}, ...changes) as StateChanges);
-        return { revoked };
+        return { revoked: revoked.map(({ id }) => id) };
       },
     },
   ];
 }
 
 const invalid = (message: string): TriptychError => new TriptychError('REQUEST_INVALID', message);
+
+/** A replica writes only to the built-in engine, so a migration would lose its writes. Only the gateways know of a migration. */
+async function requireBuiltInEngine(agent: ClusterAgent): Promise<void> {
+  const gateways = agent.processes().filter(({ role, workerOf }) => role === 'gateway' && !workerOf);
+  const call = { method: 'GET', path: 'state', timeoutMs: 2_000 } as const;
+  const reports = await Promise.all(gateways.map(({ name }) => agent.call<GatewayReport>(name, call).catch(() => null)));
+  const gateway = gateways.find((_, at) => reports[at]?.usesCassandra);
+  if (gateway !== undefined)
+    throw new TriptychError(
+      'REQUEST_CONFLICT',
+      `${gateway.name} uses Cassandra, but replicas cannot: finish the migration first`,
+    );
+}
 
 /** Returns the admin ports of a few hosts in different zones. */
 function seedsOf({ state }: ClusterAgent): Address[] {

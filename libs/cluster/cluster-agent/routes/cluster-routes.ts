@@ -8,7 +8,7 @@ import type { Replica } from '../applications/replica-list.js';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { credentialsIn, removalOf } from '../principals.js';
 import type { NamedProcess, StateChanges } from '../state-keys.js';
-import { describeCredential, type DescribedCredential } from './application-routes.js';
+import { describeCredential, type DescribedCredential, secretHoldersOf } from './application-routes.js';
 
 export interface ClusterDescription {
   readonly clusterId: string;
@@ -29,6 +29,8 @@ export interface ClusterDescription {
   /** The credentials of applications, and the replicas that use them. Absent in earlier releases. */
   readonly credentials?: readonly DescribedCredential[];
   readonly replicas?: readonly Replica[];
+  /** The applications that have token secrets which other gateways accept. */
+  readonly secretHolders?: readonly string[];
 }
 
 /** Names the original caller of a forwarded call. Processes accept this header only from store nodes. */
@@ -72,6 +74,7 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
           processes,
           credentials: credentialsIn(state).map(describeCredential),
           replicas: agent.replicas.all(),
+          secretHolders: secretHoldersOf(agent),
         };
       },
     },

@@ -16,7 +16,7 @@ import type { ClusterAgent } from '../cluster-agent.js';
 import { isProof, proofOf } from '../enrollment.js';
 import type { IssuedCertificate } from '../managed-certificates.js';
 import { credentialWith, isRemoved } from '../principals.js';
-import type { CredentialEntry } from '../state-keys.js';
+import { change, type CredentialEntry } from '../state-keys.js';
 
 /** Each certificate costs the node a key, and each enrollment costs every node a write. */
 const CERTIFICATES_PER_WINDOW = 100;
@@ -69,6 +69,7 @@ export function replicaRoutes(agent: ClusterAgent): AdminRoute[] {
         const { name, key, credentialId, credential } = replica;
         if (address === null) agent.replicas.left(key);
         else agent.replicas.reported({ name, key, credentialId, role: 'gateway', zone, address, program });
+        if (address !== null) rememberZones(agent, replica, zone);
         const entries = agent.viewFor(credential);
         const digest = sha256(JSON.stringify(entries));
         return { digest, ...(digest !== known && { entries }), ...(needsCertificate && { issued: issue(replica) }) };
@@ -77,7 +78,7 @@ export function replicaRoutes(agent: ClusterAgent): AdminRoute[] {
     adminRoute({
       method: 'POST',
       path: 'replicas/user-data',
-      description: 'Has a built-in gateway export or erase a user for the calling replica.',
+      description: 'Has a gateway with full rights export or erase a user for the calling replica.',
       access: 'public',
       body: z.object({ pass: ReplicaPass, request: UserDataRequest }),
       handle({ pass, request }, _, caller) {
@@ -87,7 +88,7 @@ export function replicaRoutes(agent: ClusterAgent): AdminRoute[] {
         // A forged session could make a row discard later writes.
         const session = request.session.filter((key) => mayUseList(credential, 'write', listOfRow(key) ?? ''));
         agent.log.info({ by: name, action: request.action }, "an application requested a user's data");
-        return callBuiltInGateway(agent, { ...request, session });
+        return callGateway(agent, { ...request, session });
       },
     }),
   ];
@@ -113,6 +114,12 @@ function passHolder(agent: ClusterAgent, pass: ReplicaPass, caller: Caller): Kno
   throw denied('join-token-unknown', 'this replica has not enrolled');
 }
 
+/** Writes once for each credential. It cannot undo a concurrent revocation, which has a key of its own. */
+function rememberZones(agent: ClusterAgent, { credentialId, credential }: KnownReplica, zone: string): void {
+  if (!credential.isMultiZone && agent.replicas.all().some((one) => one.credentialId === credentialId && one.zone !== zone))
+    agent.write(change(`credential/${credentialId}`, { ...credential, isMultiZone: true })).catch(() => {});
+}
+
 function limitedIssuer(agent: ClusterAgent): (replica: KnownReplica) => IssuedCertificate {
   const counts = new Map<string, number>();
   let windowEndMs = -Infinity;
@@ -132,15 +139,15 @@ function limitedIssuer(agent: ClusterAgent): (replica: KnownReplica) => IssuedCe
   };
 }
 
-/** Prefers this node's zone. An export and an erasure are both safe to repeat. */
-async function callBuiltInGateway(agent: ClusterAgent, body: UserDataRequest): Promise<unknown> {
-  const gateways = agent.processes().filter(({ role, program, workerOf }) => role === 'gateway' && !program && !workerOf);
+/** Prefers built-in gateways, and then this node's zone. An export and an erasure are both safe to repeat. */
+async function callGateway(agent: ClusterAgent, body: UserDataRequest): Promise<unknown> {
+  const gateways = agent.processes().filter(({ role, workerOf }) => role === 'gateway' && !workerOf);
   const isNear = ({ zone }: { readonly zone: string }): number => Number(zone === agent.options.zone);
-  for (const { name } of gateways.sort((a, b) => isNear(b) - isNear(a)))
+  for (const { name } of gateways.sort((a, b) => Number(!b.program) - Number(!a.program) || isNear(b) - isNear(a)))
     try {
       return await agent.call(name, { ...USER_DATA, body });
     } catch (error) {
       if (!['SERVICE_UNREACHABLE', 'ROUTE_UNKNOWN'].includes((error as TriptychError).code)) throw error;
     }
-  throw new TriptychError('SERVICE_UNREACHABLE', `no built-in gateway could ${body.action} the user`);
+  throw new TriptychError('SERVICE_UNREACHABLE', `no gateway with full rights could ${body.action} the user`);
 }

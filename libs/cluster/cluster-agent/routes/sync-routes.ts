@@ -1,12 +1,12 @@
 /** The calls by which processes replicate the cluster state (../sync/) and gateways renew their certificates. */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { adminRoute, type AdminRoute, TOKEN_CALLER } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { AddressSchema } from '../enrollment.js';
 import { change, type ProcessRole } from '../state-keys.js';
-import type { SyncReply } from '../sync/store-calls.js';
+import { AUDIT_BATCH_MAX, type SyncReply } from '../sync/store-calls.js';
 import { claimRoute } from './claim-routes.js';
 
 const STATE_MAX_BYTES = 16 * 1024 * 1024;
@@ -52,7 +52,11 @@ export function syncRoutes(agent: ClusterAgent): AdminRoute[] {
       body: Sync,
       handle({ digest, address, startedAtMs, audit }, _, { name, role }): SyncReply {
         const held = state.get(`process/${name}`)!;
-        for (const entry of audit) agent.record({ ...entry, at: new Date(agent.clock.wallMs()).toISOString(), via: name });
+        for (const entry of audit.slice(0, AUDIT_BATCH_MAX)) {
+          // A gateway holds its admin token, but must not speak for anyone else.
+          const by = entry.by === TOKEN_CALLER.name ? entry.by : `${name} for ${entry.by}`;
+          agent.recordGatewayCall({ ...entry, by, at: new Date(agent.clock.wallMs()).toISOString(), via: name });
+        }
         const hasMoved = !isDeepStrictEqual(address, held.address);
         // A process of an earlier release sends no `startedAtMs`, and makes no claims.
         const makesClaims = address !== null && startedAtMs !== undefined;

@@ -38,7 +38,7 @@ export interface ClaimReply {
 }
 
 const CLAIM_TIMEOUT_MS = 2_000;
-const AUDIT_BATCH_MAX = 50;
+export const AUDIT_BATCH_MAX = 50;
 
 export class StoreCalls {
   /** Emits the reason if this process turns out to be a copy of another one that is running. */

@@ -14,7 +14,8 @@ export interface GatewayParts {
   /** `NAME@VERSION`, or null for the built-in gateway. */
   readonly application: string | null;
   readonly isEmbedded: boolean;
-  readonly connection: Pick<ClusterConnection, 'state' | 'tlsState'> & Partial<Pick<ClusterConnection, 'cache'>>;
+  readonly connection: Pick<ClusterConnection, 'state' | 'tlsState'> &
+    Partial<Pick<ClusterConnection, 'cache' | 'usesCassandra'>>;
   readonly settings: LiveSettings;
   readonly readiness: Readiness;
   readonly drain: Drain;
@@ -52,6 +53,7 @@ export function adminState({
       release: process.release,
       application,
       isEmbedded,
+      usesCassandra: connection.usesCassandra ?? false,
       zone: process.zone,
       tls: connection.tlsState(),
       draining: drain.announced,
