@@ -85,7 +85,7 @@ describe('drills', () => {
     (drill) => {
       const { goals, figures, violations, bands } = reportOf(drill);
       const promises = goals.filter(({ figure }) => PROMISES.test(figure));
-      expect(promises).toHaveLength(11);
+      expect(promises).toHaveLength(12);
       expect(promises.filter(({ passed }) => !passed)).toEqual([]);
       expect(violations).toEqual([]);
       expect(bands.length).toBeGreaterThan(0);
