@@ -84,6 +84,15 @@ describe.each(HOSTS)('on %s', (kind) => {
       expect([(await ask('delete', '/a', { 'if-match': etag })).status, await ids()]).toEqual([204, []]);
     });
 
+    it.runIf(routes !== 'own')('gives a write no tag, which no condition would match', async () => {
+      expect((await put('a')).headers['etag']).toBeUndefined();
+    });
+
+    it.runIf(routes !== 'own')('does not mistake the item Events for the stream', async () => {
+      await put('Events');
+      expect((await ask('get', '/Events')).body[`${item}Id`]).toBe('Events');
+    });
+
     it('denies other callers', async () => {
       const eve = { authorization: 'Bearer eve' };
       const responses = [await ask('get', '', eve), await put('a', eve), await put('a', { ...eve, 'if-match': '*' })];

@@ -9,7 +9,7 @@ import {
   StreamableFile,
   type Type,
 } from '@nestjs/common';
-import { catchError, concatMap, defer, from, map, type Observable, throwError } from 'rxjs';
+import { catchError, concatMap, defer, from, fromEvent, map, type Observable, take, throwError } from 'rxjs';
 import { asHttpException } from '@app/circuit/nest';
 import { TriptychError } from '@app/contracts';
 import { problemOf } from '@app/http';
@@ -20,12 +20,13 @@ import { accidentOf } from '../http/destructive-routes.js';
 import { preconditionFailed } from '../http/entity-tags.js';
 import type { Preconditions } from '../http/preconditions.js';
 import type { Refusal } from '../http/refusal.js';
+import { routedPath } from '../http/routed-path.js';
 import { SERVES_LIST } from '../lists/list-routes.js';
 import { methodsWithContext } from '../request/context.decorator.js';
 import { type Exchange, exchangeOf, type PlatformRequest } from '../request/exchange.js';
 import { termsOf } from '../request/operation.js';
 import { contextOf } from '../request/request-contexts.js';
-import type { ReplyHeaders } from '../request/response-head.js';
+import { beforeHead, type ReplyHeaders } from '../request/response-head.js';
 
 /** What the responses of Express and Fastify have in common. */
 type PlatformReply = ReplyHeaders & { readonly statusCode: number; status(code: number): unknown };
@@ -54,7 +55,7 @@ export class OperationInterceptor implements NestInterceptor {
     const [request, reply] = execution.getArgs<[RoutedRequest, PlatformReply]>();
     const [controller, handler] = [execution.getClass(), execution.getHandler()];
     const exchange = exchangeOf(request);
-    const { cache, destructive } = (exchange.terms = termsOf(handler)) ?? {};
+    const { cache, destructive, events } = (exchange.terms = termsOf(handler)) ?? {};
     const result$ = defer(() => {
       const accident = destructive && accidentOf(request.routeOptions?.url ?? request.route!.path, exchange.raw, reply);
       if (accident) throw accident;
@@ -72,6 +73,13 @@ export class OperationInterceptor implements NestInterceptor {
       return hasCondition || hasContext ? from(admit()).pipe(concatMap(() => next.handle())) : next.handle();
     });
     if (!Reflect.hasMetadata(SERVES_LIST, controller)) return result$;
+    // Express ignores letter case, so the stream's route also matches an item such as `Events`, and must pass it on.
+    if (events && request.route && !/\/events\/?$/.test(routedPath(request.url!))) {
+      execution.switchToHttp().getNext<() => void>()();
+      return fromEvent(exchange.response, 'close').pipe(take(1));
+    }
+    // Express tags every body, but no condition would match its tag.
+    if (exchange.isWrite) beforeHead(exchange.response, () => exchange.response.removeHeader('etag'));
     return result$.pipe(catchError((error: unknown) => throwError(() => withProblem(error, execution, exchange))));
   }
 }

@@ -91,7 +91,7 @@ function patchOperation(title: string, { updatable, value }: ListDeclaration['li
     summary: 'Changes some fields of an item, or moves the item',
     body: z
       .strictObject({ fields: fields.nullish(), position: Position.nullish() })
-      .refine((body) => !body.fields !== !body.position, 'must have either fields or position')
+      .refine((body) => !body.fields !== !body.position, 'must have either fields or position, but not both')
       .meta({ id: `${title}EntryUpdate` }),
   };
 }
