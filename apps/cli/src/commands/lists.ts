@@ -36,9 +36,13 @@ export function lists(context: Context): Command {
     .argument('<list>', 'the name of the list')
     .option('--yes', 'do not ask for confirmation')
     .action(async (name, { yes, ...options }) => {
-      const risk = `dropping ${name} removes the items of all its owners`;
+      const risk = `dropping ${name} removes the items of all its owners, and only a backup can restore them`;
       if (!yes)
-        await confirm({ question: `Remove the items of all owners from ${name}?`, risk, declined: 'nothing was removed' });
+        await confirm({
+          question: `Remove the items of all owners from ${name}? Only a backup can restore them.`,
+          risk,
+          declined: 'nothing was removed',
+        });
       const terms = { reportsAs: `lists-${hostname()}-${process.pid}`, audit: { action: `drop list ${name}`.slice(0, 100) } };
       return runJob(context, { ...options, ...terms }, async ({ engine }, ports) => {
         const list = await listToDrop(engine, name);

@@ -28,7 +28,9 @@ it('in a clone, an endpoint and its test are written beside the others, and list
     const missing = [...relative].filter(
       ([, name, from]) =>
         from !== './top-10-films' &&
-        !new RegExp(`export (const |function |\\{[^}]*\\b)${name}\\b`).test(readFileSync(path.join(FOLDER, `${from}.ts`), 'utf8')),
+        !new RegExp(`export (const |function |\\{[^}]*\\b)${name}\\b`).test(
+          readFileSync(path.join(FOLDER, `${from}.ts`), 'utf8'),
+        ),
     );
     expect(missing).toEqual([]);
   }

@@ -235,6 +235,10 @@ describe('an application', () => {
     expect(stopVerdict(replicas([]), ['b']).ok).toBe(true);
   });
 
+  it('may have misspelled a zone that has no store nodes', () => {
+    expect(status(replicas([A, 'gateway-x2']))).toEqual([true, expect.stringMatching(/zone x of shop has no store nodes/)]);
+  });
+
   it('behind a firewall is judged by the replicas that are listed', () => {
     const survey = replicas([A, B], { [A]: 'silent', [B]: 'silent' });
     expect(status(survey)).toEqual([true, expect.stringContaining('except that the readiness of shop is unknown')]);

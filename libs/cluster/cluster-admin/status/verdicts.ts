@@ -65,7 +65,14 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
   const gone = [...multiZoneApplicationsOf(survey)].flatMap((name) =>
     survey.record.processes.some(({ replicaOf }) => replicaOf === name) ? [] : `${name} has no replicas`,
   );
-  const details = [...weakApplications.map(({ detail }) => detail), ...uncheckedApplications(survey), ...gone].join(', and ');
+  // A second name for one zone would count as a second zone.
+  const strayZones = survey.record.processes.flatMap(({ replicaOf, zone }) =>
+    replicaOf === undefined || places.some((place) => !place.isGateway && place.zone === zone)
+      ? []
+      : `the zone ${zone} of ${replicaOf} has no store nodes, so check its name`,
+  );
+  const caveats = [...uncheckedApplications(survey), ...gone, ...new Set(strayZones)];
+  const details = [...weakApplications.map(({ detail }) => detail), ...caveats].join(', and ');
   if (weakApplications.some(({ isFatal }) => isFatal)) return verdict(false, details);
   if (details !== '') return verdict(true, `${SURVIVES[survive]}, except that ${details}`);
   if (!hasGateways(survey))
