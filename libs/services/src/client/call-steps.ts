@@ -58,12 +58,13 @@ export function parsed(
  * request's own options take precedence.
  */
 export function inSession(
-  { kind, item, itemsOf }: MethodDeclaration,
+  method: MethodDeclaration,
   row: () => RowKey,
   scope: CallScope,
   request: ConsistencyOptions,
   send: (request: object) => Observable<ReplyMetadata>,
 ): Observable<ReplyMetadata> {
+  const { kind, item, itemsOf } = method;
   const action = kind === 'write' ? 'write' : 'read';
   let key: RowKey | undefined;
   return deferMap(
