@@ -1,13 +1,13 @@
 /** What a request costs in calls of functions, with default settings. A change that makes requests dearer by a tenth fails here. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
-import { callsPerRequest, debuggersOf } from './calls-per-request.js';
+import { bytesAllocatedBy, callsPerRequest, debuggersOf } from './calls-per-request.js';
 
 const USERS = 100;
 const FILMS = 20;
 const AT_ONCE = 20;
 /** At most a tenth above what they cost on a quiet machine. */
-const MOST = { list: 4_150, add: 8_000, batch: 120_000 };
+const MOST = { list: 4_150, add: 8_000, batch: 120_000, mixedBytes: 195_000 };
 /** A young cluster compares its replicas and takes checkpoints beside the requests. It has this long to come to rest, ms. */
 const RESTS_WITHIN_MS = 360_000;
 const TIMEOUT_MS = 600_000;
@@ -80,4 +80,22 @@ it('a batch of 100 adds costs no more calls than before', { timeout: TIMEOUT_MS 
   }
   expect(least).toBeLessThanOrEqual(MOST.batch);
   expect(least).toBeGreaterThan(5_000);
+});
+
+it('a mixed request allocates no more bytes than before', { timeout: TIMEOUT_MS }, async () => {
+  const debuggers = await debuggersOf(cluster);
+  let least = Infinity;
+  const deadlineMs = performance.now() + RESTS_WITHIN_MS;
+  for (let round = 0; least > MOST.mixedBytes && performance.now() < deadlineMs; round++) {
+    const grow = async (user: string) => {
+      for (let film = 0; film < FILMS; film++) await add(user, `film-${film}`).then(() => request('GET', user));
+    };
+    const bytes = await bytesAllocatedBy(debuggers, () =>
+      Promise.all(Array.from({ length: AT_ONCE }, (_, user) => grow(`mixed-${round}-${user}`))),
+    );
+    least = Math.min(least, bytes / (2 * AT_ONCE * FILMS));
+    console.log({ mixedBytes: least });
+  }
+  expect(least).toBeLessThanOrEqual(MOST.mixedBytes);
+  expect(least).toBeGreaterThan(10_000);
 });

@@ -92,3 +92,22 @@ export async function callsPerRequest(
   const calls = await take();
   return Math.round((calls - Math.min(before, await ownRate(take)) * tookMs) / count);
 }
+
+interface AllocationNode {
+  readonly selfSize: number;
+  readonly children: readonly AllocationNode[];
+}
+
+const bytesBelow = ({ selfSize, children }: AllocationNode): number =>
+  children.reduce((sum, child) => sum + bytesBelow(child), selfSize);
+
+/** Estimates the bytes that all processes allocate on their heaps during `work`, including those of background work. */
+export async function bytesAllocatedBy(debuggers: readonly Debugger[], work: () => Promise<unknown>): Promise<number> {
+  const sampling = { samplingInterval: 16_384, includeObjectsCollectedByMajorGC: true, includeObjectsCollectedByMinorGC: true };
+  await Promise.all(debuggers.map((call) => call('HeapProfiler.startSampling', sampling)));
+  await work();
+  const results = (await Promise.all(debuggers.map((call) => call('HeapProfiler.stopSampling')))) as {
+    profile: { head: AllocationNode };
+  }[];
+  return results.reduce((sum, { profile }) => sum + bytesBelow(profile.head), 0);
+}
