@@ -31,6 +31,8 @@ import { decodeError } from './wire-error.js';
 
 /** Receives the outcome of a call. An RxJS Subscriber satisfies this interface. */
 export interface CallSink {
+  /** @internal In a direct call, the request is not copied, and the reply is not encoded. Neither side may change them. */
+  readonly sharesValues?: boolean;
   next(value: unknown): void;
   error(error: unknown): void;
   complete(): void;

@@ -1,6 +1,6 @@
 /**
  * A call from the server's own process, which uses no connection. It has one response. To the handler and the caller it behaves
- * like a remote call: payloads are copied, and the caller receives the outcome only after the handler's stack has unwound.
+ * like a remote call: payloads are copied unless the sink opts out, and the outcome arrives after the handler's stack has unwound.
  */
 import { type CallContext, type Span, TriptychError } from '@app/contracts';
 import { type Observer, Subscription } from 'rxjs';
@@ -54,7 +54,7 @@ export class DirectCall extends Subscription implements Observer<unknown>, Expir
     ports.counts.begun++;
     try {
       // The call is its own Subscription, so it can stop a source that emits before `subscribe` returns.
-      this.entry.handler(copyOfPayload(payload), context, peer, ONE_VALUE).subscribe(this);
+      this.entry.handler(this.sink.sharesValues ? payload : copyOfPayload(payload), context, peer, ONE_VALUE).subscribe(this);
     } catch (error) {
       this.error(error);
     }
@@ -85,7 +85,7 @@ export class DirectCall extends Subscription implements Observer<unknown>, Expir
     if (this.#over) return;
     let payload: unknown;
     try {
-      payload = copyOfPayload(this.entry.encode(value, WIRE_VERSION));
+      payload = this.sink.sharesValues ? value : copyOfPayload(this.entry.encode(value, WIRE_VERSION));
     } catch (error) {
       return this.error(error);
     }

@@ -49,18 +49,28 @@ class Nodes {
         report: () => {},
       })
         .handle(PATTERNS.ring, () => of({ clusterId, epoch: 1, replicationFactor: 3, members: this.members }))
-        .handle(PATTERNS.prepare, (request) =>
-          of(PREPARE.encodeReply({ ...rows.prepare(PREPARE.decodeRequest(request)), achieved })),
+        .handle(
+          PATTERNS.prepare,
+          (request) => of({ ...rows.prepare(PREPARE.decodeRequest(request)), achieved }),
+          PREPARE.encodeReply,
         )
-        .handle(PATTERNS.list, (bytes) => {
-          const request = LIST.decodeRequest(bytes);
-          return of(LIST.encodeReply({ ...rows.list(request), seen: rows.seenAfter(request), achieved }));
-        })
-        .handle(PATTERNS.commit, (request) => {
-          const write = COMMIT.decodeRequest(request);
-          rows.apply(write, write.delta);
-          return of(COMMIT.encodeReply({ achieved, seen: new Uint8Array(0) }));
-        });
+        .handle(
+          PATTERNS.list,
+          (bytes) => {
+            const request = LIST.decodeRequest(bytes);
+            return of({ ...rows.list(request), seen: rows.seenAfter(request), achieved });
+          },
+          LIST.encodeReply,
+        )
+        .handle(
+          PATTERNS.commit,
+          (request) => {
+            const write = COMMIT.decodeRequest(request);
+            rows.apply(write, write.delta);
+            return of({ achieved, seen: new Uint8Array(0) });
+          },
+          COMMIT.encodeReply,
+        );
       this.servers.push(server);
       server
         .listen({ host, port: 0 })

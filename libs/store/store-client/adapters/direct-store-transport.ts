@@ -13,6 +13,9 @@ import { Decoding, WireStoreTransport, type WireStoreTransportOptions } from './
 /** The server of a store node in this process. */
 export type LocalNode = Pick<WireServer, 'identity' | 'directClient'>;
 
+/** The replies to these frequent calls are the node's own read-only objects, such as its cached pages. */
+const SHARED: ReadonlySet<string> = new Set([PATTERNS.list, PATTERNS.get, PATTERNS.prepare, PATTERNS.commit]);
+
 export class DirectStoreTransport extends WireStoreTransport {
   readonly #name: string;
   readonly #identity: WireIdentity;
@@ -30,7 +33,12 @@ export class DirectStoreTransport extends WireStoreTransport {
     if (to.node !== this.#name || pattern === PATTERNS.watch) return super.call(to, pattern, payload, context);
     return new Observable((caller) => {
       const request = encodeClientRequest(pattern, payload, WIRE_VERSION);
-      const call = this.#direct.begin(pattern, request, context, new Decoding(pattern, caller, this.#identity));
+      const call = this.#direct.begin(
+        pattern,
+        request,
+        context,
+        new Decoding(pattern, caller, this.#identity, SHARED.has(pattern)),
+      );
       return call ?? super.call(to, pattern, payload, context).subscribe(caller);
     });
   }

@@ -123,12 +123,13 @@ export class Decoding implements CallSink {
     private readonly pattern: string,
     private readonly caller: Subscriber<unknown>,
     private readonly own: WireIdentity,
+    readonly sharesValues = false,
   ) {}
 
   next(payload: unknown): void {
     let reply: unknown;
     try {
-      reply = decodeClientReply(this.pattern, payload);
+      reply = this.sharesValues ? payload : decodeClientReply(this.pattern, payload);
     } catch (error) {
       return this.caller.error(error);
     }

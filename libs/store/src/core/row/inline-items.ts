@@ -41,6 +41,8 @@ export class InlineItems {
   readonly #itemsStart: number;
   readonly #itemsEnd: number;
   readonly #end: number;
+  /** Kept for further lookups. */
+  #values: Values | undefined;
 
   /** @param record holds the items at [start, end); referenced, not copied */
   constructor(record: Uint8Array, start = 0, end = record.length) {
@@ -75,7 +77,7 @@ export class InlineItems {
     const entry = this.#find(item);
     if (entry === null) return [];
     const reader = new ByteReader(this.#record, entry.start, entry.end);
-    return decodeEntry(reader.string(), reader, this.#readValues());
+    return decodeEntry(reader.string(), reader, (this.#values ??= this.#readValues()));
   }
 
   all(): Map<string, readonly LiveDelta[]> {
