@@ -45,6 +45,13 @@ export class InFlightList<T> {
     return true;
   }
 
+  /** Removes and returns the oldest value. @internal */
+  shift(): T | undefined {
+    const entry = this.#oldest;
+    if (entry !== null) this.remove(entry);
+    return entry?.value;
+  }
+
   /** Returns a copy of the values, oldest first. */
   values(): T[] {
     const values: T[] = [];

@@ -138,7 +138,10 @@ class LmdbTable implements OrderedTable {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.#database.get(key, (this.#reading ??= { transaction: this.#database.useReadTransaction() }));
+    const startMs = performance.now();
+    const value = this.#database.get(key, (this.#reading ??= { transaction: this.#database.useReadTransaction() }));
+    this.prefetcher.readTook(performance.now() - startMs);
+    return value;
   }
 
   scan({ start, end, reverse = false }: KeyRange, visit: (key: Uint8Array, value: Uint8Array) => boolean | void): void {

@@ -19,10 +19,16 @@ function scene() {
   return { state, prefetcher, ask };
 }
 
-it('is needed only while reads go to disk', () => {
+it.each([
+  ['a slow disk, and stays on while the faults last', 10, 20, [true, true, true, false]],
+  ['many faults on a fast disk', 0.2, 500, [true, true, true, false]],
+  ['neither a few faults on a fast disk', 0.2, 20, [false, false, false, false]],
+  ['nor slow reads that hardly fault', 100, 2, [false, false, false, false]],
+])('is needed for %s', (_, readMs, perSecond, expected) => {
   const { state, prefetcher } = scene();
   const after = (ms: number, faults: number) => ((state.nowMs += ms), (state.faults += faults), prefetcher.isNeeded());
-  expect([after(1_000, 2), after(1_000, 20), after(9_000, 0), after(1_000, 0)]).toEqual([false, true, true, false]);
+  for (let read = 0; read < perSecond; read++) prefetcher.readTook(readMs);
+  expect([after(1_000, perSecond), after(20_000, 20 * perSecond), after(9_000, 0), after(1_000, 0)]).toEqual(expected);
 });
 
 it('uses two threads, sends waiting requests together, and forgets cancelled ones', () => {
