@@ -61,3 +61,13 @@ it('a process survives a garbage collection that deoptimizes a function during a
   // Once a newer Node survives without the flag, `disableFastApiCalls` can be deleted.
   expect(['', `${MODULE}.disableFastApiCalls()`, TUNED].map(survives)).toEqual([false, true, true]);
 });
+
+it('buffers cause no full collection while the heap has room for them', () => {
+  const program = `
+    globalThis.held = Array.from({ length: 2_000_000 }, (_, index) => ({ index }));
+    gc();
+    globalThis.buffers = Array.from({ length: 100 }, () => Buffer.allocUnsafeSlow(2 ** 20));`;
+  const collects = (beginning: string): boolean =>
+    outputOf(`${beginning}; ${program}`, ['--expose-gc', '--trace-incremental-marking']).includes('external memory');
+  expect([collects(''), collects(TUNED)]).toEqual([true, false]);
+});

@@ -16,6 +16,12 @@ const INLINING = ['--max-inlined-bytecode-size=200', '--max-inlined-bytecode-siz
 const HEAP_GROWTH = '--heap-growing-percent=200';
 
 /**
+ * Counts buffers towards that limit. By default they have a separate one of 64 MB, which the short-lived buffers of a checkpoint or
+ * a rebuild reach before the young generation is collected. Each time, a full collection would delay requests for 100 ms.
+ */
+const BUFFER_LIMIT = '--external-memory-accounted-in-global-limit';
+
+/**
  * A single property access sees subscribers, streams and messages of many shapes. By default, an access with more than four shapes
  * becomes megamorphic, and V8 looks the property up in a shared hash table. Those lookups took 7% of the CPU time.
  */
@@ -23,7 +29,7 @@ const POLYMORPHISM = '--max-valid-polymorphic-map-count=10';
 
 /** Call this after startup: once a flag has changed, V8 no longer uses the precompiled code of Node's built-in modules. */
 export function tuneV8(): void {
-  for (const flag of [...INLINING, HEAP_GROWTH, POLYMORPHISM]) setFlagsFromString(flag);
+  for (const flag of [...INLINING, HEAP_GROWTH, BUFFER_LIMIT, POLYMORPHISM]) setFlagsFromString(flag);
   disableFastApiCalls();
 }
 

@@ -9,7 +9,7 @@
  * Replicas log the same writes, so their checkpoints are due together. The zones therefore take turns, by the wall clock. That needs
  * no messages, a zone that is down blocks nobody, and a wrong clock only makes turns overlap.
  */
-import type { Cancel, Clock } from '@app/time';
+import { type Cancel, type Clock, InFlightList } from '@app/time';
 import type { Scheduler, WorkKind } from '../../ports/scheduler.js';
 
 interface Policy {
@@ -42,8 +42,14 @@ const SLICE_MIN_MS = 0.5;
 /** Rests never delay a slice by more than this, so that its caller does not time out. */
 const WAIT_MAX_MS = 400;
 
+interface Waiting {
+  readonly slice: () => void;
+  readonly dueMs: number;
+}
+
 interface Queue extends Policy {
-  readonly waiting: Set<{ readonly slice: () => void; readonly dueMs: number }>;
+  /** A Set would retain finished slices, and their buffers, until a full garbage collection. */
+  readonly waiting: InFlightList<Waiting>;
   readonly lags: Set<() => number>;
   restsUntilMs: number;
   isRunning: boolean;
@@ -75,11 +81,10 @@ export class BackgroundScheduler implements Scheduler {
 
   run(kind: WorkKind, slice: () => void): Cancel {
     const queue = this.#queueOf(kind);
-    const entry = { slice, dueMs: this.clock.monotonicMs() + WAIT_MAX_MS };
-    queue.waiting.add(entry);
+    const entry = queue.waiting.add({ slice, dueMs: this.clock.monotonicMs() + WAIT_MAX_MS });
     if (!queue.isRunning && queue.cancelTimer === null) this.#drain(queue);
     return () => {
-      if (!queue.waiting.delete(entry) || queue.waiting.size > 0) return;
+      if (!queue.waiting.remove(entry) || queue.waiting.oldest !== undefined) return;
       queue.cancelTimer?.();
       queue.cancelTimer = null;
     };
@@ -105,7 +110,14 @@ export class BackgroundScheduler implements Scheduler {
   #queueOf(kind: WorkKind): Queue {
     let queue = this.#queues.get(kind);
     if (queue === undefined) {
-      queue = { ...POLICIES[kind], waiting: new Set(), lags: new Set(), restsUntilMs: 0, isRunning: false, cancelTimer: null };
+      queue = {
+        ...POLICIES[kind],
+        waiting: new InFlightList(),
+        lags: new Set(),
+        restsUntilMs: 0,
+        isRunning: false,
+        cancelTimer: null,
+      };
       this.#queues.set(kind, queue);
     }
     return queue;
@@ -115,14 +127,11 @@ export class BackgroundScheduler implements Scheduler {
     queue.cancelTimer = null;
     queue.isRunning = true;
     try {
-      for (const entry of queue.waiting) {
-        if (this.#isStopped || this.#waitMs(queue) > 0) return;
-        queue.waiting.delete(entry);
-        this.#runAndRest(queue, entry.slice);
-      }
+      while (queue.waiting.oldest !== undefined && !this.#isStopped && this.#waitMs(queue) === 0)
+        this.#runAndRest(queue, queue.waiting.shift()!.slice);
     } finally {
       queue.isRunning = false;
-      if (queue.waiting.size > 0 && !this.#isStopped)
+      if (queue.waiting.oldest !== undefined && !this.#isStopped)
         queue.cancelTimer = this.clock.after(Math.ceil(this.#waitMs(queue)), () => this.#drain(queue));
     }
   }
@@ -134,7 +143,7 @@ export class BackgroundScheduler implements Scheduler {
     const share = queue.share ** (1 - urgencyOf(queue));
     let restMs = Math.min(WAIT_MAX_MS, Math.max(endMs - startMs, SLICE_MIN_MS) * (1 / share - 1));
     let place = 0;
-    for (const { dueMs } of queue.waiting) restMs = Math.min(restMs, (dueMs - endMs) / ++place);
+    for (const { dueMs } of queue.waiting.values()) restMs = Math.min(restMs, (dueMs - endMs) / ++place);
     queue.restsUntilMs = endMs + restMs;
   }
 
