@@ -47,6 +47,13 @@ describe('tasks of the system clock', () => {
     expect([ran, vi.getTimerCount()]).toEqual([['a'], 0]);
   });
 
+  it('do not wake a quiet process once they are cancelled', () => {
+    systemClock.after(1_000, task('a'));
+    systemClock.after(5, task('cancelled'))();
+    vi.advanceTimersToNextTimer();
+    expect(ran).toEqual(['a']);
+  });
+
   it('keep the process alive only until the last one is cancelled', () => {
     const cancels = [systemClock.after(10, task('a')), systemClock.after(20, task('b'))];
     cancels[0]!();

@@ -7,6 +7,8 @@ import { TaskHeap } from './task-heap.js';
 
 /** The maximum delay of a Node timer (24 days). A timer with a longer delay fires immediately. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
+/** In a busy process, the next task is nearer than this, and setting the timer again would only add work. */
+const POSTPONE_MIN_MS = 5;
 
 /** It keeps the real clocks, because fake timers replace the global ones. */
 const pauses = new Pauses({
@@ -17,8 +19,8 @@ const pauses = new Pauses({
 
 /**
  * Multiplexes all tasks onto one Node timer. Nearly every task is a timeout that is soon cancelled, and a separate timer for each
- * would cost more than the rest of a small request. Cancelling a task leaves the timer set unless no tasks remain. If the timer
- * fires and nothing is due, it is set again for the next task.
+ * would cost more than the rest of a small request. Cancelling a task leaves the timer set if another task is due soon after it.
+ * If the timer fires and nothing is due, it is set again for the next task.
  */
 class SystemTimer {
   readonly setTimeout = globalThis.setTimeout;
@@ -36,8 +38,15 @@ class SystemTimer {
     if (task.dueMs < this.#firesAtMs) this.#set(task.dueMs, nowMs);
     return () => {
       tasks.cancel(task);
-      if (tasks.pending === 0 && this.#firesAtMs !== -Infinity) this.#clear();
+      if (this.#firesAtMs === -Infinity) return;
+      if (tasks.pending === 0) this.#clear();
+      else if (task.dueMs === this.#firesAtMs) this.#postpone(tasks.next!.dueMs);
     };
+  }
+
+  /** Saves a quiet process the wake-up for a cancelled task, such as the hedge of every read. */
+  #postpone(dueMs: number): void {
+    if (dueMs - this.#firesAtMs >= POSTPONE_MIN_MS) this.#set(dueMs, pauses.corrected(this.#performance.now()));
   }
 
   #set(dueMs: number, nowMs: number): void {

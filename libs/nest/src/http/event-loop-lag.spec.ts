@@ -1,5 +1,5 @@
 import { type Cancel, type Clock, SimClock } from '@app/time';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { EventLoopLag } from './event-loop-lag.js';
 
 /** A clock whose timers fire late, as in a busy process. */
@@ -66,4 +66,14 @@ it('without start, or after stop, there is no lag and no timer', () => {
   lateness.stop();
   expect([clock.sim.pending, lateness.lagMs]).toEqual([0, 0]);
   expect(new EventLoopLag(clock, 500).lagMs).toBe(0);
+});
+
+it('the timer runs often only while many requests arrive', () => {
+  const timersWith = (perMs: number) => {
+    const { clock, lateness, pass } = scene();
+    const after = vi.spyOn(clock, 'after');
+    for (let ms = 0; ms < 1_000; ms++, pass(1)) if (ms % (1 / perMs) === 0) lateness.sheds(100);
+    return after.mock.calls.length;
+  };
+  expect([timersWith(1 / 20), timersWith(1)]).toEqual([10, 46]);
 });

@@ -7,8 +7,10 @@
  */
 import { type Cancel, type Clock, pollTimers } from '@app/time';
 
-/** Timer interval. Fifty runs per second cost half a percent of a core, so the timer stops while the process is idle. */
+/** The timer's interval while there is lag, or enough requests to cause it. */
 const PERIOD_MS = 20;
+/** The interval otherwise, because at a low rate the timer would wake the process more often than the requests do. */
+const QUIET_PERIOD_MS = 100;
 /**
  * So few requests per run of the timer do not cause lag. It then comes from elsewhere, such as a starting process that takes the
  * cores, and rejecting them would not relieve it.
@@ -64,13 +66,14 @@ export class EventLoopLag {
 
   #run(): void {
     const nowMs = this.clock.monotonicMs();
-    this.#arrivalCount = 0;
     if (this.#cancel !== null) this.#lastMs = Math.max(0, nowMs - this.#dueMs);
     for (const [boundMs, sinceMs] of this.#sinceMs) {
       if (this.#lastMs <= boundMs) this.#sinceMs.set(boundMs, Infinity);
       else if (sinceMs === Infinity) this.#sinceMs.set(boundMs, nowMs);
     }
-    this.#dueMs = this.clock.activity?.isIdle ? Infinity : nowMs + PERIOD_MS;
-    this.#cancel = this.#timers.after(PERIOD_MS, () => this.#run());
+    const periodMs = this.#lastMs >= PERIOD_MS || this.#arrivalCount > ALWAYS_ADMITTED ? PERIOD_MS : QUIET_PERIOD_MS;
+    this.#arrivalCount = 0;
+    this.#dueMs = this.clock.activity?.isIdle ? Infinity : nowMs + periodMs;
+    this.#cancel = this.#timers.after(periodMs, () => this.#run());
   }
 }

@@ -10,7 +10,7 @@ import { identityOf } from '../testing/sim-wire.js';
 import { WireClient } from '../wire-client.js';
 import type { WireLimits } from '../wire-limits.js';
 import { WireServer } from '../wire-server.js';
-import { plainSockets, tcpNetwork, type SocketFactory } from './tcp-channel.js';
+import { afterThisTurn, plainSockets, tcpNetwork, type SocketFactory } from './tcp-channel.js';
 
 const context = (timeoutMs = 5000): CallContext => ({
   deadlineMs: systemClock.monotonicMs() + timeoutMs,
@@ -172,4 +172,14 @@ describe('over TCP', () => {
     client.close();
     await vi.waitUntil(() => server.connections === 0, soon);
   });
+});
+
+it('a chain of deferred tasks advances by two in each turn', async () => {
+  const defer = afterThisTurn();
+  let count = 0;
+  const task = (): unknown => ++count < 5 && defer(task);
+  defer(task);
+  const counts = [];
+  for (let turn = 0; turn < 3; turn++) counts.push(await new Promise((resolve) => setImmediate(() => resolve(count))));
+  expect(counts).toEqual([2, 4, 5]);
 });

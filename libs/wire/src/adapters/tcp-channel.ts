@@ -55,16 +55,31 @@ export function tcpNetwork(sockets: SocketFactory = plainSockets): WireNetwork {
   };
 }
 
-/** Returns a function that defers tasks to the end of the current event loop turn, using a single `setImmediate`. */
+/**
+ * Returns a function that defers tasks to the end of the current event loop turn, using a single `setImmediate`. The tasks that
+ * those tasks defer run in the same turn, such as the sending of a COMMIT after a local PREPARE. Any further ones wait for the next
+ * turn, so that a chain of local calls cannot keep sockets from being read.
+ */
 export function afterThisTurn(): WireNetwork['defer'] {
   let tasks: (() => void)[] = [];
-  const run = (): void => {
+  let isScheduled = false;
+  const runDue = (): void => {
     const due = tasks;
     tasks = [];
     for (const task of due) task();
   };
+  const run = (): void => {
+    try {
+      runDue();
+    } finally {
+      isScheduled = false;
+      runDue();
+    }
+  };
   return (task) => {
-    if (tasks.push(task) === 1) setImmediate(run);
+    tasks.push(task);
+    if (!isScheduled) setImmediate(run);
+    isScheduled = true;
   };
 }
 

@@ -134,7 +134,7 @@ export class QuorumRead<T> {
     this.#repair?.cancel();
     for (const subscription of this.#asked.values()) subscription.unsubscribe();
     if (this.#asked.size > 0) this.#asked.clear();
-    for (const cancel of this.#timers) cancel();
+    while (this.#timers.length > 0) this.#timers.pop()!();
   }
 
   /** Starts a round by capturing the local state, against which all other votes are compared. */
