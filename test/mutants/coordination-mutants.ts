@@ -44,7 +44,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'damaged-row-votes',
     breaks: 'F9: a replica that may have lost acknowledged writes has no vote',
     file: 'libs/store/src/node/replication/replica.ts',
-    find: '        const vote = !this.rows.header(request).isDamaged && this.slotSync.hasVote(request);\n        return answer({',
+    find: '        const vote = !this.rows.header(key).isDamaged && this.slotSync.hasVote(key);\n        return answer({',
     replace: '        const vote = this.slotSync.hasVote(request);\n        return answer({',
     foundBy: COORDINATOR_SPEC,
   },

@@ -30,7 +30,7 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
     name: 'a-digest-of-an-unsynced-row-votes',
     breaks: 'F9: the digest of an unsynced row does not count towards a read quorum',
     file: 'libs/store/src/node/replication/replica.ts',
-    find: 'const vote = !this.rows.header(request).isDamaged && this.slotSync.hasVote(request);',
+    find: 'const vote = !this.rows.header(key).isDamaged && this.slotSync.hasVote(key);',
     replace: 'const vote = !this.rows.header(request).isDamaged;',
     foundBy: 'libs/store/src/node/repair/slot-sync.spec.ts',
   },

@@ -7,6 +7,8 @@ import { isUtf8 } from 'node:buffer';
 import { TriptychError } from '@app/contracts';
 import { bufferViewOf, latin1Of } from './byte-views.js';
 
+/** Up to this size, a loop is faster than creating a view. */
+const COPIED_BY_LOOP_MAX = 64;
 /** Must be a power of two. */
 const NAMES_KEPT = 64;
 /** Cache of recently read names, hashed by length and by first and last character. */
@@ -83,12 +85,27 @@ export class ByteReader {
 
   /** Returns a copy of the next bytes, so that the input can be garbage collected. */
   copied(byteCount: number): Uint8Array {
-    return new Uint8Array(this.fixed(byteCount));
+    if (byteCount > COPIED_BY_LOOP_MAX) return new Uint8Array(this.fixed(byteCount));
+    const start = this.#take(byteCount);
+    const copy = new Uint8Array(byteCount);
+    for (let i = 0; i < byteCount; i++) copy[i] = this.#buffer[start + i]!;
+    return copy;
   }
 
   skip(byteCount: number): void {
     if (byteCount < 0) throw this.corrupt('a length is too short for its content');
     this.#take(byteCount);
+  }
+
+  /** Skips to the end, over fields that are all length-prefixed, and returns their number. */
+  skipFields(): number {
+    let count = 0;
+    for (; this.#offset < this.#end; count++) {
+      const length = this.#buffer[this.#offset]!;
+      if (length < 0x80 && this.#offset + length < this.#end) this.#offset += 1 + length;
+      else this.skip(this.varint());
+    }
+    return count;
   }
 
   /** Skips a string and returns whether it equals `text`, which must be ASCII. */
@@ -125,8 +142,11 @@ export class ByteReader {
 
   /** Reads a count followed by that many elements. */
   list<Element>(read: () => Element): Element[] {
+    const count = this.varint();
+    // The first `push` allocates room for 17 elements.
+    if (count === 1) return [read()];
     const elements: Element[] = [];
-    for (let left = this.varint(); left > 0; left--) elements.push(read());
+    for (let left = count; left > 0; left--) elements.push(read());
     return elements;
   }
 

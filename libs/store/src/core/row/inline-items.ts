@@ -32,6 +32,8 @@ type Values = (Uint8Array | null)[];
 
 /** Spare capacity, usually enough for one new item and its value. */
 const ROOM_BYTES = 256;
+const SEARCHED_MAX = 8;
+const NO_VERSIONS: readonly LiveDelta[] = [];
 
 /** An immutable view of a row's inline items. Every method throws TriptychError STORE_RECORD_CORRUPT on a malformed record. */
 export class InlineItems {
@@ -41,8 +43,6 @@ export class InlineItems {
   readonly #itemsStart: number;
   readonly #itemsEnd: number;
   readonly #end: number;
-  /** Kept for further lookups. */
-  #values: Values | undefined;
 
   /** @param record holds the items at [start, end); referenced, not copied */
   constructor(record: Uint8Array, start = 0, end = record.length) {
@@ -66,18 +66,21 @@ export class InlineItems {
    * absent item with one native search instead of stepping through the items.
    */
   check(): void {
-    const reader = this.#readItems();
-    while (reader.remaining > 0) {
-      reader.skip(reader.varint());
-      reader.skip(reader.varint());
-    }
+    if (this.#readItems().skipFields() % 2 !== 0) corrupt('an item has only a name');
   }
 
   versions(item: string): readonly LiveDelta[] {
     const entry = this.#find(item);
     if (entry === null) return [];
     const reader = new ByteReader(this.#record, entry.start, entry.end);
-    return decodeEntry(reader.string(), reader, (this.#values ??= this.#readValues()));
+    return decodeEntry(reader.string(), reader, this.#readValues());
+  }
+
+  /** Like `versions` for each item. The cost of many lookups is bounded by the row, which is decoded once. */
+  versionsOfAll(items: readonly string[]): (readonly LiveDelta[])[] {
+    if (items.length <= SEARCHED_MAX) return items.map((item) => this.versions(item));
+    const all = this.all();
+    return items.map((item) => all.get(item) ?? NO_VERSIONS);
   }
 
   all(): Map<string, readonly LiveDelta[]> {

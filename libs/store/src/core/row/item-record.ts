@@ -122,6 +122,6 @@ export function encodeOrderEntry({ value, hlc }: ShownItem): Uint8Array {
 export function decodeOrderEntry(bytes: Uint8Array): OrderEntry {
   return ByteReader.decode(bytes, (reader) => {
     reader.format('order entry', ENTRY_FORMAT);
-    return { hlc: reader.varint(), value: reader.u8() === 1 ? new Uint8Array(reader.bytes()) : null };
+    return { hlc: reader.varint(), value: reader.u8() === 1 ? reader.copied(reader.varint()) : null };
   });
 }

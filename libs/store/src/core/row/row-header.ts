@@ -40,7 +40,6 @@ export const EMPTY_HEADER: RowHeader = {
 
 /** Hashes rows. All nodes of a cluster must use the same 16-byte key. */
 export class RowHasher {
-  readonly #digests = new WeakMap<RowHeader, Uint8Array>();
   readonly #writer = new ByteWriter(512);
 
   constructor(private readonly key: Uint8Array) {}
@@ -66,17 +65,14 @@ export class RowHasher {
     return sipHash128(this.key, writer.finish());
   }
 
-  /** Returns the row's 16-byte digest. */
+  /** Returns the row's 16-byte digest. Computing it costs less than caching it in a WeakMap. */
   digest(header: RowHeader): Uint8Array {
-    const known = this.#digests.get(header);
-    if (known !== undefined) return known;
-    const writer = new ByteWriter();
+    const writer = this.#writer;
+    writer.clear();
     header.context.encode(writer);
     header.voided.encode(writer);
     writer.fixed(header.versionsHash);
-    const digest = sipHash128(this.key, writer.finish());
-    this.#digests.set(header, digest);
-    return digest;
+    return sipHash128(this.key, writer.finish());
   }
 
   /**

@@ -11,7 +11,7 @@ import { leafOf, slotOfLeaf } from '../merkle/merkle-tree.js';
 import { tokenOf, type Token } from '../ring/token.js';
 import { RowKeys } from './row-keys.js';
 
-/** Far more than the number of rows in flight at once. Each entry takes about 300 bytes. */
+/** A power of two, and far more than the number of rows in flight at once. Each entry takes about 300 bytes. */
 const KEPT_MAX = 2_048;
 
 /** An instance is also a RowKey. Pass it on instead of the request, to save further cache lookups. */
@@ -50,19 +50,20 @@ export class RowNames implements RowKey {
   }
 }
 
-/** Keyed by a numeric hash, because V8 internalizes each new string used in a Map lookup, which costs a microsecond. */
-let kept = new Map<number, RowNames>();
+/** Indexed by a hash, because V8 internalizes each new string used in a Map lookup, which costs a microsecond. */
+const kept = new Array<RowNames | undefined>(KEPT_MAX).fill(undefined);
+/** One step of a request asks for its row many times, with the same string. */
+let last = new RowNames('', '');
+let lastRow = '';
 
 export function namesOf(key: RowKey): RowNames {
   if (key instanceof RowNames) return key;
   const { table, row } = key;
-  const hash = hashOf(row, hashOf(table, 0));
-  const known = kept.get(hash);
-  if (known !== undefined && known.row === row && known.table === table) return known;
-  if (kept.size === KEPT_MAX) kept = new Map();
-  const names = new RowNames(table, row);
-  kept.set(hash, names);
-  return names;
+  if (row === lastRow && table === last.table) return last;
+  const slot = hashOf(row, hashOf(table, 0)) & (KEPT_MAX - 1);
+  const known = kept[slot];
+  lastRow = row;
+  return (last = known?.row === row && known.table === table ? known : (kept[slot] = new RowNames(table, row)));
 }
 
 /** FNV-1a, truncated to a small integer. A collision merely evicts the other row from the cache. */

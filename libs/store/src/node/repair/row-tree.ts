@@ -32,8 +32,6 @@ export class RowTree {
   #tree = new MerkleTree();
   #isReady = false;
   readonly #stale = new Set<number>();
-  /** Caches hashes by header, because the `after` header of one write is the `before` header of the next. */
-  readonly #hashes = new WeakMap<RowHeader, Uint8Array>();
 
   /**
    * @param hashKey 16 bytes, identical on all nodes of the cluster
@@ -160,10 +158,7 @@ export class RowTree {
   }
 
   #hash(key: RowKey, header: RowHeader): Uint8Array {
-    let hash = this.#hashes.get(header);
-    if (hash === undefined)
-      this.#hashes.set(header, (hash = rowHash(this.hashKey, key.table, key.row, this.hasher.digest(header))));
-    return hash;
+    return rowHash(this.hashKey, key.table, key.row, this.hasher.digest(header));
   }
 
   recheck(from: number): { readonly putRight: number; readonly rows: number; readonly upTo: number } {

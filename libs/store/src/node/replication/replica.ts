@@ -73,8 +73,9 @@ export class Replica {
           );
         return this.#takeHints(request.hints, (refused) => answer({ kind: 'taken', refused }));
       case 'digest': {
-        const vote = !this.rows.header(request).isDamaged && this.slotSync.hasVote(request);
-        return answer({ kind: 'digest', vote, digest: this.rows.digest(request) });
+        const key = namesOf(request);
+        const vote = !this.rows.header(key).isDamaged && this.slotSync.hasVote(key);
+        return answer({ kind: 'digest', vote, digest: this.rows.digest(key) });
       }
       case 'pull': {
         const header = this.rows.header(request);

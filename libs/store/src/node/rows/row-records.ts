@@ -41,8 +41,8 @@ export interface Salvage {
 export type RecordReader = Pick<StorageEngine, 'get' | 'scan'>;
 
 export class RowRecords {
-  /** Headers of small rows whose items are known to be well-formed, because they were written or checked since startup. */
-  readonly #checked = new WeakSet<RowHeader>();
+  /** The record behind the header that was read last. A request usually asks for its items next. */
+  #justRead: { readonly header: RowHeader; readonly bytes: Uint8Array } | null = null;
 
   constructor(
     private readonly engine: RecordReader,
@@ -53,7 +53,7 @@ export class RowRecords {
   header(key: RowKey): RowHeader {
     const keys = keysOf(key);
     const bytes = this.engine.get(keys.header());
-    if (bytes !== undefined) return decodeHeader(bytes);
+    if (bytes !== undefined) return (this.#justRead = { header: decodeHeader(bytes), bytes }).header;
     this.engine.scan(keys.all(), () => {
       throw new TriptychError('STORE_RECORD_CORRUPT', 'the row has records but no header');
     });
@@ -200,21 +200,16 @@ export class RowRecords {
     return salvage;
   }
 
-  /** Records that this header was just written, so its inline items need no check. */
-  written(header: RowHeader): void {
-    if (header.isInline) this.#checked.add(header);
-  }
-
   /** Returns the items of a single-record row, or null if the row is split or does not exist. */
   inlineItems(key: RowKey): InlineItems | null {
     const known = this.cachedHeader(key);
     if (known?.isInline === false) return null;
-    const bytes = this.engine.get(keysOf(key).header());
+    const justRead = this.#justRead;
+    this.#justRead = null;
+    const bytes = justRead !== null && justRead.header === known ? justRead.bytes : this.engine.get(keysOf(key).header());
     if (bytes !== undefined) {
       const inline = inlineOf(bytes);
-      if (inline === null || (known !== undefined && this.#checked.has(known))) return inline;
-      inline.check();
-      if (known !== undefined) this.#checked.add(known);
+      inline?.check();
       return inline;
     }
     if (known?.context.isEmpty === false)

@@ -477,7 +477,7 @@ describe('[F8] a damaged record', () => {
         const held = smallRow();
         held.disk.crash();
         held.open();
-        if (isKnown) held.rows.header(KEY);
+        if (isKnown) held.rows.item(KEY, 'x');
         harm(held);
         try {
           meet(held);
@@ -490,6 +490,18 @@ describe('[F8] a damaged record', () => {
         expect(held.context().filter((dot) => dot.startsWith(writer().actor))).toEqual([]);
       }
     }
+  });
+
+  it('that rots between the reads of its header and of its items is served intact once, and is then found damaged', () => {
+    const held = smallRow();
+    const intact = held.rows.item(KEY, 'x');
+    held.disk.crash();
+    held.open();
+    held.rows.header(KEY);
+    rots(held);
+    expect(intact).not.toBeNull();
+    expect(held.rows.item(KEY, 'x')).toEqual(intact);
+    expect(() => held.rows.item(KEY, 'x')).toThrow(/is damaged/);
   });
 
   it('that was the whole of a small row, or is missing, leaves only what is written afterwards', () => {

@@ -81,10 +81,7 @@ export class RowStore {
     this.#batchPorts = { hasher, siblingRuleOf, inlineRowBytes };
     this.#drafts = new RowDrafts(engine, durabilityOf, (key, before, after, { gains, isCold }) => {
       const id = rowId(key);
-      if (isCold !== true || this.#headers.get(id) !== undefined) {
-        this.#headers.set(id, after);
-        this.#records.written(after);
-      }
+      if (isCold !== true || this.#headers.get(id) !== undefined) this.#headers.set(id, after);
       onChange(key, before, after, gains);
     });
     this.#records = new RowRecords(engine, siblingRuleOf, (key) => {
@@ -160,7 +157,7 @@ export class RowStore {
   versionsOfAll(key: RowKey, items: readonly string[]): (readonly LiveDelta[])[] {
     return this.#readIntact(key, () => {
       const inline = isEmpty(this.header(key)) ? InlineItems.NONE : this.#records.inlineItems(key);
-      return items.map((item) => inline?.versions(item) ?? this.#records.splitVersions(key, item));
+      return inline?.versionsOfAll(items) ?? items.map((item) => this.#records.splitVersions(key, item));
     });
   }
 
@@ -258,6 +255,7 @@ export class RowStore {
 
   /** Returns an item's latest live versions. If the read finds damage, marks the row and returns the intact versions. */
   latestVersions(key: RowKey, item: string): readonly LiveDelta[] {
+    this.header(key); // the writer needs it next, and one read then serves both
     const draft = this.#drafts.get(key);
     const drafted = draft?.items.get(item);
     if (drafted !== undefined) return drafted;
