@@ -5,6 +5,7 @@
  * This is best-effort, because a failed erasure, like a failed clear, may take effect at any later time.
  */
 import { catchError, concatMap, from, map, type Observable, of, throwError, toArray } from 'rxjs';
+import { deferThen } from '@app/circuit';
 import { type CallContext, type Item, type RowKey, TriptychError } from '@app/contracts';
 import type { WriteAllReply, WriteAllRequest, WriteReply, WriteRequest } from '@app/list-store';
 import { removeErased } from './dated-sweep.js';
@@ -18,14 +19,15 @@ const NEW_FOR_MS = 1_000;
 
 /** Performs an add that has no explicit date. `nowMs` is in ms since 1970. */
 export function addItem(stores: UserStores, request: WriteRequest, context: CallContext, nowMs: number): Observable<WriteReply> {
-  return stores.store.write(request, context).pipe(
-    concatMap((reply) => {
+  return deferThen(
+    () => stores.store.write(request, context),
+    (reply) => {
       if (reply.item === null || reply.item.writtenAtMs > nowMs - NEW_FOR_MS || !isGuaranteed(reply)) return of(reply);
       return sweepIfErased(stores, request, [reply.item], context).pipe(
         catchError(uncertain),
         concatMap((old) => (old.length === 0 ? of(reply) : stores.store.write({ ...request, seen: reply.seen }, context))),
       );
-    }),
+    },
   );
 }
 

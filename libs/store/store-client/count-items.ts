@@ -9,9 +9,9 @@ const PAGE_ITEMS = 500;
 /** Reads a page with `list`. If the request asks for `total` and the page lacks it, counts the items with further reads. */
 export function listWithTotal<Reply extends ListReply>(
   list: (request: ListRequest & ListStoreRequest) => Observable<Reply>,
-  { withTotal, ...request }: ListRequest & ListStoreRequest,
+  request: ListRequest & ListStoreRequest,
 ): Observable<Reply> {
-  if (withTotal === undefined) return list(request);
+  if (request.withTotal === undefined) return list(request);
   const { table, row, after, before, where } = request;
   return deferThen(
     () => list(request),

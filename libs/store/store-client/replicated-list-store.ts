@@ -177,7 +177,11 @@ export class ReplicatedListStore implements ListStore, TableScan {
     });
   }
 
-  #readAtLevels<T extends RowReply>(phase: Phase, { fallback, ...asked }: ListStoreRequest, context: CallContext): Observable<T> {
+  #readAtLevels<T extends RowReply>(
+    phase: Phase,
+    { fallback, withTotal: _, ...asked }: ListStoreRequest & Pick<ListRequest, 'withTotal'>,
+    context: CallContext,
+  ): Observable<T> {
     return this.#calls.atLevels({ level: asked.level, fallback, seen: asked.seen }, context, (level, until) =>
       this.#calls.ask(phase, level === asked.level ? asked : { ...asked, level }, until, asItIs<T>),
     );

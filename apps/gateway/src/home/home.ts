@@ -124,7 +124,8 @@ const CELL_PARTS: readonly CellPart[] = ['film', 'bookmark', 'rating', 'isFavori
 
 function cellOf(parts: GridCell, row: string, degraded: DegradedParts): HomeCell {
   const { filmId, film, bookmark, rating, isFavorite } = parts;
-  const names = CELL_PARTS.filter((name) => parts[name].degraded);
+  const isDegraded = film.degraded || bookmark.degraded || rating.degraded || isFavorite.degraded;
+  const names = isDegraded ? CELL_PARTS.filter((name) => parts[name].degraded) : [];
   for (const name of names) degraded.note(name, parts[name], `${row}/${filmId}`);
   return {
     filmId,

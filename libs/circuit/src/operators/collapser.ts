@@ -16,7 +16,7 @@
  */
 import { inCallerContext } from '@app/caller-context';
 import { TriptychError, assert, type CallContext, type Priority } from '@app/contracts';
-import { type Cancel, type Clock, emptyAsyncContext } from '@app/time';
+import { type Cancel, type Clock, emptyAsyncContext, InFlightMap } from '@app/time';
 import { defer, map, Observable, type Subscriber, Subscription } from 'rxjs';
 import { assertCounts, isDuration } from '../circuit-policy.js';
 import { Attempt, type AttemptListener } from './attempt.js';
@@ -44,6 +44,10 @@ export type BatchEntry<K, V> = { readonly key: K; readonly value: V } | { readon
  */
 export type BatchCall<K, V> = (keys: readonly K[], context: CallContext) => Observable<BatchEntry<K, V>>;
 
+/** A batch call may also emit many entries at once, which is much cheaper. */
+type Entries<K, V> = BatchEntry<K, V> | BatchEntry<K, V>[];
+type BulkCall<K, V> = (keys: readonly K[], context: CallContext) => Observable<Entries<K, V>>;
+
 /** Cumulative counts. `callers / batches` is the factor by which batching reduces the calls. */
 export interface CollapseStatistics {
   readonly callers: number;
@@ -53,14 +57,14 @@ export interface CollapseStatistics {
 
 export class Collapser<K extends string | number, V> {
   /** Batches not yet sent, by group. */
-  readonly #gathering = new Map<string, Batch<K, V>>();
+  readonly #gathering = new InFlightMap<string, Batch<K, V>>();
   readonly #counts = { callers: 0, batches: 0, keys: 0 };
 
   /** @throws InvariantViolation on an invalid policy */
   constructor(
     private readonly policy: CollapsePolicy,
     private readonly clock: Clock,
-    private readonly batchCall: BatchCall<K, V>,
+    private readonly batchCall: BulkCall<K, V>,
     private readonly groupOf: (context: CallContext) => string = ({ principal }) => `${principal.kind}/${principal.name}`,
   ) {
     assert(policy.windowMs === 0 || isDuration(policy.windowMs), `windowMs must be 0 or a duration, got ${policy.windowMs}`);
@@ -86,12 +90,14 @@ export class Collapser<K extends string | number, V> {
       if (lateMs >= 0) throw deadlineError(lateMs);
       const group = this.groupOf(context);
       subscriber.add(lookup);
-      for (let at = 0; at < keys.length && !subscriber.closed; at++) {
-        const batch = this.#gathering.get(group) ?? this.#open(group);
+      for (let at = 0, batch: Batch<K, V> | undefined; at < keys.length && !subscriber.closed; at++) {
+        batch ??= this.#gathering.get(group) ?? this.#open(group);
         const caller = { key: keys[at]!, at, lookup, batch };
         lookup.callers.push(caller);
         batch.add(caller);
-        if (batch.keyCount >= this.policy.keysMax) batch.send();
+        if (batch.keyCount < this.policy.keysMax) continue;
+        batch.send();
+        batch = undefined;
       }
     }).pipe(inCallerContext);
   }
@@ -153,7 +159,7 @@ class Lookup<K, V> {
   }
 }
 
-class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
+class Batch<K, V> implements AttemptListener<Entries<K, V>> {
   readonly #waiting = new Map<K, Caller<K, V>[]>();
   readonly #call = new Subscription();
   #cancelWindow: Cancel | null = null;
@@ -163,7 +169,7 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
   /** @param closed called when the batch stops accepting callers */
   constructor(
     private readonly clock: Clock,
-    private readonly batchCall: BatchCall<K, V>,
+    private readonly batchCall: BulkCall<K, V>,
     private readonly closed: () => void,
   ) {}
 
@@ -192,7 +198,8 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
     emptyAsyncContext().runInAsyncScope(() => new Attempt(this).begin(entries$, this.#call));
   }
 
-  onValue(entry: BatchEntry<K, V>): void {
+  onValue(entry: Entries<K, V>): void {
+    if (Array.isArray(entry)) return entry.forEach((one) => this.onValue(one));
     for (const { lookup, at } of this.#take(entry.key)) {
       if ('error' in entry) lookup.subscriber.error(entry.error);
       else lookup.receive(at, entry.value);
@@ -216,7 +223,7 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
    * Removes and returns the callers of `key`. If no other callers remain, the batch call is torn down before these callers are
    * notified.
    */
-  #take(key: K): Iterable<Caller<K, V>> {
+  #take(key: K): readonly Caller<K, V>[] {
     const callers = this.#waiting.get(key) ?? [];
     this.#waiting.delete(key);
     this.#endWhenEmpty();

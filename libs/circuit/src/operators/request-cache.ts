@@ -6,11 +6,10 @@
  * value, the call runs to completion, because `first` and `firstValueFrom` unsubscribe at that point and later callers still need
  * the result.
  */
-import { subscribeInContext } from '@app/caller-context';
 import { InvariantViolation } from '@app/contracts';
-import { Observable, ReplaySubject, Subject, defer, filter, share, startWith, type Observer, type Subscriber } from 'rxjs';
+import { type AsyncContext, captureAsyncContext } from '@app/time';
+import { from, Observable, type Observer, type Subscriber, Subscription } from 'rxjs';
 import { assertCounts } from '../circuit-policy.js';
-import { ForwardingObserver } from '../forwarding-observer.js';
 
 /** Limits the keys, and the values per key, that a `RequestCache` holds during one request. */
 export interface RequestCachePolicy {
@@ -24,8 +23,7 @@ export interface RequestCachePolicy {
 export const perRequest: RequestCachePolicy = Object.freeze({ entriesMax: 1_000, valuesMax: 1_000 });
 
 export class RequestCache<K> {
-  readonly #answers = new Map<K, Observable<unknown>>();
-  readonly #forgotten = new Subject<void>();
+  readonly #calls = new Map<K, SharedCall<unknown>>();
   readonly #counts = { asked: 0, called: 0 };
 
   /** @throws InvariantViolation on an invalid policy */
@@ -41,14 +39,23 @@ export class RequestCache<K> {
   get<T>(key: K, call: () => Observable<T>): Observable<T> {
     return new Observable<T>((subscriber) => {
       this.#counts.asked++;
-      subscribeInContext(this.#answer(key, call), subscriber);
+      const context = captureAsyncContext();
+      const known = this.#calls.get(key);
+      if (known !== undefined) return known.join(subscriber, context);
+      this.#counts.called++;
+      const hasRoom = this.#calls.size < this.policy.entriesMax;
+      const shared = new SharedCall<unknown>(context, this.policy.valuesMax, hasRoom ? () => this.#calls.delete(key) : null);
+      if (hasRoom) this.#calls.set(key, shared);
+      shared.join(subscriber, context);
+      shared.begin(call);
     });
   }
 
   /** Invalidates a key, for example after a write. Current subscribers still receive the result of the old call. */
   forget(key: K): void {
-    this.#answers.delete(key);
-    this.#forgotten.next();
+    const call = this.#calls.get(key);
+    this.#calls.delete(key);
+    call?.forgotten();
   }
 
   /**
@@ -56,89 +63,104 @@ export class RequestCache<K> {
    * subscribers would otherwise never stop.
    */
   clear(): void {
-    this.#answers.clear();
-    this.#forgotten.next();
+    for (const key of [...this.#calls.keys()]) this.forget(key);
   }
 
   /** Returns the cumulative number of lookups, and of the calls that they caused. */
   statistics(): { readonly asked: number; readonly called: number } {
     return { ...this.#counts };
   }
+}
 
-  #answer<T>(key: K, call: () => Observable<T>): Observable<T> {
-    const known = this.#answers.get(key);
-    if (known !== undefined) return known as Observable<T>;
-    let made: CachedCall<T> | undefined;
-    const isKept = (): boolean => this.#answers.get(key) === shared$;
-    const drop = (): void => void (isKept() && this.#answers.delete(key));
-    const called$ = new Observable<T>((subscriber) => {
-      this.#counts.called++;
-      made = new CachedCall(subscriber, this.policy.valuesMax, drop);
-      subscribeInContext(defer(call), made);
-    });
-    const isOfUse = (): boolean => made?.hasValue === true && isKept();
-    const shared$: Observable<T> = called$.pipe(
-      share({
-        connector: () => new ReplaySubject<T>(),
-        resetOnComplete: false,
-        resetOnRefCountZero: () =>
-          this.#forgotten.pipe(
-            startWith(null),
-            filter(() => !isOfUse()),
-          ),
-      }),
-    );
-    if (this.#answers.size < this.policy.entriesMax) this.#answers.set(key, shared$);
-    return shared$;
-  }
+interface Waiter<T> {
+  readonly subscriber: Subscriber<T>;
+  readonly context: AsyncContext;
 }
 
 /**
- * If the call fails or is torn down, evicts its cache entry. This happens before any subscriber is notified, so that a retry
- * makes a new call.
+ * One call and its subscribers, each of which is notified in its own async context. A page makes dozens of these, and `share` with a
+ * `ReplaySubject` would need five subscriptions for each.
  */
-class CachedCall<T> extends ForwardingObserver<T> implements Observer<T> {
-  #values = 0;
-  #isComplete = false;
+class SharedCall<T> extends Subscription implements Observer<T> {
+  readonly #values: T[] = [];
+  readonly #waiters = new Set<Waiter<T>>();
+  /** Null until the call has ended. */
+  #tellEnd: ((subscriber: Subscriber<T>) => void) | null = null;
 
+  /**
+   * @param context the first caller's context, in which the call is torn down
+   * @param evict null while the call is not cached
+   */
   constructor(
-    protected readonly destination: Subscriber<T>,
+    private readonly context: AsyncContext,
     private readonly valuesMax: number,
-    private readonly drop: () => void,
+    private evict: (() => void) | null,
   ) {
     super();
-    destination.add(this);
   }
 
-  get hasValue(): boolean {
-    return this.#values > 0;
-  }
-
-  override unsubscribe(): void {
+  begin(call: () => Observable<T>): void {
     if (this.closed) return;
-    if (!this.#isComplete) this.drop();
-    super.unsubscribe();
+    try {
+      from(call()).subscribe(this);
+    } catch (error) {
+      this.error(error);
+    }
+  }
+
+  join(subscriber: Subscriber<T>, context: AsyncContext): void {
+    const tellEnd = this.#tellEnd;
+    const waiter = { subscriber, context };
+    if (tellEnd === null) this.#waiters.add(waiter);
+    subscriber.add(() => {
+      if (this.#tellEnd !== null) return;
+      this.#waiters.delete(waiter);
+      this.#endIfUnused();
+    });
+    for (const value of [...this.#values]) subscriber.next(value);
+    tellEnd?.(subscriber);
+  }
+
+  forgotten(): void {
+    this.evict = null;
+    this.#endIfUnused();
   }
 
   next(value: T): void {
-    if (this.closed) return;
-    if (++this.#values <= this.valuesMax) this.destination.next(value);
-    else this.error(new InvariantViolation(`a request cache received a stream of more than ${this.valuesMax} values`));
+    if (this.#tellEnd !== null) return;
+    if (this.#values.length === this.valuesMax)
+      return this.error(new InvariantViolation(`a request cache received a stream of more than ${this.valuesMax} values`));
+    this.#values.push(value);
+    this.#notify((subscriber) => subscriber.next(value));
   }
 
-  override error(error: unknown): void {
-    if (this.closed || this.#isComplete) return;
-    this.drop();
-    super.error(error);
+  error(error: unknown): void {
+    this.#end(false, (subscriber) => subscriber.error(error));
   }
 
-  override complete(): void {
-    if (this.closed) return;
-    this.#isComplete = true;
+  complete(): void {
+    this.#end(true, (subscriber) => subscriber.complete());
+  }
+
+  #endIfUnused(): void {
+    if (this.#waiters.size === 0 && (this.evict === null || this.#values.length === 0)) this.#end(false, () => {});
+  }
+
+  /** An incomplete call is evicted before any subscriber is notified, so that a retry makes a new call. */
+  #end(isComplete: boolean, tell: (subscriber: Subscriber<T>) => void): void {
+    if (this.#tellEnd !== null) return;
+    this.#tellEnd = tell;
+    if (!isComplete) this.evict?.();
     try {
-      this.destination.complete();
+      this.#notify(tell);
     } finally {
-      this.unsubscribe();
+      this.#waiters.clear();
+      this.context.runInAsyncScope(() => this.unsubscribe());
     }
+  }
+
+  #notify(tell: (subscriber: Subscriber<T>) => void): void {
+    for (const { subscriber, context } of [...this.#waiters])
+      if (!subscriber.closed) context.runInAsyncScope(tell, null, subscriber);
   }
 }

@@ -34,9 +34,9 @@ export class RequestContext implements ScopedContext {
    */
   by(share: number): RequestContext {
     assert(share > 0 && share <= 1, `a share of the time must be in (0, 1], not ${share}`);
-    const { scope, startMs, endMs } = this;
+    const { scope, startMs, endMs, traceId, span, priority, principal } = this;
     return new RequestContext(
-      { ...(this as CallContext), deadlineMs: startMs + share * (endMs - startMs) },
+      { deadlineMs: startMs + share * (endMs - startMs), traceId, span, priority, principal },
       scope,
       startMs,
       endMs,

@@ -2,10 +2,10 @@
  * Merges the concurrent calls of a method. Calls are merged only within a request, because each reply depends on the request's
  * level, session and principal. The calls of a public method are also merged across requests.
  */
-import { defer, map, mergeMap, type Observable, of } from 'rxjs';
+import { defer, map, type Observable, of } from 'rxjs';
 import { type AsyncContext, captureAsyncContext } from '@app/time';
 import { runningIn } from '@app/caller-context';
-import { Collapser, type CollapseStatistics, pageLookups } from '@app/circuit';
+import { Collapser, type CollapseStatistics, deferMap, pageLookups } from '@app/circuit';
 import type { CallContext } from '@app/contracts';
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
 import { unscoped } from './call-contexts.js';
@@ -27,7 +27,7 @@ const REQUEST_NUMBER = {};
 let requests = 0;
 
 export class BatchedMethod {
-  readonly #collapser: Collapser<string, { readonly reply: Fields; readonly at: number }>;
+  readonly #collapser: Collapser<string, { readonly reply: Fields; readonly value: unknown }>;
   readonly #batch: NonNullable<MethodDeclaration['batch']>;
 
   constructor(
@@ -35,13 +35,13 @@ export class BatchedMethod {
     { clock, name }: ClientEnvironment,
     private readonly next: Step,
   ) {
-    const { keys: field, keysMax = pageLookups.keysMax } = (this.#batch = method.batch!);
+    const { keys: field, values, keysMax = pageLookups.keysMax } = (this.#batch = method.batch!);
     const send = (keys: readonly string[], merged: CallContext) => {
       const { others, scope, priority, asyncContext } = merged as BatchContext;
       const principal = method.public ? ({ kind: 'service', name } as const) : merged.principal;
       const reply$ = defer(() => next({ ...others, [field]: keys }, { ...unscoped(merged, priority), principal, scope }));
       return (asyncContext === undefined ? reply$ : runningIn(asyncContext, reply$)).pipe(
-        mergeMap((reply: Fields) => keys.map((key, at) => ({ key, value: { reply, at } }))),
+        map((reply: Fields) => keys.map((key, at) => ({ key, value: { reply, value: reply[values][at] } }))),
       );
     };
     this.#collapser = new Collapser({ ...pageLookups, keysMax }, clock, send, (context) => (context as BatchContext).group);
@@ -57,10 +57,12 @@ export class BatchedMethod {
     const group = `${this.#sharerOf(context)} ${keyOf(others)}`;
     const { scope } = context;
     const asyncContext = scope === undefined || this.method.public ? undefined : captureAsyncContext();
-    const joined: BatchContext = { ...unscoped(context, context.priority), scope, group, others, asyncContext };
-    return this.#collapser
-      .loadAll(keys, joined)
-      .pipe(map((found) => ({ ...found[0]!.reply, [values]: found.map(({ reply, at }) => reply[values][at]) })));
+    const { deadlineMs, traceId, span, priority, principal } = context;
+    const joined: BatchContext = { deadlineMs, traceId, span, priority, principal, scope, group, others, asyncContext };
+    return deferMap(
+      () => this.#collapser.loadAll(keys, joined),
+      (found) => ({ ...found[0]!.reply, [values]: found.map(({ value }) => value) }),
+    );
   }
 
   statistics(): CollapseStatistics {

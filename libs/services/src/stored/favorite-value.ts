@@ -20,22 +20,27 @@ export function encodeAddedFrom({ zone, device }: AddedFrom, genre: string | nul
 
 /** Returns null fields for an unknown version or corrupt bytes, so that the film itself is still listed. */
 export function decodeAddedFrom(value: Uint8Array): AddedFrom {
-  const text = Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1');
-  let from = decoded.get(text);
-  if (from === undefined) {
-    if (decoded.size === DECODED_MAX) decoded.clear();
-    decoded.set(text, (from = decode(value)));
-  }
+  let hash = 0;
+  for (let i = 0; i < value.length; i++) hash = (Math.imul(hash, 31) + value[i]!) | 0;
+  const slot = (hash >>> 0) % DECODED_MAX;
+  let known = decoded[slot];
+  if (known === undefined || !isSame(known.value, value))
+    known = decoded[slot] = { value: new Uint8Array(value), from: decode(value) };
   lastValue = value;
-  return (lastFrom = from);
+  return (lastFrom = known.from);
 }
 
-const DECODED_MAX = 1_000;
-/** Caches decoded values by content. There are few distinct zones and devices, but each reply has its own copy of the bytes. */
-const decoded = new Map<string, AddedFrom>();
+const DECODED_MAX = 4_093;
+/** Caches decoded values by a hash of their content. There are few distinct ones, but each reply has its own copy of the bytes. */
+const decoded = Array.from<{ readonly value: Uint8Array; readonly from: AddedFrom } | undefined>({ length: DECODED_MAX });
 /** Within a page, equal values share one buffer, so an identity check usually avoids decoding. */
 let lastValue: Uint8Array | null = null;
 let lastFrom = UNREADABLE;
+
+function isSame(a: Uint8Array, b: Uint8Array): boolean {
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return a.length === b.length;
+}
 
 function decode(value: Uint8Array): AddedFrom {
   if (value[0] !== VERSION) return UNREADABLE;

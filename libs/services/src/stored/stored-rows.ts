@@ -46,9 +46,10 @@ export function storedRows({ films, favorites, clock, catalog = catalogOf(films,
     favorites.page({ user, limit: FAVORITES_LOOKED_AT }, context).pipe(
       concatMap(({ items: first, next }) => {
         if (next === null) return of(first);
+        const inFirst = new Set(first.map(({ film }) => film));
         return favorites
           .page({ user, limit: FAVORITES_LOOKED_AT, fromEnd: true }, context)
-          .pipe(map(({ items: last }) => [...first, ...last.filter(({ film }) => !first.some((other) => other.film === film))]));
+          .pipe(map(({ items: last }) => [...first, ...last.filter(({ film }) => !inFirst.has(film))]));
       }),
     );
 
@@ -96,7 +97,7 @@ export function storedRows({ films, favorites, clock, catalog = catalogOf(films,
 function genreRows(catalog: FilmCollection, limit: number): FilmRow[] {
   const genres = catalog.genres().slice(0, limit);
   if (genres.length === 0 && catalog.size > 0) return [ALL_FILMS_ROW];
-  return genres.map(({ id, name }) => ({ id: `${GENRE}.${id}`, title: name }));
+  return genres.map(({ id, name }) => ({ id: [GENRE, id].join('.'), title: name }));
 }
 
 function filmsOf(row: string, limit: number, catalog: FilmCollection): readonly Pick<Film, 'id'>[] {
@@ -123,7 +124,11 @@ function becauseOf(like: Film, limit: number, catalog: FilmCollection): readonly
   return [...found];
 }
 
-const becauseRow = ({ id, title }: Film): FilmRow => ({ id: `${BECAUSE}.${id}`, title: `Because you added ${title}` });
+/** `join` keeps the whole page on the fast path of `JSON.stringify` (written-at.ts). */
+const becauseRow = ({ id, title }: Film): FilmRow => ({
+  id: [BECAUSE, id].join('.'),
+  title: ['Because you added', title].join(' '),
+});
 
 const hasGenre = (film: Film | null): film is Film => film !== null && genreIdOf(film) !== null;
 

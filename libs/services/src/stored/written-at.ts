@@ -23,5 +23,6 @@ export function isoOf(writtenAtMs: number): string {
   const inHour = ms - hour * HOUR_MS;
   const seconds = Math.floor(inHour / 1_000);
   const minutes = Math.floor(seconds / 60);
-  return upToHour + MINUTES[minutes] + SECONDS[seconds - minutes * 60] + MILLISECONDS[inHour - seconds * 1_000];
+  // Unlike `+`, `join` returns a flat string. At the first other string, `JSON.stringify` leaves its fast path.
+  return [upToHour, MINUTES[minutes], SECONDS[seconds - minutes * 60], MILLISECONDS[inHour - seconds * 1_000]].join('');
 }
