@@ -2,8 +2,8 @@
  * The bundler configuration of `npm run build` (all programs) and `nest build <app>` (one program). Both write the same files to
  * dist/.
  *
- * Each program is one file that includes its packages, and all modules share one scope. A bundle starts in half the time, uses
- * less memory, and has no overhead for calls between modules. Packages with native code or their own data files stay in
+ * Each program is one file that includes its packages. A bundle starts in half the time and uses less memory. In a server, it
+ * also has no overhead for calls between modules. Packages with native code or their own data files stay in
  * node_modules.
  *
  * Bundles are not minified, so stack traces name functions. Source maps are not loaded by default, because they take 40 to 80 MB
@@ -55,23 +55,32 @@ function outside({ request, dependencyType, context }, callback) {
 }
 
 /**
+ * The programs that serve requests. Normally, every module that a dynamic import can reach has a scope of its own, and is called
+ * through getters. In a Nest application that is most modules, so these programs evaluate their dynamic imports at startup instead.
+ */
+const SERVERS = /^apps\/((gateway|favorites-service|server)\/main|bench\/peer-app)$/;
+/** @nestjs/core imports this package dynamically, which closes a cycle. The cycle works only if it is entered here. */
+const FIRST_IN_SERVERS = '@nestjs/microservices';
+
+/**
  * @param {Record<string, string>} entry source files by output name without extension, for example `apps/gateway/main`
  * @param {string} outputPath the folder of the output names
  */
 export function configurationOf(entry, outputPath = path.join(root, 'dist')) {
+  const isServer = Object.keys(entry).every((name) => SERVERS.test(name));
   return {
     context: root,
     mode: 'none',
     target: 'node',
     devtool: 'source-map',
-    entry,
+    entry: Object.fromEntries(Object.entries(entry).map(([name, file]) => [name, isServer ? [FIRST_IN_SERVERS, file] : file])),
     output: {
       path: outputPath,
       filename: '[name].js',
       module: true,
-      library: { type: 'module' },
-      chunkFormat: 'module',
-      chunkLoading: 'import',
+      ...(isServer
+        ? { library: { type: 'modern-module' }, asyncChunks: false }
+        : { library: { type: 'module' }, chunkFormat: 'module', chunkLoading: 'import' }),
       // Every bundle is at dist/apps/<program>/<name>.js, three levels below the root.
       devtoolModuleFilenameTemplate: '../../../[resource-path]',
     },
@@ -91,9 +100,11 @@ export function configurationOf(entry, outputPath = path.join(root, 'dist')) {
       },
     },
     module: {
-      // `import.meta.url` must refer to the file in dist/. Dynamic imports are bundled too, but evaluated only when needed.
-      parser: { javascript: { importMeta: false, url: false, dynamicImportMode: 'eager' } },
+      // `import.meta.url` must refer to the file in dist/. Either mode keeps dynamic imports in the one file.
+      parser: { javascript: { importMeta: false, url: false, dynamicImportMode: isServer ? 'lazy' : 'eager' } },
       rules: [
+        // It must run before any decorator, but the bundler would run a CommonJS import after the ES modules beside it.
+        { test: /reflect-metadata[\\/]Reflect\.js$/, type: 'javascript/esm' },
         {
           test: /\.[cm]?js$/,
           loader: 'builtin:swc-loader',

@@ -1,4 +1,5 @@
 /** What a request costs in calls of functions, with default settings. A change that makes requests dearer by a tenth fails here. */
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { bytesAllocatedBy, callsPerRequest, debuggersOf } from './calls-per-request.js';
@@ -7,7 +8,7 @@ const USERS = 100;
 const FILMS = 20;
 const AT_ONCE = 20;
 /** At most a tenth above what they cost on a quiet machine. */
-const MOST = { list: 4_150, add: 8_000, batch: 120_000, mixedBytes: 195_000 };
+const MOST = { list: 3_750, add: 7_800, batch: 115_000, mixedBytes: 192_000 };
 /** A young cluster compares its replicas and takes checkpoints beside the requests. It has this long to come to rest, ms. */
 const RESTS_WITHIN_MS = 360_000;
 const TIMEOUT_MS = 600_000;
@@ -99,3 +100,14 @@ it('a mixed request allocates no more bytes than before', { timeout: TIMEOUT_MS 
   expect(least).toBeLessThanOrEqual(MOST.mixedBytes);
   expect(least).toBeGreaterThan(10_000);
 });
+
+it.each(['server', 'gateway', 'favorites-service'])(
+  'the modules of %s share one scope, so no call passes a getter',
+  (program) => {
+    const bundle = readFileSync(new URL(`../../dist/apps/${program}/main.js`, import.meta.url), 'latin1');
+    const isCalledDirectly = (name: string) => bundle.includes(`${name}(`) && !bundle.includes(`.${name})(`);
+    expect(['encodeSeen', 'captureAsyncContext', 'createOperatorSubscriber'].filter((name) => !isCalledDirectly(name))).toEqual(
+      [],
+    );
+  },
+);
