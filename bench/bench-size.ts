@@ -22,7 +22,7 @@ const SIZES = {
   duetWorkers: [1, 1],
   /** The request rate of `housekeeping`, and the longest time for which it measures each kind of work. */
   housekeepingPerSecond: [150, 30],
-  housekeepingSeconds: [15, 1],
+  housekeepingSeconds: [20, 1],
   /** How often each fault of `failover` is injected, and its shortest duration. */
   faultRuns: [3, 1],
   faultSeconds: [3, 2],
@@ -94,7 +94,7 @@ export function benchOptions(args: readonly string[]): BenchOptions {
     args: [...args],
     options: { only: text, json: text, against: text, write: flag, small: flag, ...named },
   });
-  const besideWrite = Object.keys(values).find((name) => !['write', 'json', 'only'].includes(name));
+  const besideWrite = Object.keys(values).find((name) => !['write', 'json', 'only', 'against'].includes(name));
   if (values.write === true && besideWrite !== undefined)
     throw new Error(`--write requires a full-size run: omit --${besideWrite}`);
   const only = values.only?.split(',') ?? null;

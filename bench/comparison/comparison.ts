@@ -67,13 +67,13 @@ async function measure({ size, log }: Bench, systems: readonly System[]): Promis
   for (let turn = 1; turn <= turns; turn++) {
     log(`warming up: ${turn} of ${turns}`);
     for (const { server, few, many } of systems) {
-      await server.loadIntoMemory?.();
+      server.keepInMemory?.(true);
       for (const next of [few, many]) await measureLoad({ server, next }, inFlight, warmSeconds / turns / 2);
     }
   }
   for (let round = 1; round <= rounds; round++) {
     for (const { server, few, many, rounds: results } of round % 2 === 1 ? systems : systems.toReversed()) {
-      await server.loadIntoMemory?.();
+      server.keepInMemory?.(true);
       // The fixed rate comes first, so that it does not pay for the background work that follows saturation.
       await measureAtRate({ server, next: many }, comparedPerSecond, settleSeconds);
       const result = {

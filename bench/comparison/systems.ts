@@ -1,10 +1,10 @@
 /** Starts each compared system with the lists of a workload: three API processes, and three copies of the data. */
-import { createReadStream, globSync, writeFileSync } from 'node:fs';
+import { globSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { finished } from 'node:stream/promises';
 import { LIVE_FILE } from '../../libs/store/src/adapters/lmdb-table.js';
 import type { Bench } from '../bench.js';
 import { type Hosts, startHosts } from '../hosts.js';
+import { LockedFiles } from '../locked-files.js';
 import { endProgram, type Server, startProgram } from '../targets.js';
 import { fillPostgres } from './postgres-favorites.js';
 import { startPostgresGroup } from './postgres-group.js';
@@ -13,11 +13,8 @@ import { startRedisGroup } from './redis-group.js';
 import type { Workload } from './workload.js';
 
 export interface FilledServer extends Server {
-  /**
-   * Reads the data back into the page cache, from which a virtual machine may evict it while other systems have their turn.
-   * PostgreSQL and Redis keep their data in their own memory.
-   */
-  loadIntoMemory?(): Promise<void>;
+  /** Locks the current data in the page cache, or unlocks it. PostgreSQL and Redis keep their data in their own memory. */
+  keepInMemory?(isKept: boolean): void;
 }
 
 export async function startFilledHosts(
@@ -33,13 +30,11 @@ export async function startFilledHosts(
     hosts.triptych('catalog', 'import', catalog!);
     writeFileSync(lists!, workload.csv());
     hosts.triptych('import', lists!);
-    const tables = globSync(path.join(place.directory, name, '*/store', LIVE_FILE));
-    return {
-      ...hosts,
-      async loadIntoMemory() {
-        for (const table of tables) await finished(createReadStream(table, { highWaterMark: 2 ** 20 }).resume());
-      },
-    };
+    const locked = new LockedFiles();
+    const tables = globSync(path.join(place.directory, name, '**', LIVE_FILE));
+    const keepInMemory = (isKept: boolean): void => locked.lock(isKept ? [process.execPath, ...tables] : []);
+    keepInMemory(true);
+    return { ...hosts, keepInMemory, stop: () => hosts.stop().finally(() => keepInMemory(false)) };
   } catch (error) {
     await hosts.stop();
     throw error;

@@ -62,7 +62,7 @@ export async function duet(bench: Bench): Promise<Finding | null> {
     }
     const warmed = new Set<Pace>([LOW_RATE]);
     for (const { name, pace, requests } of casesOf(size)) {
-      for (const { server } of systems) await server.loadIntoMemory?.();
+      for (const { server } of systems) server.keepInMemory?.(true);
       const sides = systems.map(({ server, workload }) => ({ server, next: requests(workload, server.urls) }));
       await inLockstep(sides, pace, 1, warmed.has(pace) ? size.settleSeconds : warmSeconds);
       warmed.add(pace);
@@ -81,7 +81,8 @@ export async function duet(bench: Bench): Promise<Finding | null> {
   return {
     name: 'Cost in lockstep',
     summary: how,
-    summaryTable: table,
+    summaryTable: against === null ? table : table.map((row) => row.slice(0, -1)),
+    failures: [...results.values()].flatMap(([ours]) => ours!.failures),
     how,
     goals: [],
     table: [...table, ['Failed requests', ...failures]],

@@ -1,21 +1,27 @@
 /** Measures the latency of requests during each kind of background work, beside the calm latency of the same cluster. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { lacks } from '../../test/support/capability.js';
 import type { Bench } from '../bench.js';
-import { startFilledHosts } from '../comparison/systems.js';
+import { whyNoPostgres } from '../comparison/postgres-group.js';
+import { startFilledHosts, startPostgres } from '../comparison/systems.js';
 import { LIST_LENGTH, Workload } from '../comparison/workload.js';
-import { failuresText } from '../load.js';
+import { failuresText, runLoad } from '../load.js';
 import { p99 } from '../open-loop.js';
-import { type Finding, prose } from '../report.js';
-import { CALM, COLD_READS_PER_SECOND, KINDS_OF_WORK } from './kinds-of-work.js';
+import { type Finding, type GoalFigure, prose } from '../report.js';
+import { CALM, CHECKPOINT, CHECKPOINT_LENGTHS, COLD_READS_PER_SECOND, KINDS_OF_WORK } from './kinds-of-work.js';
 import { type Period, SteadyLoad } from './steady-load.js';
 
 export async function housekeeping(bench: Bench): Promise<Finding> {
   const { against, size } = bench;
   const periods = await measure(bench, bench.programs, 'housekeeping');
   const others = against === null ? [] : await measure(bench, against, 'housekeeping-other');
+  const peer = lacks('postgres', whyNoPostgres()) ? [] : await measurePostgres(bench);
+  const checkpoint = periods.find(({ name }) => name === CHECKPOINT)!;
+  const rows = [...periods, ...peer].map(rowOf);
   const [calm, ...disturbed] = periods as [Period, ...Period[]];
   const summary = prose`Three hosts hold ${size.comparedUsers} lists of ${LIST_LENGTH}, and serve ${size.housekeepingPerSecond} mixed
-    requests per second. Each kind of work is measured while it runs, for at most ${size.housekeepingSeconds} s. The scrubber cannot
-    be triggered, so it has no row. During hints and anti-entropy, the requests go to the two hosts that stayed up. The rebuilding
+    requests per second. Each kind of work is measured for at most ${size.housekeepingSeconds} s, and a checkpoint for
+    ${CHECKPOINT_LENGTHS * size.housekeepingSeconds} s. The scrubber runs throughout. During hints and anti-entropy, the requests go to the two hosts that stayed up. The rebuilding
     host has just started, and gets its third of the requests. For cold rows, a host with an empty page cache may read its disk ${COLD_READS_PER_SECOND} times a
     second; other clients use that up, and the measured requests go to cached lists.`;
   const heads = ['', 'Requests', 'p50, ms', 'p99, ms', 'Slowest, ms', 'Failed'];
@@ -24,14 +30,12 @@ export async function housekeeping(bench: Bench): Promise<Finding> {
     summary,
     how: summary,
     failures: periods.flatMap(({ failures }) => failures),
-    goals: disturbed.map((period) => ({
-      what: `${period.name}: p99 relative to calm`,
-      value: period.requests === 0 ? null : p99(period) / p99(calm),
-      atMost: 2,
-      unit: '',
-    })),
-    summaryTable: [heads, ...periods.map(rowOf)],
-    table: [heads, ...periods.map(rowOf), ...others.map((period) => rowOf({ ...period, name: `${period.name}, other build` }))],
+    goals: [
+      ...disturbed.map((period) => goalOf(period, calm, 'calm', 2)),
+      ...peer.map((period) => goalOf(checkpoint, period, 'PostgreSQL', 1)),
+    ],
+    summaryTable: [heads, ...rows],
+    table: [heads, ...rows, ...others.map((period) => rowOf({ ...period, name: `${period.name}, other build` }))],
   };
 }
 
@@ -43,13 +47,33 @@ async function measure(bench: Bench, programs: string, name: string): Promise<re
   );
   try {
     for (const work of KINDS_OF_WORK) {
-      await hosts.loadIntoMemory?.();
+      hosts.keepInMemory?.(true);
       await work({ bench, hosts, workload, load });
     }
     return load.periods.toSorted((a, b) => Number(b.name === CALM) - Number(a.name === CALM));
   } finally {
     await hosts.stop();
   }
+}
+
+async function measurePostgres(bench: Bench): Promise<readonly Period[]> {
+  const { comparedUsers, warmSeconds, housekeepingSeconds } = bench.size;
+  const workload = new Workload(comparedUsers);
+  const server = await startPostgres(bench, workload);
+  try {
+    const users = { first: 0, count: comparedUsers };
+    await runLoad({ inFlight: 8, seconds: warmSeconds / 2, next: workload.mixed(server.urls, users, users) });
+    const load = new SteadyLoad(bench, server, workload, () => {});
+    await load.measure('PostgreSQL, calm', delay(1_000 * housekeepingSeconds));
+    return load.periods;
+  } finally {
+    await server.stop();
+  }
+}
+
+function goalOf(period: Period, base: Period, baseName: string, atMost: number): GoalFigure {
+  const value = period.requests === 0 ? null : p99(period) / p99(base);
+  return { what: `${period.name}: p99 relative to ${baseName}`, value, atMost, unit: '' };
 }
 
 function rowOf({ name, requests, latencies, failures }: Period): (string | number)[] {

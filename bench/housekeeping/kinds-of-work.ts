@@ -6,6 +6,7 @@ import { IDENTITY_FILE } from '@app/store';
 import { writePurges } from '../../libs/store/src/adapters/purge-file.js';
 import type { Bench } from '../bench.js';
 import { type StoreState, votes } from '../cluster-state.js';
+import type { FilledServer } from '../comparison/systems.js';
 import { LIST_LENGTH, type Workload } from '../comparison/workload.js';
 import { ControlGroup, dropFromCache } from '../control-group.js';
 import { fillStore } from '../filled-stores.js';
@@ -15,6 +16,9 @@ import { runLoad } from '../load.js';
 import { type SteadyLoad, until } from './steady-load.js';
 
 export const CALM = 'Calm';
+export const CHECKPOINT = 'Checkpoint';
+/** A checkpoint ends by reading itself back, so it gets this many times the usual limit. */
+export const CHECKPOINT_LENGTHS = 6;
 export const COLD_READS_PER_SECOND = 100;
 const DAY_MS = 86_400_000;
 const CACHED_USERS = 100;
@@ -23,7 +27,7 @@ const LAST = 2;
 
 interface Scene {
   readonly bench: Bench;
-  readonly hosts: Hosts;
+  readonly hosts: Hosts & FilledServer;
   readonly workload: Workload;
   readonly load: SteadyLoad;
 }
@@ -80,8 +84,10 @@ async function checkpointAndPurge({ hosts, load }: Scene): Promise<void> {
     hosts.run('settings', 'purge-within=2d').then(() => until(async () => isWriting() || (await hasEnded()).includes(true))),
   );
   await load.measure(
-    'Checkpoint',
+    CHECKPOINT,
     until(async () => (await hasEnded()).includes(true)),
+    {},
+    CHECKPOINT_LENGTHS,
   );
   await load.measure('Purge', untilCalm(hosts));
 }
@@ -148,6 +154,7 @@ async function rebuild({ hosts, load }: Scene): Promise<void> {
 async function coldRows({ bench: { size }, hosts, workload, load }: Scene): Promise<void> {
   if (process.getuid?.() !== 0) return;
   const cached = { userCount: Math.min(CACHED_USERS, workload.userCount) };
+  hosts.keepInMemory?.(false);
   await hosts.restart(0, () => dropFromCache(storeOf(hosts, 0)));
   await load.sendDuring(delay(1_000 * size.housekeepingSeconds), cached);
   const group = ControlGroup.withReads(hosts.name, storeOf(hosts, 0), COLD_READS_PER_SECOND).add(hosts.pids()['hosts']![0]!);

@@ -31,9 +31,12 @@ export class SteadyLoad {
     private readonly onPeriod: (period: Period) => void,
   ) {}
 
-  /** Measures until `work` ends or the time limit is reached, and then waits for `work` without a load. */
-  async measure(name: string, work: Promise<unknown>, target: Target = {}): Promise<void> {
-    this.periods.push({ name, ...(await this.#send(work, this.bench.size.housekeepingSeconds, target)) });
+  /**
+   * Measures until `work` ends or the time limit is reached, and then waits for `work` without a load.
+   * @param lengths multiplies the time limit
+   */
+  async measure(name: string, work: Promise<unknown>, target: Target = {}, lengths = 1): Promise<void> {
+    this.periods.push({ name, ...(await this.#send(work, lengths * this.bench.size.housekeepingSeconds, target)) });
     this.onPeriod(this.periods.at(-1)!);
   }
 
