@@ -56,7 +56,7 @@ function outside({ request, dependencyType, context }, callback) {
 
 /**
  * The programs that serve requests. Normally, every module that a dynamic import can reach has a scope of its own, and is called
- * through getters. In a Nest application that is most modules, so these programs evaluate their dynamic imports at startup instead.
+ * through getters. In a Nest application that is most modules, so these programs evaluate all their ES modules at startup.
  */
 const SERVERS = /^apps\/((gateway|favorites-service|server)\/main|bench\/peer-app)$/;
 /** @nestjs/core imports this package dynamically, which closes a cycle. The cycle works only if it is entered here. */

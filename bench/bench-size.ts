@@ -94,7 +94,9 @@ export function benchOptions(args: readonly string[]): BenchOptions {
     args: [...args],
     options: { only: text, json: text, against: text, write: flag, small: flag, ...named },
   });
-  const besideWrite = Object.keys(values).find((name) => !['write', 'json', 'only', 'against'].includes(name));
+  // The summary of `duet` leaves the other build out.
+  const allowed = ['write', 'json', 'only', ...(values.only === 'duet' ? ['against'] : [])];
+  const besideWrite = Object.keys(values).find((name) => !allowed.includes(name));
   if (values.write === true && besideWrite !== undefined)
     throw new Error(`--write requires a full-size run: omit --${besideWrite}`);
   const only = values.only?.split(',') ?? null;

@@ -31,7 +31,7 @@ export class LockedFiles {
       closeSync(descriptor);
       if (address === MAP_FAILED) throw new Error(`could not map ${file}`);
       this.#maps.push([address, size]);
-      this.#libc.mlock(address, size);
+      if (BigInt.asIntN(32, this.#libc.mlock(address, size)) !== 0n) console.error(`could not lock ${file} in memory`);
     }
   }
 }

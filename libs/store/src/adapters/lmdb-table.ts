@@ -148,7 +148,10 @@ class LmdbTable implements OrderedTable {
     const first = start.length === 0 ? FIRST_KEY : start;
     if (Buffer.compare(first, end) >= 0) return;
     const range = reverse ? { start: end, end: first, reverse, exclusiveStart: true, inclusiveEnd: true } : { start: first, end };
+    let startMs: number | null = performance.now();
     for (const { key, value } of this.#database.getRange(range)) {
+      if (startMs !== null) this.prefetcher.readTook(performance.now() - startMs);
+      startMs = null;
       if (key.length > MAX_KEY_BYTES) continue; // skip LSN_KEY
       if (visit(key, value) === false) return;
     }

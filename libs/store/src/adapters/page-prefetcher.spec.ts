@@ -31,6 +31,13 @@ it.each([
   expect([after(1_000, perSecond), after(20_000, 20 * perSecond), after(9_000, 0), after(1_000, 0)]).toEqual(expected);
 });
 
+it('is not needed because of one long pause', () => {
+  const { state, prefetcher } = scene();
+  for (const ms of [0.2, 0.2, 60, 0.2, 0.2]) prefetcher.readTook(ms);
+  Object.assign(state, { nowMs: 1_000, faults: 5 });
+  expect(prefetcher.isNeeded()).toBe(false);
+});
+
 it('uses two threads, sends waiting requests together, and forgets cancelled ones', () => {
   const { state, ask } = scene();
   const cancels = [0, 1, 2, 3, 4].map(ask);

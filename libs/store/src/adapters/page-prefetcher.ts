@@ -37,16 +37,20 @@ export class PagePrefetcher implements Prefetcher {
   #runningCount = 0;
   #sample: { readonly atMs: number; readonly faults: number };
   #neededUntilMs = -Infinity;
+  /** Excludes the sample's longest read, which may have included a garbage collection. */
   #blockedMs = 0;
+  #longestMs = 0;
   #msPerFault = 0;
 
   constructor(private readonly ports: PagePrefetcherPorts) {
     this.#sample = { atMs: ports.monotonicMs(), faults: ports.majorFaults() };
   }
 
-  /** Reports the duration of a lookup on the event loop. */
+  /** Reports the duration of a lookup, or of the start of a scan, on the event loop. */
   readTook(durationMs: number): void {
-    if (durationMs >= BLOCKED_MIN_MS) this.#blockedMs += durationMs;
+    if (durationMs < BLOCKED_MIN_MS) return;
+    this.#blockedMs += Math.min(durationMs, this.#longestMs);
+    this.#longestMs = Math.max(durationMs, this.#longestMs);
   }
 
   isNeeded(): boolean {
@@ -63,7 +67,7 @@ export class PagePrefetcher implements Prefetcher {
       if (last.atMs >= this.#neededUntilMs) this.#msPerFault = this.#blockedMs / faults;
       if (faults * this.#msPerFault >= BLOCKED_SHARE_MIN * elapsedMs) this.#neededUntilMs = nowMs + NEEDED_FOR_MS;
     }
-    this.#blockedMs = 0;
+    this.#blockedMs = this.#longestMs = 0;
   }
 
   prefetch(keys: Uint8Array[], loaded: () => void): Cancel {

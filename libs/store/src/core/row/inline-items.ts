@@ -62,7 +62,7 @@ export class InlineItems {
   }
 
   /**
-   * Validates the length of every item. Call this once per record. Lookups can then trust the record, so they can rule out an
+   * Validates the length of every item. Call this after reading a record. Lookups can then trust the record, so they can rule out an
    * absent item with one native search instead of stepping through the items.
    */
   check(): void {

@@ -74,7 +74,8 @@ export interface OpenedEngine {
  */
 const SEGMENTS_MAX = 1_000;
 const CHECKPOINT_POLL_MS = 100;
-const FLUSH_AFTER_MS = 2;
+/** By then, the write that made a flush due has ended on every replica. Under a heavy load, more writes also share the flush. */
+const FLUSH_AFTER_MS = 20;
 
 /**
  * Opens a data directory, recovering it if the last stop was unclean.
