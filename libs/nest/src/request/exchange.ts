@@ -92,13 +92,15 @@ export class Exchange {
     const { raw } = this;
     const push = raw.push.bind(raw);
     this.isUploading = true;
-    raw.push = (chunk, encoding) => {
+    // Not assigned directly: see `beforeHead`.
+    const pushAndNote: typeof push = (chunk, encoding) => {
       if (chunk === null) {
         this.isUploading = false;
         this.arrivedMs = clock.monotonicMs();
       }
       return push(chunk, encoding);
     };
+    raw.push = pushAndNote;
   }
 }
 

@@ -28,7 +28,8 @@ export class ResponseHead implements ReplyHeaders {
 /** Calls `listener` when the status and the application's own headers are final. */
 export function beforeHead(response: ServerResponse, listener: (head: ResponseHead) => void): void {
   const writeHead = response.writeHead.bind(response);
-  response.writeHead = (statusCode: number, reason?: unknown, last?: unknown): ServerResponse => {
+  // V8 allocates a function that is assigned directly to a property in the old generation, where it would retain the whole request.
+  const writeCompleteHead = (statusCode: number, reason?: unknown, last?: unknown): ServerResponse => {
     const head = new ResponseHead(statusCode, response);
     const given = (typeof reason === 'string' ? last : (last ?? reason)) as OutgoingHttpHeaders | string[] | undefined;
     if (Array.isArray(given)) setRawHeaders(response, Array.isArray(given[0]) ? given.flat() : given);
@@ -36,6 +37,7 @@ export function beforeHead(response: ServerResponse, listener: (head: ResponseHe
     listener(head);
     return typeof reason === 'string' ? writeHead(statusCode, reason, head.headers) : writeHead(statusCode, head.headers);
   };
+  response.writeHead = writeCompleteHead;
 }
 
 function setRawHeaders(response: ServerResponse, list: readonly string[]): void {

@@ -145,9 +145,13 @@ class LmdbTable implements OrderedTable {
   }
 
   scan({ start, end, reverse = false }: KeyRange, visit: (key: Uint8Array, value: Uint8Array) => boolean | void): void {
-    const first = start.length === 0 ? FIRST_KEY : start;
-    if (Buffer.compare(first, end) >= 0) return;
-    const range = reverse ? { start: end, end: first, reverse, exclusiveStart: true, inclusiveEnd: true } : { start: first, end };
+    // lmdb retains the bounds until a full garbage collection, and a view would retain its whole block.
+    const first = start.length === 0 ? FIRST_KEY : new Uint8Array(start);
+    const last = new Uint8Array(end);
+    if (Buffer.compare(first, last) >= 0) return;
+    const range = reverse
+      ? { start: last, end: first, reverse, exclusiveStart: true, inclusiveEnd: true }
+      : { start: first, end: last };
     let startMs: number | null = performance.now();
     for (const { key, value } of this.#database.getRange(range)) {
       if (startMs !== null) this.prefetcher.readTook(performance.now() - startMs);

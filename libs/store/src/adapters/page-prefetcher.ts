@@ -29,7 +29,7 @@ export interface PagePrefetcherPorts {
 
 interface Request {
   readonly keys: Uint8Array[];
-  loaded: () => void;
+  loaded: (() => void) | null;
 }
 
 export class PagePrefetcher implements Prefetcher {
@@ -71,12 +71,12 @@ export class PagePrefetcher implements Prefetcher {
   }
 
   prefetch(keys: Uint8Array[], loaded: () => void): Cancel {
-    const request = { keys, loaded };
+    const request: Request = { keys, loaded };
     const entry = this.#waiting.add(request);
     this.#next();
     return () => {
       this.#waiting.remove(entry);
-      request.loaded = () => {};
+      request.loaded = null;
     };
   }
 
@@ -89,7 +89,7 @@ export class PagePrefetcher implements Prefetcher {
     this.ports.touch(keys, () => {
       this.#runningCount--;
       this.#next();
-      for (const request of batch) request.loaded();
+      for (const request of batch) request.loaded?.();
     });
   }
 }
