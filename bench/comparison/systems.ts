@@ -25,11 +25,11 @@ export async function startFilledHosts(
 ): Promise<FilledServer & Hosts> {
   const hosts = await startHosts(place, name, workers);
   try {
-    const [catalog, lists] = ['films.json', 'lists.csv'].map((file) => path.join(place.directory, file));
+    const [catalog, lists] = ['films.json', 'lists.csv'].map((file) => path.join(place.directory, name, file));
     writeFileSync(catalog!, JSON.stringify(workload.films));
-    hosts.triptych('catalog', 'import', catalog!);
+    await hosts.run('catalog', 'import', catalog!);
     writeFileSync(lists!, workload.csv());
-    hosts.triptych('import', lists!);
+    await hosts.run('import', lists!);
     const locked = new LockedFiles();
     const tables = globSync(path.join(place.directory, name, '**', LIVE_FILE));
     const keepInMemory = (isKept: boolean): void => locked.lock(isKept ? [process.execPath, ...tables] : []);

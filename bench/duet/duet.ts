@@ -55,11 +55,15 @@ export async function duet(bench: Bench): Promise<Finding | null> {
   const systems: { readonly server: FilledServer; readonly workload: Workload }[] = [];
   const results = new Map<string, Costs[]>();
   try {
-    for (const start of starts) {
-      const workload = new Workload(LONG.count + 2 * size.users + size.comparedUsers);
-      systems.push({ server: await start(workload), workload });
-      await lengthen(systems.at(-1)!.server, workload);
-    }
+    // They are filled together, because a process that waited for the others would lose its compiled code.
+    const filled = await Promise.allSettled(
+      starts.map(async (start, side) => {
+        const workload = new Workload(LONG.count + 2 * size.users + size.comparedUsers);
+        systems[side] = { server: await start(workload), workload };
+      }),
+    );
+    for (const result of filled) if (result.status === 'rejected') throw result.reason;
+    for (const { server, workload } of systems) await lengthen(server, workload);
     const warmed = new Set<Pace>([LOW_RATE]);
     for (const { name, pace, requests } of casesOf(size)) {
       for (const { server } of systems) server.keepInMemory?.(true);
@@ -70,7 +74,7 @@ export async function duet(bench: Bench): Promise<Finding | null> {
       log(rowOf(name, results.get(name)!).join(' | '));
     }
   } finally {
-    for (const { server } of systems.toReversed()) await server.stop();
+    for (const { server } of systems.filter(Boolean).toReversed()) await server.stop();
   }
   const how = prose`All systems get the same requests at the same time, in ${duetRounds} rounds of ${seconds} s. Ratios have two standard errors.`;
   const table = [

@@ -10,6 +10,8 @@ import { type LoadOptions, send } from '../load.js';
 import { descendantsOf, sumOfCpu } from '../system-counters.js';
 import type { Server } from '../targets.js';
 
+const QUIET = { forMs: 500, coreShare: 0.3, looksMax: 40 };
+
 export interface Side {
   readonly server: Server;
   readonly next: LoadOptions['next'];
@@ -52,6 +54,7 @@ export async function inLockstep(
       const requests = Array.from({ length: atOnce }, (_, at) => order.map((side) => ask(side, count + at))).flat();
       await Promise.all(stepMs === 0 ? requests : [...requests, delay(stepMs)]);
     }
+    if (round === rounds - 1) await untilQuiet(cpuUs);
     const after = cpuUs();
     costs.forEach((cost, side) => cost.rounds.push((after[side]! - before[side]!) / count));
     before = after;
@@ -60,11 +63,23 @@ export async function inLockstep(
   return costs;
 }
 
+/**
+ * Waits for background work, so that it counts towards the rounds that caused it. Otherwise, a checkpoint could fall into the
+ * warm-up of one build, and into the measurement of a build that paces it.
+ */
+async function untilQuiet(cpuUs: () => number[]): Promise<void> {
+  for (let look = 0; look < QUIET.looksMax; look++) {
+    const before = cpuUs();
+    await delay(QUIET.forMs);
+    if (cpuUs().every((us, side) => us - before[side]! < 1_000 * QUIET.forMs * QUIET.coreShare)) return;
+  }
+}
+
 export const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value) / values.length;
 
-/** Returns the mean of the rounds' ratios, and twice its standard error. */
+/** Returns the ratio of the mean costs, and twice its standard error. A mean of ratios would overrate a round with a checkpoint. */
 export function ratioOf(ours: Costs, theirs: Costs): { readonly ratio: number; readonly error: number } {
-  const ratios = ours.rounds.map((us, round) => us / theirs.rounds[round]!);
-  const ratio = mean(ratios);
-  return { ratio, error: 2 * Math.sqrt(mean(ratios.map((one) => (one - ratio) ** 2)) / (ratios.length - 1)) };
+  const ratio = mean(ours.rounds) / mean(theirs.rounds);
+  const squares = ours.rounds.map((us, round) => (us - ratio * theirs.rounds[round]!) ** 2);
+  return { ratio, error: (2 * Math.sqrt(mean(squares) / (squares.length - 1))) / mean(theirs.rounds) };
 }
