@@ -74,16 +74,19 @@ const wrong = differenceFrom(engine, recovery.durableLsn);
 if (wrong !== null) say({ wrong });
 
 let nextLsn = recovery.durableLsn + 1;
+/** If the table rejects a group, that group is durable in the log, but is neither acknowledged nor readable. */
+let acknowledgedLsn = recovery.durableLsn;
 let hasFailed = false;
 function writeOne(): void {
   const lsn = nextLsn++;
   engine.write(batchOf(lsn), (error) => {
     if (error === undefined) {
+      acknowledgedLsn = lsn;
       say({ acknowledged: lsn });
       setImmediate(writeOne);
     } else if (!hasFailed && engine.state !== 'closed') {
       hasFailed = true;
-      say({ failed: (error as Error & { code?: string }).code, intact: differenceFrom(engine, engine.durableLsn) === null });
+      say({ failed: (error as Error & { code?: string }).code, intact: differenceFrom(engine, acknowledgedLsn) === null });
     }
   });
 }

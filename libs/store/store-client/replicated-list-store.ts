@@ -179,9 +179,10 @@ export class ReplicatedListStore implements ListStore, TableScan {
 
   #readAtLevels<T extends RowReply>(
     phase: Phase,
-    { fallback, withTotal: _, ...asked }: ListStoreRequest & Pick<ListRequest, 'withTotal'>,
+    request: ListStoreRequest & Pick<ListRequest, 'withTotal'>,
     context: CallContext,
   ): Observable<T> {
+    const { fallback, withTotal: _, ...asked } = request;
     return this.#calls.atLevels({ level: asked.level, fallback, seen: asked.seen }, context, (level, until) =>
       this.#calls.ask(phase, level === asked.level ? asked : { ...asked, level }, until, asItIs<T>),
     );
