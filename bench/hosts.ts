@@ -80,7 +80,7 @@ export async function startHosts(
       triptych(...command, `--zone=${zone}`, `--advertise=${HOST}`, `--port=${ports[index]}`, `--workers=${workers}`, data(zone));
       start(index);
     }
-    if (workers > 1) server.triptych('status', '--wait=5m');
+    if (workers > 1) await server.run('status', '--wait=5m');
     const deadlineMs = performance.now() + READY_WITHIN_MS;
     for (const url of server.urls) await untilReady(url, deadlineMs);
     return server;
