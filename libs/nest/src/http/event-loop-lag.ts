@@ -7,7 +7,10 @@
  */
 import { type Cancel, type Clock, pollTimers } from '@app/time';
 
-/** The timer's interval while there is lag, or enough requests to cause it. */
+/**
+ * The timer's interval while there is lag, or enough requests to cause it. Fifty runs per second cost half a percent of a core, so
+ * the timer stops while the process is idle.
+ */
 const PERIOD_MS = 20;
 /** The interval otherwise, because at a low rate the timer would wake the process more often than the requests do. */
 const QUIET_PERIOD_MS = 100;

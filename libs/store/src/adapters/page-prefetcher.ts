@@ -1,6 +1,6 @@
 /**
- * Queues the prefetches of a memory-mapped table, and detects when they are needed. Prefetching adds about a third to the CPU time of
- * a request, so a few page faults on a fast disk must not turn it on. What counts is the time for which faults block the event loop.
+ * Queues the prefetches of a memory-mapped table, and detects when they are needed. Prefetching costs each request a trip to another
+ * thread, so a few page faults on a fast disk must not turn it on. What counts is the time for which faults block the event loop.
  *
  * While prefetching is on, that time is estimated from the number of faults, which the kernel counts for all threads of the process.
  */

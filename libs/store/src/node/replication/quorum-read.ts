@@ -134,6 +134,7 @@ export class QuorumRead<T> {
     this.#repair?.cancel();
     for (const subscription of this.#asked.values()) subscription.unsubscribe();
     if (this.#asked.size > 0) this.#asked.clear();
+    // The hedge is due first. If the silence check were still pending, the clock would set its timer for that check.
     while (this.#timers.length > 0) this.#timers.pop()!();
   }
 
