@@ -246,3 +246,40 @@ it.concurrent('the erasures of an owner and of one list can edit the same row of
     expect(rows.items(key)).toEqual([]);
   });
 });
+
+it.concurrent('a set and a map that are stored under one name are exported, imported and erased separately', async ({
+  cluster,
+}) => {
+  const { run, backUp, declare } = await toolsOf(cluster);
+  const row = 'smith:notes';
+  await cluster.write('b', setOf({}), { table: 'user-maps', row });
+  await declare(defineList('saved', { kind: 'set', storedAs: 'notes' }));
+  await declare(defineList('notes', { kind: 'map', value: z.object({}) }));
+  const sizes = () => Promise.all(['user-sets', 'user-maps'].map(async (table) => (await cluster.list(table, row)).length));
+  const exported = async (flags: string) => JSON.parse((await run(`users export smith ${flags}`.trim())).join(''));
+  // This registers the lists.
+  await exported('--group');
+  await backUp();
+  const [all, saved] = [await exported(''), await exported('--list saved')];
+
+  await run('users erase smith --list saved --yes');
+  expect(await sizes()).toEqual([0, 1]);
+  expect(Object.values(saved.lists)).toMatchObject([[{ itemId: 'a' }]]);
+  expect(await exported('--list user-maps.notes')).toMatchObject({ erasedAt: null });
+  for (const command of ['users erase smith --yes', 'users export smith', 'export', 'restore --user smith', 'import ./all'])
+    await expect(run(`${command} --list notes`)).rejects.toThrow('choose user-maps.notes or user-sets.notes');
+
+  await run('lists drop user-maps.notes --yes');
+  await run('users erasures --save ./saved');
+  await run('restore --user smith --erasures ./saved');
+  expect(await sizes()).toEqual([0, 1]);
+  writeFileSync(cluster.in('all'), JSON.stringify(all));
+  await run('import ./all --list saved');
+  expect(await sizes()).toEqual([1, 1]);
+
+  // An earlier release erased both lists, and recorded only their name.
+  writeFileSync(cluster.in('old'), JSON.stringify({ list: { name: 'notes', userId: 'smith' }, erasedAt: new Date() }));
+  expect(await run('export user-maps --erasures ./saved', {})).toHaveLength(1);
+  for (const table of ['user-sets', 'user-maps'])
+    expect((await run(`export ${table} --erasures ./old`, {})).join()).not.toContain(row);
+});

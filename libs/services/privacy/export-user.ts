@@ -10,7 +10,7 @@ import { erasedAt } from './erasure-records.js';
 import { rowsOfUser } from './list-registry.js';
 import { type NextContext, readStableRow } from './read-row.js';
 import { subjectView } from './saved-files.js';
-import { coveringSubjects, partsOfRow } from './subjects.js';
+import { coveringSubjects, distinctNameOf, partsOfRow } from './subjects.js';
 
 export interface ExportPorts {
   readonly store: Pick<ListStore, 'list' | 'get'>;
@@ -65,9 +65,10 @@ export async function* exportUser(ports: ExportPorts, user: string): AsyncGenera
   yield '"lists":{';
   const declared = keys.filter(({ table }) => !(table in ENTRIES));
   let separator = '';
-  // A name that was declared first as a set and later as a map has a row in each table.
-  for (const [name, rows] of Map.groupBy(declared, (key) => partsOfRow(key)!.list.name)) {
-    const items = (await Promise.all(rows.map(read))).flat();
+  const lists = declared.map((key) => partsOfRow(key)!.list);
+  for (const [at, key] of declared.entries()) {
+    const name = distinctNameOf(lists[at]!, lists);
+    const items = await read(key);
     const entries = items.map(({ item, value, writtenAtMs }) => ({
       itemId: item,
       value: storedValue(value),

@@ -15,7 +15,6 @@ export {
   listsNamed,
   type NamedList,
   publishList,
-  requireOwnerOf,
 } from './list-directory.js';
 export { registryOf, rowsOfUser } from './list-registry.js';
 export { registerStoredLists, scanRows } from './list-scan.js';
@@ -23,10 +22,12 @@ export { erasureView, parseErasures, parseUserIds, savedErasure, subjectView } f
 export {
   coveringSubjects,
   declaredRow,
+  distinctNameOf,
   isRowOfSubject,
   partsOfRow,
   type Owner,
   partsOfSubject,
+  qualifiedNameOf,
   subjectOf,
   subjectOfRow,
 } from './subjects.js';

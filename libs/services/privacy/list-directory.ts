@@ -72,10 +72,16 @@ export const listsNamed = (lists: readonly NamedList[], name: string): NamedList
 
 /**
  * @param name the declared, stored or full name
- * @throws TriptychError REQUEST_INVALID unless exactly one list has the name
+ * @param isGroup whether the selected owner is a group, if there is one
+ * @throws TriptychError REQUEST_INVALID unless exactly one list of that kind of owner has the name
  */
-export function findList(lists: readonly NamedList[], name: string): NamedList {
-  const found = listsNamed(lists, name);
+export function findList(lists: readonly NamedList[], name: string, isGroup?: boolean): NamedList {
+  const named = listsNamed(lists, name);
+  const found = named.filter(({ isShared }) => isShared === (isGroup ?? isShared));
+  if (found.length === 0 && named.length > 0) {
+    const remedy = isGroup ? 'users, so --group does not apply' : 'groups: use --group';
+    throw new TriptychError('REQUEST_INVALID', `the list ${name} belongs to ${remedy}`);
+  }
   const fullNames = [...new Set(found.map(fullNameOf))].sort();
   if (fullNames.length === 1) return found.find(({ declaredAs }) => declaredAs === name) ?? found[0]!;
   const names = [...new Set(lists.map((list) => list.declaredAs ?? list.name))].sort().join(', ');
@@ -85,11 +91,4 @@ export function findList(lists: readonly NamedList[], name: string): NamedList {
       ? `there is no list ${JSON.stringify(name)}: choose one of ${names}, or first start the application that declares it`
       : `several lists have had the name ${name}: choose ${fullNames.join(' or ')}`,
   );
-}
-
-/** @throws TriptychError REQUEST_INVALID if the list belongs to the other kind of owner */
-export function requireOwnerOf({ name, declaredAs = name, isShared }: NamedList, isGroup: boolean): void {
-  if (isShared === isGroup) return;
-  const remedy = isShared ? 'groups: use --group' : 'users, so --group does not apply';
-  throw new TriptychError('REQUEST_INVALID', `the list ${declaredAs} belongs to ${remedy}`);
 }

@@ -48,7 +48,7 @@ export function parseErasures(bytes: Uint8Array): Erasure[] {
     const [id, isGroup] = [userId ?? groupId, userId === undefined && groupId !== undefined];
     if (typeof id !== 'string' || !ID_PATTERN.test(id))
       throw new Error(`${isGroup ? 'groupId' : 'userId'} of record ${index + 1}: ${ID_EXPECTED}`);
-    if (list && (typeof name !== 'string' || !LIST_NAME_PATTERN.test(name)))
+    if (list && (typeof name !== 'string' || !LIST_NAME_PATTERN.test(name.replace(/^user-(?:sets|maps)\./, ''))))
       throw new Error(`list of record ${index + 1}: expected the name of a list`);
     const user = subjectOf({ id, isGroup }, list ? (name as string) : undefined);
     const erasedAtMs = typeof erasedAt === 'string' && TIME.test(erasedAt) ? Date.parse(erasedAt) : NaN;

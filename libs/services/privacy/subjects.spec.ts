@@ -20,6 +20,7 @@ describe.each([
   ['@ann', ['ann@cart', 'ann@members']],
   ['@ann/cart', ['ann@cart']],
   ['ann/cart', ['ann:cart']],
+  ['ann/user-sets.cart', ['ann:cart']],
 ])('the erasure of %s', (subject, covered) => {
   const key = keyOf(covered[0]!);
   function start() {

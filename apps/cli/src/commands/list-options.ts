@@ -4,7 +4,7 @@ import { lastValueFrom } from 'rxjs';
 import { type CallContext, ID_PATTERN, serviceContext } from '@app/contracts';
 import type { TableScan } from '@app/list-store';
 import type { Connection } from '@app/migration-control';
-import { findList, knownLists, listsNamed, type NamedList, type Owner, registerStoredLists, requireOwnerOf } from '@app/privacy';
+import { distinctNameOf, findList, knownLists, listsNamed, type NamedList, type Owner, registerStoredLists } from '@app/privacy';
 import { UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 
@@ -32,22 +32,16 @@ export const registerAll = (engine: Engine): Promise<void> =>
 
 /**
  * @param isGroup whether the selected owner is a group, if there is one
- * @throws TriptychError as `findList` does, or if the list has the other kind of owner
+ * @throws TriptychError as `findList` does
  */
 export async function listNamed(engine: Engine, name: string, isGroup?: boolean): Promise<NamedList> {
   const read = (): Promise<NamedList[]> => lastValueFrom(knownLists(engine.store, callContext));
   if (listsNamed(await read(), name).length === 0) await registerAll(engine);
-  const list = findList(await read(), name);
-  if (isGroup !== undefined) requireOwnerOf(list, isGroup);
-  return list;
+  return findList(await read(), name, isGroup);
 }
 
-/** Like `listNamed`, but a set and a map that are stored under the same name count as one list. */
+/** Like `listNamed`, but returns the list's name in the subject of an erasure or an export. */
 export async function storedNameOf(engine: Engine, name: string, isGroup: boolean): Promise<string> {
-  const known = await lastValueFrom(knownLists(engine.store, callContext));
-  const found = listsNamed(known, name);
-  const twin = known.find((list) => list.isShared === isGroup && list.name === found[0]?.name && list.table !== found[0].table);
-  if (twin && name.includes('.')) throw new UsageError(`this command covers both the set and the map: use --list ${twin.name}`);
-  const names = new Set(found.flatMap((list) => (list.isShared === isGroup ? list.name : [])));
-  return names.size === 1 ? [...names][0]! : (await listNamed(engine, name, isGroup)).name;
+  const list = await listNamed(engine, name, isGroup);
+  return distinctNameOf(list, await lastValueFrom(knownLists(engine.store, callContext)));
 }

@@ -128,7 +128,7 @@ async function subjectsOf(
   ids: readonly string[],
   { group: isGroup = false, list }: Selection,
 ): Promise<string[]> {
-  if (isGroup && list === undefined) await registerAll(engine);
+  if (isGroup) await registerAll(engine);
   const name = list === undefined ? undefined : await storedNameOf(engine, list, isGroup);
   return ids.map((id) => subjectOf({ id, isGroup }, name));
 }

@@ -12,7 +12,6 @@ import {
   partsOfRow,
   type NamedList,
   type Owner,
-  requireOwnerOf,
   subjectOf,
 } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
@@ -70,9 +69,7 @@ export async function selectRows(
 
 function chooseList(lists: readonly NamedList[], name: string, owner: Owner | undefined): NamedList {
   try {
-    const list = findList(lists, name);
-    if (owner) requireOwnerOf(list, owner.isGroup);
-    return list;
+    return findList(lists, name, owner?.isGroup);
   } catch (cause) {
     throw new CommandError((cause as Error).message, { cause });
   }

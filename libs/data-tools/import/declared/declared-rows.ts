@@ -1,6 +1,6 @@
 /** Reads the entries of a declared list from a CSV or JSON table, or from Triptych's own export. */
 import { ID_PATTERN } from '@app/contracts';
-import { isRowOfList, partsOfRow } from '@app/privacy';
+import { isRowOfList, partsOfRow, qualifiedNameOf } from '@app/privacy';
 import { headerOf } from '../sources/csv-header.js';
 import { CsvReader, withoutTextMarks } from '../sources/csv-reader.js';
 import type { CsvRecord } from '../sources/csv-records.js';
@@ -117,8 +117,9 @@ export class DeclaredRows implements FieldRows {
     const { list } = this.target;
     this.isOrdered = true;
     const key = { table: list.table, row: textIn(object['row'], 'row', 'id') };
+    const lists = object['lists'] as JsonObject;
     const [owner, entries] = isOwnersExport(object)
-      ? [object[`${this.#layout.ownerField}Id`], entriesIn((object['lists'] as JsonObject)[list.name])]
+      ? [object[`${this.#layout.ownerField}Id`], entriesIn(lists[qualifiedNameOf(list)] ?? lists[list.name])]
       : [isRowOfList(key, list) ? partsOfRow(key)!.owner.id : undefined, [object]];
     if (typeof owner !== 'string') this.#note('the items of other lists are skipped');
     if (typeof owner !== 'string' || !this.#isWanted(owner)) return [];
