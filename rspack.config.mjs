@@ -22,8 +22,8 @@ export const root = path.dirname(fileURLToPath(import.meta.url));
 
 /** lmdb and msgpackr have native code. pino, jiti and the API documentation load their own files. The benchmark's pg cannot be bundled. */
 const OUTSIDE = new Set(['lmdb', 'msgpackr', 'pino', 'jiti', '@fastify/static', 'swagger-ui-dist', 'pg']);
-/** Nest's Redis transport, upload checks and default HTTP adapter are unused, but every process would parse them at startup. */
-const UNUSED_BY_NEST = new Set(['ioredis', 'file-type', '@nestjs/platform-express']);
+/** Nest's Redis transport, upload checks, class validation and default HTTP adapter are unused, but every process would parse them at startup. */
+const UNUSED_BY_NEST = new Set(['ioredis', 'file-type', 'class-transformer', 'class-validator', '@nestjs/platform-express']);
 const BUILTIN = new Set(builtinModules);
 const rxjs = path.join(root, 'node_modules/rxjs/dist/esm');
 const PACKAGE = /^(@[^/]+\/)?[^/]+/;

@@ -12,6 +12,8 @@ import { root } from './setup.mjs';
 
 /** Packages that are not bundled. swagger-ui-dist is never loaded, because the gateway has its own copy of the pages. */
 const EXTERNAL = new Set([...Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }), 'swagger-ui-dist']);
+/** Swagger uses these if the application has them. A bundled copy would not see the application's decorators. */
+const OPTIONAL = new Set(['class-transformer', 'class-validator']);
 
 export const packageOf = (specifier) => /^(@[^/]+\/)?[^/]*/.exec(specifier)[0];
 const chunkNameOf = (library) => library.replace('/', '-');
@@ -55,7 +57,7 @@ export async function bundleLibraries() {
     },
     platform: 'node',
     tsconfig: path.join(root, 'tsconfig.json'),
-    external: (id) => EXTERNAL.has(packageOf(id)),
+    external: (id) => EXTERNAL.has(packageOf(id)) || OPTIONAL.has(packageOf(id)),
     makeAbsoluteExternalsRelative: false,
     // A module is loaded only if one of its exports is used. Otherwise, every index.ts would load Nest or Fastify.
     treeshake: { moduleSideEffects: (id) => id === 'reflect-metadata' },
