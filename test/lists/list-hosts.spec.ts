@@ -9,7 +9,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { createClient } from '@app/client';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
 import { until } from '../../apps/gateway/src/testing/until.js';
-import { HOSTS, startHost } from './list-hosts.js';
+import { type Conventions, HOSTS, startHost } from './list-hosts.js';
 
 const [GENERATED, OWN] = ['/v1/users/ann/wishes', '/own/ann/wishes'];
 const authorization = 'Bearer ann';
@@ -19,8 +19,8 @@ const ownFilter = {
 };
 
 describe.each(HOSTS)('on %s', (kind) => {
-  async function start(configure?: Parameters<typeof startHost>[1]) {
-    const host = await startHost(kind, configure);
+  async function start(configure?: Conventions['configure']) {
+    const host = await startHost(kind, { configure });
     onTestFinished(host.close);
     return { ...host, http: supertest.agent(host.url).set({ authorization }) };
   }

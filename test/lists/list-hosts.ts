@@ -1,7 +1,7 @@
 /** Serves all tested lists from one kind of host, through the generated routes and through a team's own. */
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { INestApplication } from '@nestjs/common';
+import type { INestApplication, ModuleMetadata } from '@nestjs/common';
 import { ExpressAdapter } from '@nestjs/platform-express';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
@@ -11,6 +11,7 @@ import {
   GatewayModule,
   HealthModule,
   ListsModule,
+  PrivacyModule,
   RatingsModule,
   TriptychModule,
 } from '@triptych-queue/triptych/nest';
@@ -33,18 +34,30 @@ class ShelfPolicy {
   }
 }
 
-export async function startHost(kind: (typeof HOSTS)[number], configure: (app: INestApplication) => unknown = () => {}) {
+/** What an application has besides its lists. */
+export interface Conventions extends ModuleMetadata {
+  readonly configure?: (app: INestApplication) => unknown;
+  readonly bodyParser?: boolean;
+}
+
+function principalOf({ headers }: any): Principal | undefined {
+  const [, service, name] = /^Bearer (service:)?(.+)$/.exec(headers.authorization) ?? [];
+  return name === undefined ? undefined : { kind: service ? 'service' : 'device', name };
+}
+
+export async function startHost(kind: (typeof HOSTS)[number], conventions: Conventions = {}) {
+  const { configure = () => {}, imports = [], controllers = [], providers = [], bodyParser = true } = conventions;
   const clock = new SimClock();
   const fakes = new FakeServices<Clock>(clock);
-  const principalOf = ({ headers }: any) => headers.authorization && { kind: 'device', name: headers.authorization.slice(7) };
   const root =
     kind === 'a gateway'
       ? GatewayModule.forRoot({ features: [], docs: false })
       : TriptychModule.forRoot({ data: undefined!, principalOf });
   const lists = ListsModule.forFeature(Wishes, Notes, { service: Shelf, policy: ShelfPolicy });
   const builder = Test.createTestingModule({
-    imports: [root, HealthModule, FavoritesModule, RatingsModule, lists],
-    controllers: LISTS.map(ownController),
+    imports: [root, HealthModule, FavoritesModule, RatingsModule, PrivacyModule, lists, ...imports],
+    controllers: [...LISTS.map(ownController), ...controllers],
+    providers,
   });
   builder.overrideProvider(CLOCK).useValue(clock);
   let app: INestApplication;
@@ -54,7 +67,7 @@ export async function startHost(kind: (typeof HOSTS)[number], configure: (app: I
     // Like @fastify/multipart, this leaves the body to the route.
     if (adapter instanceof FastifyAdapter)
       adapter.getInstance().addContentTypeParser('multipart/form-data', (_, __, done) => done(null));
-    app = (await withMemoryStore(builder, { fakes }).compile()).createNestApplication(adapter, { logger: false });
+    app = (await withMemoryStore(builder, { fakes }).compile()).createNestApplication(adapter, { logger: false, bodyParser });
     configure(app);
   }
   await app.listen(0, '127.0.0.1');

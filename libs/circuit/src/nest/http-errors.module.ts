@@ -26,7 +26,7 @@ import { failOutsideHttp } from './outside-http.js';
 export const OWN_ERROR_RESPONSES = Symbol.for('triptych.own-error-responses');
 
 @Catch(TriptychError)
-class HttpErrors extends BaseExceptionFilter implements NestInterceptor {
+export class HttpErrors extends BaseExceptionFilter implements NestInterceptor {
   constructor(@Inject(ApplicationConfig) config: ApplicationConfig, @Optional() @Inject(OWN_ERROR_RESPONSES) isHandled?: true) {
     super();
     if (isHandled) return;

@@ -2,6 +2,7 @@ export type { CircuitModuleOptions } from './circuit-options.js';
 export { CircuitModule } from './circuit.module.js';
 export {
   asHttpException,
+  HttpErrors,
   HttpErrorsModule,
   OWN_ERROR_RESPONSES,
   retryAfterSeconds,

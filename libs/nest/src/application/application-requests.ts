@@ -8,6 +8,7 @@ import { type TraceIdOf, traceIds } from '@app/http';
 import type { SealSecret } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
 import { ANYONE, NOBODY } from '../access/caller.js';
+import { RouteAccess } from '../access/route-access.js';
 import { RequestCounters, type RouteCounter } from '../admin/request-counters.js';
 import { SECRETS } from '../configuration/gateway-options.js';
 import { Readiness } from '../health/readiness.js';
@@ -15,15 +16,17 @@ import { AbandonedWrites } from '../http/abandoned-writes.js';
 import { controllersIn } from '../http/controller-routes.js';
 import { Preconditions } from '../http/preconditions.js';
 import { SERVES_LIST } from '../lists/list-routes.js';
+import { confineInterceptors } from '../request/confine-interceptors.js';
 import { methodsWithContext } from '../request/context.decorator.js';
 import { type Exchange, NO_CONTEXTS, type PlatformRequest, type RequestHost } from '../request/exchange.js';
 import { LongTokenFilter } from '../request/long-token.filter.js';
 import type { RequestContext } from '../request/request-context.js';
 import { RequestContexts } from '../request/request-contexts.js';
 import { RequestLayer } from '../request/request-layer.js';
+import { ProtectedServices } from '../services/protected-services.js';
 import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
 import { CLOCK, RANDOM } from '../tokens.js';
-import { OperationInterceptor } from './operation.interceptor.js';
+import { OperationInterceptor, withProblem } from './operation.interceptor.js';
 
 const NO_CALLERS =
   'list routes must know their caller: give TriptychModule the option principalOf, or register the list with routes: false.';
@@ -47,6 +50,7 @@ export class ApplicationRequests implements RequestHost {
     private readonly application: ApplicationConfig,
     private readonly adapterHost: HttpAdapterHost,
     private readonly modules: ModulesContainer,
+    private readonly services: ProtectedServices,
   ) {
     this.#traceIdOf = traceIds(random);
     this.#counter = counters.routeOf('*', '*');
@@ -63,6 +67,7 @@ export class ApplicationRequests implements RequestHost {
       if (user !== undefined) throw new Error(`${user.name}: ${remedy}`);
     };
     if (this.options.principalOf === undefined) forbid((controller) => Reflect.hasMetadata(SERVES_LIST, controller), NO_CALLERS);
+    confineInterceptors(this.application, this.modules, new RouteAccess(this.services, withProblem));
     if (this.secrets.length === 0) return forbid((controller) => methodsWithContext(controller).length > 0, NO_CONTEXTS);
     this.application.addGlobalInterceptor(new OperationInterceptor(controllers, new Preconditions(this.#attach())));
     this.application.addGlobalFilter(new LongTokenFilter());

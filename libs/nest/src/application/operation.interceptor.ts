@@ -22,7 +22,7 @@ import type { Preconditions } from '../http/preconditions.js';
 import type { Refusal } from '../http/refusal.js';
 import { routedPath } from '../http/routed-path.js';
 import { SERVES_LIST } from '../lists/list-routes.js';
-import { methodsWithContext } from '../request/context.decorator.js';
+import { usesContext } from '../request/context.decorator.js';
 import { type Exchange, exchangeOf, type PlatformRequest } from '../request/exchange.js';
 import { termsOf } from '../request/operation.js';
 import { contextOf } from '../request/request-contexts.js';
@@ -62,7 +62,7 @@ export class OperationInterceptor implements NestInterceptor {
       if (!exchange.isWrite)
         return cache ? next.handle().pipe(map((body) => tagged(cache, exchange, body, reply))) : next.handle();
       const hasCondition = this.preconditions.applyTo(exchange, this.#patterns.get(controller)?.get(handler) ?? '', request);
-      const hasContext = methodsWithContext(controller).some((name) => controller.prototype[name] === handler);
+      const hasContext = usesContext(controller, handler);
       const admit = async (): Promise<void> => {
         const failure = hasCondition && (await this.preconditions.evaluate(exchange));
         if (failure) throw exceptionOf(failure);
@@ -80,7 +80,7 @@ export class OperationInterceptor implements NestInterceptor {
     }
     // Express tags every body, but no condition would match its tag.
     if (exchange.isWrite) beforeHead(exchange.response, () => exchange.response.removeHeader('etag'));
-    return result$.pipe(catchError((error: unknown) => throwError(() => withProblem(error, execution, exchange))));
+    return result$.pipe(catchError((error: unknown) => throwError(() => withProblem(error, execution))));
   }
 }
 
@@ -96,7 +96,9 @@ const exceptionOf = ({ status, headers, bodyFor }: Refusal): HttpException =>
   new HttpException(String(headers['content-type']).includes('json') ? JSON.parse(bodyFor('')) : bodyFor(''), status);
 
 /** Adds the fields of a gateway's error to Nest's, so that a device can use a list's routes on either. */
-function withProblem(thrown: unknown, execution: ExecutionContext, { traceId = '', caller }: Exchange): unknown {
+export function withProblem(thrown: unknown, execution: ExecutionContext): unknown {
+  if (!Reflect.hasMetadata(SERVES_LIST, execution.getClass())) return asHttpException(thrown, execution);
+  const { traceId = '', caller } = exchangeOf(execution.getArgByIndex<IncomingMessage>(0));
   // After a denial, a device would give up its queued changes instead of signing in again.
   const isSignedOut = caller.principal === NOBODY && (thrown as TriptychError | null)?.code === 'ACCESS_DENIED';
   const error = isSignedOut ? new TriptychError('AUTHENTICATION_REQUIRED', 'the caller is not signed in') : thrown;

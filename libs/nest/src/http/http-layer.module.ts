@@ -1,5 +1,5 @@
 import { Global, Module, type NestModule } from '@nestjs/common';
-import { APP_PIPE, ApplicationConfig } from '@nestjs/core';
+import { APP_PIPE, ApplicationConfig, ModulesContainer } from '@nestjs/core';
 import { catchError, throwError } from 'rxjs';
 import { asHttpException, OWN_ERROR_RESPONSES } from '@app/circuit/nest';
 import type { GatewayConfiguration } from '@app/environment';
@@ -8,10 +8,13 @@ import { LiveSettings } from '@app/settings';
 import type { Clock } from '@app/time';
 import { AccessControl, startAccessControl } from '../access/access-control.js';
 import { FairUse } from '../access/fair-use.js';
+import { RouteAccess } from '../access/route-access.js';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
+import { confineInterceptors } from '../request/confine-interceptors.js';
 import { LongTokenFilter } from '../request/long-token.filter.js';
 import { RequestLayerModule } from '../request/request-layer.module.js';
 import { SchemaPipe } from '../request/schema.pipe.js';
+import { ProtectedServices } from '../services/protected-services.js';
 import { CLOCK } from '../tokens.js';
 import { HttpLayer } from './http-layer.js';
 import { Listener } from './listener.js';
@@ -44,16 +47,18 @@ import { ProblemFilter } from './problem.filter.js';
   exports: [OWN_ERROR_RESPONSES, AccessControl, FairUse, Listener],
 })
 export class HttpLayerModule implements NestModule {
-  constructor(private readonly application: ApplicationConfig) {}
+  constructor(
+    private readonly application: ApplicationConfig,
+    private readonly modules: ModulesContainer,
+    private readonly services: ProtectedServices,
+  ) {}
 
-  /**
-   * Adds an interceptor that converts errors to `HttpException`s, because a custom filter would respond to any other error with
-   * 500. Gateways without a custom filter skip the interceptor and its cost. Nest calls this method just before it registers the
-   * routes.
-   */
+  /** Nest calls this method just before it registers the routes. */
   configure(): void {
+    confineInterceptors(this.application, this.modules, new RouteAccess(this.services, asHttpException));
     if (this.application.getGlobalFilters().every((filter) => filter instanceof ProblemFilter)) return;
     this.application.addGlobalFilter(new LongTokenFilter());
+    // A custom filter would respond with 500 to any error but an `HttpException`. Other gateways are spared the interceptor's cost.
     this.application.addGlobalInterceptor({
       intercept: (execution, next) =>
         next.handle().pipe(catchError((error: unknown) => throwError(() => asHttpException(error, execution)))),

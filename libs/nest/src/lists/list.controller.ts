@@ -20,6 +20,7 @@ import type { FastifyReply } from 'fastify';
 import { map, type Observable, switchMap } from 'rxjs';
 import { z } from 'zod';
 import type { ListCalls, Named } from '@app/services';
+import { ServesRows } from '../access/route-access.js';
 import { EVENTS_OPERATION, RowEvents, type RowFeed } from '../events/row-events.js';
 import type { ListQuery } from '../paging/list-query.js';
 import { Id, UserPath } from '../http/schemas.js';
@@ -57,6 +58,7 @@ export function listController(routes: ListRoutes): Type {
 
   @Controller(`v1/users/:userId/${name}`)
   @SetMetadata(SERVES_LIST, true)
+  @ServesRows((user) => [rowOf({ user })])
   class ListController {
     constructor(
       @Inject(service) private readonly list: ListCalls,

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { createParamDecorator, type ExecutionContext } from '@nestjs/common';
+import { createParamDecorator, type ExecutionContext, type Type } from '@nestjs/common';
 import { exchangeOf } from './exchange.js';
 import type { RequestContext } from './request-context.js';
 import { contextIn } from './request-contexts.js';
@@ -9,6 +9,9 @@ const METHODS = Symbol.for('triptych.context-methods');
 
 export const methodsWithContext = (controller: object): readonly (string | symbol)[] =>
   Reflect.getMetadata(METHODS, controller) ?? [];
+
+export const usesContext = (controller: Type, handler: object): boolean =>
+  methodsWithContext(controller).some((name) => controller.prototype[name] === handler);
 
 const recordMethod: ParameterDecorator = ({ constructor }, method) =>
   Reflect.defineMetadata(METHODS, [...methodsWithContext(constructor), method], constructor);

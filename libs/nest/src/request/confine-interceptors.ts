@@ -1,0 +1,98 @@
+/**
+ * An application's interceptor may observe, transform or reject a response, but may not respond in place of a route that has a
+ * request context. Such a route checks access and the session in its service calls, so a cached body would skip both.
+ *
+ * Nest cannot exempt a route from a global interceptor, so this file wraps the interceptors. `@CacheKey` would cover only
+ * `CacheInterceptor`, and not even a subclass with its own `trackBy`.
+ */
+import type { ServerResponse } from 'node:http';
+import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
+import type { ApplicationConfig, ModulesContainer } from '@nestjs/core';
+import { concatMap, defer, mergeAll, type Observable, of, tap } from 'rxjs';
+import { HttpErrors } from '@app/circuit/nest';
+import { isSafeMethod } from '@app/http';
+import { servesRows } from '../access/route-access.js';
+import { usesContext } from './context.decorator.js';
+import { termsOf } from './operation.js';
+
+type Provided = ReturnType<ApplicationConfig['getGlobalRequestInterceptors']>[number];
+
+/** The metadata key of `@Sse`. */
+const SSE = '__sse__';
+const confined = new WeakSet<object>();
+
+/**
+ * Call it before the routes are registered, and before adding interceptors that need no confinement.
+ * @param first runs before the application's global interceptors, if there are any
+ */
+export function confineInterceptors(application: ApplicationConfig, modules: ModulesContainer, first: NestInterceptor): void {
+  const singletons = application.getGlobalInterceptors().filter((interceptor) => !(interceptor instanceof HttpErrors));
+  const scoped = application.getGlobalRequestInterceptors();
+  for (const interceptor of singletons) confine(interceptor);
+  for (const provided of scoped) onEachInstance(provided, confine);
+  // Any other interceptor of a single controller was written for its routes.
+  for (const { injectables } of modules.values())
+    for (const provided of injectables.values())
+      if (isNestCache(provided.metatype?.prototype)) onEachInstance(provided as Provided, confine);
+  if (singletons.length + scoped.length > 0) application.getGlobalInterceptors().unshift(first);
+}
+
+/** Tests by shape, because @nestjs/cache-manager is optional. */
+const isNestCache = (interceptor: unknown): boolean =>
+  'trackBy' in Object(interceptor) && 'isRequestCacheable' in Object(interceptor);
+
+function onEachInstance(provided: Provided, visit: (instance: NestInterceptor | undefined) => void): void {
+  const lookUp = provided.getInstanceByContextId.bind(provided);
+  provided.getInstanceByContextId = (...context) => {
+    const host = lookUp(...context);
+    if (host.isResolved) visit(host.instance);
+    return host;
+  };
+}
+
+function confine(interceptor: NestInterceptor | undefined): void {
+  if (typeof interceptor?.intercept !== 'function' || confined.has(interceptor)) return;
+  confined.add(interceptor);
+  const intercept = interceptor.intercept.bind(interceptor);
+  const isCache = isNestCache(interceptor);
+  interceptor.intercept = (execution, next) => {
+    if (!mustRun(execution)) return intercept(execution, next);
+    // Skipping the cache also keeps a user's data out of it, where no erasure would reach.
+    if (isCache) return next.handle();
+    // An interceptor may add events to a stream, such as heartbeats.
+    if (Reflect.hasMetadata(SSE, execution.getHandler())) return intercept(execution, next);
+    return withRouteOutcome(intercept, execution, next);
+  };
+}
+
+function mustRun(execution: ExecutionContext): boolean {
+  if (execution.getType() !== 'http') return false;
+  const terms = termsOf(execution.getHandler());
+  return terms === undefined ? usesContext(execution.getClass(), execution.getHandler()) : terms.cache !== 'shared';
+}
+
+/** Replaces a success that the route did not produce. A write is not run for that, because the interceptor may be deduplicating it. */
+function withRouteOutcome(
+  intercept: NestInterceptor['intercept'],
+  execution: ExecutionContext,
+  next: CallHandler,
+): Observable<unknown> {
+  const [{ method }, response] = execution.getArgs<[{ readonly method: string }, ServerResponse]>();
+  let outcome: { readonly error?: Error & { readonly code?: unknown } } | undefined;
+  const succeeded = (): void => void (outcome = {});
+  const observed: CallHandler = {
+    handle: () =>
+      next.handle().pipe(tap({ next: succeeded, complete: succeeded, error: (error: Error) => (outcome = { error }) })),
+  };
+  return defer(async () => intercept(execution, observed)).pipe(
+    mergeAll(),
+    concatMap((body) => {
+      if (response.statusCode >= 300) return of(body);
+      if (outcome === undefined) return isSafeMethod(method) ? next.handle() : of(body);
+      const { error } = outcome;
+      // A team's own route may have a fallback, but a device would take a list's for an acknowledgement.
+      if (error && (error.code === 'ACCESS_DENIED' || servesRows(execution.getClass()))) throw error;
+      return of(body);
+    }),
+  );
+}
