@@ -1,7 +1,5 @@
 /** Derives the configuration of an application's replica from its credential. A replica keeps its keys in a temporary directory. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
+import { readFileSync } from 'node:fs';
 import { newSecret } from '@app/admin-api';
 import { type ApplicationCredential, ClusterState, enrollReplica, readCredential, storesIn } from '@app/cluster-agent';
 import {
@@ -12,7 +10,7 @@ import {
   replicaSettings,
   textOfAddresses,
 } from '@app/environment';
-import { replaceFile } from '@app/files';
+import { processDirectory, replaceFile } from '@app/files';
 import { systemClock } from '@app/time';
 import { memberOf, regionIn } from './bootstrap.js';
 import { filesOf } from './host-directory.js';
@@ -77,9 +75,7 @@ function credentialIn(text: string | undefined, file: string | undefined): Appli
 
 function temporaryDirectory(): string {
   try {
-    const directory = mkdtempSync(path.join(tmpdir(), 'triptych-replica-'));
-    process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
-    return directory;
+    return processDirectory('triptych-replica-');
   } catch (error) {
     throw new ConfigurationError(`a replica needs a writable temporary directory, so set TMPDIR: ${(error as Error).message}`);
   }

@@ -1,2 +1,3 @@
 export { tryLock } from './file-lock.js';
+export { processDirectory } from './process-directory.js';
 export { replaceFile, syncDirectory } from './replace-file.js';

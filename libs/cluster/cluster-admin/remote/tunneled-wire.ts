@@ -1,11 +1,9 @@
 /** Lets a command call the store nodes of a production deployment through the admin port of one of them. */
-import { mkdtempSync, rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
 import { type Duplex, duplexPair } from 'node:stream';
 import { type ClusterDescription, type CommandCertificate, writeTlsDirectory } from '@app/cluster-agent';
 import { type Address, backupConfiguration, type Environment, textOfAddresses } from '@app/environment';
+import { processDirectory } from '@app/files';
 import { CommandError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { plainSockets, tcpNetwork, tlsNetwork, type WireNetwork } from '@app/wire';
@@ -70,13 +68,11 @@ export async function tunneledWire(entry: EntryPoint, environment: Environment):
 
 /** The command's certificate, in a private directory that is deleted when the process exits. */
 class OwnCertificate {
-  readonly directory = mkdtempSync(path.join(tmpdir(), 'triptych-tls-'));
+  readonly directory = processDirectory('triptych-tls-');
   name = '';
   #issued = { authorities: '', atMs: 0 };
 
-  constructor(private readonly entry: EntryPoint) {
-    process.once('exit', () => rmSync(this.directory, { recursive: true, force: true }));
-  }
+  constructor(private readonly entry: EntryPoint) {}
 
   /** Obtains a new certificate if the CAs have changed, or the current one is due for renewal. */
   async update(cluster: ClusterDescription): Promise<void> {
