@@ -1,7 +1,8 @@
 import { Command, Option } from '@commander-js/extra-typings';
-import { changeSettings, readSettings, readSettingsHistory } from '@app/cluster-admin';
+import { changeSettings, readSettings, readSettingsHistory, risksOf } from '@app/cluster-admin';
 import { readTime, TIME_EXPECTED } from '@app/environment';
 import { UsageError } from '@app/terminal';
+import { confirm } from '../confirm.js';
 import type { Context } from '../context.js';
 import { connect, jsonOption, report, withClusterOptions } from '../options.js';
 
@@ -16,17 +17,25 @@ export const settings = (context: Context) =>
       (names, earlier: string | undefined) => (earlier === undefined ? names : `${earlier},${names}`),
     )
     .option('--reason <text>', 'why the change is made; recorded in the history')
+    .option('--yes', 'do not ask for confirmation of a value that puts all zones at risk')
     .option('--at <time>', 'show the settings that were in effect at this time', readAt)
     .addOption(new Option('--history', 'list all changes').conflicts('at'))
     .addOption(jsonOption())
-    .action(async (args, { unset, reason, at, history, json, ...options }) => {
+    .action(async (args, { unset, reason, yes, at, history, json, ...options }) => {
       const isChange = unset !== undefined || args.length > 1 || args.some((arg) => arg.includes('='));
       if (isChange && (at !== undefined || history)) throw new UsageError('--at and --history cannot be combined with a change');
       if (!isChange && reason !== undefined) throw new UsageError('--reason requires a change: NAME=VALUE or --unset');
       if (history && args.length > 0) throw new UsageError('--history does not take the name of a setting');
       const cluster = await connect(options, context);
+      const set = isChange ? readChanges(args, unset) : {};
+      if (isChange && !yes)
+        for (const { detail: risk } of await risksOf(cluster, set, (await cluster.status()).replicationFactor)) {
+          // Scripts for earlier releases pass no --yes, and may be draining a region in an emergency.
+          if (!process.stdin.isTTY) context.output.warn(risk);
+          else await confirm({ question: `Warning: ${risk}.`, risk, declined: 'no setting was changed' });
+        }
       const { result, lines } = await (isChange
-        ? changeSettings(cluster, { set: readChanges(args, unset), reason })
+        ? changeSettings(cluster, { set, reason })
         : history
           ? readSettingsHistory(cluster)
           : readSettings(cluster, { name: args[0], atMs: at }));

@@ -5,7 +5,7 @@ import { CommandError, commandTo } from '@app/terminal';
 import type { AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses, trustedGateways } from '../poll-processes.js';
-import { ageText } from '../status/process-table.js';
+import { ageText } from '../status/age-text.js';
 
 export interface LinkView {
   readonly name: string;

@@ -35,6 +35,8 @@ export function outageCheckOf(survey: Survey): OutageCheck {
   const ready = [...gateways].filter(([name, report]) => gatewayFault(name, report) === null);
   const unchecked = applicationsOf(survey).flatMap(({ processes, isUnchecked }) => (isUnchecked ? processes : []));
   const areLinked = (a: string, b: string): boolean => a === b || !(isCutOff(survey, a, b) || isCutOff(survey, b, a));
+  const needsAll = survey.risks?.some(({ effect }) => effect === 'needs-all');
+  const quorumOf = (set: readonly string[]): number => replicasRequired(needsAll ? 'ALL' : 'QUORUM', set.length);
 
   return (stopped, serving = apiGatewaysOf(survey)) => {
     // A request needs a coordinator: a replica that can reach a quorum of each replica set of the range.
@@ -45,7 +47,8 @@ export function outageCheckOf(survey: Survey): OutageCheck {
       return ranges.find((range) => !range.flat().some((node) => coordinates(range, node)));
     };
     const lost = lostRange(() => true);
-    if (lost !== undefined) return `the lists on ${[...new Set(lost.flat())].join(', ')} would have no quorum`;
+    if (lost !== undefined)
+      return `the lists on ${[...new Set(lost.flat())].join(', ')} would ${needsAll ? 'lack a replica' : 'have no quorum'}`;
     if (serving.length === 0 || unchecked.some((name) => serving.includes(name) && !stopped.has(name))) return null;
     const remaining = ready.filter(([name]) => serving.includes(name) && !stopped.has(name));
     if (remaining.length === 0) return 'no gateway would be ready';
@@ -66,8 +69,6 @@ export function isCutOff({ stores }: Survey, from: string, to: string): boolean 
 /** Returns the store nodes to which a gateway has lost its connection. */
 export const unreachedBy = ({ store }: GatewayReport): string[] =>
   (store?.nodes ?? []).flatMap(({ node, connection }) => (connection === 'up' || connection === 'idle' ? [] : node));
-
-const quorumOf = (set: readonly string[]): number => replicasRequired('QUORUM', set.length);
 
 export interface Ring {
   readonly members: readonly RingMember[];

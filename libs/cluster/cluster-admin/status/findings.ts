@@ -7,6 +7,7 @@ import { type Fault, gatewayFault, storeFault } from './process-faults.js';
 import { membershipOf, type Survey } from './survey.js';
 
 export interface Finding {
+  /** The name of the process, or of a runtime setting. */
   readonly process: string;
   readonly detail: string;
   /** Null if the detail says all that is known. */
@@ -25,6 +26,11 @@ export function findingsOf(survey: Survey): Finding[] {
   // The finding about a host's first process covers the workers that are down with it.
   const isListed = ({ name, workerOf }: ProcessRecord): boolean => workerOf === undefined || responds(name) || responds(workerOf);
   return [
+    ...(survey.risks ?? []).map(({ name, detail }) => ({
+      process: name,
+      detail,
+      remedy: `to undo this, run ${commandTo('settings', '--unset', name)}`,
+    })),
     ...workerFindings(survey),
     ...processes.filter(isListed).flatMap((process) => processFinding(survey, process, everyone.has(process.name), voters) ?? []),
     // One finding covers both processes of a host.

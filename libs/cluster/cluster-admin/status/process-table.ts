@@ -3,6 +3,7 @@ import type { StoreReport } from '@app/admin-api';
 import { textOfAddresses } from '@app/environment';
 import { commandTo, tableOf } from '@app/terminal';
 import { cellsOf, type ProcessRecord } from '../cluster-file.js';
+import { ageText } from './age-text.js';
 import { credentialLines } from './credentials.js';
 import { gatewayFault, storeFault } from './process-faults.js';
 import type { Survey } from './survey.js';
@@ -132,16 +133,3 @@ export function lastBackupLine(atMs: number | null, nowMs: number): string {
   if (atMs === null) return `last backup: none. See ${commandTo('backup', '--help')}`;
   return `last backup: ${ageText(nowMs - atMs)} ago, at ${new Date(atMs).toISOString()}`;
 }
-
-export function ageText(ms: number): string {
-  const seconds = Math.max(0, Math.floor(ms / 1_000));
-  const [unit, length] = AGE_UNITS.find(([, each]) => seconds >= 2 * each) ?? ['s', 1];
-  return `${Math.floor(seconds / length)} ${unit}`;
-}
-
-/** The units of an age, with their lengths in seconds. */
-const AGE_UNITS = [
-  ['days', 86_400],
-  ['h', 3_600],
-  ['min', 60],
-] as const;

@@ -1,9 +1,11 @@
 /** Collects what the processes of a cluster report about themselves. The verdicts are pure functions of this survey. */
 import type { GatewayReport, ReportedMembership, StoreReport } from '@app/admin-api';
+import type { DescribedSetting } from '@app/settings';
 import { latestFirst } from '@app/store';
 import type { AdminConnection } from '../admin-call.js';
 import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
 import { pollProcesses } from '../poll-processes.js';
+import { risksOf, type SettingRisk } from '../settings/setting-risks.js';
 import { checkedReplicaReport } from './replica-report.js';
 
 export interface Survey {
@@ -13,6 +15,8 @@ export interface Survey {
   readonly gateways: ReadonlyMap<string, GatewayReport>;
   /** The offset of each process's clock from this machine's. Older releases do not report their clocks. */
   readonly clocks?: ReadonlyMap<string, ClockOffset>;
+  /** The risks of the runtime settings. Null if settings have been changed, but no gateway reports them. */
+  readonly risks?: readonly SettingRisk[] | null;
 }
 
 /** Bounds in ms, positive if the process is ahead. They differ by the duration of the request that read the clock. */
@@ -21,7 +25,9 @@ export interface ClockOffset {
   readonly mostMs: number;
 }
 
-/** Polls all processes in parallel, and waits at most POLL_TIMEOUT_MS for them. */
+const GATEWAYS_ASKED = 3;
+
+/** Polls all processes in parallel, and waits at most POLL_TIMEOUT_MS for them. Then reads any changed settings. */
 export async function surveyCluster(cluster: AdminConnection): Promise<Survey> {
   const record = await cluster.status();
   const clocks = new Map<string, ClockOffset>();
@@ -39,7 +45,21 @@ export async function surveyCluster(cluster: AdminConnection): Promise<Survey> {
     return new Map(reports.flatMap((report, i) => (report === null ? [] : [[processes[i]!.name, report]])));
   };
   const [stores, gateways] = await Promise.all([reportsOf<StoreReport>('store'), reportsOf<GatewayReport>('gateway')]);
-  return { record, stores, gateways, clocks };
+  return { record, stores, gateways, clocks, risks: await readRisks(cluster, { record, stores, gateways }) };
+}
+
+/** Asks the gateways with the latest settings, because an isolated one may have missed a change. */
+async function readRisks(cluster: AdminConnection, { record, gateways }: Survey): Promise<SettingRisk[] | null> {
+  const versionOf = ({ name, replicaOf }: ProcessRecord): number => (replicaOf ? 0 : (gateways.get(name)?.settingsVersion ?? 0));
+  const latest = Math.max(0, ...record.processes.map(versionOf));
+  if (latest === 0) return [];
+  for (const gateway of record.processes.filter((one) => versionOf(one) === latest).slice(0, GATEWAYS_ASKED)) {
+    const [response] = await pollProcesses<{ settings: DescribedSetting[] }>(cluster, [gateway], 'settings');
+    if (!response) continue;
+    const set = Object.fromEntries(response.settings.map(({ name, value }) => [name, value]));
+    return (await risksOf(cluster, set, record.replicationFactor)).filter(({ effect }) => effect !== 'unknown');
+  }
+  return null;
 }
 
 /** Returns the membership with the highest epoch, or null if no store node reports one. */

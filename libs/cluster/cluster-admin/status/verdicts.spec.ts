@@ -3,11 +3,12 @@ import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { ringOf, type Survival, type Token } from '@app/store';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { AdminCall, AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { credentialLines } from './credentials.js';
 import { pendingOf, workerChangesOf } from './findings.js';
 import { lastBackupLine, lastBackupOf, productionLines } from './process-table.js';
-import type { Survey } from './survey.js';
+import { type Survey, surveyCluster } from './survey.js';
 import { stopVerdict, survivalVerdict, verdictLines } from './verdicts.js';
 
 const SLOT_COUNT = 4_096;
@@ -443,4 +444,67 @@ it('status waits for a gateway that is shutting down, although the cluster would
   const gateways = new Map(survey.gateways).set('gateway-a1', { ...survey.gateways.get('gateway-a1')!, draining: true });
   expect(survivalVerdict({ ...survey, gateways }).ok).toBe(true);
   expect([pendingOf(survey), pendingOf({ ...survey, gateways })]).toEqual([undefined, 'gateway-a1 is shutting down']);
+});
+
+describe('the runtime settings', () => {
+  /** Gateway a has missed the change. With null, no gateway reports the settings. */
+  function surveyWith(set: Record<string, string> | null, world: World = {}, links: object[] = []): Promise<Survey> {
+    const { record, stores, gateways } = surveyOf(world);
+    const admin = async ({ name }: ProcessRecord, { path }: AdminCall): Promise<unknown> => {
+      const report = stores.get(name) ?? gateways.get(name);
+      const isBehind = name === 'gateway-a1';
+      if (report === undefined || (path === 'settings' && set === null)) throw new Error('no response');
+      if (path === 'state') return { ...report, settingsVersion: isBehind ? 1 : 2 };
+      if (path === 'regions') return { epoch: 1, contacts: [], links };
+      return { settings: Object.entries(isBehind ? {} : set!).map(([one, value]) => ({ name: one, value, from: 'changed' })) };
+    };
+    return surveyCluster({ status: async () => record, admin } as unknown as AdminConnection);
+  }
+
+  it.each([
+    ['write-level', 'all'],
+    ['read-level.user-maps', 'all, all'],
+  ])('%s=%s needs every store node', async (name, value) => {
+    const survey = await surveyWith({ [name]: value });
+    expect(verdictLines(survivalVerdict(survey))).toEqual([
+      `with ${name}=${value}, requests fail while any replica is down`,
+      `  to undo this, run npx triptych settings --unset ${name}`,
+      'does not survive the loss of zone a or zone b or zone c',
+    ]);
+    expect(stopVerdict(survey, ['b1']).summary).toBe('not ok to stop b1: the lists on a1, b1, c1 would lack a replica');
+    expect(stopVerdict(survey, ['gateway-b1']).ok).toBe(true);
+    const degraded = await surveyWith({ [name]: value }, { faults: { c1: 'silent' } });
+    expect(survivalVerdict(degraded).summary).toBe('some lists may be unavailable now');
+  });
+
+  it.each(['all, quorum', 'quorum, all', 'two', 'linearizable', 'each_quorum'])(
+    'write-level=%s survives a zone',
+    async (level) => {
+      expect(verdictLines(survivalVerdict(await surveyWith({ 'write-level': level })))).toEqual([
+        'survives the loss of any zone',
+      ]);
+    },
+  );
+
+  it('each_quorum needs every linked region, unless it has a fallback', async () => {
+    const isOk = async (level: string, reachable: boolean): Promise<boolean> =>
+      survivalVerdict(await surveyWith({ 'write-level': level }, {}, [{ name: 'eu', reachable }])).ok;
+    expect(await isOk('each_quorum', true)).toBe(true);
+    expect(await isOk('each_quorum', false)).toBe(false);
+    expect(await isOk('each_quorum, quorum', false)).toBe(true);
+  });
+
+  it('qualify the verdict if they drain the only region, or acknowledge writes on one disk', async () => {
+    const summaryWith = async (set: Record<string, string>, links: object[] = []): Promise<string> =>
+      survivalVerdict(await surveyWith(set, {}, links)).summary;
+    expect(await summaryWith({ drained: 'on' })).toMatch(/any zone, except that with drained=on, /);
+    expect(await summaryWith({ drained: 'on' }, [{ name: 'eu', reachable: true }])).toBe('survives the loss of any zone');
+    expect(await summaryWith({ 'write-level': 'one' })).toMatch(/any zone, except that with write-level=one, /);
+  });
+
+  it('make the verdicts negative if they cannot be read', async () => {
+    const survey = await surveyWith(null);
+    expect(survivalVerdict(survey)).toMatchObject({ ok: false, summary: 'cannot tell, because no gateway reports the settings' });
+    expect(stopVerdict(survey, ['b']).ok).toBe(false);
+  });
 });

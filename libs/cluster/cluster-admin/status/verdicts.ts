@@ -37,10 +37,12 @@ const SURVIVES: Readonly<Record<Survival, string>> = {
 export function survivalVerdict(survey: Survey): SurvivalVerdict {
   const survive = survivalOf(survey);
   const verdict = (ok: boolean, summary: string): SurvivalVerdict => ({ ok, survive, summary, findings: findingsOf(survey) });
-  const unknown = unknownMembersReason(survey);
+  const unknown = undecidedReason(survey);
   if (unknown !== null) return verdict(false, unknown);
   const outageWithout = outageCheckOf(survey);
-  if (outageWithout(new Set()) !== null) return verdict(false, 'some lists may be unavailable now');
+  const risks = survey.risks ?? [];
+  if (outageWithout(new Set()) !== null || risks.some(({ effect }) => effect === 'failing'))
+    return verdict(false, 'some lists may be unavailable now');
   const places = placesOf(survey);
   const losses = {
     zone: places.map(({ zone }) => zone),
@@ -71,7 +73,8 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
       ? []
       : `the zone ${zone} of ${replicaOf} has no store nodes, so check its name`,
   );
-  const caveats = [...uncheckedApplications(survey), ...gone, ...new Set(strayZones)];
+  const settings = risks.flatMap(({ effect, detail }) => (effect === 'caveat' ? detail : []));
+  const caveats = [...uncheckedApplications(survey), ...gone, ...new Set(strayZones), ...settings];
   const details = [...weakApplications.map(({ detail }) => detail), ...caveats].join(', and ');
   if (weakApplications.some(({ isFatal }) => isFatal)) return verdict(false, details);
   if (details !== '') return verdict(true, `${SURVIVES[survive]}, except that ${details}`);
@@ -106,7 +109,7 @@ export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict
   const absent = new Set([...processes, ...behind.map(({ process }) => process)]);
   const interrupted = applicationsInterrupted(survey, outageWithout, absent);
   const outage =
-    unknownMembersReason(survey) ??
+    undecidedReason(survey) ??
     outageWithout(absent) ??
     unreadyGateway(survey, processes) ??
     interrupted.find(({ isAvoidable }) => isAvoidable)?.detail ??
@@ -128,7 +131,8 @@ export const verdictLines = ({ summary, findings }: Verdict, prefix: string = ''
 const uncheckedApplications = (survey: Survey): string[] =>
   applicationsOf(survey).flatMap(({ name, isUnchecked }) => (isUnchecked ? `the readiness of ${name} is unknown` : []));
 
-function unknownMembersReason(survey: Survey): string | null {
+function undecidedReason(survey: Survey): string | null {
+  if (survey.risks === null) return 'cannot tell, because no gateway reports the settings';
   if (membershipOf(survey) !== null || survey.record.processes.every(({ role }) => role !== 'store')) return null;
   return survey.stores.size === 0 ? 'cannot tell, because no store node responds' : 'the cluster is not serving yet';
 }

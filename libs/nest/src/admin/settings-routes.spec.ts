@@ -1,6 +1,6 @@
 /** Changes settings through the admin API, and checks the responses that clients then get. */
 import { TriptychError } from '@app/contracts';
-import { DEFAULT_SETTINGS, followSettings, LiveSettings } from '@app/settings';
+import { DEFAULT_SETTINGS, definitionOf, followSettings, LiveSettings } from '@app/settings';
 import { SeededRandom } from '@app/time';
 import type { Subscription } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -127,4 +127,30 @@ it('a gateway is not ready before it has read the settings, but does not wait fo
   clock.advance(5_001);
   expect(unread.obstacle()).toBeNull();
   expect(new FirstSettings({ version: 0 }, clock).obstacle()).toBeNull();
+});
+
+it('with any extreme value of any setting, a gateway serves and stays ready, and the setting can be undone', async () => {
+  const listed: string[] = (await call('GET', 'settings')).settings.map(({ name }: { name: string }) => name);
+  const ofService = ['timeout', 'concurrency', 'retry', 'hedge', 'circuit'].map((field) => `service.favorites.${field}`);
+  const before = settings.current;
+  for (const name of [...listed, ...ofService, 'experiment.rows']) {
+    // The description of a kind names its bounds and its choices.
+    const { kind } = definitionOf(name)!;
+    const extremes = kind.expected.split(/[ ,]+/).filter((word) => kind.read(word) !== undefined);
+    expect(extremes, name).not.toEqual([]);
+    for (const value of extremes) {
+      await change({ [name]: value });
+      const replies = [
+        await gateway.ask('PUT', `${LIST}/heat-1995`),
+        await gateway.ask('GET', LIST),
+        await gateway.ask('GET', '/health/ready'),
+      ];
+      expect(
+        replies.map(({ status }) => status),
+        `${name}=${value}`,
+      ).toEqual([200, 200, 200]);
+      await change({ [name]: null });
+      expect(settings.current).toEqual(before);
+    }
+  }
 });
