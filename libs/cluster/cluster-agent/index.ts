@@ -43,3 +43,4 @@ export type {
   StateValues,
 } from './state-keys.js';
 export { change } from './state-keys.js';
+export { readSavedKeys, saveKeys } from './saved-keys.js';

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
@@ -219,4 +219,12 @@ it("a gateway's audit entries cannot pass for an operator's, or displace them", 
   const { entries } = await call<{ entries: { by: string }[] }>('GET', 'audit');
   expect(entries.map(({ by }) => by)).toEqual(Array(50).fill('gateway-a1 for ann'));
   expect(store.state.list('audit')).toEqual([]);
+});
+
+it("a new replica receives the identity provider's keys that the host has saved", async () => {
+  const { directoriesOf, invite, start } = await scene();
+  const saved = { url: 'https://id.example/keys', readAtMs: 5, text: '{"keys": []}' };
+  writeFileSync(path.join(directoriesOf('a').gateway, 'signing-keys.json'), JSON.stringify(saved));
+  const { directory } = await start(await invite());
+  expect(JSON.parse(readFileSync(path.join(directory, 'signing-keys.json'), 'utf8'))).toEqual(saved);
 });

@@ -8,6 +8,7 @@ import { createAgentDirectory } from '../agent-directory.js';
 import { type AdminCaller, type AgentPorts, systemPorts } from '../agent-ports.js';
 import { isProof } from '../enrollment.js';
 import { writeTlsDirectory } from '../managed-certificates.js';
+import { saveKeys } from '../saved-keys.js';
 import { type ApplicationCredential, signatureOf, verifierOf } from './credential.js';
 import type { EnrolledReplica, ReplicaClaim } from './replica-messages.js';
 
@@ -43,6 +44,7 @@ export async function enrollReplica(
     const replica = { pass: { ...claim, ticket }, rights };
     createAgentDirectory(directory, { clusterId, name, role: 'gateway', credential, replica }, entries);
     writeTlsDirectory(path.join(directory, 'tls'), issued);
+    if (enrolled.savedKeys) saveKeys(directory, enrolled.savedKeys);
     return enrolled;
   } finally {
     client.close();

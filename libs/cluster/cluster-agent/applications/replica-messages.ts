@@ -8,6 +8,7 @@ import type { ListRights } from '@app/contracts';
 import type { StateEntries } from '../cluster-state.js';
 import { AddressSchema, Name } from '../enrollment.js';
 import type { IssuedCertificate } from '../managed-certificates.js';
+import type { SavedKeys } from '../saved-keys.js';
 
 /** Proves that the holder of a credential has signed the caller's key. */
 export const ReplicaClaim = z.object({ credentialId: z.string().regex(/^[0-9a-f]{16}$/), signature: z.string().max(100) });
@@ -28,6 +29,8 @@ export interface EnrolledReplica {
   readonly host: string;
   readonly entries: StateEntries;
   readonly issued: IssuedCertificate;
+  /** Absent in earlier releases. */
+  readonly savedKeys?: SavedKeys | null;
 }
 
 /** An operator's terminal shows these texts. */

@@ -16,6 +16,7 @@ import type { ClusterAgent } from '../cluster-agent.js';
 import { isProof, proofOf } from '../enrollment.js';
 import type { IssuedCertificate } from '../managed-certificates.js';
 import { credentialWith, isRemoved } from '../principals.js';
+import { savedKeysBeside } from '../saved-keys.js';
 import { change, type CredentialEntry } from '../state-keys.js';
 
 /** Each certificate costs the node a key, and each enrollment costs every node a write. */
@@ -53,6 +54,7 @@ export function replicaRoutes(agent: ClusterAgent): AdminRoute[] {
         agent.recordEnrollment(application, name, `enrolled from ${host} with the credential ${credentialId}`);
         return {
           ...{ clusterId, replicationFactor, name, host, issued, entries, rights: { read, write } },
+          savedKeys: savedKeysBeside(agent.options.directory),
           proof: proofOf('server', serverSecret, { client: key, server: agent.key }),
           ticket: proofOf('client', ticketSecret, { client: key, server: '' }),
         };

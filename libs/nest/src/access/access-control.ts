@@ -1,6 +1,7 @@
 import type { OnApplicationShutdown } from '@nestjs/common';
 import { TriptychError } from '@app/contracts';
 import { type GatewayConfiguration, isLoopback } from '@app/environment';
+import type { ProcessProblem } from '@app/metrics';
 import type { Clock } from '@app/time';
 import type { Logger } from 'pino';
 import type { Authenticator } from './caller.js';
@@ -15,6 +16,8 @@ export abstract class AccessControl {
   declare readonly isExternal?: true;
   /** Returns the reason why tokens cannot be verified at the moment, or null. */
   abstract obstacle(): TriptychError | null;
+  /** @internal */
+  problems?(): ProcessProblem[];
 }
 
 /** Whether this is a gateway without access control, which has no users. */
@@ -22,7 +25,7 @@ export const isOpen = ({ authenticator, isExternal }: AccessControl): boolean =>
 
 /** Rejects with a one-line Error if the keys are unusable. An unreachable key URL is retried in the background instead. */
 export async function startAccessControl(
-  { auth, host }: Pick<GatewayConfiguration, 'auth' | 'host'>,
+  { auth, host, agent }: Pick<GatewayConfiguration, 'auth' | 'host'> & { readonly agent?: { readonly directory: string } },
   clock: Clock,
   log: Logger,
 ): Promise<AccessControl & Partial<OnApplicationShutdown>> {
@@ -31,7 +34,7 @@ export async function startAccessControl(
     return { authenticator: undefined, obstacle: () => null };
   }
   const { keys, userClaim, rolesClaim, profilesClaim, ...rules } = auth;
-  const keyRing = new KeyRing(keySource(keys, 'TRIPTYCH_AUTH_KEYS'), clock, log);
+  const keyRing = new KeyRing(keySource(keys, 'TRIPTYCH_AUTH_KEYS', agent?.directory), clock, log);
   await keyRing.start();
   return {
     authenticator: new TokenAuthenticator(
@@ -40,6 +43,10 @@ export async function startAccessControl(
       clock,
     ),
     obstacle: () => (keyRing.current === null ? noKeys() : null),
+    problems() {
+      const detail = keyRing.problem();
+      return detail === null ? [] : [{ kind: 'signing-keys', detail }];
+    },
     onApplicationShutdown: () => keyRing.stop(),
   };
 }

@@ -1,7 +1,7 @@
 /**
  * Holds the public keys that verify tokens. The keys are reloaded periodically and whenever a token names an unknown key, so key
  * rotation needs no restart. If a reload fails, the previous keys remain in use, so that an outage of the identity provider does
- * not lock out users with valid tokens.
+ * not lock out users with valid tokens. For the same reason, a process starts with the keys of its previous run.
  */
 import { createLocalJWKSet } from 'jose';
 import { noKeysIn, publicKeysIn } from '@app/environment';
@@ -15,6 +15,14 @@ export interface KeySource {
   readonly everyMs: number;
   /** Reads the JSON Web Key Set as text. Rejects with `KeysUnreachable` if a retry may succeed. */
   read(): Promise<string>;
+  readonly copy?: KeyCopy;
+}
+
+/** The last keys of a source, which survive a restart. */
+export interface KeyCopy {
+  read(): { readonly text: string; readonly readAtMs: number } | null;
+  /** May throw. */
+  write(text: string, readAtMs: number): void;
 }
 
 /** A temporary failure to read the keys. Any other error means that the setting is wrong. */
@@ -26,6 +34,10 @@ export type KeySet = ReturnType<typeof createLocalJWKSet>;
 
 /** Minimum interval between reloads, so that tokens with forged key ids cannot each trigger one. */
 const PAUSE_MS = 5_000;
+/** An older copy is ignored, because a host that was down for long would otherwise trust keys that have been withdrawn. */
+const COPY_AGE_MAX_MS = 7 * 24 * 3_600_000;
+/** Failed reloads are a problem once the keys are this old. */
+const PROBLEM_AGE_MS = 15 * 60_000;
 
 export class KeyRing {
   /** Null until the first load. Replaced by a new object whenever the keys change. */
@@ -33,6 +45,10 @@ export class KeyRing {
   /** Wall-clock time of the last successful load. */
   readAtMs = -Infinity;
   #text = '';
+  /** Why the last load failed, or null. */
+  #failure: string | null = null;
+  /** Whether this process has read keys from the source itself. */
+  #hasRead = false;
   /** Monotonic time at which the last load began, whether or not it succeeded. */
   #triedAtMs = -Infinity;
   #refreshing: Promise<boolean> | null = null;
@@ -47,11 +63,13 @@ export class KeyRing {
 
   /** Loads the keys and schedules reloads. Rejects if the setting is wrong, but retries an unreachable URL later. */
   async start(): Promise<void> {
+    const hasWorked = this.#useCopy();
     try {
       await this.#read();
     } catch (error) {
-      if (!(error instanceof KeysUnreachable)) throw error;
-      this.#warn(error);
+      // A provider that is down may send anything, such as a maintenance page.
+      if (!hasWorked && !(error instanceof KeysUnreachable)) throw error;
+      this.#warn(error as Error);
     }
     this.#schedule();
   }
@@ -74,9 +92,30 @@ export class KeyRing {
     return this.#refreshing;
   }
 
+  /** Returns why the keys are out of date, or null. */
+  problem(): string | null {
+    const ageMs = this.clock.wallMs() - this.readAtMs;
+    if (this.current === null || this.#failure === null || ageMs < PROBLEM_AGE_MS) return null;
+    return `the keys that verify tokens were last loaded at ${new Date(this.readAtMs).toISOString()}: ${this.#failure}`;
+  }
+
+  /** Returns whether there is a copy. Even one that is too old shows that the setting is right. */
+  #useCopy(): boolean {
+    const saved = this.source.copy?.read();
+    if (!saved) return false;
+    try {
+      if (Math.abs(this.clock.wallMs() - saved.readAtMs) > COPY_AGE_MAX_MS) return true;
+      this.#use(saved.text);
+      this.readAtMs = saved.readAtMs;
+    } catch {
+      // The copy has no usable key.
+    }
+    return true;
+  }
+
   #schedule(): void {
     if (this.#isStopped) return;
-    const delayMs = this.current === null ? PAUSE_MS : this.source.everyMs;
+    const delayMs = this.#hasRead ? this.source.everyMs : PAUSE_MS;
     this.#cancel = this.clock.after(delayMs, () => void this.refresh().finally(() => this.#schedule()));
   }
 
@@ -85,6 +124,13 @@ export class KeyRing {
     this.#triedAtMs = this.clock.monotonicMs();
     this.#use(await this.source.read());
     this.readAtMs = atMs;
+    this.#hasRead = true;
+    this.#failure = null;
+    try {
+      this.source.copy?.write(this.#text, atMs);
+    } catch (error) {
+      this.log.warn({ why: (error as Error).message }, 'could not save the token verification keys');
+    }
   }
 
   #use(text: string): void {
@@ -98,6 +144,7 @@ export class KeyRing {
   }
 
   #warn({ message }: Error): void {
+    this.#failure = message;
     this.log.warn(
       { why: message },
       this.current === null

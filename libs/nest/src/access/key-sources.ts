@@ -1,18 +1,38 @@
 /** Sources of the keys that verify tokens: a file, or the JWKS URL of an identity provider. */
 import { readFile } from 'node:fs/promises';
-import { type KeySource, KeysUnreachable } from './key-ring.js';
+import { readSavedKeys, saveKeys } from '@app/cluster-agent';
+import { type KeyCopy, type KeySource, KeysUnreachable } from './key-ring.js';
 
 const FILE_EVERY_MS = 10_000;
 const ADDRESS_EVERY_MS = 300_000;
+/** Saving blocks the thread, so unchanged keys are saved rarely. */
+const SAVE_EVERY_MS = 3_600_000;
 const ANSWER_TIMEOUT_MS = 5_000;
 const ANSWER_MAX_BYTES = 512 * 1024;
 
 /**
  * @param place a path or an https URL
  * @param name the name of the setting
+ * @param directory the gateway's agent directory, which keeps a copy of the keys from a URL
  */
-export function keySource(place: string, name: string): KeySource {
-  return /^https?:\/\//.test(place) ? addressSource(place, `${name} (${place})`) : fileSource(place, `${name} (${place})`);
+export function keySource(place: string, name: string, directory?: string): KeySource {
+  if (!/^https?:\/\//.test(place)) return fileSource(place, `${name} (${place})`);
+  return { ...addressSource(place, `${name} (${place})`), ...(directory && { copy: copyIn(directory, place) }) };
+}
+
+function copyIn(directory: string, url: string): KeyCopy {
+  const read: KeyCopy['read'] = () => {
+    const saved = readSavedKeys(directory);
+    return saved?.url === url ? saved : null;
+  };
+  return {
+    read,
+    write(text, readAtMs) {
+      const saved = read();
+      if (saved?.text !== text || Math.abs(readAtMs - saved.readAtMs) >= SAVE_EVERY_MS)
+        saveKeys(directory, { url, readAtMs, text });
+    },
+  };
 }
 
 function fileSource(path: string, name: string): KeySource {

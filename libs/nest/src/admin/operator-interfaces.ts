@@ -7,6 +7,7 @@ import type { SealSecret } from '@app/list-store';
 import { type ProcessMonitor, serveRoleMetrics } from '@app/metrics';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
+import { AccessControl } from '../access/access-control.js';
 import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from '../configuration/gateway-options.js';
 import { applicationOf } from '../configuration/package-files.js';
 import { Readiness } from '../health/readiness.js';
@@ -52,6 +53,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     private readonly levels: AchievedLevels,
     private readonly drain: Drain,
     private readonly live: LiveConfiguration,
+    private readonly access: AccessControl,
     /** An existing application has its own HTTP server. */
     @Optional() @Inject(Listener) private readonly listener?: Listener,
   ) {}
@@ -67,6 +69,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       connection,
       secrets,
       agent: this.agent,
+      access: this.access,
       clock,
       random,
       log,

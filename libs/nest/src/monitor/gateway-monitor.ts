@@ -4,6 +4,7 @@ import type { SealSecret } from '@app/list-store';
 import { ProcessMonitor, type ProcessProblem } from '@app/metrics';
 import type { Clock, Random } from '@app/time';
 import { certificateProblem, slowdownFor } from '@app/wire';
+import type { AccessControl } from '../access/access-control.js';
 import type { RequestCounters } from '../admin/request-counters.js';
 import type { Admission } from '../http/admission.js';
 import type { ProtectedServices } from '../services/protected-services.js';
@@ -15,6 +16,7 @@ export interface MonitoredGateway {
   readonly connection: Pick<ClusterConnection, 'engine' | 'wire' | 'connections' | 'tlsState'>;
   readonly secrets: readonly SealSecret[];
   readonly agent: { problems(): ProcessProblem[]; readonly replica?: object | null } | null;
+  readonly access: AccessControl;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -39,6 +41,7 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
     return [
       ...(detail === null ? [] : [{ kind: 'certificate', detail }]),
       ...secretCheck.problems(),
+      ...(gateway.access.problems?.() ?? []),
       ...(gateway.agent?.problems() ?? []),
     ];
   };
