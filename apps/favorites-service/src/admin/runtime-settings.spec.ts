@@ -71,3 +71,14 @@ it('a store node finds the one gateway of twelve that responds', async () => {
   for (let round = 0; round < 4; round++) await askAll();
   expect(rates).not.toEqual([]);
 });
+
+it.each([null, [{ name: 'log-level', value: 'verbose', from: 'changed' }]].map((settings) => ({ settings })))(
+  'a store node ignores a gateway whose settings are $settings, and follows the others',
+  async ({ settings }) => {
+    const { responses, rates, askAll } = polling(['odd', 'current']);
+    responses['odd'] = { version: 9, settings };
+    responses['current'] = { version: 2, settings: [{ name: 'rebuild-rate', value: '1MB', from: 'changed' }] };
+    await askAll();
+    expect(rates).toEqual([1_000_000]);
+  },
+);

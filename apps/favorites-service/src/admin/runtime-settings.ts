@@ -41,7 +41,8 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
   onModuleInit(): void {
     const { agent } = this;
     if (agent === null) return;
-    const ask = (): void => void this.#ask(agent);
+    // All nodes ask the same gateways, so a response that this release cannot use must not stop a node.
+    const ask = (): void => void this.#ask(agent).catch(() => this.#failures++);
     this.#cancel = repeat(pollTimers(agent.clock, IDLE_ASK_EVERY_MS), () => ASK_EVERY_MS, ask);
   }
 
@@ -61,12 +62,11 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
         ? gateways
         : neighborsOf(`${agent.options.name}/${this.#failures}`, gateways, GATEWAYS_ASKED);
     const { name } = asked[this.#turn++ % asked.length]!;
-    const response = await agent.call<GatewaySettings>(name, SETTINGS).catch(() => null);
-    if (response === null) this.#failures++;
-    if (response?.version == null || response.version < this.#version) return;
-    this.#version = response.version;
+    const response = await agent.call<GatewaySettings>(name, SETTINGS);
+    if (response.version == null || response.version < this.#version) return;
     this.#applyLogLevel(response.settings);
     this.#applyLimits(response.settings);
+    this.#version = response.version;
   }
 
   #applyLimits(settings: readonly DescribedSetting[]): void {

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { secretOf } from '@app/admin-api';
 import { newAuthority } from '@app/certificates';
 import { SimClock } from '@app/time';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { type AdminCall, AdminClient, NoResponse } from '../admin-client.js';
 import type { AgentOptions } from '../agent-options.js';
 import { ClusterState } from '../cluster-state.js';
@@ -161,4 +161,14 @@ describe('a linked region of three hosts with 16 workers each', () => {
     const counts = [...Map.groupBy(called, (address) => address).values()].map(({ length }) => length);
     expect(Math.max(...counts)).toBeLessThanOrEqual(5);
   });
+});
+
+it("a node survives an unreadable CA of another region, and reads that region's keys again", async () => {
+  const { euHosts, eu } = await linked();
+  const { state, regions } = eu.agent;
+  const keys = state.get('region-keys/films-us')!;
+  const polls = vi.spyOn(regions, 'pull');
+  await euHosts.eventually(() => expect(polls).toHaveResolved());
+  state.set(change('region-keys/films-us', { ...keys, authorities: ['unreadable'] }));
+  await euHosts.eventually(() => expect(state.get('region-keys/films-us')).toEqual(keys));
 });

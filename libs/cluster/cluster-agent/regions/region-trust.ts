@@ -153,7 +153,12 @@ export class RegionTrust {
     if (!options.managesCertificates) return false;
     const own = certificateIn(this.#directoryOf(region));
     if (own === null) return true;
-    return signer !== undefined && (!own.checkIssued(new X509Certificate(signer)) || isNearExpiry(own, clock.wallMs()));
+    try {
+      return signer !== undefined && (!own.checkIssued(new X509Certificate(signer)) || isNearExpiry(own, clock.wallMs()));
+    } catch {
+      // Every node has the same unreadable CA, so an error would stop them all. A later poll replaces the CA.
+      return false;
+    }
   }
 
   #writeFiles(region: OtherRegion, issued?: KeysResponse['issued']): void {

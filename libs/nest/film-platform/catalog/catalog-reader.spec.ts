@@ -110,3 +110,13 @@ describe('the reader of the catalog', () => {
     expect(clock.pending).toBe(0);
   });
 });
+
+it('indexes the catalog although the fields of some films have the wrong types', () => {
+  const malformed = [...Object.keys(NEW), 'genres', 'custom'].flatMap((field) =>
+    [null, 5, [[]], { toString: 1 }].map((value, at) => ({ ...NEW, id: `${field}-${at}`, [field]: value })),
+  );
+  followHosted(() => ({ items: [...malformed, NEW], next: null }));
+  clock.advance(1_000);
+  expect([following.closed, isIndexed()]).toEqual([false, true]);
+  expect([...reader.index.ids()]).toContain(NEW.id);
+});

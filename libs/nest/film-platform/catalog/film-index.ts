@@ -82,7 +82,7 @@ export class FilmIndex {
     this.#forgetResults();
     this.#films[slot] = film;
     this.#orders[slot] = order;
-    this.#popularities[slot] = 1 + (Math.log10(1 + (film.imdbVotes ?? 0)) / 6 || 0);
+    this.#popularities[slot] = 1 + (Math.log10(1 + Number(textOf(film.imdbVotes))) / 6 || 0);
     return hasNewTitle;
   }
 
@@ -207,5 +207,6 @@ export class FilmIndex {
   }
 }
 
-/** A hosted films service may return a number, or no title. */
-const titlesOf = (film: Film): string[] => [String(film.title ?? ''), ...originalTitlesOf(film)];
+/** A hosted films service may return anything in a field, and an error here would stop every gateway. */
+const textOf = (field: unknown): string => (typeof field === 'string' || typeof field === 'number' ? String(field) : '');
+const titlesOf = (film: Film): string[] => [textOf(film.title), ...originalTitlesOf(film)];
