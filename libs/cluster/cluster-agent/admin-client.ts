@@ -11,7 +11,7 @@ import { createSecureContext, type TLSSocket } from 'node:tls';
 import { type CertifiedKey, fingerprintOf } from '@app/certificates';
 import { ERRORS, type ErrorCode, knownReasonCode, TriptychError } from '@app/contracts';
 import { type Address, textOfAddresses } from '@app/environment';
-import type { LocalSockets } from '@app/runtime';
+import { type LocalSockets, rememberedLookup } from '@app/runtime';
 
 export interface AdminCall {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
@@ -91,7 +91,7 @@ export class AdminClient {
     this.#agent = new HostAgent(sockets, {
       // Given a key, Node would parse it again for every connection.
       secureContext: createSecureContext({ cert: certificate, key, minVersion: 'TLSv1.3' }),
-      ...{ keepAlive: true, timeout: IDLE_MS },
+      ...{ keepAlive: true, timeout: IDLE_MS, lookup: rememberedLookup },
       // `#send` checks the server's key instead of its certificate chain. Session resumption is disabled, because the server does
       // not present its key in a resumed session.
       ...{ rejectUnauthorized: false, maxCachedSessions: 0 },

@@ -1,6 +1,6 @@
 /** WireNetwork over TCP. `noDelay` is enabled because the wire protocol batches its own writes. */
 import { connect as connectSocket, createServer, type AddressInfo, type Server, Socket } from 'node:net';
-import { descriptorLimit, disableFastApiCalls } from '@app/runtime';
+import { descriptorLimit, disableFastApiCalls, rememberedLookup } from '@app/runtime';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
 
 /** How long a closing connection may take to flush. The limit is needed because a paused peer never reads. */
@@ -30,7 +30,7 @@ export const plainSockets: SocketFactory = {
       return true;
     };
     const socket = connectSocket(
-      { host, port, noDelay: true, onread: { buffer: new Uint8Array(READ_MEMORY), callback } },
+      { host, port, lookup: rememberedLookup, noDelay: true, onread: { buffer: new Uint8Array(READ_MEMORY), callback } },
       opened,
     );
     return socket;

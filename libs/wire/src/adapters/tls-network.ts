@@ -13,7 +13,7 @@ import { X509Certificate } from 'node:crypto';
 import { connect as connectSocket, createServer, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
-import { disableFastApiCalls } from '@app/runtime';
+import { disableFastApiCalls, rememberedLookup } from '@app/runtime';
 import type { Clock } from '@app/time';
 import type { ByteChannel, ChannelEvents, PeerCertificate, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
 import { refusal } from '../handshake.js';
@@ -203,7 +203,7 @@ class TlsSockets implements TlsNetwork {
   }
 
   #connectPlainly(address: WireAddress, events: ChannelEvents): ByteChannel {
-    const socket = connectSocket({ ...address, noDelay: true }, () => {
+    const socket = connectSocket({ ...address, lookup: rememberedLookup, noDelay: true }, () => {
       this.#countUnprotected(socket);
       events.opened();
     });
@@ -214,7 +214,7 @@ class TlsSockets implements TlsNetwork {
   #connectSecurely(address: WireAddress, events: ChannelEvents): ByteChannel {
     const { dial } = this.options;
     if (dial !== undefined) return this.#secure(dial(address), address, events);
-    const socket = connectSocket({ ...address, noDelay: true }, () => {
+    const socket = connectSocket({ ...address, lookup: rememberedLookup, noDelay: true }, () => {
       channel.hasBegunTls = true;
       channel.becomes(this.#secure(socket, address, events));
     });
