@@ -32,20 +32,33 @@ const COMMON_NAME = '2.5.4.3';
 const SERVER_AND_CLIENT = sequence(oid('1.3.6.1.5.5.7.3.1'), oid('1.3.6.1.5.5.7.3.2'));
 const TRUE = element(Tag.boolean, Buffer.from([0xff]));
 
-export function newAuthority(clusterId: string, nowMs: number): CertifiedKey {
+export function newAuthority(clusterId: string, nowMs: number, untilMs?: number): CertifiedKey {
   // The name is unique, so that processes can trust an old and a new authority at the same time.
-  return authorityOf(`Triptych authority ${randomBytes(8).toString('hex')}`, newKeys().privateKey, clusterId, nowMs);
+  return authorityOf(`Triptych authority ${randomBytes(8).toString('hex')}`, newKeys().privateKey, clusterId, nowMs, untilMs);
 }
+
+/**
+ * Creates a CA that is valid at any time (RFC 5280, 4.1.2.5), and is retired only by a rotation. Its expiry, or a wrong clock on the
+ * node that creates it, would otherwise disconnect all zones at once.
+ */
+export const newManagedAuthority = (clusterId: string): CertifiedKey =>
+  newAuthority(clusterId, BACKDATED_MS, Date.parse('9999-12-31T23:59:59Z'));
 
 /** Reissues the authority's own certificate from the current time. Certificates that it has signed remain valid. */
 export const redatedAuthority = ({ certificate, key }: CertifiedKey, clusterId: string, nowMs: number): CertifiedKey =>
   authorityOf(nameIn(new X509Certificate(certificate)), createPrivateKey(key), clusterId, nowMs);
 
-function authorityOf(name: string, key: KeyObject, clusterId: string, nowMs: number): CertifiedKey {
+function authorityOf(
+  name: string,
+  key: KeyObject,
+  clusterId: string,
+  nowMs: number,
+  untilMs: number = nowMs + AUTHORITY_DAYS * DAY_MS,
+): CertifiedKey {
   const certificate = signed({
     issuer: { name, key },
     subject: { name, key: createPublicKey(key), uris: [certificateUri({ clusterId })] },
-    ...{ nowMs, untilMs: nowMs + AUTHORITY_DAYS * DAY_MS, isAuthority: true },
+    ...{ nowMs, untilMs, isAuthority: true },
   });
   return { certificate, key: pemOf(key) };
 }

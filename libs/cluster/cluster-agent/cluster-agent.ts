@@ -5,7 +5,7 @@
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { delayWhen, filter, map, merge, NEVER, Observable, startWith, Subscription, take } from 'rxjs';
-import { type CertifiedKey, newAuthority } from '@app/certificates';
+import { type CertifiedKey, newManagedAuthority } from '@app/certificates';
 import { type CertifiedName, nodeId, type RingMember, TriptychError } from '@app/contracts';
 import { ConfigurationError } from '@app/environment';
 import { type Clock, pollTimers, type Random, repeat } from '@app/time';
@@ -296,7 +296,7 @@ export class ClusterAgent {
       if ((held?.key === this.key || seeds.length > 0) && !isDeepStrictEqual(own, held))
         state.set(change(`process/${name}`, own));
       if (this.#certificates !== null && state.get('authorities') === undefined)
-        state.setDefault('authorities', [newAuthority(clusterId, clock.wallMs())]);
+        state.setDefault('authorities', [newManagedAuthority(clusterId)]);
     }
     let hasLoggedRemoval = false;
     const tick = async (): Promise<void> => {

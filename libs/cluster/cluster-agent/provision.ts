@@ -1,6 +1,6 @@
 /** Creates the agent directories of a host, for a new cluster or with a join token. */
 import { randomBytes } from 'node:crypto';
-import { type CertifiedKey, newAuthority } from '@app/certificates';
+import { type CertifiedKey, newManagedAuthority } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import { retried } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
@@ -42,7 +42,7 @@ export function createCluster(clusterId: string, { zone, directories }: HostRequ
     name: names[role],
     credential: newCredential(nowMs),
   }));
-  state.set({ ...initial, authorities: [newAuthority(clusterId, nowMs)], 'token-secrets': [randomBytes(32).toString('hex')] });
+  state.set({ ...initial, authorities: [newManagedAuthority(clusterId)], 'token-secrets': [randomBytes(32).toString('hex')] });
   for (const { role, name, credential } of processes)
     state.set(change(`process/${name}`, { role, zone, key: fingerprintOf(credential.certificate), address: null }));
   for (const process of processes)

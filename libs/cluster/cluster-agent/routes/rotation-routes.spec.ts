@@ -44,3 +44,15 @@ it('a node that was away during a CA rotation receives the new CA and a new cert
   await cluster.eventually(() => expect(new X509Certificate(read('tls.crt')).issuer).toBe(name));
   expect(read('ca.crt')).toBe(a.agent.state.get('authorities')![0]!.certificate);
 });
+
+it.each([2, -20 * 365])('a CA is valid now and in a century, although its creator was %i days ahead', async (days) => {
+  const cluster = agentCluster();
+  const a = await cluster.init();
+  cluster.skipAhead(days * 86_400_000);
+  await stagesAt(a, 'authorities')('add', a.agent.state.get('authorities')!.map(authorityNameOf));
+  for (const { certificate } of a.agent.state.get('authorities')!.toReversed()) {
+    const { validFromDate, validToDate } = new X509Certificate(certificate);
+    expect(validFromDate.getTime()).toBeLessThan(Date.now());
+    expect(validToDate.getFullYear()).toBeGreaterThan(new Date().getFullYear() + 100);
+  }
+});

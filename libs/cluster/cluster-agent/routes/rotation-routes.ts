@@ -1,6 +1,6 @@
 /** Applies the stages of a key rotation (key-stages.ts in libs/cluster/admin-api) to the cluster state. Keys never leave the processes. */
 import { type AdminRoute, applyKeyStage, type KeyList, KeyStage, newSecret, secretOf } from '@app/admin-api';
-import { authorityNameOf, type CertifiedKey, newAuthority } from '@app/certificates';
+import { authorityNameOf, type CertifiedKey, newManagedAuthority } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 
@@ -27,7 +27,7 @@ export function rotationRoutes(agent: ClusterAgent): AdminRoute[] {
       {
         read: () => agent.state.get('authorities') ?? [],
         write: (authorities) => agent.write({ authorities }),
-        create: () => newAuthority(agent.options.clusterId, agent.clock.wallMs()),
+        create: () => newManagedAuthority(agent.options.clusterId),
         idOf: authorityNameOf,
       },
     ),
