@@ -3,15 +3,62 @@
  * tells the caller that there is nothing to commit. If an application could send deltas for that row, it could remove the entries of
  * other teams, and their lists would then survive an erasure. Declarations are published in the same way.
  */
-import { concatMap, map, type Observable, of } from 'rxjs';
-import { type CallContext, LIST_DECLARATIONS, type PrepareReply, type PrepareRequest } from '@app/contracts';
+import { concatMap, defer, EMPTY, expand, finalize, map, type Observable, of, reduce } from 'rxjs';
+import {
+  type CallContext,
+  type Item,
+  LIST_DECLARATIONS,
+  type ListReply,
+  type PrepareReply,
+  type PrepareRequest,
+  TriptychError,
+} from '@app/contracts';
 import type { StoreNode } from '../node/store-node.js';
 
-export function registerList(
-  node: Pick<StoreNode, 'prepare' | 'commit'>,
-  { table, row, item, operation }: PrepareRequest,
-  context: CallContext,
-): Observable<PrepareReply> {
+type Node = Pick<StoreNode, 'list' | 'prepare' | 'commit'>;
+
+/**
+ * A credential names its lists, which bounds its entries in the registry. A declaration also has a name of the application's choice,
+ * so without this limit, one application could fill the row for all. Concurrent declarations can reach it once at each replica.
+ */
+const NAMES_PER_LIST_MAX = 16;
+const PAGE = 100;
+const declaring = new WeakMap<Node, Set<PrepareRequest>>();
+
+/** Fails with the errors of a write, or with ACCESS_DENIED if a list has been declared under too many names. */
+export function registerList(node: Node, request: PrepareRequest, context: CallContext): Observable<PrepareReply> {
+  if (request.row !== LIST_DECLARATIONS.row) return add(node, request, context);
+  return defer(() => {
+    const inFlight = declaring.get(node) ?? new Set();
+    declaring.set(node, inFlight.add(request));
+    const [, list] = request.item.split('.');
+    const namesIn = (items: readonly Pick<Item, 'item'>[]): string[] =>
+      items.flatMap(({ item }) => (item.split('.')[1] === list ? item : []));
+    const pending = namesIn([...inFlight]);
+    const page = (last?: Item): Observable<ListReply> =>
+      node.list(
+        {
+          ...LIST_DECLARATIONS,
+          level: 'QUORUM',
+          limit: PAGE,
+          ...(last && { after: { position: last.position, item: last.item } }),
+        },
+        context,
+      );
+    return defer(page).pipe(
+      expand(({ more, items }) => (more ? page(items.at(-1)) : EMPTY)),
+      reduce((stored: string[], { items }) => [...stored, ...namesIn(items)], []),
+      concatMap((stored) => {
+        if (stored.includes(request.item) || new Set([...stored, ...pending]).size <= NAMES_PER_LIST_MAX)
+          return add(node, request, context);
+        throw new TriptychError('ACCESS_DENIED', `the list ${list} has already been declared under ${NAMES_PER_LIST_MAX} names`);
+      }),
+      finalize(() => inFlight.delete(request)),
+    );
+  });
+}
+
+function add(node: Node, { table, row, item, operation }: PrepareRequest, context: CallContext): Observable<PrepareReply> {
   const terms = { table, row, level: 'QUORUM' } as const;
   const value = row === LIST_DECLARATIONS.row && operation.kind === 'add' ? operation.value : new Uint8Array(0);
   return node.prepare({ ...terms, item, operation: { kind: 'add', value } }, context).pipe(
