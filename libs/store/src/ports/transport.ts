@@ -61,7 +61,14 @@ export type HintsRequestBody = { readonly kind: 'hints'; readonly hints: readonl
 export type TreeRequestBody =
   | { readonly kind: 'tree'; readonly from: NodeId; readonly question: Uint8Array }
   /** Lists the rows and digests of some leaves (encoded by `encodeLeaves`). `after` is the last row of the previous page. */
-  | { readonly kind: 'leaves'; readonly from: NodeId; readonly leaves: Uint8Array; readonly after: RowKey | null };
+  | {
+      readonly kind: 'leaves';
+      readonly from: NodeId;
+      readonly leaves: Uint8Array;
+      readonly after: RowKey | null;
+      /** The sender's lag (scheduler.ts), once it is high enough to raise a share. Older releases ignore it. */
+      readonly lag?: number;
+    };
 
 /**
  * Lists the rows and digests of some slots, paged like `leaves`, for a node that must fetch all of them. `hash` is the sender's

@@ -11,7 +11,7 @@ import { MemoryRow } from '../../testing/memory-row.js';
 import { favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import type { TestClusterOptions } from '../../testing/test-machines.js';
-import { ANTI_ENTROPY_SETTINGS, type AntiEntropySettings, type AntiEntropyStats } from './anti-entropy.js';
+import { ANTI_ENTROPY_SETTINGS, AntiEntropy, type AntiEntropySettings, type AntiEntropyStats } from './anti-entropy.js';
 import { HINT_SETTINGS } from '../replication/hinted-handoff.js';
 import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { SUMMARY_SETTINGS } from '../summary/row-summary.js';
@@ -353,4 +353,31 @@ describe('[A6] what it leaves alone', () => {
       expect(sum(cluster, (stats) => stats.rounds)).toBe(rounds);
     }
   });
+});
+
+it('the peer of a comparison that has taken 30 minutes stops yielding to clients too, until the comparison ends', () => {
+  const cluster = clusterWithoutHints({ roundEveryMs: 1e12, bytesPerSecond: 20, rowsPerPage: 1 });
+  const users = Array.from({ length: 400 }, (_, number) => `user-${number}`);
+  for (const user of users) applyAt(cluster, 'b1', user, [rowOf(1).add(film(1))]);
+  cluster.advance(5_000);
+  const peerRests = (): boolean => {
+    const { scheduler } = cluster.node('b1');
+    let slices = 0;
+    cluster.begin(cluster.node('b1').list({ ...favorites('ann'), limit: 1 }, cluster.context()));
+    for (let slice = 0; slice < 2; slice++) scheduler.run('anti-entropy', () => slices++);
+    return slices < 2;
+  };
+  const compare = vi.spyOn(AntiEntropy.prototype, 'stats');
+  statsOf(cluster, 'a1');
+  (compare.mock.contexts[0] as AntiEntropy).compareSoon(cluster.memberOf('b1').node);
+  compare.mockRestore();
+  cluster.advance(10 * 60_000);
+  expect(peerRests()).toBe(true);
+  cluster.advance(21 * 60_000);
+  expect([statsOf(cluster, 'a1').rounds, statsOf(cluster, 'b1').rounds]).toEqual([1, 0]);
+  expect(statsOf(cluster, 'a1').rowsRepaired).toBeLessThan(users.length);
+  expect(peerRests()).toBe(false);
+  cluster.crash('a1');
+  cluster.advance(60_000);
+  expect(peerRests()).toBe(true);
 });

@@ -69,8 +69,9 @@ interface Peer {
 
 const ROWS_PER_PAGE = 256;
 const ROWS_PER_PAGE_WHILE_SERVING = 32;
-/** An exchange that takes this long no longer yields to clients. */
+/** An exchange that takes this long no longer yields to clients, on either node. */
 const EXCHANGE_ALLOWANCE_MS = 30 * 60_000;
+const REPORTED_LAG_MS = 30_000;
 const LEAVES_PER_ANSWER = 64;
 const RETRY_MS = 5_000;
 const IDLE_ROUND_EVERY_MS = 10_000;
@@ -85,6 +86,11 @@ export class AntiEntropy {
   #nextRoundMs: number;
   #exchange: TreeExchange | null = null;
   #exchangeStartMs = 0;
+  readonly #lag = (): number =>
+    this.#exchange === null ? 0 : (this.ports.clock.monotonicMs() - this.#exchangeStartMs) / EXCHANGE_ALLOWANCE_MS;
+  /** The highest lag that a peer has recently reported for its own exchange. */
+  #reported = { lag: 0, untilMs: 0 };
+  readonly #lagOfPeers = (): number => (this.ports.clock.monotonicMs() < this.#reported.untilMs ? this.#reported.lag : 0);
   readonly #cancelChecks: Cancel;
 
   constructor(
@@ -92,9 +98,7 @@ export class AntiEntropy {
     private readonly settings: AntiEntropySettings = ANTI_ENTROPY_SETTINGS,
   ) {
     this.#pace = new Pace(settings.bytesPerSecond);
-    ports.scheduler.watchLag('anti-entropy', () =>
-      this.#exchange === null ? 0 : (ports.clock.monotonicMs() - this.#exchangeStartMs) / EXCHANGE_ALLOWANCE_MS,
-    );
+    ports.scheduler.watchLag('anti-entropy', () => Math.max(this.#lag(), this.#lagOfPeers()));
     this.#nextRoundMs = ports.clock.monotonicMs() + settings.roundEveryMs * ports.random.fraction();
     this.#cancelChecks = repeat(
       pollTimers(ports.clock, IDLE_ROUND_EVERY_MS),
@@ -119,6 +123,9 @@ export class AntiEntropy {
         kind: 'tree',
         answer: tree.isReady && this.ports.hasVoteForAll(slots) ? answerDiff(tree.over(slots), request.question) : null,
       };
+    const { lag } = request;
+    if (typeof lag === 'number' && lag >= this.#lagOfPeers())
+      this.#reported = { lag, untilMs: this.ports.clock.monotonicMs() + REPORTED_LAG_MS };
     const leaves = decodeLeaves(request.leaves).slice(0, LEAVES_PER_ANSWER);
     const shared = leaves.filter((leaf) => slots[slotOfLeaf(leaf)] === 1);
     const { rows, more } = tree.list(shared, request.after, null, this.#rowsPerPage());
@@ -202,6 +209,7 @@ export class AntiEntropy {
         slots,
         this.#pace,
         this.#rowsPerPage,
+        this.#lag,
         this.#counts,
         peer.isUnwritable,
         ended,

@@ -78,6 +78,7 @@ export class TreeExchange {
     slots: Uint8Array,
     private readonly pace: Pace,
     private readonly rowsPerPage: () => number,
+    private readonly lag: () => number,
     private readonly counts: ExchangeCounts,
     private readonly isBrief: boolean,
     private readonly settle: (outcome: ExchangeOutcome) => void,
@@ -116,22 +117,26 @@ export class TreeExchange {
   }
 
   #listRows(leaves: readonly number[], after: RowKey | null): void {
-    this.#ask({ kind: 'leaves', from: this.ports.view.self, leaves: encodeLeaves(leaves), after }, (reply) => {
-      if (reply.kind !== 'leaves') return this.#end('failed');
-      let theirs = decodeLeafRows(reply.rows);
-      let last = reply.more ? (theirs.at(-1)?.key ?? null) : null;
-      // This node may have many more rows in the range than the peer. The page then ends at the last local row listed.
-      const ours = this.ports.tree.list(leaves, after, last, 2 * this.rowsPerPage());
-      if (ours.more) {
-        last = ours.rows.at(-1)!.key;
-        const end = tokenIndexKey(last);
-        theirs = theirs.filter(({ key }) => Buffer.compare(tokenIndexKey(key), end) <= 0);
-      }
-      const next = last === null ? (): void => this.#nextLeaves() : (): void => this.#listRows(leaves, last);
-      this.#differing = this.#differingRows(theirs, ours.rows);
-      this.#afterRepairs = next;
-      this.#repairSome();
-    });
+    const lag = Math.min(1, this.lag());
+    this.#ask(
+      { kind: 'leaves', from: this.ports.view.self, leaves: encodeLeaves(leaves), after, ...(lag > 0.5 && { lag }) },
+      (reply) => {
+        if (reply.kind !== 'leaves') return this.#end('failed');
+        let theirs = decodeLeafRows(reply.rows);
+        let last = reply.more ? (theirs.at(-1)?.key ?? null) : null;
+        // This node may have many more rows in the range than the peer. The page then ends at the last local row listed.
+        const ours = this.ports.tree.list(leaves, after, last, 2 * this.rowsPerPage());
+        if (ours.more) {
+          last = ours.rows.at(-1)!.key;
+          const end = tokenIndexKey(last);
+          theirs = theirs.filter(({ key }) => Buffer.compare(tokenIndexKey(key), end) <= 0);
+        }
+        const next = last === null ? (): void => this.#nextLeaves() : (): void => this.#listRows(leaves, last);
+        this.#differing = this.#differingRows(theirs, ours.rows);
+        this.#afterRepairs = next;
+        this.#repairSome();
+      },
+    );
   }
 
   #differingRows(theirs: readonly LeafRow[], ours: readonly LeafRow[]): RowKey[] {
