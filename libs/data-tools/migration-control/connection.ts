@@ -53,7 +53,7 @@ export async function withConnection<T>(options: ConnectOptions, use: (connectio
   const record: Connection['record'] = (change) =>
     recordEngines(directory, configuration.clusterId, { ...settings.current.migration, ...change });
   try {
-    await unlessAborted(loadSettings(engine, settings), signal);
+    await unlessAborted(loadSettings(engine, settings, signal), signal);
     // Record the current state now, because an older release or a killed command may have taken a step without recording it.
     record();
     return await use({ engine, settings, replicationFactor: configuration.replicationFactor, directory, record });
@@ -68,17 +68,22 @@ export async function withConnection<T>(options: ConnectOptions, use: (connectio
  * Only the serving store must be reachable, because the operator may be running the command to deal with a failure of the other
  * store.
  */
-async function loadSettings({ migration, sides, store }: ConfiguredEngine, settings: LiveSettings): Promise<void> {
+async function loadSettings(
+  { migration, sides, store }: ConfiguredEngine,
+  settings: LiveSettings,
+  signal: AbortSignal,
+): Promise<void> {
   const isNewServing = (): boolean => migration?.plan.serving === 'new';
   const obstacle = () => (isNewServing() ? sides.new! : sides.old).obstacle();
   try {
-    await whenReady({ obstacle }, CONNECT_TIMEOUT_MS).catch(async (error: unknown) => {
+    await whenReady({ obstacle }, CONNECT_TIMEOUT_MS, signal).catch(async (error: unknown) => {
       // Settings are normally read from the old store first, but that store may have failed after the cutover. Read the new
       // store's settings to find out whether the cutover has happened.
       const read$ = sides.new === undefined ? EMPTY : readSettings(settings, { store: sides.new.store, clock });
       await lastValueFrom(onErrorResumeNext(read$), { defaultValue: null });
       if (!isNewServing()) throw error;
     });
+    if (signal.aborted) return;
     const latest$ = readLatestSettings(settings, { store: migration?.unheld ?? store, clock });
     await lastValueFrom(latest$.pipe(retry(SETTINGS_RETRY)), { defaultValue: null });
   } catch (error) {
