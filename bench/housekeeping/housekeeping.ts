@@ -20,7 +20,7 @@ export async function housekeeping(bench: Bench): Promise<Finding> {
   const rows = [...periods, ...peer].map(rowOf);
   const [calm, ...disturbed] = periods as [Period, ...Period[]];
   const summary = prose`Three hosts hold ${size.comparedUsers} lists of ${LIST_LENGTH}, and serve ${size.housekeepingPerSecond} mixed
-    requests per second. Each kind of work is measured for at most ${size.housekeepingSeconds} s, and a checkpoint for
+    requests per second. Each kind of work is measured for at most ${size.housekeepingSeconds} s, and a checkpoint or a backup for
     ${CHECKPOINT_LENGTHS * size.housekeepingSeconds} s. The scrubber runs throughout. During hints and anti-entropy, the requests go to the two hosts that stayed up. The rebuilding
     host has just started, and gets its third of the requests. For cold rows, a host with an empty page cache may read its disk ${COLD_READS_PER_SECOND} times a
     second; other clients use that up, and the measured requests go to cached lists.`;

@@ -17,7 +17,7 @@ import { type SteadyLoad, until } from './steady-load.js';
 
 export const CALM = 'Calm';
 export const CHECKPOINT = 'Checkpoint';
-/** A checkpoint ends by reading itself back, so it gets this many times the usual limit. */
+/** A checkpoint and a backup end by reading their files back, so they get this many times the usual limit. */
 export const CHECKPOINT_LENGTHS = 6;
 export const COLD_READS_PER_SECOND = 100;
 const DAY_MS = 86_400_000;
@@ -92,9 +92,10 @@ async function checkpointAndPurge({ hosts, load }: Scene): Promise<void> {
   await load.measure('Purge', untilCalm(hosts));
 }
 
-async function backup({ bench, hosts, load }: Scene): Promise<void> {
-  await load.measure('Backup', hosts.run('backup', '--to', path.join(bench.directory, hosts.name, 'backup')));
-}
+const fullBackup =
+  (name: string, folder: string) =>
+  ({ bench, hosts, load }: Scene): Promise<void> =>
+    load.measure(name, hosts.run('backup', '--to', path.join(bench.directory, hosts.name, folder)), {}, CHECKPOINT_LENGTHS);
 
 async function importLists({ bench, hosts, workload, load }: Scene): Promise<void> {
   const file = path.join(bench.directory, hosts.name, 'import.csv');
@@ -171,9 +172,10 @@ async function coldRows({ bench: { size }, hosts, workload, load }: Scene): Prom
 
 export const KINDS_OF_WORK: readonly ((scene: Scene) => Promise<void>)[] = [
   summaryScan,
+  fullBackup('First backup after a start', 'first-backup'),
   calm,
   checkpointAndPurge,
-  backup,
+  fullBackup('Backup', 'backup'),
   importLists,
   hints,
   antiEntropy,

@@ -25,7 +25,7 @@ const BUILD = path.join(import.meta.dirname, '../..');
 export async function runStoreNode(environment: Environment, onListening = (): void => {}): Promise<never> {
   let configuration: StoreConfiguration | null = null;
   try {
-    saveMemoryWhenIdle();
+    saveMemoryWhenIdle(systemClock.activity);
     ignoreHangUps();
     systemClock.activity.start();
     configuration = storeConfiguration(environment);

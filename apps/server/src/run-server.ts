@@ -23,7 +23,7 @@ import { createServerApplication } from './server.module.js';
 export async function runServer(store: Environment, gateway: Environment): Promise<void> {
   let configuration: StoreConfiguration | null = null;
   try {
-    saveMemoryWhenIdle();
+    saveMemoryWhenIdle(systemClock.activity);
     systemClock.activity.start();
     configuration = storeConfiguration(store);
     // Report the gateway's invalid variables before the store node opens its directory.

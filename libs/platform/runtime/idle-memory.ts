@@ -1,9 +1,10 @@
 /**
  * Returns memory to the system while a process is idle.
  *
- * V8 can compact an idle heap, but since Node 24 it never considers a plain Node process idle. We therefore enable its
- * memory-saver mode after five idle minutes, and disable it when work resumes, because under load it costs up to a third more
- * CPU. Forcing a collection instead would block the process until it finished.
+ * V8's memory reducer cannot tell whether a Node process is idle. It compacts the heap about 100 and 200 seconds after the heap has
+ * grown, even under load, so hosts that started together would pause together. We therefore postpone it indefinitely, and compact the
+ * heap ourselves after five minutes without a request. V8's memory-saver mode then keeps the heap small until work resumes; under
+ * load, that mode costs up to a third more CPU.
  *
  * The wait is long because compacting is expensive. With no request in flight, V8 frees the shapes of request objects and all
  * compiled code that depends on them. Requests then cost three times the CPU for a few seconds, and still a quarter more after
@@ -13,34 +14,49 @@
  * in a store node with many rows. This barely affects later requests, so it runs after only 15 s. It is skipped without glibc or
  * `node:ffi`.
  */
+import { randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 
 const LOOK_EVERY_MS = 5_000;
-/** A process is idle if its event loop utilization is at most this. A store node's background work uses a tenth of that. */
-const IDLE_SHARE = 0.1;
-/** Consecutive idle checks before memory-saver mode is enabled: five minutes. */
-const IDLE_LOOKS = 60;
+/** A process is quiet if its event loop utilization is at most this. A store node's background work uses a tenth of that. */
+const QUIET_SHARE = 0.1;
+/** Consecutive idle checks before the heap is compacted. With the 30 seconds until a process counts as idle, that is five minutes. */
+const IDLE_LOOKS = 54;
+/** All zones become idle at the same time. */
+const STAGGER_LOOKS = 6;
+/** The longest delay, 24 days, which begins again with each full collection. A running process cannot turn the reducer off. */
+const POSTPONED_REDUCER = `--memory-reducer-delay-ms=${2 ** 31 - 1}`;
 /** Trimming is repeated because V8 frees buffers gradually. Each call takes a few milliseconds. */
 const TRIM_EVERY_LOOKS = 3;
 
-/** Runs until the process ends, without keeping it alive. */
-export function saveMemoryWhenIdle(lookEveryMs = LOOK_EVERY_MS): void {
+/**
+ * Runs until the process ends, without keeping it alive.
+ * @param activity tells whether the process has requests, which a low utilization does not rule out
+ */
+export function saveMemoryWhenIdle(activity: { readonly isIdle: boolean }, lookEveryMs = LOOK_EVERY_MS): void {
+  const dueLooks = IDLE_LOOKS + randomInt(STAGGER_LOOKS);
   let last = performance.eventLoopUtilization();
-  let idleLooks = 0;
+  let [quietLooks, idleLooks] = [0, 0];
   let trim: (() => void) | null = null;
+  // Changing a flag during startup would slow it down (v8-tuning.ts).
+  setTimeout(setFlagsFromString, lookEveryMs, POSTPONED_REDUCER).unref();
   setInterval(() => {
-    const now = performance.eventLoopUtilization();
-    const isIdle = performance.eventLoopUtilization(now, last).utilization <= IDLE_SHARE;
-    last = now;
-    if (isIdle) {
-      if (++idleLooks === IDLE_LOOKS) setFlagsFromString('--memory-saver-mode');
-      if (idleLooks % TRIM_EVERY_LOOKS === 0) (trim ??= mallocTrim())();
-    } else {
-      if (idleLooks >= IDLE_LOOKS) setFlagsFromString('--no-memory-saver-mode');
+    quietLooks = performance.eventLoopUtilization(last).utilization <= QUIET_SHARE ? quietLooks + 1 : 0;
+    if (quietLooks === 0 || !activity.isIdle) {
+      if (idleLooks >= dueLooks) setFlagsFromString('--no-memory-saver-mode');
       idleLooks = 0;
-    }
+    } else if (++idleLooks === dueLooks) compactHeap();
+    if (quietLooks > 0 && quietLooks % TRIM_EVERY_LOOKS === 0) (trim ??= mallocTrim())();
+    last = performance.eventLoopUtilization();
   }, lookEveryMs).unref();
+}
+
+/** Blocks the thread. An incremental collection would keep the free pages. */
+function compactHeap(): void {
+  for (const flag of ['--memory-saver-mode', '--expose-gc']) setFlagsFromString(flag);
+  runInNewContext("gc({ type: 'major', flavor: 'last-resort' })");
 }
 
 /** The part of `node:ffi` that is used here; @types/node does not have it yet. */

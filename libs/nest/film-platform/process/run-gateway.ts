@@ -38,7 +38,7 @@ export async function runGateway(
   answerHelp(usageOfProcess('Serves the REST API of one zone.', PROCESS_VARIABLES.gateway));
   try {
     requireRecentNode('A gateway');
-    saveMemoryWhenIdle();
+    saveMemoryWhenIdle(systemClock.activity);
     ignoreHangUps();
     const app = await createGateway(await ProcessModule.around(module, process.env));
     exitWhenExpelled(app.get(CLUSTER_AGENT.gateway), app.get<Logger>(LOGGER));
