@@ -30,6 +30,7 @@ import { COMMIT } from '../support/commit-under-test.js';
 import { eventually } from '../support/local-cluster.js';
 import { patientRequest } from '../support/patient-requests.js';
 import { RecordedDevices, type DeviceKind } from '../support/recorded-devices.js';
+import { strictRequest } from '../support/strict-requests.js';
 
 const RELEASE = 'db38a0a';
 const ZONES = ['a', 'b', 'c'];
@@ -123,7 +124,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     await eventually(() => hasCaughtUp().catch(() => false), START_TIMEOUT_MS, `${node} has caught up`);
   }
 
-  /** Adds films, one of them with an unknown outcome, and reads half of the list. */
+  /** Adds films, one of them with an unknown outcome, and reads half of the list. This only prepares `finish`. */
   async function begin(list: string): Promise<Unfinished> {
     for (const film of FILMS.slice(1)) await patientRequest(() => at('a').put(`${list}/${film}`));
     running.get('c1')!.pause();
@@ -140,22 +141,22 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
 
   /** Repeats the add, which changes nothing because it came before the remove, and reads the rest of the list. */
   async function finish(list: string, { retryToken, sessionToken, items, nextCursor }: Unfinished): Promise<void> {
-    await patientRequest(() =>
+    await strictRequest(() =>
       at('b').put(`${list}/${FILMS[0]}`).set({ 'Retry-Token': retryToken, 'Session-Token': sessionToken }),
     );
     const session = { 'Session-Token': sessionToken, Consistency: 'session' };
-    const rest = await patientRequest(() => at('c').get(list).query({ cursor: nextCursor }).set(session));
+    const rest = await strictRequest(() => at('c').get(list).query({ cursor: nextCursor }).set(session));
     expect(rest.headers['consistency-achieved']).toContain('token-ahead=no');
-    const whole = await patientRequest(() => at('a').get(list));
+    const whole = await strictRequest(() => at('a').get(list));
     expect(whole.body.items.map(({ filmId }: { filmId: string }) => filmId).toSorted()).toEqual(FILMS.slice(1));
     expect([...items, ...rest.body.items]).toEqual(whole.body.items);
   }
 
   /** Pages backwards through today's gateway, on store nodes of both releases. The former release rejects such a cursor. */
   async function readSorted(list: string, zoneOfToday: string, formerZone: string): Promise<void> {
-    const { items } = (await patientRequest(() => at(formerZone).get(list))).body;
-    const first = (await patientRequest(() => at(zoneOfToday).get(`${list}?order=desc&limit=2`))).body;
-    const rest = (await patientRequest(() => at(zoneOfToday).get(`${list}?order=desc&cursor=${first.nextCursor}`))).body;
+    const { items } = (await strictRequest(() => at(formerZone).get(list))).body;
+    const first = (await strictRequest(() => at(zoneOfToday).get(`${list}?order=desc&limit=2`))).body;
+    const rest = (await strictRequest(() => at(zoneOfToday).get(`${list}?order=desc&cursor=${first.nextCursor}`))).body;
     expect([[...first.items, ...rest.items], rest.total]).toEqual([items.toReversed(), items.length]);
     expect((await at(formerZone).get(`${list}?cursor=${first.nextCursor}`)).body.code).toBe('CURSOR_INVALID');
   }
@@ -176,9 +177,9 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
       if (items.length > 0) await firstValueFrom(store.addAll({ ...row, items }, context()));
     }
     await firstValueFrom(editCatalog(store, { put: [added], remove: [removed.id] }, context));
-    expect((await patientRequest(() => at('c').get('/v1/films'))).body.items).toEqual([kept]);
-    const { items, nextCursor } = (await patientRequest(() => at('a').get('/v1/films?limit=1'))).body;
-    const rest = await patientRequest(() => at('a').get(`/v1/films?cursor=${nextCursor}`));
+    expect((await strictRequest(() => at('c').get('/v1/films'))).body.items).toEqual([kept]);
+    const { items, nextCursor } = (await strictRequest(() => at('a').get('/v1/films?limit=1'))).body;
+    const rest = await strictRequest(() => at('a').get(`/v1/films?cursor=${nextCursor}`));
     expect([...items, ...rest.body.items]).toEqual([kept, added]);
     expect((await at('c').get(`/v1/films?cursor=${nextCursor}`).expect(400)).body.code).toBe('CURSOR_INVALID');
   }
@@ -211,7 +212,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
       expect([page.achieved.node, page.total]).toEqual([`${zone}1`, 249]);
       expect(page.items.map(({ item }) => item)).toEqual(films.slice(1, 241));
       expect((await firstValueFrom(store.clear(row, context()))).removed).toBe(249);
-      expect((await patientRequest(() => at('c').get(`/v1/users/${row.row}/favorites`))).body.items).toEqual([]);
+      expect((await strictRequest(() => at('c').get(`/v1/users/${row.row}/favorites`))).body.items).toEqual([]);
     } finally {
       connection.close();
     }
@@ -269,7 +270,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
       await replaceAll(today, ['a', 'b']);
       await whenReady(connection, START_TIMEOUT_MS);
       await expect(add()).rejects.toMatchObject({ applied: 'no' });
-      await patientRequest(() => at('c').put(`/v1/users/eve/favorites/${FILMS[0]}`).set('Consistency', 'all'));
+      await strictRequest(() => at('c').put(`/v1/users/eve/favorites/${FILMS[0]}`).set('Consistency', 'all'));
       await editCatalogBesideFormerGateway(connection.store);
       for (const zone of ['a', 'c']) await writeBatchesBesideFormerNode(zone);
       await replaceAll(today, ['c']);

@@ -40,8 +40,9 @@ describe('settings at run time', () => {
     const failures: FailedRequest[] = [];
     let isOver = false;
     let answered = 0;
+    let answeredDuringChanges = 0;
     const devices = ZONES.map(async (zone) => {
-      while (!isOver || answered <= 30) {
+      while (!isOver) {
         const fromMs = Date.now();
         const { status, text } = await cluster
           .at(zone)
@@ -52,7 +53,9 @@ describe('settings at run time', () => {
     });
     const change = async (version: number, ...words: string[]): Promise<void> => {
       const fromMs = Date.now();
+      const before = answered;
       await settings(...words);
+      answeredDuringChanges += answered - before;
       const what = lines.at(-1)!;
       const inEffect = new RegExp(
         `^version ${version} of the settings is in effect on gateway-a, gateway-b, gateway-c after (\\S+) s$`,
@@ -75,8 +78,12 @@ describe('settings at run time', () => {
     const more = await takingPart('b');
     expect(more.length).toBeGreaterThan(few.length);
     expect(more).toEqual(expect.arrayContaining(few));
+    // A slow machine responds to few requests during one change.
+    for (let version = 3; answeredDuringChanges <= 30 && version < 50; version++)
+      await change(version, `experiment.new-rows=${version}%`);
     isOver = true;
     await Promise.all(devices);
+    expect(answeredDuringChanges).toBeGreaterThan(30);
     await expectNoFailures(failures);
   });
 
