@@ -165,3 +165,11 @@ it('writes spans to the log with the exporter `console`', async () => {
   await exportOne({ TRACES_EXPORTER: 'console' });
   expect([lines, collector.requests]).toMatchObject([[{ msg: 'span', traceId: TRACE, span: 'store.commit' }], []]);
 });
+
+it('drops the spans that exceed its queue while the collector has not responded', async () => {
+  const { begin, stop } = start({ BSP_MAX_QUEUE_SIZE: '10', BSP_MAX_EXPORT_BATCH_SIZE: '10' })!;
+  for (let i = 0; i < 100; i++) begin({ traceId: TRACE })!.end(ENDED);
+  await vi.waitFor(() => expect(collector.requests).toHaveLength(2), 10_000);
+  await stop();
+  expect(collector.spans).toHaveLength(20);
+});
