@@ -18,7 +18,7 @@ const remembered = new Map<string, Result>();
 const running = new Map<string, Promise<Result>>();
 
 /** For the `lookup` option of `net.connect`. */
-export const rememberedLookup: LookupFunction = (host, options, done) => {
+export const rememberedLookup: LookupFunction = (host, options, settle) => {
   const key = JSON.stringify([host, options]);
   const remember = (result: Result): Result => {
     const [error] = result;
@@ -37,5 +37,5 @@ export const rememberedLookup: LookupFunction = (host, options, done) => {
   running.set(key, fresh);
   const last = remembered.get(key);
   const stale = new Promise<Result>((resolve) => last && setTimeout(resolve, PATIENCE_MS, last).unref());
-  void Promise.race([fresh, stale]).then((result) => done(...result));
+  void Promise.race([fresh, stale]).then((result) => settle(...result));
 };
