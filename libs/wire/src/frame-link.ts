@@ -205,10 +205,12 @@ export class FrameLink implements ChannelEvents {
 
   /** @throws the errors of `sendValue`, or REQUEST_INVALID (see request-head.ts) */
   sendRequest(id: number, pattern: string, value: unknown, context: CallContext, nowMs: number, credit: number): number {
+    // This comes first, because a payload that is encoded but not sent would make all later ones undecodable.
+    const headBytes = requestHeadBytes(pattern, context);
     const out = this.#target();
     const payload = this.#encode(value, out);
     const stampBytes = this.stampsRequests ? STAMP_BYTES : 0;
-    const bodyBytes = stampBytes + requestHeadBytes(pattern, context) + 1 + payload.end - payload.start;
+    const bodyBytes = stampBytes + headBytes + 1 + payload.end - payload.start;
     this.#assertFits(bodyBytes, payload);
     const at = out.begin(bodyBytes);
     if (this.stampsRequests) writeUint32(out.block, at, stampOf(nowMs));

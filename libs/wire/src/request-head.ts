@@ -8,6 +8,7 @@
 import { TriptychError, type CallContext, type Principal, type Priority } from '@app/contracts';
 import { FURTHEST_DEADLINE_MS } from './deadline-queue.js';
 import { readUint32, writeUint32 } from './frame.js';
+import { textOf } from './wire-error.js';
 
 const PRIORITIES: readonly Priority[] = ['write', 'read', 'prefetch', 'background'];
 const PRINCIPAL_KINDS: readonly Principal['kind'][] = ['device', 'service', 'admin'];
@@ -19,10 +20,15 @@ const NO_DEADLINE = 0xffffffff;
 const TRACED = /^([0-9a-f]{32})-([0-9a-f]{16})$/;
 const TRACED_LENGTH = 49;
 
-/** Returns an upper bound for the size of the request head, in bytes. */
-export function requestHeadBytes(pattern: string, context: CallContext): number {
-  const spanBytes = context.span === undefined ? 0 : 1 + context.span.length;
-  return FIXED_BYTES + spanBytes + 3 * (pattern.length + context.traceId.length + context.principal.name.length);
+/**
+ * Returns an upper bound for the size of the request head, in bytes.
+ * @throws TriptychError REQUEST_INVALID
+ */
+export function requestHeadBytes(pattern: string, { traceId, span, principal }: CallContext): number {
+  if (typeof traceId !== 'string' || typeof (span ?? '') !== 'string' || typeof principal?.name !== 'string')
+    throw new TriptychError('REQUEST_INVALID', 'The call context needs a trace id and a named principal.');
+  const spanBytes = span === undefined ? 0 : 1 + span.length;
+  return FIXED_BYTES + spanBytes + 3 * (pattern.length + traceId.length + principal.name.length);
 }
 
 /**
@@ -51,7 +57,7 @@ export function writeRequestHead(
   const nameBytes = writeText(into, (end += traceBytes), context.principal.name);
   if (patternBytes > 0xff || traceBytes > 0xff || nameBytes > 0xffff || priority < 0 || principalKind < 0) {
     const { priority: named, principal } = context;
-    const details = { patternBytes, traceBytes, nameBytes, priority: String(named), principalKind: String(principal.kind) };
+    const details = { patternBytes, traceBytes, nameBytes, priority: textOf(named), principalKind: textOf(principal.kind) };
     throw new TriptychError('REQUEST_INVALID', 'The call context has a field that is too long or invalid.', details);
   }
   into[at + 8] = patternBytes;

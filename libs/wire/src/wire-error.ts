@@ -39,7 +39,7 @@ export function decodeError(payload: unknown): TriptychError {
 }
 
 /** Avoids `String`, which throws on a received object that has its own `toString` property. */
-const textOf = (part: unknown): string => (typeof part === 'string' ? part : typeof part);
+export const textOf = (part: unknown): string => (typeof part === 'string' ? part : typeof part);
 
 const detailsOf = (details: unknown): ErrorDetails =>
   typeof details === 'object' && details !== null && !Array.isArray(details) ? (details as ErrorDetails) : {};

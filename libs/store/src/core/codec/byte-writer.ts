@@ -211,6 +211,8 @@ export class ByteWriter {
   }
 
   #take(capacityBytes: number): void {
+    // NaN, from a value that has no length, would stay in `blockUsed` and break every later writer of the process.
+    if (capacityBytes >>> 0 !== capacityBytes) throw new InvariantViolation('capacity out of range');
     if (capacityBytes >= BLOCK_BYTES / 4) {
       this.#buffer = Buffer.allocUnsafeSlow(capacityBytes);
       this.#memory = this.#buffer.buffer;

@@ -215,9 +215,17 @@ const CODECS: Readonly<Record<string, Pick<MessageCodec<never, unknown>, 'encode
   [PATTERNS.list]: LIST,
 };
 
-/** Encodes the three patterns above; other requests go as msgpack. The protocol `version` is null until negotiated. */
+/**
+ * Encodes the three patterns above; other requests go as msgpack. The protocol `version` is null until negotiated.
+ * @throws TriptychError REQUEST_INVALID
+ */
 export function encodeClientRequest(pattern: string, request: unknown, version: number | null = null): unknown {
-  return CODECS[pattern]?.encodeRequest(request as never, version) ?? request;
+  try {
+    return CODECS[pattern]?.encodeRequest(request as never, version) ?? request;
+  } catch (cause) {
+    if (cause instanceof TriptychError) throw cause;
+    throw new TriptychError('REQUEST_INVALID', 'a field of the request has the wrong type, or is out of range', {}, { cause });
+  }
 }
 
 /** @throws TriptychError WIRE_PROTOCOL */
