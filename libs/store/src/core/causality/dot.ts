@@ -16,6 +16,9 @@ export interface Dot {
   readonly counter: number;
 }
 
+/** The highest counter that a node mints, or accepts from a client. */
+export const COUNTER_MAX = 2 ** 48;
+
 /** @param bytes 8 random bytes */
 export const actorIdFrom = (bytes: Uint8Array): ActorId => Buffer.from(bytes).toString('hex') as ActorId;
 
@@ -27,3 +30,16 @@ export function compareDots(a: Dot, b: Dot): number {
 }
 
 export const dotText = (dot: Dot): string => `${dot.actor}:${dot.counter}`;
+
+/** Up to this many dots, a search is faster than a set. */
+const FEW_DOTS = 16;
+
+/** Returns a test for membership in `dots`. A hot item has hundreds of versions, so nested searches would take quadratic time. */
+export function isAmong(dots: readonly Dot[]): (dot: Dot) => boolean {
+  if (dots.length <= FEW_DOTS) return (dot) => dots.some((other) => sameDot(other, dot));
+  const texts = new Set(dots.map(dotText));
+  return (dot) => texts.has(dotText(dot));
+}
+
+/** Returns the first occurrence of each dot. */
+export const distinctDots = (dots: readonly Dot[]): Dot[] => [...new Map(dots.map((dot) => [dotText(dot), dot])).values()];

@@ -16,7 +16,7 @@ import { ByteWriter } from '../codec/byte-writer.js';
 import { hasSeen, type RowKnowledge } from '../row/causal-map.js';
 import { decodeDot, encodeDot, isCell, type Delta } from '../row/delta.js';
 import { CausalContext } from './causal-context.js';
-import { sameDot } from './dot.js';
+import { isAmong, sameDot } from './dot.js';
 import { withoutPendingUpdate, withPendingUpdate, type PendingDot } from './seen-updates.js';
 
 export interface SeenRow {
@@ -75,7 +75,8 @@ export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: bool
   const unseen = seen.pending.filter(({ dot }) => !hasSeen(row, dot));
   // Without a quorum, only one replica may have seen a dot. The dot then remains pending while the same item has an unseen write,
   // because that write may supersede it.
-  const pending = isOnQuorum ? unseen : seen.pending.filter(({ item }) => unseen.some((other) => other.item === item));
+  const open = isOnQuorum ? null : new Set(unseen.map(({ item }) => item));
+  const pending = open === null ? unseen : seen.pending.filter(({ item }) => open.has(item));
   return {
     ...seen,
     context: row.context,
@@ -88,9 +89,8 @@ export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: bool
 
 export function seenAfterWrite(seen: SeenRow, delta: Delta, isOnQuorum: boolean, hlc: number): SeenRow {
   const { item, dot, supersedes } = delta;
-  const isSettled = (other: PendingDot): boolean =>
-    other.item === item && (sameDot(dot, other.dot) || supersedes.some((named) => sameDot(named, other.dot)));
-  const pending = seen.pending.filter((other) => !isSettled(other));
+  const isSettled = isAmong([dot, ...supersedes]);
+  const pending = seen.pending.filter((other) => other.item !== item || !isSettled(other.dot));
   return {
     ...withRecentAdds(seen, [delta]),
     context: seen.context.with(dot),
@@ -121,7 +121,8 @@ export function seenAfterPrepare(seen: SeenRow, { item, dot, hlc, supersedes, ve
   if (version?.facet === 'update') return { ...seen, pending: withPendingUpdate(seen.pending, hlc) };
   const replaced = version?.facet === 'cell' ? supersedes.filter((other) => !(seen.isOnQuorum && seen.context.has(other))) : [];
   const dots = [...replaced, dot];
-  const pending = seen.pending.filter((other) => !dots.some((named) => sameDot(named, other.dot)));
+  const isNamed = isAmong(dots);
+  const pending = seen.pending.filter((other) => !isNamed(other.dot));
   for (const named of dots) pending.push({ item, dot: named });
   return { ...seen, hlc: Math.max(seen.hlc, hlc), pending };
 }

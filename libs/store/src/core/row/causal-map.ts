@@ -10,7 +10,7 @@
  */
 import { withFields, type Item } from '@app/contracts';
 import { CausalContext } from '../causality/causal-context.js';
-import { sameDot, type Dot } from '../causality/dot.js';
+import { isAmong, sameDot, type Dot } from '../causality/dot.js';
 import { physicalMs } from '../causality/hybrid-logical-clock.js';
 import { isCell, isPlace, isUpdate, type CellDelta, type Delta, type LiveDelta, type PlaceDelta } from './delta.js';
 import { fieldsOn, isLater, withoutOrphans } from './field-updates.js';
@@ -36,9 +36,10 @@ export interface DeltaEffect {
  */
 export function applyDelta(row: RowKnowledge, versions: readonly LiveDelta[], delta: Delta): DeltaEffect | null {
   if (row.context.has(delta.dot)) return null;
-  let voided = row.voided;
-  for (const dot of delta.supersedes) if (!row.context.has(dot)) voided = voided.with(dot);
-  const kept = versions.filter((version) => !delta.supersedes.some((dot) => sameDot(dot, version.dot)));
+  const unseen = delta.supersedes.filter((dot) => !row.context.has(dot));
+  const voided = unseen.length === 0 ? row.voided : row.voided.union(CausalContext.of(unseen));
+  const isSuperseded = isAmong(delta.supersedes);
+  const kept = versions.filter((version) => !isSuperseded(version.dot));
   if (delta.version !== null && !voided.has(delta.dot)) kept.push(delta as LiveDelta);
   const knowledge = { context: row.context.with(delta.dot), voided: voided.without(delta.dot) };
   return { knowledge, versions: kept.some(isUpdate) ? withoutOrphans(kept, (dot) => hasSeen(knowledge, dot)) : kept };

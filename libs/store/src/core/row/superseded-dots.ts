@@ -9,7 +9,7 @@
  * already seen (row model, F7 and F14). A move cannot do this, because it writes no cell (delta.ts). It therefore never
  * supersedes a dot that may belong to a cell (F13).
  */
-import { sameDot, type Dot } from '../causality/dot.js';
+import { distinctDots, type Dot } from '../causality/dot.js';
 import type { SeenRow } from '../causality/seen-row.js';
 import { hasSeen, type RowKnowledge } from './causal-map.js';
 import { isCell, isPlace, isUpdate, type Delta, type LiveDelta } from './delta.js';
@@ -86,7 +86,4 @@ function dotsOf(versions: readonly LiveDelta[], others: readonly Dot[], read: Ro
 
 const unseen = (dots: readonly Dot[], read: RowKnowledge): Dot[] => dots.filter((dot) => !hasSeen(read, dot));
 
-function withAll(dots: Dot[], more: readonly Dot[]): Dot[] {
-  for (const dot of more) if (!dots.some((named) => sameDot(named, dot))) dots.push(dot);
-  return dots;
-}
+const withAll = (dots: Dot[], more: readonly Dot[]): Dot[] => (more.length === 0 ? dots : distinctDots([...dots, ...more]));

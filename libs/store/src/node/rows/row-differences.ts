@@ -71,8 +71,9 @@ export class RowDifferences {
     if (missing.isEmpty || missing.dotCount > maxCount) return null;
     const deltas = this.recent.find(rowId(key), [...missing.dots()], maxCount);
     if (deltas === null || !fitInOneMessage(deltas)) return null;
-    let stillUnvoided = unvoided;
-    for (const { supersedes } of deltas) for (const superseded of supersedes) stillUnvoided = stillUnvoided.without(superseded);
+    const stillUnvoided = unvoided.isEmpty
+      ? unvoided
+      : unvoided.minus(CausalContext.of(deltas.flatMap(({ supersedes }) => supersedes)));
     return stillUnvoided.isEmpty ? { kind: 'deltas', deltas, isPartial: false } : null;
   }
 
