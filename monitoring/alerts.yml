@@ -193,7 +193,7 @@ groups:
           runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychProblem
-        expr: triptych_problems{kind=~"certificate|copy|handshake|mtu|purge|secret|signing-keys"} > 0
+        expr: triptych_problems{kind=~"certificate|copy|handshake|mtu|purge|quarantine|secret|signing-keys"} > 0
         for: 5m
         labels:
           severity: ticket

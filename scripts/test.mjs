@@ -131,6 +131,7 @@ const tests = (name, args, variables = {}) => ({
   },
 });
 
+const EXTREME_MESSAGES = 'libs/store/src/server/extreme-messages.spec.ts';
 const PROPERTY_PREFIXES = [
   'libs/store/src/core',
   'libs/store/src/node',
@@ -183,6 +184,7 @@ const SLOW_UNIT_TESTS = [
   'libs/store/src/node/repair/slot-stream.spec.ts',
   'libs/store/store-client/sessions-across-regions.spec.ts',
   'test/deploy/members.spec.ts',
+  'test/extreme-input/',
   'test/repository/library-loading.spec.ts',
   'test/simulation/member-changes.spec.ts',
   'test/simulation/past-seeds.spec.ts',
@@ -206,7 +208,7 @@ const SUITES = {
       // The loss of a zone may fail no request, so it does not share the cores with the unit tests.
       stages: [
         tests('main job and zone loss', [...END_TO_END, ...MAIN_JOB]),
-        tests('unit tests', excluding([...SLOW_UNIT_TESTS, ...SLOW_PROPERTIES])),
+        tests('unit tests', excluding([...SLOW_UNIT_TESTS, ...SLOW_PROPERTIES, EXTREME_MESSAGES])),
       ],
     },
     { stages: [lint, format], isBackground: true },
@@ -221,7 +223,7 @@ const SUITES = {
     },
     {
       stages: [
-        tests('properties, more runs', [...NO_TIMEOUTS, ...PROPERTY_FILES], {
+        tests('properties, more runs', [...NO_TIMEOUTS, ...PROPERTY_FILES, EXTREME_MESSAGES], {
           TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR),
         }),
         tests('planted bugs and simulations', [...LONG, ...NO_TIMEOUTS, ...COMPUTING], ROTATION),

@@ -35,9 +35,9 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'commit-adds-what-it-holds',
     breaks: 'F5: COMMIT applies exactly the prepared bytes, so every attempt is the same operation',
     file: COMMITS,
-    find: '    const delta = decodeRequestDelta(request.delta);\n',
+    find: '    const delta = decodeRequestDelta(request.delta, request);\n',
     replace:
-      '      const prepared = decodeRequestDelta(request.delta);\n      const delta = { ...prepared, supersedes: [...prepared.supersedes, ...this.ports.rows.latestVersions(request, prepared.item).map((held) => held.dot)] };\n',
+      '      const prepared = decodeRequestDelta(request.delta, request);\n      const delta = { ...prepared, supersedes: [...prepared.supersedes, ...this.ports.rows.latestVersions(request, prepared.item).map((held) => held.dot)] };\n',
     foundBy: COORDINATOR_SPEC,
   },
   {

@@ -26,6 +26,7 @@ import { SYNC_MUTANTS } from './sync-mutants.js';
 import { TOKEN_MUTANTS } from './token-mutants.js';
 import { WATCH_MUTANTS } from './watch-mutants.js';
 import { WORKER_MUTANTS } from './worker-mutants.js';
+import { CONTAINMENT_MUTANTS } from './containment-mutants.js';
 
 export const MUTANTS: readonly Mutant[] = [
   ...ROW_MUTANTS,
@@ -55,4 +56,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...ABANDONED_WRITE_MUTANTS,
   ...CONTROL_PLANE_MUTANTS,
   ...FIELD_MUTANTS,
+  ...CONTAINMENT_MUTANTS,
 ];

@@ -22,8 +22,8 @@ export const ROW_MUTANTS: readonly Mutant[] = [
     name: 'void-forgotten',
     breaks: 'F2: an operation that was superseded before it arrived never takes effect',
     file: MAP,
-    find: 'if (!row.context.has(dot)) voided = voided.with(dot);',
-    replace: 'if (!row.context.has(dot)) voided = row.voided;',
+    find: 'row.voided.union(CausalContext.of(unseen))',
+    replace: 'row.voided',
     foundBy: MAP_SPEC,
   },
   {
@@ -70,9 +70,8 @@ export const ROW_MUTANTS: readonly Mutant[] = [
     name: 'clock-decides-a-removal',
     breaks: 'a removal undoes the versions that it names, whatever the clocks say',
     file: MAP,
-    find: 'const kept = versions.filter((version) => !delta.supersedes.some((dot) => sameDot(dot, version.dot)));',
-    replace:
-      'const kept = versions.filter((version) => version.hlc > delta.hlc || !delta.supersedes.some((dot) => sameDot(dot, version.dot)));',
+    find: 'const kept = versions.filter((version) => !isSuperseded(version.dot));',
+    replace: 'const kept = versions.filter((version) => version.hlc > delta.hlc || !isSuperseded(version.dot));',
     foundBy: 'test/simulation/scenarios.spec.ts',
   },
   {

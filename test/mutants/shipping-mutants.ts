@@ -47,9 +47,9 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     name: 'receiver-enforces-item-limit',
     breaks: 'replication never rejects a write because the list is full',
     file: COMMITS,
-    find: 'check(isRowName(key.row) && deltas.length > 0,',
+    find: 'check(isRowKey(key) && deltas.length > 0,',
     replace:
-      'check(isRowName(key.row) && deltas.length > 0 && this.ports.rows.latestHeader(key).itemCount < this.ports.tables.get(key.table)!.maxItemsPerRow,',
+      'check(isRowKey(key) && deltas.length > 0 && this.ports.rows.latestHeader(key).itemCount < this.ports.tables.get(key.table)!.maxItemsPerRow,',
     foundBy: SHIPPING_SPEC,
     test: 'does not enforce the item limit',
   },

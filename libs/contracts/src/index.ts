@@ -13,5 +13,5 @@ export { isSystemFile } from './system-files.js';
 export type * from './tracing.js';
 export * from './service-context.js';
 export * from './user-rows.js';
-export { checkUpdate, LIST_VALUE_MAX_BYTES, withFields } from './value-fields.js';
+export { checkUpdate, isJsonField, LIST_VALUE_MAX_BYTES, withFields } from './value-fields.js';
 export { settleTimeMs, WRITE_BUDGET, writeTimeoutMs } from './write-budget.js';

@@ -33,7 +33,7 @@ function membersOf(value: Uint8Array): Map<string, string> {
  * @throws TriptychError REQUEST_INVALID, STORE_VALUE_TOO_LARGE
  */
 export function checkUpdate(value: Uint8Array, fields: readonly FieldChange[]): void {
-  if (fields.length === 0 || new Set(fields.map(({ name }) => name)).size < fields.length || !fields.every(isWellFormed))
+  if (fields.length === 0 || new Set(fields.map(({ name }) => name)).size < fields.length || !fields.every(isJsonField))
     throw new TriptychError('REQUEST_INVALID', 'an update must name one or more distinct fields, with values in JSON');
   const size = withFields(value, fields).length - 1;
   if (size <= Math.max(LIST_VALUE_MAX_BYTES, value.length - 1)) return;
@@ -41,7 +41,7 @@ export function checkUpdate(value: Uint8Array, fields: readonly FieldChange[]): 
   throw new TriptychError('STORE_VALUE_TOO_LARGE', message, { max: LIST_VALUE_MAX_BYTES });
 }
 
-function isWellFormed({ name, json }: FieldChange): boolean {
+export function isJsonField({ name, json }: FieldChange): boolean {
   try {
     JSON.parse(json ?? 'null');
     return name.isWellFormed() && (json === null || json.isWellFormed());

@@ -44,6 +44,7 @@ export const PROBLEMS: Readonly<Record<ErrorCode, ProblemKind>> = {
   STORE_WRITE_TIMEOUT: { status: 504, title: 'Too few replicas acknowledged in time' },
   STORE_WRITE_UNCERTAIN: { status: 503, title: 'The outcome of the write is unknown' },
   STORE_ROW_DAMAGED: { status: 503, title: 'The row is being repaired' },
+  STORE_REQUEST_FAILED: { status: 503, title: 'The store cannot process this request' },
   STORE_RECORD_CORRUPT: { status: 503, title: 'A record is damaged' },
   STORE_NOT_SYNCED: { status: 503, title: 'The replica is being synced' },
   STORE_READ_ONLY: { status: 503, title: 'The node is read-only' },

@@ -3,12 +3,17 @@ import { TriptychError, type ErrorCode } from '@app/contracts';
 import { type PendingWrite, UncertainWrite } from '@app/list-store';
 import type { AttemptsFailed } from './attempt-run.js';
 
-const SPECIFIC: ReadonlySet<ErrorCode> = new Set(['STORE_SESSION_AHEAD', 'STORE_LINEARIZE_TIMEOUT', 'STORE_TABLE_UNKNOWN']);
+const SPECIFIC: ReadonlySet<ErrorCode> = new Set([
+  'STORE_SESSION_AHEAD',
+  'STORE_LINEARIZE_TIMEOUT',
+  'STORE_TABLE_UNKNOWN',
+  'STORE_REQUEST_FAILED',
+]);
 
 /**
  * Returns the error for a request that definitely had no effect. In order of precedence:
  * - a node's rejection of the request itself;
- * - STORE_SESSION_AHEAD, STORE_LINEARIZE_TIMEOUT or STORE_TABLE_UNKNOWN from a coordinator;
+ * - STORE_SESSION_AHEAD, STORE_LINEARIZE_TIMEOUT, STORE_TABLE_UNKNOWN or STORE_REQUEST_FAILED from a coordinator;
  * - STORE_READ_TIMEOUT if the deadline passed;
  * - STORE_QUORUM_UNAVAILABLE, with the highest number of live replicas that any coordinator reported, or 0.
  * @param needed the number of replicas that the level requires

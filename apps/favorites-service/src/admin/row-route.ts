@@ -33,8 +33,8 @@ export function rowRoutes(node: RowNode): AdminRoute[] {
       path: 'rows/:table/:row/accept',
       description:
         'Accepts a damaged row with the data that remains, and returns the row. Use this only if the replicas that the ' +
-        'row is waiting for are permanently lost, because writes that only they held are lost too. Fails with ' +
-        '`REQUEST_INVALID` if the row is not damaged.',
+        'row is waiting for are permanently lost, because writes that only they held are lost too. A quarantined copy is ' +
+        'discarded. Fails with `REQUEST_INVALID` if the row is neither damaged nor quarantined.',
       handle: (_, parameters) => accepted(node, keyIn(parameters)),
     },
   ];

@@ -56,7 +56,7 @@ function hints({ stats }: NodeSnapshot): Observation[] {
   return targets.map(([peer, { dropped }]) => warning(`hints ${peer}`, dropped, 'hints dropped', { peer, reason }));
 }
 
-function storage({ stats: { engine, scrub, damagedRows, rebuiltRows } }: NodeSnapshot): Observation[] {
+function storage({ stats: { engine, scrub, damagedRows, rebuiltRows, containment } }: NodeSnapshot): Observation[] {
   const files = scrub.damagedFiles;
   return [
     warning('checkpoints', engine.checkpointFailures, 'checkpoint failed', {
@@ -64,6 +64,13 @@ function storage({ stats: { engine, scrub, damagedRows, rebuiltRows } }: NodeSna
       logBytes: engine.logBytes,
     }),
     warning('records', engine.corruptRecords, 'corrupt records found', { reason: 'their checksum is wrong', damagedRows }),
+    {
+      subject: 'faults',
+      total: containment.faults,
+      level: 'error',
+      message: 'an operation failed unexpectedly',
+      fields: { reason: containment.lastFault },
+    },
     warning('files', files.length, 'damaged files found', { files }),
     { subject: 'rows', total: rebuiltRows, level: 'info', message: 'damaged rows rebuilt', fields: { damagedRows } },
   ];

@@ -17,6 +17,7 @@ export function storeProblems(self: Self, stats: StoreNodeStats, certificateProb
     zone: wrongZone(self, stats),
     'stuck-change': stuckChange(stats),
     'data-loss': dataLoss(stats),
+    quarantine: quarantine(stats),
   };
   return Object.entries(details).flatMap(([kind, detail]) => (detail === null ? [] : [{ kind, detail }]));
 }
@@ -47,4 +48,11 @@ function dataLoss({ slotSync: { possibleLoss } }: StoreNodeStats): string | null
   const cause = `${nodes.join(', ')} lost their data at the same time (detected at ${new Date(detectedAtMs).toISOString()})`;
   const effect = `In at least ${slotCount} of 4096 slots, acknowledged adds may be missing and removed items may be back`;
   return `${cause}. ${effect}. Repair the tables from an earlier backup, then dismiss this report with DELETE /admin/possible-loss`;
+}
+
+function quarantine({ containment: { quarantinedRows, examples } }: StoreNodeStats): string | null {
+  if (quarantinedRows === 0) return null;
+  const more = quarantinedRows > examples.length ? ` and ${quarantinedRows - examples.length} more` : '';
+  const names = examples.map((name) => encodeURI(name));
+  return `this node cannot serve ${names.join(', ')}${more}. All other rows are served. See docs/operate/recovery.md#a-row-is-quarantined`;
 }

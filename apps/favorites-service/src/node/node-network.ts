@@ -1,6 +1,5 @@
 import path from 'node:path';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
-import { InvariantViolation } from '@app/contracts';
 import { isLoopback } from '@app/environment';
 import { ConnectionLog } from '@app/logging';
 import { systemClock } from '@app/time';
@@ -16,6 +15,7 @@ import {
 import { Inject, Injectable } from '@nestjs/common';
 import { BlackHoles } from '../health/black-holes.js';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
+import { isFatal } from '@app/store/server';
 
 /** Loads the node's certificates, and logs the events of its connections. */
 @Injectable()
@@ -73,8 +73,6 @@ export class NodeNetwork {
       log.debug({ code: report.error.code, why: report.error.message, peer, release }, report.kind);
     }
     this.connections.incoming(report);
-    // A node with a broken invariant could replicate corrupt state.
-    if (report.kind === 'handler-failed' && report.error instanceof InvariantViolation)
-      die('an invariant is broken', report.error);
+    if (isFatal(report)) die('an invariant is broken', report.error);
   }
 }

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { FILM_TABLES, TriptychError } from '@app/contracts';
+import { FILM_TABLES, SHARED_TABLE, TriptychError } from '@app/contracts';
 import { RestoredRows, type restoreNodes } from '@app/store/adapters';
 import { CommandError, counted, type Output } from '@app/terminal';
 import { timeOf } from '../format/restore-point.js';
@@ -16,7 +16,7 @@ export const RESTORING = 'restoring';
 const ROWS_PER_TURN = 100;
 
 type RestoreOptions = Required<Parameters<typeof restoreNodes>[0]>;
-type MergeOptions = Pick<RestoreOptions, 'tables' | 'onMerged' | 'onDamaged'>;
+type MergeOptions = Pick<RestoreOptions, 'tables' | 'onMerged' | 'onSkipped' | 'onDamaged'>;
 
 export interface ReadBackup extends OpenedBackup {
   /** A temporary directory for downloaded files. It is removed afterwards. */
@@ -97,8 +97,14 @@ async function merge<T>(opened: OpenedBackup, directory: string, output: Output,
     const damage = damagedRows === 0 ? '' : `; ${damagedRows} damaged, to be completed from other nodes`;
     output.print(`${path.basename(folder)}: ${counted(rows, 'row')}${damage}`);
   };
+  const onSkipped: MergeOptions['onSkipped'] = ({ table, row }, cause) => {
+    const problem = `this release cannot process row ${JSON.stringify(row)} of ${table} (${String(cause)})`;
+    // Without the records of erasures, a restore would bring erased data back.
+    if (table === SHARED_TABLE && row.includes('erasures')) throw new CommandError(`the backup cannot be restored: ${problem}`);
+    output.warn(`${problem}; the row is left out, and stays in the backup`);
+  };
   try {
-    return await work({ tables: FILM_TABLES, onMerged, onDamaged: opened.leaveOut });
+    return await work({ tables: FILM_TABLES, onMerged, onSkipped, onDamaged: opened.leaveOut });
   } catch (error) {
     if (error instanceof CommandError) throw error;
     const into = error instanceof TriptychError ? '' : ` into ${directory}`;

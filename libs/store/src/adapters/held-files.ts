@@ -37,6 +37,10 @@ export class HeldFiles implements ReadableFiles {
     return [...this.#descriptors.keys()];
   }
 
+  has(name: string): boolean {
+    return this.#descriptors.has(name);
+  }
+
   sizeBytes(name: string): number {
     return fs.fstatSync(this.#descriptor(name)).size;
   }

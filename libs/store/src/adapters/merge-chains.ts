@@ -45,6 +45,8 @@ export interface MergeOptions {
    * default always throws.
    */
   readonly onDamaged?: (chain: ArchivedChain, damage: Error) => void;
+  /** Called for each row that cannot be processed, and is left out. By default, such a row fails the merge. */
+  readonly onSkipped?: (key: RowKey, cause: unknown) => void;
 }
 
 /** Merges the rows of all archived nodes. Throws the same errors as `restoreNodes`. */

@@ -35,7 +35,11 @@ export class RestoredRows {
   /** @throws TriptychError STORE_RECORD_CORRUPT if the backup is damaged or incomplete, or a system error */
   static async open({ tables, directory, storeId = '', ...merge }: RestoredRowsOptions): Promise<RestoredRows> {
     const table = openScratch(`${directory}/rows`);
-    const rows = new RestoredRows(table, new WorkingCopy(table, new RowHasher(digestKeyOf(storeId)), tables), storeId);
+    const rows = new RestoredRows(
+      table,
+      new WorkingCopy(table, new RowHasher(digestKeyOf(storeId)), tables, merge.onSkipped),
+      storeId,
+    );
     try {
       await mergeChains({ ...merge, scratch: `${directory}/scratch` }, rows.copy);
       return rows;
@@ -52,7 +56,7 @@ export class RestoredRows {
 
   /** Returns all items of a row, in list order. */
   items(key: RowKey): readonly Item[] {
-    return this.copy.rows.page(key, Infinity).items;
+    return this.copy.orSkip(key, () => this.copy.rows.page(key, Infinity).items) ?? [];
   }
 
   /** Returns the set of operations that the row has seen. */
@@ -71,9 +75,10 @@ export class RestoredRows {
   *partsOf(key: RowKey, takesRecords: string | null): Generator<RowPart> {
     const record = takesRecords === this.storeId ? this.copy.reader.get(keysOf(key).header()) : undefined;
     const inline = record && inlineOf(record);
-    if (inline) return yield { table: key.table, row: key.row, record, hlc: highestHlc([...inline.all().values()].flat()) };
+    const items = inline && this.copy.orSkip(key, () => inline.all());
+    if (items) return yield { table: key.table, row: key.row, record, hlc: highestHlc([...items.values()].flat()) };
     for (let sent = NOTHING_KNOWN; ;) {
-      const difference = this.copy.rows.difference(key, sent);
+      const difference = this.copy.orSkip(key, () => this.copy.rows.difference(key, sent)) ?? null;
       if (difference === null) return;
       const deltas = difference.kind === 'deltas' ? difference.deltas : difference.snapshot.versions;
       yield { table: key.table, row: key.row, difference: encodeDifference(difference), hlc: highestHlc(deltas) };

@@ -6,13 +6,7 @@ import { createHash } from 'node:crypto';
 import { TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import { concat, concatMap, defer, map, Observable, of } from 'rxjs';
-import {
-  PIECE_MAX_BYTES,
-  type BackupRequest,
-  type BackupStanding,
-  type BegunBackup,
-  type MarkedLog,
-} from '../core/backup/backup-messages.js';
+import { type BackupRequest, type BackupStanding, type BegunBackup, type MarkedLog } from '../core/backup/backup-messages.js';
 import { backupStanding } from '../node/backup/backup-standing.js';
 import { isCheckpoint, offeredCheckpoints } from '../node/backup/copy-files.js';
 import { listSegments } from '../node/storage/log-recovery.js';
@@ -20,6 +14,8 @@ import { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
 import { HeldFiles } from './held-files.js';
 import { beginLater } from '../node/background/begin-later.js';
 import type { Scheduler } from '../ports/scheduler.js';
+import { checkBackupRequest } from '../node/input/node-requests.js';
+import { check } from '../node/input/fields.js';
 
 /**
  * Idle time after which a run's files are released. The timeout is long because the backup process may be busy verifying a large
@@ -30,7 +26,6 @@ const SILENCE_LIMIT_MS = 5 * 60_000;
 const RUNS_MAX = 4;
 /** Files opened per event loop turn. Opening one takes about 10 microseconds. */
 const FILES_A_TURN = 50;
-const NAME = /^[\w-]{1,64}$/;
 
 interface Run {
   readonly files: HeldFiles;
@@ -54,7 +49,8 @@ export class ServedBackups {
    * @throws TriptychError REQUEST_INVALID; STORE_FAILED if the run is unknown because it timed out or the node restarted
    */
   answer(payload: unknown): Observable<BegunBackup | BackupStanding | MarkedLog | Uint8Array | null> {
-    const request = checked(payload);
+    const request = payload as BackupRequest;
+    checkBackupRequest(request);
     if (request.kind === 'begin') return of(this.#begin(request.run));
     if (request.kind === 'standing') return of(backupStanding(this.ports.node));
     if (request.kind === 'completed') return answerCompleted(this.ports, request.mark.sentAtMs, this.ports.clock);
@@ -145,39 +141,9 @@ function readPiece(
   files: HeldFiles,
   { name, offset, length, known }: Extract<BackupRequest, { kind: 'read' }>,
 ): Observable<Uint8Array | null> {
+  check(files.has(name), `no such file in this backup run: ${name}`);
   const hash = known === undefined ? null : Buffer.from(known);
   return files
     .readLater(name, offset, length)
     .pipe(map((bytes) => (hash?.equals(createHash('sha256').update(bytes).digest()) === true ? null : bytes)));
-}
-
-/** @throws TriptychError REQUEST_INVALID */
-function checked(payload: unknown): BackupRequest {
-  const request = (payload ?? {}) as BackupRequest;
-  const isCount = (value: unknown, most: number): boolean =>
-    Number.isInteger(value) && Number(value) >= 0 && Number(value) <= most;
-  const isName = (value: unknown): boolean => typeof value === 'string' && NAME.test(value);
-  const isValid = (): boolean => {
-    if (!isName(request.run)) return false;
-    switch (request.kind) {
-      case 'begin':
-      case 'standing':
-      case 'end':
-        return true;
-      case 'mark':
-      case 'completed':
-        return isName(request.mark?.id) && isCount(request.mark.sentAtMs, Number.MAX_SAFE_INTEGER);
-      case 'read':
-        return (
-          isName(request.name) &&
-          isCount(request.offset, Number.MAX_SAFE_INTEGER) &&
-          isCount(request.length, PIECE_MAX_BYTES) &&
-          (request.known === undefined || request.known instanceof Uint8Array)
-        );
-      default:
-        return false;
-    }
-  };
-  if (!isValid()) throw new TriptychError('REQUEST_INVALID', 'invalid backup request');
-  return request;
 }

@@ -18,7 +18,7 @@ import { StoreModule } from './store.module.js';
 import { RUNNING_NODE } from './tokens.js';
 
 const HOST = '127.0.0.1';
-const ROW = { table: 'notes', row: 'ann' };
+const ROW = { table: 'notes', row: 'ann', item: 'x' };
 const tables = [{ name: 'notes', siblings: 'latest', maxItemsPerRow: 100, counted: true }] as const;
 const ports = { network: tcpNetwork(), clock: systemClock, random: systemRandom };
 

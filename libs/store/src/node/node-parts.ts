@@ -45,6 +45,7 @@ import { SCRUB_SETTINGS, Scrubber } from './repair/scrubber.js';
 import type { StoreNodeOptions } from './store-node-options.js';
 import type { StoreNodeStats } from './store-node-stats.js';
 import { BackgroundScheduler } from './background/background-scheduler.js';
+import { Containment, isContained } from './containment.js';
 
 /** At most one read in twenty is hedged. The burst covers the reads that go to a slow replica before the snitch demotes it. */
 const HEDGE_BUDGET: TokenBucketPolicy = { perRequest: 0.05, burst: 20 };
@@ -56,7 +57,8 @@ const NO_REGIONS: RegionTransport = { call: () => NEVER, isDown: () => true, rea
 export class NodeParts {
   readonly rows: RowStore;
   readonly members: ClusterMembers;
-  readonly operations = new EpochOperations();
+  readonly containment: Containment;
+  readonly operations: EpochOperations;
   readonly coordinator: Coordinator;
   readonly answers: PeerAnswers;
   readonly rebuild: RowRebuild;
@@ -88,6 +90,9 @@ export class NodeParts {
     const { view, engine, transport, clock, random } = options;
     const scheduler = (this.scheduler = new BackgroundScheduler(clock));
     engine.useScheduler?.(scheduler);
+    const containment = (this.containment = new Containment(options.onFault, (key) => this.summary.damaged(key)));
+    const { contain } = containment;
+    this.operations = new EpochOperations(contain);
     const membersChanged = (): void => {
       scheduler.takeTurnsWith(view.membership?.members.map(({ zone }) => zone) ?? [], view.zone);
       options.onMembers?.();
@@ -170,7 +175,13 @@ export class NodeParts {
       },
       (table) => tables.get(table)?.durability ?? 'commit',
       options.inlineRowBytes,
+      containment,
     );
+    // Hints that can never be applied would fill the queue. Repair replaces them, unless a hint may be a write's only copy (F17).
+    const applyHints: RowStore['applyAll'] = (key, deltas, settle) =>
+      this.rows.applyAll(key, deltas, (error) =>
+        settle(isContained(error) && !tables.get(key.table)?.sloppy ? undefined : error),
+      );
     this.summary = new RowSummary(
       {
         engine,
@@ -182,7 +193,7 @@ export class NodeParts {
         ring: () => (view.epoch === 0 ? null : ringOf(view.describe().members, view.replicationFactor)),
         countedTables: [...tables.values()].filter(({ counted }) => counted === true).map(({ name }) => name),
         hasVoteForAll: (slots) => this.slotSync.hasVoteForAll(slots),
-        damagedRows: () => this.rebuild.damagedRows,
+        damagedRows: () => [...this.rebuild.damagedRows, ...containment.quarantined.values()],
         isAwaited: () => this.slotSync.waitingSlots > 0,
         scheduler,
       },
@@ -228,6 +239,7 @@ export class NodeParts {
         // The tree excludes damaged rows, so its hashes are usable only when no row is damaged. Reading it may find damage.
         treeOver: (slots) => {
           const hashes = tree.isReady ? tree.over(slots) : null;
+          if (containment.hasQuarantinedIn(slots)) return null;
           return this.rebuild.waitingCount === 0 ? hashes : null;
         },
       },
@@ -269,7 +281,7 @@ export class NodeParts {
         random,
         send,
         view,
-        applyLocally: (key, delta, settled) => this.rows.apply(key, delta, settled),
+        applyLocally: (key, delta, settled) => applyHints(key, [delta], settled),
         isDown,
         onDropped: (target) => this.#antiEntropy.compareSoon(target),
       },
@@ -291,6 +303,7 @@ export class NodeParts {
       {
         rows: this.rows,
         clock,
+        contain,
         refusal: (key) =>
           watchRefusal(key, {
             view,
@@ -344,8 +357,9 @@ export class NodeParts {
       (...hint) => this.#handoff.storeAsStandIn(...hint),
       this.hasTable,
       this.#relay,
+      applyHints,
     );
-    this.answers = new PeerAnswers(replica, this.members, this.#hlc, clock, () => this.regions.pulls.reports());
+    this.answers = new PeerAnswers(replica, this.members, this.#hlc, clock, () => this.regions.pulls.reports(), contain);
     this.coordinator = new Coordinator({
       ...shared,
       self: view.self,
@@ -393,6 +407,7 @@ export class NodeParts {
       witness: this.witness,
       hlc: this.#hlc,
       roundTimes,
+      containment,
     });
     // A directory that was restored from a backup has rows, but no active features.
     for (const table of waitingTables) if (rowsIn(engine, table).next().done !== true) requestTable(table);
@@ -422,10 +437,12 @@ export class NodeParts {
   }
 
   stats(): StoreNodeStats {
+    const { blockedRows } = this.rebuild;
     return {
       engine: this.options.engine.stats(),
       asked: this.#calls.counts(),
-      damagedRows: this.rebuild.waitingCount,
+      damagedRows: this.rebuild.waitingCount - blockedRows.length,
+      containment: this.containment.stats(blockedRows),
       rebuiltRows: this.rebuild.rebuiltCount,
       hints: this.#handoff.stats(),
       relayedWrites: this.#relay.relayedCount,

@@ -1,23 +1,24 @@
-/** Tests that a failed assertion is never reported as an ordinary failure, wherever the node was working. */
+/** Tests that a failed assertion is never overlooked, wherever the node was working. */
 import { config, Observable } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assert, InvariantViolation } from '@app/contracts';
 import { favorites, testCluster, type TestCluster } from '@app/store/testing';
 import { ClientCall } from './replication/client-call.js';
 import type { RowStore } from './rows/row-store.js';
+import { Containment } from './containment.js';
 
 function breakAt(cluster: TestCluster, node: string, method: keyof RowStore): void {
   Object.assign(cluster.node(node).rows, { [method]: () => assert(false, 'planted') });
 }
 
 describe('a failed assertion', () => {
-  it('in a read reaches the server unchanged', () => {
+  it('in a read fails only that read, but ends the simulation', () => {
     const cluster = testCluster();
     cluster.add('ann', 'x');
     breakAt(cluster, 'a1', 'page');
     const read = cluster.begin(cluster.node('a1').list({ ...favorites('ann'), limit: 10 }, cluster.context()));
-    cluster.advance(50);
-    expect(read.error).toBeInstanceOf(InvariantViolation);
+    expect(() => cluster.advance(50)).toThrow(InvariantViolation);
+    expect(read.error).toMatchObject({ code: 'STORE_REQUEST_FAILED' });
   });
 
   it('in a replica ends the simulation, although the other replicas form a quorum', () => {
@@ -37,12 +38,13 @@ describe('a failed assertion', () => {
     expect(() => cluster.list('ann', { via: 'a1' })).toThrow(InvariantViolation);
   });
 
-  it('after the response is raised as an uncaught error', async () => {
+  it('in a change that follows the response is raised as an uncaught error', async () => {
     const uncaught = vi.fn<(error: unknown) => void>();
     config.onUnhandledError = uncaught;
     onTestFinished(() => void (config.onUnhandledError = null));
     new Observable<null>((subscriber) =>
-      new ClientCall(subscriber, false).attempt((call) => {
+      new ClientCall(subscriber, false, new Containment().contain).attempt((call) => {
+        call.effect = 'changing';
         call.answer(null);
         assert(false, 'planted');
       }),

@@ -1,7 +1,7 @@
 import { throwError } from 'rxjs';
 import { InvariantViolation, TriptychError } from '@app/contracts';
 
-/** A failed assertion must stop the node. Call this first wherever any error is tolerated. */
+/** A failed assertion stops the node, unless it is contained (containment.ts). Call this first wherever any error is tolerated. */
 export function rethrowViolation(error: unknown): void {
   if (error instanceof InvariantViolation) throw error;
 }

@@ -47,4 +47,6 @@ export interface StoreNodeOptions {
   readonly seeds?: readonly NodeId[];
   /** Called at startup (if the members are known) and whenever the members change. */
   readonly onMembers?: () => void;
+  /** Receives each unexpected error that the node has contained. Must not throw. */
+  readonly onFault?: (error: unknown) => void;
 }

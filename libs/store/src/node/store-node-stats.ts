@@ -14,12 +14,14 @@ import type { RowWatchStats } from './rows/row-watch.js';
 import type { SlotSyncStats } from './repair/slot-sync.js';
 import type { WitnessStats } from './membership/witness.js';
 import type { ScrubStats } from './repair/scrubber.js';
+import type { ContainmentStats } from './containment.js';
 
 export interface StoreNodeStats {
   readonly engine: EngineStats;
   readonly asked: Readonly<Record<PeerRequestBody['kind'], number>>;
   readonly damagedRows: number;
   readonly rebuiltRows: number;
+  readonly containment: ContainmentStats;
   readonly hints: HintStats;
   /** Writes that this node passed on because their coordinator did not confirm them. */
   readonly relayedWrites: number;

@@ -55,6 +55,19 @@ import type { Standing } from './membership/witness.js';
 import type { Scheduler, WorkKind } from '../ports/scheduler.js';
 import { beginLater } from './background/begin-later.js';
 import { ColdRows } from './rows/cold-rows.js';
+import {
+  checkCommitAll,
+  checkCount,
+  checkGet,
+  checkList,
+  checkPrepare,
+  checkPrepareAll,
+  checkPrepareBatch,
+  checkRowRequest,
+  checkScan,
+} from './input/client-requests.js';
+import { checkRowKey } from './input/fields.js';
+import { checkPeerRequest, checkRegionRequest } from './input/node-requests.js';
 
 /** The peer requests that wait for the scheduler. Requests for single rows are paced by their sender. */
 const BULK_REQUESTS: ReadonlyMap<PeerRequest['kind'], WorkKind> = new Map([
@@ -103,21 +116,27 @@ export class StoreNode {
   }
 
   list = (request: ListRequest, context: CallContext): Observable<ListReply> =>
+    invalid(request, checkList) ??
     this.#coordinate(request, context, (call) => this.#parts.coordinator.list(request, context, call), 'read');
   get = (request: GetRequest, context: CallContext): Observable<GetReply> =>
+    invalid(request, checkGet) ??
     this.#coordinate(request, context, (call) => this.#parts.coordinator.get(request, context, call), 'read');
   prepare = (request: PrepareRequest, context: CallContext): Observable<PrepareReply> =>
+    invalid(request, checkPrepare) ??
     this.#prepare(request, context, (call) => this.#parts.coordinator.prepare(request, context, call));
   prepareBatch = (request: PrepareBatchRequest, context: CallContext): Observable<PrepareBatchReply> =>
+    invalid(request, checkPrepareBatch) ??
     this.#prepare(request, context, (call) => this.#parts.coordinator.prepareBatch(request, context, call));
   prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> => {
     const begin = (): Observable<PrepareAllReply> =>
       this.#prepare(request, context, (call) => this.#parts.coordinator.prepareAll(request, context, call));
-    return context.priority === 'background' ? this.#inSlice('import', begin) : begin();
+    return invalid(request, checkPrepareAll) ?? (context.priority === 'background' ? this.#inSlice('import', begin) : begin());
   };
   commitAll = (request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> =>
+    invalid(request, checkCommitAll) ??
     this.#coordinate(request, context, (call) => this.#parts.coordinator.commits.commitAll(request, context, call), 'commit');
   commit = (request: CommitRequest, context: CallContext): Observable<CommitReply> =>
+    invalid(request, checkRowRequest) ??
     this.#coordinate(request, context, (call) => this.#parts.coordinator.commits.commit(request, context, call), 'commit');
 
   /**
@@ -126,7 +145,9 @@ export class StoreNode {
    * STORE_QUORUM_UNAVAILABLE, STORE_DRAINING or a read error.
    */
   watch = (request: WatchRequest, _context: CallContext, demand: Demand = UNLIMITED_DEMAND): Observable<WatchEvent> =>
-    this.#rejection(request, true) ?? this.#whenKnown(() => this.#parts.watches.watch(request, demand));
+    invalid(request, checkRowKey) ??
+    this.#rejection(request, true) ??
+    this.#whenKnown(() => this.#parts.watches.watch(request, demand));
 
   /**
    * Rejects new client reads, writes and watches of each table for which `rejectionOf` returns an error. Peer and restore requests
@@ -151,6 +172,8 @@ export class StoreNode {
   }
 
   peer = (request: PeerRequest, context: CallContext): Observable<PeerReply> => {
+    const invalid$ = invalid(request, checkPeerRequest);
+    if (invalid$ !== null) return invalid$;
     if ('from' in request) this.#parts.detector.requestReceived(request.from);
     const { answers } = this.#parts;
     if (!isFenced(request)) return answers.answer(request);
@@ -163,27 +186,38 @@ export class StoreNode {
 
   /** Responds to a node of another region. The caller must have verified that node's `clusterId`. */
   region = (clusterId: string, request: RegionRequest, context: CallContext): Observable<RegionReply> =>
+    invalid(request, checkRegionRequest) ??
     this.#whenKnown(() => this.#parts.regions.answers.answer(clusterId, request, context));
 
   ring = (): RingReply => this.options.view.describe();
 
-  count = (request: CountRequest): CountReply => this.#parts.summary.count(request);
+  count = (request: CountRequest): CountReply => {
+    checkCount(request);
+    return this.#parts.containment.attempt(() => this.#parts.summary.count(request));
+  };
 
   /** Lists local rows (see scanRows). Throws STORE_NOT_SYNCED if any requested slot may be missing rows. */
   scan = (request: ScanRequest): ScanReply => {
+    checkScan(request);
     const slots = new Uint8Array(SLOT_COUNT).fill(1, request.fromSlot, request.toSlot);
     if (!this.#parts.slotSync.hasVoteForAll(slots))
       throw new TriptychError('STORE_NOT_SYNCED', 'this node has not synced all its rows yet', { node: this.id });
-    return scanRows(this.#parts.rows, request);
+    return this.#parts.containment.attempt(() => scanRows(this.#parts.rows, request));
   };
 
   /** Returns this replica's durable copy of a row, for diagnostics. A long row is truncated to its first items. */
   heldRow(key: RowKey): HeldRow {
+    checkRowKey(key);
     return heldRow(this.#parts.rows, key, this.#parts.slotSync.hasVote(key));
   }
 
-  /** Rebuilds a damaged row from what the reachable replicas still hold (RowRebuild.accept). Fails if the row is not damaged. */
+  /**
+   * Rebuilds a damaged row from what the reachable replicas still hold (RowRebuild.accept). A quarantined copy is discarded
+   * first. Fails if the row is neither damaged nor quarantined.
+   */
   acceptRow(key: RowKey, settle: (error?: Error) => void): void {
+    checkRowKey(key);
+    if (this.#parts.rows.isQuarantined(key)) this.#parts.rows.discard(key);
     if (this.#parts.rows.header(key).isDamaged) this.#parts.rebuild.accept(key, settle);
     else settle(new TriptychError('REQUEST_INVALID', `row ${key.row} of ${key.table} is not damaged on this node`));
   }
@@ -312,5 +346,15 @@ export class StoreNode {
   #whenKnown<T>(begin: () => Observable<T>): Observable<T> {
     const { witness } = this.#parts;
     return witness.isHoldingRequests ? beginLater((ready) => witness.whenKnown(ready), begin) : begin();
+  }
+}
+
+/** Returns the failure of a request that does not pass its check, or null. */
+function invalid<Request>(request: Request, check: (request: Request) => void): Observable<never> | null {
+  try {
+    check(request);
+    return null;
+  } catch (error) {
+    return throwError(() => error);
   }
 }

@@ -3,8 +3,6 @@
  * docs/reference/threat-model.md has the resulting table.
  */
 import {
-  type CommitAllRequest,
-  type CommitRequest,
   DECLARED_LIST_TABLES,
   isBuiltInList,
   LIST_DECLARATIONS,
@@ -20,8 +18,7 @@ import {
   TriptychError,
 } from '@app/contracts';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
-import { MAX_POSITION_LENGTH } from '../core/row/position.js';
-import { check, checkItem, checkNewItem, decodeRequestDelta } from '../node/replication/request-terms.js';
+import { checkItem, checkRowKey } from '../node/input/fields.js';
 
 /** The rows that every process reads, by table. None of them holds a user's list. */
 const COMMON_ROWS: ReadonlyMap<string, RegExp> = new Map([
@@ -36,9 +33,6 @@ const COMMON_ROWS: ReadonlyMap<string, RegExp> = new Map([
 ]);
 /** A writer asks whether one user was erased. It has no need to list all erased users. */
 const ERASURE_RECORDS = /^erasures\.\d+$/;
-/** Keeps every storage key of a row within the engine's limit. */
-const ROW_NAME_MAX_LENGTH = 256;
-const POSITION = new RegExp(`^[0-9A-Za-z]{0,${MAX_POSITION_LENGTH - 1}}[1-9A-Za-z]$`);
 
 /** @throws TriptychError ACCESS_DENIED, or the error for a malformed request */
 export function checkRights(pattern: string, payload: unknown, rights: ListRights): void {
@@ -46,7 +40,7 @@ export function checkRights(pattern: string, payload: unknown, rights: ListRight
     case PATTERNS.ring:
       return;
     case PATTERNS.count:
-      return checkRow(rights, 'read', { ...(payload as RowKey), row: '' });
+      return checkRow(rights, 'read', { ...(payload as RowKey), row: '*' });
     case PATTERNS.list:
       return checkRow(rights, 'read', LIST.decodeRequest(payload));
     case PATTERNS.watch:
@@ -61,15 +55,10 @@ export function checkRights(pattern: string, payload: unknown, rights: ListRight
     }
     case PATTERNS.prepareAll:
     case PATTERNS.prepareBatch:
-      return checkRow(rights, 'write', payload);
-    case PATTERNS.commit: {
-      const request: CommitRequest = COMMIT.decodeRequest(payload);
-      checkRow(rights, 'write', request);
-      return checkDeltas([request.delta]);
-    }
     case PATTERNS.commitAll:
-      checkRow(rights, 'write', payload);
-      return checkDeltas((payload as CommitAllRequest).deltas);
+      return checkRow(rights, 'write', payload);
+    case PATTERNS.commit:
+      return checkRow(rights, 'write', COMMIT.decodeRequest(payload));
     default:
       throw denied('Applications may not send this message.');
   }
@@ -79,10 +68,8 @@ export const isListRegistry = ({ table, row }: RowKey): boolean =>
   [LIST_REGISTRY, SHARED_LIST_REGISTRY, LIST_DECLARATIONS].some((key) => table === key.table && row === key.row);
 
 function keyOf(request: unknown): RowKey {
-  const { table, row } = Object(request) as RowKey;
-  const isKey = typeof table === 'string' && typeof row === 'string' && row.length <= ROW_NAME_MAX_LENGTH;
-  check(isKey, `a request must name a table, and a row of at most ${ROW_NAME_MAX_LENGTH} characters`);
-  return { table, row };
+  checkRowKey(request as RowKey);
+  return request as RowKey;
 }
 
 function checkRow(rights: ListRights, action: keyof ListRights, request: unknown): void {
@@ -103,19 +90,6 @@ function checkRegistration(rights: ListRights, { row, item, operation }: Prepare
   if (operation?.kind !== 'add' || !list || isBuiltInList(list)) throw denied('Applications may only register their lists.');
   // A schema decides what an import writes, so a reader may not replace it.
   requireList(rights, isDeclaration ? 'write' : 'read', list);
-}
-
-/** A delta need not come from PREPARE, so the limits that protect the storage are checked again. */
-function checkDeltas(deltas: readonly Uint8Array[]): void {
-  check(Array.isArray(deltas), 'deltas must be a list');
-  for (const bytes of deltas) {
-    const { item, version } = decodeRequestDelta(bytes);
-    checkItem(item);
-    if (version === null) continue;
-    if (version.facet === 'update') checkNewItem({ value: bytes });
-    else check(POSITION.test(version.position), 'the delta has an invalid position');
-    if (version.facet === 'cell') checkNewItem(version);
-  }
 }
 
 const denied = (message: string): TriptychError =>

@@ -8,6 +8,7 @@ import {
   ID_PATTERN,
   InvariantViolation,
   nodeId,
+  PATTERNS,
   type RingMember,
   serviceContext,
   type Tracing,
@@ -109,8 +110,8 @@ export interface StartNodeOptions extends Partial<ClusterMember> {
   /** Records the calls of traced requests. */
   readonly tracing?: Tracing;
   /**
-   * Called for rejected peers, lost connections and failed handlers. By default, an InvariantViolation is rethrown as an uncaught
-   * exception, because the node must not continue after one, and everything else is ignored.
+   * Called for rejected peers, lost connections and failed handlers. By default, an InvariantViolation during a write is rethrown
+   * as an uncaught exception, because the node must not continue after one, and everything else is ignored.
    */
   readonly report?: (report: WireReport) => void;
   /** Called when a connection to a peer opens, fails or is closed. */
@@ -318,8 +319,20 @@ function once(run: (graceMs?: number) => Promise<void>): (graceMs?: number) => P
 const closed = (engine: StorageEngine): Promise<void> =>
   new Promise((resolve, reject) => engine.close((error) => (error === undefined ? resolve() : reject(error))));
 
+const CHANGES_STATE: ReadonlySet<string> = new Set([
+  PATTERNS.commit,
+  PATTERNS.commitAll,
+  PATTERNS.peer,
+  PATTERNS.region,
+  PATTERNS.restore,
+]);
+
+/** Whether a handler broke an invariant while it may have been changing state, which the node could then replicate. */
+export const isFatal = (report: WireReport): boolean =>
+  report.kind === 'handler-failed' && report.error instanceof InvariantViolation && CHANGES_STATE.has(report.pattern);
+
 function throwInvariantViolation(report: WireReport): void {
-  if (report.kind !== 'handler-failed' || !(report.error instanceof InvariantViolation)) return;
+  if (!isFatal(report)) return;
   const { error } = report;
   setImmediate(() => {
     throw error;

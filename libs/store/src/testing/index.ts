@@ -9,3 +9,4 @@ export type { TestClusterOptions } from './test-machines.js';
 export { INLINE_ROW_BYTES } from '../core/row/inline-items.js';
 export { NOTHING_KNOWN } from '../core/row/causal-map.js';
 export { ProcessClock } from './process-clock.js';
+export { encoded, extremeOf } from './extremes.js';

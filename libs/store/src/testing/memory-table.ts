@@ -18,6 +18,11 @@ const LIVE_FILE = 'live.table';
 const BLOCK_KEYS = 256;
 /** The maximum number of recent mutations that the table loses in a crash, as BufferedTable does. */
 const BUFFERED_MUTATIONS = 16;
+const LMDB_KEY_MAX_BYTES = 1_978;
+
+function checkKey({ length }: Uint8Array, minBytes: number): void {
+  if (length < minBytes || length > LMDB_KEY_MAX_BYTES) throw new Error(`LMDB rejects a key of ${length} bytes`);
+}
 
 export class MemoryTables implements TableFiles {
   #live: MemoryTable | null = null;
@@ -85,6 +90,7 @@ export class MemoryTable implements OrderedTable {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    checkKey(key, 1);
     const value = this.#values.get(nameOf(key));
     return value === undefined ? undefined : this.#lend(value);
   }
@@ -92,6 +98,7 @@ export class MemoryTable implements OrderedTable {
   scan({ start, end, reverse = false }: KeyRange, visit: (key: Uint8Array, value: Uint8Array) => boolean | void): void {
     const [first, last] = [nameOf(start), nameOf(end)];
     if (first >= last) return;
+    for (const bound of [start, end]) checkKey(bound, 0);
     const blocks = this.#blocks;
     const step = reverse ? -1 : 1;
     let block = this.#blockOf(reverse ? last : first);
@@ -114,6 +121,7 @@ export class MemoryTable implements OrderedTable {
   }
 
   apply(mutations: readonly Mutation[], lsn?: number): void {
+    for (const { key } of mutations) checkKey(key, 1);
     const { unflushed } = this.file;
     const isBuffered = mutations.length > 0 && unflushed.length + mutations.length <= BUFFERED_MUTATIONS;
     for (const { key, value } of mutations) {

@@ -64,6 +64,7 @@ type NodeSettings = Pick<
   | 'hedgeBudget'
   | 'hints'
   | 'inlineRowBytes'
+  | 'onFault'
   | 'slotSync'
   | 'scrub'
   | 'summary'
@@ -211,6 +212,11 @@ export class TestMachines {
       region: { name: this.regionName, storeId: this.#site?.storeId ?? clusterId },
       regionTransport: this.#wan.regionTransportOf(this.#wanName(name)),
       recovery: engine.recovery,
+      // A contained fault is still a bug, so it fails the test.
+      onFault: (error) =>
+        void this.clock.after(0, () => {
+          throw error;
+        }),
       ...this.#settings,
       ...(tables && { tables }),
     });

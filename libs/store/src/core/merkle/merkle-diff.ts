@@ -78,8 +78,11 @@ export function answerDiff(tree: SharedTree, question: Uint8Array): Uint8Array {
   if (level === ROOT) {
     if (!sameBytes(reader.fixed(HASH_BYTES), tree.hash(ROOT, 0))) writeChildren(answer, tree, ROOT, 0);
   } else {
-    for (let left = Math.min(reader.varint(), NODES_PER_QUESTION); left > 0; left--)
-      writeChildren(answer, tree, Math.min(level, LEAF_LEVEL - 1), reader.varint());
+    for (let left = Math.min(reader.varint(), NODES_PER_QUESTION); left > 0; left--) {
+      const index = reader.varint();
+      if (level >= LEAF_LEVEL || index >= FAN_OUT ** level) throw reader.corrupt(`there is no node ${index} at level ${level}`);
+      writeChildren(answer, tree, level, index);
+    }
   }
   reader.end();
   return answer.finish();

@@ -125,6 +125,8 @@ export function decodeDelta(bytes: Uint8Array): Delta {
   const dot = decodeDot(reader);
   const hlc = reader.varint();
   const supersedes = decodeDots(reader);
+  // A context cannot hold such a dot.
+  if (dot.counter === 0 || supersedes.some(({ counter }) => counter === 0)) throw reader.corrupt('a dot has the counter 0');
   let version: Version | null = null;
   if (kind === UPDATE) version = { facet: 'update', fields: decodeFields(reader) };
   else if (kind !== REMOVAL) {

@@ -3,20 +3,15 @@
  * during a repair. They are therefore fenced by the epoch, and they update the Merkle tree, item counts and watches.
  */
 import { defer, forkJoin, map, Observable, of } from 'rxjs';
-import { TriptychError, type RingReply } from '@app/contracts';
-import {
-  PARTS_MAX_COUNT,
-  type DifferencePart,
-  type RecordPart,
-  type RestoreRequest,
-  type RestoreStanding,
-} from '../../core/backup/restore-messages.js';
+import { type RingReply } from '@app/contracts';
+import { type RecordPart, type RestoreRequest, type RestoreStanding } from '../../core/backup/restore-messages.js';
 import { UPDATES_FEATURE } from '../../core/membership/features.js';
-import { isRowName } from '../../core/row/row-keys.js';
 import { RowNames } from '../../core/row/row-names.js';
 import type { NodeParts } from '../node-parts.js';
 import { notSynced, tableUnknown } from '../rows/row-records.js';
 import { StoredRow } from '../rows/stored-row.js';
+import { decoded } from '../input/fields.js';
+import { checkRestoreRequest } from '../input/node-requests.js';
 
 type Parts = Pick<
   NodeParts,
@@ -36,7 +31,8 @@ type Parts = Pick<
 /** Fails with REQUEST_INVALID, STORE_TABLE_UNKNOWN, STORE_EPOCH_OLD, STORE_NOT_SYNCED or a write error. */
 export function answerRestore(node: Parts, ring: () => RingReply, payload: unknown): Observable<RestoreStanding | null> {
   return defer(() => {
-    const request = checked(payload);
+    const request = payload as RestoreRequest;
+    checkRestoreRequest(request);
     if (request.kind === 'inspect') return of(inspect(node, ring(), request.activate));
     const { parts, epochMark: epoch } = request;
     const pushes = parts
@@ -58,7 +54,7 @@ function takeRecords(node: Parts, parts: readonly RecordPart[], epochMark: numbe
       node.observe(part.hlc);
       const key = new RowNames(part.table, part.row);
       // Copy the record, because the request is a view of a buffer that will be reused.
-      return new StoredRow(key, [{ key: key.keys.header(), value: Buffer.from(part.record) }]);
+      return decoded('a row', Buffer.from(part.record), (value) => new StoredRow(key, [{ key: key.keys.header(), value }]));
     });
     node.rows.takeStored(rows, (error) => {
       const failure = error ?? node.members.epochMismatch(epochMark);
@@ -91,23 +87,3 @@ function notReadyReason({ members, witness }: Parts, inactive: readonly string[]
   if (inactive[0] === UPDATES_FEATURE) return 'field updates are not active yet';
   return inactive.length === 0 ? null : `the table ${inactive[0]} is not active yet`;
 }
-
-function checked(payload: unknown): RestoreRequest {
-  const request = (payload ?? {}) as RestoreRequest;
-  const isValid =
-    request.kind === 'inspect'
-      ? Array.isArray(request.activate) && request.activate.every((table) => typeof table === 'string')
-      : request.kind === 'merge' && Array.isArray(request.parts) && areValid(request.parts);
-  if (isValid) return request;
-  throw new TriptychError('REQUEST_INVALID', 'invalid restore request');
-}
-
-const areValid = (parts: readonly (Partial<DifferencePart & RecordPart> | null)[]): boolean =>
-  parts.length > 0 &&
-  parts.length <= PARTS_MAX_COUNT &&
-  parts.every(
-    (part) =>
-      typeof part?.table === 'string' &&
-      isRowName(part.row) &&
-      ('difference' in part ? part.difference : part.record) instanceof Uint8Array,
-  );

@@ -35,8 +35,7 @@ export function* editRows(copy: WorkingCopy, edits: Iterable<RowEdit>, actor: Ac
     () => 'latest',
     () => undefined,
   );
-  let count = 0;
-  for (const { key, removeBeforeMs = 0, removeWithin = [], put = [] } of edits) {
+  const apply = ({ key, removeBeforeMs = 0, removeWithin = [], put = [] }: RowEdit): void => {
     const held = records.items(key);
     const limits = removeWithin.filter(isEncodedSeen).map(decodeSeen);
     const isWithin = (dot: Dot): boolean =>
@@ -59,6 +58,10 @@ export function* editRows(copy: WorkingCopy, edits: Iterable<RowEdit>, actor: Ac
       deltas.push({ item, dot, hlc, supersedes, version: { facet: 'cell', position: lastPosition(hlc, dot), value } });
     }
     if (deltas.length > 0) copy.write((settle) => copy.rows.applyAll(key, deltas, settle));
+  };
+  let count = 0;
+  for (const edit of edits) {
+    copy.orSkip(edit.key, () => apply(edit));
     if (++count % EDITS_A_TURN === 0) yield;
   }
 }

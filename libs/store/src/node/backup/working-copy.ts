@@ -20,15 +20,17 @@ import { RowKeys, rowOfRecordKey } from '../../core/row/row-keys.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
 import type { OrderedTable } from '../../ports/ordered-table.js';
-import { MAX_VALUE_BYTES, type StorageEngine } from '../../ports/storage-engine.js';
+import { MAX_VALUE_BYTES, type Mutation, type StorageEngine } from '../../ports/storage-engine.js';
 import type { Settle } from '../rows/row-drafts.js';
-import { RowRecords, type RecordReader } from '../rows/row-records.js';
+import { rowId, RowRecords, type RecordReader } from '../rows/row-records.js';
 import { RowStore } from '../rows/row-store.js';
 import { rowsIn } from '../rows/rows-in.js';
 import { BufferedTable } from '../storage/buffered-table.js';
 import { recordsOf, type SealedRecord } from './archived-records.js';
 import { isSameRow, rehashed } from './row-copy.js';
 import { readerOf, snapshotOfRecords } from './row-snapshot.js';
+import { isContained } from '../containment.js';
+import { deletionOf } from '../rows/row-repairs.js';
 
 const RECORDS_A_TURN = 1_000;
 /** Copied records per transaction. Token index entries are scattered, so larger transactions rewrite fewer pages per entry. */
@@ -50,16 +52,21 @@ export class WorkingCopy {
   readonly #table: OrderedTable;
   /** Copied records that are not yet in the table. A node has each row only once, so nothing reads them before `merge` ends. */
   #copies: SealedRecord[] = [];
+  readonly #skipped = new Set<string>();
+  /** A failed write, as on a full disk, must not be mistaken for the failure of one row. */
+  #tableFailure: unknown;
   #settlements: (() => void)[] = [];
 
   /**
    * @param table an empty table, which the caller closes
    * @param hasher uses the hash key of the target cluster
+   * @param onSkipped receives each row that cannot be processed, and is left out. Without it, such a row fails the whole copy.
    */
   constructor(
     table: OrderedTable,
     private readonly hasher: RowHasher,
     private readonly tables: readonly TableSchema[],
+    private readonly onSkipped?: (key: RowKey, cause: unknown) => void,
   ) {
     this.#table = new BufferedTable(table);
     this.reader = readerOf(this.#table);
@@ -67,7 +74,7 @@ export class WorkingCopy {
     const write: StorageEngine['write'] = (batch, settled, _, shown) => {
       if (batch.some(({ value }) => (value?.length ?? 0) > MAX_VALUE_BYTES))
         throw new TriptychError('STORE_VALUE_TOO_LARGE', 'a record exceeds the storage size limit');
-      this.#table.apply(batch.map(({ key, value }) => ({ key, value: value && seal(key, value) })));
+      this.#apply(batch.map(({ key, value }) => ({ key, value: value && seal(key, value) })));
       this.#settlements.push(() => (shown?.(), settled()));
     };
     const siblingRuleOf = (name: string) => siblings.get(name) ?? 'latest';
@@ -85,7 +92,8 @@ export class WorkingCopy {
     const endRow = (): void => {
       if (row === null) return;
       counts.rows++;
-      if (keeps(row.key) && this.#mergeRow(row.key, row.records) === 'damaged') counts.damagedRows++;
+      const { key, records: ofRow } = row;
+      if (keeps(key) && this.orSkip(key, () => this.#mergeRow(key, ofRow)) === 'damaged') counts.damagedRows++;
     };
     let count = 0;
     try {
@@ -106,6 +114,24 @@ export class WorkingCopy {
     return counts;
   }
 
+  /**
+   * Runs a task on one row. If the row cannot be processed (containment.ts), deletes it from the copy and returns undefined. Part of
+   * such a row could hold items that another replica, or an erasure, has removed.
+   */
+  orSkip<T>(key: RowKey, task: () => T): T | undefined {
+    if (this.#skipped.size > 0 && this.#skipped.has(rowId(key))) return undefined;
+    try {
+      return task();
+    } catch (error) {
+      if (this.#tableFailure !== undefined) throw this.#tableFailure;
+      if (this.onSkipped === undefined || (error instanceof TriptychError && !isContained(error))) throw error;
+      this.#skipped.add(rowId(key));
+      this.#apply([{ key: tokenIndexKey(key), value: null }, ...deletionOf(this.reader, key)]);
+      this.onSkipped(key, (error as Error).cause ?? error);
+      return undefined;
+    }
+  }
+
   /** Runs one write on `rows` to completion, and throws if it fails. */
   write(begin: (settle: Settle) => void): void {
     begin((error) => {
@@ -124,7 +150,8 @@ export class WorkingCopy {
     let count = 0;
     for (const { name } of this.tables.filter(({ updatable }) => updatable === true)) {
       for (const key of rowsIn(this.reader, name)) {
-        for (const versions of records.items(key).values()) if (versions.some(isUpdate)) return true;
+        for (const versions of this.orSkip(key, () => records.items(key))?.values() ?? [])
+          if (versions.some(isUpdate)) return true;
         if (++count % RECORDS_A_TURN === 0) yield;
       }
     }
@@ -159,14 +186,23 @@ export class WorkingCopy {
     if (intact === null) return;
     // Copy the hint, because the row store caches recent deltas, and a view would keep its whole group in memory.
     const hint = decodeHint(Uint8Array.from(intact));
-    if (keeps(hint.key)) this.write((settle) => this.rows.apply(hint.key, decodeDelta(hint.delta), settle));
+    if (keeps(hint.key))
+      this.orSkip(hint.key, () => this.write((settle) => this.rows.apply(hint.key, decodeDelta(hint.delta), settle)));
   }
 
   #copy(key: Uint8Array, value: Uint8Array): void {
     if (this.#copies.push({ key, value: seal(key, value) }) === COPIES_AT_ONCE) this.#flushCopies();
   }
 
+  #apply(mutations: readonly Mutation[]): void {
+    try {
+      this.#table.apply(mutations);
+    } catch (error) {
+      throw (this.#tableFailure = error);
+    }
+  }
+
   #flushCopies(): void {
-    this.#table.apply(this.#copies.splice(0));
+    this.#apply(this.#copies.splice(0));
   }
 }

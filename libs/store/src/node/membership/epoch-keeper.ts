@@ -159,8 +159,10 @@ export class EpochKeeper {
       rethrowViolation(error);
       return settle(error as Error);
     }
-    const { epoch } = known.membership;
+    const { epoch, replicationFactor } = known.membership;
     if (epoch <= this.epoch && !(this.#known !== null && isPreferredFounding(known, this.#known))) return settle();
+    if (replicationFactor !== (this.#known?.membership.replicationFactor ?? replicationFactor))
+      return settle(new TriptychError('REQUEST_INVALID', 'the replication factor cannot change'));
     this.#unknownFeatures = this.#unknownOf(known.membership);
     if (this.#unknownFeatures.length > 0) return settle(lacks(this.#unknownFeatures, `epoch ${epoch}`));
     this.#waiting.push({ epoch, settle });

@@ -5,6 +5,7 @@
 import { Observable, type Subscriber, type Unsubscribable } from 'rxjs';
 import { type InFlightEntry, InFlightList } from '@app/time';
 import { ClientCall } from '../replication/client-call.js';
+import type { Containment } from '../containment.js';
 
 interface Restartable {
   beginAnew(): void;
@@ -13,13 +14,15 @@ interface Restartable {
 export class EpochOperations {
   readonly #running = new InFlightList<Restartable>();
 
+  constructor(private readonly contain: Containment['contain']) {}
+
   /**
    * Returns a cold Observable that runs the operation. Unsubscribing cancels it.
    * @param begin starts the operation; called again with a new call in each new epoch
    */
   run<T>(begin: (call: ClientCall<T>) => void, isCommit = false): Observable<T> {
     return new Observable<T>((subscriber) => {
-      const operation = new Operation(this.#running, subscriber, begin, isCommit);
+      const operation = new Operation(this.#running, subscriber, begin, isCommit, this.contain);
       subscriber.add(operation);
       operation.call.attempt(begin);
     });
@@ -43,8 +46,9 @@ class Operation<T> implements Restartable, Unsubscribable {
     private readonly subscriber: Subscriber<T>,
     private readonly begin: (call: ClientCall<T>) => void,
     private readonly isCommit: boolean,
+    private readonly contain: Containment['contain'],
   ) {
-    this.call = new ClientCall(subscriber, false);
+    this.call = new ClientCall(subscriber, false, contain);
     this.#entry = running.add(this);
   }
 
@@ -52,7 +56,7 @@ class Operation<T> implements Restartable, Unsubscribable {
     // Restarting another operation may have ended this one.
     if (!this.#entry.isListed) return;
     this.call.cancel();
-    this.call = new ClientCall(this.subscriber, this.isCommit);
+    this.call = new ClientCall(this.subscriber, this.isCommit, this.contain);
     this.call.attempt(this.begin);
   }
 

@@ -23,8 +23,10 @@ import type { LinkedRegion } from './linked-region.js';
 import type { RegionAnswers, RegionHandler } from './region-answers.js';
 import type { RegionLinks } from './region-links.js';
 import type { Scheduler } from '../../ports/scheduler.js';
+import type { Containment } from '../containment.js';
 
 export interface PullSourcePorts {
+  readonly containment: Containment;
   readonly view: Pick<ClusterView, 'self' | 'ownSlots'>;
   readonly rows: RowStore;
   readonly scheduler: Scheduler;
@@ -68,7 +70,7 @@ export class PullSource {
         try {
           settle(reply());
         } catch (error) {
-          settle(null, error as Error);
+          settle(null, this.ports.containment.contain(error));
         }
       });
     answers.on('compare', (request, _from, settle) => inSlice(settle, () => this.#compare(request)));
@@ -133,6 +135,7 @@ export class PullSource {
 
   /** The tree omits damaged rows, so equal hashes prove nothing about them. Call this last, because any read may find damage. */
   #isIntact(slots: Uint8Array): boolean {
+    if (this.ports.containment.hasQuarantinedIn(slots)) return false;
     return this.ports.rebuild.damagedRows.every((key) => slots[namesOf(key).slot] === 0);
   }
 

@@ -5,6 +5,7 @@
  */
 import {
   bufferCount,
+  catchError,
   concatMap,
   defer,
   EMPTY,
@@ -44,6 +45,7 @@ import type { RowTree } from '../repair/row-tree.js';
 import type { LinkedRegion } from './linked-region.js';
 import { crossingHashes, LEAVES_PER_LISTING, maskName, ROWS_PER_PULL } from './pull-source.js';
 import type { RegionLinks } from './region-links.js';
+import { isContained } from '../containment.js';
 
 export interface ComparisonPorts extends RowPeerPorts {
   readonly view: Pick<ClusterView, 'placementOf'>;
@@ -198,7 +200,14 @@ export class RegionComparison {
 
   /** Defers `#take` to a new event loop turn, because the previous row's write may have completed in an engine callback. */
   #takeLater(key: RowKey, bytes: Uint8Array): Observable<RowKey[]> {
-    return pause(this.ports.clock, 0).pipe(concatMap(() => this.#take(key, bytes)));
+    return pause(this.ports.clock, 0).pipe(
+      concatMap(() => this.#take(key, bytes)),
+      catchError((error: unknown) => {
+        if (!isContained(error)) throw error;
+        this.#problem = `a row of table ${key.table} cannot be processed`;
+        return EMPTY;
+      }),
+    );
   }
 
   /** Stores a difference. Emits the row's key if more of the row remains to be pulled. */

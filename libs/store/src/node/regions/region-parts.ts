@@ -22,8 +22,10 @@ import { RegionPulls, type PullStats } from './region-pulls.js';
 import type { RoundTimes } from './round-times.js';
 import { RowFetch, type RowFetchPorts } from './row-fetch.js';
 import type { Scheduler } from '../../ports/scheduler.js';
+import type { Containment } from '../containment.js';
 
 export interface RegionPartsPorts extends RegionLinksPorts, RowPeerPorts {
+  readonly containment: Containment;
   readonly engine: StorageEngine;
   readonly scheduler: Scheduler;
   readonly send: SendToPeer;

@@ -14,6 +14,7 @@ import type { RegionReplyBody, RegionRequestBody } from '../../ports/region-tran
 import type { RowStore } from '../rows/row-store.js';
 import type { LinkedRegion } from './linked-region.js';
 import type { RegionAnswers } from './region-answers.js';
+import { decoded } from '../input/fields.js';
 
 export interface RowFetchPorts {
   readonly rows: RowStore;
@@ -153,7 +154,8 @@ export class RowFetch {
     if (rejection !== null) throw rejection;
     const read$ = list({ table, row, limit: 1, level: level === 'ALL' ? 'ALL' : 'QUORUM', ...(seen && { seen }) }, context);
     // The first read also establishes that this node is a replica of the row, with a vote.
-    const apply = (bytes: Uint8Array) => this.#apply(namesOf(request), decodeDifference(bytes)).pipe(concatMap(() => read$));
+    const apply = (bytes: Uint8Array) =>
+      this.#apply(namesOf(request), decoded('the difference', bytes, decodeDifference)).pipe(concatMap(() => read$));
     return read$.pipe(
       concatMap((reply) => (pushed === undefined ? of(reply) : apply(pushed))),
       map((reply) => {

@@ -173,7 +173,7 @@ describe('shipping', () => {
       eu.run(eu.node('a1').regions.answers.answer('us', { kind: 'ship', shipment }, serviceContext('test', Infinity)));
     expect(send(encodeShipment(writes.map(encodeWrite)))).toMatchObject({ failed: [0, 1, 3, 4] });
     expect(eu.list('ann')).toEqual(['x']);
-    expect(codeOf(() => send(Uint8Array.of(9)))).toBe('STORE_RECORD_CORRUPT');
+    expect(codeOf(() => send(Uint8Array.of(9)))).toBe('REQUEST_INVALID');
   });
 });
 

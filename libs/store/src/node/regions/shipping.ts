@@ -17,6 +17,7 @@ import { Outbox, type OutboxStats } from './outbox.js';
 import type { RegionAnswers } from './region-answers.js';
 import type { RegionLinks } from './region-links.js';
 import { rethrowViolation } from '../store-error.js';
+import { decoded } from '../input/fields.js';
 
 export interface ShippingPorts {
   readonly links: RegionLinks;
@@ -38,7 +39,7 @@ export class Shipping {
     this.#linksChanged();
     ports.links.onChange(() => this.#linksChanged());
     ports.answers.on('ship', ({ shipment }, _from, settle, context) =>
-      this.#receive(decodeShipment(shipment), context, (failed) => settle({ kind: 'shipped', failed })),
+      this.#receive(decoded('the shipment', shipment, decodeShipment), context, (failed) => settle({ kind: 'shipped', failed })),
     );
   }
 

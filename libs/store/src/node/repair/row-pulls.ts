@@ -10,6 +10,7 @@ import { decodeDifference, decodeKnowledge, encodeKnowledge } from '../../core/r
 import { sameBytes } from '../../core/row/row-header.js';
 import type { RowStore } from '../rows/row-store.js';
 import type { SourceSession } from './source-session.js';
+import { isContained } from '../containment.js';
 
 export interface RowPullsPorts {
   readonly rows: RowStore;
@@ -23,6 +24,8 @@ const PULLS_AT_ONCE = 32;
 export class RowPulls {
   readonly listed: readonly LeafRow[];
   readonly #waiting: RowKey[] = [];
+  /** Damaged or quarantined at the source. Only a pull tells which. */
+  readonly #unusable = new Set<RowKey>();
   #pulling = 0;
   #hasFailed = false;
 
@@ -47,9 +50,8 @@ export class RowPulls {
     for (const { key, digest } of this.listed) {
       // If this node lacks a table, that table cannot be active yet, so the slot is complete without it.
       if (!hasTable(key.table)) continue;
-      // The row is damaged at the source, so the source does not count until it has rebuilt the row.
-      if (digest === null) this.#hasFailed = this.session.hasMetDamage = true;
-      else if (rows.header(key).isDamaged || !sameBytes(digest, rows.digest(key))) this.#waiting.push(key);
+      if (digest === null) this.#unusable.add(key);
+      if (digest === null || rows.header(key).isDamaged || !sameBytes(digest, rows.digest(key))) this.#waiting.push(key);
     }
     this.#pullSome();
   }
@@ -69,20 +71,30 @@ export class RowPulls {
   #pull(key: RowKey): void {
     const { session } = this;
     const { rows } = this.ports;
-    session.askRow(key, { kind: 'pull', knowledge: encodeKnowledge(rows.header(key)) }, (reply) => {
-      if (reply?.kind !== 'pulled') return this.#pulled(false);
+    session.askRow(key, { kind: 'pull', knowledge: encodeKnowledge(rows.header(key)) }, (reply, rejection) => {
+      if (reply?.kind !== 'pulled') return this.#failed(key, rejection);
+      if (this.#unusable.has(key)) {
+        // The source does not count until it has rebuilt the row.
+        session.hasMetDamage = true;
+        return this.#pulled(false);
+      }
       session.received(reply.difference?.length ?? 0);
       if (reply.difference === null)
         return this.#pulled(reply.vote || coversKnowledge(rows.header(key), decodeKnowledge(reply.knowledge)));
       const difference = decodeDifference(reply.difference);
       const applied = (error?: Error): void => {
-        if (error !== undefined) return this.#pulled(false);
+        if (error !== undefined) return this.#failed(key, error);
         if (difference.kind === 'deltas' && difference.isPartial) this.#waiting.unshift(key);
         else session.counts.rowsPulled++;
         this.#pulled(true);
       };
       rows.applyDifference(key, difference, (error) => session.attempt(() => applied(error)));
     });
+  }
+
+  #failed(key: RowKey, error: unknown): void {
+    if (isContained(error)) this.session.skipped.push(key);
+    this.#pulled(isContained(error));
   }
 
   #pulled(isTaken: boolean): void {

@@ -19,6 +19,7 @@ import type { ClusterView } from '../membership/cluster-view.js';
 import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { backgroundCall, type RowPeerPorts } from '../ask-peer.js';
 import { rowId } from '../rows/row-records.js';
+import { isContained } from '../containment.js';
 
 const RETRY_MS = 1_000;
 const PULL_TIMEOUT_MS = 5_000;
@@ -28,7 +29,7 @@ export interface RowRebuildPorts extends RowPeerPorts {
 }
 
 export class RowRebuild {
-  readonly #waiting = new Map<string, { key: RowKey; notBeforeMs: number }>();
+  readonly #waiting = new Map<string, { key: RowKey; notBeforeMs: number; isBlocked?: boolean }>();
   #dueMs = Infinity;
   #cancelTimer: Cancel = () => {};
   #isStopped = false;
@@ -43,6 +44,12 @@ export class RowRebuild {
   /** All rows that are known to be damaged, including those that have moved to other nodes. */
   get damagedRows(): RowKey[] {
     return [...this.#waiting.values()].map(({ key }) => key);
+  }
+
+  /** The waiting rows that a source or this node cannot process. Waiting does not rebuild them (containment.ts). */
+  get blockedRows(): RowKey[] {
+    const blocked = [...this.#waiting.values()].filter(({ isBlocked }) => isBlocked === true).map(({ key }) => key);
+    return blocked.filter((key) => this.ports.view.placementOf(key) !== null);
   }
 
   /** Queues a newly damaged row. If the row is already queued, its wait restarts. */
@@ -82,6 +89,11 @@ export class RowRebuild {
       if (error === undefined && this.#waiting.delete(rowId(key))) this.rebuiltCount++;
       settle(error);
     });
+  }
+
+  #noteIfBlocked(key: RowKey, error: unknown): void {
+    const waiting = this.#waiting.get(rowId(key));
+    if (waiting !== undefined && isContained(error)) waiting.isBlocked = true;
   }
 
   #schedule(delayMs: number): void {
@@ -146,7 +158,8 @@ export class RowRebuild {
     if (source === undefined) return fail();
     const { rows, ask, clock } = this.ports;
     const context = backgroundCall(clock, 'row-rebuild', PULL_TIMEOUT_MS);
-    ask(source, key, { kind: 'pull', knowledge: encodeKnowledge(rows.header(key)) }, context, (reply) => {
+    ask(source, key, { kind: 'pull', knowledge: encodeKnowledge(rows.header(key)) }, context, (reply, rejection) => {
+      this.#noteIfBlocked(key, rejection);
       if (reply?.kind !== 'pulled' || !(reply.vote || reply.isKept))
         return this.#pullFrom(key, sources, { ...needed, all: false }, fail, done);
       const taken = { ...needed, votes: needed.votes - Number(reply.vote) };
@@ -158,6 +171,7 @@ export class RowRebuild {
         return fail(); // malformed reply
       }
       rows.applyDifference(key, difference, (error) => {
+        this.#noteIfBlocked(key, error);
         if (error !== undefined) return fail();
         if (difference.kind === 'deltas' && difference.isPartial) sources.unshift(source);
         const isWhole = difference.kind === 'snapshot' || !difference.isPartial;

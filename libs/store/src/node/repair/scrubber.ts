@@ -192,9 +192,20 @@ export class Scrubber {
       const before = this.#cost();
       this.#row ??= this.#nextRow();
       if (this.#row === null) return this.#enterPhase('tree');
-      const finding = this.#row.step(left);
+      const finding = this.#check(this.#row, left, 'intact');
       if (finding !== null) this.#rowEnded(this.#row, finding);
       left -= this.#cost() - before;
+    }
+  }
+
+  /** @param otherwise the finding for a row that cannot be processed */
+  #check(row: RowCheck, maxBytes: number, otherwise: RowFinding['kind']): RowFinding | null {
+    try {
+      return row.step(maxBytes);
+    } catch (error) {
+      if (error instanceof TriptychError) throw error;
+      this.ports.rows.failed(row.key, error);
+      return { kind: otherwise, isMarked: false };
     }
   }
 
@@ -219,8 +230,10 @@ export class Scrubber {
       const key = rowOfRecordKey(recordKey);
       if (key === null) this.#checkNodeRecord(recordKey, null);
       else if (key.row !== repaired?.row || key.table !== repaired.table) {
-        const finding = new RowCheck(this.ports, key, this.#counts).step(Infinity);
-        if (finding !== null) this.#repairRow(key, finding);
+        const finding = this.#check(new RowCheck(this.ports, key, this.#counts), Infinity, 'damaged');
+        // The indexes of a quarantined row cannot be rewritten.
+        if (finding !== null)
+          this.#repairRow(key, this.ports.rows.isQuarantined(key) ? { ...finding, kind: 'damaged' } : finding);
         repaired = key;
       }
     }

@@ -7,6 +7,9 @@
  * the data, and a step that was interrupted skips what has already arrived.
  *
  * A source that runs an earlier release ignores `canStream` and lists its row digests. Its rows are pulled one by one.
+ *
+ * A row that cannot be processed (containment.ts) would keep its whole slot from voting. If the other sources are not enough, the step
+ * therefore completes without that row, and marks only the row as damaged.
  */
 import { assert, type NodeId, type RowKey } from '@app/contracts';
 import { differingRanges } from '../../core/merkle/leaf-ranges.js';
@@ -16,6 +19,8 @@ import { RowPulls } from './row-pulls.js';
 import type { SlotSourcePorts } from './slot-source.js';
 import { SlotStream, type SlotStreamPorts } from './slot-stream.js';
 import { SourceSession, type SourceSessionPorts, type SyncCounts } from './source-session.js';
+import { rowId } from '../rows/row-records.js';
+import { failureOf } from '../store-error.js';
 
 export interface SlotPullPorts extends SourceSessionPorts, SlotStreamPorts, Pick<SlotSourcePorts, 'treeOver' | 'compressor'> {}
 
@@ -33,6 +38,8 @@ export class SlotPull {
   #sourcesTaken = 0;
   #voters = 0;
   #hasMetDamage = false;
+  /** The sessions that were complete apart from skipped rows. */
+  readonly #partial: SourceSession[] = [];
   #session: SourceSession | null = null;
   /** Sources that were read completely but had themselves lost data in these slots. */
   readonly amnesicSources: NodeId[] = [];
@@ -61,17 +68,32 @@ export class SlotPull {
   }
 
   #nextSource(): void {
-    if (this.#voters >= this.batch.needed || this.#sourcesTaken === this.batch.sources.length) return this.settle('complete');
+    if (this.#hasEnough) return this.settle('complete');
     const source = this.#sources.shift();
+    if (source === undefined && this.#partial.length > 0) return this.#countPartial();
     if (source === undefined) return this.settle(this.#hasMetDamage ? 'damaged' : 'failed');
     const session = new SourceSession(this.ports, source, this.pace, this.counts, (isComplete) => {
       this.#hasMetDamage ||= session.hasMetDamage;
-      if (isComplete) this.#sourceTaken(session);
+      if (isComplete && session.skipped.length > 0) this.#partial.push(session);
+      else if (isComplete) this.#sourceTaken(session);
       this.#nextSource();
     });
     this.#session = session;
     // A session can end inside an engine callback, where the tree must not be read.
     session.after(0, () => this.#compare(session, null));
+  }
+
+  get #hasEnough(): boolean {
+    return this.#voters >= this.batch.needed || this.#sourcesTaken === this.batch.sources.length;
+  }
+
+  #countPartial(): void {
+    const { rows } = this.ports;
+    for (const session of this.#partial) this.#sourceTaken(session);
+    const skipped = new Map(this.#partial.flatMap((session) => session.skipped).map((key) => [rowId(key), key]));
+    let isComplete = false;
+    if (this.#hasEnough) failureOf(() => (isComplete = [...skipped.values()].every((key) => rows.withholdVote(key))));
+    this.settle(isComplete ? 'complete' : this.#hasMetDamage ? 'damaged' : 'failed');
   }
 
   #compare(session: SourceSession, after: RowKey | null): void {

@@ -72,7 +72,11 @@ export class SlotStream {
 
   #take(page: Extract<PeerReply, { kind: 'page' }>): void {
     const { ports, session } = this;
-    const rows = decodePage(page.records, this.compressor);
+    const skip = (key: RowKey): void => void session.skipped.push(key);
+    const rows = decodePage(page.records, this.compressor, (key, error) => {
+      ports.rows.failed(key, error);
+      skip(key);
+    });
     const byteCount = rows.reduce((sum, row) => sum + row.byteCount, 0);
     session.received(byteCount);
     // Twice the size leaves room for the index entries, and for the ordinary writes that arrive meanwhile.
@@ -81,14 +85,15 @@ export class SlotStream {
     this.#unwrittenPages++;
     // If this node lacks a table, that table cannot be active yet, so the slot is complete without it.
     const known = rows.filter(({ key }) => ports.hasTable(key.table));
-    const takenCount = ports.rows.takeStored(known, (error) => {
+    const written = (error?: Error): void => {
       if (error !== undefined) return session.end(false);
       assert(this.#unwrittenPages > 0, 'each page of a stream is written once');
       this.#unwrittenPages--;
       if (!this.#isWaitingForDisk) return;
       this.#isWaitingForDisk = false;
       session.after(0, () => this.#next());
-    });
+    };
+    const takenCount = ports.rows.takeStored(known, written, skip);
     session.counts.rowsPulled += takenCount;
     session.counts.rowsStreamed += takenCount;
     session.attempt(() => new RowPulls(ports, session, page.rows, () => this.#next()).start());

@@ -35,6 +35,8 @@ export class SourceSession {
   /** False if the source had itself lost data in these slots. */
   hasKept = true;
   hasMetDamage = false;
+  /** The rows that the source or this node cannot process. A complete session lacks only these. */
+  readonly skipped: RowKey[] = [];
   readonly #calls = new Subscription();
   #cancelTimer: Cancel = () => {};
 
@@ -56,8 +58,12 @@ export class SourceSession {
     this.#calls.add(this.ports.askSlots(this.source, body, this.#context(), settle));
   }
 
-  askRow(key: RowKey, body: RowRequestBody, onReply: (reply: PeerReply | null) => void): void {
-    this.#calls.add(this.ports.ask(this.source, key, body, this.#context(), (reply) => this.#replied(reply, onReply)));
+  askRow(key: RowKey, body: RowRequestBody, onReply: SettleReply): void {
+    this.#calls.add(
+      this.ports.ask(this.source, key, body, this.#context(), (reply, error) =>
+        this.#replied(reply, () => onReply(reply, error)),
+      ),
+    );
   }
 
   received(byteCount: number): void {

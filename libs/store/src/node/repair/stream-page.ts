@@ -22,8 +22,15 @@ export function encodePage(rows: readonly StoredRow[], compressor: Compressor): 
   return encodeFrame(bytes.length, compressor.compress(bytes));
 }
 
-/** @throws TriptychError STORE_RECORD_CORRUPT if any part of the page is missing or damaged */
-export function decodePage(bytes: Uint8Array, compressor: Compressor): StoredRow[] {
+/**
+ * @param skip receives each row that fails with an unexpected error
+ * @throws TriptychError STORE_RECORD_CORRUPT if any part of the page is missing or damaged
+ */
+export function decodePage(
+  bytes: Uint8Array,
+  compressor: Compressor,
+  skip?: (key: RowNames, error: unknown) => void,
+): StoredRow[] {
   const frame = decodeFrame(bytes, 0);
   if (frame?.byteLength !== bytes.length || frame.groupBytes > PAGE_BYTES_MAX) throw damaged('frame');
   const expanded = compressor.expand(frame.compressed, frame.groupBytes);
@@ -38,7 +45,15 @@ export function decodePage(bytes: Uint8Array, compressor: Compressor): StoredRow
     if (last?.key.row === owner.row && last.key.table === owner.table) last.records.push({ key, value });
     else rows.push({ key: new RowNames(owner.table, owner.row), records: [{ key, value }] });
   }
-  return rows.map(({ key, records }) => new StoredRow(key, records));
+  return rows.flatMap(({ key, records }) => {
+    try {
+      return new StoredRow(key, records);
+    } catch (error) {
+      if (skip === undefined || error instanceof TriptychError) throw error;
+      skip(key, error);
+      return [];
+    }
+  });
 }
 
 const damaged = (part: string): TriptychError =>

@@ -9,7 +9,8 @@ import type { PreparedItem } from '../../core/row/prepared-batch.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { RowStore } from '../rows/row-store.js';
 import { foundItem, listFull, type DeltaPreparation, type FoundItem } from './delta-preparation.js';
-import { pendingOf, valueRejection, type Terms } from './request-terms.js';
+import { pendingOf, type Terms } from './request-terms.js';
+import { valueRejection } from '../input/client-state.js';
 
 export interface BatchRead {
   /** The live versions of each item, in the order of the batch's results. */

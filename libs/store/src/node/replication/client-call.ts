@@ -4,6 +4,8 @@ import { InvariantViolation, TriptychError } from '@app/contracts';
 import { asStoreError, reportViolation } from '../store-error.js';
 
 export class ClientCall<T> {
+  /** A failure while shared state is changing cannot be contained (containment.ts). */
+  effect: 'none' | 'changing' | 'complete' = 'none';
   #isCancelled = false;
   #stop: (() => void) | null = null;
 
@@ -14,6 +16,7 @@ export class ClientCall<T> {
   constructor(
     private readonly subscriber: Subscriber<T>,
     private readonly mayBeApplied: boolean,
+    private readonly contain: (error: unknown) => TriptychError,
   ) {}
 
   answer(value: T): void {
@@ -22,14 +25,16 @@ export class ClientCall<T> {
     this.subscriber.complete();
   }
 
-  /** A failed assertion is passed on unchanged, so that the server stops the node. */
-  fail(thrown: unknown): void {
+  /** An assertion that failed during a change is passed on unchanged, so that the server stops the node. */
+  fail(cause: unknown): void {
+    const thrown = this.effect === 'changing' ? cause : this.contain(cause);
     if (thrown instanceof InvariantViolation) {
       if (this.#isCancelled || this.subscriber.closed) return reportViolation(thrown);
       return this.subscriber.error(thrown);
     }
     if (this.#isCancelled) return;
     const error = asStoreError(thrown);
+    if (this.effect === 'complete' && error !== cause) return this.subscriber.error(uncertain(error, 'the reply failed'));
     this.subscriber.error(this.mayBeApplied ? uncertain(error) : error);
   }
 
@@ -59,12 +64,7 @@ export class ClientCall<T> {
   }
 }
 
-function uncertain(error: TriptychError): TriptychError {
+function uncertain(error: TriptychError, why = 'the membership changed during the write'): TriptychError {
   if (error.applied === 'unknown') return error;
-  return new TriptychError(
-    'STORE_WRITE_UNCERTAIN',
-    `the membership changed during the write: ${error.message}`,
-    {},
-    { cause: error },
-  );
+  return new TriptychError('STORE_WRITE_UNCERTAIN', `${why}: ${error.message}`, {}, { cause: error });
 }

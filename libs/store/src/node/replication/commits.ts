@@ -1,7 +1,6 @@
 /** COMMIT, the second call of a write (coordinator.ts): replicates prepared deltas, and tracks the writes that are in flight. */
 import {
   assert,
-  ITEMS_AT_ONCE_MAX,
   TriptychError,
   type Achieved,
   type CallContext,
@@ -18,7 +17,6 @@ import { seenAfterWrite, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import type { ShippedWrite } from '../../core/regions/shipment.js';
 import { isUpdate, type Delta } from '../../core/row/delta.js';
-import { isRowName } from '../../core/row/row-keys.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { ClientCall } from './client-call.js';
 import {
@@ -31,9 +29,11 @@ import {
   sparesOf,
 } from './coordinator-ports.js';
 import { QuorumWrite, type WritePlan } from './quorum-write.js';
-import { check, decodeRequestDelta, refuseLevel, writeTermsOf } from './request-terms.js';
+import { refuseLevel, writeTermsOf } from './request-terms.js';
 import { rowId } from '../rows/row-records.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
+import { decodeRequestDelta, decodeRequestDeltas } from '../input/client-state.js';
+import { check, isRowKey } from '../input/fields.js';
 
 export class Commits {
   readonly #writes = new InFlightMap<string, QuorumWrite[]>();
@@ -45,7 +45,7 @@ export class Commits {
     const terms = writeTermsOf(request, this.ports);
     const { schema, level } = terms;
     const seen = this.ports.sessions().beforeCommit(terms);
-    const delta = decodeRequestDelta(request.delta);
+    const delta = decodeRequestDelta(request.delta, request);
     this.ports.checkWritable(request);
     // At ANY, one durable copy anywhere is enough, so a node that is not a replica stores the write as hints.
     if (level === 'ANY' && this.ports.view.placementOf(request) === null) return this.#storeHints(call, request, delta, seen);
@@ -63,16 +63,12 @@ export class Commits {
   commitAll(request: CommitAllRequest, context: CallContext, call: ClientCall<CommitAllReply>): void {
     const { level } = writeTermsOf(request, this.ports);
     refuseLevel(level === 'ANY', 'ANY is not supported for batch adds');
-    const { deltas } = request;
-    check(
-      Array.isArray(deltas) && deltas.length >= 1 && deltas.length <= ITEMS_AT_ONCE_MAX,
-      `a commit must contain 1 to ${ITEMS_AT_ONCE_MAX} writes`,
-    );
+    const deltas = decodeRequestDeltas(request.deltas, request);
     this.ports.checkWritable(request);
     this.#replicate(
       call,
       namesOf(request),
-      deltas.map((bytes) => decodeRequestDelta(bytes)),
+      deltas,
       level,
       null,
       context,
@@ -83,7 +79,7 @@ export class Commits {
 
   /** Commits a write that another region has shipped. */
   commitShipped({ key, deltas }: ShippedWrite, context: CallContext, call: ClientCall<null>): void {
-    check(isRowName(key.row) && deltas.length > 0, 'a shipped write must have a row name and a delta');
+    check(isRowKey(key) && deltas.length > 0, 'a shipped write must have a row name and a delta');
     this.ports.checkWritable(key);
     this.#replicate(call, namesOf(key), deltas, 'QUORUM', null, context, () => null, 'region');
   }
@@ -122,15 +118,16 @@ export class Commits {
       assert(index >= 0, 'a write is tracked until it ends, so that damage can fail it (F9)');
       writes.splice(index, 1);
       if (writes.length === 0) this.#writes.delete(id);
-      if ('error' in settled) {
-        call.fail(settled.error);
-      } else {
+      call.effect = 'complete';
+      if ('error' in settled) return call.fail(settled.error);
+      call.attempt(() => {
         const { replicas, isSloppy: sloppy } = settled;
         const result = reply(achievedBy(this.ports, level, replicas, { sloppy }), isQuorum(this.ports, required) && !sloppy);
         if (level !== 'EACH_QUORUM') return call.answer(result);
         this.ports.everyRegion().commit(call, key, deltas, context, () => call.answer(result));
-      }
+      });
     });
+    call.effect = 'changing';
     if (writes.push(write) === 1) this.#writes.set(id, writes);
     write.start();
   }
@@ -139,6 +136,7 @@ export class Commits {
     if (isUpdate(delta)) requireUpdates(this.ports, request.table);
     const owners = this.ports.view.replicasOf(request);
     let [left, keptCount] = [owners.length, 0];
+    call.effect = 'changing';
     for (const owner of owners) {
       this.ports.storeAsStandIn(owner, request, delta, request.delta, (isKept) => {
         assert(left > 0, 'each hint of a write at ANY is settled once');

@@ -49,25 +49,10 @@ import {
 import { Reads } from './reads.js';
 import { DeltaPreparation, foundItem, readsItemFirst, type FoundItem } from './delta-preparation.js';
 import type { QuorumAnswer } from './quorum-read.js';
-import {
-  check,
-  checkBatch,
-  checkItem,
-  checkItems,
-  checkNewItem,
-  checkNewItems,
-  filterOf,
-  pendingOf,
-  readTermsOf,
-  refuseLevel,
-  writeTermsOf,
-  type Terms,
-} from './request-terms.js';
+import { filterOf, pendingOf, readTermsOf, refuseLevel, writeTermsOf, type Terms } from './request-terms.js';
 import { notSynced, type Page } from '../rows/row-records.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
 import { prepareUpdate } from './update-preparation.js';
-
-export const LIST_LIMIT_MAX = 500;
 
 export class Coordinator {
   readonly commits: Commits;
@@ -88,20 +73,12 @@ export class Coordinator {
    */
   list(request: ListRequest, context: CallContext, call: ClientCall<ListReply>): void {
     const terms = readTermsOf(request, this.ports);
-    check(
-      Number.isInteger(request.limit) && request.limit >= 1 && request.limit <= LIST_LIMIT_MAX,
-      `limit must be between 1 and ${LIST_LIMIT_MAX}`,
-    );
     const isNextPage = request.after !== undefined;
     refuseLevel(
       terms.level === 'LINEARIZABLE' && (isNextPage || request.before !== undefined),
       'only the first page of a list can be LINEARIZABLE, because pages are read at different times',
     );
     const wanted = filterOf(request, terms.schema);
-    check(
-      request.fromEnd === undefined || (!isNextPage && wanted === undefined),
-      'fromEnd cannot be combined with a cursor or a filter',
-    );
     const { rows } = this.ports;
     const key = namesOf(request);
     const readValue = (): Page =>
@@ -124,7 +101,6 @@ export class Coordinator {
    */
   get(request: GetRequest, context: CallContext, call: ClientCall<GetReply>): void {
     const terms = { ...readTermsOf(request, this.ports), isBasis: request.isBasis === true };
-    checkItems(request.items);
     const key = namesOf(request);
     const readValue = (): (Item | null)[] => this.ports.rows.items(key, request.items);
     this.#reads.read(call, key, terms, terms.level, context, readValue, (answer) =>
@@ -144,10 +120,8 @@ export class Coordinator {
   prepare(request: PrepareRequest, context: CallContext, call: ClientCall<PrepareReply>): void {
     const terms = writeTermsOf(request, this.ports);
     const { level, seen } = terms;
-    checkItem(request.item);
     this.#checkCanMint(request);
     const { operation } = request;
-    if (operation.kind === 'add') checkNewItem({ value: operation.value, writtenAtMs: request.writtenAtMs });
     if (operation.kind === 'update') requireUpdates(this.ports, request.table);
     const pending = pendingOf(request, seen);
     // Later writes must be dated after the limit. The read below passes this time on to the other replicas.
@@ -189,7 +163,8 @@ export class Coordinator {
    */
   prepareBatch(request: PrepareBatchRequest, context: CallContext, call: ClientCall<PrepareBatchReply>): void {
     const terms = writeTermsOf(request, this.ports);
-    this.#readBatch(call, request, checkBatch(request), terms, context, (read) => {
+    const names = [...request.add.map(({ item }) => item), ...request.remove];
+    this.#readBatch(call, request, names, terms, context, (read) => {
       const batch = encodeBatch(this.#batches.prepare(request, terms, read, false));
       call.answer({ batch, ...replyOf(this.#basisOf(terms, read)) });
     });
@@ -200,7 +175,6 @@ export class Coordinator {
     const terms = writeTermsOf(request, this.ports);
     refuseLevel(terms.level === 'ANY', 'ANY is not supported for batch adds');
     const { table, row, items, onlyIfNew = false } = request;
-    checkNewItems(items);
     const names = items.map(({ item }) => item);
     this.#readBatch(call, request, names, terms, context, (read) => {
       const { achieved } = this.#basisOf(terms, read);

@@ -13,6 +13,9 @@ import { reportViolation } from '../store-error.js';
 import { isFenced } from './peer-calls.js';
 import { expiredWrite } from './quorum-write.js';
 import type { Answer, Replica } from './replica.js';
+import type { Containment } from '../containment.js';
+
+const READS: ReadonlySet<PeerRequest['kind']> = new Set(['digest', 'pull', 'tree', 'leaves', 'slots', 'stream']);
 
 export class PeerAnswers {
   constructor(
@@ -21,6 +24,7 @@ export class PeerAnswers {
     private readonly hlc: HybridLogicalClock,
     private readonly clock: Clock,
     private readonly roundReports: () => readonly RoundReport[],
+    private readonly contain: Containment['contain'],
   ) {}
 
   /** Unsubscribing discards the reply, but a write that has begun still takes effect. */
@@ -46,7 +50,8 @@ export class PeerAnswers {
         this.hlc.observe(request.hlc, this.clock.wallMs());
         this.members.answer(request, answer);
       } catch (error) {
-        if (subscriber.closed) reportViolation(error);
+        if (READS.has(request.kind)) subscriber.error(this.contain(error));
+        else if (subscriber.closed) reportViolation(error);
         else subscriber.error(error);
       }
     });

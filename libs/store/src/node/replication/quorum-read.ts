@@ -30,7 +30,7 @@ import type { RowPlacement } from '../membership/cluster-view.js';
 import type { FailureDetector } from '../membership/failure-detector.js';
 import type { RowPeerPorts } from '../ask-peer.js';
 import { ReadRepair, type RepairPeer } from '../repair/read-repair.js';
-import { notSynced, rowDamaged } from '../rows/row-records.js';
+import { notSynced } from '../rows/row-records.js';
 
 import { asStoreError } from '../store-error.js';
 import { watchSilence, type SilenceWatchPorts } from './silence-watch.js';
@@ -143,7 +143,7 @@ export class QuorumRead<T> {
     assert(this.#repair === null, 'a round of a read does not begin during a repair');
     try {
       const row = this.ports.rows.header(this.key);
-      if (row.isDamaged) throw rowDamaged(this.key);
+      if (row.isDamaged) throw this.ports.rows.unusable(this.key);
       if (!this.ports.hasVote(this.key)) throw notSynced(this.key);
       this.#digest = this.ports.rows.digest(this.key);
       this.#local = { value: this.readValue(), row };

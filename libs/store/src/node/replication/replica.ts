@@ -19,6 +19,8 @@ import type { HintedHandoff } from './hinted-handoff.js';
 import type { SlotSync } from '../repair/slot-sync.js';
 import type { Witness } from '../membership/witness.js';
 import type { WriteRelay } from './write-relay.js';
+import { checkRowKey, decoded } from '../input/fields.js';
+import { rowQuarantined } from '../containment.js';
 
 export type Answer = (body: PeerReplyBody | null, error?: unknown) => void;
 
@@ -35,6 +37,7 @@ export class Replica {
     private readonly keep: HintedHandoff['storeAsStandIn'],
     private readonly hasTable: (table: string) => boolean,
     private readonly relay: Pick<WriteRelay, 'received' | 'confirmed'>,
+    private readonly applyHints: RowStore['applyAll'],
   ) {}
 
   /**
@@ -47,17 +50,16 @@ export class Replica {
     switch (request.kind) {
       case 'apply': {
         if (!this.witness.mayAcknowledge) return answer(null, notSynced(request));
-        const delta = decodeDelta(request.delta);
+        const delta = decoded('the delta', request.delta, decodeDelta);
         this.hlc.observe(delta.hlc, this.clock.wallMs());
         const key = namesOf(request);
         this.rows.apply(key, delta, (error) => answer(error === undefined ? APPLIED : null, error));
-        // This comes second because the relay relies on a valid row name.
         if (request.tracking !== undefined) this.relay.received(key, [delta], request.tracking);
         return;
       }
       case 'keep': {
         if (!this.witness.mayAcknowledge) return answer(null, notSynced(request));
-        const delta = decodeDelta(request.delta);
+        const delta = decoded('the delta', request.delta, decodeDelta);
         this.hlc.observe(delta.hlc, this.clock.wallMs());
         this.keep(request.owner, request, delta, request.delta, (isKept) => {
           if (isKept) answer({ kind: 'kept' });
@@ -79,7 +81,9 @@ export class Replica {
       }
       case 'pull': {
         const header = this.rows.header(request);
-        const difference = header.isDamaged ? null : this.rows.difference(request, decodeKnowledge(request.knowledge));
+        if (this.rows.isQuarantined(request)) return answer(null, rowQuarantined(request));
+        const theirs = decoded('the knowledge', request.knowledge, decodeKnowledge);
+        const difference = header.isDamaged ? null : this.rows.difference(request, theirs);
         answer({
           kind: 'pulled',
           vote: !header.isDamaged && this.slotSync.hasVote(request),
@@ -100,7 +104,7 @@ export class Replica {
             knowledge: encodeKnowledge(header),
           });
         };
-        const [key, difference] = [namesOf(request), decodeDifference(request.difference)];
+        const [key, difference] = [namesOf(request), decoded('the difference', request.difference, decodeDifference)];
         this.rows.applyDifference(key, difference, pushed);
         if (request.tracking !== undefined && difference.kind === 'deltas')
           this.relay.received(key, difference.deltas, request.tracking);
@@ -131,9 +135,10 @@ export class Replica {
     const rows = new Map<string, { readonly key: RowKey; readonly deltas: Delta[]; readonly places: number[] }>();
     hints.forEach((bytes, place) => {
       const failure = failureOf(() => {
-        const hint = decodeHint(bytes);
+        const hint = decoded('a hint', bytes, decodeHint);
+        checkRowKey(hint.key);
         if (!this.hasTable(hint.key.table)) throw tableUnknown(hint.key.table);
-        const delta = decodeDelta(hint.delta);
+        const delta = decoded('a hint', hint.delta, decodeDelta);
         this.hlc.observe(delta.hlc, this.clock.wallMs());
         const id = rowId(hint.key);
         if (!rows.has(id)) rows.set(id, { key: hint.key, deltas: [], places: [] });
@@ -150,7 +155,7 @@ export class Replica {
       if (--unsettled === 0) settle(refused);
     };
     for (const { key, deltas, places } of rows.values()) {
-      const failure = failureOf(() => this.rows.applyAll(key, deltas, (error) => settled(places, error)));
+      const failure = failureOf(() => this.applyHints(key, deltas, (error) => settled(places, error)));
       if (failure !== undefined) settled(places, failure);
     }
     settled([]);

@@ -7,9 +7,7 @@
  */
 import type { RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
-import { isRowName } from '../../core/row/row-keys.js';
 import type { Prefetcher } from '../../ports/prefetcher.js';
-import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 import { keysOf, rowId } from './row-records.js';
 
 /** Between this many rows and twice as many are assumed to be still in memory. Their pages take a few megabytes. */
@@ -21,9 +19,8 @@ export class ColdRows {
 
   constructor(private readonly prefetcher: Prefetcher | undefined) {}
 
-  /** @param key may be invalid, because its request has not been validated yet */
   mayBeCold(key: RowKey): boolean {
-    if (this.prefetcher?.isNeeded() !== true || !isValid(key)) return false;
+    if (this.prefetcher?.isNeeded() !== true) return false;
     const id = rowId(key);
     if (this.#older.has(id)) this.#remember(id);
     return !this.#newer.has(id);
@@ -44,6 +41,3 @@ export class ColdRows {
     this.#newer.add(id);
   }
 }
-
-const isValid = ({ table, row }: RowKey): boolean =>
-  isRowName(table) && isRowName(row) && table.length + row.length < MAX_KEY_BYTES;

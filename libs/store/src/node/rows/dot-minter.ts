@@ -12,7 +12,7 @@
  */
 import { assert, type RowKey } from '@app/contracts';
 import { InFlightMap, type Random } from '@app/time';
-import { actorIdFrom, type ActorId, type Dot } from '../../core/causality/dot.js';
+import { actorIdFrom, COUNTER_MAX, type ActorId, type Dot } from '../../core/causality/dot.js';
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import { rowId } from './row-records.js';
 
@@ -34,6 +34,8 @@ export class DotMinter {
     if (this.#prepared.size >= PREPARED_ROWS_MAX) this.renewActor();
     const id = rowId(key);
     const counter = Math.max(context.highest(this.#actor), this.#prepared.get(id) ?? 0) + 1;
+    // Only a forged dot uses up a row's counters. Renewing the node's actor would grow the contexts of all other rows too.
+    if (counter > COUNTER_MAX) return { actor: actorIdFrom(this.random.bytes(8)), counter: 1 };
     assert(!context.has({ actor: this.#actor, counter }), 'a new dot is not in the context of its row (F10)');
     this.#prepared.set(id, counter);
     return { actor: this.#actor, counter };

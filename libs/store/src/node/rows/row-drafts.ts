@@ -9,6 +9,7 @@ import type { InlineItems, RowItems } from '../../core/row/inline-items.js';
 import type { RowHeader } from '../../core/row/row-header.js';
 import type { Durability, Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { rowDamaged, rowId } from './row-records.js';
+import { requestFailed } from '../containment.js';
 
 /** Called once, when the write is durable or has failed. Called synchronously if there was nothing to write. */
 export type Settle = (error?: Error) => void;
@@ -100,7 +101,7 @@ export class RowDrafts {
     } catch (thrown) {
       if (!(thrown instanceof TriptychError)) throw thrown;
       this.release(key, draft);
-      return settle(writeRefused('the concurrent versions of an item do not fit in one record', thrown));
+      return settle(requestFailed('the concurrent versions of an item do not fit in one record', thrown));
     }
     draft.header = header;
     draft.inline = inline;
@@ -111,5 +112,4 @@ export class RowDrafts {
   }
 }
 
-export const writeRefused = (why: string, cause?: Error): TriptychError =>
-  new TriptychError('STORE_READ_ONLY', why, {}, { cause });
+export const writeRefused = (why: string): TriptychError => new TriptychError('STORE_READ_ONLY', why);

@@ -266,12 +266,6 @@ export const notSynced = (key: RowKey): TriptychError =>
 export const tableUnknown = (table: string): TriptychError =>
   new TriptychError('STORE_TABLE_UNKNOWN', `this node has no table ${table}`, { table });
 
-export const rowNameInvalid = (): TriptychError =>
-  new TriptychError(
-    'REQUEST_INVALID',
-    'a row name must be non-empty and use only U+0001 to U+00FF (Latin-1): encode other names, for example with encodeURIComponent',
-  );
-
 export const rowDamaged = (key: RowKey): TriptychError =>
   new TriptychError('STORE_ROW_DAMAGED', `row ${key.row} of ${key.table} is damaged on this node and is being rebuilt`, {
     table: key.table,

@@ -270,7 +270,9 @@ describe('[T2] a small row is one record, and a larger one is split', () => {
     const siblings = Array.from({ length: 15 }, (_, index) => add(index + 1, 'heat'));
     for (const delta of siblings) held.apply(delta);
     const before = held.context();
-    expect(held.settled((settle) => held.rows.apply(KEY, add(16, 'heat'), settle))).toMatchObject({ code: 'STORE_READ_ONLY' });
+    expect(held.settled((settle) => held.rows.apply(KEY, add(16, 'heat'), settle))).toMatchObject({
+      code: 'STORE_REQUEST_FAILED',
+    });
     expect(held.context()).toEqual(before);
     held.apply(siblings[0]!); // again
     held.apply(add(17, 'ran'));

@@ -7,17 +7,16 @@
  * includes writes in flight (row-drafts.ts).
  *
  * Each change to a row is one batch (row-batch.ts). If a record fails its checksum, its row is marked damaged: the context is
- * reduced to what the intact versions prove, and the row has no vote until it is rebuilt (F8, row-rebuild.ts).
+ * reduced to what the intact versions prove, and the row has no vote until it is rebuilt (F8, row-rebuild.ts). Any
+ * other failure ends only its operation, or quarantines the row (containment.ts), so callers see no error but a TriptychError.
  */
 import { assert, TriptychError, type Item, type ItemChange, type RowKey } from '@app/contracts';
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import {
-  applyDelta,
   asItem,
   coversKnowledge,
   knowledgeOfIntact,
-  mergeKnowledge,
-  mergeVersions,
+  NOTHING_KNOWN,
   type RowKnowledge,
   type RowSnapshot,
   sameKnowledge,
@@ -30,7 +29,6 @@ import { INLINE_ROW_BYTES, InlineItems, type RowItems } from '../../core/row/inl
 import type { LeafRow } from '../../core/merkle/leaf-rows.js';
 import { firstTokenOf, LEAF_COUNT, leafOf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
-import { encodeOrderEntry } from '../../core/row/item-record.js';
 import type { RowDifference } from '../../core/row/row-difference.js';
 import { namesOf, RowNames } from '../../core/row/row-names.js';
 import { rowOfTokenIndexKey, tokenIndexKey, tokenRange } from '../../core/row/token-index.js';
@@ -39,21 +37,21 @@ import type { Durability, Mutation, StorageEngine } from '../../ports/storage-en
 import { failureOf } from '../store-error.js';
 import { RecentDeltas } from './recent-deltas.js';
 import { RowBatch, type RowBatchPorts } from './row-batch.js';
-import { RowDrafts, writeRefused, type Draft, type DraftChange, type ItemGains, type Settle } from './row-drafts.js';
+import { RowDrafts, writeRefused, type Draft, type ItemGains, type Settle } from './row-drafts.js';
 import { RowDifferences } from './row-differences.js';
 import { FirstPageCache } from './first-page-cache.js';
 import { HeaderCache } from './header-cache.js';
-import { isCorruption, keysOf, rowDamaged, rowId, RowRecords, unlessCorrupt, type Page, type Place } from './row-records.js';
+import { isCorruption, rowDamaged, rowId, RowRecords, unlessCorrupt, type Page, type Place } from './row-records.js';
 import { StoredRow } from './stored-row.js';
+import { Containment, isContained, rowQuarantined } from '../containment.js';
+import { changeByDeltas, changeBySnapshot, type RowChange } from './row-change.js';
+import { damageMarkOf, deletionOf, orderIndexRepair } from './row-repairs.js';
 
 /** Maximum number of writes in flight. Further writes are rejected, so that a hung disk cannot exhaust memory. */
 const WRITES_MAX = 8_192;
 
-interface RowChange extends Pick<DraftChange, 'items' | 'onDurable'> {
-  readonly held: RowItems;
-  readonly knowledge: RowKnowledge;
-  readonly isDamaged: boolean;
-}
+/** What readers see of a quarantined row. Like a damaged row, it has no vote and is not in the Merkle tree. */
+const QUARANTINED: RowHeader = { ...EMPTY_HEADER, isDamaged: true };
 
 export class RowStore {
   readonly #records: RowRecords;
@@ -77,12 +75,20 @@ export class RowStore {
     onChange: (key: RowKey, before: RowHeader, after: RowHeader, gains: ItemGains) => void = () => {},
     durabilityOf: (table: string) => Durability = () => 'commit',
     inlineRowBytes = INLINE_ROW_BYTES,
+    private readonly containment = new Containment(),
   ) {
     this.#batchPorts = { hasher, siblingRuleOf, inlineRowBytes };
     this.#drafts = new RowDrafts(engine, durabilityOf, (key, before, after, { gains, isCold }) => {
       const id = rowId(key);
       if (isCold !== true || this.#headers.get(id) !== undefined) this.#headers.set(id, after);
-      onChange(key, before, after, gains);
+      if (containment.quarantined.has(id)) return containment.quarantine(key);
+      try {
+        onChange(key, before, after, gains);
+      } catch (error) {
+        // Only derived state can be wrong, and a quarantine recomputes it.
+        containment.contain(error);
+        containment.quarantine(key);
+      }
     });
     this.#records = new RowRecords(engine, siblingRuleOf, (key) => {
       const header = this.#headers.get(rowId(key));
@@ -95,12 +101,13 @@ export class RowStore {
   // ---- Durable view, for readers
 
   /**
-   * Returns the durable header. If the header is unreadable, marks the row damaged first.
+   * Returns the durable header. If the header is unreadable, marks the row damaged or quarantines it first.
    * @param isCached false for full scans, so that they do not evict hot headers and names from the caches
    */
   header(key: RowKey, isCached = true): RowHeader {
     const names = isCached ? namesOf(key) : new RowNames(key.table, key.row);
     const { id } = names;
+    if (this.containment.quarantined.has(id)) return QUARANTINED;
     const cached = this.#headers.get(id);
     if (cached !== undefined) return cached;
     try {
@@ -109,9 +116,41 @@ export class RowStore {
       if (header.isDamaged) this.onDamage(key, false);
       return header;
     } catch (error) {
-      this.#handleCorruption(key, error);
-      return this.#headers.get(id)!;
+      const failure = this.failed(key, error);
+      if (failure.code === 'STORE_ROW_DAMAGED') return this.#headers.get(id)!;
+      if (!isContained(failure)) throw failure;
+      this.containment.quarantine(key);
+      return QUARANTINED;
     }
+  }
+
+  isQuarantined(key: RowKey): boolean {
+    return this.containment.quarantined.size > 0 && this.containment.quarantined.has(rowId(key));
+  }
+
+  /** Returns the error for a row whose header has `isDamaged`. */
+  unusable(key: RowKey): TriptychError {
+    return this.isQuarantined(key) ? rowQuarantined(key) : rowDamaged(key);
+  }
+
+  /**
+   * Handles an error from reading a row or computing its change, and returns the error for the caller. Corruption marks the row
+   * damaged. After an unexpected error, the row is quarantined only if it also fails by itself. Otherwise, one bad request could
+   * take a row from all its readers.
+   */
+  failed(key: RowKey, error: unknown): TriptychError {
+    if (isCorruption(error)) {
+      try {
+        this.#handleCorruption(key, error);
+        return rowDamaged(key);
+      } catch (second) {
+        if (!(second instanceof TriptychError)) this.containment.quarantine(key);
+        return this.containment.contain(second);
+      }
+    }
+    if (error instanceof TriptychError) return error;
+    if (!this.isQuarantined(key) && !this.#isProcessable(key)) this.containment.quarantine(key);
+    return this.containment.contain(error);
   }
 
   digest(key: RowKey): Uint8Array {
@@ -205,11 +244,12 @@ export class RowStore {
    * @throws STORE_RECORD_CORRUPT if the table cannot be read
    */
   itemNames(key: RowKey): string[] {
+    if (this.isQuarantined(key)) return [];
     try {
       return this.#records.itemNames(key);
     } catch (error) {
-      if (!isCorruption(error)) throw error;
-      if (!this.header(key).isDamaged) this.#handleCorruption(key, error);
+      const failure = isCorruption(error) && this.header(key).isDamaged ? null : this.failed(key, error);
+      if (failure !== null && isCorruption(failure)) throw failure;
       return []; // item counts are rebuilt after damage
     }
   }
@@ -224,7 +264,7 @@ export class RowStore {
    */
   difference(key: RowKey, peer: RowKnowledge): RowDifference | null {
     const header = this.header(key);
-    if (coversKnowledge(peer, header)) return null;
+    if (header !== QUARANTINED && coversKnowledge(peer, header)) return null;
     return this.#readIntact(key, () => this.#differences.forReplica(key, header, peer));
   }
 
@@ -242,9 +282,15 @@ export class RowStore {
    * may be damaged. The replica must then ask for a `difference`, which spans messages and handles damage.
    */
   storedRow(key: RowKey, maxBytes: number): StoredRow | null {
-    const row = unlessCorrupt(() => StoredRow.read(this.engine, key, maxBytes), null);
-    // A damage mark takes effect before it is on disk.
-    return row === null || this.#headers.get(row.key.id)?.isDamaged === true ? null : row;
+    if (this.isQuarantined(key)) return null;
+    try {
+      const row = StoredRow.read(this.engine, key, maxBytes);
+      // A damage mark takes effect before it is on disk.
+      return row === null || this.#headers.get(row.key.id)?.isDamaged === true ? null : row;
+    } catch (error) {
+      if (!isCorruption(error) && !isContained(this.failed(key, error))) throw error;
+      return null;
+    }
   }
 
   // ---- Latest view, for writers
@@ -255,14 +301,16 @@ export class RowStore {
 
   /** Returns an item's latest live versions. If the read finds damage, marks the row and returns the intact versions. */
   latestVersions(key: RowKey, item: string): readonly LiveDelta[] {
-    this.header(key); // the writer needs it next, and one read then serves both
+    // The writer needs the header next, and one read then serves both.
+    if (this.header(key) === QUARANTINED) throw rowQuarantined(key);
     const draft = this.#drafts.get(key);
     const drafted = draft?.items.get(item);
     if (drafted !== undefined) return drafted;
     try {
       return draft !== undefined && draft.inline !== null ? draft.inline.versions(item) : this.#records.versions(key, item);
     } catch (error) {
-      this.#handleCorruption(key, error);
+      const failure = this.failed(key, error);
+      if (failure.code !== 'STORE_ROW_DAMAGED') throw failure;
       return this.#drafts.get(key)?.items.get(item) ?? [];
     }
   }
@@ -276,25 +324,12 @@ export class RowStore {
   }
 
   applyAll(key: RowKey, deltas: readonly Delta[], settle: Settle): void {
-    const draft = this.#draft(key);
-    const latest = new Map<string, readonly LiveDelta[]>();
-    for (const { item } of deltas) if (!latest.has(item)) latest.set(item, this.latestVersions(key, item));
-    // Read the header after the versions, because reading them may mark the row damaged.
-    const { header } = draft;
-    let knowledge: RowKnowledge = header;
-    const items = new Map<string, readonly LiveDelta[]>();
-    const applied: Delta[] = [];
-    for (const delta of deltas) {
-      const effect = applyDelta(knowledge, items.get(delta.item) ?? latest.get(delta.item)!, delta);
-      if (effect === null) continue;
-      knowledge = effect.knowledge;
-      items.set(delta.item, effect.versions);
-      applied.push(delta);
-    }
-    // An import creates rows far faster than devices change them, and would evict the devices' deltas from the cache.
-    const isNewList = applied.length > 1 && isEmpty(header) && applied.every(isCell);
-    const onDurable = isNewList ? undefined : (): void => this.#recent.add(rowId(key), applied);
-    this.#writeChange(key, draft, { knowledge, held: latest, items, isDamaged: header.isDamaged, onDurable }, settle);
+    this.#change(key, settle, (draft) => {
+      const latest = new Map<string, readonly LiveDelta[]>();
+      for (const { item } of deltas) if (!latest.has(item)) latest.set(item, this.latestVersions(key, item));
+      // Read the header after the versions, because reading them may mark the row damaged.
+      return changeByDeltas(draft.header, latest, deltas);
+    });
   }
 
   /**
@@ -302,28 +337,12 @@ export class RowStore {
    * on.
    */
   merge(key: RowKey, snapshot: RowSnapshot, settle: Settle): void {
-    const draft = this.#draft(key);
-    const latest = this.#latestItems(key, draft);
-    const { header } = draft;
-    if (!coversKnowledge(header, snapshot.base)) {
-      this.#drafts.release(key, draft);
-      return settle(rowDamaged(key));
-    }
-    const arriving = new Map<string, LiveDelta[]>();
-    for (const version of snapshot.versions) {
-      const versions = arriving.get(version.item);
-      if (versions === undefined) arriving.set(version.item, [version]);
-      else versions.push(version);
-    }
-    for (const item of arriving.keys()) if (!latest.has(item)) latest.set(item, []);
-    const items = new Map<string, readonly LiveDelta[]>();
-    for (const [item, held] of latest) {
-      const merged = mergeVersions(header, held, snapshot, arriving.get(item) ?? []);
-      if (merged !== held) items.set(item, merged);
-    }
-    const knowledge = mergeKnowledge(header, snapshot);
-    assert(coversKnowledge(knowledge, header), 'a merge forgets no operation');
-    this.#writeChange(key, draft, { knowledge, held: latest, items, isDamaged: header.isDamaged }, settle);
+    this.#change(key, settle, (draft) => {
+      const latest = this.#latestItems(key, draft);
+      const { header } = draft;
+      if (!coversKnowledge(header, snapshot.base)) throw rowDamaged(key);
+      return changeBySnapshot(header, latest, snapshot);
+    });
   }
 
   applyDifference(key: RowKey, difference: RowDifference, settle: Settle): void {
@@ -335,9 +354,10 @@ export class RowStore {
    * Merges whole rows from another replica. A row that this node lacks is written unchanged. The rows share log groups, so the
    * caller should pass a few hundred at a time, and limit the number of calls in flight.
    * @param settle called once all rows are durable or have failed, with the first error
+   * @param skip receives each row that cannot be processed, which then does not fail the call
    * @returns the number of rows that contained new data for this node
    */
-  takeStored(rows: readonly StoredRow[], settle: Settle): number {
+  takeStored(rows: readonly StoredRow[], settle: Settle, skip?: (key: RowKey) => void): number {
     const { writesInFlight } = this.#drafts;
     let unsettled = rows.length + 1;
     let firstError: Error | undefined;
@@ -347,8 +367,14 @@ export class RowStore {
       if (--unsettled === 0) settle(firstError);
     };
     for (const row of rows) {
-      const failure = failureOf(() => this.#takeStored(row, settled));
-      if (failure !== undefined) settled(failure);
+      const { key } = row;
+      const taken: Settle = (error) => {
+        if (skip === undefined || !isContained(error)) return settled(error);
+        skip(key);
+        settled();
+      };
+      const failure = failureOf(() => this.#takeStored(row, taken));
+      if (failure !== undefined) taken(failure);
     }
     const writtenCount = this.#drafts.writesInFlight - writesInFlight;
     settled();
@@ -357,54 +383,72 @@ export class RowStore {
 
   /** Clears the damage mark after a rebuild. The row regains its vote once this is durable. */
   clearDamage(key: RowKey, settle: Settle): void {
-    const draft = this.#draft(key);
-    this.#writeChange(key, draft, { knowledge: draft.header, held: NO_ITEMS, items: NO_ITEMS, isDamaged: false }, settle);
+    this.#change(key, settle, ({ header }) => ({ knowledge: header, held: NO_ITEMS, items: NO_ITEMS, isDamaged: false }));
   }
 
   /** Deletes all records of a row that has moved to other nodes. Fails if the row has a write in flight. */
   drop(key: RowKey, settle: Settle): void {
-    const draft = this.#draft(key);
-    const latest = this.#latestItems(key, draft); // may find damage, which starts a write
-    if (draft.writesInFlight > 0) return settle(new TriptychError('STORE_FAILED', 'the row is being written to'));
-    assert(draft.items.size === 0, 'a draft without a write in flight holds no change');
     const gains = new Map<string, number>();
     const items = new Map<string, readonly LiveDelta[]>();
-    for (const [item, versions] of latest) {
-      if (showItem(versions, this.siblingRuleOf(key.table)) !== null) gains.set(item, -1);
-      items.set(item, []);
-    }
-    const batch: Mutation[] = [{ key: tokenIndexKey(key), value: null }];
-    this.engine.scan(keysOf(key).all(), (recordKey) => void batch.push({ key: new Uint8Array(recordKey), value: null }));
+    const draft = this.#plan(key, settle, (planned) => {
+      // The read may find damage, which starts a write.
+      for (const [item, versions] of this.#latestItems(key, planned)) {
+        if (showItem(versions, this.siblingRuleOf(key.table)) !== null) gains.set(item, -1);
+        items.set(item, []);
+      }
+      return planned;
+    });
+    if (draft === null) return;
+    if (draft.writesInFlight > 0) return settle(new TriptychError('STORE_FAILED', 'the row is being written to'));
+    assert(draft.items.size === 0, 'a draft without a write in flight holds no change');
+    const batch: Mutation[] = [{ key: tokenIndexKey(key), value: null }, ...deletionOf(this.engine, key)];
     this.#drafts.write(key, draft, EMPTY_HEADER, batch, { items, inline: InlineItems.NONE, gains }, settle);
   }
 
-  /** Marks a row damaged when acknowledged data is missing or unreliable, even though no read has failed yet. */
+  /**
+   * Marks a row damaged when acknowledged data is missing or unreliable, even though no read has failed yet. If the rest of the row
+   * cannot be processed, none of it is kept, because a corrupt record would block every checkpoint.
+   */
   markDamaged(key: RowKey): void {
-    this.#handleCorruption(key, new TriptychError('STORE_RECORD_CORRUPT', 'the records of the row disagree'));
+    const failure = this.failed(key, new TriptychError('STORE_RECORD_CORRUPT', 'the records of the row disagree'));
+    if (isContained(failure)) this.discard(key);
+    else if (failure.code !== 'STORE_ROW_DAMAGED') throw failure;
+  }
+
+  /**
+   * Marks a row damaged because it may lack writes that could not be fetched. A quarantined row keeps its records. The mark is durable
+   * before any later write. Returns false if the caller must try again.
+   */
+  withholdVote(key: RowKey): boolean {
+    if (!this.header(key).isDamaged) this.failed(key, new TriptychError('STORE_RECORD_CORRUPT', 'the row is incomplete'));
+    if (!this.isQuarantined(key)) return this.header(key).isDamaged;
+    if (this.#drafts.get(key) !== undefined) return false;
+    const mark = unlessCorrupt(() => damageMarkOf(this.engine, key), null);
+    if (mark === null) return this.discard(key);
+    this.engine.write([mark], () => {});
+    return true;
+  }
+
+  /** Ends a quarantine by replacing the row with an empty, damaged one. Returns false if the row has a write in flight. */
+  discard(key: RowKey): boolean {
+    if (this.#drafts.get(key) !== undefined) return false;
+    this.#rewriteAsDamaged(key, deletionOf(this.engine, key), NO_ITEMS, InlineItems.NONE);
+    return true;
   }
 
   /**
    * Repairs the row's order index and token index entry. Uses the latest view, because this batch follows any writes in flight.
    */
   rewriteIndexes(key: RowKey, settle: Settle): void {
-    const draft = this.#draft(key);
-    const keys = keysOf(key);
-    const wanted = new Map<string, Mutation>();
-    for (const [item, versions] of draft.inline === null ? this.#latestItems(key, draft) : []) {
-      const shown = showItem(versions, this.siblingRuleOf(key.table));
-      if (shown === null) continue;
-      const recordKey = keys.order(shown.position, item);
-      wanted.set(Buffer.from(recordKey).toString('latin1'), { key: recordKey, value: encodeOrderEntry(shown) });
-    }
-    const batch: Mutation[] = isEmpty(draft.header) ? [] : [{ key: tokenIndexKey(key), value: NO_BYTES }];
-    this.engine.scan(keys.orderAfter(), (recordKey, bytes) => {
-      const name = Buffer.from(recordKey).toString('latin1');
-      const entry = wanted.get(name);
-      if (entry === undefined) batch.push({ key: new Uint8Array(recordKey), value: null });
-      else if (bytes !== null && Buffer.compare(bytes, entry.value!) === 0) wanted.delete(name);
+    const tokenEntry: Mutation = { key: tokenIndexKey(key), value: NO_BYTES };
+    if (this.isQuarantined(key)) return this.engine.write([tokenEntry], settle);
+    const batch = this.#plan(key, settle, (draft) => {
+      const items = draft.inline === null ? this.#latestItems(key, draft) : NO_ITEMS;
+      const order = orderIndexRepair(this.engine, key, items, this.siblingRuleOf(key.table));
+      this.#drafts.release(key, draft);
+      return isEmpty(draft.header) ? order : [tokenEntry, ...order];
     });
-    for (const mutation of wanted.values()) batch.push(mutation);
-    this.#drafts.release(key, draft);
+    if (batch === null) return;
     this.engine.write(batch, (error) => {
       this.#pages.forget(rowId(key));
       settle(error);
@@ -426,11 +470,16 @@ export class RowStore {
   #takeStored(row: StoredRow, settle: Settle): void {
     const { key, header, inline, splitItems: items } = row;
     if (isEmpty(header)) return settle();
+    if (this.isQuarantined(key)) return settle(rowQuarantined(key));
     const tokenEntry = tokenIndexKey(key, key.token);
     if (!this.#isAbsent(key, tokenEntry)) {
       // Applying nothing still waits for the row's writes in flight (F12).
       if (coversKnowledge(this.latestHeader(key), header)) return this.applyAll(key, [], settle);
-      return this.merge(key, row.snapshot(), settle);
+      return this.merge(
+        key,
+        this.containment.attempt(() => row.snapshot()),
+        settle,
+      );
     }
     if (this.#drafts.writesInFlight >= WRITES_MAX) return settle(this.#tooManyWrites());
     const change = { items, inline, gains: row.gains(), isCold: true };
@@ -449,7 +498,27 @@ export class RowStore {
     return writeRefused(`${this.#drafts.writesInFlight} writes are already waiting for the disk`);
   }
 
-  #writeChange(key: RowKey, draft: Draft, change: RowChange, settle: Settle): void {
+  /** Computes something from the row's draft. If that fails, releases the draft, passes the error to `settle`, and returns null. */
+  #plan<T>(key: RowKey, settle: Settle, compute: (draft: Draft) => T): T | null {
+    try {
+      return compute(this.#draft(key));
+    } catch (error) {
+      this.#abandon(key, error, settle);
+      return null;
+    }
+  }
+
+  #abandon(key: RowKey, error: unknown, settle: Settle): void {
+    const failure = this.failed(key, error);
+    const draft = this.#drafts.get(key);
+    if (draft !== undefined) this.#drafts.release(key, draft);
+    settle(failure);
+  }
+
+  #change(key: RowKey, settle: Settle, compute: (draft: Draft) => RowChange): void {
+    const change = this.#plan(key, settle, compute);
+    if (change === null) return;
+    const draft = this.#drafts.get(key)!;
     const before = draft.header;
     assert(before.isDamaged || !change.isDamaged, 'a row is marked damaged only together with a reduced context (F8)');
     if (change.items.size === 0 && change.isDamaged === before.isDamaged && sameKnowledge(change.knowledge, before)) {
@@ -467,20 +536,24 @@ export class RowStore {
       draft,
       isEmpty(before) ? [{ key: tokenIndexKey(key), value: NO_BYTES }] : [],
     );
-    for (const [item, versions] of change.items) batch.changeItem(item, change.held.get(item)!, versions);
     let header: RowHeader;
     try {
+      for (const [item, versions] of change.items) batch.changeItem(item, change.held.get(item)!, versions);
       header = batch.finish(change.knowledge, change.isDamaged);
     } catch (error) {
-      this.#handleCorruption(key, error); // another item in this single-record row is damaged
-      return settle(rowDamaged(key));
+      return this.#abandon(key, error, settle); // for example, another item in this single-record row is damaged
     }
     const { items, inline, gains, mutations } = batch;
-    this.#drafts.write(key, draft, header, mutations, { ...change, items, inline, gains }, settle);
+    const { applied } = change;
+    // An import creates rows far faster than devices change them, and would evict the devices' deltas from the cache.
+    const isCached = applied !== undefined && !(applied.length > 1 && isEmpty(before) && applied.every(isCell));
+    const onDurable = isCached ? (): void => this.#recent.add(rowId(key), applied) : undefined;
+    this.#drafts.write(key, draft, header, mutations, { items, inline, gains, onDurable }, settle);
   }
 
   #draft(key: RowKey): Draft {
     const header = this.header(key); // may find damage, which begins a draft
+    if (header === QUARANTINED) throw rowQuarantined(key);
     const draft = this.#drafts.get(key);
     if (draft !== undefined) return draft;
     try {
@@ -507,12 +580,26 @@ export class RowStore {
    * @throws STORE_ROW_DAMAGED
    */
   #readIntact<T>(key: RowKey, read: () => T): T {
-    if (this.header(key).isDamaged) throw rowDamaged(key);
+    if (this.header(key).isDamaged) throw this.unusable(key);
     try {
       return read();
     } catch (error) {
-      this.#handleCorruption(key, error);
-      throw rowDamaged(key);
+      throw this.failed(key, error);
+    }
+  }
+
+  /** Whether the durable row can be listed, sent and written again. */
+  #isProcessable(key: RowKey): boolean {
+    try {
+      const header = this.#records.header(key);
+      this.#records.page(key, Infinity);
+      this.#differences.forReplica(key, header, NOTHING_KNOWN);
+      const batch = new RowBatch(key, this.#batchPorts, { header: EMPTY_HEADER, inline: InlineItems.NONE }, []);
+      for (const [item, versions] of this.#records.items(key)) batch.changeItem(item, NO_VERSIONS, versions);
+      batch.finish(header, false);
+      return true;
+    } catch (error) {
+      return error instanceof TriptychError;
     }
   }
 
@@ -523,20 +610,26 @@ export class RowStore {
    */
   #handleCorruption(key: RowKey, cause: unknown): Draft {
     if (!isCorruption(cause)) throw cause;
-    const id = rowId(key);
     const { keys, items, isInline } = this.#records.salvage(key);
     const gone: Mutation[] = keys.map((recordKey) => ({ key: recordKey, value: null }));
-    const draft = this.#drafts.get(key) ?? this.#drafts.begin(key, EMPTY_HEADER, InlineItems.NONE);
-    for (const [item, versions] of unlessCorrupt(() => draft.inline?.all() ?? NO_ITEMS, NO_ITEMS)) items.set(item, versions);
-    for (const [item, versions] of draft.items) items.set(item, versions);
+    const draft = this.#drafts.get(key);
+    for (const [item, versions] of unlessCorrupt(() => draft?.inline?.all() ?? NO_ITEMS, NO_ITEMS)) items.set(item, versions);
+    for (const [item, versions] of draft?.items ?? NO_ITEMS) items.set(item, versions);
     // A split row must stay split, because converting it to one record would orphan any item records in flight.
-    const inline = isInline && draft.inline !== null ? InlineItems.NONE : null;
+    const inline = isInline && draft?.inline !== null ? InlineItems.NONE : null;
+    return this.#rewriteAsDamaged(key, gone, items, inline);
+  }
+
+  #rewriteAsDamaged(key: RowKey, gone: readonly Mutation[], items: RowItems, inline: InlineItems | null): Draft {
     const batch = new RowBatch(key, this.#batchPorts, { header: EMPTY_HEADER, inline }, [
       ...gone,
       { key: tokenIndexKey(key), value: NO_BYTES },
     ]);
     for (const [item, versions] of items) batch.changeItem(item, NO_VERSIONS, versions);
     const header = batch.finish(knowledgeOfIntact([...items.values()].flat()), true);
+    const id = rowId(key);
+    const draft = this.#drafts.get(key) ?? this.#drafts.begin(key, EMPTY_HEADER, InlineItems.NONE);
+    this.containment.quarantined.delete(id);
     this.#recent.forget(id);
     this.#headers.set(id, header);
     draft.header = header; // already in effect, so the write below reports no change

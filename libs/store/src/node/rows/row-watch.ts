@@ -26,8 +26,7 @@ import { TriptychError, WATCH_BEAT_MS, type RowKey, type WatchEvent, type WatchR
 import type { Cancel, Clock } from '@app/time';
 import { CausalContext } from '../../core/causality/causal-context.js';
 import { encodeSeen, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
-import { asStoreError } from '../store-error.js';
-import { decodeRequestSeen } from '../replication/request-terms.js';
+import { decodeRequestSeen } from '../input/client-state.js';
 import { rowId } from './row-records.js';
 import type { RowStore } from './row-store.js';
 import { WholeRow, type WholeRowLimits } from './whole-row.js';
@@ -43,6 +42,7 @@ export const UNLIMITED_DEMAND: Demand = { credit: Infinity, whenCredit: () => {}
 export interface RowWatchPorts {
   readonly rows: Pick<RowStore, 'header' | 'page' | 'changesSince'>;
   readonly clock: Clock;
+  readonly contain: (error: unknown) => TriptychError;
   readonly refusal: (key: RowKey) => TriptychError | null;
   /** Returns the tag with which events name this region, if any. */
   readonly regionTag: () => number | undefined;
@@ -222,7 +222,7 @@ export class RowWatches {
       this.#send(watch, context, event);
       return event.kind === 'changes' ? event.changes.length : 0;
     } catch (error) {
-      watch.subscriber.error(asStoreError(error));
+      watch.subscriber.error(this.ports.contain(error));
       return 0;
     }
   }
@@ -288,7 +288,7 @@ export class RowWatches {
     catchingUp.add(
       this.ports.readAtQuorum(watch.key, encodeSeen(wanted)).subscribe({
         error: (thrown: unknown) => {
-          const error = asStoreError(thrown);
+          const error = this.ports.contain(thrown);
           // STORE_SESSION_AHEAD means that a quorum lacks what the listener has seen, so resend the whole row.
           if (error.code !== 'STORE_SESSION_AHEAD') return watch.subscriber.error(error);
           watch.seen = null;

@@ -1,11 +1,10 @@
 /** Decides whether this node can stream a row's changes. If not, the error makes listeners fail over to another replica. */
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
-import { isRowName } from '../../core/row/row-keys.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { ClusterView } from '../membership/cluster-view.js';
-import { notSynced, rowDamaged, rowNameInvalid, tableWaiting } from './row-records.js';
+import { notSynced, tableWaiting } from './row-records.js';
 import type { RowStore } from './row-store.js';
 
 export interface WatchRefusalPorts {
@@ -24,7 +23,6 @@ export function watchRefusal(
 ): TriptychError | null {
   if (!tables.has(key.table)) return new TriptychError('REQUEST_INVALID', `unknown table ${String(key.table)}`);
   if (!requestTable(key.table)) return tableWaiting(key.table);
-  if (!isRowName(key.row)) return rowNameInvalid();
   const placement = view.placementOf(key);
   const { self } = view;
   if (placement === null)
@@ -34,7 +32,7 @@ export function watchRefusal(
     return new TriptychError('STORE_READ_ONLY', `the disk of ${self} has failed, so the node receives no changes`, {
       node: self,
     });
-  if (rows.header(key).isDamaged) return rowDamaged(key);
+  if (rows.header(key).isDamaged) return rows.unusable(key);
   if (!hasVote(key)) return notSynced(key);
   const needed = replicasRequired('QUORUM', view.replicationFactor);
   const alive = Math.min(...placement.sets.map((set) => set.filter((node) => node === self || !isDown(node)).length));

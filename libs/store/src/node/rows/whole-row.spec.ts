@@ -10,6 +10,7 @@ import { MemoryRow } from '../../testing/memory-row.js';
 import { SimDisk } from '../../testing/sim-disk.js';
 import { RowStore } from './row-store.js';
 import { RowWatches } from './row-watch.js';
+import { asStoreError } from '../store-error.js';
 
 const KEY: RowKey = { table: 'favorites', row: 'ann' };
 const FILMS = 2_000;
@@ -51,7 +52,14 @@ class Watched {
       monotonicMs: () => this.clock.monotonicMs(),
       after: (delayMs, task) => this.clock.after(Math.max(TURN_MS, delayMs), task),
     };
-    this.watches = new RowWatches({ rows, clock, refusal: () => null, regionTag: () => undefined, readAtQuorum: () => NEVER });
+    this.watches = new RowWatches({
+      rows,
+      clock,
+      refusal: () => null,
+      contain: asStoreError,
+      regionTag: () => undefined,
+      readAtQuorum: () => NEVER,
+    });
     this.write(Array.from({ length: FILMS }, (_, film) => this.writer.add(`film-${String(film).padStart(4, '0')}`)));
     this.clock.advance(100);
   }

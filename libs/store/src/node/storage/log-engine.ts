@@ -188,6 +188,8 @@ class LogEngine implements StorageEngine {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#mayRead();
+    // The table would reject such a key, which `#readTable` cannot tell from damage.
+    if (key.length === 0 || key.length > MAX_KEY_BYTES) return undefined;
     const sealed = this.#readTable(() => this.#table.get(key));
     if (sealed === undefined) return undefined;
     const value = unseal(key, sealed);
@@ -203,7 +205,7 @@ class LogEngine implements StorageEngine {
     let hasVisitorFailed = false;
     try {
       this.#readTable(() =>
-        this.#table.scan(range, (key, sealed) => {
+        this.#table.scan(withinKeyLimit(range), (key, sealed) => {
           const value = unseal(key, sealed);
           if (value === null) this.#foundDamage(1);
           try {
@@ -445,6 +447,15 @@ class LogEngine implements StorageEngine {
     if (this.state === 'open') this.state = 'failed';
     this.#checkpoints.stop();
   }
+}
+
+/** Shortens bounds that the table would reject. The range selects the same records. */
+function withinKeyLimit(range: KeyRange): KeyRange {
+  const { start, end } = range;
+  const limit = MAX_KEY_BYTES + 1;
+  return start.length > limit || end.length > limit
+    ? { ...range, start: start.subarray(0, limit), end: end.subarray(0, limit) }
+    : range;
 }
 
 function closedError(): TriptychError {

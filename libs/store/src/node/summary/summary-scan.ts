@@ -37,6 +37,8 @@ export class SummaryScan {
   #lastId = '';
   #workLeft = 0;
   readonly #uncheckedRows: RowKey[] = [];
+  /** Reported once the engine's scan has ended. */
+  readonly #faults: { readonly key: RowKey; readonly error: unknown }[] = [];
 
   /**
    * @param counts empty, or null to build only the tree
@@ -66,6 +68,7 @@ export class SummaryScan {
     for (this.#workLeft = workBytes; this.#workLeft > 0;) {
       const { next, failing, isAtEnd } = this.#readInlineRows();
       for (const key of failing) this.#reportDamage(key);
+      for (const { key, error } of this.#faults.splice(0)) this.ports.rows.failed(key, error);
       if (next !== null) this.#readRow(next);
       for (const key of this.#uncheckedRows.splice(0)) this.ports.rows.ensureTokenEntry(key);
       if (next === null && isAtEnd) return true;
@@ -95,19 +98,19 @@ export class SummaryScan {
 
   /** Returns false, and adds nothing, unless the record is a well-formed single-record row without a damage mark. */
   #addInlineRow(key: RowNames, record: Uint8Array): boolean {
-    let items, digest;
+    let digest;
     try {
-      items = inlineOf(record);
+      const items = inlineOf(record);
       if (items === null) return false;
       items.check();
       digest = this.ports.hasher.digestOfRecord(record);
+      if (digest === null) return false;
+      this.counts?.add(key.table, key.leaf, items);
     } catch (error) {
-      if (isCorruption(error)) return false;
-      throw error;
+      if (!isCorruption(error)) this.#faults.push({ key, error });
+      return false;
     }
-    if (digest === null) return false;
     this.tree.added(key, key.leaf, digest);
-    this.counts?.add(key.table, key.leaf, items);
     return true;
   }
 

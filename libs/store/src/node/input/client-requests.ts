@@ -1,0 +1,156 @@
+/**
+ * Checks the requests of clients, apart from the fields in client-state.ts. Each function throws REQUEST_INVALID or
+ * STORE_VALUE_TOO_LARGE. A request may have any shape, whatever its type says.
+ */
+import {
+  type AddAllRequest,
+  BATCH_ITEMS_MAX,
+  type CommitAllRequest,
+  type CountRequest,
+  type FieldChange,
+  type GetRequest,
+  ITEMS_AT_ONCE_MAX,
+  type ListRequest,
+  type NewItem,
+  type Placement,
+  type PrepareBatchRequest,
+  type PrepareRequest,
+  type RowRequest,
+  type ScanRequest,
+} from '@app/contracts';
+import { MAX_PHYSICAL_MS } from '../../core/causality/hybrid-logical-clock.js';
+import { SLOT_COUNT } from '../../core/ring/token-allocator.js';
+import { MAX_POSITION_LENGTH } from '../../core/row/position.js';
+import { VALUE_MAX_BYTES } from '../../core/row/table-schema.js';
+import { checkValueSize, valueTooLarge } from './client-state.js';
+import { check, checkItem, checkRowKey, isId, isInteger, isList, isText } from './fields.js';
+
+export const LIST_LIMIT_MAX = 500;
+const SCAN_LIMIT_MAX = 1_000;
+const WHERE_MAX_CONDITIONS = 4;
+const NAME_MAX_LENGTH = 128;
+
+export function checkRowRequest(request: RowRequest): void {
+  checkRowKey(request);
+  if (request.level !== undefined) check(isText(request.level, NAME_MAX_LENGTH), 'level must name a consistency level');
+}
+
+export function checkList(request: ListRequest): void {
+  checkRowRequest(request);
+  const { limit, after, before, where, fromEnd } = request;
+  check(isInteger(limit, 1, LIST_LIMIT_MAX), `limit must be between 1 and ${LIST_LIMIT_MAX}`);
+  if (after !== undefined) checkCursor(after);
+  if (before !== undefined) checkCursor(before);
+  if (where !== undefined) checkWhere(where);
+  if (fromEnd !== undefined)
+    check(after === undefined && where === undefined, 'fromEnd cannot be combined with a cursor or a filter');
+}
+
+function checkCursor(place: NonNullable<ListRequest['after']>): void {
+  const isValid = isText(place?.position, MAX_POSITION_LENGTH) && isText(place.item, NAME_MAX_LENGTH);
+  check(isValid, 'a cursor must have the position and the name of an item');
+}
+
+function checkWhere(where: NonNullable<ListRequest['where']>): void {
+  const conditions = typeof where === 'object' && where !== null ? Object.entries(where) : [];
+  const isCondition = (texts: readonly string[]): boolean => texts.every((text) => isText(text, VALUE_MAX_BYTES));
+  check(
+    conditions.length >= 1 && isList(conditions, WHERE_MAX_CONDITIONS, isCondition),
+    `where must have 1 to ${WHERE_MAX_CONDITIONS} attributes, each with a string value`,
+  );
+}
+
+export function checkGet(request: GetRequest): void {
+  checkRowRequest(request);
+  checkItems(request.items, ITEMS_AT_ONCE_MAX);
+}
+
+export function checkPrepare(request: PrepareRequest): void {
+  checkRowRequest(request);
+  const { item, operation, writtenAtMs, writtenBeforeMs } = request;
+  checkItem(item);
+  if (writtenBeforeMs !== undefined) check(isInteger(writtenBeforeMs), 'writtenBeforeMs must be a whole number');
+  switch (operation?.kind) {
+    case 'add':
+      checkNewItem({ item, value: operation.value, writtenAtMs });
+      if (operation.placement !== undefined) checkPlacement(operation.placement);
+      return checkValueSize(operation.value);
+    case 'move':
+      return checkPlacement(operation.placement);
+    case 'update':
+      return checkFields(operation.fields);
+    default:
+      check(operation?.kind === 'remove', 'an operation must be an add, a remove, a move or an update');
+  }
+}
+
+function checkPlacement(placement: Placement): void {
+  if (placement === 'first' || placement === 'last') return;
+  const isObject = typeof placement === 'object' && placement !== null;
+  const isValid = isObject && isText('before' in placement ? placement.before : placement.after, NAME_MAX_LENGTH);
+  check(isValid, "a position must be 'first', 'last', or the name of an item in `before` or `after`");
+}
+
+/** `checkUpdate` then compares the fields with the stored value. */
+function checkFields(fields: readonly FieldChange[]): void {
+  const isField = (field: FieldChange): boolean =>
+    typeof field?.name === 'string' && (field.json === null || typeof field.json === 'string');
+  check(isList(fields, VALUE_MAX_BYTES, isField), 'an update must have a list of fields, with values in JSON');
+  if (fields.reduce((sum, { name, json }) => sum + name.length + (json?.length ?? 0), 0) > VALUE_MAX_BYTES) throw valueTooLarge();
+}
+
+/** A value that is too large rejects only its own add (batch-preparation.ts). */
+export function checkPrepareBatch(request: PrepareBatchRequest): void {
+  checkRowRequest(request);
+  check(Array.isArray(request.remove), 'remove must be a list of item names');
+  checkItems([...namesIn(request.add), ...request.remove], BATCH_ITEMS_MAX);
+  request.add.forEach(checkNewItem);
+}
+
+export function checkPrepareAll(request: AddAllRequest): void {
+  checkRowRequest(request);
+  checkItems(namesIn(request.items), ITEMS_AT_ONCE_MAX);
+  for (const item of request.items) {
+    checkNewItem(item);
+    checkValueSize(item.value);
+  }
+}
+
+export function checkCommitAll(request: CommitAllRequest): void {
+  checkRowRequest(request);
+  const { deltas } = request;
+  check(
+    Array.isArray(deltas) && isInteger(deltas.length, 1, ITEMS_AT_ONCE_MAX),
+    `a commit must contain 1 to ${ITEMS_AT_ONCE_MAX} writes`,
+  );
+}
+
+export function checkCount(request: CountRequest): void {
+  check(isId(request?.table) && isText(request.item, NAME_MAX_LENGTH), 'a count must name a table and an item');
+}
+
+export function checkScan(request: ScanRequest): void {
+  check(isId(request?.table), 'a request must name a table');
+  const { fromSlot, toSlot, after, limit } = request;
+  const isRange = isInteger(fromSlot) && isInteger(toSlot, fromSlot + 1, SLOT_COUNT);
+  check(isRange, `a scan needs integer slots with 0 <= fromSlot < toSlot <= ${SLOT_COUNT}`);
+  check(isInteger(limit, 1, SCAN_LIMIT_MAX), `limit must be between 1 and ${SCAN_LIMIT_MAX}`);
+  if (after != null) checkRowKey(after);
+}
+
+function checkNewItem({ value, writtenAtMs }: NewItem): void {
+  check(value instanceof Uint8Array, 'a value must be a Uint8Array');
+  if (writtenAtMs !== undefined)
+    check(isInteger(writtenAtMs, 0, MAX_PHYSICAL_MS), 'writtenAtMs must be a whole number of milliseconds since 1970');
+}
+
+function namesIn(items: readonly NewItem[]): string[] {
+  check(Array.isArray(items), 'items must be a list of items with their values');
+  return items.map((each: NewItem) => each?.item);
+}
+
+function checkItems(items: readonly string[], maxCount: number): void {
+  const isValid = Array.isArray(items) && items.length >= 1 && items.length <= maxCount && new Set(items).size === items.length;
+  check(isValid, `a request must name 1 to ${maxCount} distinct items`);
+  for (const item of items) checkItem(item);
+}
