@@ -67,8 +67,8 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'listeners-served-in-one-piece',
     breaks: 'E11: each turn of the event loop sends some items',
-    file: WATCH,
-    find: 'if (left <= 0) break;',
+    file: 'libs/store/src/node/rows/due-watches.ts',
+    find: 'itemsLeft <= 0 || ',
     replace: '',
     foundBy: WHOLE_ROW_SPEC,
   },

@@ -263,11 +263,11 @@ const ABOVE: Readonly<Record<string, readonly string[]>> = {
   nest: ['testing'],
 };
 /**
- * Values of @app/contracts that these layers may use: errors, ids, levels, limits, the default tables and the merging of fields.
+ * Values of @app/contracts that these layers may use: errors, ids, levels, limits, tables, list names and the merging of fields.
  * They may use all of its types.
  */
 const VOCABULARY =
-  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|FILM_TABLES|WRITE_BUDGET|withFields|checkUpdate|[A-Z_]+_(?:MAX|MS))$/;
+  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|FILM_TABLES|WRITE_BUDGET|listOfRow|withFields|checkUpdate|[A-Z_]+_(?:MAX|MS))$/;
 
 /** Maps each alias in tsconfig.json, such as `@app/store`, to its entry file. */
 const ALIASES: Readonly<Record<string, string>> = Object.fromEntries(

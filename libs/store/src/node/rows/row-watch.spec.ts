@@ -307,6 +307,38 @@ describe('a watch of a row', () => {
     expect(listener.heard).toEqual(['full']);
   });
 
+  it('[E10] spreads the beats of many listeners over the interval', () => {
+    const cluster = testCluster();
+    const listeners = Array.from({ length: 1_000 }, (_, user) => {
+      const listener = new Listener();
+      cluster
+        .node('a1')
+        .watch(favorites(`user-${user}`), cluster.context())
+        .subscribe(listener);
+      return listener;
+    });
+    const beatCount = (): number => listeners.reduce((sum, { beats }) => sum + beats, 0);
+    for (let elapsedMs = 10; elapsedMs < 3 * WATCH_BEAT_MS; elapsedMs += 10) {
+      const before = beatCount();
+      cluster.advance(10);
+      expect(beatCount() - before).toBeLessThanOrEqual(100);
+    }
+    expect(new Set(listeners.map(({ beats }) => beats))).toEqual(new Set([2]));
+  });
+
+  it('does not make the listeners of one list wait for all those of another', () => {
+    const cluster = testCluster();
+    const served: string[] = [];
+    for (const [user, table] of [...Array<string>(1_000).fill('ratings'), 'favorites'].entries())
+      cluster
+        .node('a1')
+        .watch({ table, row: `user-${user}` }, cluster.context())
+        .subscribe(() => served.push(table));
+    cluster.advance(100);
+    expect(served).toHaveLength(1_001);
+    expect(served.indexOf('favorites')).toBeLessThan(100);
+  });
+
   it('[E11] sends a large row in parts of one state, as fast as they are taken, and refuses one that is too large', () => {
     const cluster = testCluster({ settings: { watches: { ...ROW_WATCH_LIMITS, partBytes: 4_096, partsMax: 16 } } });
     for (let film = 0; film < 20; film++) cluster.add('ada', `film-${film}`, { value: 'v'.repeat(100) });

@@ -22,11 +22,12 @@
  * - Sending events only after a quorum has acknowledged them would cost an extra message per write.
  */
 import { Observable, Subscription, type Subscriber } from 'rxjs';
-import { TriptychError, WATCH_BEAT_MS, type RowKey, type WatchEvent, type WatchRequest } from '@app/contracts';
+import { listOfRow, TriptychError, WATCH_BEAT_MS, type RowKey, type WatchEvent, type WatchRequest } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import { CausalContext } from '../../core/causality/causal-context.js';
 import { encodeSeen, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
 import { decodeRequestSeen } from '../input/client-state.js';
+import { DueWatches } from './due-watches.js';
 import { rowId } from './row-records.js';
 import type { RowStore } from './row-store.js';
 import { WholeRow, type WholeRowLimits } from './whole-row.js';
@@ -68,11 +69,13 @@ export interface RowWatchStats {
   readonly full: number;
 }
 
-/** Maximum number of items read or sent per event loop turn (a few milliseconds). A listener with no changes counts as one. */
-const ITEMS_PER_TURN = 512;
+/** Beats are sent in groups of this size, which are spread over most of the interval. */
+const BEATS_AT_ONCE = 64;
+const BEATS_WITHIN_MS = 0.9 * WATCH_BEAT_MS;
 
 interface Watch {
   readonly key: RowKey;
+  readonly list: string;
   readonly subscriber: Subscriber<WatchEvent>;
   readonly demand: Demand;
   seen: CausalContext | null;
@@ -87,11 +90,9 @@ interface Watch {
 
 export class RowWatches {
   readonly #rows = new Map<string, Set<Watch>>();
-  /** Watches to serve in the next turn. They are deferred because records can be ahead of the header during a write callback. */
-  readonly #due = new Set<Watch>();
+  readonly #due: DueWatches<Watch>;
   /** The last computed event, shared by all listeners that have seen the same state. */
   #lastEvent: { readonly from: CausalContext; readonly to: CausalContext; readonly event: WatchEvent | null } | null = null;
-  #cancelTurn: Cancel | null = null;
   #cancelBeat: Cancel | null = null;
   #count = 0;
   readonly #sent = { changes: 0, full: 0 };
@@ -100,7 +101,9 @@ export class RowWatches {
   constructor(
     private readonly ports: RowWatchPorts,
     private readonly limits: RowWatchLimits = ROW_WATCH_LIMITS,
-  ) {}
+  ) {
+    this.#due = new DueWatches(ports.clock, (watch) => (watch.subscriber.closed ? 0 : this.#deliver(watch)));
+  }
 
   /**
    * Streams a row's changes and never completes. Fails with WATCH_LIMIT, REQUEST_INVALID, an error from the `refusal` port, or an
@@ -113,6 +116,7 @@ export class RowWatches {
       const sessionSeen = atLeast === undefined ? null : decodeRequestSeen(atLeast);
       const watch: Watch = {
         key,
+        list: listOfRow(key) ?? table,
         subscriber,
         demand,
         seen: resumed?.context ?? null,
@@ -143,7 +147,6 @@ export class RowWatches {
   }
 
   stop(): void {
-    this.#cancelTurn?.();
     this.#cancelBeat?.();
     for (const watches of [...this.#rows.values()]) for (const watch of [...watches]) this.#removeWatch(watch);
   }
@@ -175,25 +178,12 @@ export class RowWatches {
     watch.catchingUp?.unsubscribe();
     if (this.#count > 0) return;
     this.#cancelBeat?.();
-    this.#cancelTurn?.();
-    this.#cancelBeat = this.#cancelTurn = this.#lastEvent = null;
+    this.#due.clear();
+    this.#cancelBeat = this.#lastEvent = null;
   }
 
   #schedule(watch: Watch): void {
-    if (watch.subscriber.closed) return;
-    this.#due.add(watch);
-    this.#cancelTurn ??= this.ports.clock.after(0, () => this.#serveSome());
-  }
-
-  #serveSome(): void {
-    this.#cancelTurn = null;
-    let left = ITEMS_PER_TURN;
-    for (const watch of [...this.#due]) {
-      if (left <= 0) break;
-      this.#due.delete(watch);
-      if (!watch.subscriber.closed) left -= Math.max(1, this.#deliver(watch));
-    }
-    if (this.#due.size > 0) this.#cancelTurn ??= this.ports.clock.after(0, () => this.#serveSome());
+    if (!watch.subscriber.closed) this.#due.add(watch);
   }
 
   /** @returns the number of items read or sent */
@@ -305,12 +295,27 @@ export class RowWatches {
   }
 
   #beat(): void {
-    this.#cancelBeat = this.ports.clock.after(WATCH_BEAT_MS, () => this.#beat());
-    for (const watches of this.#rows.values()) {
-      for (const watch of watches) {
-        watch.wasSentSinceBeat = false;
-        this.#schedule(watch);
-      }
+    this.#sendBeats(
+      [...this.#rows.values()].flatMap((watches) => [...watches]),
+      0,
+      this.ports.clock.monotonicMs(),
+    );
+  }
+
+  #sendBeats(watches: readonly Watch[], from: number, startMs: number): void {
+    const { clock } = this.ports;
+    const elapsedMs = clock.monotonicMs() - startMs;
+    // A late timer must not postpone the remaining beats, or their listeners would fail over.
+    const to = Math.max(from, Math.floor((watches.length * elapsedMs) / BEATS_WITHIN_MS)) + BEATS_AT_ONCE;
+    this.#cancelBeat =
+      to < watches.length
+        ? clock.after(Math.max(0, (BEATS_WITHIN_MS * to) / watches.length - elapsedMs), () =>
+            this.#sendBeats(watches, to, startMs),
+          )
+        : clock.after(Math.max(0, WATCH_BEAT_MS - elapsedMs), () => this.#beat());
+    for (const watch of watches.slice(from, to)) {
+      watch.wasSentSinceBeat = false;
+      this.#schedule(watch);
     }
   }
 }
