@@ -56,6 +56,11 @@ export class InlineItems {
     this.#end = end;
   }
 
+  /** The size of the encoded items, which is 0 if there are none. @internal */
+  get byteCount(): number {
+    return this.#end - this.#start - 1;
+  }
+
   /** The encoded items, as a view of the record. */
   get bytes(): Uint8Array {
     return this.#record.subarray(this.#start, this.#end);

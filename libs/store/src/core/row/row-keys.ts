@@ -114,6 +114,8 @@ export function rowOfRecordKey(key: Uint8Array): RowKey | null {
 export const isHeaderKey = (key: Uint8Array, { table, row }: RowKey): boolean =>
   key.length === table.length + row.length + 3 && key[key.length - 1] === HEADER;
 
+export const isItemKey = (key: Uint8Array, { table, row }: RowKey): boolean => key[table.length + row.length + 2] === ITEM;
+
 /** Name prefixes of the node's internal records. Any other name indicates a corrupted key. */
 const OWN_RECORDS = ['epoch-', 'hint', 'membership', 'n\0', 'scrub', 't\0'];
 

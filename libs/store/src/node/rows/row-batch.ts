@@ -13,6 +13,7 @@ import type { InlineItems } from '../../core/row/inline-items.js';
 import { encodeItem, encodeOrderEntry } from '../../core/row/item-record.js';
 import { encodeHeader, xorInto, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
 import type { Mutation } from '../../ports/storage-engine.js';
+import type { RecordGrowth } from './record-growth.js';
 import { keysOf } from './row-records.js';
 
 export interface RowBatchPorts {
@@ -22,6 +23,8 @@ export interface RowBatchPorts {
 }
 
 interface ItemRecords {
+  /** The versions in the item's own record, if it has one. */
+  readonly held: readonly LiveDelta[];
   readonly versions: readonly LiveDelta[];
   readonly before: ShownItem | null;
   readonly shown: ShownItem | null;
@@ -29,6 +32,7 @@ interface ItemRecords {
 
 export class RowBatch {
   readonly gains = new Map<string, number>();
+  readonly growth: RecordGrowth[] = [];
   /** New versions of the changed items, or of all items if this batch splits the row. */
   readonly items = new Map<string, readonly LiveDelta[]>();
   readonly #records = new Map<string, ItemRecords>();
@@ -61,7 +65,7 @@ export class RowBatch {
     const before = showItem(held, this.#siblings);
     const shown = showItem(versions, this.#siblings);
     this.items.set(item, versions);
-    this.#records.set(item, { versions, before, shown });
+    this.#records.set(item, { held, versions, before, shown });
     const gain = Number(shown !== null) - Number(before !== null);
     if (gain === 0) return;
     this.gains.set(item, gain);
@@ -84,10 +88,12 @@ export class RowBatch {
       const whole = { ...header, isInline: true };
       const value = inline === null ? null : encodeHeader(whole, inline.bytes);
       if (value !== null && value.length <= inlineRowBytes) {
+        this.growth.push({ key, bytes: inline!.byteCount - this.inline.byteCount });
         this.inline = inline;
         this.mutations.push({ key, value });
         return whole;
       }
+      this.growth.push({ key, bytes: -this.inline.byteCount });
       this.#splitIntoRecords(this.inline);
     }
     for (const [item, records] of this.#records) this.#writeItem(item, records);
@@ -99,13 +105,17 @@ export class RowBatch {
     this.inline = null;
     for (const [item, versions] of inline.all()) if (!this.items.has(item)) this.items.set(item, versions);
     for (const [item, versions] of this.items)
-      this.#records.set(item, { versions, before: null, shown: showItem(versions, this.#siblings) });
+      this.#records.set(item, { held: [], versions, before: null, shown: showItem(versions, this.#siblings) });
   }
 
-  #writeItem(item: string, { versions, before, shown }: ItemRecords): void {
+  #writeItem(item: string, { held, versions, before, shown }: ItemRecords): void {
     const { mutations } = this;
     const keys = keysOf(this.key);
-    mutations.push({ key: keys.item(item), value: versions.length === 0 ? null : encodeItem(versions) });
+    const key = keys.item(item);
+    const value = versions.length === 0 ? null : encodeItem(versions);
+    mutations.push({ key, value });
+    const heldBytes = held.length === 0 ? 0 : item.length + encodeItem(held).length;
+    this.growth.push({ key, bytes: (value === null ? 0 : item.length + value.length) - heldBytes });
     if (before !== null && before.position !== shown?.position)
       mutations.push({ key: keys.order(before.position, item), value: null });
     if (shown !== null && (shown.position !== before?.position || !sameValue(shown, before))) {

@@ -8,6 +8,7 @@ import type { LiveDelta } from '../../core/row/delta.js';
 import type { InlineItems, RowItems } from '../../core/row/inline-items.js';
 import type { RowHeader } from '../../core/row/row-header.js';
 import type { Durability, Mutation, StorageEngine } from '../../ports/storage-engine.js';
+import type { RecordGrowth } from './record-growth.js';
 import { rowDamaged, rowId } from './row-records.js';
 import { requestFailed } from '../containment.js';
 
@@ -32,6 +33,7 @@ export interface DraftChange {
   readonly items: RowItems;
   readonly inline: InlineItems | null;
   readonly gains: ItemGains;
+  readonly growth?: readonly RecordGrowth[];
   readonly onDurable?: () => void;
   /** Set for a row that arrives in bulk, so that it does not evict hot rows from the caches. */
   readonly isCold?: boolean;

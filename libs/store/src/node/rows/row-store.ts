@@ -36,6 +36,7 @@ import { EMPTY_HEADER, type RowHasher, type RowHeader } from '../../core/row/row
 import type { Durability, Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { failureOf } from '../store-error.js';
 import { RecentDeltas } from './recent-deltas.js';
+import { growthOfDeletion, itemBytesIn, type RecordGrowth } from './record-growth.js';
 import { RowBatch, type RowBatchPorts } from './row-batch.js';
 import { RowDrafts, writeRefused, type Draft, type ItemGains, type Settle } from './row-drafts.js';
 import { RowDifferences } from './row-differences.js';
@@ -54,6 +55,8 @@ const WRITES_MAX = 8_192;
 const QUARANTINED: RowHeader = { ...EMPTY_HEADER, isDamaged: true };
 
 export class RowStore {
+  /** Called once a change is durable. @internal */
+  onGrowth: ((key: RowKey, growth: readonly RecordGrowth[]) => void) | undefined;
   readonly #records: RowRecords;
   readonly #drafts: RowDrafts;
   readonly #headers = new HeaderCache();
@@ -78,9 +81,10 @@ export class RowStore {
     private readonly containment = new Containment(),
   ) {
     this.#batchPorts = { hasher, siblingRuleOf, inlineRowBytes };
-    this.#drafts = new RowDrafts(engine, durabilityOf, (key, before, after, { gains, isCold }) => {
+    this.#drafts = new RowDrafts(engine, durabilityOf, (key, before, after, { gains, growth, isCold }) => {
       const id = rowId(key);
       if (isCold !== true || this.#headers.get(id) !== undefined) this.#headers.set(id, after);
+      if (growth !== undefined) this.onGrowth?.(key, growth);
       if (containment.quarantined.has(id)) return containment.quarantine(key);
       try {
         onChange(key, before, after, gains);
@@ -402,7 +406,8 @@ export class RowStore {
     if (draft.writesInFlight > 0) return settle(new TriptychError('STORE_FAILED', 'the row is being written to'));
     assert(draft.items.size === 0, 'a draft without a write in flight holds no change');
     const batch: Mutation[] = [{ key: tokenIndexKey(key), value: null }, ...deletionOf(this.engine, key)];
-    this.#drafts.write(key, draft, EMPTY_HEADER, batch, { items, inline: InlineItems.NONE, gains }, settle);
+    const growth = growthOfDeletion(this.engine, key);
+    this.#drafts.write(key, draft, EMPTY_HEADER, batch, { items, inline: InlineItems.NONE, gains, growth }, settle);
   }
 
   /**
@@ -482,7 +487,8 @@ export class RowStore {
       );
     }
     if (this.#drafts.writesInFlight >= WRITES_MAX) return settle(this.#tooManyWrites());
-    const change = { items, inline, gains: row.gains(), isCold: true };
+    const growth = row.records.map((record) => ({ key: record.key, bytes: itemBytesIn(key, record.key, record.value) }));
+    const change = { items, inline, gains: row.gains(), growth, isCold: true };
     const draft = this.#drafts.begin(key, EMPTY_HEADER, InlineItems.NONE);
     this.#drafts.write(key, draft, header, [{ key: tokenEntry, value: NO_BYTES }, ...row.records], change, settle);
   }
@@ -543,12 +549,12 @@ export class RowStore {
     } catch (error) {
       return this.#abandon(key, error, settle); // for example, another item in this single-record row is damaged
     }
-    const { items, inline, gains, mutations } = batch;
+    const { items, inline, gains, growth, mutations } = batch;
     const { applied } = change;
     // An import creates rows far faster than devices change them, and would evict the devices' deltas from the cache.
     const isCached = applied !== undefined && !(applied.length > 1 && isEmpty(before) && applied.every(isCell));
     const onDurable = isCached ? (): void => this.#recent.add(rowId(key), applied) : undefined;
-    this.#drafts.write(key, draft, header, mutations, { items, inline, gains, onDurable }, settle);
+    this.#drafts.write(key, draft, header, mutations, { items, inline, gains, growth, onDurable }, settle);
   }
 
   #draft(key: RowKey): Draft {
@@ -639,7 +645,12 @@ export class RowStore {
       draft,
       header,
       batch.mutations,
-      { items: batch.items, inline: batch.inline, gains: NO_GAINS },
+      {
+        items: batch.items,
+        inline: batch.inline,
+        gains: NO_GAINS,
+        growth: [...growthOfDeletion(this.engine, key), ...batch.growth],
+      },
       () => {},
     );
     this.onDamage(key, true);
