@@ -196,6 +196,7 @@ class WatchedController {
   fail(@Param('kind') kind: string) {
     throw {
       conflict: new ConflictException('taken'),
+      busy: new TriptychError('TOO_MANY_REQUESTS', 'busy'),
       forbidden: new ForbiddenException(),
       open: new TriptychError('CIRCUIT_OPEN', 'open', { retryAfterMs: 29_500 }),
     }[kind];
@@ -297,6 +298,7 @@ describe("a team's controller", () => {
       detail: 'taken',
     });
     expect((await http.post('/team/errors/open').expect(503).expect('Retry-After', '30')).body.code).toBe('CIRCUIT_OPEN');
+    await http.post('/team/errors/busy').expect(429).expect('Retry-After', '1');
   });
 
   it("writes Nest's log lines to the gateway's log", async () => {

@@ -44,6 +44,9 @@ export function certifiedRights(
   return { read: listsFor('read'), write: listsFor('write') };
 }
 
+/** A store node names each replica `APPLICATION-HASH` when it issues the certificate. */
+export const applicationOfReplica = (replica: string): string => replica.replace(/-[^-]*$/, '');
+
 export const mayUseList = ({ read, write }: ListRights, action: keyof ListRights, list: string): boolean =>
   write.includes(list) || (action === 'read' && read.includes(list));
 

@@ -75,3 +75,4 @@ export type { EngineStats, Recovery, StorageEngine } from './ports/storage-engin
 export type { PeerReply, PeerRequest, PeerTransport } from './ports/transport.js';
 export * from '../../published/compat/renamed/store.js';
 export { regionTagOf } from './core/regions/region-tag.js';
+export type { StoreUsage } from './server/sharing/store-usage.js';

@@ -8,12 +8,13 @@ const SPECIFIC: ReadonlySet<ErrorCode> = new Set([
   'STORE_LINEARIZE_TIMEOUT',
   'STORE_TABLE_UNKNOWN',
   'STORE_REQUEST_FAILED',
+  'TOO_MANY_REQUESTS',
 ]);
 
 /**
  * Returns the error for a request that definitely had no effect. In order of precedence:
  * - a node's rejection of the request itself;
- * - STORE_SESSION_AHEAD, STORE_LINEARIZE_TIMEOUT, STORE_TABLE_UNKNOWN or STORE_REQUEST_FAILED from a coordinator;
+ * - one of the SPECIFIC errors from a coordinator;
  * - STORE_READ_TIMEOUT if the deadline passed;
  * - STORE_QUORUM_UNAVAILABLE, with the highest number of live replicas that any coordinator reported, or 0.
  * @param needed the number of replicas that the level requires

@@ -50,10 +50,10 @@ export class ProblemFilter implements ExceptionFilter, OnApplicationShutdown {
   refuse(thrown: unknown, request: FastifyRequest, reply: FastifyReply): void {
     const isOfRoute = thrown instanceof HttpException && !request.is404;
     const error = isOfRoute ? errorOf(thrown) : thrown;
-    const isCircuitError =
-      error instanceof TriptychError && (error.code === 'CIRCUIT_OPEN' || error.code === 'CIRCUIT_SATURATED');
+    const mayRetry =
+      error instanceof TriptychError && ['CIRCUIT_OPEN', 'CIRCUIT_SATURATED', 'TOO_MANY_REQUESTS'].includes(error.code);
     this.#accessFailures.record(error, request);
-    if (isCircuitError && !reply.sent) void reply.header('retry-after', retryAfterSeconds(error));
+    if (mayRetry && !reply.sent && !reply.hasHeader('retry-after')) void reply.header('retry-after', retryAfterSeconds(error));
     if (!request.raw.complete && !reply.sent) {
       // Keep the connection open until the rest of the body is read. If the body is too large, Fastify would otherwise close the
       // connection while the client is still sending.

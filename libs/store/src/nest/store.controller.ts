@@ -23,7 +23,7 @@ import { RoleGuard } from './role.guard.js';
 
 /**
  * Handles the client messages that are not on the hot path (see ../server/node-messages.ts). The node validates requests.
- * `prepareAll` and `commitAll` arrive here only with `StoreModule.forNode`, whose server has no direct handlers.
+ * `prepareAll`, `commitAll`, `count` and `watch` arrive here only with `StoreModule.forNode`, whose server has no direct handlers.
  */
 @Controller()
 @UseGuards(RoleGuard)

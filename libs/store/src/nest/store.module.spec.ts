@@ -79,7 +79,7 @@ it('responds to every message and role as a node without Nest does, and keeps th
   });
 });
 
-describe('a stream of a controller', () => {
+describe('a stream', () => {
   it('is unsubscribed when the caller cancels', async () => {
     const { running, callerOf } = await started(inNest);
     const { watch } = running.node;

@@ -64,6 +64,8 @@ export function checkRights(pattern: string, payload: unknown, rights: ListRight
   }
 }
 
+export const isCommonRow = ({ table, row }: RowKey): boolean => COMMON_ROWS.get(table)?.test(row) === true;
+
 export const isListRegistry = ({ table, row }: RowKey): boolean =>
   [LIST_REGISTRY, SHARED_LIST_REGISTRY, LIST_DECLARATIONS].some((key) => table === key.table && row === key.row);
 
@@ -74,7 +76,7 @@ function keyOf(request: unknown): RowKey {
 
 function checkRow(rights: ListRights, action: keyof ListRights, request: unknown): void {
   const key = keyOf(request);
-  if (action === 'read' && COMMON_ROWS.get(key.table)?.test(key.row) === true) return;
+  if (action === 'read' && isCommonRow(key)) return;
   const list = listOfRow(key);
   if (list === null) throw denied(`Applications may not ${action} this row.`);
   requireList(rights, action, list);

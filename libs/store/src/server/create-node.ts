@@ -45,6 +45,9 @@ import { StoreNode } from '../node/store-node.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
 import { checkingRoles, handleHotMessages } from './node-messages.js';
 import { PeerMessageCounts } from './peer-message-counts.js';
+import { ListSizes } from './sharing/list-sizes.js';
+import { ringShareOf } from './sharing/store-usage.js';
+import { Tenants } from './sharing/tenants.js';
 
 export const DRAIN_GRACE_MS = 5_000;
 const CALL_TIMEOUT_MS = 5_000;
@@ -148,6 +151,8 @@ export interface RunningNode {
 
 export interface CreatedNode extends RunningNode {
   readonly backups: ServedBackups;
+  /** @internal */
+  readonly tenants: Pick<Tenants, 'setLimits' | 'usage'>;
   /** Records the port on which `server` listens. It differs from the configured port if that was 0. */
   readonly setPort: (port: number) => void;
 }
@@ -233,7 +238,9 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     throw error;
   }
   const counts = new PeerMessageCounts();
-  handleHotMessages(checkingRoles(server), node, counts);
+  const sizes = new ListSizes(node, engine);
+  const tenants = new Tenants({ clock, sizes, ringShare: () => ringShareOf(view.ownSlots) });
+  handleHotMessages(checkingRoles(server), node, counts, tenants);
   const backups = new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler });
   const purges = new PurgeRounds({
     engine,
@@ -256,6 +263,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     await new Promise<void>((flushed) => node.regions.shipping.flush(flushed));
     backups.close();
     purges.stop();
+    sizes.stop();
     node.farewell();
     // The farewell messages are flushed at the end of this event loop turn.
     await new Promise<void>((sent) => network.defer(sent));
@@ -271,6 +279,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     engine,
     recovery,
     purges,
+    tenants,
     server,
     context: (timeoutMs = CALL_TIMEOUT_MS) => serviceContext(self.node, clock.monotonicMs() + timeoutMs, 'write'),
     peerMessages: () => counts.counts(),

@@ -1,2 +1,9 @@
-export { DRAIN_GRACE_MS, isFatal, type ClusterMember, type RunningNode, type StartNodeOptions } from './create-node.js';
+export {
+  DRAIN_GRACE_MS,
+  isFatal,
+  type ClusterMember,
+  type CreatedNode,
+  type RunningNode,
+  type StartNodeOptions,
+} from './create-node.js';
 export { startNode } from './start-node.js';

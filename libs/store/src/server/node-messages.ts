@@ -7,20 +7,19 @@
 import { of, type Observable } from 'rxjs';
 import {
   PATTERNS,
-  type AddAllRequest,
   type CallContext,
-  type CommitAllRequest,
   type CountRequest,
-  type GetRequest,
-  type PrepareBatchRequest,
+  type PrepareReply,
+  type PrepareRequest,
+  type RowRequest,
   type ScanRequest,
-  type WatchRequest,
 } from '@app/contracts';
-import type { Peer, WireServer } from '@app/wire';
+import type { Peer, WireHandler, WireServer } from '@app/wire';
 import { decodePeerRequest, encodePeerReply } from '../adapters/peer-messages.js';
 import { decodeRegionRequest, encodeRegionReply } from '../adapters/region-messages.js';
 import type { ServedBackups } from '../adapters/served-backups.js';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
+import type { Demand } from '../node/rows/row-watch.js';
 import type { StoreNode } from '../node/store-node.js';
 import type { PeerReply } from '../ports/transport.js';
 import { isListRegistry } from './check-rights.js';
@@ -28,47 +27,50 @@ import { checkRole } from './check-role.js';
 import type { PeerMessageCounts } from './peer-message-counts.js';
 import { registerList } from './register-list.js';
 import { ofKnownTable } from './requested-table.js';
+import { CALL_KINDS, type CallKind } from './sharing/call-costs.js';
+import type { Tenants } from './sharing/tenants.js';
 
-/** Registers the handlers for reads and writes. All messages except `get` and the batch messages have their own binary codecs. */
+/**
+ * Registers the handlers for the calls that applications can make, and for those of peers. `list`, `prepare`, `commit` and the messages
+ * of peers have their own binary codecs.
+ */
 export function handleHotMessages(
   server: Pick<WireServer, 'handle'>,
-  node: Pick<
-    StoreNode,
-    'list' | 'get' | 'prepare' | 'prepareBatch' | 'prepareAll' | 'commit' | 'commitAll' | 'peer' | 'region' | 'hasTable'
-  >,
+  node: Pick<StoreNode, keyof typeof CALL_KINDS | 'peer' | 'region' | 'hasTable'>,
   counts: PeerMessageCounts,
+  tenants: Pick<Tenants, 'admit' | 'servedPeer'>,
 ): void {
+  const inTurn =
+    <Request extends RowRequest, Reply>(
+      kind: CallKind<Request>,
+      begin: (request: Request, context: CallContext, demand: Demand, peer: Peer) => Observable<Reply>,
+      decode?: (payload: unknown) => Request,
+    ): WireHandler<Reply> =>
+    (payload, context, peer, demand) => {
+      const request = ofKnownTable(node, decode === undefined ? (payload as Request) : decode(payload));
+      return tenants.admit(kind, request, context, peer, () => begin(request, context, demand, peer));
+    };
+  const prepare = (request: PrepareRequest, context: CallContext, _: Demand, { rights }: Peer): Observable<PrepareReply> =>
+    rights && isListRegistry(request) ? registerList(node, request, context) : node.prepare(request, context);
+  server.handle(PATTERNS.list, inTurn(CALL_KINDS.list, node.list, LIST.decodeRequest), LIST.encodeReply);
+  server.handle(PATTERNS.get, inTurn(CALL_KINDS.get, node.get));
+  server.handle(PATTERNS.prepare, inTurn(CALL_KINDS.prepare, prepare, PREPARE.decodeRequest), PREPARE.encodeReply);
+  server.handle(PATTERNS.prepareBatch, inTurn(CALL_KINDS.prepareBatch, node.prepareBatch));
+  server.handle(PATTERNS.commit, inTurn(CALL_KINDS.commit, node.commit, COMMIT.decodeRequest), COMMIT.encodeReply);
+  server.handle(PATTERNS.prepareAll, inTurn(CALL_KINDS.prepareAll, node.prepareAll));
+  server.handle(PATTERNS.commitAll, inTurn(CALL_KINDS.commitAll, node.commitAll));
   server.handle(
-    PATTERNS.list,
-    (payload, context) => node.list(ofKnownTable(node, LIST.decodeRequest(payload)), context),
-    LIST.encodeReply,
+    PATTERNS.watch,
+    inTurn(CALL_KINDS.watch, (request, context, demand) => node.watch(request, context, demand)),
   );
-  server.handle(PATTERNS.get, (request, context) => node.get(ofKnownTable(node, request as GetRequest), context));
-  server.handle(
-    PATTERNS.prepare,
-    (payload, context, { rights }) => {
-      const request = ofKnownTable(node, PREPARE.decodeRequest(payload));
-      return rights && isListRegistry(request) ? registerList(node, request, context) : node.prepare(request, context);
-    },
-    PREPARE.encodeReply,
-  );
-  server.handle(PATTERNS.prepareBatch, (request, context) =>
-    node.prepareBatch(ofKnownTable(node, request as PrepareBatchRequest), context),
-  );
-  server.handle(
-    PATTERNS.commit,
-    (payload, context) => node.commit(ofKnownTable(node, COMMIT.decodeRequest(payload)), context),
-    COMMIT.encodeReply,
-  );
-  server.handle(PATTERNS.prepareAll, (request, context) =>
-    node.prepareAll(ofKnownTable(node, request as AddAllRequest), context),
-  );
-  server.handle(PATTERNS.commitAll, (request, context) =>
-    node.commitAll(ofKnownTable(node, request as CommitAllRequest), context),
-  );
+  server.handle(PATTERNS.count, (payload, context, peer) => {
+    const request = ofKnownTable(node, payload as CountRequest);
+    return tenants.admit(CALL_KINDS.count, { table: request?.table, row: '' }, context, peer, () => of(node.count(request)));
+  });
   const answerPeer = (payload: unknown, context: CallContext, peer: Peer): Observable<PeerReply> => {
     const request = decodePeerRequest(payload);
     counts.count(peer.name, request.kind);
+    if ('row' in request && context.priority !== 'background') tenants.servedPeer(request);
     return node.peer(request, context);
   };
   server.handle(PATTERNS.peer, answerPeer, encodePeerReply);
@@ -92,7 +94,7 @@ export function checkingRoles(server: Pick<WireServer, 'handle'>): Pick<WireServ
   };
 }
 
-type PlainNode = Pick<StoreNode, 'count' | 'scan' | 'watch' | 'ring' | 'restore' | 'hasTable'>;
+type PlainNode = Pick<StoreNode, 'scan' | 'ring' | 'restore' | 'hasTable'>;
 
 /** Registers the remaining messages for a node that runs without Nest. */
 export function handleOtherMessages(
@@ -100,11 +102,7 @@ export function handleOtherMessages(
   node: PlainNode,
   backups: Pick<ServedBackups, 'answer'>,
 ): void {
-  server.handle(PATTERNS.count, (request) => of(node.count(ofKnownTable(node, request as CountRequest))));
   server.handle(PATTERNS.scan, (request) => of(node.scan(ofKnownTable(node, request as ScanRequest))));
-  server.handle(PATTERNS.watch, (request, context, _peer, demand) =>
-    node.watch(ofKnownTable(node, request as WatchRequest), context, demand),
-  );
   server.handle(PATTERNS.ring, () => of(node.ring()));
   server.handle(PATTERNS.restore, (request) => node.restore(request));
   server.handle(PATTERNS.backup, (request) => backups.answer(request));

@@ -80,7 +80,7 @@ async function served(maxVersion: number): Promise<{ heard: (string | undefined)
         request.kind === 'apply' ? { hlc: 1, kind: 'applied' } : { hlc: 1, kind: 'digest', vote: true, digest: seen },
       ),
   } as unknown as Parameters<typeof handleHotMessages>[1];
-  handleHotMessages(server, node, new PeerMessageCounts());
+  handleHotMessages(server, node, new PeerMessageCounts(), { admit: (...call) => call[4](), servedPeer: () => {} });
   const port = await firstValueFrom(server.listen({ host: HOST, port: 0 }));
   cleanups.push(() => server.close());
   return { heard, member: { node: b1, zone: zoneId('b'), region: 'local', host: HOST, port, weight: 1 } };

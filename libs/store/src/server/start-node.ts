@@ -26,7 +26,7 @@ import { checkingRoles, handleOtherMessages } from './node-messages.js';
  * @throws the errors of `openLmdbEngine`, or a system error if the node cannot listen
  */
 export async function startNode(options: StartNodeOptions): Promise<RunningNode> {
-  const { backups, setPort, ...running } = await createNode(options);
+  const { backups, setPort, tenants: _, ...running } = await createNode(options);
   const { server, node, address } = running;
   handleOtherMessages(checkingRoles(server), node, backups);
   try {

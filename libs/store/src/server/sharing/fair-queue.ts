@@ -1,0 +1,300 @@
+/**
+ * Holds back one application's reads, or its writes, so that they wait here instead of in the sockets, event loops and logs that all
+ * callers share. Each row may have a small cost in flight, and so may the whole queue while the node has other callers. The rows
+ * that are waiting take turns.
+ *
+ * A window needs no setting, unlike a rate: a call ends only when the replicas have done their part, so the window slides at the
+ * speed of the cluster, whatever its hardware.
+ *
+ * A write counts from its PREPARE until the end of its COMMIT, which never waits if it follows a PREPARE on this node. That matters
+ * most for writes of one item: N concurrent writes leave N versions, each of which lists the N versions that it superseded.
+ */
+import { Observable, type Observer, type Subscriber, Subscription } from 'rxjs';
+import { TriptychError } from '@app/contracts';
+import { type Cancel, type Clock, InFlightList } from '@app/time';
+import { type CallKind, costOfValues } from './call-costs.js';
+import { CostWindow, type WindowPolicy } from './cost-window.js';
+import type { CallCounter } from './call-counter.js';
+import type { RateLimit } from './rate-limit.js';
+
+/** 16 small writes, or a few full pages. */
+const ROW_WINDOW: WindowPolicy = { size: 4_000, periodMs: 50 };
+const QUEUE_WINDOW: WindowPolicy = { size: 8_000, periodMs: 25 };
+/** Added for a write of the same item as the row's previous write. */
+const SAME_ITEM_COST = 750;
+/**
+ * A row whose calls have been waiting for this long without a break is hot. While the node has other work, a hot row rests after
+ * each window. Its calls then share packets and disk syncs, and leave the replicas idle in between.
+ */
+const HOT_AFTER_MS = 20;
+const REST_MS = 10;
+/** A call waits for at most half of its time, so that it is rejected before it can time out and count against a circuit. */
+const WAIT_MAX_MS = 1_000;
+/** 5,000 watches, 8,000 small writes, or 64 MB of values. */
+const WAITING_COST_MAX = 2_000_000;
+/** Above this, rows that have a call waiting get no more. Hot rows then cannot take all 512 permits of a client's circuit. */
+const CROWDED = 384;
+const PREPARED_MAX = 64;
+const ROWS_MIN = 256;
+
+export interface FairCall<T> {
+  readonly step: CallKind<never>['step'];
+  readonly cost: number;
+  readonly rowId: string;
+  readonly item: string | undefined;
+  /** Whether the call spends its time waiting for other regions. */
+  readonly isFar: boolean;
+  readonly deadlineMs: number;
+  readonly counter: CallCounter;
+  readonly begin: () => Observable<T>;
+}
+
+interface Waiting {
+  readonly call: FairCall<unknown>;
+  readonly subscriber: Subscriber<unknown>;
+  readonly untilMs: number;
+  readonly leave: () => void;
+}
+
+interface Row {
+  readonly window: CostWindow;
+  waiting: InFlightList<Waiting> | null;
+  /** The shares of PREPAREs whose COMMIT has not arrived. */
+  readonly prepared: Share[];
+  lastItem: string | undefined;
+  /** The cost of the values in the last reply, which is assumed for the next one. */
+  valuesCost: number;
+  hotFromMs: number;
+  restsUntilMs: number;
+  keepUntilMs: number;
+}
+
+export class FairQueue {
+  readonly #window = new CostWindow(QUEUE_WINDOW);
+  #rows = new Map<string, Row>();
+  #sweepAtCount = ROWS_MIN;
+  /** The rows with waiting calls, in the order of their turns. */
+  readonly #rotation = new Set<Row>();
+  #waitingCount = 0;
+  #waitingCost = 0;
+  /** Whether rows are waiting for the queue's window or rate, so that a new call must not overtake them. */
+  #isBacklogged = false;
+  #turn = 0;
+  #nextTurnMs = Infinity;
+  #cancelTurn: Cancel = () => {};
+  /** When a call last passed the waiting calls of other rows. */
+  #lastPassedMs = -Infinity;
+
+  /** @param contention the time until which the node counts as having other callers */
+  constructor(
+    private readonly clock: Clock,
+    private readonly rate: RateLimit,
+    private readonly contention: { readonly untilMs: number },
+  ) {}
+
+  /**
+   * Begins the call now or later, or fails with TOO_MANY_REQUESTS without having begun it. A call that is unsubscribed or out of time
+   * while it waits never begins (F23). Subscribe at once.
+   */
+  run<T>(call: FairCall<T>, nowMs: number): Observable<T> {
+    return new Observable<T>((subscriber) => {
+      const row = this.#rows.get(call.rowId) ?? this.#addRow(call.rowId, nowMs);
+      const rowHasRoom = row.window.hasRoom(nowMs, this.#turn);
+      const hasRoom = this.#hasRoom(nowMs);
+      // The newest share is taken, so that those of abandoned PREPAREs are left to expire.
+      const prepared = call.step === 'commit' ? row.prepared.pop() : undefined;
+      if (prepared !== undefined) return this.#begin(call, subscriber, row, nowMs, prepared);
+      call.counter.count(nowMs);
+      if (!rowHasRoom || !hasRoom || row.waiting !== null || this.#isBacklogged)
+        return this.#enqueue(call, subscriber, row, nowMs);
+      if (this.#waitingCount > 0) this.#lastPassedMs = nowMs;
+      this.#begin(call, subscriber, row, nowMs);
+    });
+  }
+
+  awaitsCommit(rowId: string): boolean {
+    return (this.#rows.get(rowId)?.prepared.length ?? 0) > 0;
+  }
+
+  #hasRoom(nowMs: number): boolean {
+    return (this.#window.hasRoom(nowMs, this.#turn) || nowMs >= this.contention.untilMs) && nowMs >= this.rate.nextMs;
+  }
+
+  #begin<T>(call: FairCall<T>, subscriber: Subscriber<T>, row: Row, nowMs: number, prepared?: Share): void {
+    let cost = call.cost + row.valuesCost;
+    if (prepared === undefined) this.rate.spend(nowMs);
+    else {
+      cost = Math.max(cost, prepared.cost);
+      prepared.release(false);
+    }
+    if (call.step === 'prepare') {
+      if (call.item !== undefined && call.item === row.lastItem) cost += SAME_ITEM_COST;
+      row.lastItem = call.item;
+    }
+    row.keepUntilMs = nowMs + (call.step === 'prepare' || row.prepared.length > 0 ? WAIT_MAX_MS : 2 * ROW_WINDOW.periodMs);
+    const running = new RunningCall(subscriber, call.step, row, new Share(cost, row.window, call.isFar ? null : this.#window));
+    subscriber.add(running);
+    try {
+      call.begin().subscribe(running);
+    } catch (error) {
+      running.error(error);
+    }
+    running.isBeginning = false;
+  }
+
+  #enqueue(call: FairCall<unknown>, subscriber: Subscriber<unknown>, row: Row, nowMs: number): void {
+    if (this.#waitingCost >= WAITING_COST_MAX || (row.waiting !== null && this.#waitingCount >= CROWDED))
+      return this.#reject(call, subscriber);
+    const waitMs = Math.min(WAIT_MAX_MS, (call.deadlineMs - nowMs) / 2);
+    const cancelTimeout = this.clock.after(waitMs, () => this.#reject(call, subscriber));
+    if (row.waiting === null) {
+      row.hotFromMs = nowMs + HOT_AFTER_MS;
+      this.#serveAt(Math.max(nowMs, this.rate.nextMs) + 1, nowMs);
+    }
+    const waiting = (row.waiting ??= new InFlightList());
+    const leave = (): void => {
+      if (!waiting.remove(entry)) return;
+      cancelTimeout();
+      this.#waitingCount--;
+      this.#waitingCost -= call.cost;
+      if (waiting.oldest !== undefined) return;
+      row.waiting = null;
+      this.#rotation.delete(row);
+    };
+    const entry = waiting.add({ call, subscriber, untilMs: nowMs + waitMs, leave });
+    this.#rotation.add(row);
+    this.#waitingCount++;
+    this.#waitingCost += call.cost;
+    call.counter.delayed++;
+    subscriber.add(leave);
+  }
+
+  #serveAt(atMs: number, nowMs: number): void {
+    if (atMs >= this.#nextTurnMs) return;
+    this.#cancelTurn();
+    this.#nextTurnMs = atMs;
+    this.#cancelTurn = this.clock.after(atMs - nowMs, () => this.#serve());
+  }
+
+  #serve(): void {
+    this.#nextTurnMs = Infinity;
+    this.#isBacklogged = false;
+    this.#turn++;
+    const nowMs = this.clock.monotonicMs();
+    const allowedFromMs = this.rate.nextMs;
+    const isShared = nowMs < Math.max(this.contention.untilMs, this.#lastPassedMs + WAIT_MAX_MS);
+    let readyAtMs = Infinity;
+    // The iteration reaches a row again after it has moved to the end.
+    for (const row of this.#rotation) {
+      if ((this.#isBacklogged = !this.#hasRoom(nowMs))) break;
+      const isResting = nowMs < row.restsUntilMs;
+      if (isResting || !row.window.hasRoom(nowMs, this.#turn)) {
+        if (!isResting && isShared && nowMs >= row.hotFromMs) row.restsUntilMs = nowMs + REST_MS;
+        readyAtMs = Math.min(readyAtMs, row.restsUntilMs);
+        continue;
+      }
+      const { call, subscriber, untilMs, leave } = row.waiting!.oldest!;
+      leave();
+      if (this.#rotation.delete(row)) this.#rotation.add(row);
+      // After a freeze, this timer can run before the call's timeout does.
+      if (this.clock.monotonicMs() >= untilMs) this.#reject(call, subscriber);
+      else this.#begin(call, subscriber, row, nowMs);
+    }
+    if (this.#rotation.size === 0) return;
+    // Reads and writes share the rate. The queue that has just used it lets the other one go first.
+    const yieldMs = this.rate.nextMs > Math.max(nowMs, allowedFromMs) ? 1 : 0;
+    this.#serveAt(Math.max(nowMs + 1, this.#isBacklogged ? this.rate.nextMs : readyAtMs) + yieldMs, nowMs);
+  }
+
+  #reject({ counter }: FairCall<unknown>, subscriber: Subscriber<unknown>): void {
+    counter.rejected++;
+    const { perSecond } = this.rate;
+    const limit = perSecond === Infinity ? '' : `; the application is limited to ${perSecond} calls per second`;
+    const { list } = counter;
+    subscriber.error(
+      new TriptychError('TOO_MANY_REQUESTS', `too many calls to ${list} are waiting in the store${limit}`, { list }),
+    );
+  }
+
+  #addRow(id: string, nowMs: number): Row {
+    if (this.#rows.size >= this.#sweepAtCount) {
+      const kept = new Map<string, Row>();
+      for (const [keptId, row] of this.#rows) if (row.waiting !== null || nowMs < row.keepUntilMs) kept.set(keptId, row);
+      this.#rows = kept;
+      this.#sweepAtCount = ROWS_MIN + 2 * kept.size;
+    }
+    const window = new CostWindow(ROW_WINDOW);
+    const row: Row = {
+      window,
+      waiting: null,
+      prepared: [],
+      lastItem: undefined,
+      valuesCost: 0,
+      hotFromMs: 0,
+      restsUntilMs: 0,
+      keepUntilMs: nowMs,
+    };
+    this.#rows.set(id, row);
+    return row;
+  }
+}
+
+/** The part of both windows that one call holds. */
+class Share {
+  readonly #rowPeriod: number;
+  readonly #queuePeriod: number;
+
+  constructor(
+    readonly cost: number,
+    private readonly row: CostWindow,
+    private readonly queue: CostWindow | null,
+  ) {
+    this.#rowPeriod = row.take(cost);
+    this.#queuePeriod = queue?.take(cost) ?? 0;
+  }
+
+  release(isInSameTurn: boolean): void {
+    const spent = isInSameTurn ? this.cost : 0;
+    this.row.release(this.cost, this.#rowPeriod, spent);
+    this.queue?.release(this.cost, this.#queuePeriod, spent);
+  }
+}
+
+/**
+ * Releases a call's share at its first response. The share of a cancelled call is left to expire, because the replicas are still
+ * working on it. RxJS does not wrap an observer that is also a Subscription.
+ */
+class RunningCall<T> extends Subscription implements Observer<T> {
+  isBeginning = true;
+
+  constructor(
+    private readonly destination: Subscriber<T>,
+    private readonly step: FairCall<T>['step'],
+    private readonly row: Row,
+    private share: Share | null,
+  ) {
+    super();
+  }
+
+  next(reply: T): void {
+    const { share, step, row } = this;
+    this.share = null;
+    if (share !== null && step === 'prepare' && (reply as { delta?: unknown }).delta !== null) {
+      if (row.prepared.push(share) > PREPARED_MAX) row.prepared.shift();
+    } else if (share !== null) {
+      if (step === 'read' || step === 'watch') row.valuesCost = costOfValues(reply as object);
+      share.release(this.isBeginning);
+    }
+    this.destination.next(reply);
+  }
+
+  error(error: unknown): void {
+    this.share?.release(this.isBeginning);
+    this.share = null;
+    this.destination.error(error);
+  }
+
+  complete(): void {
+    this.destination.complete();
+  }
+}

@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { SeededRandom } from '@app/time';
+import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
+import { ListSizes } from './list-sizes.js';
+
+const track = (cluster: TestCluster, node: string): ListSizes => new ListSizes(cluster.node(node), cluster.engine(node));
+
+function bytesOnceComplete(cluster: TestCluster, sizes: ListSizes): number {
+  expect(cluster.clock.runUntil(() => sizes.isComplete, 60_000)).toBe(true);
+  return sizes.bytes.get('favorites')!;
+}
+
+it('agrees with a new scan after writes during its own scan, and after rows have moved between nodes', () => {
+  const cluster = testCluster();
+  const random = new SeededRandom(7);
+  const below = (count: number): number => Math.floor(count * random.fraction());
+  const write = (): void => {
+    const [user, item] = [below(20), `item-${below(8)}`];
+    if (below(3) === 0) cluster.remove(`user-${user}`, item);
+    else cluster.add(`user-${user}`, item, { value: 'x'.repeat(below([50, 900, 8_000, 8_000][user % 4]!)), placement: 'first' });
+  };
+  for (let count = 0; count < 300; count++) write();
+  const old = track(cluster, 'a1');
+  let writesDuringScan = 0;
+  for (; !old.isComplete; write()) if (old.bytes.size > 0) writesDuringScan++;
+  expect(writesDuringScan).toBeGreaterThan(0);
+  for (let count = 0; count < 100; count++) write();
+  cluster.advance(100);
+  const allBytes = old.bytes.get('favorites');
+
+  const joining = cluster.newNode('a');
+  const joined = track(cluster, joining);
+  bytesOnceComplete(cluster, joined);
+  cluster.changeMembers({ kind: 'join', member: cluster.memberOf(joining) });
+  const tracked = (): number[] => [old, joined].map(({ bytes }) => bytes.get('favorites')!);
+  expect(cluster.clock.runUntil(() => tracked()[0]! + tracked()[1]! === allBytes, 600_000)).toBe(true);
+  expect(tracked()).toEqual(['a1', joining].map((node) => bytesOnceComplete(cluster, track(cluster, node))));
+});
+
+it.each([10, 5_000])('counts an item of %i bytes with a small overhead, and nothing once it is removed', (length) => {
+  const cluster = testCluster();
+  const sizes = track(cluster, 'a1');
+  cluster.add('ann', 'heat', { value: 'x'.repeat(length), level: 'ALL' });
+  expect(bytesOnceComplete(cluster, sizes) - length).toSatisfy((overhead) => overhead > 0 && overhead < 50);
+  cluster.remove('ann', 'heat', { level: 'ALL' });
+  expect(sizes.bytes.get('favorites')).toBe(0);
+});

@@ -1,0 +1,125 @@
+import { defer, NEVER, type Observable, of, type Subscription } from 'rxjs';
+import { expect, it } from 'vitest';
+import { serviceContext, type TriptychError } from '@app/contracts';
+import { SimClock } from '@app/time';
+import { ROW_WATCH_LIMITS } from '../../node/rows/row-watch.js';
+import type { CallKind } from './call-costs.js';
+import { NAMES_MAX } from './store-usage.js';
+import { Tenants } from './tenants.js';
+
+const peerOf = (application: string) => ({ name: `${application}-0123456789`, rights: { read: [], write: ['wishes'] } });
+const SHOP = peerOf('book-shop');
+
+interface CallOptions {
+  readonly row?: string;
+  readonly peer?: Parameters<Tenants['admit']>[3];
+  /** By default, one call fills the window of its row. */
+  readonly cost?: number;
+  readonly timeoutMs?: number;
+  readonly reply$?: Observable<object>;
+}
+
+function scene() {
+  const timers = new SimClock();
+  const frozen = { forMs: 0 };
+  const clock = { ...timers.at(() => 0), monotonicMs: () => timers.monotonicMs() + frozen.forMs };
+  const sizes = { bytes: new Map<string, number>(), isComplete: true };
+  const tenants = new Tenants({ clock, sizes, ringShare: () => 0.5 });
+  const events: string[] = [];
+  const call = (step: CallKind<never>['step'], options: CallOptions = {}): Subscription => {
+    const { row = 'ann:wishes', peer = SHOP, cost = 4_000, timeoutMs = 1_000, reply$ = NEVER } = options;
+    const context = serviceContext('test', clock.monotonicMs() + timeoutMs, 'write');
+    const begin = (): Observable<object> => (events.push(step), reply$);
+    const kind = { step, cost: () => cost, addsData: () => true };
+    return defer(() => tenants.admit(kind, { table: 'user-sets', row }, context, peer, begin)).subscribe({
+      error: ({ code }: TriptychError) => events.push(code),
+    });
+  };
+  return { timers, frozen, sizes, tenants, events, call };
+}
+
+it('[F23] a waiting COMMIT never begins once it is cancelled or out of time, even if the node was frozen', () => {
+  const { timers, frozen, events, call } = scene();
+  call('prepare');
+  call('commit').unsubscribe();
+  call('commit', { timeoutMs: 40 });
+  timers.advance(20);
+  expect(events).toEqual(['prepare', 'TOO_MANY_REQUESTS']);
+  call('commit');
+  frozen.forMs = 1_000;
+  timers.advance(2);
+  expect(events).toEqual(['prepare', 'TOO_MANY_REQUESTS', 'TOO_MANY_REQUESTS']);
+  expect(timers.pending).toBe(0);
+});
+
+it('a COMMIT takes the place of its PREPARE, and the two count as one call', () => {
+  const { tenants, events, call } = scene();
+  call('prepare', { reply$: of({ delta: new Uint8Array(1) }) });
+  call('prepare');
+  call('commit');
+  call('commit');
+  expect(events).toEqual(['prepare', 'commit']);
+  expect(tenants.usage().calls).toMatchObject([{ application: 'book-shop', list: 'wishes', calls: 3, delayed: 2 }]);
+});
+
+it('a write that never ends delays its row for at most 100 ms, and neither reads nor other applications', () => {
+  const { timers, events, call } = scene();
+  call('commit');
+  call('prepare');
+  call('read');
+  call('commit', { peer: peerOf('other') });
+  timers.advance(100);
+  expect(events).toEqual(['commit', 'read', 'commit', 'prepare']);
+});
+
+it('reads that end at once leave the event loop to others, sooner if their values are large', () => {
+  const { timers, events, call } = scene();
+  const reply$ = of({ items: [{ value: new Uint8Array(400_000) }] });
+  for (let count = 0; count < 10; count++) call('read', { cost: 100, reply$ });
+  expect(events).toHaveLength(2);
+  timers.advance(8);
+  expect(events).toHaveLength(10);
+});
+
+it('a hot row rests only while other rows are in use', () => {
+  const { timers, events, call } = scene();
+  for (let count = 0; count < 300; count++) call('read', { reply$: of({}) });
+  timers.advance(100);
+  expect(events.splice(0)).toHaveLength(101);
+  call('read', { row: 'bob:wishes' });
+  timers.advance(100);
+  expect(events).toHaveLength(1 + 10);
+});
+
+it('large writes cannot fill the memory while they wait', () => {
+  const { events, call } = scene();
+  for (let count = 0; count < 4; count++) call('prepare', { cost: 1_000_000 });
+  expect(events).toEqual(['prepare', 'TOO_MANY_REQUESTS']);
+});
+
+it("one application cannot take all of a node's watches", () => {
+  const { events, call } = scene();
+  const watches = Array.from({ length: 0.8 * ROW_WATCH_LIMITS.watchesPerNode + 1 }, () => call('watch', { cost: 0 }));
+  watches[0]!.unsubscribe();
+  call('watch', { cost: 0 });
+  call('watch', { peer: peerOf('other') });
+  expect(events.slice(-4)).toEqual(['watch', 'WATCH_LIMIT', 'watch', 'watch']);
+});
+
+it('a node that holds half of the rows enforces half of a storage limit', () => {
+  const { sizes, tenants, events, call } = scene();
+  tenants.setLimits(new Map([['book-shop', { maxBytes: 1_000 }]]));
+  sizes.bytes.set('wishes', 499).set('notes', 5_000);
+  call('prepare');
+  sizes.bytes.set('wishes', 500);
+  call('prepare');
+  expect(events).toEqual(['prepare', 'LIST_FULL']);
+});
+
+it('reports a limited number of lists, and forgets old calls in the rate', () => {
+  const { timers, tenants, call } = scene();
+  for (let list = 0; list < NAMES_MAX + 50; list++) call('read', { row: `ann:list-${list}`, peer: { name: 'gateway' }, cost: 1 });
+  expect(tenants.usage().calls.slice(NAMES_MAX)).toMatchObject([{ application: null, list: '(other)', callsPerSecond: 10 }]);
+  timers.advance(10_000);
+  expect(tenants.usage().calls.at(-1)).toMatchObject({ calls: 50, callsPerSecond: 0 });
+});
