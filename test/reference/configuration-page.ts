@@ -10,6 +10,7 @@ import {
   definitionOf,
   DEFINITIONS,
   MIGRATION_DEFINITIONS,
+  APPLICATION_DEFINITIONS,
   SERVICE_DEFINITIONS,
   ownTextOf,
 } from '../../libs/services/settings/definitions.js';
@@ -77,6 +78,7 @@ export function configurationPage(): string {
     table(headings, [
       ...Object.keys(DEFINITIONS).map((name) => settingRow(name, settingDefault(name))),
       ...serviceRows(),
+      ...applicationRows(),
       experimentRow(),
     ]),
     'Only `triptych migrate` changes the following settings, because the order of the steps matters.\n',
@@ -123,6 +125,11 @@ function settingRow(name: string, byDefault: string): string[] {
 const serviceRows = (): string[][] =>
   Object.keys(SERVICE_DEFINITIONS).map((field) =>
     settingRow(`service.NAME.${field}`, field === 'circuit' ? '`auto`' : 'as declared'),
+  );
+
+const applicationRows = (): string[][] =>
+  Object.keys(APPLICATION_DEFINITIONS).map((field) =>
+    settingRow(`application.name.${field}`, '`none`').with(0, `\`application.NAME.${field}\``),
   );
 
 const experimentRow = (): string[] => settingRow('experiment.name', '`0%`').with(0, '`experiment.NAME`');

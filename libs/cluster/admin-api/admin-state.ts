@@ -8,7 +8,7 @@
 import type { CacheState } from '@app/cache';
 import type { RingMember } from '@app/contracts';
 import type { ProcessProblem } from '@app/metrics';
-import type { Survival } from '@app/store';
+import type { StoreUsage, Survival } from '@app/store';
 import type { LatencyCounts } from '@app/time';
 import type { CallAccount } from '@app/wire';
 
@@ -48,6 +48,7 @@ export interface StoreNodeState extends CommonState {
   readonly disk?: { readonly usedBytes: number; readonly freeBytes: number } | null;
   /** Unix time, or null if the node has recorded no backup. */
   readonly lastBackupMs?: number | null;
+  readonly usage?: StoreUsage;
   readonly purge?: {
     /** The node's files hold nothing that was deleted before this Unix time. Null until its second purge. */
     readonly purgedBeforeMs: number | null;

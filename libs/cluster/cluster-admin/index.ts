@@ -81,3 +81,4 @@ export {
 export { type ClusterChoice, connectCluster, dataDirectoryOf, openCluster } from './open-cluster.js';
 export { Contexts } from './remote/contexts.js';
 export { addContext } from './remote/credentials.js';
+export { usageLines, usageStatusOf } from './status/usage-status.js';

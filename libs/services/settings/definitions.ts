@@ -14,6 +14,7 @@ import {
 } from '@app/contracts';
 import {
   byteRate,
+  byteSize,
   cacheNodes,
   choice,
   count,
@@ -276,7 +277,24 @@ export const SERVICE_DEFINITIONS = {
 } satisfies Table<ServiceSettings>;
 const SERVICE_SETTING = new RegExp(`^service\\.([A-Za-z0-9][\\w.:-]{0,79})\\.(${Object.keys(SERVICE_DEFINITIONS).join('|')})$`);
 
+/** The settings `application.NAME.FIELD`, which the store nodes apply. They are listed only while they are set. */
+export const APPLICATION_DEFINITIONS = {
+  rate: {
+    kind: requestsPerSecond(1_000_000),
+    about: 'The maximum number of calls per second that each store node accepts from the application.',
+    field: 'callsPerSecond',
+  },
+  storage: {
+    kind: byteSize,
+    about:
+      'The maximum size of the lists that the application may write, before replication. At this size, it can only read and remove.',
+    field: 'maxBytes',
+  },
+} satisfies Definitions;
+export const APPLICATION_SETTING = /^application\.([a-z][a-z0-9-]{0,39})\.(rate|storage)$/;
+
 export const PATTERNS_EXPECTED =
+  `application.NAME.{${Object.keys(APPLICATION_DEFINITIONS).join(',')}}, ` +
   `service.NAME.{${Object.keys(SERVICE_DEFINITIONS).join(',')}}, ` +
   'or experiment.NAME with lowercase letters, digits and hyphens';
 
@@ -287,6 +305,8 @@ const rowOf = (table: Definitions, name: string): Definition | undefined =>
 
 export function definitionOf(name: string): Definition | undefined {
   if (EXPERIMENT_NAME.test(name)) return experiment;
+  const limit = APPLICATION_SETTING.exec(name)?.[2];
+  if (limit !== undefined) return rowOf(APPLICATION_DEFINITIONS, limit);
   const field = SERVICE_SETTING.exec(name)?.[2];
   return field === undefined
     ? (rowOf(DEFINITIONS, name) ?? rowOf(MIGRATION_DEFINITIONS, name))

@@ -1,4 +1,5 @@
 /** Cluster-wide settings that can be changed at run time. See docs/operate/settings.md. */
+export { applicationLimitsOf } from './application-limits.js';
 export { type ChangedSettings, type ChangeRequest, changeSettings, type ChangeSettingsPorts } from './change-settings.js';
 export {
   DEFAULT_SETTINGS,

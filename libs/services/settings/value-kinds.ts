@@ -70,6 +70,23 @@ export const byteRate: ValueKind<number> = {
   write: (value) => (value === Infinity ? 'none' : `${value / 1e6}MB/s`),
 };
 
+const UNIT_BYTES: Readonly<Record<string, number>> = { TB: 1e12, GB: 1e9, MB: 1e6, kB: 1e3 };
+
+/** A size in whole kilobytes, parsed as bytes. `none` is parsed as Infinity. */
+export const byteSize: ValueKind<number> = {
+  expected: 'a size from 1kB to 1000TB, such as 500MB or 2GB, or none for no limit',
+  read(text) {
+    if (/^none$/i.test(text)) return Infinity;
+    const [, digits = '', unit = ''] = /^(\d+(?:\.\d+)?) ?([kmgt]b)$/i.exec(text) ?? [];
+    const bytes = 1e3 * Math.round((Number(digits) * (UNIT_BYTES[unit.toUpperCase()] ?? 1e3)) / 1e3);
+    return bytes >= 1e3 && bytes <= 1e15 ? bytes : undefined;
+  },
+  write(bytes) {
+    const [unit, size] = Object.entries(UNIT_BYTES).find(([, each]) => bytes % each === 0) ?? [];
+    return size === undefined ? 'none' : `${bytes / size}${unit}`;
+  },
+};
+
 export const cacheNodes: ValueKind<readonly CacheNodeAddress[]> = {
   expected: CACHE_NODES_EXPECTED,
   read: readCacheNodes,

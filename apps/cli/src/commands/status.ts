@@ -20,6 +20,8 @@ import {
   stopVerdict,
   surveyCluster,
   survivalVerdict,
+  usageLines,
+  usageStatusOf,
   type Verdict,
   verdictLines,
   waitForVerdict,
@@ -33,7 +35,7 @@ export const status = (context: Context) =>
   withClusterOptions(new Command('status'))
     .summary('show the processes of a cluster, and whether it survives the loss of a zone')
     .description(
-      'Lists the store nodes and gateways, and shows the membership, the cache, the last backup and any problems. Exits ' +
+      'Lists the store nodes and gateways, and shows the membership, the usage of each application and list, the cache, the last backup and any problems. Exits ' +
         'with 0 if the cluster can currently survive the loss that it was created for, such as the loss of a zone. ' +
         'Exits with 1 if it cannot, or if the result is unknown.',
     )
@@ -98,12 +100,14 @@ async function readStatus(cluster: ClusterConnection) {
   const regions = view && regionStatusOf(view, reports);
   const regionSummary = regions === null ? [] : regionLines(regions);
   const cache = cacheStatusOf(survey);
+  const usage = usageStatusOf(survey);
   const result = {
     ...survey.record,
     ...(problems.length > 0 && { problems }),
     ...(Object.keys(backups).length > 0 && { backups }),
     ...(regionSummary.length > 0 && { regions }),
     ...(cache && { cache }),
+    ...(usage && { usage }),
     health: healthOf(survey),
     lastBackupMs,
     verdict,
@@ -112,6 +116,7 @@ async function readStatus(cluster: ClusterConnection) {
     ...cluster.processLines(survey),
     ...detailLines(survey, members),
     ...regionSummary,
+    ...(usage === null ? [] : usageLines(usage)),
     ...(cache?.zones.flatMap(cacheLines) ?? []),
     ...(lastBackupMs === undefined ? [] : [lastBackupLine(lastBackupMs, Date.now())]),
     ...reportLines(backups, Date.now()),

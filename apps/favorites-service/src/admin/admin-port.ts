@@ -1,7 +1,7 @@
 import { type AdminListener, faultRoutes, keysRoute, loopDelayRoute } from '@app/admin-api';
 import { CLUSTER_AGENT, type ClusterAgent, serveAdmin } from '@app/cluster-agent';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
-import type { RunningNode } from '@app/store/server';
+import type { CreatedNode } from '@app/store/server';
 import { systemClock, systemRandom } from '@app/time';
 import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { BackupProcess } from '../backup/backup-process.js';
@@ -29,7 +29,7 @@ export class AdminPort implements OnApplicationShutdown {
 
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
-    @Inject(RUNNING_NODE) private readonly running: RunningNode,
+    @Inject(RUNNING_NODE) private readonly running: CreatedNode,
     @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
     private readonly network: NodeNetwork,
     private readonly faults: NodeFaults,

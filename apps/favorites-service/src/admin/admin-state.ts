@@ -4,7 +4,7 @@ import type { StoreConfiguration } from '@app/environment';
 import { workerChannel } from '@app/runtime';
 import { lastBackupMs } from '@app/store';
 import { diskSpaceOf, setAsideDirectories } from '@app/store/adapters';
-import type { RunningNode } from '@app/store/server';
+import type { CreatedNode } from '@app/store/server';
 import { systemClock } from '@app/time';
 import type { NodeNetwork } from '../node/node-network.js';
 import type { ResizeObstacle } from './resize-obstacle.js';
@@ -12,7 +12,7 @@ import type { ResizeObstacle } from './resize-obstacle.js';
 export function adminState(
   configuration: StoreConfiguration,
   release: string | null,
-  { node, recovery, restorePoint, engine, purges, server, peerMessages, peerCalls }: RunningNode,
+  { node, recovery, restorePoint, engine, purges, tenants, server, peerMessages, peerCalls }: CreatedNode,
   { tls, blackHoles }: Pick<NodeNetwork, 'tls' | 'blackHoles'>,
   monitor: Pick<ProcessMonitor, 'status'>,
   resize: ResizeObstacle,
@@ -63,6 +63,7 @@ export function adminState(
         disk: diskOf(configuration.dataDirectory),
         lastBackupMs: lastBackupMs(engine),
         purge: { ...purges.state(), setAside: setAsideDirectories(configuration.dataDirectory) },
+        usage: tenants.usage(),
         store,
         wire: {
           connections: server.connections,

@@ -2,7 +2,7 @@ import { serveRoleMetrics } from '@app/metrics';
 import { respondTo, workerChannel } from '@app/runtime';
 import { freeBytesIn } from '@app/store/adapters';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
-import type { RunningNode } from '@app/store/server';
+import type { CreatedNode } from '@app/store/server';
 import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { HealthService } from '../health/health.service.js';
 import { NodeNetwork } from '../node/node-network.js';
@@ -16,7 +16,7 @@ export class MetricsPort implements OnApplicationShutdown {
 
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
-    @Inject(RUNNING_NODE) private readonly running: RunningNode,
+    @Inject(RUNNING_NODE) private readonly running: CreatedNode,
     private readonly network: NodeNetwork,
     private readonly health: HealthService,
     transport: StoreTransport,

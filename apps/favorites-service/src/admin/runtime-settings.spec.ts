@@ -2,7 +2,7 @@ import type { ClusterAgent } from '@app/cluster-agent';
 import type { StoreConfiguration } from '@app/environment';
 import { createLogger } from '@app/logging';
 import type { StoreNode } from '@app/store';
-import type { RunningNode } from '@app/store/server';
+import type { CreatedNode } from '@app/store/server';
 import { SimClock } from '@app/time';
 import { expect, it } from 'vitest';
 import { RuntimeSettings } from './runtime-settings.js';
@@ -20,15 +20,21 @@ function polling(gateways: readonly string[]) {
   const rates: number[] = [];
   const node = { setRebuildRate: (rate: number) => void rates.push(rate) } as unknown as StoreNode;
   const limits: number[] = [];
-  const purges = { setLimit: (withinMs: number) => void limits.push(withinMs) } as RunningNode['purges'];
-  new RuntimeSettings({ configuration: { logLevel: 'warn' } as StoreConfiguration, log }, agent, { node, purges }).onModuleInit();
+  const purges = { setLimit: (withinMs: number) => void limits.push(withinMs) } as CreatedNode['purges'];
+  const applications: unknown[] = [];
+  const tenants = { setLimits: (all) => void applications.push(Object.fromEntries(all)) } as CreatedNode['tenants'];
+  new RuntimeSettings({ configuration: { logLevel: 'warn' } as StoreConfiguration, log }, agent, {
+    node,
+    purges,
+    tenants,
+  }).onModuleInit();
   const askAll = async (): Promise<void> => {
     for (const _ of gateways) {
       clock.advance(5_000);
       await new Promise((resolve) => setImmediate(resolve));
     }
   };
-  return { responses, log, rates, limits, askAll };
+  return { responses, log, rates, limits, applications, askAll };
 }
 
 it('a store node and its child loggers follow the newest log-level, and return to their own level when it is unset', async () => {
@@ -63,6 +69,18 @@ it('a store node follows purge-within', async () => {
   responses['current'] = { version: 2, settings: [{ name: 'purge-within', value: '2d', from: 'changed' }] };
   await askAll();
   expect(limits).toEqual([172_800_000]);
+});
+
+it("a store node follows the limits of applications, which an earlier release's gateway does not lift", async () => {
+  const { responses, applications, askAll } = polling(['current', 'earlier']);
+  const texts = { 'book-shop.rate': '50', 'book-shop.storage': '1.5 gb', 'job.storage': '20kB', 'free.rate': 'none' };
+  const settings = Object.entries(texts).map(([name, value]) => ({ name: `application.${name}`, value }));
+  responses['earlier'] = { version: 2, settings: [] };
+  responses['current'] = { version: 2, settings };
+  await askAll();
+  responses['current'] = { version: 3, settings: [] };
+  await askAll();
+  expect(applications).toEqual([{ 'book-shop': { callsPerSecond: 50, maxBytes: 1.5e9 }, job: { maxBytes: 20_000 } }, {}]);
 });
 
 it('a store node finds the one gateway of twelve that responds', async () => {

@@ -1,14 +1,15 @@
 /**
- * Applies the runtime settings `log-level`, `rebuild-rate` and `purge-within` to a store node, which polls a gateway for them.
+ * Applies the runtime settings `log-level`, `rebuild-rate`, `purge-within` and `application.*` to a store node, which polls a
+ * gateway for them.
  *
  * The node does not read the settings row itself, for two reasons: every node would need a store client, and after a migration
  * the current settings are stored in the other engine. Gateways already have a store client, and read the settings from the
  * correct engine.
  */
 import { CLUSTER_AGENT, type ClusterAgent, neighborsOf } from '@app/cluster-agent';
-import { byteRate, type DescribedSetting, purgeLimit } from '@app/settings';
+import { applicationLimitsOf, byteRate, type DescribedSetting, purgeLimit } from '@app/settings';
 import { RUNNING_NODE } from '@app/store/module';
-import type { RunningNode } from '@app/store/server';
+import type { CreatedNode } from '@app/store/server';
 import { type Cancel, pollTimers, repeat } from '@app/time';
 import { Inject, Injectable, type OnModuleDestroy, type OnModuleInit } from '@nestjs/common';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
@@ -35,7 +36,7 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: Pick<StoreNodeOptions, 'configuration' | 'log'>,
     @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
-    @Inject(RUNNING_NODE) private readonly running: Pick<RunningNode, 'node' | 'purges'>,
+    @Inject(RUNNING_NODE) private readonly running: Pick<CreatedNode, 'node' | 'purges' | 'tenants'>,
   ) {}
 
   onModuleInit(): void {
@@ -66,6 +67,9 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
     if (response.version == null || response.version < this.#version) return;
     this.#applyLogLevel(response.settings);
     this.#applyLimits(response.settings);
+    const limits = applicationLimitsOf(response.settings);
+    // A gateway of an earlier release lists no limits, which must not lift them.
+    if (limits.size > 0 || response.version > this.#version) this.running.tenants.setLimits(limits);
     this.#version = response.version;
   }
 

@@ -9,10 +9,11 @@ import {
   tlsMetrics,
 } from '@app/metrics';
 import type { StoreNodeStats } from '@app/store';
-import type { RunningNode } from '@app/store/server';
+import type { CreatedNode, RunningNode } from '@app/store/server';
 import type { TlsState } from '@app/wire';
 import { lastBackupMetrics } from './last-backup-metrics.js';
 import { regionMetrics } from './region-metrics.js';
+import { usageMetrics } from './usage-metrics.js';
 
 export interface StoreFigures {
   readonly names: ProcessNames;
@@ -20,6 +21,7 @@ export interface StoreFigures {
     readonly node: Pick<RunningNode['node'], 'stats'>;
     readonly engine: Pick<RunningNode['engine'], 'state' | 'get'>;
     readonly server: Pick<RunningNode['server'], 'callsByPattern'>;
+    readonly tenants?: Pick<CreatedNode['tenants'], 'usage'>;
   };
   /** Free space on the file system of the data directory. */
   readonly freeBytes: () => number;
@@ -38,6 +40,7 @@ export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFi
   replicas(text, stats);
   regionMetrics(text, stats.regions);
   lastBackupMetrics(text, running.engine);
+  if (running.tenants !== undefined) usageMetrics(text, running.tenants.usage());
   const { peers, stalls, stalledMs, membership } = stats;
   text
     .gauge(

@@ -1,0 +1,75 @@
+/** Adds up what the store nodes report about the calls and the size of each application and list. */
+import { SHARED_TABLE } from '@app/contracts';
+import type { StoreUsage } from '@app/store';
+import { counted } from '@app/terminal';
+import type { Survey } from './survey.js';
+
+interface Usage extends Omit<StoreUsage['calls'][number], 'application' | 'list'> {
+  readonly name: string;
+  /** Before replication. Null while no node has measured its rows. */
+  readonly bytes: number | null;
+  readonly maxBytes?: number;
+}
+
+export interface UsageStatus {
+  readonly applications: readonly Usage[];
+  readonly lists: readonly Usage[];
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
+const distinct = (names: readonly string[]): string[] => [...new Set(names)].sort();
+
+/** Returns null if no node reports its usage, as on Cassandra and in earlier releases. */
+export function usageStatusOf({ stores, record: { credentials = [] } }: Survey): UsageStatus | null {
+  const reports = [...stores.values()].flatMap(({ usage }) => usage ?? []);
+  if (reports.length === 0) return null;
+  const calls = reports.flatMap((report) => report.calls);
+  const sizes = reports.flatMap(({ listBytes }) => Object.entries(listBytes ?? {}));
+  // This is the replication factor if all nodes respond.
+  const copies = sum(reports.map(({ listBytes, ringShare }) => (listBytes === null ? 0 : ringShare)));
+  const usageOf = (by: 'application' | 'list', name: string, lists: readonly string[]): Usage => {
+    const own = calls.filter((one) => one[by] === name);
+    const total = (field: keyof Usage & keyof (typeof own)[number]): number => Math.round(sum(own.map((one) => one[field])));
+    const bytes = sum(sizes.map(([list, size]) => (lists.includes(list) ? size : 0)));
+    return {
+      name,
+      calls: total('calls'),
+      callsPerSecond: total('callsPerSecond'),
+      delayed: total('delayed'),
+      rejected: total('rejected'),
+      watches: total('watches'),
+      bytes: copies === 0 ? null : Math.round(bytes / copies),
+    };
+  };
+  const limits = reports.flatMap(({ applications }) => applications);
+  const applications = distinct(credentials.map(({ application }) => application)).map((name) => {
+    const writable = credentials.flatMap(({ application, write }) => (application === name ? write : []));
+    const maxBytes = limits.find((one) => one.name === name && one.maxBytes !== null)?.maxBytes;
+    return { ...usageOf('application', name, writable), ...(maxBytes != null && { maxBytes }) };
+  });
+  const names = distinct([...calls.map(({ list }) => list), ...sizes.map(([list]) => list)]);
+  return { applications, lists: names.filter((name) => name !== SHARED_TABLE).map((name) => usageOf('list', name, [name])) };
+}
+
+/** Omits the lists that are empty and idle. */
+export const usageLines = ({ applications, lists }: UsageStatus): string[] => [
+  ...applications.map((usage) => lineOf('application', usage)),
+  ...lists
+    .filter(({ bytes, callsPerSecond, watches }) => bytes || callsPerSecond || watches)
+    .map((usage) => lineOf('list', usage)),
+];
+
+function lineOf(kind: string, { name, calls, callsPerSecond, delayed, rejected, watches, bytes, maxBytes }: Usage): string {
+  const parts = [
+    `${bytes === null ? 'unknown size' : sizeText(bytes)}${maxBytes === undefined ? '' : ` of ${sizeText(maxBytes)}`}`,
+    `${callsPerSecond} calls/s`,
+    ...(watches > 0 ? [counted(watches, 'listener')] : []),
+    `${counted(calls, 'call')} in total${delayed + rejected > 0 ? ` (${delayed} delayed, ${rejected} rejected)` : ''}`,
+  ];
+  return `usage of ${kind} ${name}: ${parts.join(', ')}`;
+}
+
+function sizeText(bytes: number): string {
+  const [unit, size] = bytes >= 1e9 ? ['GB', 1e9] : bytes >= 1e6 ? ['MB', 1e6] : ['kB', 1e3];
+  return `${Number((bytes / size).toFixed(1))} ${unit}`;
+}
