@@ -4,6 +4,8 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { threeHosts } from '../support/hosts/three-hosts.js';
 
+const PEERS = ['@nestjs/common@12', '@nestjs/core@12', 'reflect-metadata', 'rxjs'];
+
 export interface TimedRequest {
   readonly target: 'application' | 'favorites';
   /** `ok`, or the error. */
@@ -16,6 +18,7 @@ type Application = <Result>(command: string, ...args: unknown[]) => Promise<Resu
 
 export async function twoApplications() {
   const { installed, a, b, c, laptop, start, triptych, create } = await threeHosts();
+  await installed.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...PEERS);
   for (const host of [a, b, c, laptop]) host.hasCpuShare = true;
   for (const host of [a, b, c]) {
     await create(host, 1);
