@@ -142,6 +142,15 @@ class AttemptRunner<T, R> implements TimedCall {
     for (const live of this.#live) live.unsubscribe();
   }
 
+  /** This runs in the callback of a socket or a timer, where an exception would end the process. */
+  #fail(failed: AttemptsFailed): void {
+    try {
+      this.subscriber.error(this.run.failure(failed));
+    } catch (error) {
+      this.subscriber.error(error);
+    }
+  }
+
   #stepOnce(): void {
     const { run, surroundings } = this;
     this.#stopLooking();
@@ -164,7 +173,7 @@ class AttemptRunner<T, R> implements TimedCall {
     });
     if (next.kind === 'give-up') {
       this.#over = true;
-      this.subscriber.error(run.failure(new AttemptsFailed(next.why, attempts, uncertain)));
+      this.#fail(new AttemptsFailed(next.why, attempts, uncertain));
     } else if (next.kind === 'wait') {
       this.#cancelTimer = surroundings.clock.after(next.untilMs - nowMs, () => this.#look(next.untilMs));
     } else {

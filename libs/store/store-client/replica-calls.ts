@@ -41,6 +41,7 @@ import type { ListStorePolicy } from './list-store-policy.js';
 import { NodeStandings, type StoreDependency } from './node-standing.js';
 import type { PlacedRing, SessionTerms } from './placed-ring.js';
 import { RingView, type RingViewOptions } from './ring-view.js';
+import { parseLevel } from '@app/store';
 
 export interface ReplicatedListStoreOptions extends Omit<RingViewOptions, 'policy'> {
   readonly zone: ZoneId;
@@ -281,9 +282,9 @@ export class ReplicaCalls {
     return coordinatorOrder(nearest, (member) => this.standings.standingOf(member, needed));
   }
 
-  /** Returns the error for a call that had no effect. */
+  /** Returns the error for a call that had no effect. @throws TriptychError LEVEL_UNKNOWN */
   plain(failed: AttemptsFailed, { level = 'QUORUM' }: RowRequest): TriptychError {
-    return plainFailure(failed, this.ring.ring?.replicasNeeded(level) ?? 1);
+    return plainFailure(failed, this.ring.ring?.replicasNeeded(parseLevel(level)) ?? 1);
   }
 }
 

@@ -78,6 +78,19 @@ describe('reads', () => {
     expect(scene.sent).toEqual(['a1 list failed', 'b1 list failed', 'c1 list answered']);
   });
 
+  it.each([
+    ['strong', 'LEVEL_UNKNOWN'],
+    ['local_quorum', 'STORE_QUORUM_UNAVAILABLE'],
+  ])('fail alone if no replica serves the level %s', (level, code) => {
+    const scene = new ClientScene();
+    scene.transport.script = scripted({
+      a1: failing('STORE_DRAINING'),
+      b1: failing('STORE_DRAINING'),
+      c1: failing('STORE_DRAINING'),
+    });
+    expect(scene.hear(scene.store.list({ ...PAGE, level: level as never }, scene.context())).error).toMatchObject({ code });
+  });
+
   it('ask a second replica when the first is late, take the first success, and cancel the other call', () => {
     const scene = new ClientScene();
     scene.transport.script = scripted({ a1: { afterMs: 500 }, b1: { afterMs: 10 } });
