@@ -57,6 +57,7 @@ import { beginLater } from './background/begin-later.js';
 import { ColdRows } from './rows/cold-rows.js';
 import {
   checkCommitAll,
+  checkContext,
   checkCount,
   checkGet,
   checkList,
@@ -318,7 +319,7 @@ export class StoreNode {
     begin: (call: ClientCall<T>) => void,
     step: 'read' | 'prepare' | 'commit',
   ): Observable<T> {
-    const rejection$ = this.#rejection(key, step === 'read');
+    const rejection$ = invalid(context, checkContext) ?? this.#rejection(key, step === 'read');
     if (rejection$ !== null) return rejection$;
     const { operations, witness } = this.#parts;
     const reply$ = operations.run<T>(

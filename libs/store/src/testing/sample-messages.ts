@@ -90,7 +90,7 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     push: { ...key, difference, ...tracking },
     hints: { hints: [encoded({ key, delta }, encodeHint)] },
     tree: { from, question: encoded([1, 1, 1], varints) },
-    leaves: { from, leaves, after },
+    leaves: { from, leaves, after, lag: 1 },
     slots: { slots: encoded([slot], encodeSlots), after, hash, canStream: random.below(2) === 0 },
     stream: {
       ranges: encoded([{ start: leaf, end: leaf + 1 }], encodeRanges),

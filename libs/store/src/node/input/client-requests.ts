@@ -5,6 +5,7 @@
 import {
   type AddAllRequest,
   BATCH_ITEMS_MAX,
+  type CallContext,
   type CommitAllRequest,
   type CountRequest,
   type FieldChange,
@@ -29,6 +30,10 @@ export const LIST_LIMIT_MAX = 500;
 const SCAN_LIMIT_MAX = 1_000;
 const WHERE_MAX_CONDITIONS = 4;
 const NAME_MAX_LENGTH = 128;
+
+/** The wire builds a valid context, but a process that embeds a node passes its own. */
+export const checkContext = (context: CallContext): void =>
+  check(typeof context?.deadlineMs === 'number' && !Number.isNaN(context.deadlineMs), 'the call context needs a deadline');
 
 export function checkRowRequest(request: RowRequest): void {
   checkRowKey(request);

@@ -80,7 +80,8 @@ const PEER: Checks<PeerRequest> = {
   push: (request) => isRowKey(request) && isTracking(request.tracking),
   hints: ({ hints }) => isList(hints, ELEMENTS_MAX, isBytes),
   tree: ({ from, question }) => isId(from) && decodes(question, (bytes) => answerDiff({ hash: emptyHash }, bytes)),
-  leaves: ({ from, leaves, after }) => isId(from) && isCursor(after) && areIndexes(leaves, decodeLeaves, LEAF_COUNT),
+  leaves: ({ from, leaves, after, lag = 0 }) =>
+    isId(from) && Number.isFinite(lag) && lag <= 1 && isCursor(after) && areIndexes(leaves, decodeLeaves, LEAF_COUNT),
   slots: ({ slots, after, hash }) =>
     isCursor(after) && (hash === undefined || isBytes(hash)) && areIndexes(slots, decodeSlots, SLOT_COUNT),
   stream: ({ ranges, held, after }) => isCursor(after) && decodes(ranges, decodeRanges) && decodes(held, decodeLeafRows),
