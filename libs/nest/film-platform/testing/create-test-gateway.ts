@@ -75,10 +75,7 @@ export function connectionTo(fakes: FakeServices<Clock> | undefined): StoreConne
   return memoryConnection({
     store: guardedStore({ store: fakes?.store ?? new MemoryListStore(systemClock) }, systemClock),
     replacements: fakes?.services ?? {},
-    hostList(declaration, list) {
-      if (fakes?.declarations.every(({ name }) => name !== declaration.name)) fakes.host(declaration, list);
-      return fakes?.implementation(declaration) ?? list;
-    },
+    hostList: (declaration, list) => fakes?.listOfApplication(declaration, list) ?? list,
   });
 }
 

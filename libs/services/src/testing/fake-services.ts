@@ -98,6 +98,10 @@ export class FakeServices<C extends Clock = SimClock> {
   readonly #plain: Services;
   readonly #declarations = new Map<string, ServiceDeclaration<unknown>>();
   readonly #implementations = new Map<string, Methods>();
+  /** The lists whose methods the test has not replaced. */
+  readonly #storedLists = new Set<string>();
+  /** The names of all services and methods that have been declared. */
+  readonly #targets = new Set<string>();
   #rules: Rule[] = [];
   readonly #counts = new Map<string, Counter>();
 
@@ -118,7 +122,16 @@ export class FakeServices<C extends Clock = SimClock> {
   host<S>(declaration: ServiceDeclaration<S>, implementation: NoInfer<FakeImplementation<S>>): this {
     this.#declarations.set(declaration.name, declaration);
     this.#implementations.set(declaration.name, implementation as Methods);
+    this.#storedLists.delete(declaration.name);
+    this.#declare(declaration);
     return this;
+  }
+
+  /** @internal Adds the rules and counts to one application's list. Another application may declare that list differently. */
+  listOfApplication(declaration: ServiceDeclaration<unknown>, list: object): unknown {
+    if (!this.#declarations.has(declaration.name)) this.#hostStored(declaration, list);
+    this.#declare(declaration);
+    return this.#withRules(declaration, list as Methods);
   }
 
   /** The built-in and the hosted services. */
@@ -128,10 +141,14 @@ export class FakeServices<C extends Clock = SimClock> {
 
   /** Returns a service with its rules and counts, but without protection. Use it to override a provider in a Nest test. */
   implementation<S>(declaration: ServiceDeclaration<S>): S {
+    return this.#withRules(declaration);
+  }
+
+  #withRules<S>(declaration: ServiceDeclaration<S>, list?: Methods): S {
     const name = this.#known(declaration.name);
     const methods = methodsOf(declaration).map(([key, { kind }]) => [
       key,
-      (request: unknown, context: CallContext) => this.#call(name, key, kind === 'stream', request, context),
+      (request: unknown, context: CallContext) => this.#call(name, key, kind === 'stream', request, context, list),
     ]);
     return Object.fromEntries(methods) as S;
   }
@@ -162,7 +179,7 @@ export class FakeServices<C extends Clock = SimClock> {
   list<S>(declaration: ListDeclaration<S>, ...entries: readonly NoInfer<NewEntry<S>>[]): this {
     const service = storedList(declaration, this.store, this.clock) as Record<string, ServiceCall<unknown, unknown>>;
     for (const entry of entries) this.#now((service['add'] ?? service['set']!)(entry, this.context()));
-    return this.host<unknown>(declaration, service);
+    return this.#hostStored(declaration, service);
   }
 
   // --- behavior ---
@@ -234,6 +251,17 @@ export class FakeServices<C extends Clock = SimClock> {
 
   // --- internals ---
 
+  #hostStored(declaration: ServiceDeclaration<unknown>, list: object): this {
+    this.host(declaration, list);
+    this.#storedLists.add(declaration.name);
+    return this;
+  }
+
+  #declare({ name, methods }: ServiceDeclaration<unknown>): void {
+    this.#targets.add(name);
+    for (const method of Object.keys(methods)) this.#targets.add(`${name}.${method}`);
+  }
+
   #rule(rule: Rule): this {
     this.#known(rule.target);
     this.#rules.push(rule);
@@ -256,18 +284,21 @@ export class FakeServices<C extends Clock = SimClock> {
 
   /** Rejects an unknown target, because a misspelled target would let a test pass without the intended fault. */
   #known(target: Target): Target {
-    const targets = [...this.#declarations.values()].flatMap(({ name, methods }) => [
-      name,
-      ...Object.keys(methods).map((method) => `${name}.${method}`),
-    ]);
-    assert(targets.includes(target), `${target} is not a service or method of these fakes; call host() first`);
+    assert(this.#targets.has(target), `${target} is not a service or method of these fakes; call host() first`);
     return target;
   }
 
-  #call(name: string, key: string, isStream: boolean, request: unknown, context: CallContext): Observable<unknown> {
+  #call(
+    name: string,
+    key: string,
+    isStream: boolean,
+    request: unknown,
+    context: CallContext,
+    list?: Methods,
+  ): Observable<unknown> {
     const method = `${name}.${key}`;
     const call$ = defer(() => {
-      const implementation = this.#implementations.get(name)!;
+      const implementation = list && this.#storedLists.has(name) ? list : this.#implementations.get(name)!;
       const substitute = this.#declarations.get(name)!.details?.[key]?.substitute;
       if (implementation[key] === undefined && substitute !== undefined)
         return substitute(this.implementation(this.#declarations.get(name)!), request, context);
