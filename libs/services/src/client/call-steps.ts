@@ -135,7 +135,7 @@ export interface FallbackState {
 
 /** Emits `Served` replies. Unlike `withFallback`, this step reports a bug in the fallback function. */
 export function fallingBack(method: MethodDeclaration, clock: Clock, state: FallbackState, next: Step): Step {
-  const { fallback } = method;
+  const { fallback, fallbackOn = [] } = method;
   const last = (state.last ??= new LastAnswers(LAST_REPLIES, clock));
   return (request, context): Observable<Served<unknown>> => {
     const key = fallback === 'last' ? `${method.public ? '' : callerOf(context)} ${keyOf(request)}` : null;
@@ -145,7 +145,7 @@ export function fallingBack(method: MethodDeclaration, clock: Clock, state: Fall
         return { value, degraded: false } as const;
       }),
       catchError((cause: unknown) => {
-        if (!isUnavailable(cause)) throw cause;
+        if (!isUnavailable(cause) && !(cause instanceof TriptychError && fallbackOn.includes(cause.code))) throw cause;
         const substitute = typeof fallback === 'function' ? { value: fallback(request) as unknown } : last.last(key!);
         if (substitute === null) throw cause;
         state.count++;

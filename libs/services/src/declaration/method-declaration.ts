@@ -1,7 +1,7 @@
 /** Declares the methods of a service. A method takes one request object and returns an Observable of its reply. */
 import type { Observable } from 'rxjs';
 import type { z } from 'zod';
-import type { CallContext, RowKey } from '@app/contracts';
+import type { CallContext, ErrorCode, RowKey } from '@app/contracts';
 import type { BatchItems } from '@app/list-store';
 import type { HttpMapping } from '../transports/http-mapping.js';
 
@@ -63,6 +63,8 @@ export interface ReadOptions<Request, Reply, RequestInput = Request, ReplyInput 
    * fails, which `orMissing` can turn into a value.
    */
   readonly fallback?: 'last' | ((request: Request) => NoInfer<Reply>);
+  /** Further errors after which `fallback` is used, such as ITEM_NOT_FOUND for a 404. They still do not count against the circuit. */
+  readonly fallbackOn?: readonly ErrorCode[];
   /**
    * Whether the reply is the same for every caller. Batches, cached replies and `'last'` replies are then shared between requests and
    * principals, and calls do not use the request's session or consistency level. Default: false.

@@ -35,7 +35,7 @@ const healthy: HttpHandler = ({ url = '' }, response) =>
   response.writeHead(url in BODIES ? 200 : 404).end(JSON.stringify(BODIES[url]));
 
 /** @param timeoutMs the service's timeout, half of which is the delay of a hedge */
-async function clientOn(ownZone: HttpHandler, timeoutMs: number) {
+async function clientOn(ownZone: HttpHandler, timeoutMs: number, declaration = recommendations) {
   const [a, b] = await Promise.all([loopbackHttp(ownZone), loopbackHttp(healthy)]);
   const registry = new ServiceRegistry({
     ...gatewayEnvironment(),
@@ -49,7 +49,7 @@ async function clientOn(ownZone: HttpHandler, timeoutMs: number) {
   onTestFinished(async () => void (await Promise.all([...registry.close(), a.close(), b.close()])));
   await import('undici');
   const transport = overHttp({ a: `${a.url}/v2`, b: `${b.url}/v2` });
-  return registry.register({ ...recommendations, policy: { timeoutMs, hedge: true } }, transport);
+  return registry.register({ ...declaration, policy: { timeoutMs, hedge: true } }, transport);
 }
 
 describe('the guide to remote services', () => {
@@ -61,6 +61,17 @@ describe('the guide to remote services', () => {
     await expect(firstValueFrom(similar({ film: 'odd', limit: 5 }, contextFor()))).rejects.toMatchObject({
       code: 'SERVICE_REPLY_INVALID',
     });
+  });
+
+  it('uses the fallback after a 404 only if the method asks for it', async () => {
+    const options = { http: 'GET /unknown', fallback: () => 'none' };
+    const methods = { similar: read({ ...options, fallbackOn: ['ITEM_NOT_FOUND'] }), search: read(options) };
+    const { similar, search } = await clientOn(healthy, 4_000, defineService('recommendations', methods) as never);
+    expect(await firstValueFrom(similar({ film: 'new', limit: 5 }, contextFor()))).toMatchObject({
+      value: 'none',
+      degraded: true,
+    });
+    await expect(firstValueFrom(search({ text: 'new' }, contextFor()))).rejects.toMatchObject({ code: 'ITEM_NOT_FOUND' });
   });
 
   it("gets a reply from another zone while the gateway's zone hangs", async () => {
