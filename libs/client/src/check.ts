@@ -60,10 +60,18 @@ export function checkBody(body: unknown, method?: string): unknown {
   if (body === undefined) return body;
   if (method === 'GET') throw mistake('a GET request cannot have a body');
   try {
-    return JSON.parse(JSON.stringify(body));
+    return JSON.parse(JSON.stringify(body, withoutLoss));
   } catch (error) {
     throw mistake(`the body cannot be converted to JSON: ${(error as Error).message}`);
   }
+}
+
+/** JSON turns NaN, an infinity and an invalid date into null, which in an update deletes the field. */
+function withoutLoss(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
+  const given = this[key];
+  if ((typeof given === 'number' || given instanceof Date) && !Number.isFinite(+given))
+    throw mistake(`${key || 'it'} is ${String(given)}`);
+  return value;
 }
 
 /** Returns a copy of the fields of an update. */

@@ -42,6 +42,7 @@ export { LIST_NAMES, type ListCalls, type ListNames, type Named } from './lists/
 export { fieldsSchema } from './lists/list-fields.js';
 export { describeList } from './lists/list-description.js';
 export { storedJson } from './lists/list-value.js';
+export { requireLossless } from './lists/lossless-value.js';
 export { storedList } from './lists/stored-list.js';
 export { readInPages } from './read-in-pages.js';
 export type { FilmRow, RowFilmsRequest, RowsRequest, RowsService } from './rows-service.js';

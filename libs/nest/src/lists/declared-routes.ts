@@ -2,7 +2,7 @@
 import type { Type } from '@nestjs/common';
 import { z } from 'zod';
 import { BATCH_ITEMS_MAX, LIST_VALUE_MAX_BYTES } from '@app/contracts';
-import { fieldsSchema, LIST_NAMES, type ListDeclaration, type ListEntry } from '@app/services';
+import { fieldsSchema, LIST_NAMES, type ListDeclaration, type ListEntry, requireLossless } from '@app/services';
 import { LastEventId } from '../events/row-events.js';
 import { Id, positionOf } from '../http/schemas.js';
 import { ItemListQuery, PAGE_FIELDS } from '../paging/list-query.js';
@@ -53,6 +53,7 @@ export function declaredRoutes(service: Type & { readonly declaration: ListDecla
     viewOf: ({ item: itemId, value, writtenAt }: ListEntry<unknown>) =>
       list.value ? { itemId, value, writtenAt } : { itemId, writtenAt },
     dateOf: ({ writtenAt }) => writtenAt,
+    checkBody: value && losslessBody(value),
     writeOf: ({ value, position }) => ({ value, position: position ?? undefined }),
     batchOf: ({ add }) => ({ add: add.map(({ itemId: item, value }: NewEntry) => ({ item, value })) }),
     operations: {
@@ -77,6 +78,17 @@ export function declaredRoutes(service: Type & { readonly declaration: ListDecla
       change: batchOperation(title, list, entry),
       watch: watchOperation(title, fields),
     },
+  };
+}
+
+/** The list's service makes the same check, but gets values that the route has already parsed. */
+function losslessBody(value: z.ZodType): ListRoutes['checkBody'] {
+  return (sent, parsed) => {
+    requireLossless(value, sent.value, parsed.value, 'value');
+    requireLossless(value, sent.fields, parsed.fields, 'fields');
+    parsed.add?.forEach((entry: NewEntry, at: number) =>
+      requireLossless(value, sent.add[at].value, entry.value, `add.${at}.value`),
+    );
   };
 }
 

@@ -26,6 +26,8 @@ export interface ListRoutes {
   readonly viewOf: (entry: any) => object;
   /** Returns the date for `sort=added`: ISO 8601, UTC, with milliseconds. */
   readonly dateOf: (entry: any) => string;
+  /** Throws if parsing has lost a part of a body. */
+  readonly checkBody?: (sent: any, parsed: any) => void;
   /** Converts the body of a PUT into fields of the service's request. */
   readonly writeOf: (body: any) => object;
   /** Converts the body of a batch into fields of the service's request. Its `add` has distinct items. */

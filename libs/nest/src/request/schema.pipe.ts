@@ -11,8 +11,14 @@ type Result = Awaited<ReturnType<Schema['~standard']['validate']>>;
 export class SchemaPipe implements PipeTransform {
   readonly #compiled = new WeakMap<Schema, Schema>();
 
-  /** @param schema for the pipe of one parameter, which then needs no `schema` option */
-  constructor(readonly schema?: Schema) {}
+  /**
+   * @param schema for the pipe of one parameter, which then needs no `schema` option
+   * @param check compares a valid input with the output of a synchronous schema, and throws to reject it
+   */
+  constructor(
+    readonly schema?: Schema,
+    private readonly check?: (input: any, output: any) => void,
+  ) {}
 
   transform(value: unknown, { schema = this.schema, data: name, type }: ArgumentMetadata): unknown {
     if (schema === undefined) return value;
@@ -21,7 +27,10 @@ export class SchemaPipe implements PipeTransform {
     const result = compiled['~standard'].validate(
       this.schema && type === 'query' ? withoutUnset(value as ParsedUrlQuery) : value,
     );
-    return result instanceof Promise ? result.then((settled) => valueOf(settled, name)) : valueOf(result, name);
+    if (result instanceof Promise) return result.then((settled) => valueOf(settled, name));
+    const output = valueOf(result, name);
+    this.check?.(value, output);
+    return output;
   }
 }
 

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { assert, type FieldChange, TriptychError } from '@app/contracts';
 import { parsed } from '../client/call-steps.js';
+import { requireLossless } from './lossless-value.js';
 
 const shapeOf = (value: z.ZodType): Readonly<Record<string, z.ZodType>> => (value as z.ZodObject).shape;
 
@@ -44,6 +45,7 @@ export function encodeFields(list: string, value: z.ZodType, fields: unknown): F
         ? undefined
         : parsed(field, input, 'REQUEST_INVALID', `the field ${name} of ${list}`);
     const json = JSON.stringify(output) ?? null;
+    requireLossless(field, input, output, `fields.${name}`);
     if (json === null || JSON.stringify(field.safeParse(JSON.parse(json)).data) === json) return { name, json };
     throw new TriptychError('INTERNAL', `the value schema of ${list} must accept its own output as JSON, unchanged`);
   });

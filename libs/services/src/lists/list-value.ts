@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { LIST_VALUE_MAX_BYTES, TriptychError } from '@app/contracts';
 import { parsed } from '../client/call-steps.js';
 import type { ListDeclaration } from './list-declaration.js';
+import { requireLossless } from './lossless-value.js';
 
 const VERSION = 1;
 const NO_VALUE = z.undefined({ error: 'this list has no values' });
@@ -10,12 +11,14 @@ const NO_VALUE = z.undefined({ error: 'this list has no values' });
 /** @throws TriptychError REQUEST_INVALID, STORE_VALUE_TOO_LARGE, or INTERNAL if the schema cannot read back its own output */
 export function encodeValue(declaration: ListDeclaration, input: unknown): Uint8Array {
   const { name, list } = declaration;
-  const json = jsonOf(parsed(list.value ?? NO_VALUE, input, 'REQUEST_INVALID', `the value for ${name}`));
+  const output = parsed(list.value ?? NO_VALUE, input, 'REQUEST_INVALID', `the value for ${name}`);
+  const json = jsonOf(output);
   const size = Buffer.byteLength(json);
   if (size > LIST_VALUE_MAX_BYTES) {
     const message = `the value for ${name} has ${size} bytes as JSON, but the limit is ${LIST_VALUE_MAX_BYTES}`;
     throw new TriptychError('STORE_VALUE_TOO_LARGE', message, { max: LIST_VALUE_MAX_BYTES });
   }
+  requireLossless(list.value, input, output, 'value');
   const bytes = storedJson(json);
   if (jsonOf(decodeValue(declaration, bytes)) === json) return bytes;
   throw new TriptychError('INTERNAL', `the value schema of ${name} must accept its own output as JSON, unchanged`);
