@@ -46,12 +46,21 @@ export const NextCursor = z.string().nullable().describe('Pass it as `cursor` to
 const beside = <Shape extends z.ZodRawShape>(shape: Shape) =>
   z.strictObject(shape).meta({ required: undefined, minProperties: 1 });
 
+/** Such a class sends null for the field that is not set. */
+const withoutNulls = (position: unknown): unknown =>
+  typeof position === 'object' && position !== null
+    ? Object.fromEntries(Object.entries(position).filter(([, id]) => id !== null))
+    : position;
+
 /** Returns the schema of a position in an ordered list of films or other items. */
 export const positionOf = (noun: string) =>
   z
-    .union([z.literal('first'), z.literal('last'), beside({ before: Id }), beside({ after: Id })], {
-      error: `must be "first", "last", {"before": ${noun}} or {"after": ${noun}}`,
-    })
+    .preprocess(
+      withoutNulls,
+      z.union([z.literal('first'), z.literal('last'), beside({ before: Id }), beside({ after: Id })], {
+        error: `must be "first", "last", {"before": ${noun}} or {"after": ${noun}}`,
+      }),
+    )
     .describe(
       `Where to put the ${noun}. ${/^[aeiou]/.test(noun) ? 'An' : 'A'} ${noun} named in \`before\` or \`after\` must be in the list.`,
     );

@@ -60,7 +60,11 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
   const add = (request: Named, placement: Placement | undefined, context: CallContext): Observable<unknown> =>
     deferMap(() => {
       const value = encode(request);
-      return write(request, placement ? { kind: 'add', value, placement } : { kind: 'add', value }, context);
+      return write(
+        request,
+        placement ? { kind: 'add', value, placement: withoutUnset(placement) } : { kind: 'add', value },
+        context,
+      );
     }, entryReply);
   const termsOf = ({ user, level, fallback, seen, pending }: Named): ClearRequest => ({
     ...rowOf(user),
@@ -82,7 +86,7 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
     update: (request, context) =>
       deferMap(() => write(request, { kind: 'update', fields: format.encodeFields!(request.fields) }, context), entryReply),
     move: (request, context) =>
-      deferMap(() => write(request, { kind: 'move', placement: request.position }, context), entryReply),
+      deferMap(() => write(request, { kind: 'move', placement: withoutUnset(request.position) }, context), entryReply),
     remove: (request, context) => deferMap(() => write(request, { kind: 'remove' }, context), metadataOf),
     writeAll: (request: Named<{ readonly add?: readonly Named[] }>, context) =>
       defer(() => {
@@ -126,6 +130,12 @@ function eventOf({ names, entryOf }: ListFormat, event: RowEvent): object {
       : { kind: change.kind, [names.entry]: placed(change.now) },
   );
   return { kind: 'changes', changes, seen };
+}
+
+/** A team's own route may forward a DTO that has both fields, one of which is null or undefined. */
+function withoutUnset(placement: Placement): Placement {
+  const { before, after } = Object(placement) as { readonly before?: string | null; readonly after?: string | null };
+  return before && !after ? { before } : after && !before ? { after } : placement;
 }
 
 function rejectOwnNeighbour(item: string, placement: Placement | undefined): void {
