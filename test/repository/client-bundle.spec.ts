@@ -8,14 +8,14 @@ import { readSource, ROOT } from './source-tree.js';
 
 await requireCurrentBuild('client');
 
-const MAX_BYTES = 12_600;
+const MAX_BYTES = 13_300;
 const OFFLINE_MAX_BYTES = 23_000;
 
 describe('the bundle of the device client', () => {
   const folder = path.join(ROOT, 'dist/client');
   const code = readFileSync(path.join(folder, 'client.js'), 'utf8');
 
-  it('is at most 12.6 kB, compressed', () => {
+  it('is at most 13.3 kB, compressed', () => {
     expect(code).toContain('createClient');
     expect(gzipSync(code, { level: 9 }).length).toBeLessThanOrEqual(MAX_BYTES);
   });

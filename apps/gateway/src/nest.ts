@@ -24,6 +24,8 @@ export {
   overClientProxy,
   overHttp,
   overWire,
+  type PageReply,
+  type PageRequest,
   read,
   type ServiceDeclaration,
   type ServicePolicy,
@@ -36,6 +38,7 @@ export {
 } from '@app/services';
 export { Public } from '@app/nest/access/public.decorator';
 export type { SharedListPolicy } from '@app/nest/access/shared-lists';
+export { encodeId } from '@app/nest/access/user-ids';
 export { BookmarksModule } from './bookmarks/bookmarks.module.js';
 export { CONFIGURATION, type DocsOptions, type GatewayModuleOptions, LOGGER } from '@app/nest/configuration/gateway-options';
 export { defineEndpoint, type Endpoint } from '@app/film-platform/endpoints/endpoint';

@@ -26,6 +26,8 @@ export {
   overClientProxy,
   overHttp,
   overWire,
+  type PageReply,
+  type PageRequest,
   type ProvidedService,
   provideService,
   ratingsDeclaration,

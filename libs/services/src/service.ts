@@ -32,9 +32,11 @@ export interface PageEnd {
   readonly item: string;
 }
 
+/** The size and the start of a page that a service's `page` method reads. */
 export interface PageRequest extends ConsistencyOptions {
   /** 1 to 500. */
   readonly limit: number;
+  /** The `next` of the previous page. Omit it for the first page. */
   readonly after?: PageEnd;
   /**
    * Requests the last items, in reverse order. It cannot be combined with `after` or a filter. A service that does not support it
@@ -57,6 +59,7 @@ export interface PageRequest extends ConsistencyOptions {
   readonly anchor?: PageEnd;
 }
 
+/** One page of a list, with the position at which the next page starts. */
 export interface PageReply<T> extends ReplyMetadata {
   readonly items: readonly T[];
   /** Null at the end of the list. */

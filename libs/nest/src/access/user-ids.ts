@@ -4,7 +4,7 @@
  * characters of an id.
  */
 import { hash } from 'node:crypto';
-import { ID_PATTERN } from '@app/contracts';
+import { ID_PATTERN, TriptychError } from '@app/contracts';
 import { ANONYMOUS } from './caller.js';
 
 /** The path alias for the token's user. */
@@ -25,6 +25,17 @@ export function mappedUserId(subject: unknown): string | null {
   if (typeof subject !== 'string' || subject === '' || /\p{Surrogate}/u.test(subject)) return null;
   const isKept = subject !== ME && !subject.startsWith(PREFIX) && isUserId(subject);
   return isKept ? subject : PREFIX + hash('sha256', subject, 'hex');
+}
+
+/**
+ * Returns the id of a user, group or item for any text, such as `auth0|123` or a URL. A valid id is unchanged, unless it is `me` or
+ * `anonymous`, or begins with `sha256~`. Any other text becomes `sha256~` and its hash, so encode a text only once.
+ * @throws TriptychError REQUEST_INVALID if the text is empty or has a lone surrogate
+ */
+export function encodeId(text: string): string {
+  const id = mappedUserId(text);
+  if (id === null) throw new TriptychError('REQUEST_INVALID', 'an id needs well-formed text that is not empty');
+  return id;
 }
 
 /** Returns the user id that a value in a token stands for, or null if there is none. */
