@@ -129,10 +129,12 @@ export function fly(
 
   let left = tickets.length;
   let isEnded = false;
+  /** Whether the request succeeded, but its response was unusable. */
+  let isGarbled = false;
   let cancel: Cancel = () => {};
   const leave = (): boolean => {
     if (--left === 0) cancel();
-    return call.mayHaveApplied || (isWrite && !isEnded && call.attempts.length > 0);
+    return call.mayHaveApplied || (isWrite && (!isEnded || isGarbled) && call.attempts.length > 0);
   };
   const flight: Flight = { asked, machine: call, leave };
   tickets.forEach((ticket) => (ticket.flight = flight));
@@ -199,7 +201,10 @@ export function fly(
       if (call.attempts.length === 0) return;
       isEnded = true;
       if (!answer && (!failure || failure.verdict.next !== 'stop')) board.failed();
-      ended(outcomeOf(call, request, HINT));
+      // Only `client.request` sets `redirect`.
+      const outcome = outcomeOf(call, request, HINT, !redirect);
+      isGarbled = !!answer && !!outcome.code;
+      ended(outcome);
     },
   });
   return flight;

@@ -1,7 +1,7 @@
 /** Converts a finished call to its value or its error. */
 import type { ClientErrorCode } from './client-error.js';
 import { idOf, type Listed } from './core/followed-list.js';
-import type { Call } from './core/index.js';
+import { type Call, payloadOf } from './core/index.js';
 
 export type Outcome =
   /** `value` is undefined for a response without a body. */
@@ -16,8 +16,14 @@ export type Outcome =
 /**
  * @param request for example `GET /v1/films`
  * @param hint appended to the message if no gateway responded
+ * @param isBuiltIn whether the route is one whose response the client knows
  */
-export function outcomeOf({ answer, failure }: Pick<Call, 'answer' | 'failure'>, request: string, hint: string): Outcome {
+export function outcomeOf(
+  { answer, failure }: Pick<Call, 'answer' | 'failure'>,
+  request: string,
+  hint: string,
+  isBuiltIn: boolean,
+): Outcome {
   const result = answer || (failure && failure.result);
   if (!result || result.kind !== 'answer') {
     const reason = (result && result.reason) || 'timed out';
@@ -26,6 +32,13 @@ export function outcomeOf({ answer, failure }: Pick<Call, 'answer' | 'failure'>,
   const { status, headers, body } = result;
   const value = parsed(body);
   if (answer) {
+    if (isBuiltIn && value) {
+      const payload = payloadOf(value);
+      if (payload) return { code: null, value: payload };
+      // Every built-in route sends this header. The stub of a test may respond with any body.
+      if (headers['trace-id'])
+        return { code: 'NOT_A_GATEWAY', message: `an interceptor or a proxy changed the response to ${request}`, status };
+    }
     // A custom route may respond with text.
     if (/^text\//.test(headers['content-type']!)) return { code: null, value: body };
     if (value !== undefined || body === '') return { code: null, value };
