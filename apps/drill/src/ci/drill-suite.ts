@@ -17,6 +17,7 @@ export function suiteOfDrill(report: DrillReport): Suite {
       `Service: ${service}`,
       ...violations.slice(0, ROWS_SHOWN).map(({ rule, what }) => `Violated: ${rule}: ${what.slice(0, VIOLATION_LENGTH)}`),
       ...faultsOfTheDrill.map((gap) => `Not measured: ${gap}`),
+      ...(report.notChecked?.length ? [`Not checked: ${report.notChecked.join(', ')}`] : []),
       ...(report.notes ?? []).map((note) => `Note: ${note}`),
       ...(about === '' ? [] : [`Fault: ${about}`]),
       `Load: ${Math.round(load.ratePerS)} requests per second`,

@@ -18,3 +18,24 @@ export function checkedFigures({ plan: { mix, routes = {} }, history, run }: Evi
 }
 
 export const hasCheckedOperations = (figures: Figures): boolean => Boolean(figures['checked.reads'] || figures['checked.writes']);
+
+/** Returns the guarantees that the run could not have violated, because it had no operation to which they apply. */
+export function uncheckedGuarantees({ history, run }: Evidence, figures: Figures): string[] {
+  const acknowledged = history.filter(({ outcome }) => outcome === 'acknowledged');
+  const reads = acknowledged.filter(({ kind }) => kind === 'read');
+  const wasReadBack = (write: string): boolean => reads.length > 0 && acknowledged.some(({ kind }) => kind === write);
+  const hasSessions = reads.some(({ keptToken }) => keptToken);
+  const hasData = {
+    'promises.addsLost': wasReadBack('add'),
+    'promises.removedReturned': wasReadBack('remove'),
+    'promises.updatesLost': wasReadBack('update'),
+    'promises.readsWentBack': reads.length > 0,
+    'promises.ownWritesUnseen': hasSessions,
+    'promises.sessionsWentBack': hasSessions,
+    'promises.notLinearizable': reads.some(({ level }) => level === 'LINEARIZABLE'),
+    'promises.fromNowhere': reads.length > 0,
+    'promises.falseClaims': run.claims.length > 0,
+    'promises.lateWrites': figures['plain.abandonedWrites'] !== 0,
+  };
+  return Object.entries(hasData).flatMap(([figure, isChecked]) => (!isChecked && figures[figure] === 0 ? figure : []));
+}

@@ -87,7 +87,7 @@ export function reportOf(
       mix: plan.mix,
       peakPerS: evidence.peakPerS,
     },
-    goals,
+    goals: goals.filter(({ figure }) => !verdict.notChecked?.includes(figure)),
     ...verdict,
     bands: bandsOf(evidence),
     stalls: stallsOf(evidence),

@@ -60,7 +60,7 @@ function section(report: DrillReport): string {
     ...faultsOfTheDrill.map((fault) => `<p class="open">Not measured: ${escaped(fault)}</p>`),
     plotsOf(report),
     '<h3>Goals</h3>',
-    goalTable(goals),
+    goalTable(goals, report.notChecked),
     ...others.flatMap(({ name, parts }) => [`<h3>Results from ${escaped(name)}</h3>`, otherTable(parts)]),
     '<h3>Faults</h3>',
     table(
@@ -86,15 +86,18 @@ function section(report: DrillReport): string {
   ].join('\n');
 }
 
-const goalTable = (goals: DrillReport['goals']): string =>
+const goalTable = (goals: DrillReport['goals'], notChecked: readonly string[] = []): string =>
   table(
     ['measurement', 'measured', 'target', ''],
-    goals.map((goal) => [
-      textCell(goal.figure),
-      numberCell(measuredText(goal)),
-      numberCell(goal.target),
-      outcomeCell(cssOf(goal.result), resultText(goal)),
-    ]),
+    [
+      ...goals.map((goal) => [
+        textCell(goal.figure),
+        numberCell(measuredText(goal)),
+        numberCell(goal.target),
+        outcomeCell(cssOf(goal.result), resultText(goal)),
+      ]),
+      ...notChecked.map((figure) => [textCell(figure), numberCell('-'), numberCell(''), textCell('not checked')]),
+    ],
   );
 
 const otherTable = (parts: OtherLoad['parts']): string =>

@@ -86,8 +86,13 @@ export function answerTexts(report: DrillReport): { promises: string; service: s
   return { promises, service: missed.length === 0 ? 'good: every goal was met' : `bad: ${missed.join(' and ')} missed the goal` };
 }
 
+const goalRows = ({ goals, notChecked = [] }: DrillReport): string[][] => [
+  ...goals.map((goal) => [goal.figure, measuredText(goal), goal.target, resultText(goal)]),
+  ...notChecked.map((figure) => [figure, '-', '', 'not checked']),
+];
+
 export function linesOf(report: DrillReport): string[] {
-  const { drill, outcome, goals, figures, violations, faultsOfTheDrill, failures, operations } = report;
+  const { drill, outcome, figures, violations, faultsOfTheDrill, failures, operations } = report;
   const { promises, service } = answerTexts(report);
   const shown = [...KEY_FIGURES, ...Object.keys(figures).filter(isRouteFigure)].flatMap((name) =>
     name in figures ? [[name, numberText(figures[name]!)]] : [],
@@ -98,10 +103,7 @@ export function linesOf(report: DrillReport): string[] {
   });
   return [
     '',
-    ...tableOf([
-      ['goal', 'measured', 'target', ''],
-      ...goals.map((goal) => [goal.figure, measuredText(goal), goal.target, resultText(goal)]),
-    ]),
+    ...tableOf([['goal', 'measured', 'target', ''], ...goalRows(report)]),
     '',
     ...tableOf(shown),
     ...(failed.length === 0 ? [] : ['', 'most frequent failures', ...tableOf(failed)]),
@@ -129,9 +131,7 @@ export function linesOfAll(reports: readonly DrillReport[]): string[] {
     '',
     ...tableOf([
       ['drill', 'goal', 'measured', 'target', ''],
-      ...reports.flatMap(({ drill, goals }) =>
-        goals.map((goal) => [drill, goal.figure, measuredText(goal), goal.target, resultText(goal)]),
-      ),
+      ...reports.flatMap((report) => goalRows(report).map((row) => [report.drill, ...row])),
     ]),
     '',
     ...tableOf([

@@ -37,6 +37,19 @@ describe('a report', () => {
     expect([unchecked.answers, unchecked.outcome]).toEqual([{ promises: 'not checked', service: 'good' }, 'not measured']);
     expect(linesOf(unchecked).join('\n')).toContain('not checked, because the mix has no operation on favorites');
   });
+  it('does not pass a guarantee for which the run had no operations', () => {
+    const one = report();
+    const lineOf = (name: string) =>
+      linesOf(one)
+        .filter((line) => line.startsWith(`promises.${name}`))
+        .join();
+    for (const name of ['updatesLost', 'lateWrites', 'notLinearizable', 'removedReturned']) {
+      expect(lineOf(name)).toMatch(/^\S+ +- +not checked/);
+      expect(one.goals.map(({ figure }) => figure)).not.toContain(`promises.${name}`);
+    }
+    expect(lineOf('addsLost')).toContain('pass');
+    expect(pageOf([one])).toContain('not checked');
+  });
   it('answers two questions: a late generator leaves open how well the cluster served, but not whether it kept its promises', () => {
     expect(report().answers).toEqual({ promises: 'kept', service: 'good' });
     expect(broken().answers).toEqual({ promises: 'kept', service: 'bad' });
