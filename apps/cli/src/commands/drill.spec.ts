@@ -34,6 +34,7 @@ it.each<[string[], object]>([
   ],
   [['--max-error-rate', '2,5 %', '--target', 'https://lb.example:443'], { maxErrorRate: 0.025, target: ['https://lb.example'] }],
   [['--max-error-rate', '0.1', '--context', 'films'], { maxErrorRate: 0.1, context: 'films' }],
+  [['--target', 'https://lb.example/api/'], { target: ['https://lb.example/api'] }],
   [['--max-error-rate', '100%'], { maxErrorRate: 'off' }],
   [['--all', 'zone-kill', 'node-kill'], { all: true, drills: ['zone-kill', 'node-kill'] }],
 ])('runs a drill with %o, and exits with its code', async (args, options) => {
@@ -66,7 +67,7 @@ it.each<[args: string[], message: RegExp]>([
   [['--max-error-rate', '101%'], /expected a percentage/],
   [['--clean', 'user-'], /--clean is "user-": expected the prefix that the drill printed/],
   [['--context', 'films', '--data', 'here'], /cannot be used with/],
-  [['--target', 'http://127.0.0.1:1/v1'], /expected http:\/\/HOST:PORT/],
+  [['--target', 'http://127.0.0.1:1/?v=1'], /expected http:\/\/HOST:PORT/],
   [['--nope'], /unknown option '--nope'/],
   [['zone-kill', 'node-kill'], /to run several drills, add --all/],
   [['zone-kill', '--peak'], /choose only one: a drill, --all, --script or --peak/],

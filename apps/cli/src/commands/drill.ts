@@ -43,7 +43,7 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
       path('--data'),
     )
     .addOption(new Option('--context <name>', 'context of the production deployment to test').conflicts('data'))
-    .option('--target <urls>', 'URL of a load balancer, or URLs of gateways, separated by commas', readOrigins)
+    .option('--target <urls>', 'URL of a load balancer, or URLs of gateways, separated by commas', readTargets)
     .option('--ca <file>', 'certificate authority to trust for https URLs', path('--ca'))
     .option(
       '--max-error-rate <share>',
@@ -225,14 +225,15 @@ function readDrillName(name: string): DrillName {
   throw new UsageError(`unknown drill ${JSON.stringify(name)}: expected one of ${DRILL_NAMES.join(', ')}`);
 }
 
-/** Accepts only a host and a port: the drill adds the paths. */
-function readOrigins(text: string): string[] {
+/** The path of a URL is a prefix, to which the drill adds its own paths. */
+function readTargets(text: string): string[] {
   const urls = text.split(',').map((url) => URL.parse(url));
-  if (urls.every((url) => /^https?:$/.test(url?.protocol ?? '') && url!.pathname === '/')) return urls.map((url) => url!.origin);
+  if (urls.every((url) => /^https?:$/.test(url?.protocol ?? '') && url!.search === ''))
+    return urls.map((url) => url!.origin + url!.pathname.replace(/\/+$/, ''));
   return invalid(
     '--target',
     text,
-    'http://HOST:PORT or https://HOST:PORT of a load balancer or of each gateway, separated by commas',
+    'http://HOST:PORT or https://HOST:PORT of a load balancer or of each gateway, with an optional path, separated by commas',
   );
 }
 

@@ -1,4 +1,5 @@
 /** The list whose guarantees a drill checks: the favorites, or a declared list. The drill calls all items "films". */
+import { payloadOf } from '@app/client/core';
 
 export interface DeclaredList {
   readonly name: string;
@@ -19,6 +20,12 @@ export const nameOf = (list: Pick<DeclaredList, 'name'> | undefined): string => 
 export const listPath = (list: Pick<DeclaredList, 'name'> | undefined, user: string): string =>
   `/v1/users/${user}/${nameOf(list)}`;
 
+/** Parses the response of a built-in route, without the envelope that an application may have added. */
+export function payloadIn<T>(text: string): T {
+  const body: unknown = JSON.parse(text);
+  return (payloadOf(body) ?? body) as T;
+}
+
 const FILM_ID = /"filmId":"([^"]+)"/g;
 
 /**
@@ -28,4 +35,4 @@ const FILM_ID = /"filmId":"([^"]+)"/g;
 export const filmsIn = (body: string, list: CheckedList): string[] =>
   list === undefined
     ? Array.from(body.matchAll(FILM_ID), ([, film]) => film!)
-    : (JSON.parse(body) as { items: { itemId: string }[] }).items.map(({ itemId }) => itemId);
+    : payloadIn<{ items: { itemId: string }[] }>(body).items.map(({ itemId }) => itemId);

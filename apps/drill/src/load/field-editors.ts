@@ -7,7 +7,7 @@
 import type { HttpRequest } from '@app/client/core';
 import type { Operation, WriteOperation } from '@app/history';
 import { PAGE, requestOf } from './action.js';
-import { listPath } from './checked-list.js';
+import { listPath, payloadIn } from './checked-list.js';
 import type { LoadPlan } from './load-plan.js';
 import type { PlainEnvironment } from './plain-devices.js';
 import { editingUser, filmName } from './population.js';
@@ -122,7 +122,7 @@ export class FieldEditors {
     return new Promise((resolve) => {
       const end = (outcome: Operation['outcome'], body = 'null'): void => {
         recorder.ended(record, outcome);
-        resolve(JSON.parse(body) as Body | null);
+        resolve(payloadIn<Body | null>(body));
       };
       const close = http.send(own[this.#turn++ % own.length]!, request, (result) => {
         cancelTimeout();

@@ -33,6 +33,7 @@ export class NodeHttp implements HttpPort {
         protocol,
         hostname,
         port,
+        path: new URL(url).pathname.replace(/\/$/, ''),
         agent: protocol === 'https:' ? new HttpsAgent({ ...pool, ...tls }) : new HttpAgent(pool),
       };
     };
@@ -48,7 +49,7 @@ export class NodeHttp implements HttpPort {
     return (gateway.protocol === 'https:' ? httpsRequest : httpRequest)({
       ...gateway,
       method,
-      path,
+      path: gateway.path + path,
       headers: {
         ...headers,
         ...this.#authorization,

@@ -1,5 +1,5 @@
 /** Chooses the list that a drill checks, from its options and from what the gateways serve. These requests change nothing. */
-import { codeIn } from '@app/client/core';
+import { codeIn, type HttpAnswer } from '@app/client/core';
 import { CommandError } from '@app/terminal';
 import type { DrillOptions } from '../drill-options.js';
 import type { OwnRoutes } from '../load/action.js';
@@ -8,7 +8,7 @@ import { writtenItem } from '../load/own-routes.js';
 import { suggestion } from '../suggestion.js';
 import { requestOnce } from './entrance.js';
 import { type Api, type Description, requireAccess } from './rest-api.js';
-import { fieldChoices, sampleOf } from './sample-value.js';
+import { fieldChoices, FIELDS_MAX, sampleOf, variantsOf } from './sample-value.js';
 import { newUserPrefix } from './test-users.js';
 
 const ITEM_PATH = /^\/v1\/users\/\{userId\}\/([a-z0-9-]+)\/\{itemId\}$/;
@@ -21,7 +21,7 @@ const ITEM_PATH = /^\/v1\/users\/\{userId\}\/([a-z0-9-]+)\/\{itemId\}$/;
 export async function chooseList(
   api: Api,
   description: Description | null,
-  { list: given, value, mix }: Pick<DrillOptions, 'list' | 'value' | 'mix'>,
+  { list: given, value, mix, clean }: Pick<DrillOptions, 'list' | 'value' | 'mix' | 'clean'>,
   routes: OwnRoutes = {},
 ): Promise<CheckedList> {
   const paths = description?.paths ?? {};
@@ -55,26 +55,35 @@ export async function chooseList(
   const isMap = isFixed || status === 400 || item?.['put']?.operationId?.startsWith('set');
   const patch = item?.['patch']?.requestBody?.content?.['application/json']?.schema;
   const fields = (description?.components?.schemas?.[patch?.$ref?.split('/').at(-1) ?? ''] ?? patch)?.properties?.['fields'];
-  return {
-    name,
-    kind: isMap ? 'map' : 'set',
-    body,
-    ...(isFixed && { isFixed }),
-    ...(fields && { fields: fieldChoices(fields) }),
-  };
+  const mayProbe = status === 400 && clean === undefined;
+  const choices = fields ? fieldChoices(fields) : mayProbe && (await probeFields(api, name, body));
+  return { name, kind: isMap ? 'map' : 'set', body, ...(isFixed && { isFixed }), ...(choices && { fields: choices }) };
 }
 
 /** Moves an item in an empty set. That fails with 404, but for a map with 400, or with 405 in an earlier release. */
-async function statusOfMove({ gateways, access }: Api, name: string): Promise<number> {
-  const path = `${listPath({ name }, `${newUserPrefix()}0`)}/none?kind=set`;
-  const { status, body } = await requestOnce(gateways[0]![0]!, access, {
-    method: 'PATCH',
-    path,
-    headers: {},
-    body: '{"position":"first"}',
-  });
+async function statusOfMove(api: Api, name: string): Promise<number> {
+  const { status, body } = await patchAbsentItem(api, name, 'set', { position: 'first' });
   if ([400, 404, 405].includes(status)) return status;
   throw new CommandError(
     `cannot tell whether ${name} is a set or a map: the gateway responded with ${status} ${codeIn(body) ?? ''}`,
   );
+}
+
+/** Without a description, finds a second value for the fields of an add's body. Returns null if the map accepts no such update. */
+async function probeFields(api: Api, name: string, body: string): Promise<Record<string, readonly unknown[]> | null> {
+  const found = new Map<string, readonly unknown[]>();
+  const { value } = JSON.parse(body) as { readonly value?: unknown };
+  for (const [field, given] of typeof value === 'object' ? Object.entries(value ?? {}) : [])
+    for (const other of variantsOf(given)) {
+      if (found.has(field) || found.size === FIELDS_MAX) break;
+      const { status } = await patchAbsentItem(api, name, 'map', { fields: { [field]: other } });
+      // Only a valid update reaches the store, which may still be activating updates.
+      if (status === 404 || status >= 500) found.set(field, [given, other]);
+    }
+  return found.size === 0 ? null : Object.fromEntries(found);
+}
+
+function patchAbsentItem({ gateways, access }: Api, name: string, kind: 'set' | 'map', body: object): Promise<HttpAnswer> {
+  const path = `${listPath({ name }, `${newUserPrefix()}0`)}/none?kind=${kind}`;
+  return requestOnce(gateways[0]![0]!, access, { method: 'PATCH', path, headers: {}, body: JSON.stringify(body) });
 }

@@ -2,7 +2,8 @@
 import { codeIn, type HttpAnswer } from '@app/client/core';
 import { CommandError } from '@app/terminal';
 import { PAGE } from '../load/action.js';
-import { type DeclaredList, listPath, nameOf } from '../load/checked-list.js';
+import { type DeclaredList, listPath, nameOf, payloadIn } from '../load/checked-list.js';
+import { zoneIn } from '../load/node-http.js';
 import { isMadeUpFilm } from '../load/population.js';
 import { requestOnce } from './entrance.js';
 import type { Schema } from './sample-value.js';
@@ -17,9 +18,17 @@ const get = ({ gateways, access }: Api, path: string, url = gateways[0]![0]!): P
 /** @throws CommandError unless every gateway lets the drill read the list of a test user */
 export async function requireAccess(api: Api, list?: Pick<DeclaredList, 'name'>): Promise<void> {
   const check = async (url: string): Promise<void> => {
-    const { status, body } = await get(api, listPath(list, `${newUserPrefix()}0`), url);
+    const response = await get(api, listPath(list, `${newUserPrefix()}0`), url);
+    const { status, body, headers } = response;
+    const page = jsonIn<object>(response);
+    // An empty page shows renamed fields only in the name of its cursor.
+    const isPage = Array.isArray(Object(page).items) && !('next_cursor' in page!);
     // A server error may be temporary. If it is not, filling the lists reports it.
-    if ((status === 200 && body.includes('"items"')) || status === 429 || status >= 500) return;
+    if (isPage || status === 429 || status >= 500) return;
+    if (page !== null && zoneIn(headers['served-by']) !== null)
+      throw new CommandError(
+        `an interceptor or a proxy changes the lists of ${url}, so the drill cannot read them: ${body.slice(0, 100)}`,
+      );
     const remedy = 'set TRIPTYCH_TOKEN to a token with the role triptych-service';
     if (status === 401 && api.access.token === undefined) throw new CommandError(`${url} requires an access token: ${remedy}`);
     if (status === 401) throw new CommandError(`${url} rejected the token in TRIPTYCH_TOKEN; the gateway's log has the reason`);
@@ -47,7 +56,10 @@ interface DescribedOperation {
 /** Returns null if a gateway or a proxy hides the description. */
 export async function descriptionOf(api: Api): Promise<Description | null> {
   const description = jsonIn<Description>(await get(api, '/docs/json'));
-  return description?.paths === undefined ? null : description;
+  if (description?.paths === undefined) return null;
+  // An application's own description includes its global prefix.
+  const paths = Object.entries(description.paths).map(([path, item]) => [path.replace(/^.+(?=\/v1\/users\/)/, ''), item]);
+  return { ...description, paths: Object.fromEntries(paths) };
 }
 
 /** Returns the ids of the first films in the catalog. A list never has more films than one page. */
@@ -58,7 +70,7 @@ export async function catalogOf(api: Api): Promise<string[]> {
 
 function jsonIn<T>({ status, body }: HttpAnswer): T | null {
   try {
-    return status === 200 ? (JSON.parse(body) as T) : null;
+    return status === 200 ? payloadIn<T>(body) : null;
   } catch {
     return null;
   }

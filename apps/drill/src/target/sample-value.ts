@@ -48,10 +48,13 @@ export function sampleOf(schema: Schema | undefined, named: Readonly<Record<stri
   return type === 'boolean' ? true : null;
 }
 
-/** Returns two different values for each of the first three fields of an object that allow it. */
+/** The number of fields that a drill updates. */
+export const FIELDS_MAX = 3;
+
+/** Returns two different values for each of the first fields of an object that allow it. */
 export function fieldChoices({ properties = {} }: Schema): Record<string, readonly unknown[]> {
   const all = Object.entries(properties).map(([name, schema]) => [name, choicesOf(schema).slice(0, 2)] as const);
-  return Object.fromEntries(all.filter(([, choices]) => choices.length === 2).slice(0, 3));
+  return Object.fromEntries(all.filter(([, choices]) => choices.length === 2).slice(0, FIELDS_MAX));
 }
 
 function choicesOf(schema: Schema): readonly unknown[] {
@@ -64,4 +67,13 @@ function choicesOf(schema: Schema): readonly unknown[] {
     return ['x', 'y'].map((one) => one.repeat(minLength || 1));
   const low = Math.min(maximum - 1, Math.max(minimum, 1));
   return (type === 'number' || type === 'integer') && low >= minimum ? [low + 1, low] : [];
+}
+
+/** Returns other values that probably fit the unknown schema of a value. */
+export function variantsOf(value: unknown): unknown[] {
+  if (typeof value === 'boolean') return [!value];
+  if (typeof value === 'number') return [value + 1, value - 1];
+  if (typeof value !== 'string') return [];
+  const withOtherDigit = value.replace(/\d(?=\D*$)/, (digit) => (digit === '1' ? '2' : '1'));
+  return [withOtherDigit, `x${value.slice(1)}`, `y${value.slice(1)}`].filter((other) => other !== value);
 }

@@ -1,11 +1,9 @@
 /** Decides which programs of a deployment receive the load. Gateways and existing applications may each serve other lists. */
 import type { ProcessRecord } from '@app/cluster-admin';
 import type { Output } from '@app/terminal';
-import { listPath } from '../load/checked-list.js';
 import type { Access } from '../load/node-http.js';
 import { urlOf } from './cluster-processes.js';
-import { requestOnce } from './entrance.js';
-import { newUserPrefix } from './test-users.js';
+import { probeList } from './global-prefix.js';
 
 /**
  * Omits the gateways and applications that lack the list. If all of them do, the gateways remain, so that `chooseList` can suggest
@@ -20,13 +18,8 @@ export async function servingProcesses(
 ): Promise<ProcessRecord[]> {
   const own = processes.filter(({ isEmbedded, replicaOf }) => !isEmbedded && !replicaOf);
   if (list === undefined || list === 'favorites') return own;
-  const request = {
-    method: 'GET',
-    path: listPath({ name: encodeURIComponent(list) }, `${newUserPrefix()}0`),
-    headers: {},
-  } as const;
   const omissionOf = (process: ProcessRecord): Promise<string | null> =>
-    requestOnce(urlOf(process), access, request).then(
+    probeList(urlOf(process), access, list).then(
       ({ status }) => (status === 404 || (status === 403 && process.replicaOf) ? `does not serve the list ${list}` : null),
       // An application need not serve HTTP. An unreachable gateway is reported later.
       () => (process.isEmbedded ? `does not respond at ${urlOf(process)}` : null),

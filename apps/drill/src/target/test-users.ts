@@ -7,7 +7,7 @@ import { codeIn, type HttpAnswer, type HttpRequest } from '@app/client/core';
 import { concurrently, waitUntil } from '@app/runtime';
 import { CommandError, counted } from '@app/terminal';
 import { PAGE } from '../load/action.js';
-import { type CheckedList, filmsIn, listPath, nameOf } from '../load/checked-list.js';
+import { type CheckedList, filmsIn, listPath, nameOf, payloadIn } from '../load/checked-list.js';
 import { type Access, type Gateways, NodeHttp } from '../load/node-http.js';
 import { pace } from '../load/pace.js';
 import { allUsers, plainUsers } from '../load/population.js';
@@ -117,7 +117,7 @@ class ListCleaner {
     ];
     for (const item of items) await this.#send({ method: 'DELETE', path: `/v1/users/${user}/${item}` });
     return {
-      removed: items.length + (response === batch ? (JSON.parse(batch.body) as { removed: number }).removed : 0),
+      removed: items.length + (response === batch ? payloadIn<{ removed: number }>(batch.body).removed : 0),
       isComplete: !response.headers['consistency-achieved']?.includes('fallback=yes'),
     };
   }
@@ -125,7 +125,7 @@ class ListCleaner {
   async #otherItemsOf(user: string): Promise<string[]> {
     const { status, body } = await this.#send({ method: 'GET', path: `/v1/users/${user}/export`, headers: {} }, true);
     if (status !== 200) return [];
-    const { bookmarks, ratings, lists } = JSON.parse(body) as ExportedLists;
+    const { bookmarks, ratings, lists } = payloadIn<ExportedLists>(body);
     return [
       ...bookmarks.map(({ filmId }) => `bookmarks/${filmId}`),
       ...ratings.map(({ filmId }) => `ratings/${filmId}`),

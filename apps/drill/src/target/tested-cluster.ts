@@ -9,6 +9,7 @@ import type { DrillTargets } from '../script/named-drills.js';
 import { readAccess } from './access.js';
 import { isNode } from './cluster-processes.js';
 import { type Entrance, entranceAt, entranceOf } from './entrance.js';
+import { withPrefixes } from './global-prefix.js';
 import { readyProcesses, requireHealthy } from './healthy-cluster.js';
 import { connectRegions, type DrilledRegion } from './regions.js';
 import { servingProcesses } from './serving-processes.js';
@@ -88,7 +89,8 @@ async function production(
 ): Promise<Found> {
   const ready = cluster === null ? [] : await readyProcesses(cluster, isJudged(options), output);
   const processes = options.target ? ready : await servingProcesses(ready, options.list, access, output);
-  const entrance = options.target ? await entranceAt(options.target, access, processes) : entranceOf(processes);
+  const origins = options.target ? await entranceAt(options.target, access, processes) : entranceOf(processes);
+  const entrance = await withPrefixes(origins, access, options.list);
   const urls = [...new Set(entrance.gateways.flat())];
   const stores = processes.filter(isNode).length;
   const about = [
@@ -133,7 +135,9 @@ async function local(
     access.token ??
     (supervisor?.auth && (await connectCluster(directory, {}).supervisor().tokenFor({ user: 'drill', role: 'service' })));
   return {
-    ...(options.target ? await entranceAt(options.target, access, processes) : entranceOf(processes)),
+    ...(options.target
+      ? await withPrefixes(await entranceAt(options.target, access, processes), access, options.list)
+      : entranceOf(processes)),
     cluster,
     processes,
     ...(regions && { regions }),
