@@ -9,6 +9,7 @@ const FOREIGN = [
   'AbortIncompleteMultipartUpload',
   'NoncurrentVersionExpiration',
   'ExpiredObjectDeleteMarker',
+  'addSecurityRequirements',
   'mapOf',
   'userRating',
   'WishlistEntryBody_position',

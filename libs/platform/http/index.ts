@@ -4,7 +4,7 @@ export { acceptsEvents, EVENT_STREAM, EVENT_STREAM_HEADERS, unavailableStream } 
 export { connectionObstacle } from './connection-limit.js';
 export { respondAfterHalfClose } from './half-closed-reads.js';
 export { hasHungUp, unlessHungUp } from './hang-up.js';
-export { acceptJsonOnly } from './json-body.js';
+export { acceptJsonOnly, jsonBodyOf } from './json-body.js';
 export {
   type ErrorLog,
   PROBLEM_JSON,

@@ -20,11 +20,24 @@ export function acceptJsonOnly(server: FastifyInstance): void {
   });
   // Ignore the content type of an empty body, because `curl -X PUT -d ''` declares it as a form.
   server.addContentTypeParser('*', { parseAs: 'buffer' }, ({ headers }, bytes, done) => {
-    const type = headers['content-type'] ?? 'unspecified';
     if (bytes.length === 0) done(null, undefined);
-    else done(new TriptychError('MEDIA_TYPE_UNSUPPORTED', `the content type must be application/json, not ${type}`));
+    else done(notJson(headers));
   });
 }
+
+/**
+ * Applies the same rules outside Fastify.
+ * @throws MEDIA_TYPE_UNSUPPORTED, REQUEST_INVALID
+ */
+export function jsonBodyOf(headers: IncomingHttpHeaders, bytes: Buffer): unknown {
+  if (bytes.length === 0) return undefined;
+  if (!/^application\/json\s*(?:;|$)/i.test(headers['content-type'] ?? '')) throw notJson(headers);
+  requirePlainUtf8(headers);
+  return jsonOf(bytes);
+}
+
+const notJson = ({ 'content-type': type = 'unspecified' }: IncomingHttpHeaders): TriptychError =>
+  new TriptychError('MEDIA_TYPE_UNSUPPORTED', `the content type must be application/json, not ${type}`);
 
 const CHARSET = /;\s*charset\s*=\s*"?([^";\s]+)/i;
 const UTF_8 = /^(?:utf-?8|us-ascii)$/i;

@@ -1,5 +1,6 @@
-import { Controller, Get, Param, Query } from '@nestjs/common';
+import { Get, Param, Query } from '@nestjs/common';
 import { map, type Observable } from 'rxjs';
+import { ProtocolController } from '@app/nest/http/protocol-controller';
 import { CONSISTENCY_HEADER, SESSION_TOKEN_HEADER } from '@app/nest/openapi/documented-headers';
 import { Context } from '@app/nest/request/context.decorator';
 import { foundItem } from '@app/nest/request/found-item';
@@ -9,7 +10,7 @@ import { FavoritesService, FilmsService } from '@app/film-platform/services/buil
 import { CatalogService } from './catalog.service.js';
 import { FavoritesCount, Film, FilmPath, FilmsPage, FilmsQuery } from './film-view.js';
 
-@Controller('v1/films')
+@ProtocolController('v1/films')
 export class FilmsController {
   constructor(
     private readonly catalog: CatalogService,

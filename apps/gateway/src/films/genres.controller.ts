@@ -1,5 +1,6 @@
-import { Controller, Get } from '@nestjs/common';
+import { Get } from '@nestjs/common';
 import type { Observable } from 'rxjs';
+import { ProtocolController } from '@app/nest/http/protocol-controller';
 import { SESSION_TOKEN_HEADER } from '@app/nest/openapi/documented-headers';
 import { Context } from '@app/nest/request/context.decorator';
 import { Operation } from '@app/nest/request/operation';
@@ -7,7 +8,7 @@ import type { RequestContext } from '@app/nest/request/request-context';
 import { CatalogService } from './catalog.service.js';
 import { Genres } from './film-view.js';
 
-@Controller('v1/genres')
+@ProtocolController('v1/genres')
 export class GenresController {
   constructor(private readonly catalog: CatalogService) {}
 

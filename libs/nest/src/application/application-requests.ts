@@ -3,6 +3,7 @@ import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'n
 import { Inject, Injectable, type Type } from '@nestjs/common';
 import { ApplicationConfig, HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import type { FastifyInstance } from 'fastify';
+import { HttpErrors } from '@app/circuit/nest';
 import { TriptychError } from '@app/contracts';
 import { type TraceIdOf, traceIds } from '@app/http';
 import type { SealSecret } from '@app/list-store';
@@ -19,13 +20,15 @@ import { SERVES_LIST } from '../lists/list-routes.js';
 import { confineInterceptors } from '../request/confine-interceptors.js';
 import { methodsWithContext } from '../request/context.decorator.js';
 import { type Exchange, NO_CONTEXTS, type PlatformRequest, type RequestHost } from '../request/exchange.js';
-import { LongTokenFilter } from '../request/long-token.filter.js';
+import { DeviceErrorsFilter, LongTokenFilter } from '../request/device-errors.filter.js';
 import type { RequestContext } from '../request/request-context.js';
 import { RequestContexts } from '../request/request-contexts.js';
 import { RequestLayer } from '../request/request-layer.js';
+import { beforeHead } from '../request/response-head.js';
 import { ProtectedServices } from '../services/protected-services.js';
 import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
 import { CLOCK, RANDOM } from '../tokens.js';
+import { routeLongIds } from './long-ids.js';
 import { OperationInterceptor, withProblem } from './operation.interceptor.js';
 
 const NO_CALLERS =
@@ -70,13 +73,17 @@ export class ApplicationRequests implements RequestHost {
     confineInterceptors(this.application, this.modules, new RouteAccess(this.services, withProblem));
     if (this.secrets.length === 0) return forbid((controller) => methodsWithContext(controller).length > 0, NO_CONTEXTS);
     this.application.addGlobalInterceptor(new OperationInterceptor(controllers, new Preconditions(this.#attach())));
-    this.application.addGlobalFilter(new LongTokenFilter());
+    const hasFilters = this.application.getGlobalFilters().some((filter) => !(filter instanceof HttpErrors));
+    this.application.addGlobalFilter(hasFilters ? new DeviceErrorsFilter() : new LongTokenFilter());
   }
 
-  /** @throws WRITE_EXPIRED, GATEWAY_STARTING, and the errors that `Context` lists */
+  /** @throws WRITE_EXPIRED, GATEWAY_STARTING, WIRE_HANDSHAKE_REFUSED, and the errors that `Context` lists */
   createContext(exchange: Exchange, request: PlatformRequest): RequestContext {
     exchange.traceId ??= this.#traceIdOf(exchange.raw.headers);
-    const error = this.readiness.pendingRestore() ?? (exchange.isWrite ? this.writes.readExpiry(exchange) : undefined);
+    const error =
+      this.readiness.pendingRestore() ??
+      this.readiness.revocation() ??
+      (exchange.isWrite ? this.writes.readExpiry(exchange) : undefined);
     if (error !== undefined) throw error;
     const { principalOf } = this.options;
     if (principalOf !== undefined) exchange.caller = { ...ANYONE, principal: principalOf(request) ?? NOBODY };
@@ -101,8 +108,10 @@ export class ApplicationRequests implements RequestHost {
     const { httpAdapter } = this.adapterHost;
     const server = httpAdapter.getHttpServer() as Server | undefined;
     if (server !== undefined) this.layer.attach(server, this);
+    const prefix = `/${this.application.getGlobalPrefix()}`.replace(/^\/+/, '/').replace(/\/$/, '');
     const begin = (raw: IncomingMessage, response: ServerResponse, next: () => void): void => {
-      this.layer.begin(raw, response, this);
+      const exchange = this.layer.begin(raw, response, this);
+      if (prefix !== '' && raw.url!.startsWith('/v1/users/')) linkToPrefix(exchange, prefix);
       next();
     };
     if (httpAdapter.getType() !== 'fastify') {
@@ -111,6 +120,19 @@ export class ApplicationRequests implements RequestHost {
     }
     const fastify = httpAdapter.getInstance<FastifyInstance>();
     fastify.addHook('onRequest', ({ raw }, reply, done) => begin(raw, reply.raw, done));
-    return (raw, response) => fastify.routing(raw, response);
+    const shortenIds = routeLongIds(fastify);
+    server?.prependListener('request', shortenIds);
+    return (raw, response) => {
+      shortenIds(raw);
+      fastify.routing(raw, response);
+    };
   }
+}
+
+/** Tells a client that has omitted the global prefix, such as a drill, where the routes are. A catch-all page may respond with 200. */
+function linkToPrefix(exchange: Exchange, prefix: string): void {
+  beforeHead(exchange.response, (head) => {
+    if (exchange.terms === undefined && [200, 404].includes(head.statusCode) && head.getHeader('link') === undefined)
+      head.header('link', `<${encodeURI(prefix)}>; rel="index"`);
+  });
 }

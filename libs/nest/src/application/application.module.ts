@@ -1,5 +1,6 @@
 /** Gives an existing application what `GatewayModule` gives a gateway: cluster membership, and the guarantees for devices. */
-import { Global, Inject, Module, type NestModule } from '@nestjs/common';
+import { Global, Inject, Module, type NestModule, type OnModuleInit, VersioningType } from '@nestjs/common';
+import { ApplicationConfig, ModulesContainer } from '@nestjs/core';
 import type { Logger } from 'pino';
 import { adminToken } from '@app/admin-api';
 import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent, currentSecrets } from '@app/cluster-agent';
@@ -9,6 +10,9 @@ import { ownLists } from '../access/policy.js';
 import { OperatorInterfaces } from '../admin/operator-interfaces.js';
 import { CONFIGURATION, LOGGER, SECRETS } from '../configuration/gateway-options.js';
 import { applicationOf } from '../configuration/package-files.js';
+import { setVersionAliases } from '../http/protocol-controller.js';
+import { controllersIn } from '../http/controller-routes.js';
+import { describeForSwagger } from '../openapi/swagger-metadata.js';
 import { LiveConfiguration } from '../process/live-configuration.js';
 import { RequestLayerModule } from '../request/request-layer.module.js';
 import { GIVEN_OPTIONS, type JoinedOptions, TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
@@ -54,19 +58,31 @@ import { PLACEMENT, type Placement, placementOf } from './placement.js';
   ],
   exports: [TRIPTYCH_OPTIONS, CLUSTER_AGENT.gateway, SECRETS, AccessControl],
 })
-export class ApplicationModule implements NestModule {
+export class ApplicationModule implements NestModule, OnModuleInit {
   constructor(
     private readonly requests: ApplicationRequests,
+    private readonly application: ApplicationConfig,
+    private readonly modules: ModulesContainer,
     @Inject(CLUSTER_AGENT.gateway) agent: ClusterAgent | null,
     @Inject(LOG) log: Log,
   ) {
     // Unlike a gateway, the application keeps running, because it may have other work.
     agent?.expelled$.subscribe((reason) => log.error({ reason }, 'this process can no longer use the cluster'));
+    // An application usually builds its OpenAPI document before it is initialized.
+    describeForSwagger(controllersIn(modules), log);
   }
 
   /** Nest calls this method in an HTTP application, just before it registers the routes. */
   configure(): void {
     this.requests.install();
+    // Earlier releases served the built-in routes under the default version, where probes and clients may still expect them.
+    const versioning = this.application.getVersioning();
+    if (versioning?.type === VersioningType.URI) setVersionAliases(controllersIn(this.modules), versioning.defaultVersion);
+  }
+
+  /** The routes have been registered. Swagger would describe each alias as another operation with the same id. */
+  onModuleInit(): void {
+    setVersionAliases(controllersIn(this.modules));
   }
 }
 

@@ -14,6 +14,7 @@ import { asHttpException } from '@app/circuit/nest';
 import { TriptychError } from '@app/contracts';
 import { problemOf } from '@app/http';
 import { NOBODY } from '../access/caller.js';
+import { servesRows } from '../access/route-access.js';
 import { type CachePolicy, validate } from '../http/caching.js';
 import { routesOf } from '../http/controller-routes.js';
 import { accidentOf } from '../http/destructive-routes.js';
@@ -23,10 +24,12 @@ import type { Refusal } from '../http/refusal.js';
 import { routedPath } from '../http/routed-path.js';
 import { SERVES_LIST } from '../lists/list-routes.js';
 import { usesContext } from '../request/context.decorator.js';
+import { exceptionFor } from '../request/device-errors.filter.js';
 import { type Exchange, exchangeOf, type PlatformRequest } from '../request/exchange.js';
 import { termsOf } from '../request/operation.js';
 import { contextOf } from '../request/request-contexts.js';
 import { beforeHead, type ReplyHeaders } from '../request/response-head.js';
+import { isUnparsed, parseBody } from './unparsed-body.js';
 
 /** What the responses of Express and Fastify have in common. */
 type PlatformReply = ReplyHeaders & { readonly statusCode: number; status(code: number): unknown };
@@ -55,8 +58,8 @@ export class OperationInterceptor implements NestInterceptor {
     const [request, reply] = execution.getArgs<[RoutedRequest, PlatformReply]>();
     const [controller, handler] = [execution.getClass(), execution.getHandler()];
     const exchange = exchangeOf(request);
-    const { cache, destructive, events } = (exchange.terms = termsOf(handler)) ?? {};
-    const result$ = defer(() => {
+    const { cache, destructive, events, bodyMaxBytes } = (exchange.terms = termsOf(handler)) ?? {};
+    const handled$ = defer(() => {
       const accident = destructive && accidentOf(request.routeOptions?.url ?? request.route!.path, exchange.raw, reply);
       if (accident) throw accident;
       if (!exchange.isWrite)
@@ -72,6 +75,10 @@ export class OperationInterceptor implements NestInterceptor {
       };
       return hasCondition || hasContext ? from(admit()).pipe(concatMap(() => next.handle())) : next.handle();
     });
+    const result$ =
+      exchange.isWrite && servesRows(controller) && isUnparsed(exchange.raw, request.body)
+        ? defer(() => parseBody(exchange.raw, request, bodyMaxBytes)).pipe(concatMap(() => handled$))
+        : handled$;
     if (!Reflect.hasMetadata(SERVES_LIST, controller)) return result$;
     // Express ignores letter case, so the stream's route also matches an item such as `Events`, and must pass it on.
     if (events && request.route && !/\/events\/?$/.test(routedPath(request.url!))) {
@@ -102,7 +109,7 @@ export function withProblem(thrown: unknown, execution: ExecutionContext): unkno
   // After a denial, a device would give up its queued changes instead of signing in again.
   const isSignedOut = caller.principal === NOBODY && (thrown as TriptychError | null)?.code === 'ACCESS_DENIED';
   const error = isSignedOut ? new TriptychError('AUTHENTICATION_REQUIRED', 'the caller is not signed in') : thrown;
-  const exception = asHttpException(error, execution) as HttpException;
+  const exception = exceptionFor(error, execution) as HttpException;
   if (exception !== error)
     Object.assign(exception.getResponse(), problemOf(error as TriptychError, exception.getStatus(), traceId));
   return exception;

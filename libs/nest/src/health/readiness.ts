@@ -30,9 +30,17 @@ export class Readiness {
     return new TriptychError('GATEWAY_STARTING', RESTORE_PENDING, reason, reason);
   }
 
+  /** Returns an error once the cluster has revoked this process. Its store calls would fail as if the nodes were down. */
+  revocation(): TriptychError | null {
+    if (!this.agent?.isRemoved) return null;
+    return new TriptychError('WIRE_HANDSHAKE_REFUSED', 'the cluster has revoked the credential of this process', {
+      reason: 'revoked',
+    });
+  }
+
   /** Returns the reason why requests cannot be served, such as missing signing keys or no reachable quorum, or null. */
   obstacle(): TriptychError | null {
-    return this.pendingRestore() ?? this.access.obstacle() ?? this.connection.obstacle();
+    return this.pendingRestore() ?? this.revocation() ?? this.access.obstacle() ?? this.connection.obstacle();
   }
 
   /** Delays readiness until the warm-up is over. */

@@ -1,7 +1,7 @@
 import { Global, Module, type NestModule } from '@nestjs/common';
 import { APP_PIPE, ApplicationConfig, ModulesContainer } from '@nestjs/core';
 import { catchError, throwError } from 'rxjs';
-import { asHttpException, OWN_ERROR_RESPONSES } from '@app/circuit/nest';
+import { OWN_ERROR_RESPONSES } from '@app/circuit/nest';
 import type { GatewayConfiguration } from '@app/environment';
 import { workerChannel } from '@app/runtime';
 import { LiveSettings } from '@app/settings';
@@ -11,7 +11,7 @@ import { FairUse } from '../access/fair-use.js';
 import { RouteAccess } from '../access/route-access.js';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
 import { confineInterceptors } from '../request/confine-interceptors.js';
-import { LongTokenFilter } from '../request/long-token.filter.js';
+import { DeviceErrorsFilter, exceptionFor } from '../request/device-errors.filter.js';
 import { RequestLayerModule } from '../request/request-layer.module.js';
 import { SchemaPipe } from '../request/schema.pipe.js';
 import { ProtectedServices } from '../services/protected-services.js';
@@ -55,13 +55,13 @@ export class HttpLayerModule implements NestModule {
 
   /** Nest calls this method just before it registers the routes. */
   configure(): void {
-    confineInterceptors(this.application, this.modules, new RouteAccess(this.services, asHttpException));
+    confineInterceptors(this.application, this.modules, new RouteAccess(this.services, exceptionFor));
     if (this.application.getGlobalFilters().every((filter) => filter instanceof ProblemFilter)) return;
-    this.application.addGlobalFilter(new LongTokenFilter());
+    this.application.addGlobalFilter(new DeviceErrorsFilter());
     // A custom filter would respond with 500 to any error but an `HttpException`. Other gateways are spared the interceptor's cost.
     this.application.addGlobalInterceptor({
       intercept: (execution, next) =>
-        next.handle().pipe(catchError((error: unknown) => throwError(() => asHttpException(error, execution)))),
+        next.handle().pipe(catchError((error: unknown) => throwError(() => exceptionFor(error, execution)))),
     });
   }
 }

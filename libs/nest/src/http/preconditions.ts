@@ -64,8 +64,12 @@ function requireConditions(headers: IncomingHttpHeaders, current: InternalRespon
   if (excluded && matches(excluded)) throw preconditionFailed('If-None-Match');
 }
 
-const hasNextPage = (body: string): boolean =>
-  body.includes('"nextCursor":"') && typeof Object(JSON.parse(body)).nextCursor === 'string';
+function hasNextPage(text: string): boolean {
+  if (!text.includes('"nextCursor":"')) return false;
+  const body = Object(JSON.parse(text));
+  // An interceptor may have put the page in an envelope. The value of an entry is not a page, whatever its fields are.
+  return [body, ...Object.values({ ...body, value: null })].some((part) => typeof part?.nextCursor === 'string');
+}
 
 /** The default level of reads may be weaker than that of writes, so the read sets its level explicitly. */
 function headersOfRead(headers: IncomingHttpHeaders, traceId: string | undefined): IncomingHttpHeaders {

@@ -2,7 +2,6 @@
 import {
   applyDecorators,
   Body,
-  Controller,
   Delete,
   Get,
   Inject,
@@ -23,6 +22,7 @@ import type { ListCalls, Named } from '@app/services';
 import { ServesRows } from '../access/route-access.js';
 import { EVENTS_OPERATION, RowEvents, type RowFeed } from '../events/row-events.js';
 import type { ListQuery } from '../paging/list-query.js';
+import { ProtocolController } from '../http/protocol-controller.js';
 import { Id, UserPath } from '../http/schemas.js';
 import { ListPages, type ListSource } from '../paging/list-pages.js';
 import { Context } from '../request/context.decorator.js';
@@ -39,11 +39,14 @@ const NO_DETAILS = Symbol('no details');
 const omitted = (): void => {};
 
 /** The pipe is explicit, because an existing application has no global pipe for schemas, and Nest 11 has no `schema` option. */
-const valid = (input: (pipe: SchemaPipe) => ParameterDecorator, schema: z.ZodType | undefined): ParameterDecorator =>
-  schema === undefined ? omitted : input(new SchemaPipe(schema));
+const valid = (
+  input: (pipe: SchemaPipe) => ParameterDecorator,
+  schema: z.ZodType | undefined,
+  check?: ListRoutes['checkBody'],
+): ParameterDecorator => (schema === undefined ? omitted : input(new SchemaPipe(schema, check)));
 
 export function listController(routes: ListRoutes): Type {
-  const { service, names, operations, viewOf, dateOf } = routes;
+  const { service, names, operations, viewOf, dateOf, checkBody } = routes;
   const { name, methods, details: declared } = service.declaration;
   const rowOf = declared!['page']!.row!;
   const idField = idFieldOf(routes);
@@ -56,7 +59,7 @@ export function listController(routes: ListRoutes): Type {
   const Route = (method: MethodDecorator, own: ListOperation | undefined, usual: OperationOptions): MethodDecorator =>
     own === undefined ? omitted : applyDecorators(Operation({ tag: name, direct: true, ...usual, ...own }), method);
 
-  @Controller(`v1/users/:userId/${name}`)
+  @ProtocolController(`v1/users/:userId/${name}`)
   @SetMetadata(SERVES_LIST, true)
   @ServesRows((user) => [rowOf({ user })])
   class ListController {
@@ -95,7 +98,7 @@ export function listController(routes: ListRoutes): Type {
     @Route(Post(), operations.change, BATCH_OPERATION)
     change(
       @ListParam { userId: user }: Named,
-      @valid(Body, operations.change?.body) body: BatchBody<Named | string>,
+      @valid(Body, operations.change?.body, checkBody) body: BatchBody<Named | string>,
       @Context() context: RequestContext,
     ): Observable<object> {
       return writeBatch(routes, this.list, user, body, context);
@@ -137,7 +140,7 @@ export function listController(routes: ListRoutes): Type {
     @Route(Put(`:${idField}`), operations.put, { refusals: [409] })
     put(
       @ItemParam { userId: user, [idField]: item }: Named,
-      @valid(Body, operations.put?.body) body: Named,
+      @valid(Body, operations.put?.body, checkBody) body: Named,
       @Context() context: RequestContext,
       @valid(Query, operations.put?.query) _query?: Named,
     ): Observable<object> {
@@ -152,7 +155,7 @@ export function listController(routes: ListRoutes): Type {
     @Route(Patch(`:${idField}`), operations.patch, { refusals: [404, 409] })
     patch(
       @ItemParam { userId: user, [idField]: item }: Named,
-      @valid(Body, operations.patch?.body) { position, fields }: Named,
+      @valid(Body, operations.patch?.body, checkBody) { position, fields }: Named,
       @Context() context: RequestContext,
       @valid(Query, operations.patch?.query) _query?: Named,
     ): Observable<object> {

@@ -25,7 +25,7 @@ export interface DocumentedRoute extends OperationOptions {
   /** The inputs that have a schema: a whole location, such as `query`, or one parameter, such as `query limit`. */
   readonly validated: ReadonlySet<string>;
   /** The options as they were given. Undefined for a route without `@Operation`. */
-  readonly declared?: OperationOptions;
+  readonly declared?: Partial<OperationHandler>;
   readonly allowsAnonymous: boolean;
   readonly headers: readonly ParameterObject[];
   /** The route's error statuses, except 500 and those that any request can get. Empty if the route cannot fail. */
@@ -47,7 +47,11 @@ interface Parameter {
 export const templateOf = (url: string): string => url.replace(/:(\w+)/g, '{$1}');
 
 /** Returns null for a route without `@Operation`, for one that is excluded, and for the HEAD route that Fastify adds to each GET. */
-export function documentedRoute({ method, url, config }: RouteOptions): DocumentedRoute | null {
+export function documentedRoute({
+  method,
+  url,
+  config,
+}: Pick<RouteOptions, 'method' | 'url' | 'config'>): DocumentedRoute | null {
   const operation = config?.operation;
   if (operation === undefined || typeof method !== 'string' || method === 'HEAD') return null;
   const { controller } = operation;

@@ -3,6 +3,7 @@ import path from 'node:path';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { type OpenAPIObject, type OperationObject, SwaggerModule } from '@nestjs/swagger';
 import type { FastifyInstance, RouteOptions } from 'fastify';
+import { servesRows } from '../access/route-access.js';
 import type { DocsOptions } from '../configuration/gateway-options.js';
 import { buildDirectory } from '../configuration/package-files.js';
 import { documentedRoute, plainRoute, templateOf } from './documented-route.js';
@@ -44,6 +45,8 @@ function documentOf(
     return declared.some(isAt) ? [] : [plainRoute(method, url, routes.find(isAt)?.config?.allowsAnonymous)];
   });
   const ours = describe([...declared, ...plain], info, hasAccessControl, (operation, route) => {
+    // Their decorators come from an existing application in the same process (swagger-metadata.ts).
+    if (route.declared?.controller && servesRows(route.declared.controller)) return operation;
     const item = (route.declared === undefined ? swagger : unnamed).paths[templateOf(route.url)];
     return withDecorators(operation, item?.[route.method.toLowerCase() as 'get'], route);
   });

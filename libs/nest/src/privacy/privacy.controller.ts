@@ -1,9 +1,10 @@
 import { Readable } from 'node:stream';
-import { Body, Controller, Get, Param, Post, StreamableFile } from '@nestjs/common';
+import { Body, Get, Param, Post, StreamableFile } from '@nestjs/common';
 import { concatMap, map, type Observable } from 'rxjs';
 import { BUILT_IN_LIST_TABLES } from '@app/contracts';
 import { erasureView } from '@app/privacy';
 import { ServesRows } from '../access/route-access.js';
+import { ProtocolController } from '../http/protocol-controller.js';
 import { UserPath } from '../http/schemas.js';
 import { ANSWER_HEADERS } from '../openapi/documented-headers.js';
 import { Context } from '../request/context.decorator.js';
@@ -18,7 +19,7 @@ const BUFFERED_MAX_LENGTH = 4 * 1024 * 1024;
 /** Each request makes at least this many calls to the store. */
 const weight = () => 5;
 
-@Controller('v1/users/:userId')
+@ProtocolController('v1/users/:userId')
 @ServesRows((row) => BUILT_IN_LIST_TABLES.map((table) => ({ table, row })))
 export class PrivacyController {
   constructor(private readonly users: UserData) {}

@@ -1,5 +1,5 @@
 import * as nestCommon from '@nestjs/common';
-import { NestFactory } from '@nestjs/core';
+import { ApplicationConfig, NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { FastifyInstance } from 'fastify';
 import { AccessControl } from '../access/access-control.js';
@@ -27,9 +27,12 @@ export async function gatewayOf(create: Create): Promise<NestFastifyApplication>
   app.useLogger(new NestLogger(app.get(LOGGER)));
   app.flushLogs();
   const server: FastifyInstance = app.getHttpAdapter().getInstance();
-  server.addHook('onReady', (done) =>
-    done(server.hasRoute({ method: 'GET', url: '/health/ready' }) ? undefined : new Error(MOVED)),
-  );
+  server.addHook('onReady', (done) => {
+    // A default version would move the built-in endpoints, such as the home page.
+    const versions = [app.get(ApplicationConfig).getVersioning()?.defaultVersion ?? nestCommon.VERSION_NEUTRAL].flat();
+    const isInPlace = versions.includes(nestCommon.VERSION_NEUTRAL) && server.hasRoute({ method: 'GET', url: '/health/ready' });
+    done(isInPlace ? undefined : new Error(MOVED));
+  });
   const { docs } = app.get<GatewayModuleOptions>(GATEWAY_OPTIONS);
   if (docs === false) return app;
   const { serveDocs } = await import('../openapi/serve-docs.js');

@@ -45,7 +45,9 @@ function setRawHeaders(response: ServerResponse, list: readonly string[]): void 
   for (let at = 0; at < list.length; at += 2) response.appendHeader(list[at]!, list[at + 1]!);
 }
 
-export function sendProblem(response: ServerResponse, thrown: unknown, traceId: string, headers?: object): void {
+export function sendProblem(response: ServerResponse, thrown: unknown, traceId: string, headers?: object, fields?: object): void {
   const { error, status } = refusalOf(thrown);
-  response.writeHead(status, { ...headers, 'content-type': PROBLEM_JSON }).end(JSON.stringify(problemOf(error, status, traceId)));
+  response
+    .writeHead(status, { ...headers, 'content-type': PROBLEM_JSON })
+    .end(JSON.stringify({ ...fields, ...problemOf(error, status, traceId) }));
 }
