@@ -39,10 +39,17 @@ const VARIABLES = {
 const STOCK_OPTIONS =
   '--module nodenext --declaration --experimentalDecorators --emitDecoratorMetadata --isolatedModules --skipLibCheck';
 const STOCK_MAIN = `
+  import { VersioningType } from '@nestjs/common';
   import { NestFactory } from '@nestjs/core';
+  import { map } from 'rxjs';
   import { ShopModule } from './shop.module.js';
 
-  void NestFactory.create(ShopModule, { logger: ['error'] }).then((app) => app.enableShutdownHooks().listen(process.env.PORT!, '127.0.0.1'));`;
+  void NestFactory.create(ShopModule, { logger: ['error'] }).then((app) => app
+    .setGlobalPrefix('api')
+    .enableVersioning({ type: VersioningType.URI, defaultVersion: '1' })
+    .useGlobalInterceptors({ intercept: (_, next) => next.handle().pipe(map((data) => ({ data }))) })
+    .enableShutdownHooks()
+    .listen(process.env.PORT!, '127.0.0.1'));`;
 
 /** A release that acknowledges every third add, but stores it in another reader's list. */
 const FAULTY_MAIN = `
@@ -68,7 +75,8 @@ const running = new Map<string, ChildProcess>();
 const at = (...names: string[]): string => path.join(installed.project, ...names);
 const portOf = (program: 'gateway' | 'shop', zone: Zone): number =>
   firstPort + 12 * ZONES.indexOf(zone) + (program === 'shop' ? 6 : 0);
-const urlOf = (...place: Parameters<typeof portOf>): string => `http://127.0.0.1:${portOf(...place)}`;
+const urlOf = (...place: Parameters<typeof portOf>): string =>
+  `http://127.0.0.1:${portOf(...place)}${place[0] === 'shop' ? '/api' : ''}`;
 const as = (user: string, ...place: Parameters<typeof portOf>) =>
   supertest.agent(urlOf(...place)).auth(tokens[user]!, { type: 'bearer' });
 const triptych = (...words: string[]): Promise<string> => installed.run('node_modules/.bin/triptych', ...words);
@@ -270,12 +278,13 @@ describe('the book shop', { timeout: 400_000 }, () => {
     expect(added.status).toBe(200);
     const read = () => as('ann', 'shop', 'a').get('/v1/users/ann/wishes').set('Session-Token', added.headers['session-token']!);
     const { status, body } = await untilServed(read);
-    expect([status, body]).toMatchObject([200, { items: [{ itemId: 'emma' }], nextCursor: null }]);
+    expect([status, body.data]).toMatchObject([200, { items: [{ itemId: 'emma' }], nextCursor: null }]);
   });
 
   it('keeps the guarantees as a gateway while a zone is frozen', async () => {
     const report = await drill(['store-b', 'gateway-b'], '--list', 'cart');
     expectKept(report);
+    expect(report.environment.cluster).toContain(urlOf('shop', 'a'));
     expect(report.figures['checked.updates']).toBeGreaterThan(0);
   });
 
@@ -314,7 +323,10 @@ describe('the book shop', { timeout: 400_000 }, () => {
   });
 
   it('keeps the guarantees in the existing application while a zone is frozen', async () => {
-    expectKept(await drill(['store-b', 'shop-b'], '--target', ZONES.map((zone) => urlOf('shop', zone)).join()));
+    const target = ZONES.map((zone) => urlOf('shop', zone)).join();
+    const report = await drill(['store-b', 'shop-b'], '--target', target, '--list', 'cart', '--value', '{"quantity":1}');
+    expectKept(report);
+    expect(report.figures['checked.updates']).toBeGreaterThan(0);
   });
 
   it('a release that loses wishes fails the drill, and is rolled back', async () => {

@@ -93,6 +93,30 @@ describe.each(HOSTS)('on %s', (kind) => {
       expect((await ask('get', '/Events')).body[`${item}Id`]).toBe('Events');
     });
 
+    it.runIf(routes !== 'own')('rejects a body that is not declared as JSON', async () => {
+      for (const type of ['text/plain', 'application/merge-patch+json']) {
+        const sending = supertest(host.url).put(`${path}/a`).auth(user, { type: 'bearer' }).type(type).send(JSON.stringify(body));
+        expect([(await sending).status, await ids()]).toEqual([415, []]);
+      }
+    });
+
+    it.runIf(routes !== 'own')('serves the longest ids', async () => {
+      path = path.replace(user, (user = user.padEnd(118, 'u')));
+      const id = 'i'.repeat(128);
+      expect([(await put(id)).status, await ids()]).toEqual([200, [id]]);
+      expect((await put(id, { 'if-none-match': '*' })).status).toBe(412);
+      expect((await put(id, { authorization: 'Bearer eve' })).status).toBe(403);
+    });
+
+    it.runIf(name === 'notes')('rejects a value with a field that the schema would drop', async () => {
+      const value = { text: 'first', page: 1, color: 'red' };
+      for (const { status, text } of [
+        await ask('put', '/a', {}, { value }),
+        await ask('post', '', {}, { add: [{ itemId: 'a', value }] }),
+      ])
+        expect([status, text, await ids()]).toEqual([400, expect.stringContaining('color'), []]);
+    });
+
     it('denies other callers', async () => {
       const eve = { authorization: 'Bearer eve' };
       const responses = [await ask('get', '', eve), await put('a', eve), await put('a', { ...eve, 'if-match': '*' })];
@@ -120,6 +144,16 @@ describe.each(HOSTS)('on %s', (kind) => {
     });
 
     if (!('watch' in service.declaration.methods)) return;
+
+    it('treats a null member of a position as absent', async () => {
+      await put('a');
+      await ask('put', '/b', {}, { ...body, position: { before: 'a', after: null } });
+      expect(await ids()).toEqual(['b', 'a']);
+      await ask('put', '/b', {}, { ...body, position: { before: null, after: 'a' } });
+      expect(await ids()).toEqual(['a', 'b']);
+      if (routes === 'own') return;
+      expect((await ask('patch', '/b', {}, { position: { before: null, after: null } })).status).toBe(400);
+    });
 
     it('the retry of an uncertain batch does not bring back a removed item', async () => {
       host.store.loseNextReply(true);

@@ -7,6 +7,7 @@ import supertest from 'supertest';
 import { ReadinessChecks } from '@triptych-queue/triptych/nest';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createClient } from '@app/client';
+import { Readiness } from '@app/nest/health/readiness';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
 import { until } from '../../apps/gateway/src/testing/until.js';
 import { type Conventions, HOSTS, startHost } from './list-hosts.js';
@@ -117,6 +118,13 @@ describe.each(HOSTS)('on %s', (kind) => {
 
   // A gateway accepts only JSON.
   if (kind === 'a gateway') return;
+
+  it('a revoked replica says so', async () => {
+    const { http, app } = await start();
+    Object.assign(app.get(Readiness), { agent: { isRemoved: true, state: { get() {} } } });
+    expect((await http.get(GENERATED).expect(503)).body.detail).toContain('revoked');
+    expect((await http.get('/health/ready').expect(503)).body.code).toBe('WIRE_HANDSHAKE_REFUSED');
+  });
 
   it('the deadline begins after an upload that the route reads itself', async () => {
     const { url, server, clock } = await start();

@@ -7,6 +7,7 @@ import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
 import {
   CLOCK,
+  type DocsOptions,
   FavoritesModule,
   GatewayModule,
   HealthModule,
@@ -38,6 +39,7 @@ class ShelfPolicy {
 export interface Conventions extends ModuleMetadata {
   readonly configure?: (app: INestApplication) => unknown;
   readonly bodyParser?: boolean;
+  readonly docs?: DocsOptions;
 }
 
 function principalOf({ headers }: any): Principal | undefined {
@@ -51,7 +53,7 @@ export async function startHost(kind: (typeof HOSTS)[number], conventions: Conve
   const fakes = new FakeServices<Clock>(clock);
   const root =
     kind === 'a gateway'
-      ? GatewayModule.forRoot({ features: [], docs: false })
+      ? GatewayModule.forRoot({ features: [], docs: conventions.docs ?? false })
       : TriptychModule.forRoot({ data: undefined!, principalOf });
   const lists = ListsModule.forFeature(Wishes, Notes, { service: Shelf, policy: ShelfPolicy });
   const builder = Test.createTestingModule({

@@ -49,8 +49,10 @@ export function ownController({ name, service, item, write, valueIn }: TestedLis
     }
 
     @Put(':id')
-    put(@Param('owner') user: string, @Param('id') id: string, @Body() body: object, @Context() context: RequestContext) {
-      return this.list[write]({ user, [item]: id, value: valueIn?.(body) }, context).pipe(map(() => ({})));
+    put(@Param('owner') user: string, @Param('id') id: string, @Body() body: any, @Context() context: RequestContext) {
+      return this.list[write]({ user, [item]: id, value: valueIn?.(body), position: body?.position }, context).pipe(
+        map(() => ({})),
+      );
     }
 
     @Patch(':id')

@@ -1,0 +1,3 @@
+import { CELLS, testCells } from './convention-matrix.js';
+
+testCells(CELLS.filter(({ name }) => name !== 'everything'));
