@@ -31,6 +31,7 @@ const PROMISES = /^(promises\.|divergence\.|undo\.)/;
 
 interface Report {
   readonly drill: string;
+  readonly notChecked: readonly string[];
   readonly goals: readonly { readonly figure: string; readonly measured: number | null; readonly passed: boolean }[];
   readonly figures: Readonly<Record<string, number | null>>;
   readonly violations: readonly unknown[];
@@ -83,9 +84,14 @@ describe('drills', () => {
   it.each(DRILLS)(
     '%s loses no add, brings no film back, leaves replicas equal, makes no false claim and undoes its faults',
     (drill) => {
-      const { goals, figures, violations, bands } = reportOf(drill);
+      const { goals, notChecked, figures, violations, bands } = reportOf(drill);
       const promises = goals.filter(({ figure }) => PROMISES.test(figure));
-      expect(promises).toHaveLength(12);
+      // Favorites have no updates, and only some faults make a device abandon a write.
+      expect(notChecked).toEqual([
+        'promises.updatesLost',
+        ...(figures['plain.abandonedWrites'] === 0 ? ['promises.lateWrites'] : []),
+      ]);
+      expect(promises).toHaveLength(12 - notChecked.length);
       expect(promises.filter(({ passed }) => !passed)).toEqual([]);
       expect(violations).toEqual([]);
       expect(bands.length).toBeGreaterThan(0);
