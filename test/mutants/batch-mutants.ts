@@ -93,9 +93,9 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'clear-reads-one-replica-at-session',
     breaks: 'F4: a clear at SESSION removes what a quorum has',
-    file: CLEAR,
-    find: "level === undefined || level === 'SESSION' ||",
-    replace: 'level === undefined ||',
+    file: 'libs/store/store-client/batch-run.ts',
+    find: "level === 'SESSION' ? 'QUORUM' : ",
+    replace: '',
     foundBy: BATCHES_SPEC,
   },
   {
@@ -110,8 +110,8 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
     name: 'batch-ignores-a-restore',
     breaks: 'a batch whose basis was lost in a restore is prepared again',
     file: WRITE_BATCH,
-    find: 'return startsOver ? begin() : of(batch);',
-    replace: 'return of(batch);',
+    find: 'startsOver ? begin() : ',
+    replace: '',
     foundBy: BATCHES_SPEC,
   },
   {

@@ -57,7 +57,7 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     name: 'unknown-write-not-in-token',
     breaks: 'F14: the token alone is enough for a session’s next write to supersede one of unknown outcome',
     file: 'libs/store/src/node/replication/coordinator.ts',
-    find: 'delta === null ? before : seenAfterPrepare(before, delta)',
+    find: 'delta === null ? before : seenAfterPrepare(before, delta, found?.item === null)',
     replace: 'before',
     foundBy: 'libs/store/src/node/replication/levels.spec.ts',
   },

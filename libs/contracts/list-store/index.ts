@@ -27,7 +27,7 @@ export { openRetryToken, RETRY_TOKEN_MAX_LENGTH, sealRetryToken } from './retry-
 export { seal, type SealSecret, unseal } from './seal.js';
 export type { SeenRow, SeenRows, SessionMemory } from './session-memory.js';
 export { SESSION_TOKEN_MAX_LENGTH, SessionToken } from './session-token.js';
-export { sameOperation, UncertainWrite } from './uncertain-write.js';
+export { retryAfterRemoval, sameOperation, UncertainWrite } from './uncertain-write.js';
 export {
   type BatchItems,
   batchItems,

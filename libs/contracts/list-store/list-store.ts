@@ -141,7 +141,7 @@ export type ItemResult =
    */
   | { readonly result: 'added' | 'present' | 'removed'; readonly item: Item }
   | { readonly result: 'absent' }
-  /** This add had no effect: LIST_FULL or STORE_VALUE_TOO_LARGE. The rest of the batch is not affected. */
+  /** This add had no effect: LIST_FULL, STORE_VALUE_TOO_LARGE or RETRY_TOKEN_INVALID. The other items are not affected. */
   | { readonly result: 'rejected'; readonly error: TriptychError };
 
 /** The result of `ListStore.writeAll`, with a separate outcome for each item. */

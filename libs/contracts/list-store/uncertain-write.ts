@@ -18,6 +18,10 @@ export class UncertainWrite extends TriptychError implements WriteFailure {
   }
 }
 
+/** The error for the retry of an add that would bring back an item that has been removed since the first attempt. */
+export const retryAfterRemoval = (item: string): TriptychError =>
+  new TriptychError('RETRY_TOKEN_INVALID', `${item} was removed in the meantime, so this write cannot be retried`, { item });
+
 /** Whether two operations on an item are identical, so that one can be treated as a retry of the other. */
 export function sameOperation(a: Operation, b: Operation): boolean {
   if (a.kind === 'remove' || b.kind === 'remove') return a.kind === b.kind;

@@ -90,7 +90,9 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   clear(request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
-    return this.#writing(request, () => this.#inSession(request, context, (local) => clearRow(this.#steps, local, context)));
+    return this.#writing(request, () =>
+      this.#inSession(request, context, (local, table) => clearRow(this.#steps, table, local, context)),
+    );
   }
 
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {

@@ -106,7 +106,12 @@ function withPlan<T>(
   );
 }
 
-export function clearRow(steps: WriteSteps, request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
+export function clearRow(
+  steps: WriteSteps,
+  table: ListTable,
+  request: LimitedClearRequest,
+  context: CallContext,
+): Observable<ClearReply> {
   const { clock } = steps.options;
   const [levels, seen, state] = [levelsOf(request), decodeSeen(request.seen), resumedState(request)];
   const nextStamp = (after: number): number => steps.stamps.next(after);
@@ -124,7 +129,9 @@ export function clearRow(steps: WriteSteps, request: LimitedClearRequest, contex
     ),
   );
   const limit = request.within && Math.max(1, ...request.within.map(decodeSeen).flatMap((one) => [one.stamp, one.pending]));
-  const sessionStamp = limit ?? Math.max(seen.stamp, seen.pending);
+  // Like a removal, the clear of a map must outdate another device's lost write, whose retry would bring its item back.
+  const nowStamp = table.siblings === 'latest' ? nextStamp(0) : 0;
+  const sessionStamp = limit ?? Math.max(seen.stamp, seen.pending, nowStamp);
   return read$.pipe(
     concatMap((first) =>
       first.value.head.stamp >= sessionStamp
@@ -186,7 +193,7 @@ function commitAll(
 }
 
 /**
- * Advances the head to a stamp that only the session knows, so that every later write of the row exceeds it. The stamp may come
+ * Advances the head to a stamp that the row does not know, so that every later write of the row exceeds it. The stamp may come
  * from a clock that is ahead. No item changes, so a failure is never an unknown outcome.
  */
 function advanceHead(steps: WriteSteps, key: RowKey, stamp: number, levels: Levels, context: CallContext): Observable<unknown> {

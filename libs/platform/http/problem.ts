@@ -18,7 +18,7 @@ export const PROBLEMS: Readonly<Record<ErrorCode, ProblemKind>> = {
   LEVEL_NEEDS_REGIONS: { status: 400, title: 'This level needs regions' },
   LEVEL_NOT_ALLOWED: { status: 400, title: 'This level is not available here' },
   SESSION_TOKEN_INVALID: { status: 400, title: 'The session token is not valid' },
-  RETRY_TOKEN_INVALID: { status: 400, title: 'The retry token does not belong to this request' },
+  RETRY_TOKEN_INVALID: { status: 400, title: 'The retry token cannot be used for this request' },
   CURSOR_INVALID: { status: 400, title: 'The cursor does not belong to this list' },
   AUTHENTICATION_REQUIRED: { status: 401, title: 'Authentication required' },
   ACCESS_DENIED: { status: 403, title: 'Access denied' },

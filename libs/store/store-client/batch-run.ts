@@ -160,6 +160,10 @@ export class BatchRun {
   }
 }
 
+/** Returns the level of a read on behalf of a write. SESSION, which may be the table's default, can read a single replica. */
+export const readLevelOf = (level: ConsistencyLevel = 'SESSION'): ConsistencyLevel =>
+  level === 'SESSION' ? 'QUORUM' : level === 'ANY' ? 'ONE' : level;
+
 /** Splits a list into parts of at most ITEMS_AT_ONCE_MAX entries. */
 export const inParts = <T>(all: readonly T[]): T[][] => chunksOf(all, ITEMS_AT_ONCE_MAX);
 

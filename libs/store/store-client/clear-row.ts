@@ -28,7 +28,7 @@ import {
   seenAfterLostClear,
   type SeenRow,
 } from '@app/store';
-import { type BatchCalls, BatchRun, decoded, inParts } from './batch-run.js';
+import { type BatchCalls, BatchRun, decoded, inParts, readLevelOf } from './batch-run.js';
 import { decodeBatchState, encodeBatchState } from './batch-state.js';
 import { prepareBatch } from './prepare-batch.js';
 
@@ -140,8 +140,7 @@ function readPage(run: BatchRun, page: Pick<ListRequest, 'after' | 'withTotal'>)
   );
 }
 
-/** SESSION, which may be the table's default, can read a single replica. Only a first page can be LINEARIZABLE. */
+/** Only a first page can be LINEARIZABLE. */
 function readLevel(level: ConsistencyLevel | undefined, { after }: Pick<ListRequest, 'after'>): ConsistencyLevel {
-  if (level === undefined || level === 'SESSION' || (level === 'LINEARIZABLE' && after !== undefined)) return 'QUORUM';
-  return level === 'ANY' ? 'ONE' : level;
+  return level === 'LINEARIZABLE' && after !== undefined ? 'QUORUM' : readLevelOf(level);
 }

@@ -104,6 +104,35 @@ describe('[L12] updates', () => {
     expect(here.rice()).toEqual({ count: 5, done: true });
   });
 
+  it('[F30] apply as a whole to a late add that an earlier update applies to', () => {
+    const { prepare, commit, write, rice } = openCart();
+    const late = prepare(setOf({ count: 7 }));
+    write(updateOf({ a: 'phone' }), 'a1', late.seen);
+    write(updateOf({ a: 'tv', b: 'tv' }));
+    commit(late);
+    expect(rice()).toEqual({ count: 7, a: 'tv', b: 'tv' });
+  });
+
+  it('[F30] stay whole on a late add, although a concurrent update won one field on the earlier value', () => {
+    const { prepare, commit, write, rice } = openCart();
+    const late = prepare(setOf({ count: 7 }));
+    [prepare(updateOf({ a: 'phone', b: 'phone' }), 'a1', late.seen), prepare(updateOf({ a: 'tv' }))].forEach(commit);
+    write(updateOf({ c: 'tv' }));
+    commit(late);
+    expect(rice()).toEqual({ count: 7, a: 'phone', b: 'phone', c: 'tv' });
+  });
+
+  it('[F30] win over an earlier update if they come between two late adds', () => {
+    const { prepare, commit, write, rice } = openCart();
+    const first = prepare(setOf({ count: 7 }));
+    const second = prepare(setOf({ count: 8 }), 'a1', first.seen);
+    write(updateOf({ a: 'phone' }), 'a1', second.seen);
+    commit(first);
+    write(updateOf({ a: 'tv' }));
+    commit(second);
+    expect(rice()).toEqual({ count: 8, a: 'tv' });
+  });
+
   it('fit in a retry token at their largest', () => {
     const operation = updateOf({ note: '"'.repeat(500), count: undefined });
     const { delta, item } = openCart().prepare(operation);

@@ -46,8 +46,13 @@ class Device {
   isAhead = false;
   tookMs = 0;
 
+  constructor(private readonly row = ROW) {}
+
   list({ store, cluster }: Region, terms: { level?: ConsistencyLevel; fallback?: ConsistencyLevel } = {}): string[] {
-    const reply = this.run(cluster, store.list({ ...ROW, limit: 500, ...terms, seen: this.seen }, cluster.context(TIMEOUT_MS)));
+    const reply = this.run(
+      cluster,
+      store.list({ ...this.row, limit: 500, ...terms, seen: this.seen }, cluster.context(TIMEOUT_MS)),
+    );
     return reply.items.map(({ item }) => item);
   }
 
@@ -60,15 +65,15 @@ class Device {
   }
 
   write({ store, cluster }: Region, request: Omit<WriteRequest, 'table' | 'row'>): void {
-    this.run(cluster, store.write({ ...ROW, seen: this.seen, ...request }, cluster.context(TIMEOUT_MS)));
+    this.run(cluster, store.write({ ...this.row, seen: this.seen, ...request }, cluster.context(TIMEOUT_MS)));
   }
 
   writeAll({ store, cluster }: Region, request: Omit<WriteAllRequest, 'table' | 'row'>): void {
-    this.run(cluster, store.writeAll({ ...ROW, seen: this.seen, ...request }, cluster.context(TIMEOUT_MS)));
+    this.run(cluster, store.writeAll({ ...this.row, seen: this.seen, ...request }, cluster.context(TIMEOUT_MS)));
   }
 
   clear({ store, cluster }: Region): void {
-    this.run(cluster, store.clear({ ...ROW, seen: this.seen }, cluster.context(TIMEOUT_MS)));
+    this.run(cluster, store.clear({ ...this.row, seen: this.seen }, cluster.context(TIMEOUT_MS)));
   }
 
   /** Runs a write whose COMMITs get no response. They take effect if they are delivered. */
@@ -319,9 +324,13 @@ describe('[G4] the last adds of a session whose region has gone dark', () => {
     'a clear': (tv: Device, b: Region) => tv.clear(b),
   };
 
-  it.each(Object.entries(undo))('are undone by %s', (_, write) => {
+  const cases = ['favorites', 'bookmarks'].flatMap((table) =>
+    Object.entries(undo).map(([by, write]) => [by, table, write] as const),
+  );
+
+  it.each(cases)('are undone by %s in the table %s', (_, table, write) => {
     const { world, a, b, converge } = regions();
-    const tv = new Device();
+    const tv = new Device({ ...ROW, table });
     tv.add(a, 'x');
     world.cut('a', 'b');
     expect([tv.list(b), tv.isAhead]).toEqual([[], true]);
@@ -340,11 +349,12 @@ describe('[G4] the last adds of a session whose region has gone dark', () => {
     expect(tv.list(a)).toEqual(['v', 'x', 'y']);
   });
 
-  it('are not recorded in a table whose adds overwrite', () => {
+  it("are recorded in a map's token from an earlier release", () => {
     const { a } = regions();
-    const tv = new Device();
-    tv.run(a.cluster, a.store.write({ table: 'catalog', row: 'films', item: 'x', operation: addOf() }, a.cluster.context()));
-    expect(decodeSeen(tv.seen!)).toMatchObject({ region: regionTagOf('a'), recent: undefined });
+    const tv = new Device({ ...ROW, table: 'bookmarks' });
+    tv.seen = encodeSeen({ ...NOTHING_SEEN, region: regionTagOf('a') });
+    tv.add(a, 'x');
+    expect(decodeSeen(tv.seen).recent).toMatchObject([{ item: 'x' }]);
   });
 });
 

@@ -4,9 +4,9 @@
  *
  * As with a single write, a retry can start over if the store has lost the batch's basis (must-start-over.ts).
  */
-import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
+import { catchError, concatMap, defer, map, type Observable } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
-import { batchItems, resumedState, type WriteAllReply, type WriteAllRequest } from '@app/list-store';
+import { batchItems, resumedState, retryAfterRemoval, type WriteAllReply, type WriteAllRequest } from '@app/list-store';
 import {
   decodeBatch,
   type Delta,
@@ -21,6 +21,7 @@ import { type BatchCalls, BatchRun, decoded } from './batch-run.js';
 import { type BatchState, decodeBatchState, encodeBatchState } from './batch-state.js';
 import { mustStartOver } from './must-start-over.js';
 import { prepareBatch } from './prepare-batch.js';
+import { removedSince } from './removed-since.js';
 
 interface KnownBatch extends Pick<BatchState, 'basis' | 'readAtFallback'> {
   readonly items: readonly PreparedItem[];
@@ -46,7 +47,7 @@ export function writeBatch(calls: BatchCalls, request: WriteAllRequest, context:
           else run.fellBackTo = batch.readAtFallback;
           // The session may come from another region, and the commits below give it writes of this one.
           if (!startsOver) run.seen = { ...run.seen, region: undefined };
-          return startsOver ? begin() : of(batch);
+          return startsOver ? begin() : withoutRemoved(run, batch);
         }),
       );
     return (earlier === undefined ? begin() : resume(earlier)).pipe(
@@ -81,6 +82,21 @@ function resumedBatch(request: WriteAllRequest, names: readonly string[]): Known
     const { basis, readAtFallback, batch } = decodeBatchState(bytes);
     return { basis, readAtFallback, items: decodeBatch(batch, names) };
   });
+}
+
+/** Rejects the adds that would bring back an item. The retry token keeps them, so each retry decides again. */
+function withoutRemoved({ calls, request, context }: BatchRun, batch: KnownBatch): Observable<KnownBatch> {
+  const found = batch.items.filter(({ outcome }) => outcome.result === 'present');
+  return removedSince(calls.get, request, batch.basis, deltasOf(found), context).pipe(
+    map((removed) => ({
+      ...batch,
+      items: batch.items.map((one): PreparedItem =>
+        one.delta !== null && removed.includes(one.delta)
+          ? { outcome: { result: 'rejected', error: retryAfterRemoval(one.delta.item) }, delta: null }
+          : one,
+      ),
+    })),
+  );
 }
 
 /** Emits whether the batch must start over. Queries one replica first, and the others only if that replica lacks the basis. */

@@ -27,14 +27,15 @@ import {
   type RowRequest,
   TriptychError,
 } from '@app/contracts';
-import { type PendingWrite, sameOperation, type WriteRequest } from '@app/list-store';
-import { decodeDelta, decodeSeen, type Delta, encodeSeen, seenStillAhead } from '@app/store';
-import { catchError, type Observable, of, throwError } from 'rxjs';
+import { type PendingWrite, retryAfterRemoval, sameOperation, UncertainWrite, type WriteRequest } from '@app/list-store';
+import { decodeDelta, decodeSeen, type Delta, encodeSeen, isEncodedSeen, seenStillAhead } from '@app/store';
+import { catchError, map, type Observable, of, throwError } from 'rxjs';
 import { uncertainFailure } from './attempt-failure.js';
 import type { AttemptsFailed } from './attempt-run.js';
 import { decoded } from './batch-run.js';
 import { mustStartOver } from './must-start-over.js';
-import type { ReplicaCalls } from './replica-calls.js';
+import { removedSince } from './removed-since.js';
+import { asItIs, type ReplicaCalls } from './replica-calls.js';
 
 /** Like the port's WriteReply, but with every field of `achieved` present. */
 export interface WriteReply extends RowReply {
@@ -103,9 +104,16 @@ export function writeItem(
     return deferThen(
       () => readBasis(calls, earlier, until),
       (reply) => {
-        isChecked = true;
         const deltas = (): Delta[] => [decoded('REQUEST_INVALID', 'the pending write', () => decodeDelta(earlier.pending.delta))];
-        if (!mustStartOver(reply, deltas)) return commitDelta(calls, earlier, terms, until);
+        const resume = (): Observable<WriteReply> => {
+          isChecked = true;
+          return commitDelta(calls, earlier, terms, until);
+        };
+        if (!mustStartOver(reply, deltas))
+          return isEncodedSeen(earlier.pending.basis!)
+            ? deferThen(() => rejectIfRemoved(calls, earlier, deltas(), terms, until), resume)
+            : resume();
+        isChecked = true;
         known = null;
         calls.stats.begunAnew++;
         return begin();
@@ -124,6 +132,27 @@ function readBasis(calls: ReplicaCalls, { pending, seen }: KnownWrite, context: 
   const answer = (reply: GetReply): GetReply => reply;
   const failure = (failed: AttemptsFailed): TriptychError => uncertainFailure(failed, pending, seen);
   return calls.run(calls.phases.get, payload, context, { effect: 'none', answer, failure });
+}
+
+/** Fails if the retry would bring back its item. If the check itself fails, the write's outcome remains unknown. */
+function rejectIfRemoved(
+  calls: ReplicaCalls,
+  { pending, seen }: KnownWrite,
+  deltas: readonly Delta[],
+  terms: RowRequest,
+  context: CallContext,
+): Observable<void> {
+  const get = (request: GetRequest): Observable<GetReply> => calls.ask(calls.phases.get, request, context, asItIs<GetReply>);
+  return removedSince(get, terms, decodeSeen(pending.basis!), deltas, context).pipe(
+    catchError((cause: unknown) => {
+      if (!(cause instanceof TriptychError)) throw cause;
+      const code = cause.code === 'STORE_READ_TIMEOUT' ? 'DEADLINE_EXCEEDED' : 'STORE_WRITE_UNCERTAIN';
+      throw new UncertainWrite(code, cause.message, cause.details, pending, seen, { cause });
+    }),
+    map((removed) => {
+      if (removed.length > 0) throw retryAfterRemoval(pending.item);
+    }),
+  );
 }
 
 function commitDelta(calls: ReplicaCalls, known: KnownWrite, terms: RowRequest, context: CallContext): Observable<WriteReply> {

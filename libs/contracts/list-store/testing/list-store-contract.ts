@@ -56,10 +56,9 @@ export function listStoreContract(
   };
 
   describe(`${name} satisfies the ListStore contract`, () => {
-    batchContract(
-      (title, test, promise) => clause(title, test, notKept['writes batches'] ? 'writes batches' : promise),
-      MAX_ITEMS,
-    );
+    const batchClause: typeof clause = (title, test, promise) =>
+      clause(title, test, notKept['writes batches'] ? 'writes batches' : promise);
+    batchContract(batchClause, MAX_ITEMS);
     if (only === 'batches') return;
 
     clause('does nothing until subscribed', (list) => {
@@ -436,7 +435,7 @@ export function listStoreContract(
 
     getContract(clause);
     addAllContract(clause);
-    setContract(clause);
+    setContract((title, test, promise) => (promise === 'continues batches' ? batchClause : clause)(title, test, promise));
     watchContract(clause);
     declaredListsContract(clause);
     updateContract(clause);

@@ -37,7 +37,7 @@ import type {
 } from '../list-store.js';
 import { batchItems, pendingBatch, resumedState, UncertainBatch } from '../batch.js';
 import type { TableScan, TableScanReply, TableScanRequest } from '../table-scan.js';
-import { sameOperation, UncertainWrite } from '../uncertain-write.js';
+import { retryAfterRemoval, sameOperation, UncertainWrite } from '../uncertain-write.js';
 import { countingSessionMemory } from './counting-session-memory.js';
 import { errorOf, MemoryRows, type PreparedBatch } from './memory-rows.js';
 
@@ -84,6 +84,7 @@ export class MemoryListStore implements ListStore, TableScan {
           });
       if (prepared.delta === null) return { item: prepared.item, achieved: achieved(level), seen: prepared.seen! };
       const { delta } = prepared;
+      if (this.#rows.broughtBackBy(request, delta) !== undefined) throw retryAfterRemoval(item);
       const applied = this.#lostReplies.shift();
       if (applied !== false) this.#rows.apply(request, delta);
       if (applied !== undefined) {
@@ -127,11 +128,17 @@ export class MemoryListStore implements ListStore, TableScan {
     const batch = state === undefined ? prepare() : (deserialize(state) as PreparedBatch);
     const seen = state === undefined ? batch.seen : request.seen;
     const applied = batch.deltas.length === 0 ? undefined : this.#lostReplies.shift();
-    if (applied !== false) for (const delta of batch.deltas) this.#rows.apply(request, delta);
+    const removed = batch.deltas.map((delta) => this.#rows.broughtBackBy(request, delta));
+    if (applied !== false)
+      for (const delta of batch.deltas.filter((_, at) => removed[at] === undefined)) this.#rows.apply(request, delta);
     if (applied !== undefined)
       throw new UncertainBatch('STORE_WRITE_UNCERTAIN', 'the reply was lost', {}, pendingBatch(request, serialize(batch)), seen);
     return {
-      results: batch.results.map((each) => (each.result === 'rejected' ? { ...each, error: errorOf(each.error) } : each)),
+      results: batch.results.map((each) => {
+        if (each.result === 'present' && removed.includes(each.item.item))
+          return { result: 'rejected', error: retryAfterRemoval(each.item.item) };
+        return each.result === 'rejected' ? { ...each, error: errorOf(each.error) } : each;
+      }),
       achieved: achieved(level),
       seen: this.#rows.seenAfter({ ...request, seen }),
     };

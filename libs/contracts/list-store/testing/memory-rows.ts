@@ -38,6 +38,8 @@ interface Row {
   readonly adds: Map<string, Delta>;
   /** For each item, its updates in the order of their ids. */
   readonly updates: Map<string, Delta[]>;
+  /** For each item, the id of its last removal. */
+  readonly removals: Map<string, number>;
   /** Ids of deltas that were applied, or superseded before they arrived. */
   readonly known: Set<number>;
   /** The change history: one step per known delta, in arrival order. */
@@ -64,6 +66,8 @@ interface Delta {
   readonly writtenAtMs: number;
   /** True for a move, which applies only if the item is still in the list. */
   readonly moves: boolean;
+  /** True for an add that replaces a value. */
+  readonly replaces?: boolean;
   /** Set for a removal in a batch, which does not remove a value that was written after this many steps. */
   readonly upToStep?: number;
   /** Set for an update, which applies only to the adds whose ids are in `bases`. */
@@ -149,7 +153,8 @@ export class MemoryRows {
     if (operation.kind === 'update') {
       const [{ fields }, add, writtenAtMs] = [operation, row.adds.get(item)!, this.options.wallMs()];
       checkUpdate(present!.value, fields);
-      const update = { fields, bases: [add.id, ...supersedes] };
+      const earlier = (row.updates.get(item) ?? []).map((each) => each.update!.bases).filter((bases) => bases.includes(add.id));
+      const update = { fields, bases: [...new Set([add.id, ...supersedes, ...earlier.flat()])] };
       return {
         delta: encode({ ...add, ...common, supersedes: [], valueHex: '', writtenAtMs, update }),
         item: { ...present!, value: withFields(present!.value, fields), writtenAtMs },
@@ -177,6 +182,7 @@ export class MemoryRows {
       valueHex: Buffer.from(value).toString('hex'),
       writtenAtMs: writtenAtMs > nowMs + AHEAD_MAX_MS ? nowMs : writtenAtMs,
       moves: operation.kind === 'move',
+      ...(replaces && present !== undefined && { replaces }),
     };
     return { delta: encode(delta), item: { item, position, value, writtenAtMs: delta.writtenAtMs } };
   }
@@ -234,6 +240,13 @@ export class MemoryRows {
     });
   }
 
+  /** Returns the item that a retry of the delta would bring back after another session's removal, if there is one. */
+  broughtBackBy(key: RowKey, bytes: Uint8Array): string | undefined {
+    const { id, item, replaces = false, supersedes } = decode(bytes);
+    const { known, items, removals } = this.#row(key);
+    return replaces && !known.has(id) && !items.has(item) && !supersedes.includes(removals.get(item)!) ? item : undefined;
+  }
+
   /** Applies a delta idempotently. */
   apply(key: RowKey, bytes: Uint8Array): void {
     const delta = decode(bytes);
@@ -246,6 +259,7 @@ export class MemoryRows {
     if (row.known.has(delta.id)) return;
     learn(delta.id);
     if (delta.position === null) {
+      row.removals.set(delta.item, delta.id);
       if ((row.writtenAtStep.get(delta.item) ?? 0) <= (delta.upToStep ?? Infinity)) row.items.delete(delta.item);
     } else write(row, delta, delta.position);
     for (const listener of [...row.listeners]) listener();
@@ -346,6 +360,7 @@ export class MemoryRows {
           writtenAtStep: new Map(),
           adds: new Map(),
           updates: new Map(),
+          removals: new Map(),
           known: new Set(),
           steps: [],
           forgottenCount: 0,

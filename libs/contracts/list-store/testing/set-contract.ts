@@ -84,6 +84,38 @@ export function setContract(clauseOf: Clause): void {
       'continues writes',
     );
 
+    // An engine may reject such a retry, unless the first attempt was applied.
+    for (const removal of ['remove', 'clear'] as const)
+      clause(
+        `does not let a retried replacement (applied: ${applied}) undo another device's ${removal}`,
+        (list) => {
+          list.added('a');
+          const pending = list.lose('a', set('2'), applied);
+          list.rest();
+          list.answer<unknown>(removal === 'clear' ? list.clear() : list.write('a', { kind: 'remove' }));
+          const retry$ = list.write('a', set('2'), pending);
+          if (applied) list.answer(retry$);
+          else list.endingOf(retry$);
+          expect(list.items()).toEqual([]);
+        },
+        'continues batches',
+      );
+
+    clause(
+      `does not let a retried batch (applied: ${applied}) undo another device's removal, and completes its other items`,
+      (list) => {
+        list.added('a', 'b');
+        const batch = { add: ['a', 'b', 'c'] };
+        const { pending } = list.lostBatch(list.writeAll(batch), applied);
+        list.rest();
+        list.answer(list.write('a', { kind: 'remove' }));
+        const { results } = list.answer(list.writeAll(batch, pending));
+        expect(results.slice(1).map(({ result }) => result)).toEqual(['present', 'added']);
+        expect(list.items()).toEqual(['b', 'c']);
+      },
+      'continues batches',
+    );
+
     clause(
       `permanently overrides a replacement whose reply was lost (applied: ${applied})`,
       (list) => {

@@ -68,6 +68,16 @@ export function updateContract(declare: Clause): void {
     expect(rice()).toEqual({ count: 7, done: true });
   });
 
+  clause("keeps all fields of another device's later update if that add arrives late", (list, rice) => {
+    const { pending, seen } = list.lost('rice', setOf({ a: 'set', b: 'set', c: 'set' }), false);
+    list.terms = { level: 'QUORUM', seen: seen! };
+    list.answer(list.write('rice', updateOf({ a: 'phone' })));
+    list.terms = { level: 'QUORUM' };
+    list.answer(list.write('rice', updateOf({ a: 'tv', b: 'tv' })));
+    list.answer(list.write('rice', pending!.operation, pending));
+    expect(rice()).toEqual({ a: 'tv', b: 'tv', c: 'set' });
+  });
+
   clause('streams each update as the whole new item', (list) => {
     const watching = list.watch();
     for (const count of [2, 3]) {

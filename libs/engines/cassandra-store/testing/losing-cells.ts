@@ -2,7 +2,7 @@ import { type RowKey, TriptychError } from '@app/contracts';
 import { concatMap, type Observable, throwError } from 'rxjs';
 import type { Coordinated, CellCall, Cells, Mutation } from '../cells.js';
 
-/** Makes one write time out for each entry of `lost`. The write is applied first if the entry is true. */
+/** Makes one write of items time out for each entry of `lost`. The write is applied first if the entry is true. */
 export class LosingCells implements Cells {
   readonly lost: boolean[] = [];
 
@@ -15,7 +15,7 @@ export class LosingCells implements Cells {
   readonly count: Cells['count'] = (...call) => this.cells.count(...call);
 
   write(key: RowKey, mutation: Mutation, call: CellCall): Observable<Coordinated> {
-    const isApplied = this.lost.shift();
+    const isApplied = mutation.changes.length === 0 ? undefined : this.lost.shift();
     if (isApplied === undefined) return this.cells.write(key, mutation, call);
     const timeout$ = throwError(() => new TriptychError('STORE_WRITE_TIMEOUT', 'the reply was lost'));
     return isApplied ? this.cells.write(key, mutation, call).pipe(concatMap(() => timeout$)) : timeout$;

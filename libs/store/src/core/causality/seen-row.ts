@@ -16,7 +16,7 @@ import { ByteWriter } from '../codec/byte-writer.js';
 import { hasSeen, type RowKnowledge } from '../row/causal-map.js';
 import { decodeDot, encodeDot, isCell, type Delta } from '../row/delta.js';
 import { CausalContext } from './causal-context.js';
-import { isAmong, sameDot } from './dot.js';
+import { isAmong, sameDot, type Dot } from './dot.js';
 import { withoutPendingUpdate, withPendingUpdate, type PendingDot } from './seen-updates.js';
 
 export interface SeenRow {
@@ -117,9 +117,14 @@ function lastAdds(earlier: readonly PendingDot[], later: readonly PendingDot[]):
   return [...earlier, ...added].slice(-RECENT_ADDS_MAX);
 }
 
-export function seenAfterPrepare(seen: SeenRow, { item, dot, hlc, supersedes, version }: Delta): SeenRow {
+/**
+ * @param isAbsent whether the write found no item. An add may then supersede a leftover position or update. It lists them even if
+ *   a quorum has them, so that its retry does not take them for an item that has since been removed (F29).
+ */
+export function seenAfterPrepare(seen: SeenRow, { item, dot, hlc, supersedes, version }: Delta, isAbsent = false): SeenRow {
   if (version?.facet === 'update') return { ...seen, pending: withPendingUpdate(seen.pending, hlc) };
-  const replaced = version?.facet === 'cell' ? supersedes.filter((other) => !(seen.isOnQuorum && seen.context.has(other))) : [];
+  const isListed = (other: Dot): boolean => isAbsent || !(seen.isOnQuorum && seen.context.has(other));
+  const replaced = version?.facet === 'cell' ? supersedes.filter(isListed) : [];
   const dots = [...replaced, dot];
   const isNamed = isAmong(dots);
   const pending = seen.pending.filter((other) => !isNamed(other.dot));

@@ -36,28 +36,32 @@ export function withoutOrphans(versions: readonly LiveDelta[], isSeen: IsSeen): 
 /** Returns the cell that an update saw. */
 export const cellOf = ({ version }: UpdateDelta): Dot => version.fields[0]!.bases[0]!;
 
+/** Returns the writes that the row has not seen, and to which an update of the cell applies too. */
+export const awaitedWith = (cell: Dot, versions: readonly LiveDelta[], isSeen: IsSeen): Dot[] =>
+  fieldsIn(versions).flatMap((field) => (isBasedOn(field, cell) ? field.bases.filter((base) => !isSeen(base)) : []));
+
 /**
- * Returns the fields of an update that supersedes `earlier`.
- * @param bases the cell, and then the session's writes of unknown outcome, so that a late one does not undo the update (F14)
+ * Returns the fields of an update that supersedes `earlier`. The changes apply to every cell that any earlier field applies to, and
+ * a field is carried if it wins on any of these cells. Each cell therefore gets all of an update, or none of it (F30).
+ * @param own the cell, and then the writes of unknown outcome, so that a late one does not undo the update (F14)
  */
 export function fieldsAfter(
   earlier: readonly UpdateDelta[],
   changes: readonly FieldChange[],
-  bases: readonly Dot[],
+  own: readonly Dot[],
   stamp: Stamp,
 ): Field[] {
-  const fields = new Map(fieldsOn(bases[0]!, earlier).map((field) => [field.name, field]));
-  for (const { name, json } of changes) {
-    const all = [...bases, ...(fields.get(name)?.bases ?? [])];
-    fields.set(name, {
-      name,
-      json,
-      ...stamp,
-      bases: all.filter((dot, at) => all.findIndex((other) => sameDot(other, dot)) === at),
-    });
-  }
-  return [...fields.values()];
+  const fields = fieldsIn(earlier);
+  const bases = [...new Map([...own, ...fields.flatMap((field) => field.bases)].map((dot) => [keyOf(dot), dot])).values()];
+  const winners = new Map<string, Field>();
+  for (const field of fields.toSorted((a, b) => (isLater(a, b) ? 1 : -1)))
+    for (const base of field.bases) winners.set(`${keyOf(base)} ${field.name}`, field);
+  const carried = new Set(winners.values());
+  const changed = new Map(changes.map(({ name, json }) => [name, { name, json, ...stamp, bases }]));
+  return [...[...carried].filter(({ name }) => !changed.has(name)), ...changed.values()];
 }
+
+const keyOf = ({ actor, counter }: Dot): string => `${actor} ${counter}`;
 
 const fieldsIn = (versions: readonly LiveDelta[]): Field[] => versions.filter(isUpdate).flatMap(({ version }) => version.fields);
 

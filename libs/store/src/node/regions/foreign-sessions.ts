@@ -57,12 +57,11 @@ export class ForeignSessions {
   }
 
   /** Makes the session belong to this region. Call it only if the session is not foreign, or after `read`. */
-  adopted({ seen, schema }: Terms): SeenRow {
+  adopted({ seen }: Terms): SeenRow {
     const region = this.tag;
-    if (seen.region === region) return seen;
-    // In other tables, an add overwrites the value, and concurrent values are decided by their dates (G4).
-    const recordsAdds = region !== undefined && schema.siblings === 'earliest';
-    return { ...seen, region, recent: seen.recent ?? (recordsAdds ? [] : undefined) };
+    // The token of a map from an earlier release names its region, but records no adds (G4).
+    const recent = seen.recent ?? (region === undefined ? undefined : []);
+    return seen.region === region && seen.recent === recent ? seen : { ...seen, region, recent };
   }
 
   /** Returns the session to which a COMMIT adds its write. A foreign session will then span two regions, so it names neither. */

@@ -132,7 +132,7 @@ export class Coordinator {
         operation.kind === 'update'
           ? prepareUpdate(this.ports, request, operation.fields, terms, pending, found!)
           : this.#preparation.prepare(request, terms, pending, found, latest);
-      const after = delta === null ? before : seenAfterPrepare(before, delta);
+      const after = delta === null ? before : seenAfterPrepare(before, delta, found?.item === null);
       const reply = { achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item };
       call.answer(request.writtenBeforeMs === undefined ? reply : { ...reply, isLimited: true });
     };

@@ -1,5 +1,5 @@
 /**
- * The part of an update's PREPARE that follows the read (row model, F26 and F27). It uses only what the read found, because the
+ * The part of an update's PREPARE that follows the read (row model, F26, F27 and F30). It uses only what the read found, because the
  * delta carries the fields of earlier updates, and must not spread a write that no other replica has taken.
  */
 import { checkUpdate, TriptychError, type FieldChange, type PrepareRequest } from '@app/contracts';
@@ -7,7 +7,7 @@ import { sameDot } from '../../core/causality/dot.js';
 import { lastPendingUpdate } from '../../core/causality/seen-updates.js';
 import { asItem, hasSeen, showItem } from '../../core/row/causal-map.js';
 import { encodeDelta, isUpdate, type LiveDelta } from '../../core/row/delta.js';
-import { cellOf, fieldsAfter } from '../../core/row/field-updates.js';
+import { awaitedWith, cellOf, fieldsAfter } from '../../core/row/field-updates.js';
 import { namesOf } from '../../core/row/row-names.js';
 import { withAbsentAdds, type PendingWrites } from '../../core/row/superseded-dots.js';
 import { VALUE_MAX_BYTES } from '../../core/row/table-schema.js';
@@ -40,7 +40,8 @@ export function prepareUpdate(
   const pending = withAbsentAdds(uncertain, seen, item, row).dots.filter((dot) => !hasSeen(row, dot));
   // The updates of another cell must stay, because a replica that is behind may still show that cell.
   const replaced = versions.filter(isUpdate).filter((update) => sameDot(cellOf(update), shown.cell.dot));
-  const fields = fieldsAfter(replaced, changes, [shown.cell.dot, ...pending], stamp);
+  const awaited = awaitedWith(shown.cell.dot, versions, (dot) => hasSeen(row, dot));
+  const fields = fieldsAfter(replaced, changes, [shown.cell.dot, ...pending, ...awaited], stamp);
   const supersedes = replaced.map(({ dot }) => dot);
   const delta: LiveDelta = { item, ...stamp, supersedes, version: { facet: 'update', fields } };
   if (encodeDelta(delta).length > VALUE_MAX_BYTES)

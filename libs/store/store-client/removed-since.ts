@@ -1,0 +1,58 @@
+/**
+ * Keeps a retry from bringing back a removed item (row model, F29). An add that finds its item may write a new cell: always in a
+ * map, and in a set with regions (G1). If that cell reached no replica, a later removal cannot name it, so it would win on a retry.
+ *
+ * Such a retry is rejected. Acknowledging it without effect would break a guarantee: the first attempt may still arrive, and a
+ * removal from another region may be older than the add.
+ */
+import { concatMap, from, type Observable, toArray } from 'rxjs';
+import type { CallContext } from '@app/contracts';
+import type { ListStoreRequest } from '@app/list-store';
+import {
+  CausalContext,
+  decodeSeen,
+  type Delta,
+  encodeSeen,
+  isCell,
+  NOTHING_SEEN,
+  type PendingDot,
+  type SeenRow,
+} from '@app/store';
+import { type BatchCalls, inParts, readLevelOf } from './batch-run.js';
+
+/**
+ * Emits the deltas that would bring back an item. Reads the row only if an add had found its item.
+ * @param basis the session after PREPARE. An add that found no item lists all that it supersedes as pending (seen-row.ts).
+ */
+export function removedSince(
+  get: BatchCalls['get'],
+  { table, row, level, fallback }: ListStoreRequest,
+  basis: SeenRow,
+  deltas: readonly Delta[],
+  context: CallContext,
+): Observable<Delta[]> {
+  const settled = basis.context.minus(dotsOf(basis.pending));
+  const foundBy = ({ supersedes }: Delta): Delta['supersedes'] => supersedes.filter((dot) => settled.has(dot));
+  const expected = basis.context.union(CausalContext.of(deltas.flatMap(({ dot, supersedes }) => [dot, ...supersedes])));
+  const terms = { table, row, level: readLevelOf(level), fallback: fallback && readLevelOf(fallback) };
+
+  const check = (adds: readonly Delta[]): Observable<Delta> => {
+    // A read leaves only those dots pending that the row has neither applied nor voided.
+    const pending = adds.flatMap((add) => [add.dot, ...foundBy(add)].map((dot) => ({ item: add.item, dot })));
+    return get({ ...terms, items: adds.map(({ item }) => item), seen: encodeSeen({ ...NOTHING_SEEN, pending }) }, context).pipe(
+      concatMap(({ items, seen }) => {
+        const now = decodeSeen(seen);
+        // If nobody else has written, at most the session's own late removal has arrived, which the add overrides (F14).
+        if (expected.covers(now.context)) return [];
+        const unseen = dotsOf(now.pending).minus(now.context);
+        // In another region, the item may be absent only because it has not arrived.
+        return adds.filter(
+          (add, at) => items[at] === null && unseen.has(add.dot) && foundBy(add).some((dot) => !unseen.has(dot)),
+        );
+      }),
+    );
+  };
+  return from(inParts(deltas.filter((delta) => isCell(delta) && foundBy(delta).length > 0))).pipe(concatMap(check), toArray());
+}
+
+const dotsOf = (pending: readonly PendingDot[]): CausalContext => CausalContext.of(pending.map(({ dot }) => dot));
