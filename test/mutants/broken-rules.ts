@@ -6,11 +6,13 @@ import type { Rule } from '@app/history';
 
 /**
  * Rules that plain seeds do not check against a history, or rarely reach. abandoned-seeds.ts covers `late-write`,
- * position-seeds.ts covers `position-ignored`, and field-seeds.ts covers the rules for updates.
+ * position-seeds.ts covers `position-ignored`, and field-seeds.ts and retry-seeds.ts cover the rules for updates and retries.
  */
 type NotInHistory =
   | 'late-write'
   | 'position-ignored'
+  | 'retry-undid-removal'
+  | 'update-torn'
   | 'update-lost'
   | 'older-update-won'
   | 'field-outlived-item'

@@ -16,6 +16,7 @@ import { PEER_MUTANTS } from './peer-mutants.js';
 import { PULL_MUTANTS } from './pull-mutants.js';
 import { REPAIR_MUTANTS } from './repair-mutants.js';
 import { RECOVERY_MUTANTS } from './recovery-mutants.js';
+import { RETRY_MUTANTS } from './retry-mutants.js';
 import { ROW_MUTANTS } from './row-mutants.js';
 import { SCRUB_MUTANTS } from './scrub-mutants.js';
 import { SHIPPING_MUTANTS } from './shipping-mutants.js';
@@ -48,6 +49,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...WATCH_MUTANTS,
   ...SHIPPING_MUTANTS,
   ...TOKEN_MUTANTS,
+  ...RETRY_MUTANTS,
   ...BACKUP_MUTANTS,
   ...ERASURE_MUTANTS,
   ...BATCH_MUTANTS,

@@ -129,9 +129,10 @@ export class DeviceBatches {
     const isRepeated = this.#repeatable.includes(batch);
     this.#unfinished = this.#unfinished.filter((other) => other !== batch);
     const losesCommit = world.random.fraction() < Math.max(LOST_COMMIT_SHARE, world.profile.habits.delaysCommit);
-    const ended = (outcome: Operation['outcome'], keptToken = false): void => {
+    const ended = (outcome: Operation['outcome'], keptToken = false, rejected: readonly string[] = []): void => {
       world.count(`${nameOf(batch)}: ${outcome}`);
-      for (const operation of operations) device.finish(operation, outcome, keptToken);
+      for (const operation of operations)
+        device.finish(operation, rejected.includes(operation.film) ? 'refused' : outcome, keptToken);
       device.carryOn(list, outcome === 'acknowledged');
     };
     device.send(list.user, (gateway, ordinary) => {
@@ -142,7 +143,13 @@ export class DeviceBatches {
           if ('results' in reply) this.#checkOrder(reply, batch);
           if (request.pending !== undefined && !isRepeated && !this.#isRestored)
             this.#repeatable = [...this.#repeatable.slice(1 - REMEMBERED), batch];
-          ended('acknowledged', device.updateToken(list.user, reply.seen, reply.achieved.tokenAhead === true));
+          const rejected = request.add?.filter((_, at) => 'results' in reply && reply.results[at]!.result === 'rejected');
+          const keptToken = device.updateToken(list.user, reply.seen, reply.achieved.tokenAhead === true);
+          ended(
+            'acknowledged',
+            keptToken,
+            rejected?.map(({ item }) => item),
+          );
         },
         error: (error: TriptychError) => {
           if (!(error instanceof UncertainBatch)) return ended('refused');

@@ -12,7 +12,7 @@ import { FinalChecks, REQUEST_TIMEOUT_MS, type CheckedRun } from './final-checks
 import { gatewayIn, type Gateway } from './gateway.js';
 import type { ReleaseChanges } from './release-changes.js';
 import type { RunRecord } from './run-record.js';
-import type { SeedProfile } from './seed-profile.js';
+import { additionalUsers, type SeedProfile } from './seed-profile.js';
 import { checkLoadedSummary, checkNothingCorrected } from './summary-checks.js';
 import { injectZoneFaults } from './zone-faults.js';
 
@@ -50,13 +50,7 @@ export class ClusterScene implements FaultScene, CheckedRun {
     [this.record, this.random, this.profile, this.cluster, this.#releases] = [record, random, profile, cluster, releases];
     ({ history: this.history, coverage: this.coverage, violations: this.violations } = record);
     this.idleUsers = Array.from({ length: profile.idleLists }, (_, index) => `idle-${index}`);
-    this.users = [
-      ...profile.lists.map(({ user }) => user),
-      ...(profile.plainUsers ?? []),
-      ...(profile.placingUsers ?? []),
-      ...(profile.editingUsers ?? []),
-      ...this.idleUsers,
-    ];
+    this.users = [...profile.lists.map(({ user }) => user), ...additionalUsers(profile), ...this.idleUsers];
     this.films = profile.films;
     cluster.onStart = (name) => checkLoadedSummary(this, name);
     cluster.onEnd = (name) => {

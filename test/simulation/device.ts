@@ -130,15 +130,15 @@ export class Device {
     if (unfinished !== undefined && this.#happens('retries')) return this.#retry(unfinished);
     if (profile.addsMany && random.fraction() < 0.4) return this.#addAll(list);
     if (profile.writesBatches && random.fraction() < BATCH_SHARE) return this.#batches.act(list);
-    if (profile.isSet) return this.#setOrRemove(list, film);
-    if (chance < 0.68)
+    const isRemoval = chance >= 0.68 && chance < (profile.habits === ORDINARY ? 0.92 : 0.82) && removes !== 'never';
+    // Of a map's items, only the first is removed. The others are checked as registers, which is stricter.
+    if (chance < 0.68 || (isRemoval && profile.isSet && film !== profile.films[0]))
       return this.#write(list, film, {
         kind: 'add',
-        value: Buffer.from(this.name),
+        value: this.#nextValue(),
         ...(random.fraction() < 0.3 && { placement: this.#placement() }),
       });
-    if (chance < (profile.habits === ORDINARY ? 0.92 : 0.82) && removes !== 'never')
-      return this.#write(list, film, { kind: 'remove' });
+    if (isRemoval) return this.#write(list, film, { kind: 'remove' });
     return this.#write(list, film, { kind: 'move', placement: this.#placement() });
   }
 
@@ -158,13 +158,6 @@ export class Device {
     else return;
     if (!this.#hasToken) this.#tokens.sessions.clear();
     this.#sessionNumber++;
-  }
-
-  /** Only the first film is ever removed. The others are only set, so they are checked as registers, which is stricter. */
-  #setOrRemove(list: ListProfile, film: string): void {
-    const { random, profile } = this.world;
-    if (film === profile.films[0] && random.fraction() < 0.4) return this.#write(list, film, { kind: 'remove' });
-    return this.#write(list, film, { kind: 'add', value: this.#nextValue() });
   }
 
   /** A value that overwrites another is unique, so that the checkers can tell which write a read shows. */
@@ -296,6 +289,7 @@ export class Device {
       },
       error: (error: WriteFailure & TriptychError) => {
         this.world.count(`write failed: ${error.code}`);
+        if (error.code === 'RETRY_TOKEN_INVALID' && isLast) this.#tokens.unfinished.delete(key);
         recorded.position ??= error.pending?.result?.position;
         if (error.pending !== undefined && isLast) {
           const unfinished = { write: error.pending, operation: recorded };

@@ -12,7 +12,7 @@ import { shownOf } from './device.js';
 import { isPresent } from './fault.js';
 import type { FaultLimits } from './fault-limits.js';
 import type { Gateway } from './gateway.js';
-import type { SeedProfile } from './seed-profile.js';
+import { additionalUsers, type SeedProfile } from './seed-profile.js';
 
 export interface CheckedRun {
   readonly cluster: TestCluster;
@@ -91,13 +91,11 @@ export class FinalChecks {
    */
   readBack(when: string): ReadOperation[] {
     const { profile, clients } = this.run;
-    const plainLists = [...(profile.plainUsers ?? []), ...(profile.placingUsers ?? []), ...(profile.editingUsers ?? [])].map(
-      (user) => ({ user, reads: ['QUORUM'] }),
-    );
+    const plainLists = additionalUsers(profile).map((user) => ({ user, reads: ['QUORUM'] }));
     return [...profile.lists, ...plainLists].flatMap(({ user, reads }) =>
       clients.flatMap(({ store, name, region }): ReadOperation[] => {
         const level = reads.every((one) => one === 'LINEARIZABLE') ? 'LINEARIZABLE' : 'ALL';
-        const request = { ...favorites(user), limit: 100, level } as const;
+        const request = { ...favorites(user), limit: 500, level } as const;
         const read = this.#retryUntilDone(`read of ${user} through ${name}`, () => store.list(request, this.run.context()));
         if (read === null) return [];
         const { startMs, endMs, result } = read;

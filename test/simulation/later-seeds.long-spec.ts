@@ -19,6 +19,8 @@ it.each([
   { from: 1, count: 10, flags: ['--positions'] },
   { from: 1, count: 30, flags: ['--fields'] },
   { from: 1, count: 4, flags: ['--fields', '--regions'] },
+  { from: 1, count: 12, flags: ['--retries'] },
+  { from: 1, count: 6, flags: ['--retries', '--regions'] },
   { from: 1_001, count: LATER_SEEDS, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',

@@ -9,6 +9,7 @@
  *     --abandoned  fails one zone at a time, and adds devices without tokens, whose abandoned writes must stay dead
  *     --positions  adds devices that place new films, whose acknowledged positions must take effect
  *     --fields     adds devices that update the fields of one list's items
+ *     --retries    adds pairs of devices that lose and retry their writes, to sets and to maps
  *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed
  *     --record     writes the results to the docs
@@ -20,10 +21,10 @@ import { disableFastApiCalls } from '@app/runtime';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
-import { ABANDONED, BATCHES, ERASURES, FIELDS, MANY_ADDS, POSITIONS, REGIONS } from './simulation.js';
+import { ABANDONED, BATCHES, ERASURES, FIELDS, MANY_ADDS, POSITIONS, REGIONS, RETRIES } from './simulation.js';
 
 const USAGE =
-  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--regions] [--history] [--record]';
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--retries] [--regions] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -38,6 +39,7 @@ interface Options {
   readonly withAbandoned: boolean;
   readonly withPositions: boolean;
   readonly withFields: boolean;
+  readonly withRetries: boolean;
   readonly withRegions: boolean;
   readonly withHistory: boolean;
   readonly isRecorded: boolean;
@@ -59,6 +61,7 @@ function parseOptions(): Options {
         abandoned: { type: 'boolean', default: false },
         positions: { type: 'boolean', default: false },
         fields: { type: 'boolean', default: false },
+        retries: { type: 'boolean', default: false },
         regions: { type: 'boolean', default: false },
         history: { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
@@ -69,7 +72,9 @@ function parseOptions(): Options {
       throw new Error('--seeds, --from and --workers must be integers >= 1');
     if (values.backups && values['many-adds']) throw new Error('--backups and --many-adds cannot be combined');
     if (values.regions && (values.backups || values['many-adds'] || values.batches || values.erasures || values.positions))
-      throw new Error('--regions can be combined only with --abandoned and --fields');
+      throw new Error('--regions can be combined only with --abandoned, --fields and --retries');
+    if (values.retries && (values.backups || values.erasures || values.abandoned))
+      throw new Error('--retries cannot be combined with --backups, --erasures or --abandoned');
     if (values.abandoned && (values.backups || values.erasures))
       throw new Error('--abandoned cannot be combined with --backups or --erasures');
     if (values.positions && (values.backups || values.erasures))
@@ -85,6 +90,7 @@ function parseOptions(): Options {
       withAbandoned: values.abandoned,
       withPositions: values.positions,
       withFields: values.fields,
+      withRetries: values.retries,
       withRegions: values.regions,
       withHistory: values.history,
       isRecorded: values.record,
@@ -106,6 +112,7 @@ async function main({
   withAbandoned,
   withPositions,
   withFields,
+  withRetries,
   withRegions,
   withHistory,
   isRecorded,
@@ -118,6 +125,7 @@ async function main({
     ...(withAbandoned && ABANDONED),
     ...(withPositions && POSITIONS),
     ...(withFields && FIELDS),
+    ...(withRetries && RETRIES),
     ...(withRegions && REGIONS),
   };
   const flag =
@@ -127,6 +135,7 @@ async function main({
     (withAbandoned ? ' --abandoned' : '') +
     (withPositions ? ' --positions' : '') +
     (withFields ? ' --fields' : '') +
+    (withRetries ? ' --retries' : '') +
     (withRegions ? ' --regions' : '');
   const tally = new RunTally();
   const progress = new Progress(count);

@@ -56,6 +56,8 @@ export interface SeedProfile {
   readonly placingUsers?: readonly string[];
   /** Each of these additional users has three devices that update fields (editing-device.ts). */
   readonly editingUsers?: readonly string[];
+  /** Each of these additional users has two devices that lose and retry their writes (household.ts). */
+  readonly households?: readonly string[];
   readonly repair: keyof typeof REPAIR;
   /**
    * Whether the cluster starts on an old release and goes through a rolling upgrade with occasional rollbacks. The old release
@@ -67,6 +69,10 @@ export interface SeedProfile {
   /** Production settings, or a log so small that segments roll over and checkpoints are taken constantly. */
   readonly engine: NonNullable<TestClusterOptions['engine']>;
 }
+
+/** Returns the users that a mode of the simulator adds to `lists`. */
+export const additionalUsers = ({ plainUsers, placingUsers, editingUsers, households }: SeedProfile): string[] =>
+  [plainUsers, placingUsers, editingUsers, households].flatMap((users) => users ?? []);
 
 type Settings = NonNullable<TestClusterOptions['settings']>;
 

@@ -9,11 +9,11 @@ const ZONES = ['a', 'b', 'c', 'd', 'e'];
 /** A scan reads about one row at a time, so that writes and faults happen while it runs. */
 const SUMMARY = { stepBytes: 512, verifyAfterMs: 3_000 };
 
-export function tablesIn({ isSloppy, isSet, isPeriodic, editingUsers }: SeedProfile): readonly TableSchema[] {
+export function tablesIn({ isSloppy, isSet, isPeriodic, editingUsers, households }: SeedProfile): readonly TableSchema[] {
   const kind = {
     ...(isSloppy && { sloppy: true }),
     ...(isSet && { siblings: 'latest' as const }),
-    ...(editingUsers && { updatable: true }),
+    ...(isSet && (editingUsers ?? households) && { updatable: true }),
     ...(isPeriodic && { durability: 'periodic' as const }),
   };
   return FILM_TABLES.map((table) => ({ ...table, ...kind }));

@@ -13,6 +13,7 @@ import { Device, type DeviceWorld } from './device.js';
 import { beginEditing } from './editing-device.js';
 import { IDLE_FILM, REQUEST_TIMEOUT_MS } from './final-checks.js';
 import type { Gateway } from './gateway.js';
+import { beginHouseholds } from './household.js';
 import { Leavers } from './leavers.js';
 import { PlacingDevice } from './placing-device.js';
 import { PlainDevice } from './plain-device.js';
@@ -46,6 +47,7 @@ export type SimulationOptions = Partial<
     | 'plainUsers'
     | 'placingUsers'
     | 'editingUsers'
+    | 'households'
     | 'isSet'
     | 'isSloppy'
     | 'lists'
@@ -81,14 +83,23 @@ export const FIELDS: SimulationOptions = {
   deviceCount: 1,
 };
 
+/** Additional pairs of devices lose and retry their writes. The lists are sets in even seeds, and updatable maps in odd seeds. */
+export const RETRIES: SimulationOptions = {
+  households: ['home-1', 'home-2', 'home-3'],
+  isSloppy: false,
+  lists: FIELDS.lists!,
+  deviceCount: 1,
+};
+
 /** Two or three linked clusters (regions/region-simulation.ts). */
 export const REGIONS: SimulationOptions = { hasRegions: true };
 
 /** @param options overrides for the seed's profile */
 export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
+  const retries = options.households && { ...RETRIES, isSet: options.isSet ?? seed % 2 === 1 };
   if (options.hasRegions === true)
-    return simulateRegions(seed, { ...(options.plainUsers && ONE_FAULTY_ZONE), ...(options.editingUsers && FIELDS) });
-  const first = new Simulation(seed, options);
+    return simulateRegions(seed, { ...(options.plainUsers && ONE_FAULTY_ZONE), ...(options.editingUsers && FIELDS), ...retries });
+  const first = new Simulation(seed, retries ? { ...options, ...retries, hasBackups: false } : options);
   const result = first.run();
   const point = first.restorePoint();
   if (point === null) return result;
@@ -178,6 +189,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
     for (const device of this.devices) device.scheduleNext();
     for (const user of this.profile.plainUsers ?? []) new PlainDevice(this, user).scheduleNext();
     for (const user of this.profile.placingUsers ?? []) new PlacingDevice(this, user).placeNextFilm();
+    beginHouseholds(this.profile.households, () => this);
   }
 
   /** Reads the lists, which must match the restore point, and moves the original cluster's devices to this one. */

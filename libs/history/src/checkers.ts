@@ -16,6 +16,7 @@ import {
 import { checkPositions } from './position-rules.js';
 import { checkRegisters } from './register-rules.js';
 import { checkSessions } from './session-rules.js';
+import { checkTokens } from './token-rules.js';
 import type { Violation } from './violation.js';
 
 /**
@@ -38,6 +39,7 @@ export function checkHistory(history: readonly Operation[]): Violation[] {
       ...shownTwice(answered),
       ...fromNowhere(answered, writesByFilm),
       ...checkSessions(operations),
+      ...checkTokens(operations),
       ...checkRegisters(operations),
       ...checkPositions(operations),
       ...checkFields(all),

@@ -51,13 +51,19 @@ function checkField(film: string, name: string, writes: readonly WriteOperation[
     if (add !== undefined && shown?.outcome === 'acknowledged' && shown.endMs! < add.startMs)
       return report('field-outlived-item', `though ${add.id} added the item afterwards`, shown, add);
 
+    const isNewer = (update: WriteOperation): boolean => shown === undefined || (shown !== update && precedes(shown, update));
+    const torn = updates.find(
+      (update) => isNewer(update) && Object.entries(update.fields!).some(([other, text]) => read.fields![film]![other] === text),
+    );
+    if (torn !== undefined) return report('update-torn', `which shows another field of ${torn.id}`, torn);
+
     // Once an add is acknowledged, every update applies to it or to its successor. A removal can uncover an add that had lost.
     const isUndisturbed =
       add !== undefined &&
       !writes.some((other) => other.kind === 'remove' && lastEffectMs(other) >= add.startMs && other.startMs <= read.endMs!);
     const missed = updates.find(
       (update) =>
-        (shown === undefined || (shown !== update && precedes(shown, update))) &&
+        isNewer(update) &&
         ((isQuorum(read) && knownMs.get(update)! < read.startMs) ||
           (update.keptToken === true && followsInSession(update, read))) &&
         (update.appliedTo === added || (isUndisturbed && lastEffectMs(update) < Infinity && lastEffectMs(add) < update.startMs)),

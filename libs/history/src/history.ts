@@ -46,6 +46,10 @@ export interface WriteOperation extends OperationBase {
    * must not undo a write that begins later (late-writes.ts). Omit it if more than one zone was faulty, and clear it on a retry.
    */
   settledByMs?: number | undefined;
+  /** Names a device that always sends its latest session token. Unlike a session, it continues after `token-ahead=yes`. */
+  readonly device?: string;
+  /** For a write whose first attempt reached no replica: when that attempt failed, and when the next began, or else Infinity. */
+  lost?: { readonly failedMs: number; readonly retriedMs: number };
 }
 
 export interface ReadOperation extends OperationBase {

@@ -11,6 +11,7 @@ import { checkLateWrites } from './late-writes.js';
 import { checkPositions } from './position-rules.js';
 import { checkRegisters } from './register-rules.js';
 import { checkSessions } from './session-rules.js';
+import { checkTokens } from './token-rules.js';
 import type { Violation } from './violation.js';
 
 /** A request that `region` remove its link to `from`. `atMs` is the time of the request on the recorder's clock. */
@@ -42,6 +43,7 @@ export function checkRegionHistory(
       ...checkSessions(withoutUpdates(operations), (other, write) =>
         other.kind === 'add' ? knownToRemoveMs(arrivals, other, write) : lastEffectMs(other),
       ),
+      ...checkTokens(operations, (write, other) => arrivals.arrivedMs(write, other.regions ?? [])),
       ...regions.flatMap((region) => checkRegion(region, regions, arrivals, unlinks, reads, writes)),
     ];
   });

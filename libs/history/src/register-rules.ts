@@ -26,7 +26,7 @@ export function checkRegisters(operations: readonly Operation[]): Violation[] {
     .filter(({ outcome, values }) => outcome === 'acknowledged' && values !== undefined)
     .sort((a, b) => a.endMs! - b.endMs!);
   const writesByFilm = Map.groupBy(
-    operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused'),
+    operations.filter(isWrite).filter(({ kind, outcome }) => kind !== 'move' && outcome !== 'refused'),
     ({ film }) => film,
   );
   for (const [film, writes] of writesByFilm) {
@@ -66,7 +66,7 @@ function overwrittenCameBack({ film, writes, reads }: Register): Violation[] {
   const violations: Violation[] = [];
   const known = knownFrom({ film, writes, reads });
   for (const newer of writes) {
-    if (newer.kind === 'move' || newer.outcome !== 'acknowledged' || !isQuorum(newer)) continue;
+    if (newer.outcome !== 'acknowledged' || !isQuorum(newer)) continue;
     for (const read of reads) {
       const value = shown(read, film);
       if (value === undefined || value === newer.value || read.startMs <= newer.endMs!) continue;

@@ -19,6 +19,8 @@ export type Rule =
   // Sessions with a token
   | 'own-write-unseen'
   | 'session-went-back'
+  // Retries with a token
+  | 'retry-undid-removal'
   // Items that hold a value
   | 'overwritten-came-back'
   | 'not-a-register'
@@ -26,6 +28,7 @@ export type Rule =
   | 'position-ignored'
   // Updates of fields
   | 'update-lost'
+  | 'update-torn'
   | 'older-update-won'
   | 'field-outlived-item'
   // Lists accessed only at LINEARIZABLE

@@ -13,6 +13,7 @@ import { beginEditing } from '../editing-device.js';
 import { between } from '../fault.js';
 import { IDLE_FILM, leaksIn, MAX_RECOVERY_MS, POLL_EVERY_MS, REQUEST_TIMEOUT_MS } from '../final-checks.js';
 import type { Gateway } from '../gateway.js';
+import { beginHouseholds } from '../household.js';
 import { Leavers } from '../leavers.js';
 import { ReleaseChanges } from '../release-changes.js';
 import { RunRecord, SHORTEST_RUN } from '../run-record.js';
@@ -56,7 +57,7 @@ class RegionSimulation {
   ) {
     const random = (this.#random = new SeededRandom(Math.imul(seed, 2_654_435_761)));
     const drawn = regionProfileOf(random, seed % 4 === 0);
-    const profile = (this.#profile = { ...drawn, ...overrides });
+    const profile = (this.#profile = { ...drawn, ...overrides, ...(overrides.households && { travels: 0.5 }) });
     const { regionCount, joiner, losesRegion, roundTripMs, shipLoss } = profile;
     const world = (this.#world = testRegions({
       seed,
@@ -150,6 +151,7 @@ class RegionSimulation {
       devices.push(new Device(this.#worldOfDevice(devices), `device-${number}`, lastWriter));
     for (const device of devices) device.scheduleNext();
     beginEditing(this.#profile.editingUsers, () => this.#worldOfDevice(devices));
+    beginHouseholds(this.#profile.households, () => this.#worldOfDevice(devices));
     // The guarantee for abandoned writes holds within a region, so these devices do not travel.
     for (const user of this.#profile.plainUsers ?? []) new PlainDevice(this.#random.pick(this.#regions), user).scheduleNext();
   }

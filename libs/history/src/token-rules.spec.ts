@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import type { Operation } from './history.js';
+import { checkRegionHistory } from './region-rules.js';
+import { read, write } from './testing/histories.js';
+import { checkTokens } from './token-rules.js';
+
+it('reports an item that a retry brings back, unless the retry overlaps the removal or its add found no item', () => {
+  const rulesOf = (retriedMs: number, ...before: Operation[]) =>
+    checkTokens([
+      ...before,
+      write('add', 2, 9, { device: 'phone', lost: { failedMs: 3, retriedMs } }),
+      write('remove', 4, 6, { device: 'tv' }),
+      read(10, 11, ['x']),
+    ]).map(({ rule }) => rule);
+  expect([rulesOf(7, write('add', 0, 1)), rulesOf(5, write('add', 0, 1)), rulesOf(7)]).toEqual([['retry-undid-removal'], [], []]);
+});
+
+it("reports an item that survives a removal in another region, if it is among the device's last four adds", () => {
+  const rulesOf = (films: string, device: string) => {
+    const adds = films.split('').map((film, at) => write('add', 2 * at, 2 * at + 1, { film, device, regions: ['a'] }));
+    const later = [write('remove', 20, 21, { device: 'tv', regions: ['b'] }), read(22, 23, ['x'], { regions: ['b'] })];
+    return checkRegionHistory([...adds, ...later], []).map(({ rule }) => rule);
+  };
+  expect([rulesOf('xabc', 'tv'), rulesOf('xabcd', 'tv'), rulesOf('x', 'phone')]).toEqual([['removed-came-back'], [], []]);
+});
