@@ -272,7 +272,12 @@ export class Tv {
     const { change, reason, isApplied, code } = conflict;
     const { title } = filmOf(this.model, change.filmId);
     if (isApplied) return reason === 'changed' ? this.say(`${title} was also changed on another device.`) : undefined;
-    const why = reason === 'rejected' ? `it was rejected (${code})` : 'another device has made changes since';
+    const why =
+      reason === 'rejected'
+        ? `it was rejected (${code})`
+        : reason === 'erased'
+          ? 'your data was erased'
+          : 'another device has made changes since';
     this.say(`Your change to ${title} was not saved: ${why}.`);
     this.change(this.client.queue.resolve(conflict, 'theirs'));
   }

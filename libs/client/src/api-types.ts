@@ -38,6 +38,8 @@ export interface BookmarksPage {
    * `linearizable` page is not the whole result.
    */
   readonly total: number | null;
+  /** With `erasure=latest`: when the list or its owner was last erased, or null if never. */
+  readonly erasedAt?: string | null;
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
@@ -134,6 +136,8 @@ export interface FavoritesPage {
    * `linearizable` page is not the whole result.
    */
   readonly total: number | null;
+  /** With `erasure=latest`: when the list or its owner was last erased, or null if never. */
+  readonly erasedAt?: string | null;
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
@@ -277,6 +281,8 @@ export interface RatingsPage {
    * `linearizable` page is not the whole result.
    */
   readonly total: number | null;
+  /** With `erasure=latest`: when the list or its owner was last erased, or null if never. */
+  readonly erasedAt?: string | null;
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }

@@ -57,7 +57,7 @@ export interface Following {
 
 /** @param readList reads the whole list */
 export function makeFollow(
-  { ports, board, session, running }: CallEnvironment,
+  { ports, board, session, running, times }: CallEnvironment,
   listPath: string,
   readList: (options: CallOptions & Pick<FollowOptions, 'include'>) => Promise<readonly Listed[]>,
 ): Following {
@@ -140,7 +140,9 @@ export function makeFollow(
           const number = failed.length + 1;
           failed = [];
           failedRounds = 0;
-          tell('following', number, attempt, { kind: 'answer', status: 200, headers: answered, body: '' });
+          const response = { kind: 'answer', status: 200, headers: answered, body: '' } as const;
+          times.learn(gateway, response);
+          tell('following', number, attempt, response);
           if (isCurrent()) board.following(listPath, 'live');
         },
         received(isPartial) {

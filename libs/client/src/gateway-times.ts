@@ -9,6 +9,8 @@ import { parsed } from './outcome.js';
 const KNOWN_MS = 600_000;
 
 export interface GatewayTimes {
+  /** The Unix time in ms that a gateway reported last. */
+  lastMs?: number;
   learn(gateway: number, response: HttpAnswer): void;
   /**
    * Returns the gateway's Unix time in ms after `timeoutMs`, or 0 if its time is unknown. A gateway rejects 0, and reports its
@@ -23,7 +25,7 @@ export function gatewayTimes(clock: ClientClock): GatewayTimes {
     learn(gateway, { status, headers, body }) {
       // A proxy may hide the header from a web page, so the rejection has the time in its body too.
       const timeMs = Number(headers['gateway-time'] || (status === 412 && Object(parsed(body)).gatewayTime));
-      if (timeMs > 0 && timeMs < 1e15) learned[gateway] = { timeMs, atMs: clock.monotonicMs() };
+      if (timeMs > 0 && timeMs < 1e15) learned[gateway] = { timeMs: (this.lastMs = timeMs), atMs: clock.monotonicMs() };
     },
     after(gateway, timeoutMs) {
       const known = learned[gateway];

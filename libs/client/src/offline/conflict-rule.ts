@@ -19,6 +19,8 @@ export interface ListState {
    * also changes with the region and the token secret.
    */
   readonly version: string | null;
+  /** When the list or its owner was last erased, or null if never. Absent if the gateway did not say. */
+  readonly erasedAt?: string | null | undefined;
 }
 
 /** Identifies one version of an item's entry. */
@@ -48,6 +50,8 @@ export interface Entry extends AnyChange {
   readonly isBlind?: boolean | undefined;
   /** The list as the user saw it. Null if it was not known, or if this device has changed it since. */
   readonly listBase: ListStamp | null;
+  /** When the device had last been online, in Unix ms by a gateway's clock, or 0. Earlier releases did not store it. */
+  readonly onlineMs?: number;
   readonly doubt: Doubt;
   /** Whether an attempt to send the change may have taken effect. */
   readonly wasSent: boolean;
@@ -86,11 +90,19 @@ export function listStampOf({ items, version }: ListState): ListStamp {
 export const mayBeEmptied = (base: ListStamp | null, { items }: ListState): boolean =>
   items.every((item) => !!base && writeOf(item) > base.newest);
 
+/** Whether the erasure is later than everything that the device had seen when the user made the change. */
+export const isErased = ({ onlineMs = 0, listBase }: Entry, erasedAt: ListState['erasedAt']): boolean =>
+  Date.parse(erasedAt!) > onlineMs && !(listBase && listBase.newest > erasedAt!);
+
 /** @param stamp the stamp of `now` */
 export function doubtOf({ list, listBase }: Entry, now: ListState, stamp: ListStamp): Doubt {
   if (!listBase || isItemwise({ list })) return POSSIBLE;
   if (listBase.version && listBase.version === now.version) return NONE;
-  if (listBase.newest && mayBeEmptied(listBase, now)) return LIKELY;
+  if (mayBeEmptied(listBase, now)) {
+    if (now.erasedAt !== undefined) return POSSIBLE;
+    // The list may have been erased.
+    if (listBase.newest) return LIKELY;
+  }
   const [before, after] = [listBase.version, now.version];
   const isComparable = !!before && !!after && before.startsWith(VERSION_MARK) === after.startsWith(VERSION_MARK);
   const isUnexplained = isComparable && listBase.hash === stamp.hash;

@@ -43,11 +43,12 @@ export interface Conflict<Other extends ListChange = never> {
   /**
    * - `changed`: another device has changed the film since this device last saw it.
    * - `unknown`: the client cannot rule that out. The change is always held if it would replace an entry that the device had never
-   *   read, or if the list has been emptied, erased, or written to without a visible difference. Otherwise, `whenUnsure` decides.
+   *   read, or if the list has been written to without a visible difference. Otherwise, `whenUnsure` decides.
    * - `rejected`: the gateway rejected the change; see `code`.
+   * - `erased`: the user, the group or the list has been erased. The change is dropped, and `resolve` has no effect.
    */
-  readonly reason: 'changed' | 'unknown' | 'rejected';
-  /** False if the change is held back until `resolve` is called. True if it has taken effect, and this is only a notice. */
+  readonly reason: 'changed' | 'unknown' | 'rejected' | 'erased';
+  /** False if the change is dropped, or held back until `resolve` is called. True if it has taken effect, and this is only a notice. */
   readonly isApplied: boolean;
   /** The film's entry that the client found on the server, or null if there was none. */
   readonly theirs: Favorite | Bookmark | Rating | (Other extends ListChange<infer Value> ? ListEntry<Value> : never) | null;

@@ -1,6 +1,7 @@
 /** What this device last saw of one list. It serves reads while offline, and is the base of new changes. */
 import type { Cancel, ClientClock } from '../core/index.js';
 import { idOf, isSameList, type Listed, type Named, writeOf } from '../core/followed-list.js';
+import type { GatewayTimes } from '../gateway-times.js';
 import { parsed } from '../outcome.js';
 import { isPartial } from './change.js';
 import type { ListState, Placed } from './conflict-rule.js';
@@ -22,6 +23,8 @@ export class KnownLists {
   readonly glimpsed = new Map<string, Listed | null>();
   /** Incremented by every update that makes a read in progress stale. */
   revision = 0;
+  /** The `onlineMs` for changes that are made after a restart, until a gateway responds. */
+  onlineMs = 0;
   /** Resolves once the stored copy has been read, and is null from then on. */
   loading: Promise<unknown> | null;
   private served: ListState | null = null;
@@ -40,6 +43,7 @@ export class KnownLists {
     private readonly storage: QueueStorage,
     private readonly key: string,
     private readonly clock: ClientClock,
+    private readonly times: GatewayTimes,
     earlier?: () => Promise<unknown>,
   ) {
     this.loading = this.load(earlier).then(() => (this.loading = null));
@@ -71,7 +75,8 @@ export class KnownLists {
     return this.inTurn(async () => {
       try {
         const text = await this.storage.getItem(this.key);
-        const { favorites, glimpsed = [] } = text ? parsed(text) : { glimpsed: earlier && (await earlier()) };
+        const { favorites, glimpsed = [], onlineMs } = text ? parsed(text) : { glimpsed: earlier && (await earlier()) };
+        this.onlineMs = +onlineMs || 0;
         const isIntact = (item: any): boolean =>
           typeof idOf(item) === 'string' && typeof ((item.addedFrom && item.addedAt) || item.writtenAt || item.at) === 'string';
         if (!this.served && favorites && favorites.items.every(isIntact)) this.served = favorites;
@@ -175,7 +180,10 @@ export class KnownLists {
     this.isStored = true;
     await this.inTurn(async () => {
       // The key `favorites` is kept for compatibility with earlier releases.
-      await this.storage.setItem(this.key, JSON.stringify({ favorites: this.latest, glimpsed: [...this.glimpsed] }));
+      await this.storage.setItem(
+        this.key,
+        JSON.stringify({ favorites: this.latest, glimpsed: [...this.glimpsed], onlineMs: this.times.lastMs || this.onlineMs }),
+      );
     }).catch(() => (this.isStored = false));
   }
 

@@ -158,8 +158,8 @@ describe('a later change by another device', () => {
     ['an add after an add', add, 'PUT favorites/x', 'abcx', ''],
     ['an add after a removal', ({ favorites }) => favorites.add('a'), 'DELETE favorites/a', 'bc', 'changed held'],
     ['an add after an add and a removal', add, 'PUT favorites/x, DELETE favorites/x', 'abc', 'unknown held'],
-    ['an add after a clear', add, 'POST favorites, PUT favorites/y', 'y', 'unknown held'],
-    ['an add after an erasure', add, 'POST erase', '', 'unknown held'],
+    ['an add after a clear', add, 'POST favorites, PUT favorites/y', 'yx', 'unknown applied'],
+    ['an add after an erasure', add, 'POST erase', '', 'erased held'],
     ['an add after other changes', add, 'PUT favorites/y', 'abcyx', 'unknown applied'],
     [
       'an add next to a removed film',
@@ -187,7 +187,7 @@ describe('a later change by another device', () => {
       'abc',
       'unknown held',
     ],
-    ['a first rating after an erasure', ({ ratings }) => ratings.set('b', 5), 'POST erase', '', 'unknown held'],
+    ['a first rating after an erasure', ({ ratings }) => ratings.set('b', 5), 'POST erase', '', 'erased held'],
     ['the removal of a rating after a rating', ({ ratings }) => ratings.remove('a'), 'PUT ratings/a', 'abc', 'changed held'],
   ])('%s', async (_, change, requests, films, conflict) => {
     const { world, tv, reconnect, list, told } = await offline();
@@ -203,15 +203,16 @@ describe('a later change by another device', () => {
     await add(tv.client);
     play(world, 'POST erase');
     await reconnect();
-    expect([list(), told()]).toEqual(['', ['unknown held']]);
+    expect([list(), told()]).toEqual(['', ['erased held']]);
     tv.setOnline(false);
     await tv.client.favorites.add('y');
     await reconnect();
-    expect([list(), told()]).toEqual(['y', ['unknown held']]);
+    expect([list(), told()]).toEqual(['y', ['erased held']]);
   });
 
-  it('is noticed if it erases a user, even if the export fails at first', async () => {
+  it('is noticed if it erases a user, even by an earlier gateway whose export fails at first', async () => {
     const { world, tv, reconnect, list, told } = await offline({}, '');
+    world.cluster.hasErasureQuery = false;
     await add(tv.client);
     play(world, 'POST erase');
     const respond = world.cluster.respond.bind(world.cluster);
@@ -221,6 +222,15 @@ describe('a later change by another device', () => {
     expect([list(), told()]).toEqual(['', []]);
     world.cluster.respond = respond;
     await world.settle(tv.client.queue.flush());
+    expect([list(), told()]).toEqual(['', ['erased held']]);
+  });
+
+  it('holds an add to an emptied list if an earlier gateway cannot rule out the erasure of that list', async () => {
+    const { world, tv, reconnect, list, told } = await offline();
+    world.cluster.hasErasureQuery = false;
+    await add(tv.client);
+    play(world, 'POST favorites');
+    await reconnect();
     expect([list(), told()]).toEqual(['', ['unknown held']]);
   });
 

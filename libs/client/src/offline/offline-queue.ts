@@ -25,6 +25,9 @@ export type NewChange = Omit<AnyChange, 'id' | 'madeAt'>;
 
 const publicConflict = (conflict: AnyConflict): Conflict => ({ ...conflict, change: publicChange(conflict.change) }) as Conflict;
 
+/** Any other conflict is only reported. */
+const isHeld = ({ isApplied, reason }: AnyConflict): boolean => !isApplied && reason !== 'erased';
+
 export interface QueueParts {
   readonly queue: OfflineQueue;
   /** Returns the copy of a list, and starts to follow the list on the first call. */
@@ -86,7 +89,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       const { id } = conflict.change;
       if (signal.aborted || before.has(id)) continue;
       tell(() => onConflict(publicConflict(conflict)));
-      if (conflict.isApplied) void store.record((state) => withoutConflict(state, id));
+      if (!isHeld(conflict)) void store.record((state) => withoutConflict(state, id));
     }
   };
 
@@ -98,7 +101,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     // Releases before 0.4.0 stored the bookmarks and ratings with the favorites.
     const earlier = async (): Promise<unknown> => parsed((await storage.getItem(copyKey('favorites')))!).marks[list];
     if (!knowns.has(list))
-      knowns.set(list, new KnownLists(storage, copyKey(list), clock, isItemwise({ list }) ? earlier : undefined));
+      knowns.set(list, new KnownLists(storage, copyKey(list), clock, parts.times, isItemwise({ list }) ? earlier : undefined));
     return knowns.get(list)!;
   };
   const copyOf: QueueParts['copyOf'] = (name) => {
@@ -162,6 +165,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       base: stampOf(seen),
       isBlind: seen === undefined,
       listBase,
+      onlineMs: Math.max(parts.times.lastMs || known.onlineMs, Date.parse(store.state.erasedAt!) || 0),
       doubt: NONE,
       wasSent: false,
       isUnsure: false,
@@ -196,7 +200,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   };
   const status = (): QueueStatus => ({
     changes: store.state.changes.map(publicChange),
-    conflicts: store.state.conflicts.filter(({ isApplied }) => !isApplied).map(publicConflict),
+    conflicts: store.state.conflicts.filter(isHeld).map(publicConflict),
     isDelayed: sender.isDelayed && store.state.changes.length > 0,
   });
 
@@ -225,7 +229,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     async resolve({ change }, keep) {
       if (keep !== 'mine' && keep !== 'theirs') throw mistake(`expected 'mine' or 'theirs', not ${String(keep)}`);
       await reload();
-      const held = store.state.conflicts.find((each) => each.change.id === change.id && !each.isApplied);
+      const held = store.state.conflicts.find((each) => each.change.id === change.id && isHeld(each));
       if (!held) return;
       const { list, later } = held.change;
       if (keep === 'mine') await Promise.all(changesToKeep({ ...change, list, later }).map(enqueue));

@@ -31,7 +31,7 @@ export interface QueueState {
   readonly resumable: Resumable | null;
   /** The window that is sending the queue, and a number that it increases with every step. */
   readonly sender: readonly [window: string, step: number] | null;
-  /** The user's last erasure that this device has taken into account. */
+  /** The latest erasure that this device has taken into account. */
   readonly erasedAt: string | null;
   /** The declared lists of which the device may have a copy, so that `discard` also finds those that are not open. */
   readonly lists: readonly string[];

@@ -1,6 +1,7 @@
 /** Reads the current list with its version and positions, which only the event stream has. */
 import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
+import type { ClientError } from '../client-error.js';
 import { FollowedList, idOf } from '../core/followed-list.js';
 import { openEventStream } from '../event-stream.js';
 import { shapeOf } from '../list-shape.js';
@@ -22,9 +23,15 @@ export async function readListState(parts: ClientParts, name: string, options: A
   const { ports, board, session, running } = parts;
   const { methods, path } = parts.listOf(name);
   const atQuorum = { ...options, consistency: 'quorum' } as const;
-  if (shapeOf(name).isItemwise) return { items: (await methods.list(atQuorum)).items, version: null };
   // A stream may start from one stale replica, but never from a state older than its session.
-  await methods.list({ ...atQuorum, limit: 1 });
+  const { items, erasedAt }: any = await parts
+    .ask({ method: 'GET', path: `${path}?limit=1&erasure=latest` }, atQuorum)
+    .catch((error: ClientError) => {
+      // A gateway of an earlier release rejects the parameter.
+      if (error.status !== 400) throw error;
+      return methods.list(atQuorum);
+    });
+  if (shapeOf(name).isItemwise) return { items, erasedAt, version: null };
   const streamed = await new Promise<ListState | null>((resolve) => {
     const list = new FollowedList();
     const { token } = session;
@@ -49,5 +56,5 @@ export async function readListState(parts: ClientParts, name: string, options: A
     const cancelTimer = ports.clock.after(STREAM_MS, end);
     running.add(end);
   });
-  return streamed || { items: await methods.all(atQuorum), version: null };
+  return { ...(streamed || { items: await methods.all(atQuorum), version: null }), erasedAt };
 }

@@ -19,13 +19,12 @@ import {
   type Doubt,
   doubtOf,
   type Entry,
-  LIKELY,
+  isErased,
   type ListState,
   listStampOf,
   mayBeEmptied,
   NONE,
   type Placed,
-  POSSIBLE,
   stampAfterUpdate,
   stampOf,
 } from './conflict-rule.js';
@@ -107,14 +106,13 @@ export class SendRun {
   }
 
   /**
-   * Reads the lists of the queued changes, and records how likely hidden changes are for each. It assesses all changes together,
-   * because an erasure is noticed only once.
+   * Reads the lists of the queued changes, and drops the changes that an erasure covers. Records how likely hidden changes are for
+   * each of the others.
    */
   private async checkLists(first: Entry): Promise<void> {
     const { parts, state, step } = this.environment;
     const entries = state().changes.filter(({ id }) => !this.assessed.has(id));
     const doubts = new Map<string, number>();
-    const emptied: Entry[] = [];
     const names = new Set([first, ...entries].map(({ list }) => list));
     for (const name of names) {
       const own = entries.filter((entry) => entry.list === name);
@@ -129,29 +127,31 @@ export class SendRun {
           error as ClientError,
         );
       }
+      let { erasedAt } = list;
+      // With gateways of an earlier release, only the export reveals an erasure, and only that of the whole user.
+      if (erasedAt === undefined && !splitKey(name)[1] && own.some(({ listBase }) => mayBeEmptied(listBase, list))) {
+        try {
+          ({ erasedAt } = await parts.client.exportUser(this.options));
+        } catch (error) {
+          // Sending without this check could restore an erased user's data.
+          if ((error as ClientError).advice === 'retry') throw error;
+        }
+      }
+      if (erasedAt) {
+        await step((before) =>
+          withEndings(
+            before.erasedAt! > erasedAt ? before : { ...before, erasedAt },
+            before.changes
+              .filter((entry) => entry.list === name && isErased(entry, erasedAt))
+              .map((entry) => ({ entry, conflict: conflictOf('erased', false, null) })),
+          ),
+        );
+      }
       const stamp = listStampOf(list);
       own.forEach((entry) => doubts.set(entry.id, Math.max(entry.doubt, doubtOf(entry, list, stamp))));
-      // The export reveals only an erasure of the whole user, and not that of a group or of a single list.
-      if (!splitKey(name)[1]) emptied.push(...own.filter(({ listBase }) => mayBeEmptied(listBase, list)));
       this.lists.set(name, list);
     }
-    let { erasedAt } = state();
-    let erasure: Doubt = NONE;
-    if (emptied.length > 0) {
-      // Erasing a user leaves no trace in a list that was already empty.
-      try {
-        const exported = await parts.client.exportUser(this.options);
-        if (exported.erasedAt && exported.erasedAt !== erasedAt) erasure = LIKELY;
-        erasedAt = exported.erasedAt;
-      } catch (error) {
-        // Sending without this check could restore an erased user's data.
-        if ((error as ClientError).advice === 'retry') throw error;
-        // Gateways that cannot export a user cannot erase one either.
-        if ((error as ClientError).status !== 404) erasure = POSSIBLE;
-      }
-    }
-    emptied.forEach(({ id }) => doubts.set(id, Math.max(doubts.get(id)!, erasure)));
-    await step((before) => withEach({ ...before, erasedAt }, ({ id }) => doubts.has(id) && { doubt: doubts.get(id) as Doubt }));
+    await step((before) => withEach(before, ({ id }) => doubts.has(id) && { doubt: doubts.get(id) as Doubt }));
     entries.forEach(({ id }) => this.assessed.add(id));
     names.forEach((name) => this.checkedMs.set(name, this.nowMs()));
   }
@@ -275,10 +275,12 @@ export class SendRun {
       const placed = entry.fields && checked ? { ...item, position: checked.position } : item!;
       this.lists.set(entry.list, { items: items.map((each) => (idOf(each) === id ? placed : each)), version: null });
       sent(entry, request.retryToken ? undefined : item, !this.isPrompt(entry));
+      // An earlier attempt whose response was lost may have added the item.
+      const hadNoEffect = result === 'present' && (isKnown || this.isForeign(item, request.device));
       const conflict =
         result === 'removed' && !isPrompt && !isKnown
           ? conflictOf('changed', true, found)
-          : entry.isUnsure && result !== 'present'
+          : entry.isUnsure && !hadNoEffect
             ? conflictOf('unknown', true, checked)
             : undefined;
       // This device's own move is no sign that the item was added again.

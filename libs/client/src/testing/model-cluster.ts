@@ -24,6 +24,7 @@ export class ModelCluster {
   readonly marks: Record<string, Map<string, object>> = { bookmarks: new Map(), ratings: new Map() };
   /** False models a gateway of an earlier release. */
   hasBatches = true;
+  hasErasureQuery = true;
   capacity = Infinity;
   #entries: { readonly favorite: Favorite; readonly place: number }[] = [];
   #erasedAt: string | null = null;
@@ -86,10 +87,12 @@ export class ModelCluster {
     const [, , , , list = '', filmId] = url.pathname.split('/');
     const ids = url.searchParams.get('ids')?.split(',');
     const marks = this.marks[list];
+    const erasure = url.searchParams.has('erasure') && { erasedAt: this.#erasedAt };
     const pageOf = (all: readonly any[]): Result => {
       const items = ids ? ids.flatMap((id) => all.filter((item) => item.filmId === id)) : all;
-      return [200, { items, nextCursor: null, total: items.length }];
+      return [200, { items, nextCursor: null, total: items.length, ...erasure }];
     };
+    if (erasure && !this.hasErasureQuery) return problem(400, 'REQUEST_INVALID');
     if (list === 'erase') {
       for (const film of this.films) this.#remove(film, by);
       for (const [name, each] of Object.entries(this.marks)) for (const film of each.keys()) this.#mark(name, film, null, by);

@@ -1,13 +1,18 @@
 /** Tests `client.list`, with and without the offline queue, against a gateway that has no film routes. */
 import { Test } from '@nestjs/testing';
+import { lastValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { type ClientOptions, createClient } from '@app/client';
 import { type Conflict, createOfflineClient, type ListChange } from '@app/client/offline';
+import { serviceContext } from '@app/contracts';
+import { eraseUser } from '@app/privacy';
 import { defineList } from '@app/services';
+import { systemClock, systemRandom } from '@app/time';
 import { createTestGateway } from '@app/film-platform/testing/create-test-gateway';
 import { GatewayModule } from '../../../../apps/gateway/src/gateway.module.js';
 import { until } from '../../../../apps/gateway/src/testing/until.js';
+import { StoreConnection } from '../store/store-connection.js';
 import { ListsModule } from './lists.module.js';
 
 interface Wish {
@@ -42,7 +47,16 @@ async function start(accessControl = false) {
     app.getHttpServer().closeAllConnections();
     await app.close();
   });
-  return { groups, options, client, wishes: client.list<Wish>('wishlist'), progress: client.list<{ page: number }>('pages') };
+  const ports = { store: app.get(StoreConnection).store, clock: systemClock, random: systemRandom };
+  const erase = (subject: string) => lastValueFrom(eraseUser(ports, subject, () => serviceContext('test', Infinity)));
+  return {
+    erase,
+    groups,
+    options,
+    client,
+    wishes: client.list<Wish>('wishlist'),
+    progress: client.list<{ page: number }>('pages'),
+  };
 }
 
 describe('client.list', () => {
@@ -305,7 +319,60 @@ describe('the offline queue', () => {
     await second.queue.flush();
     const lists = [client.list('wishlist'), client.list('shelf', { group: 'smith' }), client.list('shelf', { group: 'jones' })];
     expect((await Promise.all(lists.map((list) => list.all()))).map(idsOf)).toEqual(['w', 's', 'j']);
-    expect([...network.lists].sort()).toEqual(['ann/export', 'ann/wishlist', 'jones/shelf', 'smith/shelf']);
+    expect([...network.lists].sort()).toEqual(['ann/wishlist', 'jones/shelf', 'smith/shelf']);
+  });
+
+  it.each([
+    ['ann', ['', '', 'x']],
+    ['@smith', ['x', 'x', '']],
+    ['ann/wishlist', ['', 'x', 'x']],
+  ])('drops the changes that the erasure of %s covers, and sends those to emptied lists', async (subject, expected) => {
+    const { erase, options, client } = await start(true);
+    const { conflicts, network, open } = device(options);
+    const listsOf = (of: typeof client) =>
+      [of.list<Wish>('wishlist'), of.list<object>('pages'), of.list('shelf', { group: 'smith' })] as const;
+    const addToAll = (of: typeof client, item: string) => {
+      const [wishes, progress, shared] = listsOf(of);
+      return Promise.all([wishes.add(item, { value }), progress.set(item, { page: 1 }), shared.add(item)]);
+    };
+    // An erasure from before the device was last online does not count.
+    for (const owner of ['ann', '@smith']) await erase(owner);
+    await addToAll(client, 'a');
+    const first = open();
+    await Promise.all(listsOf(first).map((list) => list.all()));
+    first.close();
+    network.isUp = false;
+    const second = open();
+    await addToAll(second, 'x');
+    second.close();
+
+    for (const list of listsOf(client)) await list.clear();
+    await erase(subject);
+    network.isUp = true;
+    const { queue } = open();
+    await queue.flush();
+    const dropped = conflicts.filter(({ isApplied }) => !isApplied);
+    for (const conflict of dropped) await queue.resolve(conflict, 'mine');
+    await queue.flush();
+    expect((await Promise.all(listsOf(client).map((list) => list.all()))).map(idsOf)).toEqual(expected);
+    expect(dropped.map(({ reason }) => reason)).toEqual(expected.filter((ids) => !ids).map(() => 'erased'));
+    expect(queue.status.conflicts).toEqual([]);
+  });
+
+  it('sends a change to an empty list that was erased before the device followed it', async () => {
+    const { erase, options, wishes } = await start();
+    const { network, open } = device(options);
+    await erase('ann');
+    const first = open();
+    await new Promise((resolve) => first.list('wishlist').follow(resolve));
+    first.close();
+    network.isUp = false;
+    const second = open();
+    await second.list<Wish>('wishlist').add('x', { value });
+    second.close();
+    network.isUp = true;
+    await open().queue.flush();
+    expect(idsOf(await wishes.all())).toBe('x');
   });
 
   it('discards the copy of a list that only an earlier client opened', async () => {

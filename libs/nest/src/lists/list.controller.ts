@@ -30,8 +30,10 @@ import { foundItem } from '../request/found-item.js';
 import { Operation, type OperationOptions } from '../request/operation.js';
 import type { RequestContext } from '../request/request-context.js';
 import { SchemaPipe } from '../request/schema.pipe.js';
+import { StoreConnection } from '../store/store-connection.js';
 import type { BatchBody } from './batch-schemas.js';
 import { BATCH_OPERATION, writeBatch } from './list-batches.js';
+import { withErasure } from './list-erasure.js';
 import { clientEventsOf } from './list-events.js';
 import { idFieldOf, type ItemDetails, type ListOperation, type ListRoutes, SERVES_LIST } from './list-routes.js';
 
@@ -67,6 +69,7 @@ export function listController(routes: ListRoutes): Type {
       @Inject(service) private readonly list: ListCalls,
       private readonly pages: ListPages,
       private readonly events: RowEvents,
+      @Inject(StoreConnection) private readonly connection: StoreConnection,
       @Optional() @Inject(routes.details ?? NO_DETAILS) private readonly details?: ItemDetails,
     ) {}
 
@@ -88,7 +91,8 @@ export function listController(routes: ListRoutes): Type {
         viewOf,
         details,
       };
-      const page$ = this.pages.read(source, query, context);
+      const read$ = this.pages.read(source, query, context);
+      const page$ = query.erasure ? read$.pipe(withErasure(this.connection.store, source.row, context)) : read$;
       if (query['include'] === undefined) return page$;
       return page$.pipe(
         switchMap((page) => details!.of(page.items, context).pipe(map((included) => ({ ...page, ...included })))),

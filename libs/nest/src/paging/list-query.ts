@@ -16,6 +16,7 @@ export const ItemListQuery = Page.extend({
     'Returns these entries in the given order, omitting any that are not in the list. `limit` is ignored. ' +
       'Cannot be combined with `cursor`, `sort`, `order` or a filter.',
   ),
+  erasure: z.enum(['latest']).optional().describe('Adds `erasedAt` to the page.'),
 });
 
 export type ListQuery = Omit<z.output<typeof ItemListQuery>, 'sort'> & { readonly sort?: ListOrder['sort'] };
@@ -29,5 +30,10 @@ const Total = z
       'filtered `linearizable` page is not the whole result.',
   );
 
+const ErasedAt = z.iso
+  .datetime({ precision: 3 })
+  .nullish()
+  .describe('With `erasure=latest`: when the list or its owner was last erased, or null if never.');
+
 /** The fields of a page besides its `items`. */
-export const PAGE_FIELDS = { nextCursor: NextCursor, total: Total };
+export const PAGE_FIELDS = { nextCursor: NextCursor, total: Total, erasedAt: ErasedAt };
