@@ -6,7 +6,7 @@ import { migrateConfiguration } from '@app/environment';
 import { declineSampleFilms, type Film, offerSampleFilms, readFilms } from '@app/films';
 import type { ListStore } from '@app/list-store';
 import { lastUnlessAborted } from '@app/runtime';
-import { connectListStore, whenReady } from '@app/store-client';
+import { connectListStore, whenReadable } from '@app/store-client';
 import type { Output } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { ClusterConnection } from './cluster-connection.js';
@@ -54,7 +54,7 @@ async function withStore<T>(cluster: ClusterConnection, signal: AbortSignal, wor
       ? connectListStore({ seeds, clusterId, nodeName: OWN_CALLS.name, zone, network: cluster.network() })
       : connectCassandraStore({ ...cassandra, ...placement, createsSchema: false, open: openCassandra });
   try {
-    await whenReady(connection, CONNECT_TIMEOUT_MS, signal);
+    await whenReadable(connection, CONNECT_TIMEOUT_MS, signal);
     return await work(connection.store);
   } finally {
     connection.close();

@@ -5,7 +5,7 @@ import { type ConfiguredEngine, configuredEngine } from '@app/engines';
 import { type MigrateConfiguration, migrateConfiguration } from '@app/environment';
 import { releaseIn, unlessAborted } from '@app/runtime';
 import { followSettings, LiveSettings, type MigrationSettings, readLatestSettings, readSettings } from '@app/settings';
-import { whenReady } from '@app/store-client';
+import { whenReadable } from '@app/store-client';
 import { CommandError } from '@app/terminal';
 import { systemClock as clock } from '@app/time';
 import { EMPTY, lastValueFrom, onErrorResumeNext, retry } from 'rxjs';
@@ -76,7 +76,7 @@ async function loadSettings(
   const isNewServing = (): boolean => migration?.plan.serving === 'new';
   const obstacle = () => (isNewServing() ? sides.new! : sides.old).obstacle();
   try {
-    await whenReady({ obstacle }, CONNECT_TIMEOUT_MS, signal).catch(async (error: unknown) => {
+    await whenReadable({ obstacle }, CONNECT_TIMEOUT_MS, signal).catch(async (error: unknown) => {
       // Settings are normally read from the old store first, but that store may have failed after the cutover. Read the new
       // store's settings to find out whether the cutover has happened.
       const read$ = sides.new === undefined ? EMPTY : readSettings(settings, { store: sides.new.store, clock });

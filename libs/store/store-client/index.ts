@@ -7,6 +7,7 @@ export type {
 } from './adapters/connect-list-store.js';
 export { connectListStore } from './adapters/connect-list-store.js';
 export type { LocalNode } from './adapters/direct-store-transport.js';
+export { whenReadable } from './adapters/when-readable.js';
 export { whenReady } from './adapters/when-ready.js';
 export type { AttemptPolicy } from './attempt-plan.js';
 export { causalSessionMemory } from './causal-session-memory.js';

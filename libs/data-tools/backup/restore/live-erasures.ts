@@ -5,7 +5,7 @@ import { FILM_TABLES, type RowKey, SHARED_TABLE } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { coveringSubjects, type Erasure, erasedAt, erasuresIn, listErasures, subjectOfRow } from '@app/privacy';
 import { readStoppedNode } from '@app/store/adapters';
-import { connectListStore, type ListStoreConnectionOptions, whenReady } from '@app/store-client';
+import { connectListStore, type ListStoreConnectionOptions, whenReadable } from '@app/store-client';
 import { CommandError } from '@app/terminal';
 import type { ErasureSource } from './choose-restore-point.js';
 import { callContext } from './list-changes.js';
@@ -14,7 +14,7 @@ import { callContext } from './list-changes.js';
 export async function erasuresOfCluster(cluster: ListStoreConnectionOptions): Promise<ErasureSource> {
   const connection = connectListStore(cluster);
   try {
-    await whenReady(connection);
+    await whenReadable(connection);
     return { name: 'the running cluster', erasures: await lastValueFrom(listErasures(connection.store, callContext)) };
   } catch (error) {
     throw new CommandError(`cannot read the erasure records of the cluster: ${(error as Error).message}`, { cause: error });

@@ -5,7 +5,7 @@ import { zoneId, type RowKey } from '@app/contracts';
 import { backupConfiguration } from '@app/environment';
 import { isOpenErasureRow, knownLists, type NamedList, registryOf } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
-import { connectListStore, whenReady, type ListStoreConnectionOptions } from '@app/store-client';
+import { connectListStore, whenReadable, type ListStoreConnectionOptions } from '@app/store-client';
 import { CommandError, counted, orFail, type Output } from '@app/terminal';
 import { timeOf } from '../format/restore-point.js';
 import type { BackupSource } from './choose-restore-point.js';
@@ -78,7 +78,7 @@ async function* keysOf(selected: RowSelection): AsyncGenerator<{ readonly key: R
 async function listsOfCluster(cluster: ListStoreConnectionOptions): Promise<NamedList[]> {
   const connection = connectListStore(cluster);
   const read = (): Promise<NamedList[]> =>
-    whenReady(connection).then(() => lastValueFrom(knownLists(connection.store, callContext)));
+    whenReadable(connection).then(() => lastValueFrom(knownLists(connection.store, callContext)));
   return orFail('cannot read the lists of the cluster', read).finally(() => connection.close());
 }
 
@@ -112,7 +112,7 @@ async function change<Row extends { readonly key: RowKey }>(
   const progress = output.progress({ label: 'restoring', unit: 'lists', total });
   let done = 0;
   try {
-    await whenReady(connection);
+    await whenReadable(connection);
     const { store } = connection;
     await changes.apply(rows, async (row, options) => {
       progress.update({ done: done++, detail: changes.summary });

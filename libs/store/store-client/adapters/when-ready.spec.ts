@@ -1,25 +1,16 @@
-import { afterEach, expect, it, vi } from 'vitest';
 import { TriptychError } from '@app/contracts';
-import { systemClock } from '@app/time';
+import { expect, it } from 'vitest';
 import { whenReady } from './when-ready.js';
 
-afterEach(() => void vi.restoreAllMocks());
+const obstacle = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no store node is reachable');
 
-const syncing = (percent: number): TriptychError => new TriptychError('STORE_NOT_SYNCED', 'syncing', { percent });
-
-/** Each check takes a minute, and finds the next obstacle. */
-function waitThrough(...obstacles: TriptychError[]): Promise<void> {
-  let nowMs = 0;
-  vi.spyOn(systemClock, 'monotonicMs').mockImplementation(() => nowMs);
-  vi.spyOn(systemClock, 'after').mockImplementation((_, task) => (queueMicrotask(task), () => {}));
-  return whenReady({ obstacle: () => ((nowMs += 60_000), obstacles.shift() ?? null) });
-}
-
-it('waits beyond its timeout while more and more lists become readable', async () => {
-  await expect(waitThrough(...[0, 0, 12, 12, 50, 87].map(syncing))).resolves.toBeUndefined();
+it('waits until nothing is in the way', async () => {
+  const left = [obstacle, obstacle, null];
+  await whenReady({ obstacle: () => left.shift()! });
+  expect(left).toEqual([]);
 });
 
-it('fails if there is no progress, or the store is unreachable', async () => {
-  await expect(waitThrough(...[0, 0, 0].map(syncing))).rejects.toThrow('syncing');
-  await expect(waitThrough(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'unreachable'))).rejects.toThrow('unreachable');
+it('fails with what is still in the way, and ends when it is aborted', async () => {
+  await expect(whenReady({ obstacle: () => obstacle }, 0)).rejects.toBe(obstacle);
+  await expect(whenReady({ obstacle: () => obstacle }, 10_000, AbortSignal.abort())).resolves.toBeUndefined();
 });

@@ -1,11 +1,8 @@
 /** Waits for a new connection to learn the ring. Until then, all calls fail. */
 import { waitUntil } from '@app/runtime';
-import { systemClock } from '@app/time';
 import type { ListStoreConnection } from './connect-list-store.js';
 
 const POLL_MS = 20;
-/** Longer than the check of first-reads.ts waits without progress. */
-const PROGRESS_TIMEOUT_MS = 90_000;
 
 /**
  * Resolves when the store is usable or `signal` is aborted.
@@ -16,17 +13,14 @@ export async function whenReady(
   timeoutMs = 10_000,
   signal?: AbortSignal,
 ): Promise<void> {
-  let deadlineMs = systemClock.monotonicMs() + timeoutMs;
-  let lastPercent = -1;
-  const isReady = (): boolean => {
-    const obstacle = connection.obstacle();
-    if (obstacle === null) return true;
-    const nowMs = systemClock.monotonicMs();
-    // The nodes are connected, but they are syncing, or this machine is too busy to finish its first reads in time.
-    const percent = obstacle.code === 'STORE_NOT_SYNCED' ? Number(obstacle.details['percent']) : NaN;
-    if (percent > lastPercent) [lastPercent, deadlineMs] = [percent, Math.max(deadlineMs, nowMs + PROGRESS_TIMEOUT_MS)];
-    if (nowMs >= deadlineMs) throw obstacle;
-    return false;
-  };
-  await waitUntil(isReady, { intervalMs: POLL_MS, signal, onAbort: () => {} });
+  let notReady: ReturnType<typeof connection.obstacle>;
+  await waitUntil(() => (notReady = connection.obstacle()) === null, {
+    intervalMs: POLL_MS,
+    timeoutMs,
+    onTimeout: () => {
+      throw notReady;
+    },
+    signal,
+    onAbort: () => {},
+  });
 }
