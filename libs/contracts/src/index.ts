@@ -7,6 +7,7 @@ export * from './errors.js';
 export { knownReasonCode, type ReasonCode } from './reason-codes.js';
 export * from './film-tables.js';
 export * from './ids.js';
+export { checkJsonDepth } from './json-depth.js';
 export { jsonErrorPosition, parseJson } from './json-text.js';
 export * from './store-messages.js';
 export { isSystemFile } from './system-files.js';

@@ -1,6 +1,7 @@
 import type { ParsedUrlQuery } from 'node:querystring';
 import type { ArgumentMetadata, PipeTransform } from '@nestjs/common';
 import { z } from 'zod';
+import { checkJsonDepth } from '@app/contracts';
 import { requestInvalid } from '@app/http';
 import { withoutUnset } from '../http/query.js';
 
@@ -22,6 +23,7 @@ export class SchemaPipe implements PipeTransform {
 
   transform(value: unknown, { schema = this.schema, data: name, type }: ArgumentMetadata): unknown {
     if (schema === undefined) return value;
+    if (type === 'body') checkJsonDepth(value, 'the body');
     let compiled = this.#compiled.get(schema);
     if (compiled === undefined) this.#compiled.set(schema, (compiled = isOurZod(schema) ? z.compile(schema) : schema));
     const result = compiled['~standard'].validate(

@@ -1,6 +1,6 @@
 /** Validates and encodes the fields of an update. Each field is checked alone, because the store merges it without the schema. */
 import { z } from 'zod';
-import { assert, type FieldChange, TriptychError } from '@app/contracts';
+import { assert, checkJsonDepth, type FieldChange, TriptychError } from '@app/contracts';
 import { parsed } from '../client/call-steps.js';
 import { requireLossless } from './lossless-value.js';
 
@@ -33,6 +33,7 @@ const isDeletedByNull = (field: z.ZodType): boolean => !field.safeParse(null).su
 
 /** @throws TriptychError REQUEST_INVALID, or INTERNAL if a field's schema cannot read back its own output */
 export function encodeFields(list: string, value: z.ZodType, fields: unknown): FieldChange[] {
+  checkJsonDepth(fields, `the update of ${list}`);
   const shape = shapeOf(value);
   const given = Object.entries(Object(fields) as object).filter(([, input]) => input !== undefined);
   if (given.length === 0) throw new TriptychError('REQUEST_INVALID', 'fields: an update needs at least one field');

@@ -1,6 +1,6 @@
 /** Encodes the values of a declared list as a version byte (1), followed by the output of the list's schema as JSON. */
 import { z } from 'zod';
-import { LIST_VALUE_MAX_BYTES, TriptychError } from '@app/contracts';
+import { checkJsonDepth, LIST_VALUE_MAX_BYTES, TriptychError } from '@app/contracts';
 import { parsed } from '../client/call-steps.js';
 import type { ListDeclaration } from './list-declaration.js';
 import { requireLossless } from './lossless-value.js';
@@ -11,6 +11,7 @@ const NO_VALUE = z.undefined({ error: 'this list has no values' });
 /** @throws TriptychError REQUEST_INVALID, STORE_VALUE_TOO_LARGE, or INTERNAL if the schema cannot read back its own output */
 export function encodeValue(declaration: ListDeclaration, input: unknown): Uint8Array {
   const { name, list } = declaration;
+  checkJsonDepth(input, `the value for ${name}`);
   const output = parsed(list.value ?? NO_VALUE, input, 'REQUEST_INVALID', `the value for ${name}`);
   const json = jsonOf(output);
   const size = Buffer.byteLength(json);
