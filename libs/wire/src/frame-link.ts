@@ -203,12 +203,18 @@ export class FrameLink implements ChannelEvents {
     return this.#sent(out, out.commit(kind, id, this.#writePayload(out, at, payload)), pattern);
   }
 
-  /** @throws the errors of `sendValue`, or REQUEST_INVALID (see request-head.ts) */
+  /** @throws TriptychError WIRE_FRAME_TOO_LARGE or REQUEST_INVALID, in which case nothing was sent */
   sendRequest(id: number, pattern: string, value: unknown, context: CallContext, nowMs: number, credit: number): number {
     // This comes first, because a payload that is encoded but not sent would make all later ones undecodable.
     const headBytes = requestHeadBytes(pattern, context);
     const out = this.#target();
-    const payload = this.#encode(value, out);
+    let payload: EncodedPayload;
+    try {
+      payload = this.#encode(value, out);
+    } catch (cause) {
+      // Any other error would count against the circuit of each peer that the request is tried on.
+      throw new TriptychError('REQUEST_INVALID', `the request cannot be encoded: ${String(cause)}`, { pattern }, { cause });
+    }
     const stampBytes = this.stampsRequests ? STAMP_BYTES : 0;
     const bodyBytes = stampBytes + headBytes + 1 + payload.end - payload.start;
     this.#assertFits(bodyBytes, payload);

@@ -30,6 +30,14 @@ describe('a handler with its own encoding', () => {
     expect(seen.error).toMatchObject({ code: 'INTERNAL' });
     expect(echo).toMatchObject({ values: [7], completed: true });
   });
+
+  it('does not blame the peer for a request that cannot be encoded', () => {
+    const wire = new SimWire({ handlers: { echo: (payload) => of(payload) } }).connected();
+    const [seen, echo] = [wire.call('echo', { a: Symbol('no') }), wire.call('echo', { a: 7 })];
+    wire.settle();
+    expect(seen.error).toMatchObject({ code: 'REQUEST_INVALID' });
+    expect(echo.values).toEqual([{ a: 7 }]);
+  });
 });
 
 describe('draining', () => {

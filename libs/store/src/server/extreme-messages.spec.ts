@@ -98,6 +98,7 @@ function exercise(seed: number, directory: string, log: string[]): Set<string> {
       role: ROLES[pattern] ?? 'gateway',
       ...(random.below(5) === 0 && { name: 'shop-1', rights: RIGHTS }),
     };
+    const epochMark = cluster.node(name).members.mark;
     try {
       const reply = cluster.run(handlers.get(name)!.get(pattern)!(payload, peer));
       succeeded.add(pattern);
@@ -109,6 +110,8 @@ function exercise(seed: number, directory: string, log: string[]): Set<string> {
       if (!isOwn) throw error;
     }
     for (const each of cluster.nodes) expect(cluster.engine(each).failure).toBeNull();
+    // A much later epoch is valid. It tells the nodes that they have missed changes, so they sync before they vote again.
+    if (cluster.node(name).members.mark !== epochMark) world.clock.advance(30_000);
   }
 
   // Hints, repair and the scrubber now meet what was stored.
