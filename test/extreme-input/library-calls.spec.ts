@@ -276,3 +276,8 @@ it('fails a call with extreme arguments alone, and keeps serving', { timeout: 0 
   await fc.assert(property, { numRuns: 6, endOnFailure: true });
   expect([...succeeded].sort()).toEqual(names.sort());
 });
+
+it('rejects a lookup whose keys are not an array', async () => {
+  const lookup$ = app.get(Notes).lookup({ user: 'ann', items: new Set(['one']) as never }, context());
+  await expect(firstValueFrom(lookup$)).rejects.toMatchObject({ code: 'REQUEST_INVALID' });
+});

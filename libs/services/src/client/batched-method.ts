@@ -2,11 +2,11 @@
  * Merges the concurrent calls of a method. Calls are merged only within a request, because each reply depends on the request's
  * level, session and principal. The calls of a public method are also merged across requests.
  */
-import { defer, map, type Observable, of } from 'rxjs';
+import { defer, map, type Observable, of, throwError } from 'rxjs';
 import { type AsyncContext, captureAsyncContext } from '@app/time';
 import { runningIn } from '@app/caller-context';
 import { Collapser, type CollapseStatistics, deferMap, pageLookups } from '@app/circuit';
-import type { CallContext } from '@app/contracts';
+import { type CallContext, TriptychError } from '@app/contracts';
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
 import { unscoped } from './call-contexts.js';
 import type { ScopedContext } from './call-scope.js';
@@ -50,6 +50,7 @@ export class BatchedMethod {
   call(request: Fields, context: ScopedContext): Observable<Fields> {
     const { keys: field, values } = this.#batch;
     const { [field]: keys, ...others } = request;
+    if (!Array.isArray(keys)) return throwError(() => new TriptychError('REQUEST_INVALID', `${field} must be an array`));
     // A page may have nothing to look up, for example after a fallback. The store would reject that request.
     if (keys.length === 0 && this.method.row !== undefined)
       return of({ [values]: [], achieved: { level: others['level'] ?? 'QUORUM', fallback: false }, seen: new Uint8Array(0) });
