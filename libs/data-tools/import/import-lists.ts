@@ -19,6 +19,7 @@ const ROUNDS_MAX = 5;
 const ROUND_PAUSE_MS = 5_000;
 /** An import can run for days, during which films are added to the catalog. */
 const GENRE_REFRESH_MS = 60_000;
+const NOTHING_COPIED = { isComplete: false, lists: 0, failedLists: 0, copiedLists: 0, copiedItems: 0 };
 
 export interface ImportPorts extends JobPorts {
   readonly target: ListStore;
@@ -54,14 +55,7 @@ export async function importLists(from: string, options: SourceOptions, ports: I
     opened.reading.forEach(output.print);
     if (options.dryRun && 'listsIn' in opened.source) {
       output.print('the file is valid; nothing was written');
-      return {
-        table: opened.table,
-        isComplete: true,
-        lists: opened.source.lists,
-        failedLists: 0,
-        copiedLists: 0,
-        copiedItems: 0,
-      };
+      return { table: opened.table, ...NOTHING_COPIED, isComplete: true, lists: opened.source.lists };
     }
     return await copyFrom(opened, options.follow ?? false, ports);
   } finally {
@@ -87,8 +81,7 @@ function roundsOf({ source, table }: OpenedSource, importPorts: ImportPorts): As
 
 async function copyFrom(opened: OpenedSource, follow: boolean, ports: ImportPorts): Promise<ImportSummary> {
   const { clock, output } = ports;
-  const { table } = opened;
-  const summary = { table, isComplete: false, lists: 0, failedLists: 0, copiedLists: 0, copiedItems: 0 };
+  const summary = { table: opened.table, ...NOTHING_COPIED };
   let rounds = 0;
   for await (const round of roundsOf(opened, ports)) {
     summary.isComplete = isComplete(round);

@@ -6,5 +6,6 @@ export { checkPersonal, importPersonal } from './personal/import-personal.js';
 export { PERSONAL_FIELDS } from './personal/personal-columns.js';
 export { FIELDS, type NamedColumns } from './sources/columns.js';
 export { DAY_ORDERS } from './sources/date-text.js';
+export { DIALECT_NAMES } from './sources/dialects.js';
 export { checkSource } from './sources/open-source.js';
 export { ROUNDINGS } from './sources/stars.js';

@@ -40,11 +40,13 @@ export function publishList(
   list: Required<NamedList>,
   context: NextContext,
 ): Observable<unknown> {
-  const json = JSON.stringify({ schema: list.schema });
-  const operation = {
-    kind: 'add',
-    value: Buffer.from(`\u0001${Buffer.byteLength(json) > SCHEMA_MAX_BYTES ? '{}' : json}`),
-  } as const;
+  const whole = JSON.stringify({ schema: list.schema });
+  // A large schema may still fit without the exact checks of its strings.
+  const partial = JSON.stringify({ schema: { ...list.schema, 'x-partial': true } }, (key, part) =>
+    key === 'x-checks' ? undefined : part,
+  );
+  const json = [whole, partial].find((one) => Buffer.byteLength(one) <= SCHEMA_MAX_BYTES) ?? '{}';
+  const operation = { kind: 'add', value: Buffer.from(`\u0001${json}`) } as const;
   const item = [list.table, list.name, list.isShared ? 'group' : 'user', list.declaredAs].join('.');
   return defer(() => store.write({ ...LIST_DECLARATIONS, item, operation, level: 'QUORUM' }, context()));
 }

@@ -12,6 +12,7 @@ import {
   choice,
   columnParser,
   decimalOption,
+  dialectOption,
   duplicatesOption,
   encodingOption,
   escapesOption,
@@ -58,6 +59,7 @@ export const catalogImportSyntax = () =>
     )
     .addOption(headerOption())
     .addOption(encodingOption())
+    .addOption(dialectOption())
     .addOption(escapesOption())
     .addOption(decimalOption())
     .addOption(duplicatesOption())

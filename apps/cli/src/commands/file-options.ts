@@ -1,5 +1,6 @@
 /** The options that say how to read a file, for `import` and `catalog import`. */
 import { Option } from '@commander-js/extra-typings';
+import { DIALECT_NAMES } from '@app/import';
 import { UsageError } from '@app/terminal';
 
 export const choice = <Flags extends string, const Choices extends readonly string[]>(
@@ -14,8 +15,10 @@ export const headerOption = () =>
   );
 export const encodingOption = () =>
   new Option('--encoding <name>', 'the encoding of a file that is not Unicode, such as windows-1252');
+export const dialectOption = () =>
+  choice('--dialect <name>', 'the format of a text table (default: detected)', DIALECT_NAMES).conflicts('escapes');
 export const escapesOption = () =>
-  choice('--escapes <style>', 'whether \\" and \\\\ in CSV are escapes, as in cqlsh exports', ['backslash', 'none']);
+  choice('--escapes <style>', 'detect only the dialects with backslash escapes, or only csv and tsv', ['backslash', 'none']);
 export const decimalOption = () =>
   choice('--decimal <separator>', 'the decimal separator in numbers such as 1,234', ['comma', 'point']);
 export const duplicatesOption = () =>

@@ -21,6 +21,7 @@ import {
   choice,
   columnParser,
   decimalOption,
+  dialectOption,
   duplicatesOption,
   encodingOption,
   escapesOption,
@@ -32,7 +33,7 @@ import { groupOption, listNamed, ownerOf } from './list-options.js';
 const PERSONAL_ONLY = PERSONAL_FIELDS.filter((field) => !(FIELDS as readonly string[]).includes(field));
 
 const DECLARED_FIELDS = ['user', 'group', 'item', 'date', 'order', 'value'];
-const NOT_PERSONAL = ['duplicates', 'exactIds', 'between', 'listsPerSecond'] as const;
+const NOT_PERSONAL = ['duplicates', 'deleted', 'exactIds', 'between', 'listsPerSecond'] as const;
 
 const flagOf = (option: string): string => `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
 
@@ -66,6 +67,7 @@ export function importSyntax() {
     )
     .addOption(headerOption())
     .addOption(encodingOption())
+    .addOption(dialectOption())
     .addOption(escapesOption())
     .addOption(choice('--dates <order>', 'how to read dates such as 04/03/24 and 04.03.24', DAY_ORDERS))
     .option('--time-zone <zone>', 'the time zone of dates that have none, such as Europe/Berlin (default: UTC)')
@@ -74,6 +76,7 @@ export function importSyntax() {
     .addOption(choice('--round <direction>', 'how to round ratings to whole stars', ROUNDINGS))
     .addOption(choice('--order <by>', 'how to order lists that have no position column', ['rows', 'dates']))
     .addOption(duplicatesOption())
+    .addOption(choice('--deleted <action>', 'what to do with rows that a column such as deleted_at marks', ['skip', 'keep']))
     .option('--undated <date>', 'the date for films that have none, such as 2024-12-31')
     .addOption(exactIdsOption())
     .option('--key-pattern <pattern>', 'the Redis keys that hold the lists, such as favorites:{user}')

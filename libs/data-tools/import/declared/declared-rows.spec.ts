@@ -1,14 +1,9 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
+import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { storedValue } from '@app/privacy';
-import { describeList } from '@app/services';
-import { openSource } from '../sources/open-source.js';
 import { SourceError } from '../sources/source-error.js';
-import { itemsIn, sourceOptions } from '../testing/imported.js';
+import { importedCart as imported } from '../testing/declared-file.js';
 import { postgresArray } from './postgres-array.js';
 
 const Line = z.object({
@@ -22,26 +17,6 @@ const Line = z.object({
   dueAt: z.iso.datetime().optional(),
 });
 const Count = z.object({ count: z.int().min(1) });
-
-/** Imports into the shared map `cart`, and returns `[row, item, date, value]` for each item. */
-async function imported(text: string, value: z.ZodType | undefined, flags = '', owner?: string) {
-  const directory = mkdtempSync(path.join(tmpdir(), 'declared-'));
-  try {
-    const file = path.join(directory, 'cart');
-    writeFileSync(file, text);
-    const { column: columns = {}, ...options } = sourceOptions(flags);
-    const list = describeList({ name: 'cart', list: { kind: 'map', shared: true, ...(value && { value }) } });
-    const clock = { wallMs: () => Date.parse('2025-06-01') };
-    const { source, table, reading } = await openSource(file, { ...options, declared: { list, owner, columns } }, { clock });
-    const items = Object.entries(await itemsIn(source, table)).flatMap(([row, all]) =>
-      all.map((one) => [row, one.item, new Date(one.writtenAtMs).toISOString(), storedValue(one.value)]),
-    );
-    source.close();
-    return { items, reading };
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
-}
 
 it.each(['cart.csv', 'cart-quoted.csv', 'cart.tsv', 'cart.jsonl'])(
   "PostgreSQL's %s keeps its dates, order and types",
@@ -102,7 +77,7 @@ it.each([
   ['group,item,count\ns,a,\n', '', /line 2: value.count does not fit/],
   ['group,item,qty\ns,a,1', '', /--column value.count=NAME/],
   ['group,item,qty\ns,a,1', '--column value.cuont=qty', /does not apply to this list, which has .*value.count/],
-  ['user,item,count\nann,a,1', '', /no header with columns for group, item/],
+  ['user,item,count\nann,a,1', '', /no column for the group/],
   ['group,item,count\ns,rye bread,1', '', /the item "rye bread" is not a valid id/],
   ['group,item,count\ns,a,1\ns,a,2', '', /the item "a" of "s" with different data/],
   ['group,item,count,bought\ns,a,1,2024-01-01', '', /"bought" has dates/],

@@ -1,24 +1,20 @@
 /** Reads the entries of a declared list from a CSV or JSON table, or from Triptych's own export. */
 import { ID_PATTERN } from '@app/contracts';
 import { isRowOfList, partsOfRow, qualifiedNameOf } from '@app/privacy';
-import { headerOf } from '../sources/csv-header.js';
-import { CsvReader, withoutTextMarks } from '../sources/csv-reader.js';
-import type { CsvRecord } from '../sources/csv-records.js';
-import { looksLikeDate } from '../sources/date-order.js';
-import { type FieldRow, type FieldRows, unknownDates, within } from '../sources/field-rows.js';
+import { openCsv, withoutTextMarks } from '../sources/csv-reader.js';
+import { type FieldRow, type FieldRows, within } from '../sources/field-rows.js';
 import type { DeclaredTarget, FileOptions } from '../sources/file-options.js';
 import { bare } from '../sources/film-record.js';
 import { isJson, JsonReader, rejectCsvOptions, requireNamedKeys } from '../sources/json-reader.js';
 import { type JsonObject, jsonRecords } from '../sources/json-records.js';
 import { textIn } from '../sources/json-rows.js';
+import { isImported } from '../sources/other-columns.js';
 import { entriesIn, isExportedLine, isOwnersExport } from '../sources/own-export.js';
 import { VALUE_MAX_BYTES } from '../sources/scratch-record.js';
 import { quoted, SourceError } from '../sources/source-error.js';
-import { nameOf, type TextFile, textOf } from '../sources/text-file.js';
+import type { TextFile } from '../sources/text-file.js';
 import { type Columns, limited, ListLayout } from './list-layout.js';
 
-/** Stands for `""`, which PostgreSQL distinguishes from an empty cell (NULL). Its text cannot contain this character. */
-const EMPTY_TEXT = '\0';
 const NOTES_MAX = 20;
 
 export class DeclaredRows implements FieldRows {
@@ -46,48 +42,23 @@ export class DeclaredRows implements FieldRows {
   async *#csv(): AsyncGenerator<Iterable<FieldRow>> {
     const { file, target, options } = this;
     const { needed, ownerField } = this.#layout;
-    const header = await headerOf<string>(file, options.header, target.columns, {
+    const table = await openCsv<string>(file, options, target.columns, {
       needed,
       examples: { column: `--column ${ownerField}=owner_no --column item=id`, header: `${ownerField},item,date` },
       columnsOf: (cells, named) => {
         const columns = this.#layout.columnsOf(cells, named);
         return columns && Object.keys(named).every((field) => field in columns) ? columns : null;
       },
+      meaningOf: (cell, field) => this.#layout.meaningOf(cell, field!),
       isFilm: (cells, columns) => needed.every((field) => ID_PATTERN.test(cells[columns[field]!]!.trim())),
     });
-    const { cells: names, columns, separator } = header;
-    const used = Object.values(columns) as number[];
+    const { cells: names, columns } = table;
+    for (const note of table.notes) this.#note(note);
     this.#describe(names, columns);
-    const reader = new CsvReader(file, header, {
-      imported: used,
-      identifying: needed.map((field) => columns[field]!),
-      isExact: options.exactIds,
-      // JSON in a CSV cell has backslashes of its own. PostgreSQL's text format, which has tabs, escapes them.
-      escapes: options.escapes ?? (separator === '\t' ? { compared: used } : 'none'),
-      quotedEmpty: EMPTY_TEXT,
-    });
     // Spaces are part of a text, unless the header shows that one follows every separator.
-    const isSpaced = header.line > 0 && names.slice(1).every((name) => name.startsWith(' '));
-    const rowsOf = (record: CsvRecord): FieldRow[] => {
-      const isTextFormat = separator === '\t' && (options.escapes ?? reader.detectedEscapes) === 'backslash';
-      const texts = isSpaced ? record.cells.map((cell) => cell.replace(/^ /, '')) : record.cells;
-      const cells = texts.map((cell, at) =>
-        (cell === '' && !isTextFormat) || cell === '\\N'
-          ? null
-          : cell === EMPTY_TEXT
-            ? ''
-            : used.includes(at)
-              ? textOf(cell)
-              : nameOf(cell),
-      );
-      if (cells.every((cell) => bare(cell ?? '') === '')) return [];
-      reader.checkWidth({ ...record, cells: cells.map((cell) => cell ?? '') });
-      return this.#rowOf(names, cells, columns, record.line);
-    };
-    function* rowsIn(records: Iterable<CsvRecord>): Generator<FieldRow> {
-      for (const record of records) yield* within(file, record.line, () => rowsOf(record));
-    }
-    for await (const records of reader.batches()) yield rowsIn(records);
+    const isSpaced = table.line > 0 && names.slice(1).every((name) => name.startsWith(' '));
+    const unspaced = (cell: string | null): string | null => cell && (cell.replace(/^ (?:\\N$)?/, '') || null);
+    yield* table.batches((cells, line) => this.#rowOf(names, isSpaced ? cells.map(unspaced) : cells, columns, line)[0] ?? null);
   }
 
   async *#json(): AsyncGenerator<Iterable<FieldRow>> {
@@ -137,20 +108,15 @@ export class DeclaredRows implements FieldRows {
   }
 
   #rowOf(names: readonly string[], cells: readonly unknown[], columns: Columns, line: number): FieldRow[] {
-    const { exactIds, undatedMs } = this.options;
+    const { exactIds } = this.options;
     const textAt = (field: string, kind: string): string | undefined => {
       const at = columns[field];
       const text = at === undefined ? undefined : bare(textIn(cells[at], names[at]!, kind));
       return text === undefined || exactIds ? text : withoutTextMarks(text);
     };
     const user = textAt(this.#layout.ownerField, 'id') ?? this.target.owner!;
-    if (!this.#isWanted(user)) return [];
+    if (!this.#isWanted(user) || !isImported(names, cells, columns, this.options)) return [];
     const date = textAt('date', 'date');
-    if (date === undefined && undatedMs === undefined) {
-      const ids = [columns[this.#layout.ownerField], columns['item']];
-      const dated = cells.findIndex((cell, at) => !ids.includes(at) && typeof cell === 'string' && looksLikeDate(cell));
-      if (dated >= 0) throw unknownDates('column', names[dated]!, 'items');
-    }
     const texts = {
       user,
       film: textAt('item', 'id')!,
@@ -170,6 +136,8 @@ export class DeclaredRows implements FieldRows {
     for (const [field, at] of Object.entries(columns)) this.names[field] = names[at!]!;
     const ignored = names.filter((name, at) => name.trim() !== '' && !Object.values(columns).includes(at));
     if (ignored.length > 0) this.#note(`ignored columns: ${ignored.map(quoted).join(', ')}`);
+    if (this.#layout.schema['x-partial'])
+      this.#note("not checked: the schema's own functions, such as refine; a value that they reject is read as null");
     for (const field of this.#layout.missingIn(columns)) this.#note(`no column for ${field}`);
   }
 

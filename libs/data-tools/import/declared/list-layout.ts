@@ -1,13 +1,14 @@
 /** Maps the columns of a table to the entries of a declared list. */
-import { z } from 'zod';
 import { LIST_VALUE_MAX_BYTES } from '@app/contracts';
 import type { NamedList } from '@app/privacy';
+import { type DescribedSchema, resolvedSchema, validatorOf } from '@app/services';
 import { LIST_NAMES } from '../sources/columns.js';
+import type { Cell } from '../sources/csv-records.js';
 import type { DeclaredTarget } from '../sources/file-options.js';
-import type { RecordOptions } from '../sources/film-record.js';
+import { isMissing, type RecordOptions } from '../sources/film-record.js';
 import { located, quoted, SourceError } from '../sources/source-error.js';
 import { type ColumnsOf, type NamesOf, plainName, unclear, Vocabulary } from '../sources/vocabulary.js';
-import { fieldsOf, typedValue, type ValueField } from './typed-value.js';
+import { fieldsOf, textMeaning, typedValue, type ValueField } from './typed-value.js';
 
 const withIds = (names: string): string => names.replaceAll(/\w+/g, '$& $&id');
 const NAMES = {
@@ -23,18 +24,19 @@ export type Columns = ColumnsOf<string>;
 export class ListLayout {
   readonly ownerField: 'user' | 'group';
   readonly needed: readonly string[];
+  readonly schema: DescribedSchema;
   readonly #list: NamedList;
   /** By their names in `--column`, such as `value.quantity`. */
   readonly #fields: ReadonlyMap<string, ValueField>;
   readonly #vocabulary: Vocabulary<string>;
-  #validator: z.ZodType | undefined;
 
   /** @throws SourceError if `--column` names a field that the list lacks */
   constructor({ list, owner, columns }: DeclaredTarget) {
     this.#list = list;
+    this.schema = resolvedSchema(list.schema ?? {});
     this.ownerField = list.isShared ? 'group' : 'user';
     this.needed = owner === undefined ? [this.ownerField, 'item'] : ['item'];
-    this.#fields = new Map(Array.from(fieldsOf(list.schema ?? {}), ([name, field]) => [`value.${name}`, field]));
+    this.#fields = new Map(Array.from(fieldsOf(this.schema), ([name, field]) => [`value.${name}`, field]));
     const { item, date, order } = NAMES;
     const names = {
       [this.ownerField]: NAMES[this.ownerField],
@@ -57,11 +59,8 @@ export class ListLayout {
       const wanted = named[field] ?? field.slice('value.'.length);
       const similar = [...names.keys()].filter((at) => plainName(names[at]!) === plainName(wanted));
       const places = names.includes(wanted) ? similar.filter((at) => names[at] === wanted) : similar;
-      if (places.length > 1)
-        throw unclear(
-          field,
-          places.map((at) => names[at]!),
-        );
+      const candidates = places.map((at) => names[at]!);
+      if (places.length > 1) throw unclear(field, candidates);
       if (places.length === 1) ofValue[field] = places[0]!;
     }
     // A field of the value such as `rank` or `time` is not also the entry's position or date, unless `--column` says so.
@@ -81,6 +80,14 @@ export class ListLayout {
     return 'value' in columns ? [] : [...this.#fields.keys()].filter((field) => !(field in columns));
   }
 
+  /** See `CsvRule`. */
+  meaningOf(cell: Cell, field: string): Cell {
+    if (!isMissing(cell)) return cell;
+    return field.startsWith('value')
+      ? textMeaning(cell, this.#fields.get(field) ?? { schema: this.schema, isRequired: true })
+      : null;
+  }
+
   /** Returns a record's value as JSON. @throws SourceError unless it fits the schema */
   valueOf(cells: readonly unknown[], columns: Columns, options: RecordOptions, isJson: boolean): string {
     const { schema, name } = this.#list;
@@ -91,30 +98,19 @@ export class ListLayout {
       );
     const read = (field: string, type: ValueField): unknown => {
       const at = columns[field];
-      if (at !== undefined)
-        return located(
-          () => field,
-          () => typedValue(cells[at] ?? null, type, options, isJson),
-        );
+      const convert = (): unknown => typedValue(cells[at!] ?? null, type, options, isJson);
+      if (at !== undefined) return located(() => field, convert);
       if (type.isRequired) throw new SourceError(`no column was found for ${field}: specify it with --column ${field}=NAME`);
       return undefined;
     };
     const value =
       'value' in columns || this.#fields.size === 0
-        ? read('value', { schema, isRequired: true })
+        ? read('value', { schema: this.schema, isRequired: true })
         : Object.fromEntries(Array.from(this.#fields, ([field, type]) => [field.slice('value.'.length), read(field, type)]));
     const json = limited(value, LIST_VALUE_MAX_BYTES);
-    const issue = (this.#validator ??= validatorOf(schema)).safeParse(JSON.parse(json)).error?.issues[0];
+    const issue = validatorOf(this.schema).safeParse(JSON.parse(json)).error?.issues[0];
     if (issue === undefined) return json;
     throw new SourceError(`${['value', ...issue.path].join('.')} does not fit the list's schema in ${json}: ${issue.message}`);
-  }
-}
-
-function validatorOf(schema: object): z.ZodType {
-  try {
-    return z.fromJSONSchema(schema as Parameters<typeof z.fromJSONSchema>[0]);
-  } catch (error) {
-    throw new SourceError(`the list's schema cannot be checked: ${(error as Error).message}`);
   }
 }
 

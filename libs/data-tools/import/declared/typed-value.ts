@@ -1,21 +1,14 @@
 /** Converts a cell to the type that the list's schema expects. The text alone cannot tell the string 007 from the number 7. */
+import { LIST_VALUE_MAX_BYTES } from '@app/contracts';
+import { type DescribedSchema as Schema, validatorOf } from '@app/services';
 import { withoutTextMarks } from '../sources/csv-reader.js';
 import { readDate } from '../sources/date-order.js';
-import { bare, isPlaceholder, numberIn, type RecordOptions } from '../sources/film-record.js';
+import { bare, booleanOf, isMissing, numberIn, type RecordOptions } from '../sources/film-record.js';
+import { isNested } from '../sources/json-reader.js';
+import { JsonNumber, keepDigits } from '../sources/json-records.js';
+import { textIn, WRAPPER } from '../sources/json-rows.js';
 import { quoted, SourceError } from '../sources/source-error.js';
 import { postgresArray } from './postgres-array.js';
-
-/** The parts of a JSON Schema that decide a conversion. */
-export interface Schema {
-  readonly type?: string | readonly string[];
-  readonly format?: string;
-  readonly enum?: readonly unknown[];
-  readonly anyOf?: readonly Schema[];
-  readonly oneOf?: readonly Schema[];
-  readonly items?: Schema;
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly required?: readonly string[];
-}
 
 export interface ValueField {
   readonly schema: Schema;
@@ -23,7 +16,6 @@ export interface ValueField {
 }
 
 const alternativesOf = (schema: Schema): Schema[] => (schema.anyOf ?? schema.oneOf)?.flatMap(alternativesOf) ?? [schema];
-const typesOf = (schema: Schema): string[] => alternativesOf(schema).flatMap(({ type }) => type ?? 'any');
 
 /** Returns the top-level fields of an object, or of any object in a union. */
 export function fieldsOf(schema: Schema): Map<string, ValueField> {
@@ -40,49 +32,111 @@ export function fieldsOf(schema: Schema): Map<string, ValueField> {
   );
 }
 
+const kinds = new WeakMap<Schema, ReturnType<typeof newKind>>();
+const kindOf = (schema: Schema) => kinds.get(schema) ?? kinds.set(schema, newKind(schema)).get(schema)!;
+
+function newKind(schema: Schema) {
+  const types = alternativesOf(schema).flatMap(({ type }) => type ?? 'any');
+  const [first = {}, ...others] = alternativesOf(schema).filter(({ type }) => type !== 'null');
+  const formatOf = (one: Schema) => (one['x-checks']?.some(([name]) => name === '$ZodISODateTime') ? 'date-time' : one.format);
+  const date = ['date', 'date-time'].find((format) => [first, ...others].every((one) => formatOf(one) === format));
+  const takes = (type: string): boolean => types.includes(type) || types.includes('any');
+  const isOnly = (...some: string[]): boolean => types.every((type) => type === 'null' || some.includes(type));
+  const takesText = date === undefined && first.enum === undefined && takes('string');
+  return {
+    first,
+    only: others.length === 0 ? first : {},
+    date,
+    takes,
+    isOnly,
+    takesText,
+    absent: types.includes('null') ? null : undefined,
+  };
+}
+
+/** Returns the text that a field makes of NULL, an empty cell or a placeholder, or null if it makes none. */
+export function textMeaning(cell: string | null, { schema, isRequired }: ValueField): string | null {
+  const { first, takesText, absent } = kindOf(schema);
+  if (cell === null) return isRequired && takesText && absent !== null ? '' : null;
+  return takesText || first.enum?.includes(bare(cell)) ? cell : null;
+}
+
 /**
- * @param cell text, or any JSON value; null for SQL's NULL and for an empty cell without quotes
+ * @param cell text, or any JSON value; null for the dialect's NULL
  * @returns undefined if the field is to be left out
  * @throws SourceError
  */
-export function typedValue(cell: unknown, { schema, isRequired }: ValueField, options: RecordOptions, isJson: boolean): unknown {
-  const types = typesOf(schema);
-  const [first = {}, ...others] = alternativesOf(schema).filter(({ type }) => type !== 'null');
-  const isOnly = (...some: string[]): boolean => types.every((type) => type === 'null' || some.includes(type));
-  const format = others.every((other) => other.format === first.format) ? first.format : undefined;
-  const isDate = format === 'date-time' || format === 'date';
-  const takesText = !isDate && first.enum === undefined && (types.includes('string') || types.includes('any'));
-  if (cell === null) return types.includes('null') ? null : isRequired && takesText && !isJson ? '' : undefined;
-  if (typeof cell !== 'string' || (takesText && (isJson || isOnly('string'))) || first.enum?.includes(cell)) return cell;
+export function typedValue(cell: unknown, field: ValueField, options: RecordOptions, isJson: boolean): unknown {
+  const { first, only, date, takes, isOnly, takesText, absent } = kindOf(field.schema);
+  const fits = (value: unknown): boolean => validatorOf(field.schema).safeParse(value).success;
+  const asText = (text: string): unknown => typedValue(text, field, { ...options, decimal: 'point' }, false);
+  const inner = (value: unknown, schema: Schema | false = false, isText = false): unknown =>
+    value === null
+      ? null
+      : (typedValue(value, { schema: schema || {}, isRequired: true }, { ...options, decimal: 'point' }, !isText) ?? null);
+  if (cell === null) return (isJson ? null : textMeaning(null, field)) ?? absent;
+  if (typeof cell === 'number' || cell instanceof JsonNumber) {
+    const digits = textIn(cell, 'value', 'id');
+    return isOnly('boolean') || isOnly('string') ? asText(digits) : unrounded(Number(digits), digits);
+  }
+  if (Array.isArray(cell)) return cell.map((one, at) => inner(one, only.prefixItems?.[at] ?? only.items));
+  if (isNested(cell)) {
+    const [entries, fields] = [Object.entries(cell), fieldsOf(field.schema)];
+    if (takes('object') || entries.length !== 1 || !WRAPPER.test(entries[0]![0]))
+      return Object.fromEntries(
+        entries.map(([key, one]) => [key, inner(one, fields.get(key)?.schema ?? only.additionalProperties)]),
+      );
+    const text = textIn(cell, 'value', 'id');
+    return asText(('$date' in cell && new Date(Number(text)).toJSON()) || text);
+  }
+  if (typeof cell !== 'string' || ((isJson || isOnly('string')) && (takesText || fits(cell)))) return cell;
   const text = withoutTextMarks(bare(cell));
   if (first.enum?.includes(text)) return text;
-  if (!takesText && (text === '' || isPlaceholder(text))) return types.includes('null') ? null : undefined;
-  if (isDate) return dateText(text, format, options);
+  const isNumber = isOnly('number', 'integer');
+  // To a database, NaN is a number and not a missing value.
+  if (!takesText && (isJson ? text === '' : isMissing(text)) && !(isNumber && text === 'NaN')) return absent;
+  if (date !== undefined) return spellingsOf(text, date, options).find(fits) ?? text;
   if (isOnly('string')) return text;
-  if (isOnly('number', 'integer')) return numberIn('value', text, options.decimal);
-  if (isOnly('boolean')) return booleanOf(text);
-  if (isOnly('array') && !text.startsWith('[')) {
-    const element = { schema: first.items ?? {}, isRequired: false };
-    return postgresArray(text).map((one) => typedValue(one, element, { ...options, decimal: 'point' }, false) ?? null);
-  }
+  if (isNumber) return unrounded(numberIn('value', text, options.decimal), text);
+  if (isOnly('boolean')) return booleanOf(text) ?? reject(text, 'is not a boolean: expected true, false, t, f, yes, no, 1 or 0');
+  if (isOnly('array') && !text.startsWith('[')) return postgresArray(text).map((one) => inner(one, first.items, true));
+  if (text.split(/[[{]/).length > LIST_VALUE_MAX_BYTES) reject(text, `has more than ${LIST_VALUE_MAX_BYTES} bytes`);
+  let parsed: unknown;
   try {
-    return JSON.parse(text);
+    parsed = JSON.parse(text, keepDigits);
   } catch {
-    if (takesText) return cell;
-    throw new SourceError(`${quoted(text)} is not valid JSON`);
+    return takesText ? cell : reject(text, 'is not valid JSON');
   }
+  const value = inner(parsed, field.schema);
+  return takesText && !takes('object') && (typeof value === 'string' || !fits(value)) ? cell : value;
 }
 
-function booleanOf(text: string): boolean {
-  if (/^(t|true|y|yes|on|1)$/i.test(text)) return true;
-  if (/^(f|false|n|no|off|0)$/i.test(text)) return false;
-  throw new SourceError(`${quoted(text)} is not a boolean: expected true, false, t, f, yes, no, 1 or 0`);
+function reject(text: string, cause: string): never {
+  throw new SourceError(`${quoted(text)} ${cause}`);
 }
 
-function dateText(text: string, format: 'date' | 'date-time', options: RecordOptions): string {
+/** @throws SourceError unless the number has all significant digits of its text */
+function unrounded(number: number, text: string): number {
+  const digitsOf = (any: string): string =>
+    /[1-9](?:\d*[1-9])?/.exec(any.normalize('NFKC').replaceAll(/e.*|\D/gi, ''))?.[0] ?? '';
+  // Some programs print a fraction with 17 digits, such as 0.10000000000000001.
+  const spellings = [String(number), ...(Number.isInteger(number) ? [] : [number.toPrecision(17)])];
+  if (spellings.some((one) => digitsOf(one) === digitsOf(text))) return number;
+  return reject(text, `would be rounded to ${number}: store it as a string, or round it in the export`);
+}
+
+/** Returns the ISO 8601 forms of a date that lose none of its digits, most usual first. */
+function spellingsOf(text: string, format: string, options: RecordOptions): string[] {
   const { timeZone, nowMs } = options;
   const { ms, hasZone } = readDate(text, options, typeof nowMs === 'number' ? nowMs : nowMs());
   // A day is the one that is written, whatever the offset.
-  if (format === 'date') return /^\d{4}-\d\d-\d\d/.exec(text)?.[0] ?? new Date(ms).toISOString().slice(0, 10);
-  return new Date(hasZone || timeZone === undefined ? ms : timeZone.toUtc(ms)).toISOString();
+  if (format === 'date') return [/^\d{4}-\d\d-\d\d/.exec(text)?.[0] ?? new Date(ms).toISOString().slice(0, 10)];
+  const belowMs = /:\d\d[.,]\d{3}(\d+)/.exec(text)?.[1] ?? '';
+  const inZone = (atMs: number, zone: string): string[] => {
+    const full = new Date(atMs).toISOString().slice(0, -1) + belowMs.padEnd(6, '0');
+    // The lengths with milliseconds, microseconds, nanoseconds, seconds, minutes, and any other number of decimals.
+    const lengths = [23, 26, 29, 19, 16, 21, 22, 24, 25, 27, 28].filter((length) => !/[1-9]/.test(full.slice(length)));
+    return lengths.map((length) => full.slice(0, length) + zone);
+  };
+  return hasZone ? inZone(ms, 'Z') : [...inZone(ms, ''), ...inZone(timeZone?.toUtc(ms) ?? ms, 'Z')];
 }

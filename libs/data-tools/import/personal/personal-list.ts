@@ -15,11 +15,12 @@ import { columnsLine, type Layout, type NamedRecord } from '../records/named-rec
 import { releaseYearIn, yearIn } from '../records/year-text.js';
 import { looksLikeDate } from '../sources/date-order.js';
 import { ErrorCollector } from '../sources/error-collector.js';
-import { type FieldRow, unknownDates, within } from '../sources/field-rows.js';
+import { type FieldRow, within } from '../sources/field-rows.js';
 import { inOrder, orderWithoutEffect } from '../sources/film-list.js';
 import type { FilmRecord } from '../sources/film-record.js';
 import { readUndated, type SourceOptions } from '../sources/open-source.js';
 import { RowParser } from '../sources/sort-rows.js';
+import { unknownDates } from '../sources/other-columns.js';
 import { quoted, SourceError } from '../sources/source-error.js';
 import { plainName, unclear } from '../sources/vocabulary.js';
 import { isUnchosen, PERSONAL_FILE, type PersonalField, rivalRatings, type Service, serviceOf } from './personal-columns.js';

@@ -1,22 +1,21 @@
 /** Reads a CSV or JSON file that describes one film in each record, and keeps the columns that it does not know. */
-import { type HeaderRule, headerOf } from '../sources/csv-header.js';
-import { CsvReader } from '../sources/csv-reader.js';
-import { type Escapes, within } from '../sources/field-rows.js';
-import { bare } from '../sources/film-record.js';
+import type { HeaderRule } from '../sources/csv-header.js';
+import { openCsv } from '../sources/csv-reader.js';
+import type { CsvOptions } from '../sources/dialects.js';
+import { within } from '../sources/field-rows.js';
+import { bare, isMissing } from '../sources/film-record.js';
 import { withHome } from '../sources/home-path.js';
 import { type JsonObject, jsonRecords } from '../sources/json-records.js';
 import { isJson, isNested, JsonReader, rejectCsvOptions, requireNamedKeys } from '../sources/json-reader.js';
 import { quoted, SourceError } from '../sources/source-error.js';
-import { openText, type TextFile, textOf } from '../sources/text-file.js';
+import { openText, type TextFile } from '../sources/text-file.js';
 import { type NamesOf, plainName } from '../sources/vocabulary.js';
-import { type Layout, NamedRecord } from './named-record.js';
+import { cellText, type Layout, NamedRecord } from './named-record.js';
 
 /** Each field corresponds to the command-line option of the same name. */
-export interface FilmFileOptions<F extends string> {
+export interface FilmFileOptions<F extends string> extends Omit<CsvOptions, 'exactIds'> {
   readonly column?: NamesOf<F> | undefined;
-  readonly header?: readonly string[] | undefined;
   readonly encoding?: string | undefined;
-  readonly escapes?: Escapes | undefined;
 }
 
 export interface FilmFileRule<F extends string> extends HeaderRule<F> {
@@ -35,8 +34,8 @@ export interface FilmFile<F extends string> {
   records(): AsyncIterable<NamedRecord<F>>;
 }
 
-/** Limits the search for backslash escapes, so that a huge file reaches the limit on films quickly. */
-const ESCAPES_WITHIN_LINES = 250_000;
+/** Limits the detection of the dialect, so that a huge file reaches the limit on films quickly. */
+const DIALECT_WITHIN_ROWS = 250_000;
 
 /** @throws SourceError */
 export async function openFilmFile<F extends string>(
@@ -55,24 +54,17 @@ async function* csvFilms<F extends string>(
   rule: FilmFileRule<F>,
   options: FilmFileOptions<F>,
 ): AsyncGenerator<NamedRecord<F>> {
-  const header = await headerOf(file, options.header, options.column ?? {}, rule);
-  const { columns, separator } = header;
-  const names = header.cells.map(bare);
-  const layout: Layout<F> = { names, columns, isCsv: true, isOwn: rule.isOwn(names) };
-  // IMDb's data sets do not quote values, and some of their titles begin with a quote.
-  const isUnquoted = separator === '\t' && file.firstCharacter !== '"' && names.some((name) => plainName(name) === 'tconst');
-  const escapes = options.escapes ?? (isUnquoted || layout.isOwn ? 'none' : { compared: [], lastLine: ESCAPES_WITHIN_LINES });
-  const all = [...names.keys()];
-  const reader = new CsvReader(file, header, { imported: all, identifying: all, escapes, isUnquoted });
-  for await (const records of reader.batches()) {
-    for (const record of records) {
-      const values = within(file, record.line, () => {
-        reader.checkWidth(record);
-        return all.map((at) => textOf(record.cells[at] ?? ''));
-      });
-      if (values.some((value) => bare(value) !== '')) yield new NamedRecord(layout, values, record.line);
-    }
-  }
+  const table = await openCsv(file, { ...options, exactIds: false }, options.column ?? {}, {
+    ...rule,
+    importsAll: true,
+    rowsMax: DIALECT_WITHIN_ROWS,
+    // A title or a custom field can be "NULL".
+    meaningOf: (cell, field) => (field !== undefined && !field.endsWith('title') && isMissing(cell) ? '' : cellText(cell ?? '')),
+  });
+  const names = table.cells.map(bare);
+  const layout: Layout<F> = { names, columns: table.columns, isCsv: true, isOwn: rule.isOwn(names) };
+  for await (const rows of table.batches((cells, line) => ({ texts: cells.map((cell) => cell ?? ''), line })))
+    for (const { texts, line } of rows) yield new NamedRecord(layout, texts, line);
 }
 
 /** Rejects a named list, such as `{"name": "Westerns", "items": [...]}`, which could be mistaken for a single film. */

@@ -49,6 +49,21 @@ describe('a table of one’s own in Cassandra', () => {
     expect(table.asked.at(-1)).toBe('SELECT "Member", "movie_id", "added_at" FROM "shop"."favorites" WHERE "Member" = ?');
   });
 
+  it('needs a choice for the rows that are marked as deleted', async () => {
+    table.columns = [...COLUMNS, ['deleted', 'regular', 'boolean']];
+    const execute = table.execute.bind(table);
+    table.execute = async (statement, options) => {
+      const reply = await execute(statement, options);
+      if (statement.query.includes('"deleted"')) for (const row of reply.rows) row['deleted'] = row['movie_id'] === 'heat';
+      return reply;
+    };
+    await expect(open()).rejects.toThrow('--deleted skip');
+    const source = await open({ deleted: 'skip' });
+    expect((await firstValueFrom(source.list({ table: 'favorites', row: '7', limit: 10 }, context))).items).toMatchObject([
+      { item: 'alien' },
+    ]);
+  });
+
   it('shows which lists have changed, and those that are gone as empty', async () => {
     const source = await open();
     const round = async (): Promise<Map<string, string>> => {

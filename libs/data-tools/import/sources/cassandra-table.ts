@@ -4,6 +4,7 @@ import { TriptychError } from '@app/contracts';
 import { columnsOf, FIELDS, type Field, type NamedColumns } from './columns.js';
 import type { FieldTexts } from './film-record.js';
 import { unambiguous } from './number-text.js';
+import { DELETION_MARK, isImported } from './other-columns.js';
 import { LIST_MAX_ENTRIES } from './record-limits.js';
 import { quoted, SourceError } from './source-error.js';
 
@@ -35,6 +36,8 @@ export class CassandraTable {
     private readonly name: string,
     readonly columns: Readonly<Partial<Record<Field, string>>>,
     private readonly userType: string,
+    /** The other columns that can mark a row as deleted. */
+    private readonly marks: readonly string[],
   ) {}
 
   /** @throws SourceError if the table does not exist or is not partitioned by user */
@@ -65,7 +68,8 @@ export class CassandraTable {
     if (opaque !== undefined) {
       throw new SourceError(`the column ${quoted(opaque.name)} is of type ${opaque.type}: expected text, a number or a date`);
     }
-    return new CassandraTable(session, `${identifier(keyspace)}.${identifier(table)}`, columns, user!.type);
+    const marks = names.filter((name) => DELETION_MARK.test(name) && !Object.values(columns).includes(name));
+    return new CassandraTable(session, `${identifier(keyspace)}.${identifier(table)}`, columns, user!.type, marks);
   }
 
   /** A line that tells the user how the columns were interpreted. */
@@ -84,14 +88,16 @@ export class CassandraTable {
   }
 
   /** Returns a user's films in the table's clustering order. */
-  async filmsOf(user: string): Promise<FieldTexts[]> {
-    const names = Object.values(this.columns).map(identifier).join(', ');
+  async filmsOf(user: string, deleted?: 'skip' | 'keep'): Promise<FieldTexts[]> {
+    const names = [...Object.values(this.columns), ...this.marks].map(identifier).join(', ');
     const query = `SELECT ${names} FROM ${this.name} WHERE ${identifier(this.columns.user!)} = ?`;
     const id = (WHOLE_NUMBERS[this.userType] ?? String)(user);
     const { rows, hasMore } = await ask(this.session, { query, parameters: [id] }, LIST_MAX_ENTRIES);
     if (hasMore) throw new SourceError(`the list of ${quoted(user)} has more than ${LIST_MAX_ENTRIES} rows`);
     const fields = Object.entries(this.columns) as [Field, string][];
-    return rows.map((row) => Object.fromEntries(fields.map(([field, name]) => [field, fieldText(field, row[name])])));
+    const marksOf = (row: (typeof rows)[number]): string[] => this.marks.map((name) => textOf(row[name]));
+    const kept = rows.filter((row) => isImported(this.marks, marksOf(row), {}, { deleted, undatedMs: 0 }));
+    return kept.map((row) => Object.fromEntries(fields.map(([field, name]) => [field, fieldText(field, row[name])])));
   }
 }
 

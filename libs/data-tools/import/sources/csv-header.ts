@@ -1,6 +1,7 @@
 /** Finds the separator and the columns of a CSV file. */
-import { type CsvRecord, csvRecords } from './csv-records.js';
-import { type Escapes, within } from './field-rows.js';
+import { CsvScanner } from './csv-records.js';
+import { type CsvOptions, type DialectName, dialectsFor } from './dialects.js';
+import { within } from './field-rows.js';
 import { quoted, SourceError } from './source-error.js';
 import { nameOf, type TextFile } from './text-file.js';
 import type { ColumnsOf, NamesOf } from './vocabulary.js';
@@ -41,30 +42,19 @@ const HEADER_WITHIN_ROWS = 30;
 /** A second limit on the search for the header. Unlike the row limit, it also counts blank lines. */
 const HEADER_WITHIN_LINES = 100_000;
 
-/**
- * @param given the value of `--header`, for a file without a header
- * @throws SourceError if the columns cannot be identified
- */
-export const headerOf = <F extends string>(
-  file: TextFile,
-  given: readonly string[] | undefined,
-  named: NamesOf<F>,
-  rule: HeaderRule<F>,
-): Promise<Header<F>> => (given === undefined ? findHeader(file, named, rule) : givenHeader(file, given, named, rule));
-
 interface FirstRecords {
   readonly separator: string;
-  readonly records: readonly CsvRecord[];
+  readonly records: { readonly cells: readonly string[]; readonly line: number }[];
   /** The error that ended parsing. It matters only if this separator turns out to be the right one. */
   readonly error: SourceError | null;
 }
 
-async function firstRecords(file: TextFile, separator: string, escapes: Escapes, count: number): Promise<FirstRecords> {
-  const records: CsvRecord[] = [];
+async function firstRecords(file: TextFile, separator: string, dialect: DialectName, count: number): Promise<FirstRecords> {
+  const records: FirstRecords['records'] = [];
   try {
-    for await (const record of csvRecords(file, { separator, escapes }, HEADER_WITHIN_LINES)) {
-      if (records.push({ ...record, cells: record.cells.map(nameOf) }) === count) break;
-    }
+    scan: for await (const batch of new CsvScanner(file, separator, dialect).batches(HEADER_WITHIN_LINES))
+      for (const { cells, line } of batch)
+        if (records.push({ line, cells: cells.map((cell) => nameOf(cell ?? '')) }) === count) break scan;
     return { separator, records, error: null };
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
@@ -74,15 +64,28 @@ async function firstRecords(file: TextFile, separator: string, escapes: Escapes,
 
 /**
  * Finds the header row, using the separator that yields the most known column names.
- * @throws SourceError
+ * @throws SourceError if the columns cannot be identified
  */
-async function findHeader<F extends string>(file: TextFile, named: NamesOf<F>, rule: HeaderRule<F>): Promise<Header<F>> {
-  const tries = await Promise.all(SEPARATORS.map((separator) => firstRecords(file, separator, 'none', HEADER_WITHIN_ROWS)));
+export async function headerOf<F extends string>(
+  file: TextFile,
+  options: CsvOptions,
+  named: NamesOf<F>,
+  rule: HeaderRule<F>,
+): Promise<Header<F>> {
+  const { header, dialect = 'csv' } = options;
+  if (header !== undefined) return givenHeader(file, { ...options, header }, named, rule);
+  const tries = await Promise.all(SEPARATORS.map((separator) => firstRecords(file, separator, dialect, HEADER_WITHIN_ROWS)));
   const found = tries.flatMap((first) => headerIn(file, first, named, rule) ?? []);
   const best = found.toSorted((a, b) => Object.keys(b.columns).length - Object.keys(a.columns).length)[0];
   if (best !== undefined) return best;
   const first = tries.find(({ records }) => records.length > 0);
   if (first === undefined) throw tries[0]!.error ?? new SourceError(`${file.name} is empty`);
+  for (const { cells, line } of rule.needed.length > 1 ? tries.flatMap(({ records }) => records) : []) {
+    const lacking = rule.needed.find((field) => cells.length > 1 && rule.columnsOf([...cells, field], named));
+    if (lacking === undefined) continue;
+    const help = `choose among ${cells.slice(0, 20).map(quoted).join(', ')} with --column ${lacking}=NAME. ${rule.advice ?? ''}`;
+    throw new NoHeader(`${file.name}, line ${line}: the header has no column for the ${lacking}: ${help.trim()}`);
+  }
   const needed = [...new Set([...rule.needed, ...Object.keys(named)])].join(', ');
   const asked = Object.entries(named)
     .map(([field, name]) => ` --column ${field} names ${quoted(name as string)}.`)
@@ -127,7 +130,7 @@ function headerIn<F extends string>(
  */
 async function givenHeader<F extends string>(
   file: TextFile,
-  header: readonly string[],
+  { header, ...options }: CsvOptions & { readonly header: readonly string[] },
   named: NamesOf<F>,
   rule: HeaderRule<F>,
 ): Promise<Header<F>> {
@@ -136,9 +139,12 @@ async function givenHeader<F extends string>(
     const needed = Object.values({ ...Object.fromEntries(rule.needed.map((field) => [field, field])), ...named }).join(' and ');
     throw new SourceError(`--header ${quoted(header.join(','))} needs the columns ${needed}`);
   }
-  const dialects = (['none', 'backslash'] as const).flatMap((escapes) => SEPARATORS.map((separator) => ({ separator, escapes })));
-  const tries = await Promise.all(dialects.map(({ separator, escapes }) => firstRecords(file, separator, escapes, 1)));
-  const fitting = tries.find(({ records }) => records[0]?.cells.length === header.length);
+  const readings = SEPARATORS.flatMap((one) => dialectsFor(one, options).map((dialect) => firstRecords(file, one, dialect, 1)));
+  const tries = await Promise.all(readings);
+  // A text can contain just as many commas, so prefer the separator that comes first.
+  const [fitting] = tries
+    .filter(({ records }) => records[0]?.cells.length === header.length)
+    .sort((a, b) => a.records[0]!.cells[0]!.length - b.records[0]!.cells[0]!.length);
   if (fitting === undefined) {
     throw (
       tries[0]!.error ??

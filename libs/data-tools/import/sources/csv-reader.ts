@@ -1,93 +1,92 @@
 /** Reads the rows below the header of a CSV file. Imports of lists, of the catalog and of a personal list all use this reader. */
-import { escapesOf } from './csv-escapes.js';
-import type { Header } from './csv-header.js';
-import { type CsvRecord, csvChunks } from './csv-records.js';
-import { type Escapes, within } from './field-rows.js';
+import { type Header, headerOf, type HeaderRule } from './csv-header.js';
+import { type Cell, type CsvRecord, CsvScanner } from './csv-records.js';
+import { detectDialect } from './detect-dialect.js';
+import { type CsvOptions, dialectsFor } from './dialects.js';
+import { within } from './field-rows.js';
 import { bare } from './film-record.js';
 import { quoted, SourceError } from './source-error.js';
-import { nameOf, type TextFile } from './text-file.js';
+import { nameOf, type TextFile, textOf } from './text-file.js';
+import type { NamesOf } from './vocabulary.js';
 
-export interface CsvReaderOptions {
-  /** The indexes of the imported columns. */
-  readonly imported: readonly number[];
-  /** The indexes of the imported columns that distinguish a header from data. There must be at least one. */
-  readonly identifying: readonly number[];
-  /** Whether every row is data unless it repeats the header exactly. Default: false. */
-  readonly isExact?: boolean | undefined;
-  /** How backslashes are read, or the arguments that `escapesOf` needs to detect the escaping style. */
-  readonly escapes: Escapes | { readonly compared: readonly number[]; readonly lastLine?: number };
-  /** See `CsvDialect`. */
-  readonly isUnquoted?: boolean;
-  readonly quotedEmpty?: string;
+export interface CsvRule<F extends string> extends HeaderRule<F> {
+  /** Whether the columns without a field are imported too. */
+  readonly importsAll?: true;
+  /** Limits the detection of the dialect. */
+  readonly rowsMax?: number;
+  readonly isOwn?: (names: readonly string[]) => boolean;
+  /** Returns the same value for all cells that are imported alike, such as NULL and an empty text in a column of numbers. */
+  meaningOf(cell: Cell, field: F | undefined): Cell;
 }
 
-export class CsvReader {
-  /** Null until the reader encounters a backslash. Always null if the options specify how to read backslashes. */
-  detectedEscapes: Escapes | null = null;
-  readonly #names: readonly string[];
-
-  constructor(
-    private readonly file: TextFile,
-    private readonly header: Header<string>,
-    private readonly options: CsvReaderOptions,
-  ) {
-    this.#names = header.cells.map((cell) => this.#keyOf(cell));
-  }
-
+export interface CsvTable<F extends string> extends Header<F> {
+  readonly notes: readonly string[];
   /**
-   * Yields the rows in batches, without the repeated headers of concatenated files. Consume each batch completely before
-   * requesting the next.
-   * @throws SourceError with the line number, after yielding the preceding rows
+   * Like `CsvScanner.batches`, without the repeated headers of concatenated files.
+   * @param convert receives one decoded cell for each column, and returns null to skip the row
    */
-  async *batches(): AsyncGenerator<Iterable<CsvRecord>> {
-    const { file, header, options } = this;
-    const { separator } = header;
-    const { escapes: given, isUnquoted = false, quotedEmpty = '' } = options;
-    const escapes =
-      typeof given === 'string'
-        ? given
-        : async (): Promise<Escapes> =>
-            (this.detectedEscapes ??= await escapesOf(file, separator, given.compared, given.lastLine));
-    for await (const records of csvChunks(file, { separator, escapes, isUnquoted, quotedEmpty })) yield this.#rowsOf(records);
-  }
+  batches<Row>(convert: (cells: readonly Cell[], line: number) => Row | null): AsyncGenerator<Iterable<Row>>;
+}
 
-  /** @throws SourceError if the row has more values than the header, or is the incomplete end of a truncated file */
-  checkWidth({ cells: row, hasLineEnd }: CsvRecord): void {
-    const { cells, separator } = this.header;
-    if (row.length > cells.length && row.slice(cells.length).some((cell) => cell.trim() !== '')) {
+/** @throws SourceError if the columns or the dialect cannot be identified */
+export async function openCsv<F extends string>(
+  file: TextFile,
+  options: CsvOptions,
+  named: NamesOf<F>,
+  rule: CsvRule<F>,
+): Promise<CsvTable<F>> {
+  const header = await headerOf(file, options, named, rule);
+  const { cells: names, columns, separator } = header;
+  const fields = new Map(Object.entries(columns).map(([field, at]) => [at as number, field as F]));
+  const imported = [...(rule.importsAll ? names : fields).keys()];
+  const identifying = rule.importsAll ? imported : rule.needed.map((field) => columns[field]!);
+  const repeatsHeader = headerTest(names, imported, identifying, options.exactIds === true);
+  const isOwn = (options.dialect ?? options.escapes) === undefined && rule.isOwn?.(names.map(bare));
+  const resultOf = (cells: readonly Cell[]): Cell[] => imported.map((at) => rule.meaningOf(cells[at] ?? null, fields.get(at)));
+  const comparison = { file, header, resultOf, rowsMax: rule.rowsMax ?? Infinity };
+  const dialect = isOwn ? 'csv' : await detectDialect(dialectsFor(separator, options), comparison);
+
+  function cellsOf({ cells, line, written }: CsvRecord): Cell[] | null {
+    if (line <= header.line || repeatsHeader(cells)) return null;
+    if (cells.slice(names.length).some((cell) => cell?.trim())) {
       const help = `put values that contain ${quoted(separator)} in quotes`;
-      throw new SourceError(`${row.length} values, but the header has ${cells.length} names: ${help}`);
+      throw new SourceError(`${cells.length} values, but the header has ${names.length} names: ${help}`);
     }
-    if (!hasLineEnd && row.length < cells.length && this.options.imported.some((at) => at >= row.length - 1)) {
-      const cause = `its last row has only ${row.length} of ${cells.length} values`;
-      throw new SourceError(`the file seems to be truncated: ${cause}. If it is complete, end it with a line break`);
-    }
+    const texts = names.map((_, at) => (cells[at] && (rule.importsAll || fields.has(at) ? textOf : nameOf)(cells[at])) ?? null);
+    if (imported.every((at) => bare(texts[at] ?? '') === '')) return null;
+    if (cells.length >= names.length || /[\r\n]$/.test(written) || imported.every((at) => at < cells.length - 1)) return texts;
+    const cause = `its last row has only ${cells.length} of ${names.length} values`;
+    throw new SourceError(`the file seems to be truncated: ${cause}. If it is complete, end it with a line break`);
   }
+  return {
+    ...header,
+    notes: dialect === 'csv' ? [] : [`dialect: ${dialect}`],
+    async *batches(convert) {
+      function* rowsOf(records: Iterable<CsvRecord>) {
+        for (const record of records) {
+          const cells = within(file, record.line, () => cellsOf(record));
+          const row = cells && within(file, record.line, () => convert(cells, record.line));
+          if (row !== null) yield row;
+        }
+      }
+      for await (const records of new CsvScanner(file, separator, dialect).batches()) yield rowsOf(records);
+    },
+  };
+}
 
-  *#rowsOf(records: Iterable<CsvRecord>): Generator<CsvRecord> {
-    for (const record of records) {
-      if (record.line <= this.header.line) continue;
-      const row = this.options.isUnquoted ? { ...record, cells: record.cells.map(withoutSpreadsheetQuotes) } : record;
-      if (!within(this.file, row.line, () => this.#repeatsHeader(row.cells))) yield row;
-    }
-  }
-
-  /** @throws SourceError if the row has the header's names in other columns */
-  #repeatsHeader(cells: readonly string[]): boolean {
-    const { imported, identifying, isExact } = this.options;
-    const keyAt = (at: number): string => this.#keyOf(nameOf(cells[at] ?? ''));
-    if (!this.#names.includes(keyAt(identifying[0]!))) return false;
-    if (imported.every((at) => keyAt(at) === this.#names[at])) return true;
+/** Returns a test for a repeated header, which throws a SourceError if the `identifying` columns have other names of the header. */
+function headerTest(header: readonly string[], imported: readonly number[], identifying: readonly number[], isExact: boolean) {
+  // In a single column, "Name" can be a title.
+  const keyOf = isExact || header.length === 1 ? bare : (name: string): string => withoutTextMarks(bare(name)).toLowerCase();
+  const names = header.map(keyOf);
+  return (cells: readonly Cell[]): boolean => {
+    const keyAt = (at: number): string => keyOf(nameOf(cells[at] ?? ''));
+    if (!names.includes(keyAt(identifying[0]!))) return false;
+    if (imported.every((at) => keyAt(at) === names[at])) return true;
     const keys = identifying.map(keyAt);
-    if (isExact === true || keys.every((key) => key === '') || !isAmong(keys, this.#names)) return false;
+    if (isExact || keys.every((key) => key === '') || !isAmong(keys, names)) return false;
     throw new SourceError('this looks like a header with a different column order: import the concatenated files separately');
-  }
-
-  #keyOf(name: string): string {
-    // In a single column, "Name" can be a title.
-    const isExact = this.options.isExact === true || this.header.cells.length === 1;
-    return isExact ? bare(name) : withoutTextMarks(bare(name)).toLowerCase();
-  }
+  };
 }
 
 /** Removes the marks in `="007"` and `'007` that stop a spreadsheet from reformatting a value. */
@@ -98,11 +97,4 @@ export const withoutTextMarks = (text: string): string =>
 function isAmong(keys: readonly string[], all: readonly string[]): boolean {
   const available = Map.groupBy(all, (name) => name);
   return keys.every((key) => available.get(key)?.pop() !== undefined);
-}
-
-/** A spreadsheet that saves an unquoted file again quotes the values that contain a comma or a quote. */
-function withoutSpreadsheetQuotes(cell: string): string {
-  if (cell.length < 3 || !cell.startsWith('"') || !cell.endsWith('"')) return cell;
-  const content = cell.slice(1, -1);
-  return /[",]/.test(content) && !content.replaceAll('""', '').includes('"') ? content.replaceAll('""', '"') : cell;
 }

@@ -1,7 +1,7 @@
 /** The interface that the CSV and JSON readers share. */
-import type { Field, NamedColumns } from './columns.js';
+import type { Field } from './columns.js';
 import type { FieldTexts, RecordOptions } from './film-record.js';
-import { located, quoted, SourceError } from './source-error.js';
+import { located } from './source-error.js';
 
 export interface FieldRow {
   readonly texts: FieldTexts;
@@ -26,33 +26,6 @@ export interface FieldRows {
    */
   batches(): AsyncIterable<Iterable<FieldRow>>;
 }
-
-/**
- * With `none`, a quote inside a quoted value is doubled. With `backslash`, any value may contain `\"`, `\\`, `\n`, `\r`, `\t` and
- * `\xHH`.
- */
-export type Escapes = 'none' | 'backslash';
-
-export interface TableOptions {
-  readonly table?: string | undefined;
-  readonly columns: NamedColumns;
-  /** The column names, for a file without a header. */
-  readonly header?: readonly string[] | undefined;
-  /** Whether `--undated` was given. */
-  readonly isUndated?: boolean;
-  /** Default: detected from the file. */
-  readonly escapes?: Escapes | undefined;
-  readonly exactIds?: boolean | undefined;
-}
-
-/** Returns whether a record must be rejected if its only date is in an unrecognized column or key. */
-export const asksForDate = ({ isUndated }: Pick<TableOptions, 'isUndated'>): boolean => isUndated !== true;
-
-export const unknownDates = (what: 'column' | 'key', name: string, items = 'films'): SourceError =>
-  new SourceError(
-    `the ${what} ${quoted(name)} has dates, but its name is not recognized: use it with --column date=NAME, ` +
-      `or give all ${items} the same date with --undated 2024-12-31`,
-  );
 
 /** Calls `read`, and adds the file name and line number to any SourceError. */
 export const within = <T>(file: { readonly name: string }, line: number, read: () => T): T =>

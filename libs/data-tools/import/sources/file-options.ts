@@ -1,7 +1,7 @@
 import type { Item } from '@app/contracts';
 import type { NamedList } from '@app/privacy';
 import type { NamedColumns } from './columns.js';
-import type { Escapes } from './field-rows.js';
+import type { CsvOptions } from './dialects.js';
 import type { ListOptions } from './film-list.js';
 import type { ListTable, RecordOptions } from './film-record.js';
 
@@ -16,18 +16,15 @@ export interface DeclaredTarget {
 
 export interface FileOptions
   extends
+    CsvOptions,
     Pick<ListOptions, 'order' | 'takesLatest' | 'genreOf'>,
-    Pick<RecordOptions, 'dates' | 'decimal' | 'exactIds' | 'scale' | 'round'> {
+    Pick<RecordOptions, 'dates' | 'decimal' | 'deleted' | 'scale' | 'round'> {
   /** The current time, in ms since 1970. */
   readonly nowMs: number;
   /** Default: favorites, provided that the file has no seconds or stars. */
   readonly table?: ListTable | undefined;
   readonly declared?: DeclaredTarget | undefined;
   readonly columns?: NamedColumns | undefined;
-  /** The column names, for a file without a header. */
-  readonly header?: readonly string[] | undefined;
-  /** For CSV files only. Default: detected from the file. */
-  readonly escapes?: Escapes | undefined;
   /** Aborts the reading with an error. */
   readonly signal?: AbortSignal | undefined;
   /** The encoding of a file that is not UTF-8 and has no byte order mark, such as windows-1252. */

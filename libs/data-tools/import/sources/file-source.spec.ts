@@ -69,7 +69,7 @@ describe('the same lists come from', () => {
     ['CSV', CSV],
     ['CSV with a byte-order mark and Windows line ends', `\uFEFF${CSV.replaceAll('\n', '\r\n')}`],
     ['CSV with the line ends of old Macs', CSV.replaceAll('\n', '\r')],
-    ['UTF-16', utf16(`\uFEFF${separated('\t')}`)],
+    ['UTF-16', utf16(`\uFEFF${separated('\t')}`), { dialect: 'csv' }],
     ['UTF-16 without a mark', utf16(CSV)],
     ['big-endian UTF-16', utf16(`\uFEFF${CSV}`).swap16()],
     ['Windows-1252', Buffer.from(CSV, 'latin1'), { encoding: 'windows-1252' }],

@@ -21,15 +21,11 @@ const GROUPS_MAX = 4_096;
 const GZIP_RATIO = 8;
 
 /** @throws SourceError that gives the line, the value and the cause for each of the first few errors */
-export async function fileSource(name: string, options: FileOptions): Promise<FileSource> {
+export async function fileSource(name: string, given: FileOptions): Promise<FileSource> {
+  const options: FileOptions = /^(?:postgres|mysql|cqlsh)/.test(given.dialect ?? '') ? { decimal: 'point', ...given } : given;
   const file = await openText(name, options.encoding, options.signal);
-  const naming = { ...options, columns: options.columns ?? {}, isUndated: options.undatedMs !== undefined };
   const { declared } = options;
-  const rows = declared
-    ? new DeclaredRows(file, declared, options)
-    : isJson(file)
-      ? jsonTable(file, naming)
-      : await csvTable(file, naming);
+  const rows = declared ? new DeclaredRows(file, declared, options) : await (isJson(file) ? jsonTable : csvTable)(file, options);
   const groupCount = Math.ceil((file.sizeBytes * (file.isGzipped ? GZIP_RATIO : 1)) / GROUP_BYTES);
   const scratch = new GroupedScratch(Math.min(Math.max(groupCount, 1), GROUPS_MAX));
   try {

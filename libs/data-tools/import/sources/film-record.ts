@@ -35,6 +35,8 @@ export interface RecordOptions extends OrderOptions, StarOptions {
   readonly timeZone?: TimeZone | undefined;
   /** The decimal separator, which decides how 1,234 is read. */
   readonly decimal?: DecimalSign | undefined;
+  /** What to do with rows that are marked as deleted. Default: reject them. */
+  readonly deleted?: 'skip' | 'keep' | undefined;
   /** Whether to accept ids that look like placeholders or reformatted numbers. */
   readonly exactIds?: boolean | undefined;
   /**
@@ -75,12 +77,17 @@ export function bare(text: string): string {
   return text.slice(start, end);
 }
 
-const given = (text: string | undefined): string | undefined => {
-  const content = text === undefined ? '' : bare(text);
+export const isMissing = (text: string | null = null): boolean => given(text ?? '') === undefined;
+
+const given = (text = ''): string | undefined => {
+  const content = bare(text);
   return content === '' || NOTHING.test(content) ? undefined : content;
 };
 
-export const isEmpty = (texts: FieldTexts): boolean => Object.values(texts).every((text) => bare(text) === '');
+/** A spreadsheet saves booleans in its own language. */
+const TRUE = /^(?:t|true|y|yes|on|1|wahr|vrai|verdadei?ro|vero|waar|san[tdn]|tosi|pra[wv]da|doğru|igaz|истина)$/i;
+const FALSE = /^(?:f|false|n|no|off|0|falsch|faux|falso|onwaar|falskt?|usann|epätosi|fałsz|nepravda|yanl[iı]ş|hamis|ложь)$/i;
+export const booleanOf = (text: string): boolean | null => TRUE.test(text) || (FALSE.test(text) ? false : null);
 
 /** @throws SourceError that quotes the value; the caller adds the location */
 export function recordOf(texts: FieldTexts, line: number, options: RecordOptions): FilmRecord {

@@ -1,5 +1,5 @@
 /** Maps the keys of JSON objects to fields. Imports of lists, of the catalog and of a personal list all use this reader. */
-import type { TableOptions } from './field-rows.js';
+import type { CsvOptions } from './dialects.js';
 import type { JsonObject } from './json-records.js';
 import { quoted, SourceError } from './source-error.js';
 import type { TextFile } from './text-file.js';
@@ -8,8 +8,8 @@ import type { ColumnsOf, NamesOf } from './vocabulary.js';
 export const isJson = (file: TextFile): boolean => /[[{]/.test(file.firstCharacter);
 
 /** @throws SourceError if a CSV-only option is given */
-export function rejectCsvOptions(file: TextFile, options: Pick<TableOptions, 'header' | 'escapes'>): void {
-  const misplaced = (['header', 'escapes'] as const).find((name) => options[name] !== undefined);
+export function rejectCsvOptions(file: TextFile, options: CsvOptions): void {
+  const misplaced = (['header', 'dialect', 'escapes'] as const).find((name) => options[name] !== undefined);
   if (misplaced !== undefined) throw new SourceError(`--${misplaced} applies only to CSV, but ${file.name} is JSON`);
 }
 

@@ -153,8 +153,8 @@ function extentOf(text: string, start: number, isLast: boolean): { readonly end:
  * Detects numbers that may lose digits. Parsing with a reviver is slow, so the reviver is used only for objects that contain such
  * a number.
  */
-const INEXACT_NUMBER = /"\s*:\s*(?:-0|-?\d+[.eE]|-?\d{16})/;
-const keepDigits = (_: string, value: unknown, context?: { readonly source: string }): unknown =>
+const INEXACT_NUMBER = /(?:"\s*:|[,[])\s*(?:-0|-?\d+[.eE]|-?\d{16})/;
+export const keepDigits = (_: string, value: unknown, context?: { readonly source: string }): unknown =>
   typeof value === 'number' && String(value) !== context!.source ? new JsonNumber(context!.source) : value;
 
 function parsed(text: string, keyCount: number): JsonObject {

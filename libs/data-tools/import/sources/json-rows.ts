@@ -2,20 +2,22 @@
 import { DECLARED_LIST_TABLES } from '@app/contracts';
 import { partsOfRow } from '@app/privacy';
 import { type Columns, columnsOf, type Field, type NamedColumns } from './columns.js';
-import { looksLikeDate } from './date-order.js';
-import { asksForDate, type FieldRows, type TableOptions, unknownDates, within } from './field-rows.js';
+import { type FieldRows, within } from './field-rows.js';
+import type { FileOptions } from './file-options.js';
 import type { FieldTexts } from './film-record.js';
-import { isNested, JsonReader, rejectCsvOptions, requireNamedKeys } from './json-reader.js';
+import { JsonReader, rejectCsvOptions, requireNamedKeys } from './json-reader.js';
 import { JsonNumber, type JsonObject, jsonRecords } from './json-records.js';
 import { unambiguous } from './number-text.js';
+import { isImported } from './other-columns.js';
 import { entriesIn, exportedFavorite, isExportedLine, isOwnersExport } from './own-export.js';
 import { quoted, SourceError } from './source-error.js';
 import type { TextFile } from './text-file.js';
 
 /** @throws SourceError if a CSV-only option is given */
-export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
+export function jsonTable(file: TextFile, options: FileOptions): FieldRows {
   rejectCsvOptions(file, options);
-  const shapes = new ObjectShapes(options.columns, asksForDate(options));
+  const { columns = {} } = options;
+  const shapes = new ObjectShapes(columns, options);
   const isFavorites = (options.table ?? 'favorites') === 'favorites';
   let isOrdered = false;
   const recordsIn = (object: JsonObject): JsonObject[] => {
@@ -31,52 +33,44 @@ export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
     get isOrdered() {
       return isOrdered;
     },
-    names: options.columns,
+    names: columns,
     notes: () => [],
     async *batches() {
       for await (const { object, line } of jsonRecords(file)) {
         yield within(file, line, () =>
-          recordsIn(object).map((one) => ({
-            line,
-            isExact: isOrdered,
-            texts: shapes.textsOf(one),
-            value: isOrdered && isFavorites ? exportedFavorite(one) : undefined,
-          })),
+          recordsIn(object).flatMap((one) => {
+            const value = isOrdered && isFavorites ? exportedFavorite(one) : undefined;
+            return shapes.textsOf(one).map((texts) => ({ line, isExact: isOrdered, texts, value }));
+          }),
         );
       }
-      requireNamedKeys(file, options.columns, shapes);
+      requireNamedKeys(file, columns, shapes);
     },
   };
 }
 
 /** Reads the fields of the objects of a list. */
 export class ObjectShapes extends JsonReader<Field, { readonly columns: Columns }> {
-  /** @param rejectsUnknownDates whether to reject an object that has no recognized date key but holds a date under another key */
   constructor(
-    private readonly names: NamedColumns,
-    private readonly rejectsUnknownDates = false,
+    names: NamedColumns,
+    private readonly options: Parameters<typeof isImported>[3],
   ) {
     super(names, (keys) => ({ columns: listColumnsOf(keys, names) }));
   }
 
-  /** @throws SourceError if the object has no user or film, or if its keys are ambiguous */
-  textsOf(given: JsonObject): FieldTexts {
+  /** Returns nothing for a skipped object. @throws SourceError if it has no user or film, or if its keys are ambiguous */
+  textsOf(given: JsonObject): FieldTexts[] {
     const object: JsonObject = isExportedLine(given)
       ? { user: given['row'], film: given['item'], date: given['writtenAt'], ...(given['value'] as JsonObject | null) }
       : this.withNamedPaths(given);
     const keys = Object.keys(object);
     const { columns } = this.layoutOf(keys);
-    if (this.rejectsUnknownDates && columns.date === undefined) {
-      const used = Object.values(columns);
-      const dated = dateKey(Object.entries(object).filter((_, at) => !used.includes(at)));
-      if (dated !== undefined)
-        throw this.names.date === undefined ? unknownDates('key', dated) : ignoredDate(dated, this.names.date);
-    }
+    if (!isImported(keys, Object.values(object), columns, this.options, 'key')) return [];
     const texts: Partial<Record<Field, string>> = {};
     for (const [field, at] of Object.entries(columns) as [Field, number][]) {
       texts[field] = textIn(object[keys[at]!], keys[at]!, field);
     }
-    return texts;
+    return [texts];
   }
 }
 
@@ -90,24 +84,8 @@ function listColumnsOf(keys: readonly string[], named: NamedColumns): Columns {
   return columns;
 }
 
-/** Returns the first key that holds a date, in the form that `--column` accepts. */
-function dateKey(entries: readonly (readonly [string, unknown])[]): string | undefined {
-  for (const [key, value] of entries) {
-    if ((typeof value === 'string' || typeof value === 'number') && looksLikeDate(String(value))) return key;
-    const inner = isNested(value) ? dateKey(Object.entries(value)) : undefined;
-    if (inner !== undefined) return value instanceof JsonNumber || inner.startsWith('$') ? key : `${key}.${inner}`;
-  }
-  return undefined;
-}
-
-const ignoredDate = (key: string, named: string): SourceError =>
-  new SourceError(
-    `the key ${quoted(key)} has a date, but this record lacks ${quoted(named)} (from --column date): use one key for all dates, ` +
-      'or specify a default date for such records: --undated 2024-12-31',
-  );
-
 /** The wrappers in which MongoDB exports a single value. */
-const WRAPPER = /^\$(?:date|oid|uuid|number(?:Int|Long|Double|Decimal))$/;
+export const WRAPPER: RegExp = /^\$(?:date|oid|uuid|number(?:Int|Long|Double|Decimal))$/;
 
 /** In these fields, a number keeps its digits as written. */
 const TEXT_FIELDS: ReadonlySet<string> = new Set(['user', 'film', 'device', 'id', 'title', 'original-title', 'profile']);

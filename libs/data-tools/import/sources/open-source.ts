@@ -16,20 +16,9 @@ import { quoted, SourceError } from './source-error.js';
 import { chosenTable } from './table-choice.js';
 
 /** Each field corresponds to the command-line option of the same name. */
-export interface SourceOptions extends Pick<
+export interface SourceOptions extends Omit<
   FileOptions,
-  | 'table'
-  | 'declared'
-  | 'header'
-  | 'encoding'
-  | 'escapes'
-  | 'dates'
-  | 'timeZone'
-  | 'decimal'
-  | 'order'
-  | 'exactIds'
-  | 'scale'
-  | 'round'
+  'nowMs' | 'columns' | 'signal' | 'undatedMs' | 'takesLatest' | 'genreOf'
 > {
   readonly column?: NamedColumns;
   readonly duplicates?: 'latest';
@@ -71,6 +60,7 @@ const APPLIES_TO: readonly (readonly [option: keyof SourceOptions, ...kinds: Sou
   ['header', 'files'],
   ['encoding', 'files'],
   ['escapes', 'files'],
+  ['dialect', 'files'],
   ['follow', 'Redis', 'Cassandra'],
 ];
 

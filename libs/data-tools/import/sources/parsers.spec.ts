@@ -7,10 +7,10 @@ import { parse } from 'csv-parse/sync';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { importedFile } from '../testing/imported.js';
-import { csvRecords } from './csv-records.js';
+import { CsvScanner } from './csv-records.js';
 import { readDate } from './date-order.js';
 import { DAY_ORDERS, dateOf } from './date-text.js';
-import type { Escapes } from './field-rows.js';
+import { DIALECT_NAMES } from './dialects.js';
 import { jsonRecords } from './json-records.js';
 import { numberOf, unambiguous } from './number-text.js';
 import { SourceError } from './source-error.js';
@@ -43,17 +43,21 @@ async function all<T>(records: AsyncIterable<T>): Promise<T[] | SourceError> {
   }
 }
 
+async function* csvRecords(...args: ConstructorParameters<typeof CsvScanner>) {
+  for await (const records of new CsvScanner(...args).batches()) yield* records;
+}
+
 describe('CSV', () => {
   const tables = fc.array(
     fc.array(awkward, { maxLength: 4 }).map((cells) => ['id', ...cells]),
     { maxLength: 5 },
   );
-  const WRITERS: Readonly<Record<Escapes, (cell: string, separator: string) => string>> = {
-    none: (cell, separator) => (/["\r\n]/.test(cell) || cell.includes(separator) ? `"${cell.replaceAll('"', '""')}"` : cell),
-    backslash: (cell, separator) => (cell.includes(separator) ? JSON.stringify(cell) : JSON.stringify(cell).slice(1, -1)),
+  const WRITERS: Readonly<Record<'csv' | 'cqlsh', (cell: string, separator: string) => string>> = {
+    csv: (cell, separator) => (/["\r\n]/.test(cell) || cell.includes(separator) ? `"${cell.replaceAll('"', '""')}"` : cell),
+    cqlsh: (cell, separator) => (cell.includes(separator) ? JSON.stringify(cell) : JSON.stringify(cell).slice(1, -1)),
   };
 
-  it.each(['none', 'backslash'] as const)('with the escapes "%s" is read as it was written, wherever chunks end', (escapes) =>
+  it.each(['csv', 'cqlsh'] as const)('in the dialect "%s" is read as it was written, wherever chunks end', (dialect) =>
     fc.assert(
       fc.asyncProperty(
         tables,
@@ -61,10 +65,10 @@ describe('CSV', () => {
         fc.constantFrom('\n', '\r\n', '\r'),
         chunkBytes,
         async (rows, separator, end, size) => {
-          const text = rows.map((cells) => cells.map((cell) => WRITERS[escapes](cell, separator)).join(separator)).join(end);
-          const read = await all(csvRecords(inChunks(text, size), { separator, escapes }));
-          expect(read instanceof Error ? read : read.map(({ cells }) => cells.map(textOf))).toEqual(rows);
-          if (escapes === 'none')
+          const text = rows.map((cells) => cells.map((cell) => WRITERS[dialect](cell, separator)).join(separator)).join(end);
+          const read = await all(csvRecords(inChunks(text, size), separator, dialect));
+          expect(read instanceof Error ? read : read.map(({ cells }) => cells.map((cell) => textOf(cell ?? '')))).toEqual(rows);
+          if (dialect === 'csv')
             expect(parse(text, { delimiter: separator, record_delimiter: end, relax_column_count: true })).toEqual(rows);
         },
       ),
@@ -74,9 +78,9 @@ describe('CSV', () => {
 
   it('gives the same records and lines for any text, wherever chunks end', () =>
     fc.assert(
-      fc.asyncProperty(fc.array(awkward), fc.constantFrom('none', 'backslash'), chunkBytes, async (parts, escapes, size) => {
+      fc.asyncProperty(fc.array(awkward), fc.constantFrom(...DIALECT_NAMES), chunkBytes, async (parts, dialect, size) => {
         const read = async (bytes: number) => {
-          const records = await all(csvRecords(inChunks(parts.join(''), bytes), { separator: ',', escapes }));
+          const records = await all(csvRecords(inChunks(parts.join(''), bytes), ',', dialect));
           return records instanceof Error ? records.message.split(':')[0] : records;
         };
         expect(await read(size)).toEqual(await read(1e6));
@@ -88,12 +92,12 @@ describe('CSV', () => {
     fc.assert(
       fc.asyncProperty(
         fc.array(awkward, { minLength: 1, maxLength: 3 }),
-        fc.constantFrom('none', 'backslash'),
-        async (texts, escapes) => {
+        fc.constantFrom('csv', 'cqlsh'),
+        async (texts, dialect) => {
           const devices = texts.map((text) => `<${text}>`);
-          const csv = `user,film,device\n${devices.map((device, at) => `u,f${at},${WRITERS[escapes](device, ',')}\n`).join('')}`;
+          const csv = `user,film,device\n${devices.map((device, at) => `u,f${at},${WRITERS[dialect](device, ',')}\n`).join('')}`;
           const read = await importedFile(csv, '--undated 2020-01-01').catch((error: Error) => error);
-          if (read instanceof Error) expect(read.message).toMatch(/choose with --escapes/);
+          if (read instanceof Error) expect(read.message).toContain(`--dialect ${dialect} `);
           else expect(read.lists).toEqual({ u: devices.map((device, at) => `f${at} 2020-01-01 ${device}`) });
         },
       ),

@@ -37,8 +37,10 @@ export class RedisLists {
   readonly #values: ObjectShapes;
 
   constructor(private readonly options: RedisListOptions) {
-    this.#members = new ObjectShapes({ ...options.columns, user: USER });
-    this.#values = new ObjectShapes({ ...options.columns, user: USER, film: FILM });
+    // Redis has no default date, so an entry without a date is rejected later.
+    const others = { deleted: options.deleted, undatedMs: 0 };
+    this.#members = new ObjectShapes({ ...options.columns, user: USER }, others);
+    this.#values = new ObjectShapes({ ...options.columns, user: USER, film: FILM }, others);
   }
 
   /** Describes a `--column` key that has not appeared in any entry yet; null if there is none. */
@@ -69,21 +71,23 @@ export class RedisLists {
   }
 
   #texts(user: string, type: RedisType, content: readonly string[]): FieldTexts[] {
-    if (type === 'list' || type === 'set') return content.map((member) => this.#memberTexts(user, member));
+    if (type === 'list' || type === 'set') return content.flatMap((member) => this.#memberTexts(user, member));
     const pairs = Array.from({ length: content.length / 2 }, (_, at): [string, string] => [
       content[2 * at]!,
       content[2 * at + 1]!,
     ]);
     if (type === 'zset')
-      return pairs.map(([member, score]) => ({ ...this.#scoreTexts(score), ...this.#memberTexts(user, member) }));
-    return pairs.map(([film, value]) => {
+      return pairs.flatMap(([member, score]) =>
+        this.#memberTexts(user, member).map((one) => ({ ...this.#scoreTexts(score), ...one })),
+      );
+    return pairs.flatMap(([film, value]) => {
       if (!value.startsWith('{')) return { user, film, ...this.#valueTexts(value) };
       return this.#values.textsOf({ [USER]: user, [FILM]: film, ...objectIn(value) });
     });
   }
 
-  #memberTexts(user: string, member: string): FieldTexts {
-    return member.startsWith('{') ? this.#members.textsOf({ [USER]: user, ...objectIn(member) }) : { user, film: member };
+  #memberTexts(user: string, member: string): FieldTexts[] {
+    return member.startsWith('{') ? this.#members.textsOf({ [USER]: user, ...objectIn(member) }) : [{ user, film: member }];
   }
 
   /** Ignores the sign, because applications often negate dates to sort the newest first. */

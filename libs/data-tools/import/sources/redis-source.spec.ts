@@ -4,6 +4,7 @@ import { firstValueFrom } from 'rxjs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { lacks } from '../../../../test/support/capability.js';
 import { copiedLists, type Lists, NOW_MS } from '../testing/copied-lists.js';
+import { imported } from '../testing/imported.js';
 import { NO_REDIS, type RedisServer, startRedis, startRedisAt } from '../testing/redis-server.js';
 import type { LiveSource } from './live-source.js';
 import { type RedisOptions, redisSource } from './redis-source.js';
@@ -47,6 +48,12 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
         (error: Error) => error,
       )
     ).message;
+
+  it('needs a choice for the entries that are marked as deleted', async () => {
+    await redis.hset('favorites:ann', { a: '{"date":"2022-01-01"}', b: '{"date":"2022-01-01","deleted":true}' });
+    expect(await refusal()).toContain('--deleted skip');
+    expect((await imported(url, '--key-pattern favorites:{user} --deleted skip')).lists).toEqual({ ann: ['a 2022-01-01'] });
+  });
 
   it('has lists, sets, sorted sets and hashes, with their order and dates', async () => {
     await redis.rpush('favorites:list', 'ran-1985', 'alien-1979', 'ran-1985', 'heat-1995');

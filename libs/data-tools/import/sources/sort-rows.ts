@@ -11,12 +11,6 @@ import { quoted } from './source-error.js';
 import { rejectUnclearTable } from './table-choice.js';
 import { timeZoneOf } from './time-zone.js';
 
-export interface SortedRows {
-  readonly table: ListTable;
-  /** Lines that tell the user how the rows were interpreted. */
-  readonly reading: readonly string[];
-}
-
 const MEANINGS: Readonly<Record<DayOrder, string>> = {
   'day-first': 'dates with dots are read day first: 1.2.2024 means 1 February',
   'month-first': '1/2/2024 means 2 January',
@@ -32,7 +26,7 @@ const stemOf = (user: string): string => (user.at(-1)! <= '9' && user.at(-1)! >=
 type Named = { readonly name: string };
 
 /** @throws SourceError that lists the first few errors */
-export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScratch, options: FileOptions): Promise<SortedRows> {
+export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScratch, options: FileOptions): Promise<RowParser> {
   const errors = new ErrorCollector();
   const parser = new RowParser(file, rows, options);
   try {
@@ -55,7 +49,7 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
 }
 
 /** Parses rows, and uses all of them to infer the format of ambiguous dates. */
-export class RowParser implements SortedRows {
+export class RowParser {
   #recordOptions: RecordOptions;
   #hasDates = false;
   /** Tells the user how ambiguous dates are read. */
@@ -74,6 +68,7 @@ export class RowParser implements SortedRows {
     return this.#recordOptions.table;
   }
 
+  /** Lines that tell the user how the rows were interpreted. */
   get reading(): readonly string[] {
     const names = Object.entries(this.rows.names).map(([field, name]) => `${field} = ${quoted(name.trim())}`);
     return [

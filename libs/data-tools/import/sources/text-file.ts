@@ -28,11 +28,15 @@ const FOREIGN: readonly (readonly [start: string, help: string])[] = [
   ['504b0304', 'is a spreadsheet or a zip archive: save it as CSV, or unpack it'],
   ['d0cf11e0', 'is a spreadsheet: save it as CSV'],
   ['53514c69', 'is a database: export its table as CSV'],
+  ['5047444d50', 'is an archive of pg_dump: restore it, and export its table as CSV'],
+  ['5047434f5059', "is in PostgreSQL's binary format: export the table as CSV"],
   ['50415231', 'is a Parquet file: export it as CSV'],
   ['28b52ffd', 'is compressed: decompress it with zstd -d'],
   ['fd377a58', 'is compressed: decompress it with xz -d'],
   ['425a68', 'is compressed: decompress it with bzip2 -d'],
 ];
+const SQL =
+  /^(?:\s|--.*\r?\n)*?(?:-- .*(?:SQL|MariaDB).* [Dd]ump|\/\*M?!\d|PRAGMA |(?:CREATE|DROP) TABLE |INSERT INTO |COPY .* FROM stdin)/;
 const SAMPLE_BYTES = 4_096;
 
 /**
@@ -58,6 +62,8 @@ export async function openText(file: string, encoding?: string, signal?: AbortSi
   const { name, markBytes } = encodingOf(file, sample, encoding);
   const stream = (): Readable => through(raw(), name === null ? withoutMark(markBytes) : decoding(name, markBytes, file));
   const text = (await firstChunk(stream(), file)).toString('latin1');
+  if (SQL.test(text.slice(0, SAMPLE_BYTES)))
+    throw new SourceError(`${file} is an SQL dump: load it, and export its table as CSV`);
   return {
     name: file,
     sizeBytes: stats.size,
@@ -179,7 +185,7 @@ function decoding(name: string, markBytes: number, file: string): Transform {
   return new Transform({ transform: (chunk: Buffer, _, done) => decode(chunk, done), flush: (done) => decode(undefined, done) });
 }
 
-const utf8 = new TextDecoder('utf-8', { fatal: true });
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const windows1252 = new TextDecoder('windows-1252');
 
 /**

@@ -1,6 +1,6 @@
 /** Describes a declared list to commands, which cannot load its declaration. */
-import { z } from 'zod';
 import { DECLARED_LIST_TABLES } from '@app/contracts';
+import { describeSchema } from './described-schema.js';
 import type { ListDeclaration } from './list-declaration.js';
 
 interface ListDescription {
@@ -18,17 +18,5 @@ export const describeList = ({ name, list }: Pick<ListDeclaration, 'name' | 'lis
   name: list.storedAs ?? name,
   declaredAs: name,
   isShared: list.shared === true,
-  schema: list.value === undefined ? null : jsonSchemaOf(list.value),
+  schema: list.value === undefined ? null : describeSchema(list.value),
 });
-
-const jsonSchemaOf = (value: z.ZodType): object =>
-  z.toJSONSchema(value, {
-    io: 'input',
-    unrepresentable: 'any',
-    override({ zodSchema, jsonSchema }) {
-      // JSON Schema has no flags, and without them a pattern would reject valid values.
-      if (!zodSchema._zod.def.checks?.some((check) => (check._zod.def as { pattern?: RegExp }).pattern?.flags)) return;
-      delete jsonSchema.pattern;
-      delete jsonSchema.allOf;
-    },
-  });

@@ -1,0 +1,90 @@
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { importedCart, importedValues } from '../testing/declared-file.js';
+
+const UNDATED = '--undated 2020-01-01';
+const csv = (cell: string): string => `group,item,value\ns,a,"${cell.replaceAll('"', '""')}"\n`;
+const json = (value: string): string => `{"group":"s","item":"a","value":${value}}`;
+const BIG = '1234567890123456789';
+
+it.each<[string, z.ZodType, unknown]>([
+  [csv('WAHR'), z.boolean(), true],
+  [csv('FAUX'), z.boolean(), false],
+  [json('{"a":[0,1]}'), z.object({ a: z.array(z.boolean()) }), { a: [false, true] }],
+  [json('{"$oid":"64b0"}'), z.string(), '64b0'],
+  [json('{"$oid":"64b0"}'), z.json(), { $oid: '64b0' }],
+  [json('{"$numberDecimal":"1.250"}'), z.number(), 1.25],
+  [json('[{"$date":"2027-02-01T09:00:00Z"}]'), z.array(z.iso.datetime()), ['2027-02-01T09:00:00Z']],
+  [json('{"$date":{"$numberLong":"864000000"}}'), z.iso.datetime(), '1970-01-11T00:00:00.000Z'],
+  [json(BIG), z.string(), BIG],
+  [csv('0.10000000000000001'), z.number(), 0.1],
+  [csv('"a"'), z.union([z.string(), z.number()]), '"a"'],
+  [csv('2027-02-01 09:30:00'), z.iso.datetime({ local: true }), '2027-02-01T09:30:00.000'],
+  [csv('2027-02-01 09:30:00+01'), z.iso.datetime({ precision: 0 }), '2027-02-01T08:30:00Z'],
+  [csv('2027-02-01 09:30:00+01'), z.iso.datetime({ precision: -1 }), '2027-02-01T08:30Z'],
+  [csv('2027-02-01 09:30:00.123456+01'), z.iso.datetime(), '2027-02-01T08:30:00.123456Z'],
+  [
+    'group,item,a,b\ns,a,,2\n',
+    z.object({ a: z.string().nullable().meta({ id: 'A' }), b: z.int() }).meta({ id: 'B' }),
+    { a: null, b: 2 },
+  ],
+])('converts %j', async (file, schema, value) => expect(await importedValues(file, schema, UNDATED)).toEqual([value]));
+
+it.each<[string, z.ZodType, string]>([
+  [csv(BIG), z.number(), `"${BIG}" would be rounded`],
+  [csv(`{"offer": ${BIG}}`), z.json(), 'would be rounded'],
+  [csv(`{${BIG}}`), z.array(z.number()), 'would be rounded'],
+  [json(`[1,${BIG}]`), z.unknown(), 'would be rounded'],
+  [json(`{"$numberLong":"${BIG}"}`), z.number(), 'would be rounded'],
+  [json('[1e999]'), z.json(), 'would be rounded'],
+  [csv('NaN'), z.number().nullable(), 'is not a number'],
+  [json('2'), z.boolean(), 'is not a boolean'],
+  [csv('2027-02-01 09:30:00.5+00'), z.iso.datetime({ precision: 0 }), 'does not fit'],
+])('does not change %j', (file, schema, cause) => expect(importedValues(file, schema, UNDATED)).rejects.toThrow(cause));
+
+it('rejects deep JSON in a cell without exhausting the stack', () =>
+  expect(importedValues(csv('['.repeat(3_000) + ']'.repeat(3_000)), z.json())).rejects.toThrow('more than 1024 bytes'));
+
+describe('an import accepts what the declared schema accepts:', () => {
+  const Tree: z.ZodType = z.object({ url: z.httpUrl(), children: z.lazy(() => z.array(Tree)).optional() });
+  const [web, ftp] = ['https://example.com', 'ftp://example.com'];
+  it.each<[string, z.ZodType, valid: unknown, invalid: unknown]>([
+    ['guid', z.guid(), '11111111-1111-1111-1111-111111111111', '1'],
+    ['uuid', z.uuidv4(), '11111111-1111-4111-8111-111111111111', '11111111-1111-1111-8111-111111111111'],
+    ['emoji', z.emoji(), '😀', 'a'],
+    ['httpUrl', z.httpUrl().describe('link').default(web), web, ftp],
+    ['email', z.email({ pattern: z.regexes.unicodeEmail }), 'ü@example.com', 'ü'],
+    ['hex', z.hex(), 'ff', 'fg'],
+    ['time', z.iso.time(), '09:30', '25:00'],
+    ['offset', z.iso.datetime({ offset: true }), '2027-02-01T09:30:00+01:00', 'soon'],
+    [
+      'flags',
+      z
+        .string()
+        .regex(/^\p{Ll}+$/iu)
+        .startsWith('a'),
+      'aÄ',
+      'a1',
+    ],
+    ['trim', z.string().trim().min(1).max(2), ' ab ', ' '],
+    ['a narrowed reference', z.object({ a: z.int().meta({ id: 'Int' }).max(3) }), { a: 3 }, { a: 4 }],
+    ['recursion', Tree, { url: web, children: [{ url: web }] }, { url: web, children: [{ url: ftp }] }],
+    ['record', z.record(z.emoji(), z.httpUrl()), { '😀': web }, { a: web }],
+    ['enum keys', z.record(z.enum(['a', 'b']), z.int()), { a: 1, b: 2 }, { a: 1 }],
+    ['tuple', z.tuple([z.httpUrl(), z.int().optional()]), [web], [web, 1, 2]],
+    ['array', z.array(z.emoji()).min(1), ['😀'], []],
+    ['strict', z.strictObject({ a: z.int() }), { a: 1 }, { a: 1, b: 1 }],
+    ['union', z.union([z.httpUrl(), z.literal('')]), '', ftp],
+    ['intersection', z.object({ a: z.httpUrl() }).and(z.object({ b: z.int() })), { a: web, b: 1 }, { a: ftp, b: 1 }],
+  ])('%s', async (_, schema, valid, invalid) => {
+    expect([valid, invalid].map((value) => schema.safeParse(value).success)).toEqual([true, false]);
+    expect(await importedValues(json(JSON.stringify(valid)), schema, UNDATED)).toEqual([valid]);
+    await expect(importedValues(json(JSON.stringify(invalid)), schema, UNDATED)).rejects.toThrow('line 1: value');
+  });
+
+  it('or says that it could not check a function', async () => {
+    const notes = async (schema: z.ZodType) => (await importedCart(json('["a"]'), z.array(schema))).reading.join();
+    expect(await notes(z.string().refine((text) => text !== 'a'))).toContain('not checked');
+    expect(await notes(z.hex().trim())).not.toContain('not checked');
+  });
+});

@@ -1,0 +1,89 @@
+/** Writes tables by the rules of each program. import-postgres.long-spec.ts does the same with a real server. */
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { z } from 'zod';
+import { importedValues } from '../testing/declared-file.js';
+import { importedFile } from '../testing/imported.js';
+import { awkwardText, expectRoundTrip } from '../testing/round-trip.js';
+
+const Texts = z.object({ a: z.string().nullable(), b: z.string().nullable() });
+const Note = z.string().nullable();
+
+const quote = (text: string): string => `"${text.replaceAll('"', '""')}"`;
+const rfc4180 = (text: string): string => (/^(\\N)?$|[",;\t\r\n]/.test(text) ? quote(text) : text);
+const named = (character: string): string =>
+  character === '\0' ? '\\0' : character === '\v' ? '\\v' : JSON.stringify(character).slice(1, -1);
+const prefixed = (character: string): string => (character === '\0' ? '\\0' : `\\${character}`);
+function cqlsh(text: string): string {
+  const hex = (character: string): string => `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`;
+  const escaped = text.replaceAll(/["\\\n\r\t]/g, named).replaceAll(/[\p{Cc}\u00a0]/gu, hex);
+  return /^$|,/.test(text) ? `"${escaped}"` : escaped;
+}
+
+/** `unwritable` matches the texts that the format itself cannot represent. */
+it.each<[dialect: string, separator: string, end: string, none: string, write: (text: string) => string, unwritable?: RegExp]>([
+  ['csv', ',', '\r\n', '', rfc4180],
+  ['csv', '\t', '\r\n', '', rfc4180],
+  ['csv-null', ';', '\n', 'NULL', (text) => (text === 'NULL' ? quote(text) : rfc4180(text))],
+  ['tsv', '\t', '\n', '\\N', (text) => text, /^(\\N)?$|[\t\r\n]/],
+  ['postgres-text', '\t', '\n', '\\N', (text) => text.replaceAll(/[\\\b\f\n\r\t\v]/g, named)],
+  ['mysql-text', '\t', '\n', '\\N', (text) => text.replaceAll(/[\\\t\n\0]/g, prefixed)],
+  ['mysql-csv', ',', '\n', '\\N', (text) => `"${text.replaceAll(/[\\"\n\0]/g, prefixed)}"`],
+  ['mysql-batch', '\t', '\n', 'NULL', (text) => text.replaceAll(/[\\\t\n\0]/g, named), /^NULL$/],
+  ['cqlsh', ',', '\r\n', '', cqlsh],
+])('every cell of %s with %j is imported as it was written', (...[dialect, separator, end, none, write, unwritable]) => {
+  const text = fc.oneof({ arbitrary: awkwardText, weight: 20 }, { arbitrary: fc.constant('\0'), weight: 1 });
+  const cell = fc.option(text.filter((one) => !unwritable?.test(one)));
+  return fc.assert(
+    fc.asyncProperty(fc.array(fc.record({ a: cell, b: cell }), { minLength: 1, maxLength: 3 }), async (generated) => {
+      // Without a NULL, such a file is plain CSV.
+      const values = dialect === 'csv-null' ? [...generated, { a: null, b: null }] : generated;
+      const rows = [['group', 'a', 'item', 'b'], ...values.map(({ a, b }, at) => ['s', a, `i${at}`, b])];
+      const file = rows.map((row) => row.map((one) => (one === null ? none : write(one))).join(separator) + end).join('');
+      await expectRoundTrip(file, Texts, dialect, values, '--undated 2020-01-01');
+    }),
+    { numRuns: 8 },
+  );
+});
+
+const tableOf = (separator: string, cells: string[]): string =>
+  [['group', 'item', 'value'], ...cells.map((cell, at) => ['s', `i${at}`, cell])]
+    .map((row) => `${row.join(separator)}\n`)
+    .join('');
+
+it.each<[string, string[], unknown[], string?]>([
+  ['\t', ['"Big" TV', 'a\\nb', '', '\\N'], ['"Big" TV', 'a\nb', '', null]],
+  ['\t', ['a', '\\N'], ['a', null]],
+  ['\t', ['"a\nb"', ''], ['a\nb', null]],
+  [',', ['"3\\" screws"', '\\N'], ['3" screws', null]],
+  [',', ['"NULL"', '"\\N"', '', '""'], ['NULL', '\\N', null, '']],
+  [',', ['a\\nb', 'NULL'], ['a\\nb', 'NULL'], '--escapes none'],
+  [',', ['a\\nb'], ['a\nb'], '--escapes backslash'],
+])('with %j, the cells %j have only one reading', async (...[separator, cells, values, flags]) => {
+  expect(await importedValues(tableOf(separator, cells), Note, flags)).toEqual(values);
+});
+
+it.each([
+  ['\t', ['"long ones', 'width 8"'], 'postgres-text'],
+  ['\t', ['"green"'], 'postgres-text'],
+  ['\t', [''], 'postgres-text'],
+  ['\t', ['NULL'], 'mysql-batch'],
+  [',', ['NULL'], 'csv-null'],
+  [',', ['"a\\\\b"'], 'mysql-csv'],
+])('with %j, the cells %j can be csv or %s', async (separator, cells, other) => {
+  await expect(importedValues(tableOf(separator, ['plain', ...cells]), Note)).rejects.toThrow(
+    new RegExp(`line 3: [^]*--dialect csv [^]*--dialect ${other} `),
+  );
+});
+
+it('dialects may disagree where the result is the same', async () => {
+  expect(await importedValues(tableOf('\t', ['NULL', '', '1']), z.int().nullable())).toEqual([null, null, 1]);
+  expect(await importedValues(tableOf('\t', ['']), z.string())).toEqual(['']);
+  expect(await importedValues('group\titem\tvalue\tother\ns\ta\tx\t"a\\n"\n', Note)).toEqual(['x']);
+});
+
+it('quotes in an ignored column do not swallow favorites', async () => {
+  const file = 'user\tfilm\tnote\nu\ta\t"long\nu\tb\t8"\n';
+  await expect(importedFile(file)).rejects.toThrow('--dialect');
+  expect((await importedFile(file, '--dialect postgres-text')).lists['u']).toHaveLength(2);
+});

@@ -1,0 +1,54 @@
+/** Finds what must not be ignored in the columns and keys that a list does not use: dates, and marks of deleted rows. */
+import { looksLikeDate } from './date-order.js';
+import type { FileOptions } from './file-options.js';
+import { bare, booleanOf, isMissing } from './film-record.js';
+import { isNested } from './json-reader.js';
+import { JsonNumber } from './json-records.js';
+import { quoted, SourceError } from './source-error.js';
+import type { ColumnsOf } from './vocabulary.js';
+
+export const DELETION_MARK: RegExp =
+  /(?:^|\.)[_ ]*(?:is|date|soft)?[-_ ]?(?:deleted?|removed|discarded)[-_ ]?(?:at|on|date|time|flag)? *(?:\.|$)/i;
+
+/** Returns each plain value with its path, in the form that `--column` accepts. */
+function leavesOf(path: string, value: unknown, used: readonly string[]): (readonly [path: string, text: string])[] {
+  // DynamoDB writes a null as {"NULL": true}.
+  if (used.includes(path) || path.endsWith('.NULL')) return [];
+  if (value instanceof JsonNumber) return [[path, value.source]];
+  if (!isNested(value)) return [[path, bare(String((value ?? '') as string))]];
+  return Object.entries(value).flatMap(([key, inner]) => leavesOf(key.startsWith('$') ? path : `${path}.${key}`, inner, used));
+}
+
+/**
+ * Returns whether to import a record.
+ * @throws SourceError if it is marked as deleted, or has its only date in another column, and no option covers that case
+ */
+export function isImported(
+  names: readonly string[],
+  cells: readonly unknown[],
+  columns: ColumnsOf<string>,
+  options: Pick<FileOptions, 'deleted' | 'undatedMs' | 'columns'>,
+  what: 'column' | 'key' = 'column',
+): boolean {
+  const used = Object.values(columns).map((at) => names[at!]!);
+  const others = names.flatMap((name, at) => leavesOf(name, cells[at], used));
+  const [mark] = others.find(([path, text]) => DELETION_MARK.test(path) && !isMissing(text) && booleanOf(text) !== false) ?? [];
+  if (mark !== undefined && options.deleted === 'skip') return false;
+  if (mark !== undefined && options.deleted === undefined)
+    throw new SourceError(`${quoted(mark)} marks this row as deleted: choose with --deleted skip or --deleted keep`);
+  if ('date' in columns || options.undatedMs !== undefined) return true;
+  // A text in the value of a declared list may also be the entry's date.
+  for (const [field, at = 0] of Object.entries(columns))
+    if (field.startsWith('value') && typeof cells[at] === 'string') others.push([names[at]!, cells[at]]);
+  const [dated] = others.find(([, text]) => looksLikeDate(text)) ?? [];
+  if (dated === undefined) return true;
+  throw unknownDates(what, dated, options.columns?.date);
+}
+
+/** @param named the value of `--column date` */
+export function unknownDates(what: 'column' | 'key', name: string, named?: string): SourceError {
+  const cause = named
+    ? `has a date, but this record lacks ${quoted(named)} (from --column date): use one key for all dates`
+    : 'has dates, but its name is not recognized: use it with --column date=NAME';
+  return new SourceError(`the ${what} ${quoted(name)} ${cause}, or specify a default date with --undated 2024-12-31`);
+}
