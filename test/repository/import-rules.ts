@@ -43,6 +43,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'contracts',
     'environment',
     'files',
+    'films',
     'list-store',
     'metrics',
     'privacy',

@@ -283,3 +283,63 @@ it.concurrent('a set and a map that are stored under one name are exported, impo
   for (const table of ['user-sets', 'user-maps'])
     expect((await run(`export ${table} --erasures ./old`, {})).join()).not.toContain(row);
 });
+
+it.concurrent('a restore reports the values that it keeps, and undoes overwrites on request', async ({ cluster }) => {
+  const { run, filled, cart } = await cartOf(cluster);
+  await cluster.write('milk', setOf({ a: 9 }), SMITHS);
+  const restore = `restore --group smith --at ${filled}`;
+  await expect(run(restore)).rejects.toThrow(/kept the current value of 2 items.*--overwrite/);
+  expect(await run(`${restore} --overwrite --dry-run`)).toContain('user-maps of smith@cart: would overwrite rice');
+  expect(await cart()).toBe('ricea2b1 milka9');
+  expect(await run(`${restore} --overwrite`)).toEqual(['0 items put back and 2 overwritten, in 1 list']);
+  expect(await cart()).toBe('ricea1b1 milka1b1');
+  expect(await run(restore)).toEqual(['0 items put back, in 0 lists']);
+});
+
+it.concurrent('a restore does not readmit an erased member', async ({ cluster }) => {
+  const { run, write, backUp, having } = await toolsOf(cluster);
+  await write('add', 'bob');
+  const from = await backUp();
+  await write('remove', 'bob');
+  await run('users erase bob --yes');
+  const undo = `restore --undo-removals ${from} ${await backUp()}`;
+  await write('remove');
+  await run(`restore --group smith --at ${from}`);
+  expect([await having(), await having('bob')]).toEqual([['smith@shelf', 'smith@members'], []]);
+  await expect(run(`${undo} --list members`)).rejects.toThrow('skipped bob, which is the id of an erased user');
+  await run(undo);
+  expect(await having('bob')).toEqual(['smith:notes', 'smith:wishes']);
+});
+
+it.concurrent('a replaced catalog is restored', async ({ cluster }) => {
+  const { run, backUp } = await toolsOf(cluster);
+  const replace = (rows: string): Promise<string> => {
+    writeFileSync(cluster.in('films'), `id,title\n${rows}\n`);
+    return run('catalog import ./films --replace').then(backUp);
+  };
+  const titles = async () =>
+    (await run('catalog export'))
+      .join()
+      .match(/Alien|Brazil|Wrong/g)!
+      .sort();
+  const [from, to] = [await replace('a,Alien\nb,Brazil'), await replace('a,Wrong')];
+  const stamps = await cluster.list('catalog', 'film-stamps');
+  expect(await run(`restore --table catalog --undo-removals ${from} ${to}`)).toEqual(['1 item put back, in 1 list']);
+  expect(await titles()).toEqual(['Brazil', 'Wrong']);
+  expect(await cluster.list('catalog', 'film-stamps')).not.toEqual(stamps);
+  expect(await run(`restore --table catalog --with-removed --overwrite --at ${from}`)).toEqual([
+    '0 items put back and 1 overwritten, in 1 list',
+  ]);
+  expect(await titles()).toEqual(['Alien', 'Brazil']);
+});
+
+it.concurrent('a command that finds nothing to work on fails', async ({ cluster }) => {
+  const { run, backUp } = await toolsOf(cluster);
+  const causes = {
+    [`restore --undo-removals ${await backUp()} ${await backUp()}`]: 'no selected item was removed',
+    'restore --user nobody': 'no items for nobody',
+    'restore --list ratings --with-removed': 'no items for ratings',
+    'export favorites --user nobody': 'no list of nobody',
+  };
+  for (const [command, cause] of Object.entries(causes)) await expect(run(command)).rejects.toThrow(cause);
+});

@@ -33,6 +33,8 @@ export const SHARDS: readonly RowKey[] = Array.from({ length: 64 }, (_, at) => r
 
 export const shardOf = (film: string): RowKey => SHARDS[crc32(film) % SHARDS.length]!;
 
+export const isFilmRow = ({ table, row }: RowKey): boolean => table === SHARED_TABLE && /^films(?:\.\d+)?$/.test(row);
+
 export const newStamp = ({ row }: RowKey): NewItem => ({ item: row, value: Buffer.from(randomUUID().slice(-12)) });
 
 /** @param order the film's place in the catalog; films of equal order are sorted by id */

@@ -14,6 +14,7 @@ export {
   decodeFilm,
   genreRow,
   FILM_STAMPS,
+  isFilmRow,
   newStamp,
   shardOf,
   TOP_RATED,

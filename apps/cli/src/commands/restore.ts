@@ -13,7 +13,7 @@ import { atOption, clusterOf, fromOption, keyFileOf, keyFileOption, readTable, t
 import { erasuresOfOrigin, erasuresOption, savedErasures } from './erasure-sources.js';
 import { groupOption, ownerOf } from './list-options.js';
 
-const NOT_WITH_UNDO = ['at', 'withRemoved'];
+const NOT_WITH_UNDO = ['at', 'withRemoved', 'overwrite'];
 const NOT_WITH_CANCEL = [
   ...NOT_WITH_UNDO,
   'user',
@@ -46,6 +46,7 @@ export const restore = (context: Context) =>
     .option('--list <name>', 'restore only this list')
     .option('--table <table>', 'replay the adds and removals that this table has lost', readTable)
     .option('--with-removed', 'with --table or --list: put back every item that the backup has, even if it was removed since')
+    .option('--overwrite', 'with --user, --group or --with-removed: also restore the values that have changed since')
     .addOption(new Option('--undo-removals <times...>', 'put back the items removed between two times').conflicts(NOT_WITH_UNDO))
     .option('--dry-run', 'list the changes to a running cluster without making them')
     .option('--zones <n>', 'zones of a new local cluster, 1 to 9 (default: as in the backup)')
@@ -71,6 +72,9 @@ export const restore = (context: Context) =>
             'or --table to replay lost writes',
         );
       const kind = withRemoved || (owner && table === undefined) ? 'items' : 'lost writes';
+      const overwrites = options.overwrite === true;
+      if (overwrites && kind !== 'items')
+        throw new UsageError('--overwrite needs --with-removed, or --user or --group without --table');
       const scope: RestoreScope | undefined =
         (undoRemovals ?? owner ?? list ?? table) === undefined
           ? undefined
@@ -83,7 +87,7 @@ export const restore = (context: Context) =>
       if (target === 'store node') return restoreStore(source, storeConfiguration(environment), output);
       if (target === 'running') {
         const connection = await clusterOf(options, context, { wire: true });
-        if (scope) return restoreLists(connection, { ...source, scope, isDryRun: dryRun }, output);
+        if (scope) return restoreLists(connection, { ...source, scope, isDryRun: dryRun, overwrites }, output);
         await waitForWorkers(connection, output);
         return restoreRunningCluster(connection, source, output);
       }

@@ -1,9 +1,9 @@
 import type { Item } from '@app/contracts';
 import { storedValue } from '@app/privacy';
-import type { Output } from '@app/terminal';
+import { CommandError, type Output } from '@app/terminal';
 import type { BackupSource } from './choose-restore-point.js';
 import { withBackup } from './read-backup.js';
-import { type RowFilter, selectRows } from './row-selection.js';
+import { hasOwner, type RowFilter, selectRows } from './row-selection.js';
 
 /**
  * Prints the selected rows of a backup, one item per line. Rows are sorted by name, and items keep their order within a row:
@@ -13,6 +13,8 @@ import { type RowFilter, selectRows } from './row-selection.js';
 export function exportTable(filter: string | RowFilter, source: BackupSource, output: Output): Promise<void> {
   return withBackup(source, output, async (rows, { applied }) => {
     const selected = await selectRows(rows, typeof filter === 'string' ? { table: filter } : filter);
+    const owner = typeof filter === 'string' ? undefined : filter.owner;
+    if (owner && !hasOwner(rows, owner)) throw new CommandError(`the backup has no list of ${owner.id} at that time`);
     for (const line of applied.lines(selected.among(applied.erased.leftOut))) output.warn(line);
     const progress = output.progress({ label: 'exporting', unit: 'lists', total: await selected.count() });
     let done = 0;

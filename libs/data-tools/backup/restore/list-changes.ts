@@ -19,7 +19,8 @@ const ACTIVATION = { attemptsMax: 21, intervalMs: 250 };
 export interface Change {
   readonly key: RowKey;
   readonly item: string;
-  readonly kind: 'put back' | 'remove';
+  /** The last two change nothing: `keep` leaves a different value in place, and `skip` leaves an item out. */
+  readonly kind: 'put back' | 'overwrite' | 'remove' | 'keep' | 'skip';
 }
 
 export interface ChangeOptions {
@@ -34,7 +35,7 @@ export type Rows<Row> = Generator<Row> | AsyncGenerator<Row>;
 
 /** The changes of one restore. A dry run prints each change instead of making it. */
 export class ListChanges {
-  readonly #counts = { 'put back': 0, remove: 0, lists: 0 };
+  readonly #counts = { 'put back': 0, overwrite: 0, remove: 0, keep: 0, skip: 0, lists: 0 };
   /** The number of lists that had no room for all their items. */
   fullLists = 0;
 
@@ -48,9 +49,17 @@ export class ListChanges {
     return this.#counts.lists === 0 && this.fullLists === 0;
   }
 
+  /** Describes what was not restored, or is empty. */
+  get omissions(): string {
+    const { keep, skip } = this.#counts;
+    const kept = `kept the current value of ${counted(keep, 'item')}: add --overwrite to restore the values in the backup`;
+    return [skip > 0 && `skipped ${counted(skip, 'item')}`, keep > 0 && kept].filter(Boolean).join(', and ');
+  }
+
   get summary(): string {
-    const { 'put back': items, remove: removed, lists } = this.#counts;
-    const what = `${this.isDryRun ? 'would be ' : ''}put back${removed === 0 ? '' : ` and ${removed} removed`}`;
+    const { 'put back': items, overwrite, remove: removed, lists } = this.#counts;
+    const overwritten = overwrite === 0 ? '' : ` and ${overwrite} overwritten`;
+    const what = `${this.isDryRun ? 'would be ' : ''}put back${overwritten}${removed === 0 ? '' : ` and ${removed} removed`}`;
     return `${counted(items, 'item')} ${what}, in ${counted(lists, 'list')}`;
   }
 
@@ -84,6 +93,7 @@ export class ListChanges {
     let isFirst = true;
     return ({ key, item, kind }) => {
       this.#counts[kind]++;
+      if (kind === 'keep' || kind === 'skip') return;
       if (isFirst) this.#counts.lists++;
       isFirst = false;
       if (this.isDryRun) this.output.print(`${key.table} of ${key.row}: would ${kind} ${item}`);

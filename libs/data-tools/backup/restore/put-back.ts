@@ -2,14 +2,15 @@
  * Restores items from a backup into a running cluster, even if they were removed since. Used by `triptych restore` with
  * --undo-removals, --user, --group or --with-removed.
  *
- * It makes ordinary writes, and never removes or overwrites anything. Each missing item is added with its original date, at its
+ * It makes ordinary writes, and never removes anything. Each missing item is added with its original date, at its
  * former position among the items that are present.
  */
 import { lastValueFrom } from 'rxjs';
-import { TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
+import { FILM_TABLES, SHARED_TABLE, sharedListOf, TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
+import { isFilmRow } from '@app/films';
 import type { ListStore } from '@app/list-store';
 import type { RestoredRows } from '@app/store/adapters';
-import { callContext, readList, type ChangeOptions } from './list-changes.js';
+import { callContext, readList, type Change, type ChangeOptions } from './list-changes.js';
 
 export interface RowToFill {
   readonly key: RowKey;
@@ -18,6 +19,19 @@ export interface RowToFill {
   /** The items to put back if they are missing. */
   readonly wanted: ReadonlySet<string>;
 }
+
+interface PutBackOptions extends ChangeOptions {
+  /** What to do with an item that has another value than in the backup. Default: it is not even reported. */
+  readonly ifChanged?: 'keep' | 'overwrite';
+  /** The time of each user's latest erasure, in ms since 1970. */
+  readonly erased?: ReadonlyMap<string, number>;
+}
+
+/** The value of a set's item never changes, and the cluster's own records, such as its erasures, must not go back in time. */
+const hasOverwrites = (key: RowKey): boolean =>
+  key.table === SHARED_TABLE
+    ? isFilmRow(key)
+    : FILM_TABLES.some(({ name, siblings }) => name === key.table && siblings === 'latest');
 
 export function wholeRow(rows: RestoredRows, key: RowKey): RowToFill {
   const items = rows.items(key);
@@ -28,20 +42,34 @@ export function wholeRow(rows: RestoredRows, key: RowKey): RowToFill {
 export async function putBack(
   store: Pick<ListStore, 'list' | 'write'>,
   { key, items, wanted }: RowToFill,
-  options: ChangeOptions,
+  options: PutBackOptions,
 ): Promise<void> {
   if (wanted.size === 0) return;
   const { items: present } = await readList(store, key);
   let previous: string | null = null;
   for (const found of items) {
     const { item } = found;
-    if (wanted.has(item) && !present.has(item)) {
+    const kind = wanted.has(item) ? changeOf(key, found, present.get(item), options) : undefined;
+    if (kind === 'skip') options.warn(`${key.table} of ${key.row}: skipped ${item}, which is the id of an erased user`);
+    if (kind === 'put back' || kind === 'overwrite') {
       if (!options.isDryRun) await add(store, key, found, previous === null ? 'first' : { after: previous });
       present.set(item, found);
-      options.onChange({ key, item, kind: 'put back' });
     }
+    if (kind !== undefined) options.onChange({ key, item, kind });
     if (present.has(item)) previous = item;
   }
+}
+
+function changeOf(
+  key: RowKey,
+  then: Item,
+  now: Item | undefined,
+  { ifChanged, erased }: PutBackOptions,
+): Change['kind'] | undefined {
+  if (now !== undefined && (!ifChanged || !hasOverwrites(key) || Buffer.compare(now.value, then.value) === 0)) return undefined;
+  // Any shared list may hold the group's members, and its policy would then admit whoever has this id.
+  if (sharedListOf(key) !== null && (erased?.get(then.item) ?? -1) >= then.writtenAtMs) return 'skip';
+  return now === undefined ? 'put back' : ifChanged;
 }
 
 async function add(store: Pick<ListStore, 'write'>, key: RowKey, found: Item, placement?: Placement): Promise<void> {

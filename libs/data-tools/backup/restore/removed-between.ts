@@ -1,5 +1,6 @@
 /** `restore --undo-removals`: finds the items that existed at some point in a time range but were gone at its end. */
-import { type Item, type RowKey, USER_TABLES } from '@app/contracts';
+import { type Item, type RowKey, SHARED_TABLE } from '@app/contracts';
+import { isFilmRow } from '@app/films';
 import { waitUntil } from '@app/runtime';
 import type { Output } from '@app/terminal';
 import { RemovedItems, type RestoredRows } from '@app/store/adapters';
@@ -51,7 +52,7 @@ export async function withRemovals(
     const { backup, keyFile, fromMs: atMs } = window;
     const erasures = later.applied.sources.map((source) => ({ ...source, isLatestPoint: true as const }));
     return withBackup({ backup, keyFile, erasures, ...exactly, atMs }, output, async (before, earlier) => {
-      const written = new RemovedItems(before, after, USER_TABLES);
+      const written = new RemovedItems(before, after, selected.tables);
       const gap = await searchLogs(written, earlier.point, later, output.warn);
       const { erased } = earlier.applied;
       const { leftOut } = erased;
@@ -134,11 +135,12 @@ async function* removedBetween(
   selected: RowSelection,
 ): AsyncGenerator<RowToFill> {
   const keys = function* (): Generator<RowKey> {
-    for (const table of USER_TABLES) for (const key of before.rowsOf(table)) if (written.items(key).length === 0) yield key;
+    for (const table of selected.tables) for (const key of before.rowsOf(table)) if (written.items(key).length === 0) yield key;
     for (const key of written.rows) if (written.items(key).length > 0) yield key;
   };
   for await (const key of inTurns(keys())) {
-    if (!selected.has(key)) continue;
+    // The cluster removes its own records, such as open erasures, on purpose.
+    if (!selected.has(key) || (key.table === SHARED_TABLE && !isFilmRow(key))) continue;
     const left = after.items(key);
     const removed = new Map([...before.items(key), ...written.items(key)].map((item) => [item.item, item]));
     for (const { item } of left) removed.delete(item);

@@ -158,9 +158,6 @@ it.concurrent('--dry-run lists what --user and --table would put back, and chang
     NOTHING_LOST,
     '0 items would be put back, in 0 lists',
   ]);
-  expect(await restore(cluster, '--user', 'nobody')).toContainEqual(
-    expect.stringMatching(/^the backup has no items for nobody as of 20/),
-  );
   expect(await cluster.list()).toEqual(['brazil']);
   await expect(restore(cluster, '--dry-run')).rejects.toThrow(
     '--dry-run needs --user, --group, --list, --table or --undo-removals',

@@ -3,7 +3,8 @@ import { lastValueFrom } from 'rxjs';
 import type { ClusterConnection } from '@app/cluster-admin';
 import { zoneId, type RowKey } from '@app/contracts';
 import { backupConfiguration } from '@app/environment';
-import { isOpenErasureRow, knownLists, type NamedList, registryOf } from '@app/privacy';
+import { FILM_STAMPS, isFilmRow, newStamp } from '@app/films';
+import { coveringSubjects, isOpenErasureRow, knownLists, type NamedList, registryOf, subjectOfRow } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
 import { connectListStore, whenReadable, type ListStoreConnectionOptions } from '@app/store-client';
 import { CommandError, counted, orFail, type Output } from '@app/terminal';
@@ -15,7 +16,7 @@ import { putBack, wholeRow } from './put-back.js';
 import { withBackup } from './read-backup.js';
 import { withRemovals } from './removed-between.js';
 import { repairRow, type RepairedStore } from './repair-row.js';
-import { type RowFilter, type RowSelection, selectRows } from './row-selection.js';
+import { hasOwner, type RowFilter, type RowSelection, selectRows } from './row-selection.js';
 
 /** What to restore. Times are in ms since 1970. */
 export type RestoreScope = RowFilter &
@@ -25,9 +26,11 @@ export interface ListRestoreRequest extends BackupSource {
   readonly scope: RestoreScope;
   /** Lists the changes without making them. */
   readonly isDryRun: boolean;
+  /** Whether a restore of items also replaces the values that have changed since. Default: false. */
+  readonly overwrites?: boolean;
 }
 
-/** @throws CommandError if the backup cannot be read, or any change could not be made */
+/** @throws CommandError if the backup cannot be read or has nothing to restore, or if any change could not be made */
 export async function restoreLists(connection: ClusterConnection, request: ListRestoreRequest, output: Output): Promise<void> {
   const { scope, isDryRun } = request;
   const cluster = await storeOptionsOf(connection);
@@ -41,8 +44,17 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
   const select = (rows: RestoredRows): Promise<RowSelection> => selectRows(rows, scope, live);
   if (scope.kind === 'removals') {
     return withRemovals({ ...source, ...scope, select }, output, async ({ rows, gap, applied, leftOut }) => {
-      await change({ cluster, isDryRun, output, erased: applied.erased.latest }, rows, putBack);
+      const erased = applied.erased.latest;
+      let hasRemovals = false;
+      await change({ cluster, isDryRun, output, erased }, rows, (store, row, options) => {
+        hasRemovals = true;
+        return putBack(store, row, { ...options, erased });
+      });
       for (const line of applied.lines(leftOut)) output.print(line);
+      if (gap === null && !hasRemovals)
+        throw new CommandError(
+          `no selected item was removed between ${timeOf(scope.fromMs)} and ${timeOf(scope.toMs)}, except by an erasure`,
+        );
       if (gap === null) return;
       throw new CommandError(
         `the backup lacks part of the logs ${gap}, so items that were both added and removed in that period ` +
@@ -56,12 +68,21 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     const selected = await select(rows);
     for (const line of applied.lines(selected.among(leftOut))) output.print(line);
     const asOf = `as of ${timeOf(atMs)}`;
-    if (scope.owner && (await selected.count((key) => rows.items(key).length > 0)) === 0)
-      output.print(`the backup has no items for ${scope.owner.id} ${asOf}`);
+    if (scope.kind === 'items' && (await selected.count((key) => rows.items(key).length > 0)) === 0) {
+      const cause = `the backup has no items for ${scope.owner?.id ?? scope.list ?? scope.table} ${asOf}`;
+      // Leaving out erased data is the correct result.
+      if (!(await selected.count((key) => coveringSubjects(subjectOfRow(key) ?? '').some((one) => leftOut.has(one)))))
+        throw new CommandError(cause);
+      output.print(cause);
+    } else if (scope.owner && !hasOwner(rows, scope.owner))
+      throw new CommandError(`the backup has no list of ${scope.owner.id} ${asOf}`);
+    const ifChanged = request.overwrites ? 'overwrite' : 'keep';
     const table = { ...target, total: await selected.count() };
     const keys = keysOf(selected);
     if (scope.kind === 'items')
-      return change(table, keys, (store, { key }, options) => putBack(store, wholeRow(rows, key), options));
+      return change(table, keys, (store, { key }, options) =>
+        putBack(store, wholeRow(rows, key), { ...options, ifChanged, erased }),
+      );
     const ifUnchanged = `found no lost writes in the backup ${asOf}: if data was lost before then, choose an earlier time with --at`;
     return change({ ...table, ifUnchanged }, keys, (store, { key }, options) => repairRow(store, rows, key, options));
   });
@@ -121,10 +142,11 @@ async function change<Row extends { readonly key: RowKey }>(
       await unlessErasedSince(store, row.key, erased, async () => {
         const restored: string[] = [];
         const onChange: ChangeOptions['onChange'] = (made) => {
-          if (made.kind === 'put back') restored.push(made.item);
+          if (made.kind === 'put back' || made.kind === 'overwrite') restored.push(made.item);
           options.onChange(made);
         };
         await changeRow(store, row, { ...options, onChange });
+        if (restored.length > 0 && isFilmRow(row.key)) await announceFilms(store, row.key);
         return restored;
       });
     });
@@ -136,8 +158,16 @@ async function change<Row extends { readonly key: RowKey }>(
     connection.close();
     output.print(changes.summary);
   }
+  if (changes.omissions !== '' && changes.isEmpty) throw new CommandError(`restored nothing: ${changes.omissions}`);
+  if (changes.omissions !== '') output.warn(changes.omissions);
   if (changes.fullLists > 0)
     throw new CommandError(
       `${counted(changes.fullLists, 'list has', 'lists have')} no room for all restored items; the others are complete`,
     );
+}
+
+/** Makes the gateways read a row of films again. */
+function announceFilms(store: RepairedStore, key: RowKey): Promise<unknown> {
+  const { item, value } = newStamp(key);
+  return lastValueFrom(store.write({ ...FILM_STAMPS, item, operation: { kind: 'add', value }, level: 'QUORUM' }, callContext()));
 }

@@ -26,6 +26,7 @@ export interface RowFilter {
 }
 
 export interface RowSelection {
+  readonly tables: readonly string[];
   readonly has: (key: RowKey) => boolean;
   /** Yields the selected rows, including empty ones. */
   readonly keys: () => AsyncGenerator<RowKey>;
@@ -48,14 +49,16 @@ export async function selectRows(
     throw new CommandError(`the list ${name} is in the table ${list.table}, not ${table}`);
   if (owner) requireOwner(rows, owner);
   const only = table ?? list?.table;
+  const tables = only ? [only] : USER_TABLES;
   const subject = owner && subjectOf(owner);
   const has = (key: RowKey): boolean =>
     (only === undefined || key.table === only) && (!list || isRowOfList(key, list)) && (!subject || isRowOfSubject(key, subject));
   async function* keys(): AsyncGenerator<RowKey> {
-    const sources = subject ? [backupRowsOfUser(rows, subject)] : (only ? [only] : USER_TABLES).map((one) => rows.rowsOf(one));
+    const sources = subject ? [backupRowsOfUser(rows, subject)] : tables.map((one) => rows.rowsOf(one));
     for (const source of sources) for await (const key of inTurns(source)) if (has(key)) yield key;
   }
   return {
+    tables,
     has,
     keys,
     async count(matches = () => true) {
@@ -86,11 +89,12 @@ async function listsIn(rows: RestoredRows): Promise<NamedList[]> {
   return [...BUILT_IN_LISTS, ...declarationsIn(rows.items(LIST_DECLARATIONS)), ...stored.values()];
 }
 
-/** An unknown user is no error, as in earlier releases, unless a group has that id. */
+export const hasOwner = (rows: RestoredRows, owner: Owner): boolean =>
+  backupRowsOfUser(rows, subjectOf(owner)).some(({ table, row }) => [...rows.rowsOf(table, row)].some((key) => key.row === row));
+
 function requireOwner(rows: RestoredRows, { id, isGroup }: Owner): void {
-  const hasGroup = backupRowsOfUser(rows, subjectOf({ id, isGroup: true })).length > 0;
+  const hasGroup = hasOwner(rows, { id, isGroup: true });
   if (isGroup && !hasGroup) throw new CommandError(`the backup has no group ${id} at that time`);
-  const exists = ({ table, row }: RowKey): boolean => [...rows.rowsOf(table, row)].some((key) => key.row === row);
-  if (!isGroup && hasGroup && !backupRowsOfUser(rows, id).some(exists))
+  if (!isGroup && hasGroup && !hasOwner(rows, { id, isGroup }))
     throw new CommandError(`the backup has no user ${id}, but a group with that id: use --group ${id}`);
 }
