@@ -1,7 +1,7 @@
 /** Maps the columns of a table to the entries of a declared list. */
 import { LIST_VALUE_MAX_BYTES } from '@app/contracts';
 import type { NamedList } from '@app/privacy';
-import { type DescribedSchema, resolvedSchema, validatorOf } from '@app/services';
+import { type DescribedSchema, misfitOf, resolvedSchema } from '@app/services';
 import { LIST_NAMES } from '../sources/columns.js';
 import type { Cell } from '../sources/csv-records.js';
 import type { DeclaredTarget } from '../sources/file-options.js';
@@ -108,9 +108,9 @@ export class ListLayout {
         ? read('value', { schema: this.schema, isRequired: true })
         : Object.fromEntries(Array.from(this.#fields, ([field, type]) => [field.slice('value.'.length), read(field, type)]));
     const json = limited(value, LIST_VALUE_MAX_BYTES);
-    const issue = validatorOf(this.schema).safeParse(JSON.parse(json)).error?.issues[0];
-    if (issue === undefined) return json;
-    throw new SourceError(`${['value', ...issue.path].join('.')} does not fit the list's schema in ${json}: ${issue.message}`);
+    const misfit = misfitOf(this.schema, json);
+    if (misfit === null) return json;
+    throw new SourceError(misfit);
   }
 }
 

@@ -82,6 +82,12 @@ describe('an import accepts what the declared schema accepts:', () => {
     await expect(importedValues(json(JSON.stringify(invalid)), schema, UNDATED)).rejects.toThrow('line 1: value');
   });
 
+  it('without the unknown fields that a PUT rejects', async () => {
+    const file = json('[{"a":1,"b":2}]');
+    await expect(importedValues(file, z.array(z.object({ a: z.int() })))).rejects.toThrow('line 1: value.0.b: the schema');
+    expect(await importedValues(file, z.array(z.looseObject({ a: z.int() })))).toEqual([[{ a: 1, b: 2 }]]);
+  });
+
   it('or says that it could not check a function', async () => {
     const notes = async (schema: z.ZodType) => (await importedCart(json('["a"]'), z.array(schema))).reading.join();
     expect(await notes(z.string().refine((text) => text !== 'a'))).toContain('not checked');

@@ -3,6 +3,7 @@
  * as the flags of a pattern and the protocols of a URL, so `x-checks` adds their definitions. Earlier releases ignore that keyword.
  */
 import { z } from 'zod';
+import { requireLossless } from './lossless-value.js';
 
 /** The name of a class in Zod's core with its definition, or the name of a method such as `trim`. */
 type StringCheck = readonly [name: string, definition?: Readonly<Record<string, unknown>>];
@@ -88,6 +89,21 @@ export function resolvedSchema(schema: object): DescribedSchema {
   return resolve(root);
 }
 
+/** Returns why a write of this JSON would be rejected, or null. */
+export function misfitOf(schema: DescribedSchema, json: string): string | null {
+  const value: unknown = JSON.parse(json);
+  const { data, error } = validatorOf(schema).safeParse(value);
+  const issue = error?.issues[0];
+  if (issue) return `${['value', ...issue.path].join('.')} does not fit the list's schema in ${json}: ${issue.message}`;
+  try {
+    // A function may consume fields that the description lacks.
+    if (!schema['x-partial']) requireLossless(undefined, value, data, 'value');
+    return null;
+  } catch (loss) {
+    return (loss as Error).message;
+  }
+}
+
 const validators = new WeakMap<DescribedSchema, z.ZodType>();
 
 /** @param schema any part of a resolved schema */
@@ -118,8 +134,11 @@ function rebuilt(schema: DescribedSchema): z.ZodType {
       const field = validatorOf(properties[name] ?? additionalProperties);
       return [name, required.includes(name) ? field : field.optional()];
     });
-    const keys = z.record(z.string().pipe(validatorOf(propertyNames) as z.ZodString), z.unknown());
-    return z.object(Object.fromEntries(fields)).catchall(validatorOf(additionalProperties)).pipe(keys);
+    const object = z.object(Object.fromEntries(fields));
+    if (additionalProperties === undefined) return object;
+    const hasValidKeys = (all: object): boolean =>
+      Object.keys(all).every((key) => validatorOf(propertyNames).safeParse(key).success);
+    return object.catchall(validatorOf(additionalProperties)).refine(hasValidKeys, 'Invalid key');
   }
   // Earlier releases describe a GUID as a UUID with a wider pattern, and an emoji with a pattern that needs a flag.
   const exact = schema.format === 'emoji' ? { pattern: undefined } : schema.format === 'uuid' && { format: undefined };
