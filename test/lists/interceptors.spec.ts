@@ -107,6 +107,24 @@ describe.each(HOSTS)('on %s', (kind) => {
     }
   });
 
+  it('a subclass of CacheInterceptor sees each write, but cannot cache it', async () => {
+    let invalidations = 0;
+    class InvalidatingCache extends CacheInterceptor {
+      override async intercept(execution: ExecutionContext, next: CallHandler) {
+        invalidations++;
+        return super.intercept(execution, next);
+      }
+
+      protected override trackBy(execution: ExecutionContext): string {
+        return execution.getArgByIndex(0).url;
+      }
+    }
+    const { ann } = await start({ ...nestCache(), providers: [{ provide: APP_INTERCEPTOR, useClass: InvalidatingCache }] });
+    await ann.put('/own/ann/wishes/a').expect(200);
+    await ann.delete('/own/ann/wishes/a');
+    expect([invalidations, (await ann.get('/own/ann/wishes')).body.items]).toEqual([2, []]);
+  });
+
   it('a denied caller does not reach an interceptor that writes the response itself', async () => {
     const { bob } = await start(using(() => ({ intercept: (execution) => (execution.getArgByIndex(1).send({}), NEVER) })));
     for (const path of LISTS.slice(0, 3)) {

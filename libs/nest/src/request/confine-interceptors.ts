@@ -38,7 +38,7 @@ export function confineInterceptors(application: ApplicationConfig, modules: Mod
 }
 
 /** Tests by shape, because @nestjs/cache-manager is optional. */
-const isNestCache = (interceptor: unknown): boolean =>
+const isNestCache = (interceptor: unknown): interceptor is { trackBy(execution: ExecutionContext): unknown } =>
   'trackBy' in Object(interceptor) && 'isRequestCacheable' in Object(interceptor);
 
 function onEachInstance(provided: Provided, visit: (instance: NestInterceptor | undefined) => void): void {
@@ -55,10 +55,15 @@ function confine(interceptor: NestInterceptor | undefined): void {
   confined.add(interceptor);
   const intercept = interceptor.intercept.bind(interceptor);
   const isCache = isNestCache(interceptor);
+  if (isCache) {
+    const trackBy = interceptor.trackBy.bind(interceptor);
+    interceptor.trackBy = (execution) => (mustRun(execution) ? undefined : trackBy(execution));
+  }
   interceptor.intercept = (execution, next) => {
     if (!mustRun(execution)) return intercept(execution, next);
     // Skipping the cache also keeps a user's data out of it, where no erasure would reach.
-    if (isCache) return next.handle();
+    // A write only gets no cache key, because a subclass may invalidate the entries of other routes.
+    if (isCache && isSafeMethod(execution.getArgByIndex<{ readonly method: string }>(0).method)) return next.handle();
     // An interceptor may add events to a stream, such as heartbeats.
     if (Reflect.hasMetadata(SSE, execution.getHandler())) return intercept(execution, next);
     return withRouteOutcome(intercept, execution, next);
