@@ -7,6 +7,8 @@ import type { ListChange, QueuedChange } from './interfaces.js';
 export interface AnyChange extends Omit<ListChange, 'itemId' | 'group'>, Named {
   /** For a set or an update, the fields that this device has updated since. Null if it has replaced or removed the value. */
   readonly later?: object | null | undefined;
+  /** When the device had last been online, in Unix ms by a gateway's clock, or 0. Earlier releases did not store it. */
+  readonly onlineMs?: number | undefined;
 }
 
 export const isItemwise = ({ list }: Pick<AnyChange, 'list'>): boolean => !!shapeOf(list).isItemwise;

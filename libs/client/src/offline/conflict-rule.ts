@@ -50,8 +50,8 @@ export interface Entry extends AnyChange {
   readonly isBlind?: boolean | undefined;
   /** The list as the user saw it. Null if it was not known, or if this device has changed it since. */
   readonly listBase: ListStamp | null;
-  /** When the device had last been online, in Unix ms by a gateway's clock, or 0. Earlier releases did not store it. */
-  readonly onlineMs?: number;
+  /** Whether the change was held, and then queued again. Its `onlineMs` is then older than its `base` and `listBase`. */
+  readonly wasHeld?: boolean;
   readonly doubt: Doubt;
   /** Whether an attempt to send the change may have taken effect. */
   readonly wasSent: boolean;
@@ -91,8 +91,8 @@ export const mayBeEmptied = (base: ListStamp | null, { items }: ListState): bool
   items.every((item) => !!base && writeOf(item) > base.newest);
 
 /** Whether the erasure is later than everything that the device had seen when the user made the change. */
-export const isErased = ({ onlineMs = 0, listBase }: Entry, erasedAt: ListState['erasedAt']): boolean =>
-  Date.parse(erasedAt!) > onlineMs && !(listBase && listBase.newest > erasedAt!);
+export const isErased = ({ onlineMs = 0, listBase, wasHeld }: Entry, erasedAt: ListState['erasedAt']): boolean =>
+  Date.parse(erasedAt!) > onlineMs && (wasHeld || !(listBase && listBase.newest > erasedAt!));
 
 /** @param stamp the stamp of `now` */
 export function doubtOf({ list, listBase }: Entry, now: ListState, stamp: ListStamp): Doubt {

@@ -210,6 +210,35 @@ describe('a later change by another device', () => {
     expect([list(), told()]).toEqual(['y', ['erased held']]);
   });
 
+  it.each([true, false])('is noticed if it erases a user while a change is held (resolved online: %s)', async (isOnline) => {
+    const { world, tv, reconnect, list, told } = await offline();
+    await tv.client.favorites.add('a');
+    play(world, 'DELETE favorites/a');
+    await reconnect();
+    play(world, 'POST erase');
+    await world.advance(500);
+    play(world, 'PUT favorites/y');
+    await world.advance(500);
+    tv.setOnline(isOnline);
+    await Promise.all([tv.client.favorites.add('z'), tv.client.queue.resolve(tv.conflicts[0]!, 'mine')]);
+    await reconnect();
+    expect([list(), told()]).toEqual(['yz', ['changed held', 'erased held']]);
+  });
+
+  it('is not an erasure that an earlier release had already taken into account', async () => {
+    const { world, tv, reconnect, list } = await offline({}, '');
+    await add(tv.client);
+    play(world, 'POST erase');
+    await reconnect();
+    tv.setOnline(false);
+    await tv.client.favorites.add('y');
+    await world.advance(500);
+    tv.stored.set(KEY, tv.stored.get(KEY)!.replace(/"onlineMs":\d+,/, ''));
+    tv.restart();
+    await reconnect();
+    expect(list()).toBe('y');
+  });
+
   it('is noticed if it erases a user, even by an earlier gateway whose export fails at first', async () => {
     const { world, tv, reconnect, list, told } = await offline({}, '');
     world.cluster.hasErasureQuery = false;
@@ -271,6 +300,26 @@ describe('a later change by another device', () => {
 });
 
 describe('a restart in the middle of sending', () => {
+  it('does not send a rating anew if its retry would have undone a removal', async () => {
+    const { world, tv, reconnect, told } = await offline();
+    await reconnect();
+    world.other('PUT', 'ratings/b', { stars: 1 });
+    tv.onWrite = () => 'uncertain';
+    await tv.client.ratings.set('b', 5);
+    await world.advance(25);
+    tv.onWrite = () => {};
+    tv.restart();
+    world.other('DELETE', 'ratings/b');
+    const respond = world.cluster.respond.bind(world.cluster);
+    const body = '{"code":"RETRY_TOKEN_INVALID","item":"b"}';
+    world.cluster.respond = (request, ...rest) =>
+      JSON.stringify(request).includes('retry-0')
+        ? { kind: 'answer', status: 400, headers: OURS, body }
+        : respond(request, ...rest);
+    await world.advance(8_000);
+    expect([world.cluster.marks['ratings']!.has('b'), told()]).toEqual([false, ['unknown held']]);
+  });
+
   it.each([['x'], ['xy']])('resumes %s with the stored retry token, and brings no removed film back', async (films) => {
     const { world, tv, reconnect, list } = await offline();
     await reconnect();

@@ -150,7 +150,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     send();
   });
 
-  const enqueue: QueueParts['enqueue'] = async (asked) => {
+  const enqueue = async (asked: NewChange, held?: Pick<Entry, 'onlineMs' | 'wasHeld'>): Promise<AnyChange> => {
     const { known } = copyOf(asked.list);
     // Without a pause, the change shows before this call returns.
     if (!isLoaded || known.loading) await Promise.all([loaded, known.loading]);
@@ -165,10 +165,15 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       base: stampOf(seen),
       isBlind: seen === undefined,
       listBase,
-      onlineMs: Math.max(parts.times.lastMs || known.onlineMs, Date.parse(store.state.erasedAt!) || 0),
+      onlineMs: Math.max(
+        parts.times.lastMs || 0,
+        ...[...knowns.values()].map((each) => each.onlineMs),
+        Date.parse(store.state.erasedAt!) || 0,
+      ),
       doubt: NONE,
       wasSent: false,
       isUnsure: false,
+      ...held,
     };
     if (!sender.isDelayed) madeMs.set(entry.id, clock.monotonicMs());
     let isFull = false;
@@ -231,8 +236,9 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       await reload();
       const held = store.state.conflicts.find((each) => each.change.id === change.id && isHeld(each));
       if (!held) return;
-      const { list, later } = held.change;
-      if (keep === 'mine') await Promise.all(changesToKeep({ ...change, list, later }).map(enqueue));
+      const { list, later, onlineMs = 0 } = held.change;
+      if (keep === 'mine')
+        await Promise.all(changesToKeep({ ...change, list, later }).map((each) => enqueue(each, { onlineMs, wasHeld: true })));
       // A change that is queued again as a whole has replaced its conflict.
       if (keep !== 'mine' || later !== undefined) await store.save((state) => withoutConflict(state, change.id));
     },

@@ -75,8 +75,10 @@ export function withEndings(state: QueueState, endings: readonly Ending[]): Queu
   return endings.reduce((before, { entry, conflict, written, isGuess }): QueueState => {
     const changes = before.changes.filter(({ id }) => id !== entry.id);
     if (changes.length === before.changes.length) return before;
-    const { later } = before.changes.find(({ id }) => id === entry.id)!;
-    const conflicts = conflict ? [...before.conflicts, { change: { ...changeOf(entry), later }, ...conflict }] : before.conflicts;
+    const { later, onlineMs } = before.changes.find(({ id }) => id === entry.id)!;
+    const conflicts = conflict
+      ? [...before.conflicts, { change: { ...changeOf(entry), later, onlineMs }, ...conflict }]
+      : before.conflicts;
     // Changes to a rejected list are settled out of order, while an earlier request may still need its retry token.
     const resumable = before.resumable && before.resumable.ids.includes(entry.id) ? null : before.resumable;
     const rest = { ...before, changes, conflicts: conflicts.slice(-CONFLICTS_MAX), resumable };

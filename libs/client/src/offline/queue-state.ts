@@ -67,7 +67,7 @@ export function readQueue(text: string | null | undefined): { readonly state: Qu
   return {
     state: {
       revision: typeof stored.revision === 'string' ? stored.revision : '',
-      changes,
+      changes: changes.map((entry) => ({ onlineMs: Date.parse(stored.erasedAt) || 0, ...entry })),
       conflicts,
       resumable: canResume ? stored.resumable : null,
       sender: Array.isArray(stored.sender) ? stored.sender : null,

@@ -20,6 +20,7 @@ import {
   doubtOf,
   type Entry,
   isErased,
+  LIKELY,
   type ListState,
   listStampOf,
   mayBeEmptied,
@@ -73,6 +74,8 @@ export class SendRun {
   /** Changes whose doubt has been assessed in this run, before its own writes hid the evidence. */
   private readonly assessed = new Set<string>();
   private hasBatches = true;
+  /** The time spent on checking resolved changes. If it delayed them, a slow network could hold them again each time. */
+  private erasureChecksMs = 0;
   /** Each gateway is tried once. A retry after a pause is a delayed change, and needs a check. */
   private readonly options: AskOptions;
 
@@ -87,7 +90,11 @@ export class SendRun {
       const [first] = changes;
       if (!first) return;
       const isPrompt = !resumable && this.isPrompt(first);
-      if (
+      if (isPrompt && this.mayBeErased(first)) {
+        const startMs = this.nowMs();
+        await this.checkLists(first);
+        this.erasureChecksMs += this.nowMs() - startMs;
+      } else if (
         !isPrompt &&
         (!this.assessed.has(first.id) || (!isItemwise(first) && !(this.nowMs() - this.checkedMs.get(first.list)! <= CHECK_MS)))
       ) {
@@ -101,8 +108,13 @@ export class SendRun {
     return this.environment.parts.ports.clock.monotonicMs();
   }
 
-  private isPrompt({ id }: Entry): boolean {
-    return this.nowMs() - this.environment.madeMs.get(id)! < PROMPT_MS;
+  private isPrompt({ id, wasHeld }: Entry): boolean {
+    return this.nowMs() - this.environment.madeMs.get(id)! < PROMPT_MS + (wasHeld ? this.erasureChecksMs : 0);
+  }
+
+  /** Whether even a prompt change needs a check, because its list may have been erased while the change was held. */
+  private mayBeErased({ id, wasHeld }: Entry): boolean {
+    return !!wasHeld && !this.assessed.has(id);
   }
 
   /**
@@ -195,7 +207,7 @@ export class SendRun {
     const group = [{ ...first, isUnsure: decision === 'unsure' }];
     for (const entry of this.hasBatches && isPlain(first) ? changes.slice(1, shapeOf(first.list).batchMax) : []) {
       if (entry.list !== first.list || !isPlain(entry) || group.some((each) => idOf(each) === idOf(entry))) break;
-      if (isPrompt ? !this.isPrompt(entry) : !this.assessed.has(entry.id)) break;
+      if (isPrompt ? !this.isPrompt(entry) || this.mayBeErased(entry) : !this.assessed.has(entry.id)) break;
       const next = isPrompt ? 'send' : this.decide(entry, this.checked(entry));
       if (next !== 'send' && next !== 'unsure') break;
       group.push({ ...entry, isUnsure: next === 'unsure' });
@@ -255,6 +267,8 @@ export class SendRun {
       if (isInvalid || (error.status === 405 && request.isBatch)) this.hasBatches = false;
       else if (error.code === 'NEIGHBOUR_NOT_FOUND' && group[0]!.type !== 'move') await update(() => ({ position: undefined }));
       else if (error.code !== 'RETRY_TOKEN_INVALID') return this.reject(group, error);
+      // Another device has removed this item since the first attempt.
+      else if (error.details['item']) await update(() => ({ doubt: LIKELY }));
       this.checkedMs.clear();
       return step((before) => ({ ...before, resumable: null }));
     }

@@ -375,6 +375,23 @@ describe('the offline queue', () => {
     expect(idsOf(await wishes.all())).toBe('x');
   });
 
+  it('sends the first change to a list if the device has read another list since the erasure', async () => {
+    const { erase, options, progress } = await start();
+    const { network, open } = device(options);
+    await erase('ann');
+    const first = open();
+    await first.list('wishlist').all();
+    first.close();
+    network.isUp = false;
+    const second = open();
+    await second.list('wishlist').all();
+    await second.list<object>('pages').set('x', { page: 1 });
+    second.close();
+    network.isUp = true;
+    await open().queue.flush();
+    expect(idsOf(await progress.all())).toBe('x');
+  });
+
   it('discards the copy of a list that only an earlier client opened', async () => {
     const { options, wishes } = await start();
     const { stored, open } = device(options);
