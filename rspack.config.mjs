@@ -169,7 +169,12 @@ export function pageConfigurationOf(outputPath = path.join(root, 'dist')) {
 /** Properties of the device client that the minifier may rename. No application sees them, and they are neither sent nor stored. */
 const CLIENT_INTERNALS =
   '^((monotonic|avoid|avoidMax|avoidedUntil|closedUntil|pause|pauseMax|patience|readPatience|writePatience|retryAfter|sent|until)Ms|' +
-  'patienceGrowth|mayHaveApplied|canRenewSession|hasRenewed|nextAttempt|forRequest|levelsOf|batchMax|addBody|callsMax)$';
+  'patienceGrowth|mayHaveApplied|canRenewSession|hasRenewed|nextAttempt|forRequest|levelsOf|batchMax|addBody|callsMax|' +
+  'checkLists|environment|isForeign|isPrompt|itemsOf|mayBeErased|requestOf|sendFront|' +
+  'acknowledge|acknowledged|withAcknowledged|dropVersion|inTurn|isAwaited|remember|saveSoon|sawList|unsave|' +
+  'copyOf|knownOf|listOf|madeMs|makeRoom|isLoaded|isItemwise|batchBody|checkValue|setQuery|enqueue|isGuess|refuser|triesOf|' +
+  'decide|entryOf|isDamaged|isHidden|isWrite|listIn|onStored|onWake|timeMs|verdict|followed|' +
+  'answered|board|flight|forget|latest|learn|machine|methods|noun|parts|running|times|failure|failures|leave)$';
 
 /**
  * The device client as one module, compiled for Chromium 68, which many TVs run.
