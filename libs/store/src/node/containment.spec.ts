@@ -39,9 +39,10 @@ const CASES = Object.keys(FAULTS).flatMap((fault) =>
   (fault === 'decoding it' ? [2_000] : [2_000, 0]).map((bytes) => [fault, bytes] as const),
 );
 
-function scene(inlineRowBytes?: number): TestCluster {
+function scene(inlineRowBytes?: number, periodicTable?: string): TestCluster {
   const scrub = { ...SCRUB_SETTINGS, startAfterMs: 1_000, passEveryMs: 20_000 };
-  const cluster = testCluster({ settings: { inlineRowBytes, scrub, onFault: () => {} } });
+  const tables = TABLES.map((table) => (table.name === periodicTable ? { ...table, durability: 'periodic' as const } : table));
+  const cluster = testCluster({ settings: { inlineRowBytes, scrub, tables, onFault: () => {} } });
   for (const user of USERS) cluster.add(user, 'first', { level: 'ALL' });
   cluster.add('poison', 'venom', { level: 'ALL' });
   return cluster;
@@ -125,6 +126,18 @@ describe('a row that throws on every replica', () => {
     expect(codeOf(() => cluster.list('poison', { via: 'c1', level: 'ONE' }))).toBe('STORE_ROW_DAMAGED');
     cluster.clock.advance(15_000);
     expect(cluster.locally('c1', 'poison')).toEqual([]);
+  });
+
+  it('returns with a corrected release, although crashes made all nodes sync another table', () => {
+    const cluster = scene(undefined, 'bookmarks');
+    FAULTS['decoding it']!();
+    restartAll(cluster);
+    cluster.clock.advance(20_000);
+    expectContained(cluster, 'later');
+    vi.restoreAllMocks();
+    restartAll(cluster);
+    cluster.clock.advance(20_000);
+    expect(cluster.list('poison', { level: 'ALL' })).toEqual(['venom']);
   });
 
   it.each(Object.keys(FAULTS))('stops neither anti-entropy nor the pulls of another region if %s fails', (fault) => {

@@ -31,6 +31,8 @@ export interface SlotBatch {
   readonly sources: readonly NodeId[];
   /** Number of voting sources required. A sync from all sources is also sufficient, even if some or all of them have no vote. */
   readonly needed: number;
+  /** True for a row that needs no sync. After an unclean stop, only the rows of periodic tables do. */
+  readonly hasVote: (key: RowKey) => boolean;
 }
 
 export class SlotPull {
@@ -91,8 +93,9 @@ export class SlotPull {
     const { rows } = this.ports;
     for (const session of this.#partial) this.#sourceTaken(session);
     const skipped = new Map(this.#partial.flatMap((session) => session.skipped).map((key) => [rowId(key), key]));
+    const incomplete = [...skipped.values()].filter((key) => !this.batch.hasVote(key));
     let isComplete = false;
-    if (this.#hasEnough) failureOf(() => (isComplete = [...skipped.values()].every((key) => rows.withholdVote(key))));
+    if (this.#hasEnough) failureOf(() => (isComplete = incomplete.every((key) => rows.withholdVote(key))));
     this.settle(isComplete ? 'complete' : this.#hasMetDamage ? 'damaged' : 'failed');
   }
 

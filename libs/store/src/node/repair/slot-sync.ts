@@ -270,7 +270,7 @@ export class SlotSync {
     const needed = replicationFactor - replicasRequired('QUORUM', replicationFactor) + 1;
     const pull = new SlotPull(
       this.ports,
-      { slots, sources, needed: isEarly ? 1 : needed },
+      { slots, sources, needed: isEarly ? 1 : needed, hasVote: (key) => this.hasVote(key) },
       this.#pace,
       this.#counts,
       (outcome) => {
