@@ -52,6 +52,16 @@ groups:
           description: Restore the tables from a backup. For details, see "problems" in /admin/state on the store nodes.
           runbook: docs/operate/monitoring.md#favoriteslost
 
+      - alert: DiskAtReserve
+        expr: count(triptych_problems{kind="disk-reserve"} > 0) > 0
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: A disk has reached its reserve, and adds fail if a second replica has no room or is down
+          description: Remove data, add hosts or enlarge the disks that triptych status names.
+          runbook: docs/operate/monitoring.md#diskatreserve
+
       - alert: MembershipChangeStuck
         expr: count(triptych_problems{kind="stuck-change"} > 0) > 0
         for: 1m
@@ -104,12 +114,12 @@ groups:
           runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychDiskFillsUp
-        expr: predict_linear(triptych_disk_free_bytes[6h], 86400) < 0
+        expr: predict_linear(triptych_disk_free_bytes[6h], 86400) < (predict_linear(triptych_disk_reserve_bytes[6h], 86400) or 0 * triptych_disk_free_bytes)
         for: 1h
         labels:
           severity: ticket
         annotations:
-          summary: 'The disk of {{ $labels.instance }} will be full within a day'
+          summary: 'The disk of {{ $labels.instance }} will reach its reserve within a day'
           description: Free some disk space, or add store nodes.
           runbook: docs/reference/monitoring.md#tickets
 
@@ -193,7 +203,7 @@ groups:
           runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychProblem
-        expr: triptych_problems{kind=~"certificate|copy|handshake|mtu|purge|quarantine|secret|signing-keys"} > 0
+        expr: triptych_problems{kind=~"certificate|checkpoint|copy|disk-low|handshake|mtu|purge|quarantine|secret|signing-keys"} > 0
         for: 5m
         labels:
           severity: ticket

@@ -65,7 +65,7 @@ export async function recordData(folder: string): Promise<void> {
     await regions.stop(['us-c', 'eu-c'], 'SIGKILL');
     await regions.stop(HOSTS, 'SIGTERM');
     // LMDB recreates its lock file, whose layout depends on the platform.
-    for (const file of globSync(path.join(directory, '**/live.table-lock'))) rmSync(file);
+    for (const file of globSync(path.join(directory, '**/{live.table-lock,ballast}'))) rmSync(file);
     // Git cannot store the sockets that a killed host leaves.
     for (const sockets of globSync(path.join(directory, '*/cluster/store/sockets'))) rmSync(sockets, { recursive: true });
     writeJson('backup-expected.json', await exportBackup(regions, path.join(folder, 'backup')));

@@ -199,6 +199,24 @@ tests:
         eval_time: 13m
         exp_samples: [{ labels: '{alertname="TriptychCacheNodeDown", address="a:1"}', value: 1 }]
 
+  - name: a filling disk raises tickets before its reserve pages
+    interval: 1m
+    input_series:
+      - { series: 'up{job="triptych", instance="a1"}', values: '1x200' }
+      - { series: 'triptych_disk_free_bytes{job="triptych", instance="a1"}', values: '5000-1x200' }
+      - { series: 'triptych_disk_reserve_bytes{job="triptych", instance="a1"}', values: '3000+1x200' }
+      - { series: 'triptych_problems{job="triptych", instance="a1", kind="disk-low"}', values: '1x100 0x100' }
+      - { series: 'triptych_problems{job="triptych", instance="a1", kind="disk-reserve"}', values: '0x100 1x100' }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 90m
+        exp_samples:
+          - { labels: '{alertname="TriptychDiskFillsUp"}', value: 1 }
+          - { labels: '{alertname="TriptychProblem"}', value: 1 }
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing", severity="page"})'
+        eval_time: 105m
+        exp_samples: [{ labels: '{alertname="DiskAtReserve"}', value: 1 }]
+
   - name: each ticket
     interval: 1m
     input_series:

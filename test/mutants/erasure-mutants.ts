@@ -222,7 +222,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     name: 'purge-keeps-free-pages',
     breaks: 'a purge rewrites the table',
     file: 'libs/store/src/node/storage/buffered-table.ts',
-    find: 'this.table.rewrite?.() ?? []',
+    find: 'this.table.rewrite?.(spareBytes) ?? []',
     replace: '[]',
     foundBy: PURGE_SPEC,
   },

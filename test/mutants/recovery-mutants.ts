@@ -28,7 +28,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     name: 'table-trusted-after-a-failed-write',
     breaks: 'S15: the table is rebuilt after a storage failure',
     file: ENGINE,
-    find: '    if (this.failure === null) this.trust.storageFailed();\n',
+    find: '    if (this.failure === null && !this.isFull) this.trust.storageFailed();\n',
     replace: '',
     foundBy: CONTRACT,
   },

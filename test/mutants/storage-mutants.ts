@@ -81,7 +81,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'failed-sync-forgotten',
     breaks: 'after a failed sync a log accepts no more writes, since the data may never become durable',
     file: LOG,
-    find: '    disk.sync(segment.name, (error) => settle(appendError ?? error));',
+    find: '    disk.sync(segment.name, settle);',
     replace: '    disk.sync(segment.name, () => settle(appendError));',
     foundBy: LOG_SPEC,
   },

@@ -278,7 +278,7 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
     name: 'read-only-node-takes-commits',
     breaks: 'S: a read-only node refuses COMMIT',
     file: 'libs/store/src/node/node-parts.ts',
-    find: "        if (engine.state !== 'open') throw readOnly(view.self);\n",
+    find: "        if (engine.state !== 'open' || engine.isFull === true) throw readOnly(view.self);\n",
     replace: '',
     foundBy: 'libs/store/src/node/storage/disk-trouble.spec.ts',
   },

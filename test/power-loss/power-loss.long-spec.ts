@@ -115,21 +115,22 @@ describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose pow
     expect(outcome).toBeLessThan(writer.acknowledged);
   });
 
-  it('reject writes when the disk is full, but serve reads and lose no acknowledged batch', async () => {
+  it('wait while the disk is full, serve reads, continue in place, and lose no acknowledged batch', async () => {
     const machine = newMachine();
     const filler = path.join(machine.mountPoint, 'filler');
     fillAllBut(filler, 512 * 1024);
     const writer = start(machine);
-    await writer.until(({ lines }) => lines.some(({ failed }) => failed !== undefined));
-    expect(writer.lines.at(-1)).toEqual({ failed: 'STORE_FAILED', intact: true });
+    const reports = () => writer.lines.filter(({ failed }) => failed !== undefined);
+    for (let round = 1; round <= 10; round++) {
+      await writer.until(() => reports().length >= round);
+      fs.truncateSync(filler, fs.statSync(filler).size - 200 * 1024);
+    }
+    for (const report of reports()) expect(report).toEqual({ failed: 'full', intact: true });
     writer.kill();
     await writer.ended();
-    fs.rmSync(filler);
-    const again = start(machine);
-    await again.until(({ recovery, acknowledged }) => recovery !== undefined && acknowledged > writer.acknowledged);
-    expect(again.recovery!.durableLsn).toBeGreaterThanOrEqual(writer.acknowledged);
-    expect(again.lines).toHaveLength(1);
-    expect(again.recovery).toMatchObject(rebuiltBecause(/storage failure/));
+    machine.losePower();
+    fs.rmSync(filler, { force: true });
+    await runOnce(machine.data, writer.acknowledged);
   });
 
   /** Runs a writer, which verifies every record, and ends it while it writes. No batch up to `acknowledged` may be missing. */

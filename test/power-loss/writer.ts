@@ -92,4 +92,9 @@ function writeOne(): void {
 }
 for (let i = 0; i < WRITERS; i++) writeOne();
 process.on('SIGTERM', () => engine.close((error) => process.exit(error === undefined ? 0 : 1)));
-setInterval(() => {}, 1000); // keeps the process alive until it is killed
+let wasFull = false;
+// This also keeps the process alive until it is killed.
+setInterval(() => {
+  if (engine.isFull === true && !wasFull) say({ failed: 'full', intact: differenceFrom(engine, acknowledgedLsn) === null });
+  wasFull = engine.isFull === true;
+}, 20);

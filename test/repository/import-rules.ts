@@ -268,7 +268,7 @@ const ABOVE: Readonly<Record<string, readonly string[]>> = {
  * They may use all of its types.
  */
 const VOCABULARY =
-  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|FILM_TABLES|WRITE_BUDGET|listOfRow|withFields|checkUpdate|isJsonField|[A-Z_]+_(?:MAX|MS))$/;
+  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|FILM_TABLES|SHARED_TABLE|WRITE_BUDGET|listOfRow|withFields|checkUpdate|isJsonField|[A-Z_]+_(?:MAX|MS))$/;
 
 /** Maps each alias in tsconfig.json, such as `@app/store`, to its entry file. */
 const ALIASES: Readonly<Record<string, string>> = Object.fromEntries(

@@ -79,6 +79,11 @@ export const MACHINE_FAULTS: readonly Fault[] = [
     name: 'full disk',
     lastsMs: [500, 6_000],
     begin: ({ cluster }, victim) => {
+      // Half of the disks stop at their reserve.
+      if (Math.floor(cluster.clock.monotonicMs()) % 2 === 0 && cluster.isUp(victim)) {
+        cluster.node(victim).room.setLevel('spent');
+        return ifPresent(cluster, victim, () => cluster.isUp(victim) && cluster.node(victim).room.setLevel('ok'));
+      }
       cluster.fillDisk(victim);
       return ifPresent(cluster, victim, () => {
         cluster.freeDisk(victim);

@@ -6,6 +6,7 @@
  * Shutdown: stop the health checks, drain, close the admin and metrics ports, and then close the storage.
  */
 import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent } from '@app/cluster-agent';
+import { Ballast } from '@app/files';
 import { requireUnlocked } from '@app/store/adapters';
 import { ConfigurableModuleBuilder, type FactoryProvider, Global, Module } from '@nestjs/common';
 import { AdminModule } from './admin/admin.module.js';
@@ -25,6 +26,7 @@ const AGENT: FactoryProvider<ClusterAgent | null> = {
     if (options === null) return null;
     // The agent would take a second start in one directory for a copy, and advise the operator to delete the directory.
     requireUnlocked(configuration.dataDirectory);
+    new Ballast(configuration.dataDirectory).releaseIfFull();
     return ClusterAgent.open(options, log);
   },
 };

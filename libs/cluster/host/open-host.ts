@@ -2,7 +2,7 @@
 import { ADMIN_HOST } from '@app/admin-api';
 import { type AgentIdentity, type ClusterState, openState, readIdentity } from '@app/cluster-agent';
 import { type Environment, gatewayConfiguration, hostAddress, storeConfiguration, workerCount } from '@app/environment';
-import { tryLock } from '@app/files';
+import { Ballast, tryLock } from '@app/files';
 import { createLogger } from '@app/logging';
 import { CommandError, UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
@@ -39,6 +39,7 @@ export async function openHost(
   const host = hostOf(files, flags, ports.environment);
   const { address } = host;
   const workers = workerCount(flags, host.settings);
+  new Ballast(files.rows).releaseIfFull();
   const locks: { release(): void }[] = [];
   const unlock = (): void => locks.forEach((held) => held.release());
   try {

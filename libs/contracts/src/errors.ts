@@ -40,6 +40,7 @@ export const ERRORS = {
   LIST_FULL: { applied: 'no', breaker: 'ignores', about: 'request' },
   POSITION_EXHAUSTED: { applied: 'no', breaker: 'ignores', about: 'request' },
   STORE_VALUE_TOO_LARGE: { applied: 'no', breaker: 'ignores', about: 'request' },
+  STORE_FULL: { applied: 'no', breaker: 'ignores', about: 'quorum' },
   STORE_EPOCH_OLD: { applied: 'no', breaker: 'ignores', about: 'node' },
   STORE_TABLE_UNKNOWN: { applied: 'no', breaker: 'ignores', about: 'node' },
   STORE_NOT_REPLICA: { applied: 'no', breaker: 'ignores', about: 'node' },

@@ -103,6 +103,7 @@ export const REASON_CODES = {
     'other-store',
     'other-node',
     'address-space',
+    'disk-reserve',
   ],
   tokens: [
     'token-missing',

@@ -1,3 +1,4 @@
+export { Ballast, BALLAST_BYTES } from './ballast.js';
 export { tryLock } from './file-lock.js';
 export { processDirectory } from './process-directory.js';
 export { replaceFile, syncDirectory } from './replace-file.js';

@@ -34,6 +34,7 @@ export const PROBLEMS: Readonly<Record<ErrorCode, ProblemKind>> = {
   LIST_FULL: { status: 409, title: 'The list is full' },
   POSITION_EXHAUSTED: { status: 409, title: 'No position is left between these two items' },
   STORE_VALUE_TOO_LARGE: { status: 413, title: 'The value is too large' },
+  STORE_FULL: { status: 503, title: 'The store has no room for more data' },
   STORE_EPOCH_OLD: { status: 503, title: 'The ring is changing' },
   STORE_TABLE_UNKNOWN: { status: 503, title: 'The store is being upgraded' },
   STORE_NOT_REPLICA: { status: 503, title: 'The ring is changing' },

@@ -14,6 +14,7 @@ const SPECIFIC: ReadonlySet<ErrorCode> = new Set([
 /**
  * Returns the error for a request that definitely had no effect. In order of precedence:
  * - a node's rejection of the request itself;
+ * - STORE_FULL if too few replicas have room;
  * - one of the SPECIFIC errors from a coordinator;
  * - STORE_READ_TIMEOUT if the deadline passed;
  * - STORE_QUORUM_UNAVAILABLE, with the highest number of live replicas that any coordinator reported, or 0.
@@ -23,6 +24,8 @@ export function plainFailure(failed: AttemptsFailed, needed: number): TriptychEr
   const errors = failed.attempts.flatMap(({ failure }) => failure?.error ?? []);
   const refusal = errors.find((error) => error.about === 'request');
   if (failed.why === 'refused' && refusal !== undefined) return refusal;
+  const full = errors.find(({ reasonCode }) => reasonCode === 'disk-reserve');
+  if (full !== undefined) return new TriptychError('STORE_FULL', full.message);
   // These errors come from a coordinator that reached its peers, so they are more informative than a connection error.
   const specific = errors.findLast(({ code }) => SPECIFIC.has(code));
   if (specific !== undefined) return specific;

@@ -20,7 +20,7 @@ class Zone extends ZoneA {
     this.cluster.fillDisk('a1');
     this.cluster.add('bob', 'x', { via: 'b1' });
     this.cluster.advance(100);
-    expect(this.cluster.engine('a1').state).toBe('failed');
+    expect(this.cluster.engine('a1').isFull).toBe(true);
   }
 
   /** Lists the films. Returns the responding nodes and the films, or the error code. */
@@ -91,4 +91,34 @@ describe('[W9] a SESSION read through a node whose disk is full', () => {
       for (let i = 0; i < 20; i++) expect(zone.list()).toBe('a1: x');
     },
   );
+});
+
+describe('[W15] a client of nodes at their disk reserve', () => {
+  function zoneWith(spent: readonly string[]) {
+    const zone = new ZoneA();
+    const { cluster, store } = zone;
+    cluster.add('ann', 'x', { level: 'ALL' });
+    const row = { ...favorites('ann'), level: 'QUORUM' } as const;
+    const { seen } = cluster.run(store.list({ ...row, limit: 10 }, zone.contextOf()));
+    for (const name of spent) cluster.node(name).room.setLevel('spent');
+    cluster.advance(50);
+    return {
+      add: () =>
+        cluster.run(store.write({ ...row, item: 'y', operation: { kind: 'add', value: Buffer.of() } }, zone.contextOf())),
+      clear: () => cluster.run(store.clear(row, zone.contextOf())).removed,
+      count: (level: 'QUORUM' | 'SESSION') => cluster.run(store.list({ ...row, level, seen, limit: 10 }, zone.contextOf())).total,
+    };
+  }
+
+  it('gets STORE_FULL for any number of adds, and can still read and remove', () => {
+    const { add, clear, count } = zoneWith(['a1', 'b1', 'c1']);
+    for (let i = 0; i < 200; i++) expect(add).toThrow(expect.objectContaining({ code: 'STORE_FULL' }));
+    expect([count('QUORUM'), clear()]).toEqual([1, 1]);
+  });
+
+  it('uses the other zones if only its own has no room', () => {
+    const { add, clear, count } = zoneWith(['a1']);
+    add();
+    expect([count('SESSION'), count('QUORUM'), clear()]).toEqual([2, 2, 2]);
+  });
 });

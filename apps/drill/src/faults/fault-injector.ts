@@ -281,7 +281,7 @@ export class FaultInjector {
     }
   }
 
-  /** A node whose write failed on a full disk exits once space is available. This restarts it, as a service manager would. */
+  /** A node of an earlier release fails on a full disk, and exits once space is available. This restarts it, as a service manager would. */
   async #recoverDisks(undos: readonly Undo[], stores: readonly ProcessRecord[]): Promise<void> {
     const states = await Promise.all(stores.map((store) => tryAdmin<StoreReport>(this.cluster, store, 'state')));
     const failed = stores.filter((_, index) => states[index]?.storage?.state === 'failed');

@@ -6,6 +6,7 @@ import { lastBackupMs } from '@app/store';
 import { diskSpaceOf, setAsideDirectories } from '@app/store/adapters';
 import type { CreatedNode } from '@app/store/server';
 import { systemClock } from '@app/time';
+import { storageStateOf } from '../health/storage-watch.js';
 import type { NodeNetwork } from '../node/node-network.js';
 import type { ResizeObstacle } from './resize-obstacle.js';
 
@@ -59,7 +60,7 @@ export function adminState(
         wallMs: systemClock.wallMs(),
         recovery,
         restorePoint,
-        storage: { state: engine.state, failure: engine.failure?.message ?? null, durableLsn: engine.durableLsn },
+        storage: { state: storageStateOf(engine), failure: engine.failure?.message ?? null, durableLsn: engine.durableLsn },
         disk: diskOf(configuration.dataDirectory),
         lastBackupMs: lastBackupMs(engine),
         purge: { ...purges.state(), setAside: setAsideDirectories(configuration.dataDirectory) },

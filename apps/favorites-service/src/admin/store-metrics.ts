@@ -11,6 +11,7 @@ import {
 import type { StoreNodeStats } from '@app/store';
 import type { CreatedNode, RunningNode } from '@app/store/server';
 import type { TlsState } from '@app/wire';
+import { storageStateOf } from '../health/storage-watch.js';
 import { lastBackupMetrics } from './last-backup-metrics.js';
 import { regionMetrics } from './region-metrics.js';
 import { usageMetrics } from './usage-metrics.js';
@@ -19,7 +20,8 @@ export interface StoreFigures {
   readonly names: ProcessNames;
   readonly running: {
     readonly node: Pick<RunningNode['node'], 'stats'>;
-    readonly engine: Pick<RunningNode['engine'], 'state' | 'get'>;
+    readonly engine: Pick<RunningNode['engine'], 'state' | 'isFull' | 'get'>;
+    readonly reserve?: RunningNode['reserve'];
     readonly server: Pick<RunningNode['server'], 'callsByPattern'>;
     readonly tenants?: Pick<CreatedNode['tenants'], 'usage'>;
   };
@@ -36,7 +38,12 @@ export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFi
   const stats = running.node.stats();
   processMetrics(text, names);
   calls(text, running.server);
-  storage(text, stats, running.engine.state, freeBytes());
+  storage(text, stats, storageStateOf(running.engine), freeBytes());
+  text.gauge(
+    'triptych_disk_reserve_bytes',
+    'The free space below which the node has no room for adds.',
+    running.reserve?.state.reserveBytes ?? 0,
+  );
   replicas(text, stats);
   regionMetrics(text, stats.regions);
   lastBackupMetrics(text, running.engine);

@@ -1,5 +1,6 @@
 import type { StoreReport } from '@app/admin-api';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
+import { Ballast } from '@app/files';
 import type { ProcessStatus } from '@app/metrics';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
@@ -7,7 +8,6 @@ import { systemClock } from '@app/time';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackupScheduler } from '../backup/backup-scheduler.js';
 import { MembershipService } from '../membership/membership.service.js';
-import { NodeFaults } from '../node/node-faults.js';
 import { NodeNetwork } from '../node/node-network.js';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 import { watchStorage } from './storage-watch.js';
@@ -26,7 +26,6 @@ export class HealthService {
     @Inject(RUNNING_NODE) private readonly running: RunningNode,
     @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
     private readonly network: NodeNetwork,
-    private readonly faults: NodeFaults,
     private readonly membership: MembershipService,
     private readonly backups: BackupScheduler,
     private readonly transport: StoreTransport,
@@ -65,8 +64,14 @@ export class HealthService {
       log,
       clock: systemClock,
     });
-    const isFull = (): boolean => this.faults.injectable?.disk?.isFull === true;
-    const unwatch = watchStorage({ engine: running.engine, directory: configuration.dataDirectory, isFull, log, die });
+    const unwatch = watchStorage({
+      engine: running.engine,
+      ballast: new Ballast(configuration.dataDirectory),
+      headroomBytes: () => running.reserve?.state.headroomBytes ?? Infinity,
+      clock: systemClock,
+      log,
+      die,
+    });
     this.transport.onDraining(() => {
       unwatch();
       blackHoles?.stop();

@@ -1,81 +1,57 @@
-import type { StorageEngine } from '@app/store';
-import { pino } from 'pino';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { RESTART_FREE_BYTES, watchStorage } from './storage-watch.js';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { Ballast } from '@app/files';
+import { SimClock } from '@app/time';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { watchStorage } from './storage-watch.js';
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
-
-function scene(cause: string, code = 'STORE_READ_ONLY') {
-  const engine = { state: 'open', failure: null as Error | null };
-  const died: string[] = [];
-  const disk = { freeBytes: 0, quotaBytes: Infinity, trials: 0 };
-  const unwatch = watchStorage({
-    engine: engine as unknown as StorageEngine,
-    directory: '/nowhere',
-    log: pino({ level: 'silent' }),
-    die: (why) => died.push(why),
-    freeBytes: () => disk.freeBytes,
-    takes: (byteCount) => {
-      disk.trials++;
-      return Promise.resolve(byteCount <= disk.quotaBytes);
-    },
-  });
-  const fail = (): void => {
-    engine.state = 'failed';
-    engine.failure = Object.assign(new Error('storage failed', { cause: Object.assign(new Error(cause), { code: cause }) }), {
-      code,
-    });
+function watched() {
+  const directory = fs.mkdtempSync(path.join(tmpdir(), 'triptych-ballast-'));
+  onTestFinished(() => fs.rmSync(directory, { recursive: true }));
+  const engine = { state: 'open' as 'open' | 'failed', failure: null as Error | null, isFull: false };
+  const ports = {
+    engine,
+    clock: new SimClock(),
+    log: { fatal: vi.fn<() => void>() },
+    die: vi.fn<() => void>(),
+    headroomBytes: vi.fn<() => number>(() => 1e9),
   };
-  return { fail, died, disk, unwatch };
+  const ballast = new Ballast(directory);
+  const ballastMib = (): number => fs.statSync(path.join(directory, 'ballast')).size / 2 ** 20;
+  return { ...ports, ballastMib, fill: vi.spyOn(ballast, 'fill'), stop: watchStorage({ ...ports, ballast }) };
 }
 
+it('a full disk costs ballast, but not the part for a restart, and never the process', async () => {
+  const { engine, clock, die, headroomBytes, fill, ballastMib, stop } = watched();
+  const mibAfter = async (ms: number): Promise<number> => {
+    clock.advance(ms);
+    await fill.mock.results.at(-1)!.value;
+    return ballastMib();
+  };
+  expect(await mibAfter(11_000)).toBe(16);
+  headroomBytes.mockReturnValue(-1);
+  expect(await mibAfter(5_000)).toBe(16);
+  engine.isFull = true;
+  expect([await mibAfter(1_000), await mibAfter(60_000)]).toEqual([8, 4]);
+  engine.isFull = false;
+  headroomBytes.mockReturnValue(1e6);
+  expect(await mibAfter(60_000)).toBe(4);
+  headroomBytes.mockReturnValue(1e9);
+  expect(await mibAfter(1_000)).toBe(16);
+  engine.isFull = true;
+  stop();
+  expect([ballastMib(), die.mock.calls]).toEqual([8, []]);
+});
+
 it.each([
-  ['a full disk', 'ENOSPC'],
-  ['a table that refuses writes', 'STORE_RECORD_CORRUPT'],
-])('%s: the process ends, to be restarted, only once there is free space', async (_, cause) => {
-  const { fail, died, disk, unwatch } = scene(cause);
-  disk.freeBytes = RESTART_FREE_BYTES;
-  await vi.advanceTimersByTimeAsync(5_000);
-  disk.freeBytes = 1_000;
-  fail();
-  await vi.advanceTimersByTimeAsync(60_000);
-  expect(died).toEqual([]);
-  disk.freeBytes = RESTART_FREE_BYTES;
-  await vi.advanceTimersByTimeAsync(1_000);
-  expect(died).toEqual([expect.stringContaining('free space')]);
-  await vi.advanceTimersByTimeAsync(60_000);
-  expect(died).toHaveLength(1);
-  unwatch();
-});
-
-it('a full quota, which the file system does not know: the process stays until a trial write succeeds', async () => {
-  const { fail, died, disk, unwatch } = scene('EDQUOT');
-  Object.assign(disk, { freeBytes: 1e12, quotaBytes: RESTART_FREE_BYTES - 1 });
-  fail();
-  await vi.advanceTimersByTimeAsync(60_000);
-  expect(died).toEqual([]);
-  expect(disk.trials).toBeLessThanOrEqual(6);
-  disk.quotaBytes = RESTART_FREE_BYTES;
-  await vi.advanceTimersByTimeAsync(10_000);
-  expect(died).toEqual([expect.stringContaining('free space')]);
-  unwatch();
-});
-
-it('a table that cannot be read: the process ends at once, since a start rebuilds it', () => {
-  const { fail, died, unwatch } = scene('MDB_CORRUPTED', 'STORE_RECORD_CORRUPT');
-  fail();
-  vi.advanceTimersByTime(100);
-  expect(died).toEqual([expect.stringContaining('the table cannot be read')]);
-  unwatch();
-});
-
-it('any other failure: the process stays until somebody restarts it', () => {
-  const { fail, died, disk, unwatch } = scene('EIO');
-  disk.freeBytes = RESTART_FREE_BYTES;
-  fail();
-  vi.advanceTimersByTime(60_000);
-  expect(died).toEqual([]);
-  unwatch();
-  expect(vi.getTimerCount()).toBe(0);
+  ['an unreadable table ends the process', { code: 'STORE_RECORD_CORRUPT' }, 1],
+  ['a table that rejects a write ends the process', { code: 'STORE_FAILED', cause: { code: 'STORE_RECORD_CORRUPT' } }, 1],
+  ['a failing disk is left to an operator', { code: 'STORE_FAILED', cause: { code: 'EIO' } }, 0],
+])('%s', (_, failure, exitCount) => {
+  const { engine, clock, log, die } = watched();
+  Object.assign(engine, { state: 'failed', failure });
+  clock.advance(60_000);
+  expect(log.fatal).toHaveBeenCalledOnce();
+  expect(die).toHaveBeenCalledTimes(exitCount);
 });

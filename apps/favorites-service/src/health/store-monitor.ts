@@ -6,8 +6,9 @@ import type { StoreNodeStats } from '@app/store';
 import type { RunningNode } from '@app/store/server';
 import type { Clock } from '@app/time';
 import { certificateProblem, type Peer, slowdownFor, type TlsNetwork } from '@app/wire';
+import { storageStateOf } from './storage-watch.js';
 import { storeObservations } from './store-observations.js';
-import { purgeProblems, storeProblems } from './store-problems.js';
+import { diskProblems, purgeProblems, storeProblems } from './store-problems.js';
 import { type NodeCondition, notReadyReason } from './store-readiness.js';
 
 export interface StoreMonitorPorts {
@@ -45,7 +46,7 @@ export function storeMonitor({
     return {
       self: node.id,
       isDraining: server.draining,
-      storage: engine.state,
+      storage: storageStateOf(engine),
       // If TLS is optional, a bad certificate does not affect readiness by itself. Only failed connections show that peers reject
       // it.
       certificateProblem: network?.state().mode === 'required' ? ownCertificateProblem() : null,
@@ -65,6 +66,7 @@ export function storeMonitor({
   });
   const problems = () => [
     ...storeProblems({ node: node.id, zone }, node.stats(), ownCertificateProblem()),
+    ...diskProblems(running),
     ...purgeProblems(running.purges.state()),
     ...otherProblems(),
   ];

@@ -1,6 +1,6 @@
 import { testCluster } from '@app/store/testing';
 import { expect, it } from 'vitest';
-import { storeProblems } from './store-problems.js';
+import { diskProblems, storeProblems } from './store-problems.js';
 
 it('a membership change becomes a problem when its new node has been away for a minute, and stops being one when it is cancelled', () => {
   const cluster = testCluster();
@@ -24,4 +24,15 @@ it('a node reports a problem if its zone differs from the zone in its membership
   expect(problems).toEqual([
     { kind: 'zone', detail: expect.stringMatching(/^this node runs in zone-a, but is a member of zone-c/) },
   ]);
+});
+
+it.each([
+  ['ok', false, []],
+  ['ok', true, ['checkpoint']],
+  ['low', false, ['disk-low']],
+  ['reserve', false, ['disk-reserve']],
+  ['spent', true, ['disk-reserve', 'checkpoint']],
+])('a disk at the level %s, with failing checkpoints: %s, has the problems %j', (level, isCheckpointFailing, kinds) => {
+  const running = { reserve: { state: { level } }, engine: { space: { isCheckpointFailing } } };
+  expect(diskProblems(running as never).map(({ kind }) => kind)).toEqual(kinds);
 });

@@ -27,6 +27,22 @@ export function purgeProblems({ isOverdue, failure }: ReturnType<RunningNode['pu
   return isOverdue ? [{ kind: 'purge', detail }] : [];
 }
 
+export function diskProblems({ reserve, engine }: Pick<RunningNode, 'reserve' | 'engine'>): ProcessProblem[] {
+  const level = reserve?.state.level ?? 'ok';
+  const remedy = 'Remove data, add hosts or enlarge the disk: see docs/operate/recovery.md';
+  const problems: ProcessProblem[] = [];
+  if (level === 'low')
+    problems.push({ kind: 'disk-low', detail: `its disk is close to the reserve, at which adds stop. ${remedy}` });
+  else if (level !== 'ok')
+    problems.push({
+      kind: 'disk-reserve',
+      detail: `its disk has reached the reserve, so adds fail unless a quorum of other replicas has room. ${remedy}`,
+    });
+  if (engine.space?.isCheckpointFailing === true)
+    problems.push({ kind: 'checkpoint', detail: 'its last checkpoint failed, so its log keeps growing. Check its disk' });
+  return problems;
+}
+
 function wrongZone(self: Self, { membership: { members } }: StoreNodeStats): string | null {
   const { zone } = members.find(({ node }) => node === self.node) ?? self;
   if (zone === self.zone) return null;

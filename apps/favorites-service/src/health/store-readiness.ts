@@ -6,12 +6,13 @@
  * A cluster can therefore bootstrap or restart as a whole, as long as its nodes are started without waiting for each other.
  */
 import type { NodeId } from '@app/contracts';
-import { type Membership, replicaSets, ringOf, type StorageEngine, type StoreNodeStats } from '@app/store';
+import { type Membership, replicaSets, ringOf, type StoreNodeStats } from '@app/store';
+import type { StorageState } from './storage-watch.js';
 
 export interface NodeCondition {
   readonly self: NodeId;
   readonly isDraining: boolean;
-  readonly storage: StorageEngine['state'];
+  readonly storage: StorageState;
   /** The reason why peers would reject this node's certificate, or null. */
   readonly certificateProblem: string | null;
   /** Null until the node has learned the membership. */

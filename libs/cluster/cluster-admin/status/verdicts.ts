@@ -74,7 +74,7 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
       : `the zone ${zone} of ${replicaOf} has no store nodes, so check its name`,
   );
   const settings = risks.flatMap(({ effect, detail }) => (effect === 'caveat' ? detail : []));
-  const caveats = [...uncheckedApplications(survey), ...gone, ...new Set(strayZones), ...settings];
+  const caveats = [...uncheckedApplications(survey), ...gone, ...new Set(strayZones), ...lackOfRoom(survey), ...settings];
   const details = [...weakApplications.map(({ detail }) => detail), ...caveats].join(', and ');
   if (weakApplications.some(({ isFatal }) => isFatal)) return verdict(false, details);
   if (details !== '') return verdict(true, `${SURVIVES[survive]}, except that ${details}`);
@@ -115,7 +115,7 @@ export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict
     interrupted.find(({ isAvoidable }) => isAvoidable)?.detail ??
     imminentChange(survey, processes);
   const findings = [...findingsOf(survey), ...behind].filter(({ process }) => !processes.includes(process));
-  const caveats = [...interrupted.map(({ detail }) => detail), ...uncheckedApplications(survey)]
+  const caveats = [...interrupted.map(({ detail }) => detail), ...uncheckedApplications(survey), ...lackOfRoom(survey, processes)]
     .map((detail, at) => `, ${at === 0 ? 'but' : 'and'} ${detail}`)
     .join('');
   const summary = outage === null ? `ok to stop ${named}${caveats}` : `not ok to stop ${named}: ${outage}`;
@@ -135,6 +135,14 @@ function undecidedReason(survey: Survey): string | null {
   if (survey.risks === null) return 'cannot tell, because no gateway reports the settings';
   if (membershipOf(survey) !== null || survey.record.processes.every(({ role }) => role !== 'store')) return null;
   return survey.stores.size === 0 ? 'cannot tell, because no store node responds' : 'the cluster is not serving yet';
+}
+
+/** This is only a caveat, because hosts may have to restart in order to get larger disks. */
+function lackOfRoom({ stores }: Survey, stopping: readonly string[] = []): string[] {
+  const names = [...stores].flatMap(([name, { problems }]) =>
+    !stopping.includes(name) && problems?.some(({ kind }) => kind === 'disk-reserve') ? name : [],
+  );
+  return names.length === 0 ? [] : [`adds may fail for lack of room on ${names.sort().join(', ')}`];
 }
 
 function unreadyGateway(survey: Survey, stopping: readonly string[]): string | null {

@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { freeBytesIn, takesBytes } from './disk-space.js';
+import { freeBytesIn, isOutOfSpace } from './disk-space.js';
 
 let directory: string;
 beforeEach(() => void (directory = fs.mkdtempSync(join(tmpdir(), 'triptych-space-'))));
@@ -17,8 +17,11 @@ it('counts free blocks in fragments, not in the size that transfers like best', 
   expect(freeBytesIn(directory)).toBe(4_096_000);
 });
 
-it('a trial write tells whether there is room, and leaves nothing behind', async () => {
-  expect(await takesBytes(directory, 3_000_000)).toBe(true);
+it('a trial write detects a quota, and leaves nothing behind', () => {
+  expect(isOutOfSpace(directory)).toBe(false);
   expect(fs.readdirSync(directory)).toEqual([]);
-  expect(await takesBytes(join(directory, 'missing'), 1)).toBe(false);
+  vi.spyOn(fs, 'writeFileSync').mockImplementation(() => {
+    throw Object.assign(new Error('disk quota exceeded'), { code: 'EDQUOT' });
+  });
+  expect(isOutOfSpace(directory)).toBe(true);
 });

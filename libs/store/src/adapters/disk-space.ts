@@ -1,10 +1,11 @@
 /** Measures the space available in a directory. File system statistics ignore user quotas, which only a test write can detect. */
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isNoSpace } from '../ports/disk.js';
 
 const TRIAL_FILE = 'trial.tmp';
-const PIECE_BYTES = 1024 * 1024;
+const TRIAL_BYTES = 128 * 1024;
 
 /** Returns the bytes available to this user on the directory's file system, ignoring quotas. */
 export const freeBytesIn = (directory: string): number => diskSpaceOf(directory).freeBytes;
@@ -16,22 +17,15 @@ export function diskSpaceOf(directory: string): { readonly usedBytes: number; re
   return { usedBytes: (blocks - bfree) * frsize, freeBytes: bavail * frsize };
 }
 
-/** Tests whether `byteCount` bytes fit in the directory by writing a temporary file. */
-export async function takesBytes(directory: string, byteCount: number): Promise<boolean> {
+/** Tests whether the directory has no room left, by writing a temporary file. */
+export function isOutOfSpace(directory: string): boolean {
   const path = join(directory, TRIAL_FILE);
-  const piece = Buffer.alloc(PIECE_BYTES, 1);
   try {
-    const file = await open(path, 'w', 0o600);
-    try {
-      // Unlink the open file first, so that a killed process leaves nothing behind.
-      await rm(path);
-      for (let left = byteCount; left > 0; left -= PIECE_BYTES) await file.writeFile(piece.subarray(0, left));
-      await file.datasync();
-    } finally {
-      await file.close();
-    }
-    return true;
-  } catch {
+    fs.writeFileSync(path, randomBytes(TRIAL_BYTES), { mode: 0o600 });
     return false;
+  } catch (error) {
+    return isNoSpace(error);
+  } finally {
+    fs.rmSync(path, { force: true });
   }
 }

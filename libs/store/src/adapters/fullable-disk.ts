@@ -14,6 +14,7 @@ export class FullableDisk implements Disk {
   readonly read: Disk['read'] = (...part) => this.disk.read(...part);
   readonly fingerprint: Disk['fingerprint'] = () => this.disk.fingerprint();
   readonly sync: Disk['sync'] = (...file) => this.disk.sync(...file);
+  readonly truncate: Disk['truncate'] = (...file) => this.disk.truncate!(...file);
   readonly remove: Disk['remove'] = (...file) => this.disk.remove(...file);
   readonly close: Disk['close'] = (released) => this.disk.close(released);
 

@@ -6,6 +6,7 @@
  * Reads return views of LMDB's buffers. Copying each key and value would make scans five times slower.
  */
 import fs from 'node:fs';
+import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
 import { open, type RootDatabase, type Transaction } from 'lmdb';
 import { ByteWriter } from '../core/codec/byte-writer.js';
@@ -13,7 +14,7 @@ import type { Mutation } from '../core/codec/log-record.js';
 import type { Settled } from '../ports/disk.js';
 import type { OrderedTable, TableCache, TableFiles } from '../ports/ordered-table.js';
 import { MAX_KEY_BYTES, type KeyRange } from '../ports/storage-engine.js';
-import { diskSpaceOf } from './disk-space.js';
+import { diskSpaceOf, isOutOfSpace } from './disk-space.js';
 import { MapSize } from './map-size.js';
 import { cacheOf, checkWriteBack } from './page-cache.js';
 import { PagePrefetcher } from './page-prefetcher.js';
@@ -21,15 +22,14 @@ import { WriteBack } from './write-back.js';
 
 export const LIVE_FILE = 'live.table';
 /** Names the copy during a rewrite. A number follows, because the lmdb package would take a reused name for the open table. */
-const COPY_PREFIX = 'copy.table-';
+export const COPY_PREFIX = 'copy.table-';
 const COPIED_AT_ONCE = { records: 200, bytes: 64 * 1024 };
-/** A rewrite leaves this much space for the commit log. */
-const RESERVE_BYTES = 128 * 1024 * 1024;
 /** Key of the table's LSN. It is longer than any record key, and sorts last. */
 const LSN_KEY = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 const FIRST_KEY = Buffer.alloc(1);
 /** Commits atomically before returning. See TransactionFlags in the lmdb package. */
 const SYNCHRONOUS_COMMIT = 2;
+const COMMIT_ATTEMPTS = 3;
 
 export class LmdbTables implements TableFiles {
   readonly #path: string;
@@ -107,6 +107,7 @@ class LmdbTable implements OrderedTable {
   #copy: Copy | null = null;
   readonly #held: number[] = [];
   #isShut = false;
+  #wasFull = false;
   readonly prefetcher = new PagePrefetcher({
     touch: (keys, done) => void (this.#isShut ? setImmediate(done) : this.#database.prefetch(keys, done)),
     majorFaults: () => process.resourceUsage().majorPageFault,
@@ -162,14 +163,11 @@ class LmdbTable implements OrderedTable {
   }
 
   apply(mutations: readonly Mutation[], lsn?: number): void {
-    const database = this.#database;
     this.#map.checkRoomFor(this.path);
     this.#endReading();
-    database.transactionSync(() => {
-      // In a synchronous transaction, `put` and `remove` take effect immediately and return settled promises.
-      for (const { key, value } of mutations) void (value === null ? database.remove(key) : database.put(key, value));
-      if (lsn !== undefined) void database.put(LSN_KEY, encodeLsn(lsn));
-    }, SYNCHRONOUS_COMMIT);
+    // LMDB prints each failed write to the standard error.
+    if ((this.#wasFull &&= isOutOfSpace(dirname(this.path)))) throw noSpace();
+    this.#commit(mutations, lsn, COMMIT_ATTEMPTS);
     const copy = this.#copy;
     if (copy === null || copy.failure !== undefined) return;
     // Keys beyond the cursor would make the copy insert instead of append, which leaves its pages half empty.
@@ -184,9 +182,36 @@ class LmdbTable implements OrderedTable {
     }
   }
 
-  *rewrite(): Generator<void> {
+  #commit(mutations: readonly Mutation[], lsn: number | undefined, attempts: number): void {
+    const database = this.#database;
+    try {
+      database.transactionSync(() => {
+        // In a synchronous transaction, `put` and `remove` take effect immediately and return settled promises.
+        for (const { key, value } of mutations) void (value === null ? database.remove(key) : database.put(key, value));
+        if (lsn !== undefined) void database.put(LSN_KEY, encodeLsn(lsn));
+      }, SYNCHRONOUS_COMMIT);
+    } catch (error) {
+      const { code } = error as { readonly code?: unknown };
+      const { ENOSPC, EDQUOT, EIO } = constants.errno;
+      // LMDB reports a partial write as EIO. If there is room now, another process may just have freed it.
+      this.#wasFull = code === ENOSPC || code === EDQUOT || (code === EIO && isOutOfSpace(dirname(this.path)));
+      if (this.#wasFull) throw noSpace();
+      if (code !== EIO || attempts === 1) throw error;
+      this.#commit(mutations, lsn, attempts - 1);
+    }
+  }
+
+  get usedBytes(): number {
+    const stats = this.#database.getStats() as Record<
+      'pageSize' | 'treeBranchPageCount' | 'treeLeafPageCount' | 'overflowPages',
+      number
+    >;
+    return stats.pageSize * (stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages);
+  }
+
+  *rewrite(spareBytes = 0): Generator<void> {
     const directory = dirname(this.path);
-    requireRoom(directory, fs.statSync(this.path).size);
+    requireRoom(directory, this.usedBytes + spareBytes);
     const copy: Copy = { table: new LmdbTable(join(directory, `${COPY_PREFIX}${++LmdbTable.#copyCount}`)), cursor: FIRST_KEY };
     this.#copy = copy;
     const writeBack = new WriteBack(copy.table.path);
@@ -194,7 +219,7 @@ class LmdbTable implements OrderedTable {
     const buffer = new ByteWriter(2 * COPIED_AT_ONCE.bytes);
     try {
       for (let records = this.#recordsFrom(FIRST_KEY, buffer); records.length > 0;) {
-        requireRoom(directory, 0);
+        requireRoom(directory, spareBytes);
         copy.table.apply(records);
         copy.cursor = Buffer.concat([records.at(-1)!.key, FIRST_KEY]);
         yield;
@@ -277,8 +302,10 @@ class LmdbTable implements OrderedTable {
   }
 }
 
-function requireRoom(directory: string, byteCount: number): void {
-  const neededBytes = byteCount + RESERVE_BYTES;
+const noSpace = (): Error =>
+  Object.assign(new Error(`ENOSPC: no space left on device, write ${LIVE_FILE}`), { code: 'ENOSPC', syscall: 'write' });
+
+function requireRoom(directory: string, neededBytes: number): void {
   if (diskSpaceOf(directory).freeBytes < neededBytes)
     throw new Error(`rewriting ${LIVE_FILE} needs ${Math.ceil(neededBytes / 2 ** 20)} MiB of free disk space`);
 }

@@ -8,7 +8,7 @@
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
-import type { Disk, Settled } from '../ports/disk.js';
+import { type Disk, isNoSpace, type Settled } from '../ports/disk.js';
 import { lockDirectory, LOCK_FILE } from './directory-lock.js';
 import { freeBytesIn } from './disk-space.js';
 
@@ -87,9 +87,15 @@ export class NodeDisk implements Disk {
       fs.renameSync(temporary, this.#path(name));
     } catch (error) {
       fs.rmSync(temporary, { force: true }); // on a full disk, the next start may need the space
-      throw error;
+      // Recovery rewrites the last log segment, which needs no room for a copy.
+      if (!isNoSpace(error) || !this.#beginsWith(name, bytes)) throw error;
+      rewriteFrom(this.#path(name), bytes, 0);
     }
     syncPath(this.directory);
+  }
+
+  #beginsWith(name: string, bytes: Uint8Array): boolean {
+    return fs.existsSync(this.#path(name)) && Buffer.compare(this.read(name, 0, bytes.length), bytes) === 0;
   }
 
   freeBytes(): number {
@@ -125,6 +131,14 @@ export class NodeDisk implements Disk {
       });
     };
     this.#enqueue(name, { operation, settled, isSync: true });
+  }
+
+  truncate(name: string, sizeBytes: number, settled: Settled): void {
+    const operation: Operation = (file, done) => {
+      file.isSynced = false;
+      fs.truncate(this.#path(name), sizeBytes, (error) => done(error?.code === 'ENOENT' && sizeBytes === 0 ? null : error));
+    };
+    this.#enqueue(name, { operation, settled });
   }
 
   remove(name: string, settled: Settled = () => {}): void {

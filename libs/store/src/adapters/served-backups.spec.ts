@@ -47,6 +47,14 @@ it('[B7] a file can be read to its end after the node has removed it, unless the
   expect(await read({ offset: 100 })).toHaveLength(0);
 });
 
+it('[B7] the log of the offered checkpoints can be read, even if the node trims it before the mark', async () => {
+  const name = 'log-0000000000000008';
+  fs.writeFileSync(path.join(directory, name), CONTENT);
+  await begin('one');
+  fs.rmSync(path.join(directory, name));
+  expect(await read({ name, offset: 0 })).toEqual(CONTENT);
+});
+
 it('[B7] the files of a run are let go of when it ends, or is silent for five minutes', async () => {
   await begin('one');
   clock.advance(4 * 60_000);

@@ -51,7 +51,7 @@ export class ServedBackups {
   answer(payload: unknown): Observable<BegunBackup | BackupStanding | MarkedLog | Uint8Array | null> {
     const request = payload as BackupRequest;
     checkBackupRequest(request);
-    if (request.kind === 'begin') return of(this.#begin(request.run));
+    if (request.kind === 'begin') return this.#begin(request.run);
     if (request.kind === 'standing') return of(backupStanding(this.ports.node));
     if (request.kind === 'completed') return answerCompleted(this.ports, request.mark.sentAtMs, this.ports.clock);
     if (request.kind === 'end') {
@@ -70,7 +70,7 @@ export class ServedBackups {
     for (const run of [...this.#runs.keys()]) this.#end(run);
   }
 
-  #begin(run: string): BegunBackup {
+  #begin(run: string): Observable<BegunBackup> {
     this.#end(run);
     if (this.#runs.size >= RUNS_MAX)
       throw new TriptychError(
@@ -82,7 +82,8 @@ export class ServedBackups {
     const files = new HeldFiles(this.ports.directory);
     this.#runs.set(run, { files, cancelEnd: this.#endLater(run) });
     files.hold(isCheckpoint);
-    return { checkpoints: offeredCheckpoints(files) };
+    // A node that is short of space may trim the log of these checkpoints before the mark arrives.
+    return concat(byTurns(files.holding((name) => name.startsWith('log-'))), of({ checkpoints: offeredCheckpoints(files) }));
   }
 
   #mark(files: HeldFiles, { mark }: Extract<BackupRequest, { kind: 'mark' }>): Observable<MarkedLog> {

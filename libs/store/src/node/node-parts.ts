@@ -31,6 +31,7 @@ import { PeerCalls } from './replication/peer-calls.js';
 import { RoundTimes } from './regions/round-times.js';
 import { RegionParts } from './regions/region-parts.js';
 import { Replica } from './replication/replica.js';
+import { ReplicaRoom } from './replication/replica-room.js';
 import { WriteConfirmations, WriteRelay } from './replication/write-relay.js';
 import { RowRebuild } from './repair/row-rebuild.js';
 import { RowRelease } from './membership/row-release.js';
@@ -57,6 +58,7 @@ const NO_REGIONS: RegionTransport = { call: () => NEVER, isDown: () => true, rea
 export class NodeParts {
   readonly rows: RowStore;
   readonly members: ClusterMembers;
+  readonly room: ReplicaRoom;
   readonly containment: Containment;
   readonly operations: EpochOperations;
   readonly coordinator: Coordinator;
@@ -160,6 +162,7 @@ export class NodeParts {
       this.rebuild.damaged(key);
       this.summary.damaged(key);
     };
+    const room = (this.room = new ReplicaRoom({ view, tables, clock, send, isDown: (node) => this.detector.isDown(node) }));
     const minter = new DotMinter(random);
     const hasher = new RowHasher(options.digestKey);
     this.rows = new RowStore(
@@ -171,12 +174,14 @@ export class NodeParts {
         minter.rowDurable(key, after.context);
         this.summary.changed(key, before, after, gains);
         this.watches.rowChanged(key);
+        if (after.itemCount < before.itemCount) room.removals++;
         clock.activity?.note();
       },
       (table) => tables.get(table)?.durability ?? 'commit',
       options.inlineRowBytes,
       containment,
     );
+    this.rows.room = room;
     // Hints that can never be applied would fill the queue. Repair replaces them, unless a hint may be a write's only copy (F17).
     const applyHints: RowStore['applyAll'] = (key, deltas, settle) =>
       this.rows.applyAll(key, deltas, (error) =>
@@ -283,6 +288,7 @@ export class NodeParts {
         view,
         applyLocally: (key, delta, settled) => applyHints(key, [delta], settled),
         isDown,
+        hasRoom: () => engine.isFull !== true && !room.isSpent,
         onDropped: (target) => this.#antiEntropy.compareSoon(target),
       },
       options.hints ?? HINT_SETTINGS,
@@ -313,7 +319,7 @@ export class NodeParts {
             requestTable,
             isDown,
             hasVote: (row) => this.slotSync.hasVote(row),
-          }),
+          }) ?? (room.isLeftBehind(key) ? room.behindError() : null),
         regionTag: () => this.regions.sessions.tag,
         readAtQuorum: (key, seen) =>
           list(
@@ -366,9 +372,10 @@ export class NodeParts {
       hlc: this.#hlc,
       minter,
       hasVote: (key) => this.slotSync.hasVote(key),
-      isReadOnly: () => engine.state !== 'open',
+      room,
+      isReadOnly: () => engine.state !== 'open' || engine.isFull === true,
       checkWritable: (key) => {
-        if (engine.state !== 'open') throw readOnly(view.self);
+        if (engine.state !== 'open' || engine.isFull === true) throw readOnly(view.self);
         if (!this.witness.mayAcknowledge) throw notSynced(key);
       },
       tables,
@@ -471,6 +478,7 @@ export class NodeParts {
   /** Stops all background work. The caller closes the engine. */
   stop(): void {
     this.scheduler.stop();
+    this.room.stop();
     this.regions.stop();
     this.watches.stop();
     this.members.stop();
@@ -489,4 +497,4 @@ export class NodeParts {
 }
 
 const readOnly = (node: NodeId): TriptychError =>
-  new TriptychError('STORE_READ_ONLY', `the disk of ${node} has failed, so the node is read-only`, { node });
+  new TriptychError('STORE_READ_ONLY', `the disk of ${node} is full or has failed, so the node is read-only`, { node });

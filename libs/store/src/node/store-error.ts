@@ -31,3 +31,6 @@ export function failureOf(task: () => void): TriptychError | undefined {
     throw error;
   }
 }
+
+/** The error for a write that must not wait while `StorageEngine.isFull`. */
+export const diskFull = (): TriptychError => new TriptychError('STORE_FAILED', 'the disk is full');

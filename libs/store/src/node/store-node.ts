@@ -48,6 +48,7 @@ import { scanRows } from './rows/scan-rows.js';
 import { heldRow } from './rows/held-row.js';
 import type { ClientCall } from './replication/client-call.js';
 import { isFenced } from './replication/peer-calls.js';
+import type { ReplicaRoom } from './replication/replica-room.js';
 import type { RowStore } from './rows/row-store.js';
 import { UNLIMITED_DEMAND, type Demand } from './rows/row-watch.js';
 import type { RowSummary } from './summary/row-summary.js';
@@ -92,6 +93,11 @@ export class StoreNode {
   /** @internal */
   get scheduler(): Scheduler {
     return this.#parts.scheduler;
+  }
+
+  /** @internal */
+  get room(): ReplicaRoom {
+    return this.#parts.room;
   }
 
   get rows(): RowStore {
@@ -176,7 +182,11 @@ export class StoreNode {
     const invalid$ = invalid(request, checkPeerRequest);
     if (invalid$ !== null) return invalid$;
     if ('from' in request) this.#parts.detector.requestReceived(request.from);
-    const { answers } = this.#parts;
+    const { answers, room } = this.#parts;
+    if (request.kind === 'ping' && request.isAtReserve !== undefined) room.heard(request.from, request.isAtReserve);
+    // Every read begins with a digest, also that of a background job.
+    if (room.isSpent && 'table' in request && (request.kind === 'digest' || context.priority !== 'background'))
+      room.used(request);
     if (!isFenced(request)) return answers.answer(request);
     const reply$ = this.#whenKnown(() => answers.answer(request, context.deadlineMs));
     if ('table' in request) return this.#forRow(request, context, reply$);
@@ -321,7 +331,8 @@ export class StoreNode {
   ): Observable<T> {
     const rejection$ = invalid(context, checkContext) ?? this.#rejection(key, step === 'read');
     if (rejection$ !== null) return rejection$;
-    const { operations, witness } = this.#parts;
+    const { operations, witness, room } = this.#parts;
+    if (room.isSpent) room.used(key);
     const reply$ = operations.run<T>(
       (call) => (witness.isHoldingRequests ? call.onCancel(witness.whenKnown(() => call.attempt(begin))) : begin(call)),
       step === 'commit',

@@ -29,6 +29,11 @@ export interface Disk {
   append(name: string, bytes: Uint8Array, settled: Settled): void;
   /** Makes all earlier appends to the file durable, along with its directory entry. */
   sync(name: string, settled: Settled): void;
+  /**
+   * Discards what a failed append has left beyond `sizeBytes`. A missing file counts as empty. Without this method, a full disk
+   * fails the log. @internal
+   */
+  truncate?(name: string, sizeBytes: number, settled: Settled): void;
   /** Removes a file, if it exists. It may reappear after a power loss. */
   remove(name: string, settled?: Settled): void;
   /**
@@ -42,6 +47,9 @@ export interface Disk {
 export type ReadableFiles = Pick<Disk, 'list' | 'sizeBytes' | 'read'>;
 
 export type Settled = (error?: Error) => void;
+
+const NO_SPACE: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT']);
+export const isNoSpace = (error: unknown): boolean => NO_SPACE.has((error as { readonly code?: unknown } | null)?.code);
 
 /** System error codes that mean that the medium or file system cannot return the data. */
 const UNREADABLE: ReadonlySet<unknown> = new Set(['EIO', 'EUCLEAN', 'EBADMSG']);

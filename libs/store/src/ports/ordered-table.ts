@@ -18,6 +18,7 @@ export interface OrderedTable {
    * Applies all mutations in order and atomically, or throws and applies none. Does not retain the given bytes. The mutations may
    * be buffered in the process. A call without mutations writes the buffer to the file.
    * @param lsn the last batch in the table after this call. It is written with the mutations, for `openAfterCrash`.
+   * @throws an error with the code ENOSPC if the disk is full. The call may then be repeated.
    */
   apply(mutations: readonly Mutation[], lsn?: number): void;
   /**
@@ -29,8 +30,11 @@ export interface OrderedTable {
    * Copies the records into a new file, which replaces the table's file in the last step. The free space of the old file may still
    * hold deleted records. The table remains usable between steps, and the event loop must run between them. If a step throws, the old
    * file remains. A table without such free space can omit this method.
+   * @param spareBytes the disk space that the copy must leave free
    */
-  rewrite?(): Iterable<void>;
+  rewrite?(spareBytes?: number): Iterable<void>;
+  /** The part of the file that holds records. A copy or a checkpoint takes at most about as much. @internal */
+  readonly usedBytes?: number | undefined;
   /** Whether the buffer should be written soon, by a call of `apply` without mutations. @internal */
   readonly isFlushDue?: boolean;
   /** Absent if reads never wait for a disk. @internal */

@@ -40,6 +40,13 @@ export interface StorageEngine {
   readonly state: 'open' | 'failed' | 'closed';
   /** The error that stopped writes, if `state` is 'failed'. Its `cause` is the system error. */
   readonly failure: Error | null;
+  /**
+   * True while writes wait for disk space. They continue by themselves, in order. Meanwhile, callers must reject the writes that
+   * could pile up. @internal
+   */
+  readonly isFull?: boolean;
+  /** @internal */
+  readonly space?: EngineSpace;
   /** Log sequence number (LSN) of the last durable batch, starting at 1 in a new directory. The node's witnesses record it. */
   readonly durableLsn: number;
   stats(): EngineStats;
@@ -102,6 +109,18 @@ export interface StorageEngine {
   takeStopNote(): Uint8Array | null;
   /** Waits for writes in flight, leaves a clean-stop marker unless the engine has failed, and closes. Idempotent. */
   close(settled: (error?: Error) => void): void;
+}
+
+/** How a node that is short of disk space gets some back (disk-reserve.ts). @internal */
+export interface EngineSpace {
+  /** The disk space that a checkpoint leaves for the log. A rewrite of the table leaves twice as much. */
+  spareBytes: number;
+  /** See `OrderedTable.usedBytes`. */
+  readonly usedTableBytes: number;
+  /** Whether the latest checkpoint has failed. */
+  readonly isCheckpointFailing: boolean;
+  /** Replaces the checkpoints and the log with one checkpoint. `settled` is never called if the engine fails or is closed. */
+  reclaim(rewritesTable: boolean, settled: (error?: Error) => void): void;
 }
 
 export interface KeyRange {

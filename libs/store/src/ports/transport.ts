@@ -101,7 +101,13 @@ export type WitnessRequestBody = {
 };
 
 /** A liveness probe. The reply proves that messages get through in both directions. For `confirmed`, see WriteTracking. */
-export type PingRequestBody = { readonly kind: 'ping'; readonly from: NodeId; readonly confirmed?: readonly number[] };
+export type PingRequestBody = {
+  readonly kind: 'ping';
+  readonly from: NodeId;
+  readonly confirmed?: readonly number[];
+  /** Whether the sender's disk is at its reserve (replica-room.ts). Most pings do not say. @internal */
+  readonly isAtReserve?: boolean;
+};
 
 /** Asks for the state of the receiver's pull rounds (watermarks.ts). It is sent only in a cluster with linked regions. */
 export type RoundsRequestBody = { readonly kind: 'rounds' };

@@ -26,6 +26,7 @@ import {
   type WireNetwork,
   type WireReport,
 } from '@app/wire';
+import { diskUsageOf } from '../adapters/disk-usage.js';
 import { openLmdbEngine } from '../adapters/lmdb-engine.js';
 import { processIdentity } from '../adapters/process-identity.js';
 import { readPurges, writePurges } from '../adapters/purge-file.js';
@@ -39,6 +40,7 @@ import { checkLayout, type Survival } from '../core/ring/check-layout.js';
 import { digestKeyOf } from '../core/row/row-header.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { ClusterView, type MemberAddress } from '../node/membership/cluster-view.js';
+import { DiskReserve } from '../node/storage/disk-reserve.js';
 import { PurgeRounds } from '../node/storage/purge-rounds.js';
 import type { StoreNodeOptions } from '../node/store-node-options.js';
 import { StoreNode } from '../node/store-node.js';
@@ -132,6 +134,8 @@ export interface RunningNode {
   readonly recovery: Recovery;
   /** Removes deleted items from the node's files, by default within 7 days. */
   readonly purges: Pick<PurgeRounds, 'setLimit' | 'state'>;
+  /** Absent for an engine that cannot reclaim space. @internal */
+  readonly reserve?: Pick<DiskReserve, 'state'> | undefined;
   readonly server: WireServer;
   /** Creates the context for an in-process call. `timeoutMs` defaults to 5,000. */
   readonly context: (timeoutMs?: number) => CallContext;
@@ -251,6 +255,17 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     stagger: systemRandom.fraction(),
   });
   for (const kind of ['hints', 'checkpoint', 'purge'] as const) node.scheduler.watchLag(kind, purges.lag);
+  const reserve =
+    engine.space &&
+    new DiskReserve({
+      engine,
+      space: engine.space,
+      clock,
+      scheduler: node.scheduler,
+      measure: () => diskUsageOf(directory),
+      removals: () => node.room.removals,
+      onLevel: (level) => node.room.setLevel(level),
+    });
 
   const drain = once(async (graceMs = DRAIN_GRACE_MS) => {
     const drained = lastValueFrom(server.drain(graceMs), { defaultValue: undefined });
@@ -264,6 +279,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     backups.close();
     purges.stop();
     sizes.stop();
+    reserve?.stop();
     node.farewell();
     // The farewell messages are flushed at the end of this event loop turn.
     await new Promise<void>((sent) => network.defer(sent));
@@ -280,6 +296,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     recovery,
     purges,
     tenants,
+    reserve,
     server,
     context: (timeoutMs = CALL_TIMEOUT_MS) => serviceContext(self.node, clock.monotonicMs() + timeoutMs, 'write'),
     peerMessages: () => counts.counts(),

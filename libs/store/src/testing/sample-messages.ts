@@ -99,7 +99,7 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     },
     // A false claim in the name of a member would rightly make that member rebuild.
     witness: { from: 'd1', isAsking: false, claim: { generation: 1, id: '1'.repeat(16), lsn: 1 } },
-    ping: { from, confirmed: [1] },
+    ping: { from, confirmed: [1], isAtReserve: false },
     rounds: {},
     gossip: { digest: { ...follows, adopted: Uint8Array.of(7), hasVoted: false, offer: { from, features: ['a'] } } },
     learn: { membership },

@@ -256,6 +256,20 @@ export class SimDisk {
     };
   }
 
+  truncateOperation(name: string, sizeBytes: number, settled: Settled): Operation {
+    const run = (): undefined => {
+      const file = this.#files.get(name);
+      if (file === undefined) return;
+      assert(sizeBytes <= file.length, 'a truncation does not extend a file');
+      file.length = sizeBytes;
+      file.durableLength = Math.min(file.durableLength, sizeBytes);
+      file.doubtful = file.doubtful
+        .filter(([start]) => start < sizeBytes)
+        .map(([start, end]) => [start, Math.min(end, sizeBytes)]);
+    };
+    return { durationMs: this.#timings.appendMs * this.#slowness, run, settled };
+  }
+
   removeOperation(name: string, settled: Settled): Operation {
     return {
       durationMs: this.#timings.appendMs * this.#slowness,
@@ -353,6 +367,10 @@ class SimMount implements Disk {
 
   sync(name: string, settled: Settled): void {
     this.#ask(name, this.disk.syncOperation(name, settled));
+  }
+
+  truncate(name: string, sizeBytes: number, settled: Settled): void {
+    this.#ask(name, this.disk.truncateOperation(name, sizeBytes, settled));
   }
 
   remove(name: string, settled: Settled = () => {}): void {

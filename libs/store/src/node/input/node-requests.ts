@@ -86,7 +86,8 @@ const PEER: Checks<PeerRequest> = {
     isCursor(after) && (hash === undefined || isBytes(hash)) && areIndexes(slots, decodeSlots, SLOT_COUNT),
   stream: ({ ranges, held, after }) => isCursor(after) && decodes(ranges, decodeRanges) && decodes(held, decodeLeafRows),
   witness: ({ from, claim }) => isId(from) && isInteger(claim?.generation) && isHex(claim.id) && isInteger(claim.lsn),
-  ping: ({ from, confirmed }) => (from === undefined || isId(from)) && (confirmed === undefined || areSerials(confirmed)),
+  ping: ({ from, confirmed, isAtReserve = false }) =>
+    typeof isAtReserve === 'boolean' && (from === undefined || isId(from)) && (confirmed === undefined || areSerials(confirmed)),
   rounds: () => true,
   gossip: ({ digest }) =>
     isEpoch(digest) &&

@@ -35,7 +35,7 @@ import {
   FORMAT_WITH_UPDATES,
   FORMAT_WITH_WORKERS,
 } from '../storage/data-directory.js';
-import { rethrowViolation } from '../store-error.js';
+import { diskFull, rethrowViolation } from '../store-error.js';
 
 export interface KnownEpoch {
   readonly membership: Membership;
@@ -165,6 +165,7 @@ export class EpochKeeper {
       return settle(new TriptychError('REQUEST_INVALID', 'the replication factor cannot change'));
     this.#unknownFeatures = this.#unknownOf(known.membership);
     if (this.#unknownFeatures.length > 0) return settle(lacks(this.#unknownFeatures, `epoch ${epoch}`));
+    if (this.ports.engine.isFull === true) return settle(diskFull());
     this.#waiting.push({ epoch, settle });
     if (this.#entering === null) this.#enter(known);
     else if (epoch > this.#entering.membership.epoch && epoch > (this.#next?.membership.epoch ?? 0)) this.#next = known;
@@ -182,6 +183,7 @@ export class EpochKeeper {
     if (follows.epoch !== this.epoch || follows.hash !== this.#known?.hash) return answer({ kind: 'elsewhere' });
     this.#endDoubtIfProven();
     if (this.#isInDoubt || !this.ports.isDirectoryKnown()) return answer({ kind: 'abstains' });
+    if (this.ports.engine.isFull === true) return answer({ kind: 'abstains' });
     const vote = decide(this.#vote);
     if (vote === null) return answer({ kind: 'refused', promised: this.#vote.promised });
     assert(vote.promised !== null, 'a vote promises a ballot');

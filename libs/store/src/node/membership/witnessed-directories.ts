@@ -6,7 +6,7 @@ import type { NodeId } from '@app/contracts';
 import { nodeKey } from '../../core/row/row-keys.js';
 import { decodeDirectory, encodeDirectory, type DirectoryClaim } from '../../core/sync/directory-claim.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
-import { rethrowViolation } from '../store-error.js';
+import { diskFull, rethrowViolation } from '../store-error.js';
 
 export class WitnessedDirectories {
   readonly #claims = new Map<NodeId, DirectoryClaim | null>();
@@ -17,13 +17,15 @@ export class WitnessedDirectories {
 
   inOrder(peer: NodeId, handle: (last: DirectoryClaim | null) => void): void {
     const queue = this.#writing.get(peer);
-    if (queue !== undefined) return void queue.push(() => this.inOrder(peer, handle));
+    // A restarting peer must not wait until this disk has room.
+    if (queue !== undefined && this.engine.isFull !== true) return void queue.push(() => this.inOrder(peer, handle));
     let last = this.#claims.get(peer);
     if (last === undefined) this.#claims.set(peer, (last = readRecord(this.engine, keyOf(peer), decodeDirectory)));
     handle(last);
   }
 
   record(peer: NodeId, claim: DirectoryClaim, settled: (error?: Error) => void): void {
+    if (this.engine.isFull === true) return settled(diskFull());
     const queue: (() => void)[] = [];
     this.#writing.set(peer, queue);
     this.engine.write([mutationOf(peer, claim)], (error) => {

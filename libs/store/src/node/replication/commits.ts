@@ -16,6 +16,7 @@ import { InFlightMap } from '@app/time';
 import { seenAfterWrite, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import type { ShippedWrite } from '../../core/regions/shipment.js';
+import { deltaAddsData } from '../../core/row/adds-data.js';
 import { isUpdate, type Delta } from '../../core/row/delta.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { ClientCall } from './client-call.js';
@@ -96,6 +97,7 @@ export class Commits {
   ): void {
     if (deltas.some(isUpdate)) requireUpdates(this.ports, key.table);
     const placement = placementOf(this.ports, key);
+    if (this.ports.room.isShort && deltas.some(deltaAddsData)) this.ports.room.checkAdd(key, level);
     const shipping = this.ports.shipping();
     const isShipped = origin !== 'region' && shipping.needsShipping(key, deltas);
     const { hlc, clock } = this.ports;
@@ -134,6 +136,7 @@ export class Commits {
 
   #storeHints(call: ClientCall<CommitReply>, request: CommitRequest, delta: Delta, seen: SeenRow): void {
     if (isUpdate(delta)) requireUpdates(this.ports, request.table);
+    if (this.ports.room.isShort && deltaAddsData(delta)) this.ports.room.checkAdd(request, 'ANY');
     const owners = this.ports.view.replicasOf(request);
     let [left, keptCount] = [owners.length, 0];
     call.effect = 'changing';

@@ -21,10 +21,12 @@ import type { DotMinter } from '../rows/dot-minter.js';
 import type { HintedHandoff } from './hinted-handoff.js';
 import type { QuorumReadPorts } from './quorum-read.js';
 import type { QuorumWritePorts } from './quorum-write.js';
+import type { ReplicaRoom } from './replica-room.js';
 
 export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly checkWritable: (key: RowKey) => void;
   readonly isReadOnly: () => boolean;
+  readonly room: ReplicaRoom;
   readonly hasRegions: () => boolean;
   readonly everyRegion: () => EveryRegion;
   readonly shipping: () => Pick<Shipping, 'needsShipping' | 'ship'>;

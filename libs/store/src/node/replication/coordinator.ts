@@ -30,6 +30,7 @@ import type {
 import { readingAt } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeSeen, seenAfterPrepare, seenAfterRead } from '../../core/causality/seen-row.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
+import { operationAddsData } from '../../core/row/adds-data.js';
 import { encodeDelta, isCell, type LiveDelta } from '../../core/row/delta.js';
 import { deltasOf, encodeBatch } from '../../core/row/prepared-batch.js';
 import { namesOf } from '../../core/row/row-names.js';
@@ -122,6 +123,7 @@ export class Coordinator {
     const { level, seen } = terms;
     this.#checkCanMint(request);
     const { operation } = request;
+    if (this.ports.room.isShort && operationAddsData(operation)) this.ports.room.checkAdd(request, level);
     if (operation.kind === 'update') requireUpdates(this.ports, request.table);
     const pending = pendingOf(request, seen);
     // Later writes must be dated after the limit. The read below passes this time on to the other replicas.
@@ -163,6 +165,7 @@ export class Coordinator {
    */
   prepareBatch(request: PrepareBatchRequest, context: CallContext, call: ClientCall<PrepareBatchReply>): void {
     const terms = writeTermsOf(request, this.ports);
+    if (this.ports.room.isShort && request.add.length > 0) this.ports.room.checkAdd(request, terms.level);
     const names = [...request.add.map(({ item }) => item), ...request.remove];
     this.#readBatch(call, request, names, terms, context, (read) => {
       const batch = encodeBatch(this.#batches.prepare(request, terms, read, false));
@@ -175,6 +178,7 @@ export class Coordinator {
     const terms = writeTermsOf(request, this.ports);
     refuseLevel(terms.level === 'ANY', 'ANY is not supported for batch adds');
     const { table, row, items, onlyIfNew = false } = request;
+    if (this.ports.room.isShort) this.ports.room.checkAdd(request, terms.level);
     const names = items.map(({ item }) => item);
     this.#readBatch(call, request, names, terms, context, (read) => {
       const { achieved } = this.#basisOf(terms, read);

@@ -50,6 +50,7 @@ export class HintQueue {
   constructor(
     private readonly engine: StorageEngine,
     private readonly budget: HintBudget,
+    private readonly hasRoom: () => boolean = () => true,
   ) {}
 
   get targets(): NodeId[] {
@@ -156,6 +157,7 @@ export class HintQueue {
     const maxBytes = this.budget.maxBytes + (isReaddressed ? byteCount : 0);
     const isOver = allBytes + byteCount > maxBytes || held.bytes + held.pendingBytes + byteCount > this.budget.maxBytesPerTarget;
     if (isOver || value.length > MAX_VALUE_BYTES || this.engine.state !== 'open') return settle('dropped');
+    if (!this.hasRoom()) return settle('dropped');
     const others: ((outcome: 'duplicate' | 'dropped') => void)[] = [];
     this.#pending.set(name, { hint, others });
     held.pendingBytes += byteCount;

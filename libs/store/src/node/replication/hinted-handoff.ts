@@ -53,6 +53,8 @@ export interface HintedHandoffPorts {
   readonly view: Pick<ClusterView, 'self' | 'isMember' | 'replicasOf'>;
   readonly applyLocally: (key: RowKey, delta: Delta, settled: (error?: Error) => void) => void;
   readonly isDown: (node: NodeId) => boolean;
+  /** Whether the disk has room for more hints. */
+  readonly hasRoom?: () => boolean;
   /** Called when a hint is dropped, so that repair can fix the row instead. `key` is null if the row is unknown. */
   readonly onDropped: (target: NodeId, key: RowKey | null) => void;
 }
@@ -116,7 +118,7 @@ export class HintedHandoff {
     private readonly ports: HintedHandoffPorts,
     private readonly settings: HintSettings = HINT_SETTINGS,
   ) {
-    this.#queue = new HintQueue(ports.engine, settings);
+    this.#queue = new HintQueue(ports.engine, settings, ports.hasRoom);
     this.#pace = new Pace(settings.bytesPerSecond);
     this.#schedule(0);
   }

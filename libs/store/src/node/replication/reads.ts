@@ -69,13 +69,13 @@ export class Reads {
       if ('error' in settled) return call.fail(settled.error);
       call.attempt(() => use(settled.answer));
     });
-    if (level === 'SESSION' && this.ports.isReadOnly() && demand.votes === 1)
+    if (level === 'SESSION' && (this.ports.isReadOnly() || this.ports.room.isSpent) && demand.votes === 1)
       return this.#readUnlessStale(call, key, placement, context, read);
     call.onCancel(() => read.cancel());
     read.start();
   }
 
-  /** On a read-only node, fails a SESSION read if the other replicas have newer data, so that the client uses one of them. */
+  /** On a node that misses writes, fails a SESSION read if the other replicas have newer data, so that the client uses one of them. */
   #readUnlessStale<T>(
     call: ClientCall<unknown>,
     key: RowKey,
@@ -91,9 +91,12 @@ export class Reads {
       replicasRequired('QUORUM', view.replicationFactor),
       context,
       (isStale) => {
-        if (isStale)
+        if (isStale && !this.ports.isReadOnly()) call.fail(this.ports.room.behindError());
+        else if (isStale)
           call.fail(
-            new TriptychError('STORE_READ_ONLY', `the disk of ${self} has failed, and the row has changed since`, { node: self }),
+            new TriptychError('STORE_READ_ONLY', `the disk of ${self} is full or has failed, and the row has changed since`, {
+              node: self,
+            }),
           );
         else read.start();
       },

@@ -34,7 +34,7 @@ import { namesOf, RowNames } from '../../core/row/row-names.js';
 import { rowOfTokenIndexKey, tokenIndexKey, tokenRange } from '../../core/row/token-index.js';
 import { EMPTY_HEADER, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
 import type { Durability, Mutation, StorageEngine } from '../../ports/storage-engine.js';
-import { failureOf } from '../store-error.js';
+import { diskFull, failureOf } from '../store-error.js';
 import { RecentDeltas } from './recent-deltas.js';
 import { growthOfDeletion, itemBytesIn, type RecordGrowth } from './record-growth.js';
 import { RowBatch, type RowBatchPorts } from './row-batch.js';
@@ -64,6 +64,8 @@ export class RowStore {
   readonly #pages = new FirstPageCache();
   readonly #differences: RowDifferences;
   readonly #batchPorts: RowBatchPorts;
+  /** Rejects the changes that the disk has no room for (replica-room.ts). @internal */
+  room: { readonly isSpent: boolean; rejectionOf(key: RowKey, held: RowItems, changed: RowItems): Error | null } | null = null;
 
   /**
    * @param onDamage called for each damaged row before any of it is served; `isNew` is false if the row was marked earlier
@@ -71,7 +73,7 @@ export class RowStore {
    * @param inlineRowBytes maximum size of a single-record row; 0 to always split rows
    */
   constructor(
-    private readonly engine: Pick<StorageEngine, 'get' | 'scan' | 'write'>,
+    private readonly engine: Pick<StorageEngine, 'get' | 'scan' | 'write' | 'isFull'>,
     private readonly hasher: RowHasher,
     private readonly siblingRuleOf: (table: string) => SiblingRule,
     private readonly onDamage: (key: RowKey, isNew: boolean) => void,
@@ -477,6 +479,7 @@ export class RowStore {
     if (isEmpty(header)) return settle();
     if (this.isQuarantined(key)) return settle(rowQuarantined(key));
     const tokenEntry = tokenIndexKey(key, key.token);
+    if (this.engine.isFull === true || this.room?.isSpent === true) return this.merge(key, row.snapshot(), settle);
     if (!this.#isAbsent(key, tokenEntry)) {
       // Applying nothing still waits for the row's writes in flight (F12).
       if (coversKnowledge(this.latestHeader(key), header)) return this.applyAll(key, [], settle);
@@ -528,9 +531,17 @@ export class RowStore {
     const before = draft.header;
     assert(before.isDamaged || !change.isDamaged, 'a row is marked damaged only together with a reduced context (F8)');
     if (change.items.size === 0 && change.isDamaged === before.isDamaged && sameKnowledge(change.knowledge, before)) {
+      if (draft.writesInFlight > 0 && this.engine.isFull === true) return settle(diskFull());
       if (draft.writesInFlight > 0) return void draft.waiting.push(settle);
       this.#drafts.release(key, draft);
       return settle();
+    }
+    if (this.engine.isFull === true || (this.room?.isSpent === true && !before.isDamaged)) {
+      const rejection = this.engine.isFull === true ? diskFull() : this.room!.rejectionOf(key, change.held, change.items);
+      if (rejection !== null) {
+        this.#drafts.release(key, draft);
+        return settle(rejection);
+      }
     }
     if (this.#drafts.writesInFlight >= WRITES_MAX) {
       this.#drafts.release(key, draft);

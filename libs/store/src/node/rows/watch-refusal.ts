@@ -10,7 +10,7 @@ import type { RowStore } from './row-store.js';
 export interface WatchRefusalPorts {
   readonly view: ClusterView;
   readonly rows: RowStore;
-  readonly engine: Pick<StorageEngine, 'state'>;
+  readonly engine: Pick<StorageEngine, 'state' | 'isFull'>;
   readonly tables: ReadonlyMap<string, TableSchema>;
   readonly requestTable: (table: string) => boolean;
   readonly isDown: (node: NodeId) => boolean;
@@ -28,8 +28,8 @@ export function watchRefusal(
   if (placement === null)
     return new TriptychError('STORE_NOT_REPLICA', `${self} is not a replica of row ${key.row}`, { node: self });
   // A read-only replica never changes, so listeners would wait forever.
-  if (engine.state !== 'open')
-    return new TriptychError('STORE_READ_ONLY', `the disk of ${self} has failed, so the node receives no changes`, {
+  if (engine.state !== 'open' || engine.isFull === true)
+    return new TriptychError('STORE_READ_ONLY', `the disk of ${self} is full or has failed, so the node receives no changes`, {
       node: self,
     });
   if (rows.header(key).isDamaged) return rows.unusable(key);

@@ -113,8 +113,12 @@ export class BufferedTable implements OrderedTable {
     this.table.close(lsn, settled);
   }
 
-  rewrite(): Iterable<void> {
-    return this.table.rewrite?.() ?? [];
+  get usedBytes(): number | undefined {
+    return this.table.usedBytes;
+  }
+
+  rewrite(spareBytes?: number): Iterable<void> {
+    return this.table.rewrite?.(spareBytes) ?? [];
   }
 
   #flushWith(mutations: readonly Mutation[], lsn?: number): void {

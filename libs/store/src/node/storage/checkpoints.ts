@@ -79,6 +79,9 @@ function readableBytesOf(disk: ReadableFiles, name: string): number | null {
 export class Checkpoints {
   taken = 0;
   failures = 0;
+  isFailing = false;
+  /** The most space that a checkpoint leaves for the log. */
+  spareBytes = RESERVE_MAX_BYTES;
   /** Log growth that does not count towards the next checkpoint. */
   deferredBytes = 0;
   #grownBytes: number;
@@ -108,6 +111,15 @@ export class Checkpoints {
 
   get oldestLsn(): number {
     return this.kept.at(-1)?.lsn ?? 0;
+  }
+
+  get isBusy(): boolean {
+    return this.#stopRunning !== null;
+  }
+
+  /** At most this much is freed by `keepOnlyNewest`. */
+  get redundantBytes(): number {
+    return this.kept.slice(1).reduce((sum, { name }) => sum + this.source.disk.sizeBytes(name), this.log.sizeBytes);
   }
 
   get names(): readonly string[] {
@@ -147,13 +159,15 @@ export class Checkpoints {
       this.failures++;
       this.#scheduleAfter(beganAtBytes);
       this.#dueAtBytes = this.#lookAtBytes;
-      if (!hasRoom) this.#makeRoom();
+      this.isFailing = true;
+      if (!hasRoom && this.kept.length > 1) this.keepOnlyNewest(() => this.take());
     };
     // Require room for a file as large as the newest checkpoint, so that checkpointing cannot use up the space that the log
     // needs. The new file's size cannot be predicted from the log growth, which includes overwrites. The writer therefore aborts
     // if it runs out of room.
     const reserveBytes = this.#reserveBytes;
-    if (!hasRoomFor(this.source.disk, this.#newestBytes + reserveBytes)) return failed(false);
+    const fileBytes = Math.min(this.#newestBytes, this.source.table.usedBytes ?? Infinity);
+    if (!hasRoomFor(this.source.disk, fileBytes + reserveBytes)) return failed(false);
     this.log.endSegment();
     const allowedBytes = this.#intervalBytes * ALLOWANCE_SHARE;
     const canWait = hasRoomFor(this.source.disk, expectedBytes + 2 * (reserveBytes + allowedBytes));
@@ -187,10 +201,11 @@ export class Checkpoints {
     this.#stopRunning?.();
   }
 
-  #makeRoom(): void {
+  /** Verifies the newest checkpoint, and deletes the checkpoints and the log before it. Calls `done` only if it has. */
+  keepOnlyNewest(done: () => void = () => {}): void {
     assert(this.#stopRunning === null, 'no checkpoint is deleted to make room while another is written');
     const [newest, older, ...oldest] = this.kept;
-    if (newest === undefined || older === undefined) return;
+    if (newest === undefined) return;
     const reading = readCheckpoint(this.source, newest.name, () => {});
     let isStopped = false;
     this.#stopRunning = () => (isStopped = true);
@@ -206,10 +221,12 @@ export class Checkpoints {
       this.kept = [newest];
       this.log.trim(newest.lsn);
       for (const { name } of oldest) this.source.disk.remove(name);
-      this.source.disk.remove(older.name, () => {
+      const removed = (): void => {
         this.#stopRunning = null;
-        this.take();
-      });
+        done();
+      };
+      if (older === undefined) removed();
+      else this.source.disk.remove(older.name, removed);
     };
     if (this.taken > 0) return this.source.atTurnEnd(readOn);
     // An earlier run wrote the file, and may have been killed before syncing it.
@@ -224,6 +241,7 @@ export class Checkpoints {
     for (const { name } of all.slice(KEPT_COUNT)) this.source.disk.remove(name);
     this.log.trim(this.kept.length === KEPT_COUNT ? this.kept[KEPT_COUNT - 1]!.lsn : 0);
     this.taken++;
+    this.isFailing = false;
   }
 
   #scheduleAfter(beganAtBytes: number): void {
@@ -237,7 +255,7 @@ export class Checkpoints {
   }
 
   get #reserveBytes(): number {
-    return Math.min(this.policy.minLogBytes, RESERVE_MAX_BYTES);
+    return Math.min(this.policy.minLogBytes, this.spareBytes);
   }
 
   get #newestBytes(): number {

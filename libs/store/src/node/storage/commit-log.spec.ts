@@ -171,17 +171,56 @@ describe('the commit log', () => {
     expect(log.durableLsn).toBe(0);
   });
 
-  it('fails on a full disk, and no torn group is taken for a good one', () => {
+  it('waits on a full disk, and no torn group is taken for a good one', () => {
     append('a', 100);
     clock.advance(10);
     disk.limitTo(300);
     append('b', 500);
     clock.advance(10);
-    expect(events.slice(-2)).toEqual(['failed STORE_FAILED', 'b refused']);
+    expect(events.at(-1)).toBe('a settled');
     disk.crash();
     disk.limitTo(Infinity);
     const again = disk.mount();
     expect(replayLog(again, listSegments(again), 0, () => {})).toMatchObject({ durableLsn: 1, tornBytes: expect.any(Number) });
+  });
+
+  it.each([0, 10, 100, 300])('[S16] continues in order once a disk that was full at byte %i has room', (capacityBytes) => {
+    disk.limitTo(capacityBytes);
+    for (const key of 'abc') {
+      append(key, 150);
+      clock.advance(500);
+    }
+    expect(events).not.toContain('b settled');
+    disk.limitTo(Infinity);
+    clock.advance(200);
+    expect(events.filter((event) => !event.startsWith('durable'))).toEqual(['a settled', 'b settled', 'c settled']);
+    disk.powerLoss();
+    const again = disk.mount();
+    expect(replayLog(again, listSegments(again), 0, () => {})).toMatchObject({ durableLsn: 3, tornBytes: 0 });
+  });
+
+  it.each([
+    ['commit', 'b settled'],
+    ['periodic', 'b refused'],
+  ] as const)('[S16] if a sync finds no space after a %s batch: %s', (durability, outcome) => {
+    log.append(batch('a'), () => {}, durability);
+    clock.advance(10);
+    disk.failSyncs(Object.assign(new Error('no space left'), { code: 'ENOSPC' }));
+    append('b');
+    clock.advance(10);
+    disk.failSyncs(null);
+    clock.advance(200);
+    expect(events.at(-1)).toBe(outcome);
+    expect(disk.file(disk.names()[0]!).doubtful.length > 0).toBe(durability === 'periodic');
+  });
+
+  it('[S16] does not wait for space in order to stop', () => {
+    disk.fill();
+    append('a');
+    clock.advance(10);
+    log.drain(() => events.push('drained'));
+    clock.advance(200);
+    expect(events).toEqual(['failed STORE_FAILED', 'a refused', 'drained']);
   });
 
   it('reports when nothing is pending any more', () => {

@@ -9,7 +9,10 @@
  * of the log. Periodic groups collect batches for a few milliseconds. Writing one group per batch would cost more than is saved
  * by skipping the syncs.
  *
- * After a failed append or sync, the log stops permanently, and all pending and later batches fail. The state of the disk is then
+ * A full disk only delays the log, like a stalled one. What it took of the group in flight is cut off, and the whole group is written
+ * again until it fits. All zones can fill up together, so getting out must not need a restart.
+ *
+ * After any other failed append or sync, the log stops permanently, and all pending and later batches fail. The state of the disk is then
  * unknown. A retry would falsely report success, because the kernel marks the pages clean after an error (fsyncgate).
  */
 import { assert, TriptychError } from '@app/contracts';
@@ -23,7 +26,7 @@ import {
 } from '../../core/codec/log-record.js';
 import type { Cancel, Clock } from '@app/time';
 import type { Durability } from '../../ports/storage-engine.js';
-import type { Disk, Settled } from '../../ports/disk.js';
+import { type Disk, isNoSpace, type Settled } from '../../ports/disk.js';
 import { rethrowViolation } from '../store-error.js';
 
 export interface Segment {
@@ -42,12 +45,15 @@ export interface CommitLogOptions {
   readonly groupBytes: number;
   readonly wallMs: () => number;
   readonly atTurnEnd: (task: () => void) => void;
-  /** Called with each durable group before its batches are settled. If it throws, the log fails. */
+  /** Called with each durable group before its batches are settled. If it throws ENOSPC, it is called again later. Any other error fails the log. */
   readonly onDurable: (mutations: readonly Mutation[], byteLength: number) => void;
   readonly onFailure: (error: TriptychError) => void;
+  /** Called when the log begins and ceases to wait for disk space. */
+  readonly onFull?: (isFull: boolean) => void;
 }
 
 const UNSYNCED_GROUP_EVERY_MS = 5;
+const FULL_RETRY_MS = 100;
 
 interface PendingGroup {
   readonly writer: GroupWriter;
@@ -77,6 +83,8 @@ export class CommitLog {
   #failure: TriptychError | null = null;
   #onDrained: (() => void) | null = null;
   #cancelSync: Cancel | null = null;
+  /** Set from the first lack of space until the group in flight is settled. */
+  #cancelRetry: Cancel | null = null;
   readonly #onSynced: (() => void)[] = [];
   syncs = 0;
   #totalBytes = 0;
@@ -185,6 +193,7 @@ export class CommitLog {
     this.options.onFailure(this.#failure);
     this.#cancelSync?.();
     this.#cancelFlushDelay?.();
+    this.#cancelRetry?.();
     this.#onSynced.length = 0;
     const pending = this.#inFlight === null ? [...this.#queued] : [this.#inFlight, ...this.#queued];
     this.#inFlight = null;
@@ -223,30 +232,53 @@ export class CommitLog {
     assert(this.#failure === null, 'a failed log writes nothing');
     assert(group.settled.length === group.writer.batchCount, 'each batch of a log group has one caller');
     this.#inFlight = group;
-    const { disk, segmentBytes } = this.options;
+    const { segmentBytes } = this.options;
     const bytes = group.writer.finish();
     // A closed segment must be fully durable, so a segment with unsynced batches stays open.
     if (this.#isSegmentDone && this.#durableLsn === this.#settledLsn) this.#current = null;
     this.#isSegmentDone = false;
-    let appendError: Error | undefined;
-    const appended: Settled = (error) => (appendError ??= error);
-    const segment = this.#current ?? this.#beginSegment(appended);
+    const offset = this.#current?.sizeBytes ?? 0;
+    const segment = this.#current ?? this.#beginSegment();
     segment.sizeBytes += bytes.length;
     this.#totalBytes += bytes.length;
     const isFull = segment.sizeBytes >= segmentBytes;
     if (isFull) this.#current = null;
     const isSynced = group.needsSync || isFull;
-    const settle = (error: Error | undefined): void => {
+    this.#write(group, bytes, segment, offset, isSynced);
+  }
+
+  /** @param offset the size of the segment's file without this group */
+  #write(group: PendingGroup, bytes: Uint8Array, segment: Segment, offset: number, isSynced: boolean): void {
+    const { disk } = this.options;
+    let appendError: Error | undefined;
+    const appended: Settled = (error) => (appendError ??= error);
+    const settle: Settled = (lastError) => {
       if (this.#failure !== null) return;
-      if (error === undefined) this.#settle(group, bytes, isSynced);
-      else this.fail(error);
+      const error = appendError ?? lastError;
+      if (error === undefined) return this.#settle(group, bytes, isSynced);
+      // A failed sync also puts the earlier periodic groups in doubt, and those are not written again.
+      const isInDoubt = isSynced && lastError !== undefined && this.#durableLsn < this.#settledLsn;
+      if (!isNoSpace(error) || !isNoSpace(lastError ?? error) || isInDoubt || disk.truncate === undefined)
+        return this.fail(error);
+      disk.truncate(segment.name, offset, (failure) => {
+        if (failure !== undefined) this.fail(failure);
+        else this.#awaitSpace(error, () => this.#write(group, bytes, segment, offset, isSynced));
+      });
     };
+    if (offset === 0) disk.append(segment.name, encodeFileHeader('log', segment.firstLsn), appended);
     if (!isSynced) {
       this.#delayNextFlush();
-      return disk.append(segment.name, bytes, (error) => settle(appendError ?? error));
+      return disk.append(segment.name, bytes, settle);
     }
     disk.append(segment.name, bytes, appended);
-    disk.sync(segment.name, (error) => settle(appendError ?? error));
+    disk.sync(segment.name, settle);
+  }
+
+  #awaitSpace(error: unknown, retry: () => void): void {
+    if (this.#failure !== null) return;
+    this.options.onFull?.(true);
+    if (this.#onDrained !== null) return this.fail(error);
+    this.#cancelRetry = this.options.after(FULL_RETRY_MS, retry);
   }
 
   #delayNextFlush(): void {
@@ -287,7 +319,7 @@ export class CommitLog {
     for (const synced of this.#onSynced.splice(0)) synced();
   }
 
-  #beginSegment(appended: Settled): Segment {
+  #beginSegment(): Segment {
     assert(this.#durableLsn === this.#settledLsn, 'a segment is durable before the next one begins');
     const firstLsn = this.#settledLsn + 1;
     const segment = { name: segmentName(firstLsn), firstLsn, sizeBytes: FILE_HEADER_BYTES };
@@ -296,7 +328,6 @@ export class CommitLog {
     this.#segments.push(segment);
     this.#current = segment;
     this.#totalBytes += FILE_HEADER_BYTES;
-    this.options.disk.append(segment.name, encodeFileHeader('log', firstLsn), appended);
     return segment;
   }
 
@@ -315,7 +346,16 @@ export class CommitLog {
       this.options.onDurable(durable.mutations, bytes.length);
     } catch (error) {
       rethrowViolation(error);
-      return this.fail(error);
+      if (!isNoSpace(error)) return this.fail(error);
+      // A checkpoint and a flush both take `settledLsn` for the last batch in the table.
+      this.#settledLsn -= group.writer.batchCount;
+      this.#durableLsn = Math.min(this.#durableLsn, this.#settledLsn);
+      if (isSynced) this.syncs--;
+      return this.#awaitSpace(error, () => this.#settle(group, bytes, isSynced));
+    }
+    if (this.#cancelRetry !== null) {
+      this.#cancelRetry = null;
+      this.options.onFull?.(false);
     }
     this.#inFlight = null;
     for (const apply of group.applied) apply();

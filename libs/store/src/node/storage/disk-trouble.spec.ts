@@ -8,6 +8,8 @@ import { codeOf } from '../../testing/code-of.js';
 import { addOf } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 
+const READ_ONLY = { 'failing sync': { state: 'failed' }, 'full disk': { isFull: true } };
+
 /** All replicas have x. Then the disk of a1 fails during a write that b1 coordinates. */
 function failed(how: 'failing sync' | 'full disk'): TestCluster {
   const cluster = testCluster({ seed: 4 });
@@ -18,7 +20,7 @@ function failed(how: 'failing sync' | 'full disk'): TestCluster {
   else cluster.fillDisk('a1');
   cluster.add('ann', 'y', { via: 'b1' });
   cluster.advance(100);
-  expect(cluster.engine('a1').state).toBe('failed');
+  expect(cluster.engine('a1')).toMatchObject(READ_ONLY[how]);
   return cluster;
 }
 
@@ -67,6 +69,23 @@ describe.each(['failing sync', 'full disk'] as const)('[W9] a %s', (how) => {
   });
 });
 
+it('[W9] three full disks serve reads, queue no further writes, and recover in place', () => {
+  const cluster = failed('full disk');
+  for (const name of cluster.nodes) cluster.fillDisk(name);
+  for (const via of ['b1', 'c1']) expect(() => cluster.add('eve', 'x', { via, level: 'ONE' })).toThrow(/acknowledged|full/);
+  const pendingCounts = () => cluster.nodes.map((name) => cluster.engine(name).stats().pendingBatches);
+  const before = pendingCounts();
+  cluster.advance(30_000);
+  expect(pendingCounts()).toEqual(before);
+  for (const via of cluster.nodes) expect(cluster.list('bob', { via })).toEqual(['x']);
+  for (const name of cluster.nodes) cluster.freeDisk(name);
+  cluster.advance(200);
+  cluster.add('ann', 'z', { via: 'a1', level: 'ALL' });
+  for (const name of cluster.nodes) cluster.powerLoss(name);
+  for (const name of cluster.nodes) cluster.start(name);
+  for (const name of cluster.nodes) expect(cluster.locally(name, 'ann')).toEqual(['x', 'y', 'z']);
+});
+
 describe('[W9] while a disk is failing', () => {
   it('its node still answers others that restart', () => {
     const cluster = failed('full disk');
@@ -91,7 +110,7 @@ describe('[W9] while a disk is failing', () => {
       else cluster.fillDisk('a1');
       const added = cluster.commit('ann', add, { via: 'a1' });
       cluster.advance(50);
-      expect([cluster.engine('a1').state, added.state, removing.state]).toEqual(['failed', 'done', 'done']);
+      expect([cluster.engine('a1'), added.state, removing.state]).toMatchObject([READ_ONLY[how], 'done', 'done']);
       const removed = cluster.commit('ann', removing.result.delta!, { via: 'b1' });
       cluster.advance(50);
       expect(removed.state).toBe('done');

@@ -218,7 +218,7 @@ describe('a storage engine under power cuts', () => {
     disk.limitTo(Infinity);
     while (checkpoints().length === 0) write();
     expect(engine.stats().checkpoints).toBe(0);
-    disk.fill();
+    disk.failSyncs(new Error('EIO'));
     write();
     clock.advance(100);
     expect([checkpoints(), engine.state]).toEqual([[], 'failed']);

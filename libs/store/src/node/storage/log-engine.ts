@@ -11,7 +11,7 @@ import type { Clock } from '@app/time';
 import { assert, TriptychError } from '@app/contracts';
 import { unseal, type Mutation, type WriteBatch } from '../../core/codec/log-record.js';
 import type { Compressor } from '../../ports/compressor.js';
-import type { Disk, Settled } from '../../ports/disk.js';
+import { type Disk, isNoSpace, type Settled } from '../../ports/disk.js';
 import type { OrderedTable, TableFiles } from '../../ports/ordered-table.js';
 import type { Prefetcher } from '../../ports/prefetcher.js';
 import {
@@ -26,13 +26,14 @@ import {
 } from '../../ports/storage-engine.js';
 import { Checkpoints, listCheckpoints, removeOtherCheckpoints, type CheckpointPolicy } from './checkpoints.js';
 import { CommitLog, type Segment } from './commit-log.js';
+import { Compaction } from './compaction.js';
 import { FORMAT_WITH_FEATURES, markCleanStop, openDirectory, raiseFormat, type DirectoryOwner } from './data-directory.js';
 import { checkFiles } from './file-check.js';
 import { listSegments } from './log-recovery.js';
 import { consumeStopNote, writeStopNote } from './stop-note.js';
 import { recoverTable, type RecoveredTable } from './table-recovery.js';
 import { TableTrust } from './table-trust.js';
-import { failureOf, rethrowViolation } from '../store-error.js';
+import { rethrowViolation } from '../store-error.js';
 import type { Scheduler } from '../../ports/scheduler.js';
 import { BackgroundScheduler } from '../background/background-scheduler.js';
 
@@ -73,7 +74,6 @@ export interface OpenedEngine {
  * checkpoint.
  */
 const SEGMENTS_MAX = 1_000;
-const CHECKPOINT_POLL_MS = 100;
 /** By then, the write that made a flush due has ended on every replica. Under a heavy load, more writes also share the flush. */
 const FLUSH_AFTER_MS = 20;
 
@@ -113,13 +113,14 @@ class LogEngine implements StorageEngine {
   readonly #checkpoints: Checkpoints;
   readonly #openedLsn: number;
   readonly prefetcher: Prefetcher | undefined;
+  readonly space: Compaction;
   #scheduler: Scheduler;
   #isFlushScheduled = false;
   state: StorageEngine['state'] = 'open';
   failure: Error | null = null;
+  isFull = false;
   #isTableOpen = true;
   #isScanning = false;
-  #isRewriteUnfinished = false;
   #corruptRecords = 0;
   #onDamage: (keys: readonly Uint8Array[]) => void = () => {};
   #makeStopNote: () => Uint8Array | null = () => null;
@@ -156,6 +157,7 @@ class LogEngine implements StorageEngine {
         if (this.#table.isFlushDue === true && !this.#isFlushScheduled) this.#flushSoon();
       },
       onFailure: (error) => this.#fail(error),
+      onFull: (isFull) => (this.isFull = isFull),
     });
     const newestLsn = found.checkpoints[0]?.lsn ?? 0;
     const backlogBytes = segments.reduce((sum, { firstLsn, sizeBytes }) => (firstLsn > newestLsn ? sum + sizeBytes : sum), 0);
@@ -180,6 +182,7 @@ class LogEngine implements StorageEngine {
       found.checkpoints,
       backlogBytes,
     );
+    this.space = new Compaction({ ...source, engine: this, log: this.#log, checkpoints: this.#checkpoints, trust });
   }
 
   get durableLsn(): number {
@@ -293,44 +296,7 @@ class LogEngine implements StorageEngine {
   }
 
   purge(settled: (outcome: number | Error) => void): void {
-    const run = (steps: Generator<number, number>): void => {
-      if (this.state !== 'open') return void steps.return(0);
-      let step: IteratorResult<number, number>;
-      try {
-        step = steps.next();
-      } catch (error) {
-        rethrowViolation(error);
-        return settled(error as Error);
-      }
-      if (step.done) settled(step.value);
-      else this.#scheduler.after('purge', step.value, () => run(steps));
-    };
-    // A checkpoint needs a new LSN, and the log can be trimmed only up to the start of a later segment.
-    this.write([], (error) => {
-      if (error === undefined) this.#log.closeSegment(() => run(this.#purgeSteps(this.#log.settledLsn)));
-    });
-  }
-
-  /** Yields the time to wait before the next step, in ms. */
-  *#purgeSteps(lsn: number): Generator<number, number> {
-    const checkpoints = this.#checkpoints;
-    // While the rewrite keeps failing, a checkpoint for each retry would trim the log before a backup has copied it.
-    if (this.#isRewriteUnfinished) yield* this.#rewriteSteps();
-    // A checkpoint that is already running is too old.
-    for (const { failures } = checkpoints; checkpoints.newestLsn < lsn; yield CHECKPOINT_POLL_MS) {
-      if (checkpoints.failures > failures) throw new Error('a checkpoint failed; the disk may be nearly full');
-      checkpoints.take();
-    }
-    yield* this.#rewriteSteps();
-    return lsn;
-  }
-
-  *#rewriteSteps(): Generator<number, void> {
-    this.#isRewriteUnfinished = true;
-    this.#table.apply([], this.#log.settledLsn);
-    for (const _ of this.#table.rewrite?.() ?? []) yield 0;
-    this.trust.renew(this.#table, this.#log.settledLsn);
-    this.#isRewriteUnfinished = false;
+    this.space.purge(settled);
   }
 
   raiseFormat(format = FORMAT_WITH_FEATURES): void {
@@ -366,7 +332,7 @@ class LogEngine implements StorageEngine {
     const note = this.failure === null ? this.#makeStopNote() : null;
     this.#isTableOpen = false;
     const lsn = this.failure !== null ? null : this.#log.durableLsn;
-    this.trust.revoke('the process ended while it was syncing the table, or the sync failed');
+    if (!this.isFull) this.trust.revoke('the process ended while it was syncing the table, or the sync failed');
     this.#table.close(lsn, (tableError) => {
       let error = tableError;
       if (error === undefined && lsn !== null) {
@@ -414,18 +380,24 @@ class LogEngine implements StorageEngine {
     this.options.clock.after(FLUSH_AFTER_MS, () => {
       this.#isFlushScheduled = false;
       if (this.state !== 'open' || this.#table.isFlushDue !== true) return;
-      const failure = failureOf(() => this.#applyToTable([]));
-      if (failure !== undefined) this.#log.fail(failure);
+      try {
+        this.#applyToTable([]);
+      } catch (error) {
+        rethrowViolation(error);
+        // On a full disk, the buffer is kept. The log waits once a group no longer fits into it.
+        if (!isNoSpace(error)) this.#log.fail(error);
+      }
     });
   }
 
-  /** If the table rejects a logged write, for example on a full disk, the next start recovers the write from the log. */
+  /** If the table rejects a logged write, the next start recovers the write from the log. */
   #applyToTable(mutations: readonly Mutation[]): void {
     assert(this.#isTableOpen && !this.#isScanning, 'a logged write reaches an open table, outside a scan');
     try {
       this.#table.apply(mutations, this.#log.settledLsn);
     } catch (cause) {
       rethrowViolation(cause);
+      if (isNoSpace(cause)) throw cause;
       throw new TriptychError(
         'STORE_RECORD_CORRUPT',
         `the table rejected a logged write: ${(cause as Error).message}`,
@@ -442,7 +414,9 @@ class LogEngine implements StorageEngine {
   }
 
   #fail(error: Error): void {
-    if (this.failure === null) this.trust.storageFailed();
+    // A stop on a full disk leaves the table as a crash would. If it were deleted, another program could take its space.
+    this.isFull &&= this.state === 'closed' && isNoSpace(error.cause);
+    if (this.failure === null && !this.isFull) this.trust.storageFailed();
     this.failure ??= error;
     if (this.state === 'open') this.state = 'failed';
     this.#checkpoints.stop();

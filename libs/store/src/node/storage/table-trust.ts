@@ -11,7 +11,7 @@
  * - Earlier releases do not maintain the table's LSN. They drop the mark, because they rewrite the identity file at every start.
  * - The kernel reports a failed write-back only once. The mark is therefore removed before the table is synced at a clean stop:
  *   the process could receive the error and be killed before it has recorded it.
- * - A storage failure deletes the table, because a full or failing disk may not accept a new identity file.
+ * - A storage failure deletes the table, because a failing disk may not accept a new identity file.
  * - A damaged table can also crash the process later, because LMDB does not validate its pages. The mark therefore lists recent
  *   crashes, and the table is rebuilt if there are too many.
  */
