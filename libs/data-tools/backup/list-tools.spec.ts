@@ -1,13 +1,14 @@
 /** Runs the data commands on declared lists, against real store nodes. The user `smith` has the same id as a group. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { concatMap, defer, lastValueFrom } from 'rxjs';
+import { concatMap, defer, lastValueFrom, throwError } from 'rxjs';
 import { expect, vi } from 'vitest';
 import { z } from 'zod';
 import { connectCluster } from '@app/cluster-admin';
+import { TriptychError } from '@app/contracts';
 import { setOf, updateOf } from '@app/list-store/testing';
 import { eraseUser, guardedStore, publishList, registryOf } from '@app/privacy';
 import { defineList, describeList, type ListDeclaration } from '@app/services';
-import { connectListStore, whenReady } from '@app/store-client';
+import { connectListStore, ReplicatedListStore, whenReady } from '@app/store-client';
 import { systemClock, systemRandom } from '@app/time';
 import { triptych } from '../../../apps/cli/src/testing/triptych.js';
 import { callContext } from './restore/list-changes.js';
@@ -342,4 +343,14 @@ it.concurrent('a command that finds nothing to work on fails', async ({ cluster 
     'export favorites --user nobody': 'no list of nobody',
   };
   for (const [command, cause] of Object.entries(causes)) await expect(run(command)).rejects.toThrow(cause);
+});
+
+it('a drop continues after a timeout', async ({ cluster, onTestFinished }) => {
+  const { run, having } = await toolsOf(cluster);
+  const clear = vi.spyOn(ReplicatedListStore.prototype, 'clear');
+  onTestFinished(() => clear.mockRestore());
+  clear.mockReturnValueOnce(throwError(() => new TriptychError('STORE_READ_TIMEOUT', 'no replica responded')));
+  await run('lists drop shelf --yes');
+  expect(clear).toHaveBeenCalledTimes(3);
+  expect(await having()).toEqual(ROWS.filter((row) => !row.endsWith('shelf')));
 });

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { Command } from '@commander-js/extra-typings';
-import { concatMap, lastValueFrom } from 'rxjs';
-import type { RowKey } from '@app/contracts';
+import { concatMap, defer, lastValueFrom, type Observable, retry, throwError, timer } from 'rxjs';
+import { type RowKey, TriptychError } from '@app/contracts';
 import { type Connection, type JobPorts, pacedPorts } from '@app/migration-control';
 import {
   BUILT_IN_LISTS,
@@ -19,6 +19,16 @@ import { confirm } from '../confirm.js';
 import type { Context } from '../context.js';
 import { pacedCommand, runJob } from '../list-job.js';
 import { callContext, listNamed, servingStore } from './list-options.js';
+
+const RETRIES = 10;
+const RETRY_PAUSE_MS = 500;
+
+/** A drop is the way out of full disks, so it must outlast the timeouts of a cluster that is busy shrinking its files. */
+function patiently<T>(call: () => Observable<T>): Observable<T> {
+  const delay = (error: unknown): Observable<unknown> =>
+    error instanceof TriptychError && error.about !== 'request' ? timer(RETRY_PAUSE_MS) : throwError(() => error);
+  return defer(call).pipe(retry({ count: RETRIES, delay }));
+}
 
 export function lists(context: Context): Command {
   const owners = pacedCommand('owners')
@@ -49,7 +59,9 @@ export function lists(context: Context): Command {
         const count = { items: 0, owners: 0 };
         try {
           await forEachRow(engine, list, ports, async (key) => {
-            const { removed } = await lastValueFrom(engine.store.clear({ ...key, level: 'QUORUM' }, callContext()));
+            const { removed } = await lastValueFrom(
+              patiently(() => engine.store.clear({ ...key, level: 'QUORUM' }, callContext())),
+            );
             count.items += removed;
             count.owners++;
           });
@@ -88,13 +100,19 @@ async function forEachRow(
 ): Promise<void> {
   const { turn, concurrency } = pacedPorts(ports);
   async function* keys(): AsyncGenerator<RowKey> {
-    for await (const key of scanRows(servingStore(engine), list.table, callContext)) {
+    for await (const key of scanRows(
+      { scan: (request) => patiently(() => servingStore(engine).scan(request, callContext())) },
+      list.table,
+      callContext,
+    )) {
       ports.signal.throwIfAborted();
       if (isRowOfList(key, list)) yield key;
     }
   }
   await concurrently(keys(), concurrency, async (key) => {
-    const page$ = turn().pipe(concatMap(() => engine.store.list({ ...key, limit: 1, level: 'QUORUM' }, callContext())));
+    const page$ = turn().pipe(
+      concatMap(() => patiently(() => engine.store.list({ ...key, limit: 1, level: 'QUORUM' }, callContext()))),
+    );
     if ((await lastValueFrom(page$)).items.length > 0) await visit(key);
   });
 }
