@@ -9,13 +9,14 @@
  * A write counts from its PREPARE until the end of its COMMIT, which never waits if it follows a PREPARE on this node. That matters
  * most for writes of one item: N concurrent writes leave N versions, each of which lists the N versions that it superseded.
  */
-import { Observable, type Observer, type Subscriber, Subscription } from 'rxjs';
+import type { Observable, Subscriber } from 'rxjs';
 import { TriptychError } from '@app/contracts';
 import { type Cancel, type Clock, InFlightList } from '@app/time';
-import { type CallKind, costOfValues } from './call-costs.js';
+import type { CallKind } from './call-costs.js';
 import { CostWindow, type WindowPolicy } from './cost-window.js';
 import type { CallCounter } from './call-counter.js';
 import type { RateLimit } from './rate-limit.js';
+import { DirectObservable, type RowResults, RunningCall, Share } from './running-call.js';
 
 /** 16 small writes, or a few full pages. */
 const ROW_WINDOW: WindowPolicy = { size: 4_000, periodMs: 50 };
@@ -34,7 +35,6 @@ const WAIT_MAX_MS = 1_000;
 const WAITING_COST_MAX = 2_000_000;
 /** Above this, rows that have a call waiting get no more. Hot rows then cannot take all 512 permits of a client's circuit. */
 const CROWDED = 384;
-const PREPARED_MAX = 64;
 const ROWS_MIN = 256;
 
 export interface FairCall<T> {
@@ -56,14 +56,10 @@ interface Waiting {
   readonly leave: () => void;
 }
 
-interface Row {
+interface Row extends RowResults {
   readonly window: CostWindow;
   waiting: InFlightList<Waiting> | null;
-  /** The shares of PREPAREs whose COMMIT has not arrived. */
-  readonly prepared: Share[];
   lastItem: string | undefined;
-  /** The cost of the values in the last reply, which is assumed for the next one. */
-  valuesCost: number;
   hotFromMs: number;
   restsUntilMs: number;
   keepUntilMs: number;
@@ -97,7 +93,7 @@ export class FairQueue {
    * while it waits never begins (F23). Subscribe at once.
    */
   run<T>(call: FairCall<T>, nowMs: number): Observable<T> {
-    return new Observable<T>((subscriber) => {
+    return new DirectObservable<T>((subscriber) => {
       const row = this.#rows.get(call.rowId) ?? this.#addRow(call.rowId, nowMs);
       const rowHasRoom = row.window.hasRoom(nowMs, this.#turn);
       const hasRoom = this.#hasRoom(nowMs);
@@ -122,11 +118,10 @@ export class FairQueue {
 
   #begin<T>(call: FairCall<T>, subscriber: Subscriber<T>, row: Row, nowMs: number, prepared?: Share): void {
     let cost = call.cost + row.valuesCost;
-    if (prepared === undefined) this.rate.spend(nowMs);
-    else {
+    if (prepared !== undefined) {
       cost = Math.max(cost, prepared.cost);
       prepared.release(false);
-    }
+    } else if (this.rate.perSecond !== Infinity) this.rate.spend(nowMs);
     if (call.step === 'prepare') {
       if (call.item !== undefined && call.item === row.lastItem) cost += SAME_ITEM_COST;
       row.lastItem = call.item;
@@ -236,65 +231,5 @@ export class FairQueue {
     };
     this.#rows.set(id, row);
     return row;
-  }
-}
-
-/** The part of both windows that one call holds. */
-class Share {
-  readonly #rowPeriod: number;
-  readonly #queuePeriod: number;
-
-  constructor(
-    readonly cost: number,
-    private readonly row: CostWindow,
-    private readonly queue: CostWindow | null,
-  ) {
-    this.#rowPeriod = row.take(cost);
-    this.#queuePeriod = queue?.take(cost) ?? 0;
-  }
-
-  release(isInSameTurn: boolean): void {
-    const spent = isInSameTurn ? this.cost : 0;
-    this.row.release(this.cost, this.#rowPeriod, spent);
-    this.queue?.release(this.cost, this.#queuePeriod, spent);
-  }
-}
-
-/**
- * Releases a call's share at its first response. The share of a cancelled call is left to expire, because the replicas are still
- * working on it. RxJS does not wrap an observer that is also a Subscription.
- */
-class RunningCall<T> extends Subscription implements Observer<T> {
-  isBeginning = true;
-
-  constructor(
-    private readonly destination: Subscriber<T>,
-    private readonly step: FairCall<T>['step'],
-    private readonly row: Row,
-    private share: Share | null,
-  ) {
-    super();
-  }
-
-  next(reply: T): void {
-    const { share, step, row } = this;
-    this.share = null;
-    if (share !== null && step === 'prepare' && (reply as { delta?: unknown }).delta !== null) {
-      if (row.prepared.push(share) > PREPARED_MAX) row.prepared.shift();
-    } else if (share !== null) {
-      if (step === 'read' || step === 'watch') row.valuesCost = costOfValues(reply as object);
-      share.release(this.isBeginning);
-    }
-    this.destination.next(reply);
-  }
-
-  error(error: unknown): void {
-    this.share?.release(this.isBeginning);
-    this.share = null;
-    this.destination.error(error);
-  }
-
-  complete(): void {
-    this.destination.complete();
   }
 }
