@@ -121,10 +121,10 @@ describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose pow
     fillAllBut(filler, 512 * 1024);
     const writer = start(machine);
     const reports = () => writer.lines.filter(({ failed }) => failed !== undefined);
-    for (let round = 1; round <= 10; round++) {
-      await writer.until(() => reports().length >= round);
-      fs.truncateSync(filler, fs.statSync(filler).size - 200 * 1024);
-    }
+    await writer.until(() => reports().length > 0);
+    const acknowledgedWhenFull = writer.acknowledged;
+    fs.rmSync(filler);
+    await writer.until(({ acknowledged }) => acknowledged > acknowledgedWhenFull + 200);
     for (const report of reports()) expect(report).toEqual({ failed: 'full', intact: true });
     writer.kill();
     await writer.ended();

@@ -92,9 +92,7 @@ function writeOne(): void {
 }
 for (let i = 0; i < WRITERS; i++) writeOne();
 process.on('SIGTERM', () => engine.close((error) => process.exit(error === undefined ? 0 : 1)));
-let wasFull = false;
 // This also keeps the process alive until it is killed.
 setInterval(() => {
-  if (engine.isFull === true && !wasFull) say({ failed: 'full', intact: differenceFrom(engine, acknowledgedLsn) === null });
-  wasFull = engine.isFull === true;
-}, 20);
+  if (engine.isFull === true) say({ failed: 'full', intact: differenceFrom(engine, acknowledgedLsn) === null });
+}, 200);
