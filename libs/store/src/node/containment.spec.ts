@@ -128,6 +128,18 @@ describe('a row that throws on every replica', () => {
     expect(cluster.locally('c1', 'poison')).toEqual([]);
   });
 
+  it('stops no rebuild from a node that was itself rebuilt without it', () => {
+    const cluster = scene();
+    FAULTS['decoding it']!();
+    restartAll(cluster);
+    for (const node of ['c1', 'b1']) {
+      cluster.loseDisk(node);
+      cluster.start(node);
+      cluster.clock.advance(30_000);
+      expectContained(cluster, `after-${node}`);
+    }
+  });
+
   it('returns with a corrected release, although crashes made all nodes sync another table', () => {
     const cluster = scene(undefined, 'bookmarks');
     FAULTS['decoding it']!();
@@ -195,6 +207,27 @@ describe('a row that throws on every replica', () => {
     expect(onSkipped.mock.calls).toEqual([[favorites('poison'), new InvariantViolation('planted')]]);
     expect(Array.from(rowsIn(copy.reader), ({ row }) => row)).toEqual(USERS.toSorted());
   });
+});
+
+it.each([2_000, 0])('a sync that skips a quarantined copy forgets no removal (inline: %i bytes)', (inlineRowBytes) => {
+  const cluster = scene(inlineRowBytes, 'favorites');
+  FAULTS['listing it']!();
+  expect(codeOf(() => cluster.list('poison', { via: 'a1', level: 'ONE' }))).toBe(FAILED);
+  vi.restoreAllMocks();
+  cluster.remove('poison', 'venom', { via: 'b1' });
+  cluster.add('poison', 'antidote', { via: 'b1' });
+  cluster.clock.advance(15_000);
+  for (const node of ['b1', 'c1']) cluster.crash(node);
+  for (const node of ['b1', 'c1']) cluster.start(node);
+  cluster.clock.advance(30_000);
+  cluster.shutDown('a1');
+  cluster.start('a1');
+  for (const node of ['b1', 'c1']) {
+    cluster.clock.advance(5_000);
+    cluster.node(node).acceptRow(favorites('poison'), () => {});
+  }
+  cluster.clock.advance(15_000);
+  expect(cluster.list('poison', { level: 'ALL' })).toEqual(['antidote']);
 });
 
 describe('a request that throws', () => {

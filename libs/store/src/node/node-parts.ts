@@ -364,6 +364,7 @@ export class NodeParts {
       this.hasTable,
       this.#relay,
       applyHints,
+      (key) => this.rebuild.isBlocked(key),
     );
     this.answers = new PeerAnswers(replica, this.members, this.#hlc, clock, () => this.regions.pulls.reports(), contain);
     this.coordinator = new Coordinator({

@@ -52,6 +52,10 @@ export class RowRebuild {
     return blocked.filter((key) => this.ports.view.placementOf(key) !== null);
   }
 
+  isBlocked(key: RowKey): boolean {
+    return this.#waiting.get(rowId(key))?.isBlocked === true;
+  }
+
   /** Queues a newly damaged row. If the row is already queued, its wait restarts. */
   damaged(key: RowKey): void {
     this.#waiting.set(rowId(key), {

@@ -38,6 +38,7 @@ export class Replica {
     private readonly hasTable: (table: string) => boolean,
     private readonly relay: Pick<WriteRelay, 'received' | 'confirmed'>,
     private readonly applyHints: RowStore['applyAll'],
+    private readonly isRebuildBlocked: (key: RowKey) => boolean,
   ) {}
 
   /**
@@ -82,6 +83,8 @@ export class Replica {
       case 'pull': {
         const header = this.rows.header(request);
         if (this.rows.isQuarantined(request)) return answer(null, rowQuarantined(request));
+        // A sync waits for a damaged row to be rebuilt, which a quarantine on another node prevents.
+        if (header.isDamaged && this.isRebuildBlocked(request)) return answer(null, rowQuarantined(request));
         const theirs = decoded('the knowledge', request.knowledge, decodeKnowledge);
         const difference = header.isDamaged ? null : this.rows.difference(request, theirs);
         answer({

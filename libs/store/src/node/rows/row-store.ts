@@ -423,11 +423,15 @@ export class RowStore {
   }
 
   /**
-   * Marks a row damaged because it may lack writes that could not be fetched. A quarantined row keeps its records. The mark is durable
-   * before any later write. Returns false if the caller must try again.
+   * Marks a row damaged because it may lack writes that could not be fetched. The row keeps its records and its context, which
+   * may be the only record of a removal. The mark is durable before any later write. Returns false if the caller must try again.
    */
   withholdVote(key: RowKey): boolean {
-    if (!this.header(key).isDamaged) this.failed(key, new TriptychError('STORE_RECORD_CORRUPT', 'the row is incomplete'));
+    const markIntact = (draft: Draft): void => {
+      const batch = new RowBatch(key, this.#batchPorts, draft, [{ key: tokenIndexKey(key), value: NO_BYTES }]);
+      this.#writeDamaged(key, batch, batch.finish(draft.header, true), []);
+    };
+    if (!this.header(key).isDamaged) this.#plan(key, () => {}, markIntact);
     if (!this.isQuarantined(key)) return this.header(key).isDamaged;
     if (this.#drafts.get(key) !== undefined) return false;
     const mark = unlessCorrupt(() => damageMarkOf(this.engine, key), null);
@@ -644,6 +648,11 @@ export class RowStore {
     ]);
     for (const [item, versions] of items) batch.changeItem(item, NO_VERSIONS, versions);
     const header = batch.finish(knowledgeOfIntact([...items.values()].flat()), true);
+    return this.#writeDamaged(key, batch, header, growthOfDeletion(this.engine, key));
+  }
+
+  /** @param deleted the growth from the records that the batch deletes first */
+  #writeDamaged(key: RowKey, batch: RowBatch, header: RowHeader, deleted: readonly RecordGrowth[]): Draft {
     const id = rowId(key);
     const draft = this.#drafts.get(key) ?? this.#drafts.begin(key, EMPTY_HEADER, InlineItems.NONE);
     this.containment.quarantined.delete(id);
@@ -656,12 +665,7 @@ export class RowStore {
       draft,
       header,
       batch.mutations,
-      {
-        items: batch.items,
-        inline: batch.inline,
-        gains: NO_GAINS,
-        growth: [...growthOfDeletion(this.engine, key), ...batch.growth],
-      },
+      { items: batch.items, inline: batch.inline, gains: NO_GAINS, growth: [...deleted, ...batch.growth] },
       () => {},
     );
     this.onDamage(key, true);
