@@ -44,3 +44,15 @@ it("keeps a row writable after a forged dot has used up the counters of a node's
   expect(cluster.list('bob').sort()).toEqual(['heat', 'one', 'two']);
   expect(actorIn('cy')).toBe(actor);
 });
+
+it('limits the unknown writes that a delta names, but removes any number of concurrent versions', () => {
+  const dots = Array.from({ length: 4_200 }, (_, at) => dotOf(at + 1));
+  expect(codeOf(() => commit({ row: 'dee', dot: dotOf(5_000), supersedes: dots, version: null }))).toBe('REQUEST_INVALID');
+  const version = { facet: 'cell', position: 'T1', value: new Uint8Array(1) } as const;
+  const adds = dots.map((dot) => ({ item: 'heat', dot, hlc: 1, supersedes: [], version }));
+  for (const name of cluster.nodes) cluster.node(name).rows.applyAll(favorites('dee'), adds, () => {});
+  cluster.advance(100);
+  expect(cluster.list('dee')).toEqual(['heat']);
+  cluster.remove('dee', 'heat');
+  expect(cluster.list('dee')).toEqual([]);
+});

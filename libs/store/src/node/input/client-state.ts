@@ -8,9 +8,11 @@ import { COUNTER_MAX, type Dot } from '../../core/causality/dot.js';
 import { decodeSeen, type PendingDot, type SeenRow } from '../../core/causality/seen-row.js';
 import { ANY_ITEM } from '../../core/causality/seen-updates.js';
 import { decodeDelta, type Delta } from '../../core/row/delta.js';
+import { hasSeen } from '../../core/row/causal-map.js';
 import { MAX_POSITION_LENGTH } from '../../core/row/position.js';
 import { VALUE_MAX_BYTES } from '../../core/row/table-schema.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../ports/storage-engine.js';
+import type { RowStore } from '../rows/row-store.js';
 import { check, checkItem, decoded } from './fields.js';
 
 /** A write names one dot for each concurrent write of its item. */
@@ -39,7 +41,8 @@ export function decodeRequestDelta(bytes: Uint8Array, { table, row }: RowKey): D
   const delta = decoded('the delta', bytes, decodeDelta);
   const { item, version } = delta;
   checkItem(item);
-  check(isDot(delta.dot) && areDots(delta.supersedes), 'the delta has an invalid dot, or too many');
+  const areSupersededValid = version === null ? delta.supersedes.every(isDot) : areDots(delta.supersedes);
+  check(isDot(delta.dot) && areSupersededValid, 'the delta has an invalid dot, or too many');
   const position = version !== null && 'position' in version ? version.position : '';
   const keyBytes = table.length + row.length + position.length + item.length + ORDER_KEY_BYTES;
   check(keyBytes <= MAX_KEY_BYTES, 'the row name or user id is too long for this item');
@@ -54,12 +57,17 @@ export function decodeRequestDelta(bytes: Uint8Array, { table, row }: RowKey): D
   return delta;
 }
 
-/** @throws TriptychError REQUEST_INVALID, STORE_VALUE_TOO_LARGE */
-export function decodeRequestDeltas(encoded: readonly Uint8Array[], key: RowKey): Delta[] {
-  const deltas = encoded.map((bytes) => decodeRequestDelta(bytes, key));
-  const dotCount = deltas.reduce((sum, { supersedes }) => sum + supersedes.length, 0);
-  check(dotCount <= 4 * DOTS_MAX, 'the deltas supersede too many writes: send fewer at once');
-  return deltas;
+/**
+ * Limits what a COMMIT adds to its row's context. The writes that the row has seen do not count, so that every item can be removed.
+ * @throws TriptychError REQUEST_INVALID
+ */
+export function checkSuperseded(deltas: readonly Delta[], key: RowKey, rows: Pick<RowStore, 'latestHeader'>): void {
+  let dotCount = 0;
+  for (const { supersedes } of deltas) dotCount += supersedes.length;
+  if (dotCount <= DOTS_MAX) return;
+  const header = rows.latestHeader(key);
+  const unseen = deltas.flatMap(({ supersedes }) => supersedes.filter((dot) => !hasSeen(header, dot)));
+  check(unseen.length <= DOTS_MAX, 'the write supersedes too many unknown writes');
 }
 
 export const valueTooLarge = (): TriptychError =>

@@ -33,7 +33,7 @@ import { QuorumWrite, type WritePlan } from './quorum-write.js';
 import { refuseLevel, writeTermsOf } from './request-terms.js';
 import { rowId } from '../rows/row-records.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
-import { decodeRequestDelta, decodeRequestDeltas } from '../input/client-state.js';
+import { checkSuperseded, decodeRequestDelta } from '../input/client-state.js';
 import { check, isRowKey } from '../input/fields.js';
 
 export class Commits {
@@ -47,6 +47,7 @@ export class Commits {
     const { schema, level } = terms;
     const seen = this.ports.sessions().beforeCommit(terms);
     const delta = decodeRequestDelta(request.delta, request);
+    checkSuperseded([delta], request, this.ports.rows);
     this.ports.checkWritable(request);
     // At ANY, one durable copy anywhere is enough, so a node that is not a replica stores the write as hints.
     if (level === 'ANY' && this.ports.view.placementOf(request) === null) return this.#storeHints(call, request, delta, seen);
@@ -64,7 +65,8 @@ export class Commits {
   commitAll(request: CommitAllRequest, context: CallContext, call: ClientCall<CommitAllReply>): void {
     const { level } = writeTermsOf(request, this.ports);
     refuseLevel(level === 'ANY', 'ANY is not supported for batch adds');
-    const deltas = decodeRequestDeltas(request.deltas, request);
+    const deltas = request.deltas.map((bytes) => decodeRequestDelta(bytes, request));
+    checkSuperseded(deltas, request, this.ports.rows);
     this.ports.checkWritable(request);
     this.#replicate(
       call,
