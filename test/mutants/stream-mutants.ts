@@ -104,8 +104,8 @@ export const STREAM_MUTANTS: readonly Mutant[] = [
     name: 'a-streamed-row-overwrites',
     breaks: 'W13: a streamed row is merged with the local row',
     file: 'libs/store/src/node/rows/row-store.ts',
-    find: 'if (!this.#isAbsent(key, tokenEntry)) {',
-    replace: 'if (this.#drafts.get(key) !== undefined) {',
+    find: '!this.#isAbsent(key, tokenEntry)',
+    replace: 'false',
     foundBy: STREAM_SPEC,
   },
   {

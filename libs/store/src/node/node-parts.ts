@@ -162,7 +162,14 @@ export class NodeParts {
       this.rebuild.damaged(key);
       this.summary.damaged(key);
     };
-    const room = (this.room = new ReplicaRoom({ view, tables, clock, send, isDown: (node) => this.detector.isDown(node) }));
+    const room = (this.room = new ReplicaRoom({
+      view,
+      tables,
+      clock,
+      send,
+      hasVote: (key) => this.slotSync.hasVote(key),
+      isDown: (node) => this.detector.isDown(node),
+    }));
     const minter = new DotMinter(random);
     const hasher = new RowHasher(options.digestKey);
     this.rows = new RowStore(

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { decodeDelta } from '../../core/row/delta.js';
 import { addOf, favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import { testRegions } from '../../testing/test-regions.js';
+import { TABLES } from '../default-tables.js';
 import type { DiskLevel } from '../storage/disk-reserve.js';
 
 const NO_ROOM = expect.objectContaining({ reasonCode: 'disk-reserve', applied: 'no', breaker: 'ignores' });
@@ -36,6 +38,21 @@ describe.each(['reserve', 'spent'] as const)('[W15] with all disks at the level 
     expect(cluster.list('ann', { level: 'ALL' })).toEqual(['x']);
     setLevel(cluster, 'low');
     cluster.add('ann', 'y', { level: 'ALL' });
+  });
+
+  it('a periodic table is served again after all nodes have crashed', () => {
+    const tables = TABLES.map((table) => (table.name === 'favorites' ? { ...table, durability: 'periodic' as const } : table));
+    const cluster = testCluster({ seed: 3, settings: { tables } });
+    const delta = decodeDelta(cluster.prepare('ann', 'x', addOf()).result.delta!);
+    cluster.node('a1').rows.applyAll(favorites('ann'), [delta], () => {});
+    cluster.advance(50);
+    for (const name of cluster.nodes) cluster.crash(name);
+    for (const name of cluster.nodes) {
+      cluster.restart(name);
+      cluster.node(name).room.setLevel(level);
+    }
+    cluster.advance(60_000);
+    expect(cluster.list('ann', { level: 'ALL' })).toEqual(['x']);
   });
 
   it('removals, settings and new nodes work', () => {

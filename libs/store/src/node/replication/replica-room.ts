@@ -24,6 +24,7 @@ export interface ReplicaRoomPorts {
   readonly tables: ReadonlyMap<string, TableSchema>;
   readonly clock: Clock;
   readonly send: SendToPeer;
+  readonly hasVote: (key: RowKey) => boolean;
   readonly isDown: (node: NodeId) => boolean;
 }
 
@@ -90,7 +91,9 @@ export class ReplicaRoom {
   rejectionOf(key: RowKey, held: RowItems, changed: RowItems): TriptychError | null {
     if (!this.isSpent || this.#isExempt(key)) return null;
     const addsData = [...changed].some(([item, versions]) => versions.some((version) => !held.get(item)?.includes(version)));
-    const isNeeded = this.#inUse.some((rows) => rows.has(rowId(key))) && !this.isLeftBehind(key);
+    // After an unclean stop, no client can use a periodic table until it has been synced, which takes little room.
+    const isSyncing = this.ports.tables.get(key.table)?.durability === 'periodic' && !this.ports.hasVote(key);
+    const isNeeded = (isSyncing || this.#inUse.some((rows) => rows.has(rowId(key)))) && !this.isLeftBehind(key);
     return addsData && !isNeeded ? this.behindError() : null;
   }
 

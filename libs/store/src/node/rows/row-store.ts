@@ -483,8 +483,7 @@ export class RowStore {
     if (isEmpty(header)) return settle();
     if (this.isQuarantined(key)) return settle(rowQuarantined(key));
     const tokenEntry = tokenIndexKey(key, key.token);
-    if (this.engine.isFull === true || this.room?.isSpent === true) return this.merge(key, row.snapshot(), settle);
-    if (!this.#isAbsent(key, tokenEntry)) {
+    if (this.engine.isFull === true || this.room?.isSpent === true || !this.#isAbsent(key, tokenEntry)) {
       // Applying nothing still waits for the row's writes in flight (F12).
       if (coversKnowledge(this.latestHeader(key), header)) return this.applyAll(key, [], settle);
       return this.merge(
