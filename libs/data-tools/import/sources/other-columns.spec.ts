@@ -36,3 +36,21 @@ describe.each([
 it('a mark that is part of the value is imported', async () => {
   expect(await importedValues('group,item,deleted\ns,a,t\n', z.object({ deleted: z.boolean() }))).toEqual([{ deleted: true }]);
 });
+
+it.each<[name: string, live: unknown]>([
+  ['DeletedAt', { Time: '0001-01-01T00:00:00Z', Valid: false }],
+  ['deleted_at', '1970-01-01 00:00:00+00'],
+  ['deleted_at', '0000-00-00 00:00:00.000000'],
+  ['deleted_at', 'infinity'],
+  ['deleted_at', '9999-12-31'],
+  ['deleted', '0.0'],
+  ['deleted', { type: 'Buffer', data: [0] }],
+  ['deleted_at_utc', null],
+  ['deleted_ts', null],
+  ['deletionTimestamp', null],
+  ['del_flag', 0],
+])('%s marks a deleted row unless it is %j', async (name, live) => {
+  const text = JSON.stringify([live, 1].map((mark, at) => ({ group: 's', item: 'ab'[at], [name]: mark })));
+  const { items } = await importedCart(text, undefined, '--deleted skip --undated 2020-01-01');
+  expect(items.map((item) => item[1])).toEqual(['a']);
+});

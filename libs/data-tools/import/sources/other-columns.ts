@@ -8,7 +8,11 @@ import { quoted, SourceError } from './source-error.js';
 import type { ColumnsOf } from './vocabulary.js';
 
 export const DELETION_MARK: RegExp =
-  /(?:^|\.)[_ ]*(?:is|date|soft)?[-_ ]?(?:deleted?|removed|discarded)[-_ ]?(?:at|on|date|time|flag)? *(?:\.|$)/i;
+  /(?:^|\.)[_ ]*(?:is|date|soft)?[-_ ]?(?:deleted?|deletion|del(?=[-_ ]?flag)|removed|discarded)[-_ ]?(?:at|on|date|time|timestamp|ts|flag)?(?:[-_ ]?utc)? *(?:\.|$)/i;
+/** What a live row has in a column that cannot be NULL. `Buffer` is the type of a bit that Node has written as JSON. */
+const NEVER = /^(?:(?:000[01]|9999)-\d\d-|1970-01-01|(?:-?infinity|0\.0+|Buffer)$)/i;
+
+const isSet = (text: string): boolean => !isMissing(text) && booleanOf(text) !== false && !NEVER.test(text);
 
 /** Returns each plain value with its path, in the form that `--column` accepts. */
 function leavesOf(path: string, value: unknown, used: readonly string[]): (readonly [path: string, text: string])[] {
@@ -32,7 +36,7 @@ export function isImported(
 ): boolean {
   const used = Object.values(columns).map((at) => names[at!]!);
   const others = names.flatMap((name, at) => leavesOf(name, cells[at], used));
-  const [mark] = others.find(([path, text]) => DELETION_MARK.test(path) && !isMissing(text) && booleanOf(text) !== false) ?? [];
+  const [mark] = others.find(([path, text]) => DELETION_MARK.test(path) && isSet(text)) ?? [];
   if (mark !== undefined && options.deleted === 'skip') return false;
   if (mark !== undefined && options.deleted === undefined)
     throw new SourceError(`${quoted(mark)} marks this row as deleted: choose with --deleted skip or --deleted keep`);
