@@ -1,15 +1,17 @@
 /** A buffer that outlives the young generation needs a full collection, which delays requests more than any slice of work does. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { firstValueFrom, map } from 'rxjs';
 import { afterAll, expect, it } from 'vitest';
 import { SimClock } from '@app/time';
 import { Exchange } from '../../libs/nest/src/request/exchange.js';
 import { beforeHead } from '../../libs/nest/src/request/response-head.js';
 import { LmdbTables } from '../../libs/store/src/adapters/lmdb-table.js';
+import { ServedBackups, type ServedBackupsPorts } from '../../libs/store/src/adapters/served-backups.js';
 import { zstdCompressor } from '../../libs/store/src/adapters/zstd-compressor.js';
 import { BackgroundScheduler } from '../../libs/store/src/node/background/background-scheduler.js';
 
@@ -46,4 +48,22 @@ it.each<[string, (bytes: Buffer) => unknown]>([
   }
   gc({ type: 'minor' });
   expect((process.memoryUsage().arrayBuffers - before) / (STEPS * BYTES)).toBeLessThan(0.2);
+});
+
+it('the pieces of a backup do not pile up until the young generation is full', async () => {
+  const piece = { kind: 'read', run: 'first', name: 'checkpoint-0000000000000001', offset: 0, length: 4 * BYTES };
+  writeFileSync(join(directory, piece.name), Buffer.alloc(piece.length));
+  const backups = new ServedBackups({ directory, clock, scheduler } as Partial<ServedBackupsPorts> as ServedBackupsPorts);
+  backups.answer({ kind: 'begin', run: piece.run });
+  gc();
+  gc();
+  const before = process.memoryUsage().arrayBuffers;
+  let mostBytes = 0;
+  for (let step = 0; step < STEPS; step++) {
+    // A connection copies each piece.
+    await firstValueFrom(backups.answer(piece).pipe(map((bytes) => Buffer.from(bytes as Uint8Array).length)));
+    mostBytes = Math.max(mostBytes, process.memoryUsage().arrayBuffers - before);
+  }
+  backups.close();
+  expect(mostBytes).toBeLessThan(16e6);
 });

@@ -233,7 +233,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   runtime: ['terminal', 'time'],
   services: ['cache', 'caller-context', 'circuit', 'contracts', 'films', 'list-store', 'time', 'wire'],
   settings: ['circuit', 'contracts', 'list-store', 'time'],
-  store: ['contracts', 'files', 'time', 'wire'],
+  store: ['contracts', 'files', 'runtime', 'time', 'wire'],
   'store-client': ['circuit', 'contracts', 'list-store', 'runtime', 'store', 'time', 'wire'],
   terminal: ['time'],
   time: [],

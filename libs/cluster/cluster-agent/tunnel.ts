@@ -7,6 +7,7 @@ import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { isAllowed } from '@app/admin-api';
 import { textOfAddresses } from '@app/environment';
+import { freeSentBuffers } from '@app/runtime';
 import { peerKeyOf } from './admin-client.js';
 import type { ClusterAgent } from './cluster-agent.js';
 import { callerWith, storesIn } from './principals.js';
@@ -31,6 +32,7 @@ export function openTunnel(agent: ClusterAgent, destination: string, socket: Dup
     upstream.off('error', failed).write(head);
     upstream.on('error', () => socket.destroy());
     socket.pipe(upstream).pipe(socket);
+    for (const end of [socket, upstream]) end.on('data', ({ length }: Buffer) => freeSentBuffers(length));
   }).on('error', failed);
   const revocations = state.changes$.subscribe(() => mayConnect() || socket.destroy());
   socket.once('close', () => {

@@ -5,6 +5,7 @@ export { LocalSockets } from './local-sockets.js';
 export { nodeVersionProblem, requireRecentNode } from './node-version.js';
 export { releaseIn } from './release.js';
 export { rememberedLookup } from './remembered-lookup.js';
+export { freeSentBuffers } from './sent-buffers.js';
 export { ignoreHangUps, onStopSignals, STOP_SIGNALS } from './stop-signals.js';
 export { lastUnlessAborted, unlessAborted } from './unless-aborted.js';
 export { usableMemoryBytes } from './usable-memory.js';

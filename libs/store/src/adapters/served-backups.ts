@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { TriptychError } from '@app/contracts';
+import { freeSentBuffers } from '@app/runtime';
 import type { Cancel, Clock } from '@app/time';
 import { concat, concatMap, defer, map, Observable, of } from 'rxjs';
 import { type BackupRequest, type BackupStanding, type BegunBackup, type MarkedLog } from '../core/backup/backup-messages.js';
@@ -143,6 +144,7 @@ function readPiece(
   { name, offset, length, known }: Extract<BackupRequest, { kind: 'read' }>,
 ): Observable<Uint8Array | null> {
   check(files.has(name), `no such file in this backup run: ${name}`);
+  freeSentBuffers(length);
   const hash = known === undefined ? null : Buffer.from(known);
   return files
     .readLater(name, offset, length)
