@@ -105,7 +105,7 @@ export const STREAM_MUTANTS: readonly Mutant[] = [
     breaks: 'W13: a streamed row is merged with the local row',
     file: 'libs/store/src/node/rows/row-store.ts',
     find: '!this.#isAbsent(key, tokenEntry)',
-    replace: 'false',
+    replace: 'this.#drafts.get(key) !== undefined',
     foundBy: STREAM_SPEC,
   },
   {
