@@ -22,6 +22,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/e2e/because-you-liked.long-spec.ts',
     'test/e2e/cache.long-spec.ts',
     'test/e2e/health.long-spec.ts',
+    'test/e2e/import-postgres.long-spec.ts',
     'test/e2e/import-stop.long-spec.ts',
     'test/engines/datacenters.long-spec.ts',
   ],

@@ -51,6 +51,6 @@ it.each<[name: string, live: unknown]>([
   ['del_flag', 0],
 ])('%s marks a deleted row unless it is %j', async (name, live) => {
   const text = JSON.stringify([live, 1].map((mark, at) => ({ group: 's', item: 'ab'[at], [name]: mark })));
-  const { items } = await importedCart(text, undefined, '--deleted skip --undated 2020-01-01');
+  const { items } = await importedCart(text, undefined, '--deleted skip');
   expect(items.map((item) => item[1])).toEqual(['a']);
 });

@@ -44,7 +44,7 @@ export function isImported(
   // A text in the value of a declared list may also be the entry's date.
   for (const [field, at = 0] of Object.entries(columns))
     if (field.startsWith('value') && typeof cells[at] === 'string') others.push([names[at]!, cells[at]]);
-  const [dated] = others.find(([, text]) => looksLikeDate(text)) ?? [];
+  const [dated] = others.find(([path, text]) => looksLikeDate(text) && !DELETION_MARK.test(path)) ?? [];
   if (dated === undefined) return true;
   throw unknownDates(what, dated, options.columns?.date);
 }
