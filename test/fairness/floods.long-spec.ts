@@ -33,7 +33,7 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
     const write = { user: 'ann', item: 'heat', value: 'x' };
     await operate('settings', 'application.noisy.storage=1.7MB');
     await expect.poll(() => noisy('call', 'set', write), POLL).toBe('LIST_FULL');
-    expect(await operate('status')).toContain('usage of application noisy: 1.9 MB of 1.7 MB');
+    expect(await operate('status')).toContain('usage of application noisy: 1.9 MB of 1.7 MB, so its adds fail');
     expect(await shop('call', 'set', write)).toBe('ok');
     for (const user of ['full-1', 'full-2', 'full-3']) await expect.poll(() => noisy('call', 'clear', { user }), POLL).toBe('ok');
     await expect.poll(() => noisy('call', 'set', write), POLL).toBe('ok');

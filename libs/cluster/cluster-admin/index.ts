@@ -51,7 +51,7 @@ export {
   type RegionsView,
 } from './regions/read-regions.js';
 export { setDrained, unlinkGoneRegion, unlinkRegion } from './regions/unlink-region.js';
-export { risksOf } from './settings/setting-risks.js';
+export { risksOf, unknownApplicationsIn } from './settings/setting-risks.js';
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
 export { detailLines, historyLines, problemLines, problemsOf } from './status-report.js';
 export { cacheLines, cacheStatusOf, cacheZonesOf } from './status/cache-status.js';

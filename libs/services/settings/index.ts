@@ -3,6 +3,7 @@ export { applicationLimitsOf } from './application-limits.js';
 export { type ChangedSettings, type ChangeRequest, changeSettings, type ChangeSettingsPorts } from './change-settings.js';
 export {
   DEFAULT_SETTINGS,
+  APPLICATION_SETTING,
   definitionOf,
   type ListTable,
   type MigrationSettings,

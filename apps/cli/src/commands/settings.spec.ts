@@ -1,30 +1,30 @@
 import { PassThrough } from 'node:stream';
 import { afterEach, expect, it, vi } from 'vitest';
+import * as options from '../options.js';
 import { triptych } from '../testing/triptych.js';
 
-const posted = vi.hoisted((): unknown[] => []);
-vi.mock('../options.js', async (original) => ({
-  ...(await original<object>()),
-  connect: async () => ({
-    status: async () => ({
-      replicationFactor: 3,
-      processes: ['store', 'gateway'].map((role) => ({ name: role, role, state: 'running' })),
-    }),
-    async admin(_: unknown, { path, body }: { path: string; body?: unknown }) {
-      if (body !== undefined) posted.push(body);
-      return {
-        state: { settingsVersion: 1 },
-        regions: { epoch: 1, contacts: [], links: [] },
-        settings: { version: 1, changed: [] },
-      }[path];
-    },
+const posted: unknown[] = [];
+const cluster = {
+  status: async () => ({
+    replicationFactor: 3,
+    credentials: [{ application: 'shop' }],
+    processes: ['store', 'gateway'].map((role) => ({ name: role, role, state: 'running' })),
   }),
-}));
+  async admin(_: unknown, { path, body }: { path: string; body?: unknown }) {
+    if (body !== undefined) posted.push(body);
+    return {
+      state: { settingsVersion: 1 },
+      regions: { epoch: 1, contacts: [], links: [] },
+      settings: { version: 1, changed: [] },
+    }[path];
+  },
+};
 afterEach(() => void vi.restoreAllMocks());
 
 /** @param typed the operator's input, or null without a terminal */
 async function change(typed: string | null, ...args: string[]) {
   const input = Object.assign(new PassThrough().end(`${typed}\n`), { isTTY: typed !== null });
+  vi.spyOn(options, 'connect').mockResolvedValue(cluster as never);
   vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as never);
   vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const { code, errors } = await triptych(['settings', ...args]);
@@ -54,3 +54,8 @@ it.each(['write-level=all, quorum', 'read-level=one', 'drained=off', 'address-li
   '%s needs no confirmation',
   async (argument) => expect(await change('no', argument)).toEqual({ code: 0, errors: [], isChanged: true }),
 );
+
+it('warns of a limit for an application that does not exist', async () => {
+  expect((await change(null, 'application.shop.rate=5')).errors).toEqual([]);
+  expect((await change(null, 'application.shopp.rate=5')).errors).toEqual([expect.stringContaining('named shopp')]);
+});

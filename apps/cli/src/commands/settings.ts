@@ -1,5 +1,5 @@
 import { Command, Option } from '@commander-js/extra-typings';
-import { changeSettings, readSettings, readSettingsHistory, risksOf } from '@app/cluster-admin';
+import { changeSettings, readSettings, readSettingsHistory, risksOf, unknownApplicationsIn } from '@app/cluster-admin';
 import { readTime, TIME_EXPECTED } from '@app/environment';
 import { UsageError } from '@app/terminal';
 import { confirm } from '../confirm.js';
@@ -28,6 +28,8 @@ export const settings = (context: Context) =>
       if (history && args.length > 0) throw new UsageError('--history does not take the name of a setting');
       const cluster = await connect(options, context);
       const set = isChange ? readChanges(args, unset) : {};
+      for (const name of await unknownApplicationsIn(cluster, set))
+        context.output.warn(`the cluster has no credential for an application named ${name}, so its limit has no effect yet`);
       if (isChange && !yes)
         for (const { detail: risk } of await risksOf(cluster, set, (await cluster.status()).replicationFactor)) {
           // Scripts for earlier releases pass no --yes, and may be draining a region in an emergency.

@@ -1,6 +1,6 @@
 /** Names the settings that can fail requests or lose writes in all zones at once. Commands confirm them, and verdicts report them. */
 import type { ConsistencyLevel } from '@app/contracts';
-import { definitionOf, type Levels } from '@app/settings';
+import { APPLICATION_SETTING, definitionOf, type Levels } from '@app/settings';
 import type { AdminConnection } from '../admin-call.js';
 import { type LinkView, readRegions } from '../regions/read-regions.js';
 
@@ -35,6 +35,17 @@ export async function risksOf(
     const risk = levelRisk(name, levelsOf(value), replicationFactor, links) ?? valueRisk(name, value, links);
     return risk === null ? [] : { name, effect: risk[0], detail: `with ${name}=${text}, ${risk[1]}` };
   });
+}
+
+/** Returns the applications that a change limits although they have no credential, which suggests a typing error. */
+export async function unknownApplicationsIn(
+  cluster: AdminConnection,
+  set: Readonly<Record<string, string | null>>,
+): Promise<string[]> {
+  const limited = Object.keys(set).flatMap((name) => (set[name] === null ? [] : (APPLICATION_SETTING.exec(name)?.[1] ?? [])));
+  if (limited.length === 0) return [];
+  const { credentials = [] } = await cluster.status();
+  return [...new Set(limited)].filter((name) => !credentials.some(({ application }) => application === name));
 }
 
 type Risk = readonly [effect: SettingRisk['effect'], consequence: string];

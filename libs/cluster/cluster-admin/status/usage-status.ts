@@ -62,6 +62,7 @@ export const usageLines = ({ applications, lists }: UsageStatus): string[] => [
 function lineOf(kind: string, { name, calls, callsPerSecond, delayed, rejected, watches, bytes, maxBytes }: Usage): string {
   const parts = [
     `${bytes === null ? 'unknown size' : sizeText(bytes)}${maxBytes === undefined ? '' : ` of ${sizeText(maxBytes)}`}`,
+    ...((bytes ?? 0) >= (maxBytes ?? Infinity) ? ['so its adds fail'] : []),
     `${callsPerSecond} calls/s`,
     ...(watches > 0 ? [counted(watches, 'listener')] : []),
     `${counted(calls, 'call')} in total${delayed + rejected > 0 ? ` (${delayed} delayed, ${rejected} rejected)` : ''}`,
