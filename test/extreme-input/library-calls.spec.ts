@@ -1,6 +1,6 @@
 /**
  * Calls every public method that can reach the store with extreme arguments: those of an embedded node, the store client, the
- * services and the device client. Three real nodes and a Nest application run in this process.
+ * services and the device clients. Three real nodes and a Nest application run in this process.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,8 @@ import * as nest from '@triptych-queue/triptych/nest';
 import fc from 'fast-check';
 import { firstValueFrom, from, isObservable, throwError, timeout } from 'rxjs';
 import { z } from 'zod';
-import { createClient } from '@app/client';
+import { type Client, createClient } from '@app/client';
+import { createOfflineClient } from '@app/client/offline';
 import { FILM_TABLES, zoneId } from '@app/contracts';
 import { LIST_STORE_METHODS } from '@app/list-store';
 import { freePortBlock } from '@app/local-cluster';
@@ -83,6 +84,7 @@ interface Target {
   readonly samples: Samples;
   readonly methods?: readonly string[];
 }
+type Entry = [name: string, object: unknown, samples: Samples, methods?: readonly string[]];
 
 function methodsOf(object: any): string[] {
   const inherited = object.constructor === Object ? [] : Object.getOwnPropertyNames(Object.getPrototypeOf(object));
@@ -156,9 +158,33 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
     ...{ list: [{ limit: 10, ...maybe({ cursor: 'a' }) }], follow: [() => {}, {}] },
     ...{ search: ['title', { limit: 10 }], genres: [call], similar: [item, { limit: 10 }], favoritesCount: [item] },
   });
-  const device = createClient({ gateways: [url], user, storage: null, ...call });
+  // The last entry closes the client.
+  const ofDevice = (name: string, device: Client): Entry[] => [
+    [`${name} notes`, device.list('notes'), onDevice(note)],
+    [`${name} films`, device.films, onDevice(1)],
+    [`${name} bookmarks`, device.bookmarks, onDevice(1)],
+    [`${name} ratings`, device.ratings, onDevice(1)],
+    [`${name} favorites`, device.favorites, onDevice(1)],
+    [
+      name,
+      device,
+      {
+        ...{ list: ['notes', { group: user }], home: [{ rows: 1, columns: 1 }], continueWatching: [{ limit: 1 }] },
+        ...{ request: ['PUT', `/v1/users/${user}/lists/notes/one`, { body: { value: note } }] },
+        ...{ exportUser: [call], eraseUser: [call], onStatus: null, close: [] },
+      },
+    ],
+  ];
+  const deviceOptions = { gateways: [url], user, storage: null, ...call };
+  const stored = new Map<string, string>();
+  const queueStorage = {
+    getItem: (name: string) => stored.get(name) ?? null,
+    setItem: (name: string, text: string) => void stored.set(name, text),
+    removeItem: (name: string) => void stored.delete(name),
+  };
+  const offline = createOfflineClient({ ...deviceOptions, queueStorage, onConflict() {} });
 
-  const targets: [string, unknown, Samples, (readonly string[])?][] = [
+  const targets: Entry[] = [
     [
       'node',
       random.pick(nodes).node,
@@ -206,20 +232,12 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
         ...without('register', 'onModuleInit'),
       },
     ],
-    ['device notes', device.list('notes'), onDevice(note)],
-    ['device films', device.films, onDevice(1)],
-    ['device bookmarks', device.bookmarks, onDevice(1)],
-    ['device ratings', device.ratings, onDevice(1)],
-    ['device favorites', device.favorites, onDevice(1)],
-    [
-      'device',
-      device,
-      {
-        ...{ list: ['notes', { group: user }], home: [{ rows: 1, columns: 1 }], continueWatching: [{ limit: 1 }] },
-        ...{ request: ['PUT', `/v1/users/${user}/lists/notes/one`, { body: { value: note } }] },
-        ...{ exportUser: [call], eraseUser: [call], onStatus: null, close: [] },
-      },
-    ],
+    ...ofDevice('device', createClient(deviceOptions)),
+    ...ofDevice('offline device', offline).toSpliced(-1, 0, [
+      'offline queue',
+      offline.queue,
+      { flush: [], discard: [], onStatus: null, resolve: [{ change: { id: 'a' } }, 'mine'] },
+    ]),
   ];
   return targets.map(([name, object, samples, methods]) => ({ name, object, samples, methods }));
 }
