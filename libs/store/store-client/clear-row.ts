@@ -54,7 +54,7 @@ export function clearRow(calls: BatchCalls, request: LimitedClearRequest, contex
       concatMap((first) => {
         const basis = within === undefined ? run.seen : basisWithin(within, run.seen);
         state ??= { basis, readAtFallback: run.fellBackTo, itemCount: first.total!, batch: new Uint8Array(0) };
-        return removeAll(run, first, state.basis, within === undefined ? state.itemCount : undefined);
+        return removeAll(run, first, withAbsentAdds(state.basis, run.seen), within === undefined ? state.itemCount : undefined);
       }),
       catchError((error: unknown) => {
         if (!run.isSent || state === undefined || !(error instanceof TriptychError)) throw error;
@@ -70,6 +70,12 @@ function basisWithin(within: readonly Uint8Array[], now: SeenRow): SeenRow {
   const listed = all.flatMap(listedWrites);
   const context = all.reduce((known, seen) => known.union(seen.context), CausalContext.of(listed.map(({ dot }) => dot)));
   return { ...now, context, pending: listed.filter(({ dot }) => !now.context.has(dot)), recent: undefined };
+}
+
+/** A retry may reach a region that lacks the session's recent adds. No page shows them there, so they are removed by name (G4). */
+function withAbsentAdds(basis: SeenRow, now: SeenRow): SeenRow {
+  const absent = (basis.recent ?? []).filter(({ dot }) => basis.context.has(dot) && !now.context.has(dot));
+  return { ...basis, pending: [...basis.pending, ...absent] };
 }
 
 /** @param itemCount the number of items in the basis, if it is known */

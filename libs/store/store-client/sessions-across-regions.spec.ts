@@ -72,8 +72,8 @@ class Device {
     this.run(cluster, store.writeAll({ ...this.row, seen: this.seen, ...request }, cluster.context(TIMEOUT_MS)));
   }
 
-  clear({ store, cluster }: Region): void {
-    this.run(cluster, store.clear({ ...this.row, seen: this.seen }, cluster.context(TIMEOUT_MS)));
+  clear({ store, cluster }: Region, pending?: UncertainBatch['pending']): void {
+    this.run(cluster, store.clear({ ...this.row, seen: this.seen, pending }, cluster.context(TIMEOUT_MS)));
   }
 
   /** Runs a write whose COMMITs get no response. They take effect if they are delivered. */
@@ -323,6 +323,17 @@ describe('[G4] the last adds of a session whose region has gone dark', () => {
     'a batch': (tv: Device, b: Region) => tv.writeAll(b, { remove: ['x'] }),
     'a clear': (tv: Device, b: Region) => tv.clear(b),
   };
+
+  it.each(['favorites', 'bookmarks'])('are removed from %s by the retry of a clear that began there', (table) => {
+    const { world, a, b, converge } = regions();
+    const tv = new Device({ ...ROW, table });
+    tv.add(a, 'x');
+    const { pending } = tv.unanswered(a, UncertainBatch, () => tv.clear(a), false);
+    world.cut('a', 'b');
+    tv.clear(b, pending);
+    converge();
+    expect([tv.list(a), tv.list(b)]).toEqual([[], []]);
+  });
 
   const cases = ['favorites', 'bookmarks'].flatMap((table) =>
     Object.entries(undo).map(([by, write]) => [by, table, write] as const),
