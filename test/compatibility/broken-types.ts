@@ -6,7 +6,7 @@
  * therefore traverses both types in parallel, and uses the compiler to compare only the leaves.
  */
 import ts from 'typescript';
-import { ERRORS } from '@app/contracts';
+import { ERRORS, knownReasonCode } from '@app/contracts';
 import { loadDeclarations } from './declarations.js';
 
 /** Whether a program passes values of a type to the package (`in`), or receives them (`out`). */
@@ -96,7 +96,8 @@ class Comparison {
     if (source.flags & ts.TypeFlags.Any) return changed();
 
     if (source.isUnion() || target.isUnion()) {
-      // The set of error codes is open: a release may return a new one wherever it returned several.
+      // The sets of error codes and reason codes are open (docs/reference/errors.md): a release
+      // may return a new one wherever it returned several.
       const allowsNewCodes = direction === 'out' && membersOf(target).filter(isErrorCode).length > 1;
       return membersOf(source).flatMap((member) => {
         if (allowsNewCodes && isErrorCode(member)) return [];
@@ -263,7 +264,8 @@ class Comparison {
 type Properties = ReadonlyMap<string, ts.Symbol>;
 
 const membersOf = (type: ts.Type): readonly ts.Type[] => (type.isUnion() ? type.types : [type]);
-const isErrorCode = (type: ts.Type): boolean => type.isStringLiteral() && Object.hasOwn(ERRORS, type.value);
+const isErrorCode = (type: ts.Type): boolean =>
+  type.isStringLiteral() && (Object.hasOwn(ERRORS, type.value) || knownReasonCode(type.value) !== undefined);
 const isObject = (type: ts.Type): boolean =>
   type.isIntersection() ? type.types.every(isObject) : (type.flags & ts.TypeFlags.Object) !== 0;
 const hasFlag = (type: ts.Type, flag: ts.ObjectFlags): boolean =>
