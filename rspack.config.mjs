@@ -170,7 +170,7 @@ export function pageConfigurationOf(outputPath = path.join(root, 'dist')) {
 const CLIENT_INTERNALS =
   '^((monotonic|avoid|avoidMax|avoidedUntil|closedUntil|pause|pauseMax|patience|readPatience|writePatience|retryAfter|sent|until)Ms|' +
   'patienceGrowth|mayHaveApplied|canRenewSession|hasRenewed|nextAttempt|forRequest|levelsOf|batchMax|addBody|callsMax|' +
-  'checkLists|environment|isForeign|isPrompt|itemsOf|mayBeErased|requestOf|sendFront|' +
+  'erasureChecksMs|checkedMs|hasBatches|assessed|checkLists|environment|isForeign|isPrompt|itemsOf|mayBeErased|requestOf|sendFront|' +
   'acknowledge|acknowledged|withAcknowledged|dropVersion|inTurn|isAwaited|remember|saveSoon|sawList|unsave|' +
   'copyOf|knownOf|listOf|madeMs|makeRoom|isLoaded|isItemwise|batchBody|checkValue|setQuery|enqueue|isGuess|refuser|triesOf|' +
   'decide|entryOf|isDamaged|isHidden|isWrite|listIn|onStored|onWake|timeMs|verdict|followed|' +

@@ -272,12 +272,11 @@ export class Tv {
     const { change, reason, isApplied, code } = conflict;
     const { title } = filmOf(this.model, change.filmId);
     if (isApplied) return reason === 'changed' ? this.say(`${title} was also changed on another device.`) : undefined;
-    const why =
-      reason === 'rejected'
+    const why = conflict.isErased
+      ? 'your data was erased'
+      : reason === 'rejected'
         ? `it was rejected (${code})`
-        : reason === 'erased'
-          ? 'your data was erased'
-          : 'another device has made changes since';
+        : 'another device has made changes since';
     this.say(`Your change to ${title} was not saved: ${why}.`);
     this.change(this.client.queue.resolve(conflict, 'theirs'));
   }

@@ -44,16 +44,17 @@ export interface Conflict<Other extends ListChange = never> {
    * - `changed`: another device has changed the film since this device last saw it.
    * - `unknown`: the client cannot rule that out. The change is always held if it would replace an entry that the device had never
    *   read, or if the list has been written to without a visible difference. Otherwise, `whenUnsure` decides.
-   * - `rejected`: the gateway rejected the change; see `code`.
-   * - `erased`: the user, the group or the list has been erased. The change is dropped, and `resolve` has no effect.
+   * - `rejected`: the change cannot be applied; see `code` and `isErased`.
    */
-  readonly reason: 'changed' | 'unknown' | 'rejected' | 'erased';
+  readonly reason: 'changed' | 'unknown' | 'rejected';
   /** False if the change is dropped, or held back until `resolve` is called. True if it has taken effect, and this is only a notice. */
   readonly isApplied: boolean;
   /** The film's entry that the client found on the server, or null if there was none. */
   readonly theirs: Favorite | Bookmark | Rating | (Other extends ListChange<infer Value> ? ListEntry<Value> : never) | null;
   /** The error code of a rejected change. */
   readonly code?: ClientError['code'];
+  /** Set instead of `code` if the user, the group or the list has been erased. The change is dropped, and `resolve` has no effect. */
+  readonly isErased?: true;
 }
 
 /** The options of `createOfflineClient`: those of `createClient`, a required `onConflict`, and the queue's storage and limit. */

@@ -21,7 +21,8 @@ async function offline(options: Device['options'] = {}, films = 'abc') {
     await world.advance(8_000);
   };
   const list = (): string => world.cluster.films.join('');
-  const told = (): string[] => tv.conflicts.map(({ reason, isApplied }) => `${reason} ${isApplied ? 'applied' : 'held'}`);
+  const told = (): string[] =>
+    tv.conflicts.map(({ reason, isApplied, isErased }) => (isErased ? 'erased' : `${reason} ${isApplied ? 'applied' : 'held'}`));
   return { world, tv, reconnect, list, told };
 }
 
@@ -159,7 +160,7 @@ describe('a later change by another device', () => {
     ['an add after a removal', ({ favorites }) => favorites.add('a'), 'DELETE favorites/a', 'bc', 'changed held'],
     ['an add after an add and a removal', add, 'PUT favorites/x, DELETE favorites/x', 'abc', 'unknown held'],
     ['an add after a clear', add, 'POST favorites, PUT favorites/y', 'yx', 'unknown applied'],
-    ['an add after an erasure', add, 'POST erase', '', 'erased held'],
+    ['an add after an erasure', add, 'POST erase', '', 'erased'],
     ['an add after other changes', add, 'PUT favorites/y', 'abcyx', 'unknown applied'],
     [
       'an add next to a removed film',
@@ -187,7 +188,7 @@ describe('a later change by another device', () => {
       'abc',
       'unknown held',
     ],
-    ['a first rating after an erasure', ({ ratings }) => ratings.set('b', 5), 'POST erase', '', 'erased held'],
+    ['a first rating after an erasure', ({ ratings }) => ratings.set('b', 5), 'POST erase', '', 'erased'],
     ['the removal of a rating after a rating', ({ ratings }) => ratings.remove('a'), 'PUT ratings/a', 'abc', 'changed held'],
   ])('%s', async (_, change, requests, films, conflict) => {
     const { world, tv, reconnect, list, told } = await offline();
@@ -203,11 +204,11 @@ describe('a later change by another device', () => {
     await add(tv.client);
     play(world, 'POST erase');
     await reconnect();
-    expect([list(), told()]).toEqual(['', ['erased held']]);
+    expect([list(), told()]).toEqual(['', ['erased']]);
     tv.setOnline(false);
     await tv.client.favorites.add('y');
     await reconnect();
-    expect([list(), told()]).toEqual(['y', ['erased held']]);
+    expect([list(), told()]).toEqual(['y', ['erased']]);
   });
 
   it.each([true, false])('is noticed if it erases a user while a change is held (resolved online: %s)', async (isOnline) => {
@@ -222,7 +223,7 @@ describe('a later change by another device', () => {
     tv.setOnline(isOnline);
     await Promise.all([tv.client.favorites.add('z'), tv.client.queue.resolve(tv.conflicts[0]!, 'mine')]);
     await reconnect();
-    expect([list(), told()]).toEqual(['yz', ['changed held', 'erased held']]);
+    expect([list(), told()]).toEqual(['yz', ['changed held', 'erased']]);
   });
 
   it('is not an erasure that an earlier release had already taken into account', async () => {
@@ -251,7 +252,7 @@ describe('a later change by another device', () => {
     expect([list(), told()]).toEqual(['', []]);
     world.cluster.respond = respond;
     await world.settle(tv.client.queue.flush());
-    expect([list(), told()]).toEqual(['', ['erased held']]);
+    expect([list(), told()]).toEqual(['', ['erased']]);
   });
 
   it('holds an add to an emptied list if an earlier gateway cannot rule out the erasure of that list', async () => {

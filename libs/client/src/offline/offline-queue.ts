@@ -26,7 +26,7 @@ export type NewChange = Omit<AnyChange, 'id' | 'madeAt'>;
 const publicConflict = (conflict: AnyConflict): Conflict => ({ ...conflict, change: publicChange(conflict.change) }) as Conflict;
 
 /** Any other conflict is only reported. */
-const isHeld = ({ isApplied, reason }: AnyConflict): boolean => !isApplied && reason !== 'erased';
+const isHeld = ({ isApplied, isErased }: AnyConflict): boolean => !isApplied && !isErased;
 
 export interface QueueParts {
   readonly queue: OfflineQueue;

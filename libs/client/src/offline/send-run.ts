@@ -155,7 +155,7 @@ export class SendRun {
             before.erasedAt! > erasedAt ? before : { ...before, erasedAt },
             before.changes
               .filter((entry) => entry.list === name && isErased(entry, erasedAt))
-              .map((entry) => ({ entry, conflict: conflictOf('erased', false, null) })),
+              .map((entry) => ({ entry, conflict: { ...conflictOf('rejected', false, null), isErased: true } })),
           ),
         );
       }

@@ -355,7 +355,7 @@ describe('the offline queue', () => {
     for (const conflict of dropped) await queue.resolve(conflict, 'mine');
     await queue.flush();
     expect((await Promise.all(listsOf(client).map((list) => list.all()))).map(idsOf)).toEqual(expected);
-    expect(dropped.map(({ reason }) => reason)).toEqual(expected.filter((ids) => !ids).map(() => 'erased'));
+    expect(dropped.map(({ isErased }) => isErased)).toEqual(expected.filter((ids) => !ids).map(() => true));
     expect(queue.status.conflicts).toEqual([]);
   });
 
