@@ -49,8 +49,10 @@ async function serverProcess(limits: Partial<WireLimits> = {}): Promise<{ child:
 }
 
 /** Subscribes to a call to the `never` handler, and records how and when the call ends. */
-function watch(call: Observable<unknown>): { error?: { code: string; applied: string }; afterMs?: number; unsubscribe(): void } {
-  const startMs = systemClock.monotonicMs();
+function watch(
+  call: Observable<unknown>,
+  startMs = systemClock.monotonicMs(),
+): { error?: { code: string; applied: string }; afterMs?: number; unsubscribe(): void } {
   const watched: ReturnType<typeof watch> = { unsubscribe: () => subscription.unsubscribe() };
   const subscription = call.subscribe({
     error: (error: { code: string; applied: string }) =>
@@ -115,7 +117,8 @@ describe('across processes', { timeout: 60_000 }, () => {
     const { child, client } = await serverProcess({ heartbeatIntervalMs: 100, silenceLimitMs: 800 });
     await firstValueFrom(client.call('echo', 1, context(5000)));
     child.signal('SIGSTOP');
-    const short = watch(client.call('echo', 1, context(300)));
+    const startMs = systemClock.monotonicMs();
+    const short = watch(client.call('echo', 1, context(300)), startMs);
     const long = watch(client.call('echo', 1, context(60_000)));
     await vi.waitUntil(() => long.error, soon);
     expect(short.error).toMatchObject({ code: 'WIRE_DEADLINE', applied: 'unknown' });
