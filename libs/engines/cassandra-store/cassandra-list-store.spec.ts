@@ -76,7 +76,7 @@ describe('batches and clears', () => {
     return { pending, seen };
   };
 
-  it('are one mutation each, and a clear is one tombstone', () => {
+  it('are one mutation each, and a clear is one tombstone after it has advanced the head', () => {
     const cells = new MemoryCells();
     const write = vi.spyOn(cells, 'write');
     const gateway = new Gateway(cells, new SimClock());
@@ -84,7 +84,7 @@ describe('batches and clears', () => {
     gateway.addAll(films);
     expect(gateway.list({ limit: 500 })).toEqual(films);
     expect(gateway.clear().value).toMatchObject({ removed: 500 });
-    expect(write.mock.calls.map(([, { changes }]) => changes.length)).toEqual([500, 1]);
+    expect(write.mock.calls.map(([, { changes }]) => changes.length)).toEqual([500, 0, 1]);
   });
 
   it.each([

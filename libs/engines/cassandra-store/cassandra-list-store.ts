@@ -90,9 +90,7 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   clear(request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
-    return this.#writing(request, () =>
-      this.#inSession(request, context, (local, table) => clearRow(this.#steps, table, local, context)),
-    );
+    return this.#writing(request, () => this.#inSession(request, context, (local) => clearRow(this.#steps, local, context)));
   }
 
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {

@@ -1,5 +1,5 @@
 import { type CallContext, type Operation, type RowKey, serviceContext, TriptychError } from '@app/contracts';
-import type { ListStoreRequest, RowReply } from '@app/list-store';
+import type { ListStoreRequest, RowReply, UncertainWrite, WriteRequest } from '@app/list-store';
 import { SeededRandom, SimClock } from '@app/time';
 import { defer, NEVER, type Observable, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -8,6 +8,7 @@ import type { CellCall, CqlLevel, Mutation } from './cells.js';
 import { datacenterTagOf } from './datacenter-sessions.js';
 import { copiesElsewhere } from './replication.js';
 import { decodeSeen, digestIn, encodeSeen, stampedSessionMemory, withDigest } from './seen.js';
+import { LosingCells } from './testing/losing-cells.js';
 import { MemoryCells } from './testing/memory-cells.js';
 
 const ROW = { table: 'favorites', row: 'ann' };
@@ -81,7 +82,7 @@ class Device {
   }
 
   run<T extends Pick<RowReply, 'achieved'> & Partial<RowReply>>(
-    { clock }: Datacenter,
+    { clock }: Pick<Datacenter, 'clock'>,
     call: (context: CallContext) => Observable<T>,
   ): T {
     let outcome: { reply: T } | { error: Error } | undefined;
@@ -187,4 +188,29 @@ describe('with several data centres', () => {
     ];
     expect(options.map((more) => copiesElsewhere({ class: 'Strategy', ...more }, 'eu'))).toEqual([false, false, false, true]);
   });
+});
+
+it.each([
+  ['there are several data centres', datacenterTagOf('us')],
+  ['its session has a write of unknown outcome', null],
+])('the clear of a set outdates a lost add that rewrites its item because %s', (_, tag) => {
+  const [clock, cells] = [new SimClock(), new LosingCells(new MemoryCells())];
+  const store = new CassandraListStore({ cells, clock, random: new SeededRandom(1), datacenterTag: () => tag });
+  const run = <T extends RowReply>(call: (context: CallContext) => Observable<T>): T => new Device().run({ clock }, call);
+  const add = (more?: Partial<WriteRequest>) =>
+    run((context) => store.write({ ...ROW, item: 'x', operation: ADD, ...more }, context));
+  const lose = (more: Partial<WriteRequest>): UncertainWrite => {
+    cells.lost.push(false);
+    try {
+      add(more);
+    } catch (error) {
+      return error as UncertainWrite;
+    }
+    return expect.unreachable();
+  };
+  add();
+  const { pending, seen } = lose(tag === null ? { seen: lose({ item: 'y' }).seen } : {});
+  run((context) => store.clear(ROW, context));
+  add({ pending, seen });
+  expect(run((context) => store.list({ ...ROW, limit: 10 }, context)).items).toEqual([]);
 });

@@ -106,13 +106,8 @@ function withPlan<T>(
   );
 }
 
-export function clearRow(
-  steps: WriteSteps,
-  table: ListTable,
-  request: LimitedClearRequest,
-  context: CallContext,
-): Observable<ClearReply> {
-  const { clock } = steps.options;
+export function clearRow(steps: WriteSteps, request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
+  const { cells, clock } = steps.options;
   const [levels, seen, state] = [levelsOf(request), decodeSeen(request.seen), resumedState(request)];
   const nextStamp = (after: number): number => steps.stamps.next(after);
   const commit = (planned: PlannedClear, at: Levels): Observable<ClearReply> =>
@@ -123,21 +118,16 @@ export function clearRow(
   // One replica may lack acknowledged items, so a clear at ONE reads from a quorum if a quorum is available.
   const isAtOne = levels.level === 'ONE';
   const readLevels = isAtOne ? levelsOf({ level: 'QUORUM', fallback: 'ONE' }) : levels;
-  const read$ = defer(() =>
-    atLevels(clock, readLevels, context.deadlineMs, (consistency, timeoutMs) =>
-      readCountedHead(steps, request, { consistency, timeoutMs }),
-    ),
-  );
+  const readWith = <T>(read: (call: CellCall) => Observable<T>): Observable<AtLevel<T>> =>
+    atLevels(clock, readLevels, context.deadlineMs, (consistency, timeoutMs) => read({ consistency, timeoutMs }));
   const limit = request.within && Math.max(1, ...request.within.map(decodeSeen).flatMap((one) => [one.stamp, one.pending]));
-  // Like a removal, the clear of a map must outdate another device's lost write, whose retry would bring its item back.
-  const nowStamp = table.siblings === 'latest' ? nextStamp(0) : 0;
-  const sessionStamp = limit ?? Math.max(seen.stamp, seen.pending, nowStamp);
-  return read$.pipe(
-    concatMap((first) =>
-      first.value.head.stamp >= sessionStamp
-        ? of(first)
-        : advanceHead(steps, request, sessionStamp, levels, context).pipe(concatMap(() => read$)),
+  // Like a removal, a clear must outdate another device's lost write, whose retry would bring its item back.
+  const sessionStamp = limit ?? Math.max(seen.stamp, seen.pending, nextStamp(0));
+  return readWith((call) => cells.readItems(request, [], call)).pipe(
+    concatMap(({ value: { head } }) =>
+      head.stamp >= sessionStamp ? of(null) : advanceHead(steps, request, sessionStamp, levels, context),
     ),
+    concatMap(() => readWith((call) => readCountedHead(steps, request, call))),
     concatMap(({ value: read, ...at }) =>
       commit(planClear(read, seen, nextStamp, limit), isAtOne ? levels : afterReading(at, levels)),
     ),
