@@ -71,6 +71,15 @@ export const RETRY_MUTANTS: readonly Mutant[] = [
     test: 'leftover position',
   },
   {
+    name: 'retried-clear-ignores-missing-basis',
+    breaks: 'G5: the retry of a clear fetches what its first attempt saw',
+    file: 'libs/store/store-client/clear-row.ts',
+    find: 'basis.region === undefined',
+    replace: 'true',
+    foundBy: 'libs/store/store-client/sessions-across-regions.spec.ts',
+    test: 'fetches and removes',
+  },
+  {
     name: 'adds-of-maps-not-recorded',
     breaks: 'G4: a token records the adds to every kind of list',
     file: 'libs/store/src/node/regions/foreign-sessions.ts',

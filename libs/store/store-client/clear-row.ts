@@ -24,6 +24,7 @@ import {
   deltasOf,
   isEncodedSeen,
   listedWrites,
+  mergeSeen,
   seenAfterAllAcknowledged,
   seenAfterLostClear,
   type SeenRow,
@@ -50,6 +51,7 @@ export function clearRow(calls: BatchCalls, request: LimitedClearRequest, contex
     const { within } = request;
     let state = bytes && decoded('RETRY_TOKEN_INVALID', 'the retry token', () => decodeBatchState(bytes));
     run.fellBackTo = state?.readAtFallback;
+    if (state !== undefined && within === undefined) run.seen = requiringBasis(run.seen, state.basis);
     return readPage(run, state === undefined ? { withTotal: true } : {}).pipe(
       concatMap((first) => {
         const basis = within === undefined ? run.seen : basisWithin(within, run.seen);
@@ -70,6 +72,13 @@ function basisWithin(within: readonly Uint8Array[], now: SeenRow): SeenRow {
   const listed = all.flatMap(listedWrites);
   const context = all.reduce((known, seen) => known.union(seen.context), CausalContext.of(listed.map(({ dot }) => dot)));
   return { ...now, context, pending: listed.filter(({ dot }) => !now.context.has(dot)), recent: undefined };
+}
+
+/** Makes a retry fetch the part of its basis that has not reached this region, or else report `tokenAhead` (G3). */
+function requiringBasis(seen: SeenRow, basis: SeenRow): SeenRow {
+  if (basis.region === undefined || seen.context.covers(basis.context)) return seen;
+  const { context, isOnQuorum, region } = mergeSeen(seen, basis);
+  return { ...seen, context, isOnQuorum, region };
 }
 
 /** A retry may reach a region that lacks the session's recent adds. No page shows them there, so they are removed by name (G4). */

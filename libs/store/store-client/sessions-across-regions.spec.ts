@@ -553,3 +553,20 @@ describe('[G3] a write whose token cannot be honored', () => {
     expect(decodeSeen(tv.seen!).pending.map(({ item }) => item)).toEqual(['y']);
   });
 });
+
+describe('[G5] the retry of a clear in another region, without the session of its first attempt', () => {
+  it.each([
+    ['fetches and removes the items that have not arrived', false, []],
+    ['reports tokenAhead if it cannot fetch them', true, ['x']],
+  ])('%s', (_, isCut, left) => {
+    const { world, a, b, converge } = regions();
+    const [tv, restarted] = [new Device(), new Device()];
+    new Device().add(a, 'x');
+    const { pending } = tv.unanswered(a, UncertainBatch, () => tv.clear(a), false);
+    restarted.add(b, 'later');
+    if (isCut) world.cut('a', 'b');
+    restarted.clear(b, pending);
+    converge();
+    expect([restarted.isAhead, tv.list(a)]).toEqual([isCut, [...left, 'later']]);
+  });
+});
