@@ -137,7 +137,8 @@ class Household {
         if (left === undefined) return;
         note(left.result);
         member.seen = seen ?? member.seen;
-        if (losesCommit) first.lost = { failedMs: first.endMs!, retriedMs: Infinity };
+        const skippedRead = left.delta !== undefined && left.basis === undefined;
+        if (losesCommit) first.lost = { failedMs: first.endMs!, retriedMs: Infinity, skippedRead };
         this.#unfinished.push({ ...write, pending: left });
       },
     });

@@ -49,7 +49,12 @@ export interface WriteOperation extends OperationBase {
   /** Names a device that always sends its latest session token. Unlike a session, it continues after `token-ahead=yes`. */
   readonly device?: string;
   /** For a write whose first attempt reached no replica: when that attempt failed, and when the next began, or else Infinity. */
-  lost?: { readonly failedMs: number; readonly retriedMs: number };
+  lost?: {
+    readonly failedMs: number;
+    readonly retriedMs: number;
+    /** Whether one replica prepared the write alone, because it held nothing of the item. */
+    readonly skippedRead?: boolean;
+  };
 }
 
 export interface ReadOperation extends OperationBase {

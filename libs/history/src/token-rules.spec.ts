@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Operation } from './history.js';
+import type { Operation, WriteOperation } from './history.js';
 import { checkRegionHistory } from './region-rules.js';
 import { read, write } from './testing/histories.js';
 import { checkTokens } from './token-rules.js';
@@ -13,6 +13,18 @@ it('reports an item that a retry brings back, unless the retry overlaps the remo
       read(10, 11, ['x']),
     ]).map(({ rule }) => rule);
   expect([rulesOf(7, write('add', 0, 1)), rulesOf(5, write('add', 0, 1)), rulesOf(7)]).toEqual([['retry-undid-removal'], [], []]);
+});
+
+it('excuses the retry of an add that skipped the read only if the add was allowed to skip it', () => {
+  const countOf = (more: Partial<WriteOperation>) =>
+    checkTokens([
+      write('add', 0, 1),
+      write('add', 2, 9, { device: 'phone', lost: { failedMs: 3, retriedMs: 7, skippedRead: true }, ...more }),
+      write('remove', 4, 6, { device: 'tv' }),
+      read(10, 11, ['x']),
+    ]).length;
+  const others = [{ value: 'v' }, { hasPlacement: true }, { level: 'LINEARIZABLE' }, { device: 'tv' }] as const;
+  expect([{}, ...others].map(countOf)).toEqual([0, 1, 1, 1, 1]);
 });
 
 it("reports an item that survives a removal in another region, if it is among the device's last four adds", () => {

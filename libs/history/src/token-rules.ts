@@ -2,7 +2,8 @@
  * Checks what tokens add to a removal, in every kind of list. The rules in list-rules.ts accept any add of unknown outcome, or from
  * another region, as the reason why an item is back. With tokens, a removal also undoes:
  * - its own device's last four acknowledged adds (G4), and that device's lost adds (F14);
- * - a lost add that had found the item, if that add is retried only afterwards (F29).
+ * - a lost add that had found the item, if that add is retried only afterwards (F29). An add must find an item that a quorum
+ *   has, unless it may skip the read (F25) and did so.
  */
 import { isQuorum, isRead, isWrite, lastEffectMs, type Operation, type WriteOperation } from './history.js';
 import type { Violation } from './violation.js';
@@ -11,6 +12,9 @@ import type { Violation } from './violation.js';
 type ArrivedMs = (write: WriteOperation, other: Operation) => number;
 
 const RECORDED_ADDS = 4;
+
+const maySkipRead = ({ value, hasPlacement, level }: WriteOperation): boolean =>
+  value === undefined && hasPlacement !== true && level !== 'LINEARIZABLE' && level !== 'EACH_QUORUM';
 
 /** Runs the check on the operations of one list. */
 export function checkTokens(operations: readonly Operation[], arrivedMs: ArrivedMs = lastEffectMs): Violation[] {
@@ -32,6 +36,7 @@ export function checkTokens(operations: readonly Operation[], arrivedMs: Arrived
     const isRetriedAfter = (add: WriteOperation, remove: WriteOperation): boolean => {
       const { lost } = add;
       if (lost === undefined || arrivedMs(remove, add) >= lost.retriedMs) return false;
+      if (lost.skippedRead === true && maySkipRead(add)) return false;
       return adds.some(
         (found) =>
           arrivedMs(found, add) < add.startMs &&

@@ -60,6 +60,23 @@ describe('[F29] the retry of an add', () => {
     expect(b.hasX()).toBe(true);
   });
 
+  it('takes effect if its replica had missed the item, because nothing shows which item was removed', () => {
+    const afterRemovalOf = (item: string) => {
+      const { cluster, write, lose, retry, hasX } = listWithX(testCluster(), 'favorites');
+      const { store } = clientOf(cluster, cluster.memberOf('b1').zone);
+      const row = { table: 'favorites', row: 'ann' };
+      write(REMOVE);
+      cluster.network.hold = ({ to, kind }) => to === 'a1' && (kind === 'apply' || kind === 'hints');
+      cluster.run(store.write({ ...row, item, operation: addOf() }, cluster.context()));
+      const lost = lose(addOf());
+      cluster.run(store.write({ ...row, item, operation: REMOVE }, cluster.context()));
+      const { items, seen } = cluster.run(store.list({ ...row, limit: 10, level: 'QUORUM' }, cluster.context()));
+      retry(lost);
+      return { tokens: [lost.pending, lost.seen], row: [items, seen], hasX: hasX() };
+    };
+    expect(afterRemovalOf('x')).toEqual({ ...afterRemovalOf('y'), hasX: true });
+  });
+
   it('keeps its token if the check fails', () => {
     const { cluster, lose } = listWithX();
     const { pending } = lose(addOf());

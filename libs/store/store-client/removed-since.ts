@@ -4,6 +4,8 @@
  *
  * Such a retry is rejected. Acknowledging it without effect would break a guarantee: the first attempt may still arrive, and a
  * removal from another region may be older than the add.
+ *
+ * An add that found no item always commits. Without tombstones, the removal of its item looks like that of any other.
  */
 import { concatMap, from, type Observable, toArray } from 'rxjs';
 import type { CallContext } from '@app/contracts';
