@@ -31,6 +31,7 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
   smallBytes.map((value) => ({ kind: 'add' as const, value })),
   fc.record({ kind: fc.constant('add' as const), value: smallBytes, placement }),
   fc.constant({ kind: 'remove' as const }),
+  smallBytes.map((defaults) => ({ kind: 'update' as const, fields: [{ name: 'a', json: '1' }], defaults })),
   fc.record({ kind: fc.constant('move' as const), placement }),
 );
 const result: fc.Arbitrary<Item | null> = fc.option(

@@ -9,7 +9,7 @@
  * Layout: version 1, then the fields in `fieldsOf` order, each prefixed with a 2-byte big-endian length. test/golden/client pins
  * this layout; changing it requires a new version.
  */
-import { type Item, type Operation, type Placement, TriptychError } from '@app/contracts';
+import { type FieldChange, type Item, type Operation, type Placement, TriptychError } from '@app/contracts';
 import type { PendingWrite } from './list-store.js';
 import { firstSecret, seal, sealedMaxBytes, type SealSecret, unseal } from './seal.js';
 
@@ -53,6 +53,7 @@ export function openRetryToken(text: string, principalName: string, secrets: rea
 
 function fieldsOf({ table, row, item, operation, delta, result, basis }: PendingWrite, keyId: string): Uint8Array[] {
   const value = valueOf(operation);
+  const defaults = operation.kind === 'update' ? operation.defaults : undefined;
   // The result nearly always contains the added value, so avoid storing the value twice.
   const echo = result !== null && Buffer.compare(result.value, value) === 0;
   const writtenAtMs = Buffer.alloc(8);
@@ -63,8 +64,8 @@ function fieldsOf({ table, row, item, operation, delta, result, basis }: Pending
     Buffer.from(table),
     Buffer.from(row),
     Buffer.from(item),
-    Buffer.from(operation.kind),
-    Buffer.from(placementText('placement' in operation ? operation.placement : undefined)),
+    Buffer.from(defaults === undefined ? operation.kind : 'upsert'),
+    defaults ?? Buffer.from(placementText('placement' in operation ? operation.placement : undefined)),
     value,
     delta,
     Buffer.from(result === null ? 'none' : echo ? 'echo' : 'whole'),
@@ -88,7 +89,10 @@ function pendingOf(fields: readonly Buffer[]): PendingWrite {
     table: table!,
     row: row!,
     item: item!,
-    operation: operationOf(kind, placementIn(placement!), value),
+    operation:
+      kind === 'upsert'
+        ? { kind: 'update', fields: changesIn(value), defaults: own(fields[5]) }
+        : operationOf(kind, placementIn(placement!), value),
     delta,
     result: resultOf(fields.slice(8), value),
     ...(keyIdEnd >= 0 && { basis: own(fields[0]!.subarray(keyIdEnd + 1)) }),
@@ -100,9 +104,11 @@ function operationOf(kind: string | undefined, placement: Placement | undefined,
   if (kind === 'remove') return { kind };
   if (kind === 'move' && placement !== undefined) return { kind, placement };
   if (kind !== 'update') throw invalid();
-  const fields = JSON.parse(Buffer.from(value).toString()) as [string, string | null][];
-  return { kind, fields: fields.map(([name, json]) => ({ name, json })) };
+  return { kind, fields: changesIn(value) };
 }
+
+const changesIn = (value: Uint8Array): FieldChange[] =>
+  (JSON.parse(Buffer.from(value).toString()) as [string, string | null][]).map(([name, json]) => ({ name, json }));
 
 function resultOf([kind, item, position, value, writtenAtMs]: readonly Buffer[], echo: Uint8Array): Item | null {
   if (kind?.toString() === 'none') return null;

@@ -27,6 +27,8 @@ export function sameOperation(a: Operation, b: Operation): boolean {
   if (a.kind === 'remove' || b.kind === 'remove') return a.kind === b.kind;
   if (a.kind === 'update' && b.kind === 'update')
     return (
+      // A default such as the current time differs between attempts.
+      (a.defaults === undefined) === (b.defaults === undefined) &&
       a.fields.length === b.fields.length &&
       a.fields.every((one) => b.fields.some(({ name, json }) => name === one.name && json === one.json))
     );

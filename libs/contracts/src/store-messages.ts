@@ -88,8 +88,14 @@ export type Operation =
     }
   | { readonly kind: 'remove' }
   | { readonly kind: 'move'; readonly placement: Placement }
-  /** Changes one or more distinct fields of an existing item's value. The table must be `updatable`. */
-  | { readonly kind: 'update'; readonly fields: readonly FieldChange[]; readonly placement?: undefined };
+  /** Changes one or more distinct fields of an item's value. The table must be `updatable`. */
+  | {
+      readonly kind: 'update';
+      readonly fields: readonly FieldChange[];
+      /** Makes this an upsert: an absent item is created from this value and the fields. Concurrent creations are merged. */
+      readonly defaults?: Uint8Array | undefined;
+      readonly placement?: undefined;
+    };
 
 /** A top-level field of a value that consists of the byte 1 and a JSON object. */
 export interface FieldChange {

@@ -18,6 +18,8 @@ export type OptionalPromise =
   | 'overrides batches by session'
   /** `write` can update the fields of a value. */
   | 'updates fields'
+  /** An update with `defaults` creates an absent item. */
+  | 'upserts'
   /** A watcher receives changes as they happen. */
   | 'watches'
   /** A watcher that reconnects receives only the changes it missed. */

@@ -4,4 +4,4 @@ export { listStoreContract, type ListStoreHarnessOptions } from './list-store-co
 export type { ListStoreHarness } from './list-store-driver.js';
 export { MemoryListStore } from './memory-list-store.js';
 export { MemoryRows } from './memory-rows.js';
-export { objectIn, setOf, updateOf } from './field-operations.js';
+export { objectIn, setOf, updateOf, upsertOf } from './field-operations.js';

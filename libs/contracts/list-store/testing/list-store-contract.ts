@@ -16,6 +16,7 @@ import { getContract } from './get-contract.js';
 import { ListStoreDriver, type ListStoreHarness } from './list-store-driver.js';
 import { setContract } from './set-contract.js';
 import { updateContract } from './update-contract.js';
+import { upsertContract } from './upsert-contract.js';
 import { watchContract } from './watch-contract.js';
 
 export interface ListStoreHarnessOptions {
@@ -51,7 +52,7 @@ export function listStoreContract(
     }
   };
   const clause: Clause = (title, test, promise) => {
-    const why = promise && notKept[promise];
+    const why = promise && { upserts: notKept['updates fields'], ...notKept }[promise];
     it.skipIf(why !== undefined)(`${title}${why === undefined ? '' : ` (NOT SUPPORTED: ${why})`}`, () => expectKept(test));
   };
 
@@ -439,6 +440,7 @@ export function listStoreContract(
     watchContract(clause);
     declaredListsContract(clause);
     updateContract(clause);
+    upsertContract(clause);
   });
 }
 

@@ -36,6 +36,8 @@ interface Row {
   readonly writtenAtStep: Map<string, number>;
   /** For each item, the add that wrote its value. */
   readonly adds: Map<string, Delta>;
+  /** For each item, the upserts that create it if nothing else does. */
+  readonly creations: Map<string, Delta[]>;
   /** For each item, its updates in the order of their ids. */
   readonly updates: Map<string, Delta[]>;
   /** For each item, the id of its last removal. */
@@ -68,6 +70,8 @@ interface Delta {
   readonly moves: boolean;
   /** True for an add that replaces a value. */
   readonly replaces?: boolean;
+  /** True for an upsert that can create its item. Its value holds the defaults. */
+  readonly creates?: boolean;
   /** Set for a removal in a batch, which does not remove a value that was written after this many steps. */
   readonly upToStep?: number;
   /** Set for an update, which applies only to the adds whose ids are in `bases`. */
@@ -122,7 +126,7 @@ export class MemoryRows {
   prepare(request: PrepareRequest): Prepared & { readonly seen: Uint8Array } {
     const prepared = this.#prepare(request);
     if (prepared.delta === null) return { ...prepared, seen: this.seenAfter(request) };
-    if (request.operation.kind === 'update') return { ...prepared, seen: this.seenAfter(request) };
+    if (isPlainUpdate(decode(prepared.delta))) return { ...prepared, seen: this.seenAfter(request) };
     const { count, pending } = decodeSeen(request.seen);
     return {
       ...prepared,
@@ -136,8 +140,10 @@ export class MemoryRows {
     const supersedes = decodeSeen(request.seen)
       .pending.filter((other) => other.item === item)
       .map(({ id }) => id);
-    if (request.pending !== undefined && decode(request.pending).update === undefined)
-      supersedes.push(decode(request.pending).id);
+    if (request.pending !== undefined && !isPlainUpdate(decode(request.pending))) supersedes.push(decode(request.pending).id);
+    const creations = row.creations.get(item) ?? [];
+    if (operation.kind === 'add' || operation.kind === 'remove')
+      supersedes.push(...creations.flatMap(({ update }) => update!.bases));
     const common = { id: ++this.#lastId, supersedes, item };
     const replaces = operation.kind === 'add' && REPLACED_BY_ADD.has(request.table);
     if (operation.kind === 'remove') {
@@ -148,15 +154,30 @@ export class MemoryRows {
     }
     if (operation.kind === 'update' && request.table !== DECLARED_LIST_TABLES.map)
       throw new TriptychError('REQUEST_INVALID', `table ${request.table} does not support updates`);
+    // A pending write may be a removal, which the upsert must survive.
+    if (operation.kind === 'update' && operation.defaults !== undefined && (present === undefined || supersedes.length > 0)) {
+      const [{ fields }, defaults, writtenAtMs] = [operation, operation.defaults, this.options.wallMs()];
+      const { value, position } = present ?? { value: defaults, position: positionAt('last', item, ordered(row)) };
+      checkUpdate(value, fields);
+      if (present === undefined) this.#checkRoom(row.items.size + 1);
+      const [valueHex, update] = [Buffer.from(defaults).toString('hex'), { fields, bases: [common.id, ...supersedes] }];
+      return {
+        delta: encode({ ...common, supersedes: [], position, valueHex, writtenAtMs, moves: false, creates: true, update }),
+        item: { item, position, value: withFields(value, fields), writtenAtMs },
+      };
+    }
     if (present === undefined && operation.kind !== 'add')
       throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`);
     if (operation.kind === 'update') {
       const [{ fields }, add, writtenAtMs] = [operation, row.adds.get(item)!, this.options.wallMs()];
       checkUpdate(present!.value, fields);
       const earlier = (row.updates.get(item) ?? []).map((each) => each.update!.bases).filter((bases) => bases.includes(add.id));
-      const update = { fields, bases: [...new Set([add.id, ...supersedes, ...earlier.flat()])] };
+      const update = {
+        fields,
+        bases: [...new Set([add.id, ...creations.map(({ id }) => id), ...supersedes, ...earlier.flat()])],
+      };
       return {
-        delta: encode({ ...add, ...common, supersedes: [], valueHex: '', writtenAtMs, update }),
+        delta: encode({ ...add, ...common, supersedes: [], valueHex: '', writtenAtMs, creates: false, update }),
         item: { ...present!, value: withFields(present!.value, fields), writtenAtMs },
       };
     }
@@ -258,9 +279,12 @@ export class MemoryRows {
     for (const superseded of delta.supersedes) learn(superseded);
     if (row.known.has(delta.id)) return;
     learn(delta.id);
+    const creations = (row.creations.get(delta.item) ?? []).filter(({ id }) => !delta.supersedes.includes(id));
+    row.creations.set(delta.item, delta.creates ? [...creations, delta] : creations);
     if (delta.position === null) {
       row.removals.set(delta.item, delta.id);
       if ((row.writtenAtStep.get(delta.item) ?? 0) <= (delta.upToStep ?? Infinity)) row.items.delete(delta.item);
+      if (creations[0] !== undefined) write(row, creations[0], creations[0].position!);
     } else write(row, delta, delta.position);
     for (const listener of [...row.listeners]) listener();
   }
@@ -359,6 +383,7 @@ export class MemoryRows {
           items: new Map(),
           writtenAtStep: new Map(),
           adds: new Map(),
+          creations: new Map(),
           updates: new Map(),
           removals: new Map(),
           known: new Set(),
@@ -374,11 +399,13 @@ export class MemoryRows {
 export const errorOf = ({ code, message, details }: Pick<TriptychError, 'code' | 'message' | 'details'>): TriptychError =>
   new TriptychError(code, message, details);
 
+const isPlainUpdate = ({ update, creates }: Delta): boolean => update !== undefined && !creates;
+
 /** Applies an add, a move or an update. */
 function write(row: Row, delta: Delta, position: string): void {
   const { item } = delta;
   const present = row.items.get(item);
-  const isAdd = !delta.moves && delta.update === undefined;
+  const isAdd = delta.creates ? present === undefined : !delta.moves && delta.update === undefined;
   if (delta.update)
     row.updates.set(
       item,
@@ -389,11 +416,14 @@ function write(row: Row, delta: Delta, position: string): void {
     row.adds.set(item, delta);
   } else if (present === undefined) return;
   const add = row.adds.get(item)!;
-  const updates = (row.updates.get(item) ?? []).filter(({ update }) => update!.bases.includes(add.id));
+  const isCreation = (base: number): boolean => row.creations.get(item)?.some(({ id }) => id === base) === true;
+  const updates = (row.updates.get(item) ?? []).filter(
+    ({ id, update }) => update!.bases.includes(add.id) || (update!.bases.some(isCreation) && (add.creates || id > add.id)),
+  );
   const written: Uint8Array = Uint8Array.from(Buffer.from(add.valueHex, 'hex'));
   row.items.set(item, {
     item,
-    position: delta.update ? present!.position : position,
+    position: delta.update && present ? present.position : position,
     writtenAtMs: (updates.at(-1) ?? add).writtenAtMs,
     value: updates.reduce((value, { update }) => withFields(value, update!.fields), written),
   });
