@@ -54,6 +54,12 @@ export interface WriteRequest extends ListStoreRequest {
    * without any effect if it reaches a store node of an older release.
    */
   readonly writtenBeforeMs?: number;
+  /**
+   * @internal Makes an add or an update a refresh, for a list with limits (F37). A refresh always writes, and keeps its whole item
+   * through a concurrent eviction. It dates the item at this time, in ms since 1970, unless the item has a later date. In a set,
+   * an existing item keeps its value.
+   */
+  readonly refreshAtMs?: number;
 }
 
 /** Everything needed to retry a write, through any gateway and at any time. */
@@ -132,6 +138,8 @@ export interface WriteAllRequest extends ClearRequest {
   readonly add?: readonly NewItem[];
   /** Applied before the adds, so that a removal makes room in a full list. */
   readonly remove?: readonly string[];
+  /** @internal See `WriteRequest.refreshAtMs`. */
+  readonly refreshAtMs?: number;
 }
 
 export type ItemResult =
@@ -200,7 +208,29 @@ export interface ItemCount {
   readonly missing: readonly { readonly nodes: readonly NodeId[]; readonly slots: number }[];
 }
 
+/** `items` and `seen` come from one read at QUORUM or above. If it had several pages, `seen` is that of the first. */
+export interface EvictRequest extends RowKey {
+  readonly items: readonly Item[];
+  readonly seen: Uint8Array;
+}
+
+/** What lists with limits need from an engine, besides `refreshAtMs` and `forLimits`. The engine does not know the limits. */
+export interface Retention {
+  /**
+   * Returns a probe for each of up to five hosts, which emits the host's wall clock in ms since 1970. There is a single probe only
+   * if the store has a single host, and none before the store is connected.
+   */
+  clocks(context: CallContext): readonly Observable<number>[];
+  /**
+   * Removes exactly the versions that the read showed, at QUORUM (F36). A later or concurrent write keeps its item, even if it is
+   * pending in the session. Emits the session's new state. Fails like `writeAll`, and can be repeated at any time.
+   */
+  evict(request: EvictRequest, context: CallContext): Observable<{ readonly seen: Uint8Array }>;
+}
+
 export interface ListStore {
+  /** @internal Absent if the engine does not support lists with limits. */
+  readonly retention?: Retention | undefined;
   /**
    * Adds, moves, updates or removes one item. Fails with ITEM_NOT_FOUND (a move or an update), NEIGHBOUR_NOT_FOUND, LIST_FULL,
    * POSITION_EXHAUSTED, STORE_VALUE_TOO_LARGE or STORE_QUORUM_UNAVAILABLE (details: `needed`, `alive`). If the outcome is
@@ -248,7 +278,9 @@ export interface ListStore {
   watch(request: WatchRequest, context: CallContext): Observable<RowEvent>;
 }
 
-const METHODS: Readonly<Record<keyof ListStore, null>> = {
+type Method = Exclude<keyof ListStore, 'retention'>;
+
+const METHODS: Readonly<Record<Method, null>> = {
   write: null,
   writeAll: null,
   clear: null,
@@ -258,4 +290,4 @@ const METHODS: Readonly<Record<keyof ListStore, null>> = {
   count: null,
   watch: null,
 };
-export const LIST_STORE_METHODS = Object.keys(METHODS) as readonly (keyof ListStore)[];
+export const LIST_STORE_METHODS = Object.keys(METHODS) as readonly Method[];

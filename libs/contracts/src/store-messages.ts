@@ -117,6 +117,8 @@ export interface PrepareRequest extends RowRequest {
   readonly writtenAtMs?: number;
   /** Limits a remove to the versions that are dated before this time, in ms since 1970. Nodes of older releases ignore it. */
   readonly writtenBeforeMs?: number;
+  /** @internal See `WriteRequest.refreshAtMs`. */
+  readonly refreshAtMs?: number;
 }
 
 export interface PrepareReply extends RowReply {
@@ -128,6 +130,8 @@ export interface PrepareReply extends RowReply {
   readonly seen: Uint8Array;
   /** Confirms that the node received and applied `writtenBeforeMs`. */
   readonly isLimited?: true;
+  /** @internal Confirms that the node applied `refreshAtMs`. Nodes of older releases ignore it. */
+  readonly knowsLimits?: true;
 }
 
 /** COMMIT applies a prepared delta. Any replica accepts it, at any later time and any number of times. */
@@ -141,11 +145,15 @@ export type CommitReply = RowReply;
 export interface PrepareBatchRequest extends RowRequest {
   readonly add: readonly NewItem[];
   readonly remove: readonly string[];
+  /** @internal See `WriteRequest.refreshAtMs`. */
+  readonly refreshAtMs?: number;
 }
 
 export interface PrepareBatchReply extends RowReply {
   /** The results and the deltas (prepared-batch.ts in libs/store). `seen` does not record the deltas. */
   readonly batch: Uint8Array;
+  /** @internal Confirms that the node applied `refreshAtMs`. Nodes of older releases ignore it. */
+  readonly knowsLimits?: true;
 }
 
 /** PREPARE for a batch of adds to one row, outside a session. If one add is rejected, all are. */
@@ -213,6 +221,8 @@ export interface ListRequest extends RowRequest {
   readonly withTotal?: true;
   /** Also read every linked region, as EACH_QUORUM does. At level ALL, all replicas of every region must respond. */
   readonly everyRegion?: true;
+  /** @internal Dates each item by its last write, even if the value of an earlier, concurrent write is shown (F38). */
+  readonly forLimits?: true;
 }
 
 export interface ListReply extends RowReply {
@@ -230,6 +240,8 @@ export interface ListReply extends RowReply {
   readonly translated?: { readonly position: string; readonly item: string } | null;
   /** The number of items in the whole row, regardless of `after` and `where`. Nodes of older releases omit it. */
   readonly total?: number;
+  /** @internal Confirms that the node applied `forLimits`. Nodes of older releases ignore it. */
+  readonly knowsLimits?: true;
 }
 
 /** Maximum number of adds and removals in one batch. */
@@ -253,11 +265,19 @@ export interface GetRequest extends RowRequest {
    * responded and none has that state (G5).
    */
   readonly isBasis?: boolean;
+  /** @internal Like `ListRequest.forLimits`. The reply also has `total` or `estimatedTotal`. */
+  readonly forLimits?: true;
 }
 
 export interface GetReply extends RowReply {
   /** In request order, with null for each missing item. All items come from the same state of the row. */
   readonly items: readonly (Item | null)[];
+  /** @internal The number of items in the whole row. */
+  readonly total?: number;
+  /** @internal Replaces `total` if the engine would have to count the items. */
+  readonly estimatedTotal?: number;
+  /** @internal Confirms that the node applied `forLimits`. Nodes of older releases ignore it. */
+  readonly knowsLimits?: true;
 }
 
 /**
@@ -336,6 +356,8 @@ export interface RingReply {
   readonly members: readonly RingMember[];
   /** Set if the cluster is linked to another region. */
   readonly isLinked?: true;
+  /** @internal The node's wall clock, in ms since 1970. Nodes of older releases omit it. */
+  readonly wallMs?: number;
 }
 
 export interface RingMember {

@@ -102,6 +102,7 @@ export function guardedStore(
   };
 
   const guarded: ListStore = {
+    retention: store.retention,
     write: (request, context) =>
       request.pending === undefined && request.writtenAtMs === undefined && !registry.lacks(request)
         ? send(request, context)

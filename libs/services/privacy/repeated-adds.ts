@@ -40,13 +40,13 @@ export function completeBatch(
 ): Observable<WriteAllReply> {
   const present = reply.results.flatMap((one) => (one.result === 'present' ? [one.item] : []));
   if (present.length === 0 || !isGuaranteed(reply)) return of(reply);
-  const { table, row, level, fallback, add: all = [] } = request;
+  const { table, row, level, fallback, refreshAtMs, add: all = [] } = request;
   return sweepIfErased(stores, request, present, context).pipe(
     concatMap((old) => {
       if (old.length === 0) return of(reply);
       const names = new Set(old.map(({ item }) => item));
       const add = all.filter(({ item }) => names.has(item));
-      return stores.store.writeAll({ table, row, level, fallback, add, seen: reply.seen }, context).pipe(
+      return stores.store.writeAll({ table, row, level, fallback, refreshAtMs, add, seen: reply.seen }, context).pipe(
         map((again) => {
           const repeated = new Map(add.map((one, at) => [one, again.results[at]!]));
           return { ...again, results: reply.results.map((result, at) => repeated.get(all[at]!) ?? result) };

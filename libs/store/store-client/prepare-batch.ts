@@ -2,13 +2,27 @@
  * PREPARE for a batch. A node of an older release does not know the message, so the batch is then prepared item by item. The
  * deltas are the same, but the batch is slower, and its removals make no room for its adds.
  */
-import { catchError, concat, concatMap, from, ignoreElements, map, mergeMap, type Observable, of, tap, toArray } from 'rxjs';
-import { type Item, type PrepareBatchRequest, type PrepareRequest, TriptychError } from '@app/contracts';
+import {
+  catchError,
+  concat,
+  concatMap,
+  from,
+  ignoreElements,
+  map,
+  mergeMap,
+  type Observable,
+  of,
+  tap,
+  throwError,
+  toArray,
+} from 'rxjs';
+import { type Item, type PrepareBatchRequest, type PrepareRequest, type RowRequest, TriptychError } from '@app/contracts';
 import { batchItems } from '@app/list-store';
 import { CausalContext, decodeBatch, decodeDelta, decodeSeen, mergeSeen, type PendingDot, type PreparedItem } from '@app/store';
 import { type BatchRun, inParts } from './batch-run.js';
+import { limitsUnsupported, requireLimits } from './knows-limits.js';
 
-type Writes = Pick<PrepareBatchRequest, 'add' | 'remove'>;
+type Writes = Omit<PrepareBatchRequest, keyof RowRequest>;
 
 /** Each single removal costs a quorum read, so several run at a time. */
 const REMOVALS_AT_ONCE = 16;
@@ -19,6 +33,7 @@ const REMOVALS_AT_ONCE = 16;
  */
 export function prepareBatch(run: BatchRun, writes: Writes, overridden: readonly PendingDot[]): Observable<PreparedItem[]> {
   const names = batchItems(writes);
+  const isRefresh = writes.refreshAtMs !== undefined;
   const { pending } = run.seen;
   const restoreSession = (): void => {
     const own = CausalContext.of(pending.map(({ dot }) => dot));
@@ -28,9 +43,10 @@ export function prepareBatch(run: BatchRun, writes: Writes, overridden: readonly
   return run
     .read((terms, until) => run.calls.prepareBatch({ ...terms, ...writes }, until))
     .pipe(
-      map(({ batch }) => decodeBatch(batch, names)),
+      map((reply) => decodeBatch((isRefresh ? requireLimits(reply) : reply).batch, names)),
       catchError((error: unknown) => {
-        if (error instanceof TriptychError && error.code === 'ROUTE_UNKNOWN') return prepareEach(run, writes, names);
+        if (error instanceof TriptychError && error.code === 'ROUTE_UNKNOWN')
+          return isRefresh ? throwError(limitsUnsupported) : prepareEach(run, writes, names);
         throw error;
       }),
       tap({ next: restoreSession, error: restoreSession }),

@@ -35,6 +35,7 @@ import {
   type ItemCount,
   type ListStore,
   type ListStoreRequest,
+  type Retention,
   type RowEvent,
   type TableScan,
   type TableScanReply,
@@ -44,14 +45,16 @@ import {
   type WriteAllRequest,
   type WriteRequest,
 } from '@app/list-store';
-import { defer, type Observable, throwError } from 'rxjs';
+import { defer, map, type Observable, throwError } from 'rxjs';
 import { addAll } from './add-all.js';
 import type { BatchCalls } from './batch-run.js';
 import { clearRow } from './clear-row.js';
 import { gatherCount } from './count-gather.js';
 import { listWithTotal } from './count-items.js';
+import { requireLimits } from './knows-limits.js';
 import type { NodeStandings } from './node-standing.js';
 import { asItIs, type AttemptStats, type Phase, ReplicaCalls, type ReplicatedListStoreOptions } from './replica-calls.js';
+import { clockProbes, evict } from './retention.js';
 import type { RingView } from './ring-view.js';
 import { gatherScan } from './scan-gather.js';
 import { runWatch } from './watch-run.js';
@@ -61,6 +64,11 @@ import { writeItem, type WriteReply } from './write-item.js';
 export class ReplicatedListStore implements ListStore, TableScan {
   readonly ring: RingView;
   readonly standings: NodeStandings;
+  /** @internal */
+  readonly retention: Retention = {
+    clocks: (context) => clockProbes(this.ring.ring?.reply.members ?? [], this.options.transport, context),
+    evict: (request, context) => evict(this.#batchCalls, request, context),
+  };
   readonly #calls: ReplicaCalls;
   readonly #batchCalls: BatchCalls;
 
@@ -179,13 +187,14 @@ export class ReplicatedListStore implements ListStore, TableScan {
 
   #readAtLevels<T extends RowReply>(
     phase: Phase,
-    request: ListStoreRequest & Pick<ListRequest, 'withTotal'>,
+    request: ListStoreRequest & Pick<ListRequest, 'withTotal' | 'forLimits'>,
     context: CallContext,
   ): Observable<T> {
     const { fallback, withTotal: _, ...asked } = request;
-    return this.#calls.atLevels({ level: asked.level, fallback, seen: asked.seen }, context, (level, until) =>
+    const reply$ = this.#calls.atLevels({ level: asked.level, fallback, seen: asked.seen }, context, (level, until) =>
       this.#calls.ask(phase, level === asked.level ? asked : { ...asked, level }, until, asItIs<T>),
     );
+    return asked.forLimits ? reply$.pipe(map(requireLimits)) : reply$;
   }
 }
 

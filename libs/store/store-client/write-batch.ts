@@ -29,14 +29,14 @@ interface KnownBatch extends Pick<BatchState, 'basis' | 'readAtFallback'> {
 
 export function writeBatch(calls: BatchCalls, request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
   return defer(() => {
-    const { add = [], remove = [] } = request;
+    const { add = [], remove = [], refreshAtMs } = request;
     const names = batchItems(request);
     const run = new BatchRun(calls, request, context);
     const earlier = resumedBatch(request, names);
     let known = earlier;
     const begin = (): Observable<KnownBatch> => {
       const overridden = deltasOf(earlier?.items ?? []).map(({ item, dot }) => ({ item, dot }));
-      return prepareBatch(run, { add, remove }, overridden).pipe(
+      return prepareBatch(run, { add, remove, ...(refreshAtMs !== undefined && { refreshAtMs }) }, overridden).pipe(
         map((items) => (known = { items, basis: { ...run.seen, pending: [] }, readAtFallback: run.fellBackTo })),
       );
     };

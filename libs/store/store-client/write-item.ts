@@ -33,6 +33,7 @@ import { catchError, map, type Observable, of, throwError } from 'rxjs';
 import { uncertainFailure } from './attempt-failure.js';
 import type { AttemptsFailed } from './attempt-run.js';
 import { decoded } from './batch-run.js';
+import { limitsUnsupported } from './knows-limits.js';
 import { mustStartOver } from './must-start-over.js';
 import { removedSince } from './removed-since.js';
 import { asItIs, type ReplicaCalls } from './replica-calls.js';
@@ -56,7 +57,7 @@ interface KnownWrite {
 /** @throws TriptychError REQUEST_INVALID if `pending` belongs to another item */
 export function writeItem(
   calls: ReplicaCalls,
-  { table, row, item, operation, pending, seen, level: asked, fallback, writtenAtMs, writtenBeforeMs }: WriteRequest,
+  { table, row, item, operation, pending, seen, level: asked, fallback, writtenAtMs, writtenBeforeMs, refreshAtMs }: WriteRequest,
   context: CallContext,
 ): Observable<WriteReply> {
   if (pending !== undefined && !(pending.table === table && pending.row === row && pending.item === item)) {
@@ -78,11 +79,13 @@ export function writeItem(
         pending: pending?.delta,
         writtenAtMs,
         writtenBeforeMs,
+        refreshAtMs,
       };
       const prepare = () => calls.ask(calls.phases.prepare, payload, until, (value: PrepareReply, node) => ({ value, node }));
       return deferThen(
         operation.kind === 'update' ? () => prepare().pipe(catchError(explainOlderNode)) : prepare,
-        ({ value: { delta, item: result, achieved, seen: seenThen, isLimited }, node }) => {
+        ({ value: { delta, item: result, achieved, seen: seenThen, isLimited, knowsLimits }, node }) => {
+          if (refreshAtMs !== undefined && knowsLimits !== true) return throwError(limitsUnsupported);
           if (delta === null) return of({ item: result, achieved, seen: seenThen });
           if (writtenBeforeMs !== undefined && isLimited !== true) return throwError(() => cannotLimit(node));
           const prepared: PendingWrite = { table, row, item, operation, delta, result };

@@ -19,6 +19,7 @@ import type {
   ListStoreRequest,
   PendingBatch,
   PendingWrite,
+  Retention,
   RowEvent,
   WriteAllReply,
   WriteFailure,
@@ -97,7 +98,7 @@ export class Watching {
 
 export class ListStoreDriver {
   /** Applied to all subsequent requests. */
-  terms: Pick<ListStoreRequest, 'level' | 'fallback' | 'seen'> = { level: 'QUORUM' };
+  terms: Pick<ListStoreRequest, 'level' | 'fallback' | 'seen'> & { refreshAtMs?: number; forLimits?: true } = { level: 'QUORUM' };
   table = 'favorites';
   row = 'user-7';
   readonly #harness: ListStoreHarness;
@@ -174,6 +175,15 @@ export class ListStoreDriver {
 
   get(...items: readonly string[]): ReturnType<ListStore['get']> {
     return this.#harness.store.get({ table: this.table, row: this.row, items, ...this.terms }, this.#context());
+  }
+
+  evict(items: readonly Item[], seen: Uint8Array): ReturnType<Retention['evict']> {
+    return this.#harness.store.retention!.evict({ table: this.table, row: this.row, items, seen }, this.#context());
+  }
+
+  /** Returns undefined if the store does not support lists with limits. */
+  clocks(): number[] | undefined {
+    return this.#harness.store.retention?.clocks(this.#context()).map((probe$) => this.#settle(probe$).value!);
   }
 
   /** Starts a watch and waits for its first events. `until` is its deadline, in ms from now. */

@@ -28,6 +28,7 @@ import type {
   ListReply,
   ListStore,
   ListStoreRequest,
+  Retention,
   RowEvent,
   RowReply,
   WriteAllReply,
@@ -44,6 +45,15 @@ import { errorOf, MemoryRows, type PreparedBatch } from './memory-rows.js';
 export class MemoryListStore implements ListStore, TableScan {
   /** Latency of every call, in ms. */
   delayMs = 0;
+  /** @internal */
+  readonly retention: Retention = {
+    clocks: () => [defer(() => of(this.clock.wallMs()))],
+    evict: (request, context) =>
+      this.#answer(request, context, (level) => {
+        this.#rows.evict(request);
+        return { achieved: achieved(level), seen: this.#rows.seenAfter(request) };
+      }),
+  };
   readonly #rows: MemoryRows;
   readonly #failures: TriptychError[] = [];
   readonly #lostReplies: boolean[] = [];
@@ -79,6 +89,7 @@ export class MemoryListStore implements ListStore, TableScan {
             operation,
             writtenAtMs,
             writtenBeforeMs: request.writtenBeforeMs,
+            refreshAtMs: request.refreshAtMs,
             ...(pending && { pending: pending.delta }),
             ...(seen && { seen }),
           });
@@ -156,6 +167,7 @@ export class MemoryListStore implements ListStore, TableScan {
   get(request: GetRequest & ListStoreRequest, context: CallContext): Observable<GetReply> {
     return this.#answer(request, context, (level) => ({
       items: this.#rows.get(request),
+      ...(request.forLimits && { total: this.#rows.size(request) }),
       achieved: achieved(level),
       seen: this.#rows.seenAfter(request),
     }));

@@ -27,7 +27,7 @@ import {
   withFields,
 } from '@app/contracts';
 import type { Cancel } from '@app/time';
-import type { ItemResult, LimitedClearRequest, RowEvent, WriteAllRequest } from '../list-store.js';
+import type { EvictRequest, ItemResult, LimitedClearRequest, RowEvent, WriteAllRequest } from '../list-store.js';
 import { decodeSeen, encodeSeen } from './counting-session-memory.js';
 
 interface Row {
@@ -85,6 +85,7 @@ interface PrepareRequest extends RowRequest {
   readonly pending?: Uint8Array | undefined;
   readonly writtenAtMs?: number | undefined;
   readonly writtenBeforeMs?: number | undefined;
+  readonly refreshAtMs?: number | undefined;
 }
 
 /** `delta` is null if there is nothing to change. `item` is the item after the write. */
@@ -144,6 +145,10 @@ export class MemoryRows {
     const creations = row.creations.get(item) ?? [];
     if (operation.kind === 'add' || operation.kind === 'remove')
       supersedes.push(...creations.flatMap(({ update }) => update!.bases));
+    const refreshAtMs =
+      request.refreshAtMs === undefined || operation.kind === 'move'
+        ? undefined
+        : Math.max(request.refreshAtMs, present?.writtenAtMs ?? 0);
     const common = { id: ++this.#lastId, supersedes, item };
     const replaces = operation.kind === 'add' && REPLACED_BY_ADD.has(request.table);
     if (operation.kind === 'remove') {
@@ -154,9 +159,11 @@ export class MemoryRows {
     }
     if (operation.kind === 'update' && request.table !== DECLARED_LIST_TABLES.map)
       throw new TriptychError('REQUEST_INVALID', `table ${request.table} does not support updates`);
-    // A pending write may be a removal, which the upsert must survive.
-    if (operation.kind === 'update' && operation.defaults !== undefined && (present === undefined || supersedes.length > 0)) {
-      const [{ fields }, defaults, writtenAtMs] = [operation, operation.defaults, this.options.wallMs()];
+    // A pending write may be a removal, which the upsert must survive. A refresh must survive an eviction, with the whole value.
+    const mayCreate = operation.kind === 'update' && (present === undefined || supersedes.length > 0);
+    const defaults = (refreshAtMs === undefined ? undefined : present?.value) ?? (mayCreate ? operation.defaults : undefined);
+    if (operation.kind === 'update' && defaults !== undefined) {
+      const [{ fields }, writtenAtMs] = [operation, refreshAtMs ?? this.options.wallMs()];
       const { value, position } = present ?? { value: defaults, position: positionAt('last', item, ordered(row)) };
       checkUpdate(value, fields);
       if (present === undefined) this.#checkRoom(row.items.size + 1);
@@ -184,7 +191,13 @@ export class MemoryRows {
     if (operation.kind === 'add') {
       if (operation.value.length > VALUE_MAX_BYTES) throw new TriptychError('STORE_VALUE_TOO_LARGE', 'the value is too large');
       if (present === undefined) this.#checkRoom(row.items.size + 1);
-      if (present !== undefined && !replaces && operation.placement === undefined && supersedes.length === 0)
+      if (
+        present !== undefined &&
+        !replaces &&
+        refreshAtMs === undefined &&
+        operation.placement === undefined &&
+        supersedes.length === 0
+      )
         return { delta: null, item: present };
     }
     const position =
@@ -201,16 +214,16 @@ export class MemoryRows {
       ...common,
       position,
       valueHex: Buffer.from(value).toString('hex'),
-      writtenAtMs: writtenAtMs > nowMs + AHEAD_MAX_MS ? nowMs : writtenAtMs,
+      writtenAtMs: refreshAtMs ?? (writtenAtMs > nowMs + AHEAD_MAX_MS ? nowMs : writtenAtMs),
       moves: operation.kind === 'move',
-      ...(replaces && present !== undefined && { replaces }),
+      ...((replaces || refreshAtMs !== undefined) && present !== undefined && { replaces: true }),
     };
     return { delta: encode(delta), item: { item, position, value, writtenAtMs: delta.writtenAtMs } };
   }
 
   /** Has no effect. Prepares the removals and then the adds, each as if the preceding ones had been applied. */
   prepareBatch({ add = [], remove = [], ...request }: WriteAllRequest): PreparedBatch {
-    const terms = { table: request.table, row: request.row, seen: request.seen };
+    const terms = { table: request.table, row: request.row, seen: request.seen, refreshAtMs: request.refreshAtMs };
     const row = { ...this.#row(terms), items: new Map(this.#row(terms).items) };
     const deltas: Delta[] = [];
     const removals = remove.map((item): PreparedResult => {
@@ -259,6 +272,17 @@ export class MemoryRows {
       seen,
       remove: [...new Set([...items.keys(), ...pending])].filter((item) => !isKept(item)),
     });
+  }
+
+  /** Removes the items that have not changed since `seen`. */
+  evict({ table, row, items, seen }: EvictRequest): void {
+    const changed = new Set(
+      this.#row({ table, row })
+        .steps.slice(decodeSeen(seen).count)
+        .map(({ item }) => item),
+    );
+    const remove = items.map(({ item }) => item).filter((item) => !changed.has(item));
+    for (const delta of this.prepareBatch({ table, row, remove }).deltas) this.apply({ table, row }, delta);
   }
 
   /** Returns the item that a retry of the delta would bring back after another session's removal, if there is one. */

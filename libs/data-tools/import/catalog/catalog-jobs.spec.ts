@@ -295,7 +295,9 @@ describe('an import', () => {
           ? throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'disconnected'))
           : store[method](request, context),
       );
-    const target = new Proxy(store, { get: (_, name: keyof ListStore) => (name === method ? call : store[name]?.bind(store)) });
+    const target = new Proxy(store, {
+      get: (_, name: Exclude<keyof ListStore, 'retention'>) => (name === method ? call : store[name]?.bind(store)),
+    });
     bench.ports = { ...bench.ports, target };
     let isOver = false;
     const outcome = bench
@@ -320,7 +322,7 @@ describe('an import', () => {
       const bench = await prepared();
       let writesLeft = failures;
       const target = new Proxy(bench.store, {
-        get: (store, name: keyof ListStore) =>
+        get: (store, name: Exclude<keyof ListStore, 'retention'>) =>
           /^(write|addAll|clear)/.test(name) && writesLeft-- <= 0
             ? () => throwError(() => new TriptychError('STORE_VALUE_TOO_LARGE', 'injected'))
             : store[name]?.bind(store),

@@ -200,7 +200,7 @@ export class StoreNode {
     invalid(request, checkRegionRequest) ??
     this.#whenKnown(() => this.#parts.regions.answers.answer(clusterId, request, context));
 
-  ring = (): RingReply => this.options.view.describe();
+  ring = (): RingReply => ({ ...this.options.view.describe(), wallMs: this.options.clock.wallMs() });
 
   count = (request: CountRequest): CountReply => {
     checkCount(request);

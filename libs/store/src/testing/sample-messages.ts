@@ -69,8 +69,20 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     move: { placement },
     update: { fields: [{ name: 'a', json: '2' }] },
   };
-  const write = { ...row, item, ...maybe({ pending: delta }), ...maybe({ writtenAtMs: nowMs, writtenBeforeMs: nowMs }) };
-  const pages = [{ everyRegion: true }, { after: place }, { fromEnd: true, before: place }, { where: { a: 'b' } }];
+  const write = {
+    ...row,
+    item,
+    ...maybe({ pending: delta }),
+    ...maybe({ writtenAtMs: nowMs, writtenBeforeMs: nowMs }),
+    ...maybe({ refreshAtMs: nowMs }),
+  };
+  const pages = [
+    { everyRegion: true },
+    { forLimits: true },
+    { after: place },
+    { fromEnd: true, before: place },
+    { where: { a: 'b' } },
+  ];
   const newItems = [{ item, value, writtenAtMs: nowMs }];
   const binary = (codec: { encodeRequest(request: never, version: number): unknown }, request: object): unknown =>
     encoded(request, (changed) => codec.encodeRequest(changed, Infinity));
@@ -136,9 +148,9 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
 
   return {
     [PATTERNS.list]: pages.map((page) => binary(LIST, { ...row, limit: 10, ...page })),
-    [PATTERNS.get]: [{ ...row, items: [item], isBasis: false }],
+    [PATTERNS.get]: [{ ...row, items: [item], isBasis: false, ...maybe({ forLimits: true }) }],
     [PATTERNS.prepare]: withKinds(operations).map((operation) => binary(PREPARE, { ...write, operation })),
-    [PATTERNS.prepareBatch]: [{ ...row, add: newItems, remove: ['four'] }],
+    [PATTERNS.prepareBatch]: [{ ...row, add: newItems, remove: ['four'], ...maybe({ refreshAtMs: nowMs }) }],
     [PATTERNS.prepareAll]: [{ ...row, items: newItems, onlyIfNew: false }],
     [PATTERNS.commit]: [binary(COMMIT, { ...row, delta })],
     [PATTERNS.commitAll]: [{ ...row, deltas: [delta] }],

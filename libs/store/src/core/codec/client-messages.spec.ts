@@ -82,12 +82,14 @@ const prepare: Case<PrepareRequest, PrepareReply> = {
     pending: absent(bytes),
     writtenAtMs: fc.constant(undefined),
     writtenBeforeMs: fc.constant(undefined),
+    refreshAtMs: fc.constant(undefined),
   }),
   reply: messageOf<PrepareReply>({
     ...rowReply,
     delta: fc.option(bytes),
     item: fc.option(item),
     isLimited: fc.constant(undefined),
+    knowsLimits: fc.constant(undefined),
   }),
 };
 const commit: Case<CommitRequest, CommitReply> = {
@@ -108,6 +110,7 @@ const list: Case<ListRequest, ListReply> = {
     withTotal: fc.constant(undefined),
     fromEnd: fc.constant(undefined),
     everyRegion: fc.constant(undefined),
+    forLimits: fc.constant(undefined),
   }),
   reply: messageOf<ListReply>({
     ...rowReply,
@@ -116,6 +119,7 @@ const list: Case<ListRequest, ListReply> = {
     translated: fc.constant(undefined),
     lookedTo: absent(place),
     total: fc.constant(undefined),
+    knowsLimits: fc.constant(undefined),
     fromEnd: fc.constant(undefined),
   }),
 };

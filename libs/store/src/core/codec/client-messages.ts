@@ -44,20 +44,32 @@ export const LATER_FIELDS = {
       'writtenBeforeMs',
       (writer, dateMs) => writer.varint(dateMs),
       (reader) => reader.varint(),
+    )
+    .add(
+      4,
+      'refreshAtMs',
+      (writer, dateMs) => writer.varint(dateMs),
+      (reader) => reader.varint(),
     ),
-  prepareReply: new OptionalFields<PrepareReply>().add(1, 'isLimited', writeTrue, readTrue),
+  prepareReply: new OptionalFields<PrepareReply>()
+    .add(1, 'isLimited', writeTrue, readTrue)
+    .add(2, 'knowsLimits', writeTrue, readTrue),
   commitRequest: new OptionalFields<CommitRequest>(),
   commitReply: new OptionalFields<CommitReply>(),
   listRequest: new OptionalFields<ListRequest>()
     .add(1, 'fromEnd', writeTrue, readTrue)
     .add(2, 'before', writePlace, (reader) => readPlace(reader)!)
-    .add(3, 'everyRegion', writeTrue, readTrue),
-  listReply: new OptionalFields<ListReply>().add(1, 'fromEnd', writeTrue, readTrue).add(
-    2,
-    'total',
-    (writer, count) => writer.varint(count),
-    (reader) => reader.varint(),
-  ),
+    .add(3, 'everyRegion', writeTrue, readTrue)
+    .add(4, 'forLimits', writeTrue, readTrue),
+  listReply: new OptionalFields<ListReply>()
+    .add(1, 'fromEnd', writeTrue, readTrue)
+    .add(
+      2,
+      'total',
+      (writer, count) => writer.varint(count),
+      (reader) => reader.varint(),
+    )
+    .add(3, 'knowsLimits', writeTrue, readTrue),
 };
 
 /**
@@ -81,7 +93,7 @@ export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
     writer.string(request.item);
     writeOperation(writer, request.operation);
     writeOptionalBytes(writer, request.pending);
-    LATER_FIELDS.prepareRequest.write(writer, request, version);
+    LATER_FIELDS.prepareRequest.write(writer, request, version ?? (request.refreshAtMs === undefined ? null : Infinity));
     return writer.finish();
   },
   decodeRequest: (payload) =>
@@ -96,6 +108,7 @@ export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
         pending: readOptionalBytes(reader),
         writtenAtMs: undefined,
         writtenBeforeMs: undefined,
+        refreshAtMs: undefined,
       }),
     ),
   encodeReply: (reply, version = null) => {
@@ -114,6 +127,7 @@ export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
         delta: readOptionalBytes(reader) ?? null,
         item: readItem(reader),
         isLimited: undefined,
+        knowsLimits: undefined,
       }),
     ),
 };
@@ -163,7 +177,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
       writer.string(text);
     }
     // Dropping `everyRegion` would weaken the read unnoticed. If the peer turns out to be too old for it, the request fails.
-    LATER_FIELDS.listRequest.write(writer, request, version ?? (request.everyRegion ? Infinity : null));
+    LATER_FIELDS.listRequest.write(writer, request, version ?? (request.everyRegion || request.forLimits ? Infinity : null));
     return writer.finish();
   },
   decodeRequest: (payload) =>
@@ -182,6 +196,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         withTotal: undefined,
         fromEnd: undefined,
         everyRegion: undefined,
+        forLimits: undefined,
       }),
     ),
   encodeReply: (reply, version = null) => {
@@ -205,6 +220,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         translated: undefined,
         fromEnd: undefined,
         total: undefined,
+        knowsLimits: undefined,
       }),
     ),
 };

@@ -75,6 +75,7 @@ export function checkPrepare(request: PrepareRequest): void {
   const { item, operation, writtenAtMs, writtenBeforeMs } = request;
   checkItem(item);
   if (writtenBeforeMs !== undefined) check(isInteger(writtenBeforeMs), 'writtenBeforeMs must be a whole number');
+  if (request.refreshAtMs !== undefined) checkRefresh(request.refreshAtMs);
   switch (operation?.kind) {
     case 'add':
       checkNewItem({ item, value: operation.value, writtenAtMs });
@@ -110,6 +111,7 @@ export function checkPrepareBatch(request: PrepareBatchRequest): void {
   check(Array.isArray(request.remove), 'remove must be a list of item names');
   checkItems([...namesIn(request.add), ...request.remove], BATCH_ITEMS_MAX);
   request.add.forEach(checkNewItem);
+  if (request.refreshAtMs !== undefined) checkRefresh(request.refreshAtMs);
 }
 
 export function checkPrepareAll(request: AddAllRequest): void {
@@ -148,6 +150,9 @@ function checkNewItem({ value, writtenAtMs }: NewItem): void {
   if (writtenAtMs !== undefined)
     check(isInteger(writtenAtMs, 0, MAX_PHYSICAL_MS), 'writtenAtMs must be a whole number of milliseconds since 1970');
 }
+
+const checkRefresh = (atMs: number): void =>
+  check(isInteger(atMs, 0, MAX_PHYSICAL_MS), 'refreshAtMs must be a whole number of milliseconds since 1970');
 
 function namesIn(items: readonly NewItem[]): string[] {
   check(Array.isArray(items), 'items must be a list of items with their values');

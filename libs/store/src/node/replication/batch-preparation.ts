@@ -30,7 +30,7 @@ export class BatchPreparation {
    */
   prepare(request: PrepareBatchRequest, terms: Terms, read: BatchRead, isAllOrNothing: boolean): PreparedItem[] {
     const { rows, single } = this;
-    const { table, row, add, remove } = request;
+    const { table, row, add, remove, refreshAtMs } = request;
     const { schema, seen } = terms;
     const key = namesOf(request);
     const names = [...add.map(({ item }) => item), ...remove];
@@ -57,7 +57,7 @@ export class BatchPreparation {
       const found = isHeld[at] ? foundAt(at) : { ...foundAt(at), item: null };
       // Append a new item in batch order, even if a concurrent add of it has arrived since the read.
       const placement = found.item === null ? 'last' : undefined;
-      const write: PrepareRequest = { table, row, item, writtenAtMs, operation: { kind: 'add', value, placement } };
+      const write: PrepareRequest = { table, row, item, writtenAtMs, refreshAtMs, operation: { kind: 'add', value, placement } };
       const prepared = single.prepare(write, terms, pendingOf(write, seen), found, latest[at], true);
       return { outcome: { result: found.item === null ? 'added' : 'present', item: prepared.item! }, delta: prepared.delta };
     });

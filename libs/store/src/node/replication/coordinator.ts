@@ -33,6 +33,7 @@ import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { operationAddsData } from '../../core/row/adds-data.js';
 import { encodeDelta, isCell, type LiveDelta } from '../../core/row/delta.js';
 import { deltasOf, encodeBatch } from '../../core/row/prepared-batch.js';
+import { lastWrittenAtMs } from '../../core/row/refresh.js';
 import { namesOf } from '../../core/row/row-names.js';
 import { BatchPreparation, type BatchRead } from './batch-preparation.js';
 import type { ClientCall } from './client-call.js';
@@ -82,12 +83,14 @@ export class Coordinator {
     const wanted = filterOf(request, terms.schema);
     const { rows } = this.ports;
     const key = namesOf(request);
-    const readValue = (): Page =>
+    const readPage = (): Page =>
       request.fromEnd ? rows.lastPage(key, request.limit, request.before) : rows.page(key, request.limit, request.after, wanted);
+    const readValue = request.forLimits ? (): Page => this.#withLastWrites(key, readPage()) : readPage;
     this.#reads.read(call, key, terms, terms.level, context, readValue, (answer) => {
       const { achieved, seen } = replyOf(this.#basisOf(terms, answer));
       const { items, more, lookedTo, fromEnd } = answer.value;
       const total = answer.row.itemCount;
+      if (request.forLimits) return call.answer({ ...answer.value, total, achieved, seen, knowsLimits: true });
       call.answer(
         lookedTo === undefined && fromEnd === undefined
           ? { items, more, total, achieved, seen }
@@ -104,9 +107,11 @@ export class Coordinator {
     const terms = { ...readTermsOf(request, this.ports), isBasis: request.isBasis === true };
     const key = namesOf(request);
     const readValue = (): (Item | null)[] => this.ports.rows.items(key, request.items);
-    this.#reads.read(call, key, terms, terms.level, context, readValue, (answer) =>
-      call.answer({ items: answer.value, ...replyOf(this.#basisOf(terms, answer)) }),
-    );
+    const readDated = request.forLimits ? () => this.#withLastWrites(key, { items: readValue() }).items : readValue;
+    this.#reads.read(call, key, terms, terms.level, context, readDated, (answer) => {
+      const reply = { items: answer.value, ...replyOf(this.#basisOf(terms, answer)) };
+      call.answer(request.forLimits ? { ...reply, total: answer.row.itemCount, knowsLimits: true } : reply);
+    });
   }
 
   /**
@@ -136,6 +141,7 @@ export class Coordinator {
           : this.#preparation.prepare(request, terms, pending, found, latest);
       const after = delta === null ? before : seenAfterPrepare(before, delta, found?.item === null);
       const reply = { achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item };
+      if (request.refreshAtMs !== undefined) return call.answer({ ...reply, knowsLimits: true });
       call.answer(request.writtenBeforeMs === undefined ? reply : { ...reply, isLimited: true });
     };
     // An add of an item that this replica knows nothing about is prepared without a read, unless it needs one for its placement.
@@ -169,7 +175,11 @@ export class Coordinator {
     const names = [...request.add.map(({ item }) => item), ...request.remove];
     this.#readBatch(call, request, names, terms, context, (read) => {
       const batch = encodeBatch(this.#batches.prepare(request, terms, read, false));
-      call.answer({ batch, ...replyOf(this.#basisOf(terms, read)) });
+      call.answer({
+        batch,
+        ...replyOf(this.#basisOf(terms, read)),
+        ...(request.refreshAtMs !== undefined && { knowsLimits: true }),
+      });
     });
   }
 
@@ -187,6 +197,12 @@ export class Coordinator {
       const deltas = deltasOf(batch).map((delta) => encodeDelta(delta));
       call.answer(onlyIfNew ? { achieved, deltas, areNew: true } : { achieved, deltas });
     });
+  }
+
+  #withLastWrites<Read extends Pick<GetReply, 'items'>>(key: RowKey, read: Read): Read {
+    const names = read.items.flatMap((found) => found?.item ?? []);
+    const dates = this.ports.rows.versionsOfAll(key, names).map(lastWrittenAtMs).values();
+    return { ...read, items: read.items.map((found) => found && { ...found, writtenAtMs: dates.next().value! }) };
   }
 
   /** The repairing read that precedes a batch (F4). */

@@ -10,6 +10,7 @@ import { hasUnlistedRemovals } from '../../core/causality/seen-batch.js';
 import { asItem, NOTHING_KNOWN, showItem, type RowKnowledge, type ShownItem } from '../../core/row/causal-map.js';
 import type { Delta, LiveDelta, Version } from '../../core/row/delta.js';
 import { firstPosition, lastPosition, positionBetween } from '../../core/row/position.js';
+import { refreshReading } from '../../core/row/refresh.js';
 import { namesOf } from '../../core/row/row-names.js';
 import {
   basesOfPlace,
@@ -99,7 +100,9 @@ export class DeltaPreparation {
     // Another region may always hold such a removal, even one that is unlinked at present (G1).
     // So may another replica, if the item was read from this one alone.
     const mayBeRemoved = terms.level === 'ONE' || hasUnlistedRemovals(terms.seen) || (this.ports.hasRegions() && !terms.isImport);
-    const kept = operation.kind === 'add' && pending.dots.length === 0 && mayBeRemoved ? found : null;
+    const refreshAtMs = operation.kind === 'add' ? request.refreshAtMs : undefined;
+    const kept =
+      operation.kind === 'add' && pending.dots.length === 0 && (mayBeRemoved || refreshAtMs !== undefined) ? found : null;
     const isPending = pending.dots.length > 0 || kept !== null;
     const key = namesOf(request);
     const { versions, held } = affectedBy(request, latest ?? rows.latestVersions(key, item), atQuorum?.versions ?? []);
@@ -149,7 +152,8 @@ export class DeltaPreparation {
     const date = readsItemFirst(terms)
       ? Math.max(asked, ...superseded.map((earlier) => Math.min(earlier + 1, Number.MAX_SAFE_INTEGER)))
       : asked;
-    const delta: Delta = { item, dot, hlc: date, supersedes: dots, version };
+    const stamp = refreshAtMs === undefined ? date : refreshReading(refreshAtMs, held, pending.delta);
+    const delta: Delta = { item, dot, hlc: stamp, supersedes: dots, version };
     assert((version === null) === (operation.kind === 'remove'), 'a delta lacks a version exactly if it is a removal');
     assert(operation.kind !== 'move' || version?.facet === 'place', 'a move writes no cell (F13)');
     return { delta, item: resultOf(delta, shown) };

@@ -1,0 +1,55 @@
+/** `Retention` for the built-in engine. An eviction is a batch of ordinary removals, so every release can apply it. */
+import { concatMap, defer, from, map, type Observable, reduce } from 'rxjs';
+import { type CallContext, PATTERNS, type RingMember, type RingReply } from '@app/contracts';
+import type { EvictRequest } from '@app/list-store';
+import { decodeSeen, type Delta, deltasOf, encodeSeen, seenAfterWrites } from '@app/store';
+import { type BatchCalls, BatchRun, inParts } from './batch-run.js';
+import { limitsUnsupported } from './knows-limits.js';
+import { prepareBatch } from './prepare-batch.js';
+import type { StoreTransport } from './store-transport.js';
+
+const CLOCKS_MAX = 5;
+
+export function clockProbes(
+  members: readonly RingMember[],
+  transport: StoreTransport,
+  context: CallContext,
+): Observable<number>[] {
+  // The workers of a host share its clock.
+  const hosts = members.filter(({ workerOf }) => workerOf === undefined);
+  return [...Map.groupBy(hosts, ({ zone }) => zone).values()]
+    .flatMap((zone) => zone.map((host, turn) => ({ host, rank: turn + (transport.isDown(host) ? hosts.length : 0) })))
+    .sort((a, b) => a.rank - b.rank)
+    .slice(0, CLOCKS_MAX)
+    .map(({ host }) =>
+      defer(() => transport.call(host, PATTERNS.ring, {}, context) as Observable<RingReply>).pipe(
+        map(({ wallMs }) => {
+          if (wallMs === undefined) throw limitsUnsupported();
+          return wallMs;
+        }),
+      ),
+    );
+}
+
+export function evict(
+  calls: BatchCalls,
+  { table, row, items, seen }: EvictRequest,
+  context: CallContext,
+): Observable<{ seen: Uint8Array }> {
+  return defer(() => {
+    const judged = decodeSeen(seen);
+    const isJudged = ({ supersedes }: Delta): boolean => supersedes.every((dot) => judged.context.has(dot));
+    // The removals run outside the session, whose pending writes they would supersede.
+    const run = new BatchRun(calls, { table, row, level: 'QUORUM' }, context);
+    const remove = (names: readonly string[]): Observable<Delta[]> =>
+      prepareBatch(run, { add: [], remove: names }, []).pipe(
+        map((prepared) => deltasOf(prepared).filter(isJudged)),
+        concatMap((deltas) => run.commit(deltas).pipe(map(() => deltas))),
+      );
+    return from(inParts(items.map(({ item }) => item))).pipe(
+      concatMap(remove),
+      reduce((session, deltas) => seenAfterWrites(session, deltas, true), judged),
+      map((session) => ({ seen: encodeSeen(session) })),
+    );
+  });
+}
