@@ -42,7 +42,7 @@ export interface StorageEngine {
   readonly failure: Error | null;
   /**
    * True while writes wait for disk space. They continue by themselves, in order. Meanwhile, callers must reject the writes that
-   * could pile up. @internal
+   * could pile up.
    */
   readonly isFull?: boolean;
   /** @internal */
