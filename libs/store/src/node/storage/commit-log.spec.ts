@@ -199,19 +199,34 @@ describe('the commit log', () => {
     expect(replayLog(again, listSegments(again), 0, () => {})).toMatchObject({ durableLsn: 3, tornBytes: 0 });
   });
 
-  it.each([
-    ['commit', 'b settled'],
-    ['periodic', 'b refused'],
-  ] as const)('[S16] if a sync finds no space after a %s batch: %s', (durability, outcome) => {
-    log.append(batch('a'), () => {}, durability);
-    clock.advance(10);
-    disk.failSyncs(Object.assign(new Error('no space left'), { code: 'ENOSPC' }));
-    append('b');
-    clock.advance(10);
-    disk.failSyncs(null);
-    clock.advance(200);
-    expect(events.at(-1)).toBe(outcome);
-    expect(disk.file(disk.names()[0]!).doubtful.length > 0).toBe(durability === 'periodic');
+  it('[S16] writes again whatever a sync without space has left in doubt', () => {
+    const noSpace = Object.assign(new Error('no space left'), { code: 'ENOSPC' });
+    for (let seed = 0; seed < 300; seed++) {
+      const random = new SeededRandom(seed);
+      disk = new SimDisk((clock = new SimClock()), random);
+      mount = disk.mount();
+      openLog(random.pick([200, 1_000_000]));
+      const keys = Array.from({ length: 12 }, (_, at) => `k${at}`);
+      for (const key of keys) {
+        log.append(batch(key), (error) => expect(error).toBeUndefined(), random.pick(['commit', 'periodic', 'periodic']));
+        clock.advance(random.pick([0, 0.1, 10]));
+        disk.failSyncs(random.pick([null, null, noSpace]));
+        disk.limitTo(random.pick([0, Infinity, Infinity, Infinity]));
+        if (random.below(3) === 0) log.whenSynced(() => {});
+        clock.advance(random.pick([0, 1, 150, 10_000]));
+      }
+      disk.failSyncs(null);
+      disk.limitTo(Infinity);
+      clock.advance(11_000);
+      expect(disk.names().flatMap((name) => disk.file(name).doubtful)).toEqual([]);
+      disk.powerLoss();
+      const again = disk.mount();
+      const replayed: string[] = [];
+      replayLog(again, listSegments(again), 0, (mutations) =>
+        replayed.push(...mutations.map(({ key }) => Buffer.from(key).toString())),
+      );
+      expect(replayed, `seed ${seed}`).toEqual(keys);
+    }
   });
 
   it('[S16] does not wait for space in order to stop', () => {

@@ -10,7 +10,8 @@
  * by skipping the syncs.
  *
  * A full disk only delays the log, like a stalled one. What it took of the group in flight is cut off, and the whole group is written
- * again until it fits. All zones can fill up together, so getting out must not need a restart.
+ * again until it fits. If a sync found no space, so are the periodic groups since the last successful sync. All zones can fill up
+ * together, so getting out must not need a restart.
  *
  * After any other failed append or sync, the log stops permanently, and all pending and later batches fail. The state of the disk is then
  * unknown. A retry would falsely report success, because the kernel marks the pages clean after an error (fsyncgate).
@@ -85,6 +86,10 @@ export class CommitLog {
   #cancelSync: Cancel | null = null;
   /** Set from the first lack of space until the group in flight is settled. */
   #cancelRetry: Cancel | null = null;
+  /** Copies of the groups that are settled but not durable. They are at the end of the last segment. */
+  readonly #unsynced: { readonly lastLsn: number; readonly bytes: Uint8Array }[] = [];
+  /** The error of a sync that found no space. No later sync counts until the unsynced groups have been written again. */
+  #doubt: Error | undefined;
   readonly #onSynced: (() => void)[] = [];
   syncs = 0;
   #totalBytes = 0;
@@ -247,31 +252,44 @@ export class CommitLog {
     this.#write(group, bytes, segment, offset, isSynced);
   }
 
-  /** @param offset the size of the segment's file without this group */
-  #write(group: PendingGroup, bytes: Uint8Array, segment: Segment, offset: number, isSynced: boolean): void {
+  /**
+   * @param offset the size of the segment's file before this write
+   * @param isRewrite whether the unsynced groups have been cut off too, and must be written first
+   */
+  #write(group: PendingGroup, bytes: Uint8Array, segment: Segment, offset: number, isSynced: boolean, isRewrite = false): void {
     const { disk } = this.options;
     let appendError: Error | undefined;
     const appended: Settled = (error) => (appendError ??= error);
     const settle: Settled = (lastError) => {
       if (this.#failure !== null) return;
-      const error = appendError ?? lastError;
-      if (error === undefined) return this.#settle(group, bytes, isSynced);
-      // A failed sync also puts the earlier periodic groups in doubt, and those are not written again.
-      const isInDoubt = isSynced && lastError !== undefined && this.#durableLsn < this.#settledLsn;
-      if (!isNoSpace(error) || !isNoSpace(lastError ?? error) || isInDoubt || disk.truncate === undefined)
-        return this.fail(error);
-      disk.truncate(segment.name, offset, (failure) => {
+      const error = appendError ?? lastError ?? (isRewrite ? undefined : this.#doubt);
+      if (error === undefined) {
+        this.#doubt = undefined;
+        return this.#settle(group, bytes, isSynced);
+      }
+      if (!isNoSpace(error) || !isNoSpace(lastError ?? error) || disk.truncate === undefined) return this.fail(error);
+      if (isSynced) this.#doubt ??= lastError;
+      const rewrites = this.#doubt !== undefined;
+      const keptBytes = rewrites && !isRewrite ? this.#durablePartOf(offset) : offset;
+      disk.truncate(segment.name, keptBytes, (failure) => {
         if (failure !== undefined) this.fail(failure);
-        else this.#awaitSpace(error, () => this.#write(group, bytes, segment, offset, isSynced));
+        else this.#awaitSpace(error, () => this.#write(group, bytes, segment, keptBytes, isSynced || rewrites, rewrites));
       });
     };
     if (offset === 0) disk.append(segment.name, encodeFileHeader('log', segment.firstLsn), appended);
+    if (isRewrite) for (const earlier of this.#unsynced) disk.append(segment.name, earlier.bytes, appended);
     if (!isSynced) {
       this.#delayNextFlush();
       return disk.append(segment.name, bytes, settle);
     }
     disk.append(segment.name, bytes, appended);
     disk.sync(segment.name, settle);
+  }
+
+  /** The header of a segment becomes durable together with its first group. */
+  #durablePartOf(settledBytes: number): number {
+    const sizeBytes = this.#unsynced.reduce((left, { bytes }) => left - bytes.length, settledBytes);
+    return sizeBytes > FILE_HEADER_BYTES ? sizeBytes : 0;
   }
 
   #awaitSpace(error: unknown, retry: () => void): void {
@@ -297,10 +315,14 @@ export class CommitLog {
     this.#cancelSync = null;
     const segment = this.#current;
     const lsn = this.#settledLsn;
-    if (segment === null || lsn === this.#durableLsn || this.#failure !== null) return;
+    if (segment === null || lsn === this.#durableLsn || this.#failure !== null || this.#doubt !== undefined) return;
     this.options.disk.sync(segment.name, (error) => {
       if (this.#failure !== null) return;
-      if (error !== undefined) return this.fail(error);
+      if (error !== undefined && !isNoSpace(error)) return this.fail(error);
+      if (this.#doubt !== undefined) return;
+      this.#doubt = error;
+      // The next group rewrites the unsynced ones, so there must be one.
+      if (error !== undefined) return this.append([], () => {});
       this.syncs++;
       this.#syncedThrough(lsn);
     });
@@ -309,6 +331,7 @@ export class CommitLog {
   #syncedThrough(lsn: number): void {
     assert(lsn <= this.#settledLsn, 'a sync covers only settled batches');
     this.#durableLsn = Math.max(this.#durableLsn, lsn);
+    this.#unsynced.splice(0, this.#unsynced.findLastIndex(({ lastLsn }) => lastLsn <= lsn) + 1);
     if (this.#durableLsn < this.#settledLsn) {
       if (this.#onSynced.length > 0) this.#syncNow();
       else this.#cancelSync ??= this.options.after(this.options.periodicSyncMs, () => this.#syncNow());
@@ -357,6 +380,8 @@ export class CommitLog {
       this.#cancelRetry = null;
       this.options.onFull?.(false);
     }
+    if (isSynced) this.#unsynced.length = 0;
+    else this.#unsynced.push({ lastLsn: this.#settledLsn, bytes: new Uint8Array(bytes) });
     this.#inFlight = null;
     for (const apply of group.applied) apply();
     for (const settle of group.settled) settle();
