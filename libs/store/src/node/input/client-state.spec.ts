@@ -56,3 +56,9 @@ it('limits the unknown writes that a delta names, but removes any number of conc
   cluster.remove('dee', 'heat');
   expect(cluster.list('dee')).toEqual([]);
 });
+
+it('accepts the removal of an item whose name is too long to add to its row', () => {
+  const row = 'y'.repeat(1_000);
+  expect(() => commit({ row, item: 'x'.repeat(128), version: null, supersedes: [dotOf(2)] })).not.toThrow();
+  expect(node.stats().containment.lastFault).toBeNull();
+});

@@ -45,7 +45,8 @@ export function decodeRequestDelta(bytes: Uint8Array, { table, row }: RowKey): D
   check(isDot(delta.dot) && areSupersededValid, 'the delta has an invalid dot, or too many');
   const position = version !== null && 'position' in version ? version.position : '';
   const keyBytes = table.length + row.length + position.length + item.length + ORDER_KEY_BYTES;
-  check(keyBytes <= MAX_KEY_BYTES, 'the row name or user id is too long for this item');
+  // Earlier releases stored such items in rows that fit in one record, and those must stay removable.
+  check(version === null || keyBytes <= MAX_KEY_BYTES, 'the row name or user id is too long for this item');
   if (version?.facet === 'update') {
     checkValueSize(bytes);
     const areValid = version.fields.every((field) => isJsonField(field) && isDot(field.dot) && areDots(field.bases));

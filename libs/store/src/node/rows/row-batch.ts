@@ -12,7 +12,7 @@ import type { LiveDelta } from '../../core/row/delta.js';
 import type { InlineItems } from '../../core/row/inline-items.js';
 import { encodeItem, encodeOrderEntry } from '../../core/row/item-record.js';
 import { encodeHeader, xorInto, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
-import type { Mutation } from '../../ports/storage-engine.js';
+import { MAX_KEY_BYTES, type Mutation } from '../../ports/storage-engine.js';
 import type { RecordGrowth } from './record-growth.js';
 import { keysOf } from './row-records.js';
 
@@ -113,7 +113,8 @@ export class RowBatch {
     const keys = keysOf(this.key);
     const key = keys.item(item);
     const value = versions.length === 0 ? null : encodeItem(versions);
-    mutations.push({ key, value });
+    // A removal may name an item that is too long to have a record.
+    if (value !== null || key.length <= MAX_KEY_BYTES) mutations.push({ key, value });
     const heldBytes = held.length === 0 ? 0 : item.length + encodeItem(held).length;
     this.growth.push({ key, bytes: (value === null ? 0 : item.length + value.length) - heldBytes });
     if (before !== null && before.position !== shown?.position)
