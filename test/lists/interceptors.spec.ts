@@ -15,7 +15,8 @@ import { Context, Operation, ReadinessChecks, RequestContext } from '@triptych-q
 import { catchError, map, NEVER, of, tap } from 'rxjs';
 import supertest from 'supertest';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type Conventions, HOSTS, startHost } from './list-hosts.js';
+import { TriptychError } from '@app/contracts';
+import { type Conventions, HOSTS, ShelfPolicy, startHost } from './list-hosts.js';
 import { Wishes } from './tested-lists.js';
 
 const LISTS = ['v1/users', 'own'].flatMap((routes) =>
@@ -75,6 +76,25 @@ class CachedController {
   }
 }
 
+class CacheByUrl implements NestInterceptor {
+  readonly #cache = cacheByUrl();
+
+  intercept(execution: ExecutionContext, next: CallHandler) {
+    return this.#cache.intercept(execution, next);
+  }
+}
+
+function staleOnError(): NestInterceptor {
+  let last: unknown;
+  return {
+    intercept: (_, next) =>
+      next.handle().pipe(
+        tap((body) => (last = body)),
+        catchError(() => of(last)),
+      ),
+  };
+}
+
 describe.each(HOSTS)('on %s', (kind) => {
   async function start(conventions: Conventions) {
     const host = await startHost(kind, conventions);
@@ -105,6 +125,34 @@ describe.each(HOSTS)('on %s', (kind) => {
       await caller.get('/cached/plain').expect(200, [1]);
       await caller.get('/cached/shared').expect(200, [2]);
     }
+  });
+
+  it.each([
+    ['a class on a controller', [CacheByUrl], []],
+    ['an instance on a controller', [cacheByUrl()], []],
+    ['an instance on a route', [], [cacheByUrl()]],
+  ])('a custom cache that is %s serves no list', async (_, ofController, ofRoute) => {
+    @Controller('cached')
+    @UseInterceptors(...ofController)
+    class WishesController {
+      constructor(private readonly wishes: Wishes) {}
+
+      @Get(':owner')
+      @UseInterceptors(...ofRoute)
+      page(@Param('owner') user: string, @Context() context: RequestContext) {
+        return this.wishes.page({ user, limit: 1 }, context).pipe(map(({ items }) => items));
+      }
+    }
+    const { ann, bob } = await start({ controllers: [WishesController] });
+    await ann.get('/cached/ann').expect(200);
+    expect((await bob.get('/cached/ann')).status).toBe(403);
+  });
+
+  it('a stale body does not replace the failure of a policy', async () => {
+    const { ann, bob, app } = await start(using(staleOnError));
+    await ann.get('/own/family-of-ann/shelf').expect(200);
+    app.get(ShelfPolicy).mayAccess = () => Promise.reject(new TriptychError('SERVICE_UNREACHABLE', 'the members are unknown'));
+    expect((await bob.get('/own/family-of-ann/shelf')).status).toBe(503);
   });
 
   it('a subclass of CacheInterceptor sees each write, but cannot cache it', async () => {

@@ -27,7 +27,7 @@ export const HOSTS = ['a gateway', 'Express', 'Fastify'] as const;
 /** The users whom their group has removed. */
 export const expelled = new Set<string>();
 
-class ShelfPolicy {
+export class ShelfPolicy {
   /** Takes longer than Nest waits before it sends the headers of an `@Sse` route. */
   async mayAccess({ name }: Principal, _: string, group: string) {
     await new Promise((resolve) => setTimeout(resolve, 3));

@@ -6,19 +6,22 @@
  * `CacheInterceptor`, and not even a subclass with its own `trackBy`.
  */
 import type { ServerResponse } from 'node:http';
-import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
-import type { ApplicationConfig, ModulesContainer } from '@nestjs/core';
+import type { CallHandler, ExecutionContext, NestInterceptor, Type } from '@nestjs/common';
+import { type ApplicationConfig, MetadataScanner, type ModulesContainer } from '@nestjs/core';
 import { concatMap, defer, mergeAll, type Observable, of, tap } from 'rxjs';
 import { HttpErrors } from '@app/circuit/nest';
 import { isSafeMethod } from '@app/http';
 import { servesRows } from '../access/route-access.js';
+import { isPolicyFailure } from '../access/shared-lists.js';
 import { usesContext } from './context.decorator.js';
+import { DeadlineInterceptor } from './deadline.interceptor.js';
 import { termsOf } from './operation.js';
 
 type Provided = ReturnType<ApplicationConfig['getGlobalRequestInterceptors']>[number];
 
-/** The metadata key of `@Sse`. */
+/** The metadata keys of `@Sse` and `@UseInterceptors`. */
 const SSE = '__sse__';
+const INTERCEPTORS = '__interceptors__';
 const confined = new WeakSet<object>();
 
 /**
@@ -30,11 +33,20 @@ export function confineInterceptors(application: ApplicationConfig, modules: Mod
   const scoped = application.getGlobalRequestInterceptors();
   for (const interceptor of singletons) confine(interceptor);
   for (const provided of scoped) onEachInstance(provided, confine);
-  // Any other interceptor of a single controller was written for its routes.
-  for (const { injectables } of modules.values())
-    for (const provided of injectables.values())
-      if (isNestCache(provided.metatype?.prototype)) onEachInstance(provided as Provided, confine);
+  for (const { controllers, injectables } of modules.values())
+    for (const { metatype } of controllers.values())
+      for (const used of interceptorsOf(metatype as Type))
+        if (typeof used !== 'function') confine(used);
+        else if (used !== DeadlineInterceptor && injectables.has(used))
+          onEachInstance(injectables.get(used) as Provided, confine);
   if (singletons.length + scoped.length > 0) application.getGlobalInterceptors().unshift(first);
+}
+
+/** Returns the arguments of `@UseInterceptors` on a controller and on its routes. */
+function interceptorsOf(controller: Type): Set<NestInterceptor | Type> {
+  const methods = controller.prototype as Record<string, object>;
+  const targets = [controller, ...new MetadataScanner().getAllMethodNames(methods).map((name) => methods[name]!)];
+  return new Set(targets.flatMap((target) => (Reflect.getMetadata(INTERCEPTORS, target) ?? []) as (NestInterceptor | Type)[]));
 }
 
 /** Tests by shape, because @nestjs/cache-manager is optional. */
@@ -96,7 +108,7 @@ function withRouteOutcome(
       if (outcome === undefined) return isSafeMethod(method) ? next.handle() : of(body);
       const { error } = outcome;
       // A team's own route may have a fallback, but a device would take a list's for an acknowledgement.
-      if (error && (error.code === 'ACCESS_DENIED' || servesRows(execution.getClass()))) throw error;
+      if (error && (error.code === 'ACCESS_DENIED' || isPolicyFailure(error) || servesRows(execution.getClass()))) throw error;
       return of(body);
     }),
   );
