@@ -21,6 +21,7 @@ import { connectListStore, type ListStoreConnection } from '@app/store-client';
 import { type RunningNode, startNode } from '@app/store/server';
 import { encoded, extremeOf } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
+import { methodsOf } from './methods-of.js';
 
 const value = z.object({ text: z.string(), more: z.json().optional() });
 class Notes extends nest.clientOf(nest.defineList('notes', { kind: 'map', value, updatable: true })) {}
@@ -85,11 +86,6 @@ interface Target {
   readonly methods?: readonly string[];
 }
 type Entry = [name: string, object: unknown, samples: Samples, methods?: readonly string[]];
-
-function methodsOf(object: any): string[] {
-  const inherited = object.constructor === Object ? [] : Object.getOwnPropertyNames(Object.getPrototypeOf(object));
-  return [...Object.keys(object), ...inherited].filter((name) => name !== 'constructor' && typeof object[name] === 'function');
-}
 
 const inContext = (requests: Record<string, unknown>): Samples =>
   Object.fromEntries(Object.entries(requests).map(([method, request]) => [method, [request, encoded(timeless, withDeadline)]]));

@@ -1,5 +1,6 @@
 import type { Clock } from '@app/time';
 import { Observable } from 'rxjs';
+import { assert } from '@app/contracts';
 import type { Circuit, CircuitStatistics } from './circuit.js';
 
 /**
@@ -8,6 +9,7 @@ import type { Circuit, CircuitStatistics } from './circuit.js';
  */
 export function watchStatistics(circuit: Circuit, clock: Clock, everyMs: number): Observable<CircuitStatistics> {
   return new Observable((subscriber) => {
+    assert(everyMs > 0, `everyMs must be positive, got ${everyMs}`);
     let cancelTick = () => {};
     const emit = () => subscriber.next(circuit.statistics());
     const emitEvery = () => {

@@ -36,6 +36,23 @@ const IN_PLACE = REUSE_BUFFER_MODE | RESET_BUFFER_MODE;
 const recordsPackr = () => new Packr({ sequential: true });
 const selfContainedPackr = new Packr({ useRecords: true });
 
+/** The decoder runs out of stack before the encoder does, and its failure ends every call on the connection. */
+const DEPTH_MAX = 1_000;
+
+/** Each level takes a byte, so only a payload of more than DEPTH_MAX bytes needs this check. */
+function checkDepth(value: unknown): void {
+  for (let level = [value], depth = 0; level.length > 0; depth++) {
+    if (depth >= DEPTH_MAX) throw new RangeError(`a payload must have at most ${DEPTH_MAX} levels of nesting`);
+    const next: unknown[] = [];
+    for (const part of level) {
+      if (typeof part !== 'object' || ArrayBuffer.isView(part)) continue;
+      for (const member of Symbol.iterator in part! ? (part as Iterable<unknown>) : Object.values(part!))
+        if (typeof member === 'object' && member !== null) next.push(member);
+    }
+    level = next;
+  }
+}
+
 /** Encodes for one direction of one connection. */
 export class PayloadEncoder implements EncodedPayload {
   format: number = PayloadFormat.none;
@@ -47,7 +64,7 @@ export class PayloadEncoder implements EncodedPayload {
 
   /**
    * Encodes a value. The result is valid until the next call, and must be either sent in order or discarded with `discard`.
-   * @throws msgpackr's error if the value cannot be encoded, such as a symbol or a cyclic object
+   * @throws Error if the value cannot be encoded, such as a symbol, or an object that is cyclic or too deep
    */
   encode(value: unknown): EncodedPayload {
     if (value instanceof Uint8Array) {
@@ -62,6 +79,7 @@ export class PayloadEncoder implements EncodedPayload {
     } else {
       try {
         const packed = this.#packr.pack(value, IN_PLACE) as Buffer & { start: number; end: number };
+        if (packed.end - packed.start > DEPTH_MAX) checkDepth(value);
         this.bytes = packed;
         this.start = packed.start;
         this.end = packed.end;
@@ -91,6 +109,7 @@ export function encodeSelfContained(value: unknown): EncodedPayload {
   if (value === undefined) return { format: PayloadFormat.none, bytes: NO_BYTES, start: 0, end: 0 };
   const raw = value instanceof Uint8Array;
   const bytes = raw ? value.slice() : new Uint8Array(selfContainedPackr.pack(value));
+  if (bytes.length > DEPTH_MAX) checkDepth(value);
   return { format: raw ? PayloadFormat.bytes : PayloadFormat.selfContained, bytes, start: 0, end: bytes.length };
 }
 
