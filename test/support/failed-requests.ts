@@ -25,6 +25,9 @@ let started: Promise<StallWitness> | undefined;
 /** Returns the witness of this worker. watch-requests.ts starts it before the first test. */
 export const workersWitness = (): Promise<StallWitness> => (started ??= StallWitness.start());
 
+const describe = ({ fromMs, toMs, what }: FailedRequest): string =>
+  `${new Date(fromMs).toISOString()}, after ${Math.round(toMs - fromMs)} ms: ${what}`;
+
 /** @throws Error listing the failures that overlap no stall of the machine */
 export async function expectNoFailures(failures: readonly FailedRequest[]): Promise<void> {
   counts.claims++;
@@ -35,7 +38,7 @@ export async function expectNoFailures(failures: readonly FailedRequest[]): Prom
     const unexplainedMs = durationMs - excusedMsOf(stalls, { fromMs, toMs });
     if (stalls.length > 0 && unexplainedMs <= Math.max(ATTEMPT_MAX_MS, durationMs / 2)) {
       if (counts.excused++ < FAILURES_SHOWN) console.log(`excused by a stall (${stalls[0]!.cause}): ${what}`);
-    } else unexcused.push(`${new Date(fromMs).toISOString()}, after ${Math.round(toMs - fromMs)} ms: ${what}`);
+    } else unexcused.push(describe({ fromMs, toMs, what }));
   }
   if (unexcused.length === 0) return;
   const heading = `${unexcused.length} of ${failures.length} failed requests overlap no stall of the machine:`;
@@ -45,7 +48,9 @@ export async function expectNoFailures(failures: readonly FailedRequest[]): Prom
 /** For tests that start many processes. The machine then stalls most of the time, which would excuse any outage. */
 export async function expectServed(failures: readonly FailedRequest[]): Promise<void> {
   await expectNoFailures(failures);
-  if (failures.length > EXCUSED_MAX) throw new Error(`${failures.length} requests failed during stalls of the machine`);
+  if (failures.length <= EXCUSED_MAX) return;
+  const heading = `${failures.length} requests failed during stalls of the machine:`;
+  throw new Error([heading, ...failures.slice(0, FAILURES_SHOWN).map(describe)].join('\n'));
 }
 
 /** Describes and resets the counts. Returns null if no request was repeated, and no availability was claimed. */
