@@ -7,11 +7,14 @@ import { exchangeOf } from '../request/exchange.js';
 import { termsOf } from '../request/operation.js';
 import { contextOf } from '../request/request-contexts.js';
 import type { ProtectedServices } from '../services/protected-services.js';
+import type { StoreConnection } from '../store/store-connection.js';
+import { explainErasedGroup } from './erased-group.js';
 import { SERVES_SHARED_LIST } from './shared-lists.js';
 
 type RowsOf = (userId: string) => readonly RowKey[];
 
 const ROWS = Symbol.for('triptych.served-rows');
+const ASKS_FOR_ERASURE = /[?&]erasure=latest(&|$)/;
 
 /** Declares the rows that the routes of a controller read or write, given the `userId` in their path. */
 export const ServesRows = (rowsOf: RowsOf): ClassDecorator => SetMetadata(ROWS, rowsOf);
@@ -23,6 +26,7 @@ export class RouteAccess implements NestInterceptor {
   /** @param exceptionOf converts an error for the application's filters */
   constructor(
     private readonly services: ProtectedServices,
+    private readonly connection: StoreConnection,
     private readonly exceptionOf: (error: unknown, execution: ExecutionContext) => unknown,
   ) {}
 
@@ -44,7 +48,12 @@ export class RouteAccess implements NestInterceptor {
     const context = contextOf(request);
     const action = exchange.isWrite ? 'write' : 'read';
     const rows = (Reflect.getMetadata(ROWS, controller) as RowsOf)(userId);
-    if (Reflect.hasMetadata(SERVES_SHARED_LIST, controller)) return this.services.sharedLists.check(action, rows[0]!, context);
+    if (Reflect.hasMetadata(SERVES_SHARED_LIST, controller)) {
+      const check$ = this.services.sharedLists.check(action, rows[0]!, context);
+      return ASKS_FOR_ERASURE.test(request.url!)
+        ? check$.pipe(explainErasedGroup(this.connection.store, rows[0]!, context))
+        : check$;
+    }
     for (const row of rows) this.services.requireAccess(action, row, context);
     return of(null);
   }

@@ -26,6 +26,7 @@ import { RequestContexts } from '../request/request-contexts.js';
 import { RequestLayer } from '../request/request-layer.js';
 import { beforeHead } from '../request/response-head.js';
 import { ProtectedServices } from '../services/protected-services.js';
+import { StoreConnection } from '../store/store-connection.js';
 import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
 import { CLOCK, RANDOM } from '../tokens.js';
 import { routeLongIds } from './long-ids.js';
@@ -54,6 +55,7 @@ export class ApplicationRequests implements RequestHost {
     private readonly adapterHost: HttpAdapterHost,
     private readonly modules: ModulesContainer,
     private readonly services: ProtectedServices,
+    private readonly connection: StoreConnection,
   ) {
     this.#traceIdOf = traceIds(random);
     this.#counter = counters.routeOf('*', '*');
@@ -70,7 +72,7 @@ export class ApplicationRequests implements RequestHost {
       if (user !== undefined) throw new Error(`${user.name}: ${remedy}`);
     };
     if (this.options.principalOf === undefined) forbid((controller) => Reflect.hasMetadata(SERVES_LIST, controller), NO_CALLERS);
-    confineInterceptors(this.application, this.modules, new RouteAccess(this.services, withProblem));
+    confineInterceptors(this.application, this.modules, new RouteAccess(this.services, this.connection, withProblem));
     if (this.secrets.length === 0) return forbid((controller) => methodsWithContext(controller).length > 0, NO_CONTEXTS);
     this.application.addGlobalInterceptor(new OperationInterceptor(controllers, new Preconditions(this.#attach())));
     const hasFilters = this.application.getGlobalFilters().some((filter) => !(filter instanceof HttpErrors));

@@ -15,6 +15,7 @@ import { DeviceErrorsFilter, exceptionFor } from '../request/device-errors.filte
 import { RequestLayerModule } from '../request/request-layer.module.js';
 import { SchemaPipe } from '../request/schema.pipe.js';
 import { ProtectedServices } from '../services/protected-services.js';
+import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK } from '../tokens.js';
 import { HttpLayer } from './http-layer.js';
 import { Listener } from './listener.js';
@@ -51,11 +52,12 @@ export class HttpLayerModule implements NestModule {
     private readonly application: ApplicationConfig,
     private readonly modules: ModulesContainer,
     private readonly services: ProtectedServices,
+    private readonly connection: StoreConnection,
   ) {}
 
   /** Nest calls this method just before it registers the routes. */
   configure(): void {
-    confineInterceptors(this.application, this.modules, new RouteAccess(this.services, exceptionFor));
+    confineInterceptors(this.application, this.modules, new RouteAccess(this.services, this.connection, exceptionFor));
     if (this.application.getGlobalFilters().every((filter) => filter instanceof ProblemFilter)) return;
     this.application.addGlobalFilter(new DeviceErrorsFilter());
     // A custom filter would respond with 500 to any error but an `HttpException`. Other gateways are spared the interceptor's cost.
