@@ -90,9 +90,18 @@ export function listStampOf({ items, version }: ListState): ListStamp {
 export const mayBeEmptied = (base: ListStamp | null, { items }: ListState): boolean =>
   items.every((item) => !!base && writeOf(item) > base.newest);
 
-/** Whether the erasure is later than everything that the device had seen when the user made the change. */
-export const isErased = ({ onlineMs = 0, listBase, wasHeld }: Entry, erasedAt: ListState['erasedAt']): boolean =>
-  Date.parse(erasedAt!) > onlineMs && (wasHeld || !(listBase && listBase.newest > erasedAt!));
+/**
+ * Whether the erasure is later than everything that the device had seen when the user made the change. If the device knew no
+ * gateway's time then, only its own clock can show that the erasure came first. That clock may be wrong, so both the change's date
+ * and its age must show it.
+ * @param now the device's date
+ * @param gatewayMs a gateway's Unix time
+ */
+export function isErased({ onlineMs, madeAt, listBase, wasHeld }: Entry, erasedAt: string, now: string, gatewayMs = 0): boolean {
+  const ageMs = Date.parse(now) - Date.parse(madeAt);
+  const sinceMs = onlineMs || (ageMs > 0 ? Math.min(Date.parse(madeAt), gatewayMs - ageMs) : 0);
+  return Date.parse(erasedAt) > sinceMs && (wasHeld || !(listBase && listBase.newest > erasedAt));
+}
 
 /** @param stamp the stamp of `now` */
 export function doubtOf({ list, listBase }: Entry, now: ListState, stamp: ListStamp): Doubt {

@@ -21,7 +21,7 @@ export interface QueuedChange {
   readonly position?: AddFavorite['position'];
   /** The seconds watched, or the stars. */
   readonly value?: number;
-  /** When the change was made, by the device's clock. It is only displayed, and never decides a conflict. */
+  /** When the change was made, by the device's clock. It never decides a conflict between devices. */
   readonly madeAt: string;
 }
 

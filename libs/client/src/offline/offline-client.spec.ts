@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { HttpAnswer } from '../core/index.js';
 import { Device, World } from '../testing/offline-devices.js';
 import { OURS } from '../testing/scripted-gateways.js';
 import { createOfflineClient, type OfflineClient, type QueueStorage } from './index.js';
@@ -593,5 +594,59 @@ describe('in a page whose Web Locks fail', () => {
     const task = vi.fn<() => Promise<never>>(async () => denied());
     await expect(ports.lock!('queue', task)).rejects.toThrow('SecurityError');
     expect([task.mock.calls.length, ports.lock === null]).toEqual([1, false]);
+  });
+});
+
+describe('a device that has never learned the time of a gateway', () => {
+  /** The device adds a film at 100 s, and connects at 200 s. Each offset is the error of its clock at one of these times. */
+  async function firstConnection(erasedS: number, [before, after]: readonly number[], options: Device['options'] = {}) {
+    const world = new World();
+    const times = { erasedS, nowS: 100, offsetS: before! };
+    const dateOf = (seconds: number): string => new Date(seconds * 1_000).toISOString();
+    const respond = world.cluster.respond.bind(world.cluster);
+    world.cluster.respond = (...request) => {
+      const response = respond(...request) as HttpAnswer;
+      const body = response.body.replace('"erasedAt":null', `"erasedAt":"${dateOf(times.erasedS)}"`);
+      return { ...response, body, headers: { ...response.headers, 'gateway-time': String(times.nowS * 1_000) } };
+    };
+    const now = (): string => dateOf(times.nowS + times.offsetS);
+    const tv = new Device(world, {
+      ...options,
+      portsOver: (storage) => ({ storage, lock: null, isLocked: world.isLocked, onStored: () => () => {}, now }),
+    });
+    tv.setOnline(false);
+    await world.settle(tv.client.favorites.add('x'));
+    Object.assign(times, { nowS: 200, offsetS: after });
+    tv.restart();
+    tv.setOnline(true);
+    await world.advance(8_000);
+    const outcome = (): string => world.cluster.films.join('') + (tv.conflicts.some(({ isErased }) => isErased) ? 'erased' : '');
+    return { world, tv, times, outcome };
+  }
+
+  it.each([
+    ['is right', [0, 0]],
+    ['is ahead', [9_000, 9_000]],
+    ['is behind', [-30, -30]],
+    ['has lost time', [0, -80]],
+  ])('drops a change only for a later erasure, if its clock %s', async (_, offsets) => {
+    expect((await firstConnection(50, offsets)).outcome()).toBe('x');
+    expect((await firstConnection(150, offsets)).outcome()).toBe('erased');
+  });
+
+  it('drops a change that its clock cannot date', async () => {
+    expect((await firstConnection(150, [9_000, 0])).outcome()).toBe('erased');
+  });
+
+  it.each([
+    [50, 'x'],
+    [250, 'erased'],
+  ])('compares an erasure at %d s with the original date of a held change', async (erasedS, expected) => {
+    const { world, tv, times, outcome } = await firstConnection(50, [0, 0], { whenUnsure: 'hold' });
+    Object.assign(times, { erasedS, nowS: 300 });
+    await tv.client.queue.resolve(tv.conflicts[0]!, 'mine');
+    times.nowS++;
+    await world.advance(8_000);
+    expect(outcome()).toBe(expected);
   });
 });

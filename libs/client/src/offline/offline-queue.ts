@@ -150,7 +150,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     send();
   });
 
-  const enqueue = async (asked: NewChange, held?: Pick<Entry, 'onlineMs' | 'wasHeld'>): Promise<AnyChange> => {
+  const enqueue = async (asked: NewChange, held?: Partial<Entry>): Promise<AnyChange> => {
     const { known } = copyOf(asked.list);
     // Without a pause, the change shows before this call returns.
     if (!isLoaded || known.loading) await Promise.all([loaded, known.loading]);
@@ -236,9 +236,10 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       await reload();
       const held = store.state.conflicts.find((each) => each.change.id === change.id && isHeld(each));
       if (!held) return;
-      const { list, later, onlineMs = 0 } = held.change;
-      if (keep === 'mine')
-        await Promise.all(changesToKeep({ ...change, list, later }).map((each) => enqueue(each, { onlineMs, wasHeld: true })));
+      const { list, later, madeAt, onlineMs = 0 } = held.change;
+      // An erasure is compared with the time of the original change.
+      const original = { onlineMs, madeAt, wasHeld: true };
+      if (keep === 'mine') await Promise.all(changesToKeep({ ...change, list, later }).map((each) => enqueue(each, original)));
       // A change that is queued again as a whole has replaced its conflict.
       if (keep !== 'mine' || later !== undefined) await store.save((state) => withoutConflict(state, change.id));
     },

@@ -32,6 +32,7 @@ import {
 import type { OfflineOptions } from './interfaces.js';
 import type { KnownLists } from './known-lists.js';
 import { shows, withChanges } from './overlay.js';
+import type { OfflinePorts } from './ports.js';
 import { type Ending, withEach, withEndings } from './queue-edits.js';
 import type { AnyConflict, QueueState, Resumable } from './queue-state.js';
 import type { Edit } from './queue-store.js';
@@ -44,6 +45,7 @@ const CHECK_MS = 2_000;
 
 export interface RunEnvironment extends Pick<OfflineOptions, 'whenUnsure'> {
   readonly parts: ClientParts;
+  readonly offline: Pick<OfflinePorts, 'lock' | 'now'>;
   readonly signal: AbortSignalLike;
   /** When this window queued each change, on the monotonic clock. Changes that a failure has delayed are omitted. */
   readonly madeMs: ReadonlyMap<string, number>;
@@ -134,6 +136,8 @@ export class SendRun {
       } catch (error) {
         // A list that the gateways lack, or that the user may no longer read, must not block the changes to other lists.
         if (!isListRejected(name, error as ClientError)) throw error;
+        // An erased group may have no members left.
+        await this.dropErased(name, (error as ClientError).details['erasedAt'] as string | undefined);
         return this.reject(
           state().changes.filter((entry) => entry.list === name),
           error as ClientError,
@@ -149,16 +153,7 @@ export class SendRun {
           if ((error as ClientError).advice === 'retry') throw error;
         }
       }
-      if (erasedAt) {
-        await step((before) =>
-          withEndings(
-            before.erasedAt! > erasedAt ? before : { ...before, erasedAt },
-            before.changes
-              .filter((entry) => entry.list === name && isErased(entry, erasedAt))
-              .map((entry) => ({ entry, conflict: { ...conflictOf('rejected', false, null), isErased: true } })),
-          ),
-        );
-      }
+      await this.dropErased(name, erasedAt);
       const stamp = listStampOf(list);
       own.forEach((entry) => doubts.set(entry.id, Math.max(entry.doubt, doubtOf(entry, list, stamp))));
       this.lists.set(name, list);
@@ -166,6 +161,20 @@ export class SendRun {
     await step((before) => withEach(before, ({ id }) => doubts.has(id) && { doubt: doubts.get(id) as Doubt }));
     entries.forEach(({ id }) => this.assessed.add(id));
     names.forEach((name) => this.checkedMs.set(name, this.nowMs()));
+  }
+
+  private async dropErased(name: string, erasedAt: ListState['erasedAt']): Promise<void> {
+    const { parts, offline, step } = this.environment;
+    if (erasedAt) {
+      await step((before) =>
+        withEndings(
+          before.erasedAt! > erasedAt ? before : { ...before, erasedAt },
+          before.changes
+            .filter((entry) => entry.list === name && isErased(entry, erasedAt, offline.now(), parts.times.lastMs))
+            .map((entry) => ({ entry, conflict: { ...conflictOf('rejected', false, null), isErased: true } })),
+        ),
+      );
+    }
   }
 
   private itemsOf({ list }: Entry): readonly Placed[] {
@@ -319,7 +328,7 @@ export class SendRun {
   }
 
   private async reject(group: readonly Entry[], error: ClientError): Promise<void> {
-    if (!isRejection(error) && !isListRejected(group[0]!.list, error)) throw error;
+    if (!isRejection(error) && group.some(({ list }) => !isListRejected(list, error))) throw error;
     await this.end(group.map((entry) => ({ entry, conflict: { ...conflictOf('rejected', false, null), code: error.code } })));
   }
 

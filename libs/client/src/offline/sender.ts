@@ -4,7 +4,6 @@
  */
 import { ClientError } from '../client-error.js';
 import type { Cancel } from '../core/index.js';
-import type { OfflinePorts } from './ports.js';
 import type { Edit, QueueStore } from './queue-store.js';
 import { type RunEnvironment, SendRun } from './send-run.js';
 
@@ -19,7 +18,6 @@ export interface SenderEnvironment extends Omit<RunEnvironment, 'state' | 'step'
   readonly key: string;
   /** Identifies this window. */
   readonly window: string;
-  readonly offline: Pick<OfflinePorts, 'lock'>;
   readonly madeMs: Map<string, number>;
   /** Called after each run, with the error that interrupted it. */
   readonly ended: (error: ClientError | null) => void;

@@ -1,4 +1,6 @@
 /** Tests `client.list`, with and without the offline queue, against a gateway that has no film routes. */
+import type { CallHandler, Provider } from '@nestjs/common';
+import { APP_INTERCEPTOR } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -29,7 +31,7 @@ type Line = z.input<typeof Line>;
 const cart = defineList('cart', { kind: 'map', value: Line, updatable: true });
 const shelf = defineList('shelf', { kind: 'set', shared: true });
 
-async function start(accessControl = false) {
+async function start(accessControl = false, providers: Provider[] = []) {
   const groups = new Set(['smith', 'jones']);
   class Policy {
     mayAccess = (_who: unknown, _action: unknown, group: string): boolean => groups.has(group);
@@ -38,7 +40,7 @@ async function start(accessControl = false) {
     GatewayModule.forRoot({ features: [] }),
     ListsModule.forFeature(wishlist, pages, cart, { service: shelf, policy: Policy }),
   ];
-  const app = await createTestGateway(Test.createTestingModule({ imports }), { accessControl });
+  const app = await createTestGateway(Test.createTestingModule({ imports, providers }), { accessControl });
   await app.listen(0, '127.0.0.1');
   const options: ClientOptions = { gateways: [await app.getUrl()], user: 'ann', device: 'phone', token: () => 'ann' };
   const client = createClient(options);
@@ -357,6 +359,29 @@ describe('the offline queue', () => {
     expect((await Promise.all(listsOf(client).map((list) => list.all()))).map(idsOf)).toEqual(expected);
     expect(dropped.map(({ isErased }) => isErased)).toEqual(expected.filter((ids) => !ids).map(() => true));
     expect(queue.status.conflicts).toEqual([]);
+  });
+
+  it.each([
+    ['the route', []],
+    [
+      'the check before an interceptor',
+      [{ provide: APP_INTERCEPTOR, useValue: { intercept: (_: unknown, next: CallHandler) => next.handle() } }],
+    ],
+  ])('drops the changes to an erased group although %s denies its former members', async (_, providers) => {
+    const { erase, groups, options, client } = await start(true, providers);
+    const { conflicts, network, open } = device(options);
+    await erase('@jones');
+    const first = open();
+    await first.list('wishlist').all();
+    network.isUp = false;
+    for (const group of groups) await first.list('shelf', { group }).add('x');
+    first.close();
+    groups.clear();
+    for (const subject of ['@smith', '@jones/shelf']) await erase(subject);
+    network.isUp = true;
+    await open().queue.flush();
+    expect(conflicts.map(({ isErased, code }) => isErased ?? code)).toEqual([true, 'ACCESS_DENIED']);
+    await expect(client.list('shelf', { group: 'smith' }).all()).rejects.not.toHaveProperty('details.erasedAt');
   });
 
   it('sends a change to an empty list that was erased before the device followed it', async () => {
