@@ -137,7 +137,8 @@ export type PeerReplyBody =
   | { readonly kind: 'kept' }
   /** All hints are durable except those whose indexes in the request are listed in `refused`. */
   | { readonly kind: 'taken'; readonly refused: readonly number[] }
-  | { readonly kind: 'pong' }
+  /** `isSyncing` tells a node at its disk reserve that this one lacks a vote for some rows. */
+  | { readonly kind: 'pong'; readonly isSyncing?: boolean }
   | { readonly kind: 'rounds'; readonly reports: readonly RoundReport[] }
   /** `vote` is false if the row may lack acknowledged writes. The reply then does not count towards a quorum. */
   | { readonly kind: 'digest'; readonly vote: boolean; readonly digest: Uint8Array }

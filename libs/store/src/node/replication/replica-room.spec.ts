@@ -1,10 +1,13 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { SeededRandom } from '@app/time';
 import { decodeDelta } from '../../core/row/delta.js';
 import { addOf, favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import { testRegions } from '../../testing/test-regions.js';
 import { TABLES } from '../default-tables.js';
 import type { DiskLevel } from '../storage/disk-reserve.js';
+import { failureOf } from '../store-error.js';
 
 const NO_ROOM = expect.objectContaining({ reasonCode: 'disk-reserve', applied: 'no', breaker: 'ignores' });
 
@@ -107,6 +110,50 @@ describe('[W15] with unequal disks', () => {
     cluster.remove('ann', 'x', { via });
     cluster.advance(30_000);
     expect([cluster.locally('a1', 'bob'), cluster.node('a1').stats().hints.waitingCount]).toEqual([[], 0]);
+  });
+
+  it.each(['is rebuilt', 'hands its rows over'])('such a node stores what a read needs while another %s', (event) => {
+    const cluster = clusterWithX();
+    setLevel(cluster, 'spent', ['a1']);
+    const users = Array.from({ length: 100 }, (_, at) => `user-${at}`);
+    for (const user of users) cluster.add(user, 'y', { via: 'b1' });
+    cluster.advance(5_000);
+    if (event === 'is rebuilt') {
+      cluster.loseDisk('c1');
+      cluster.advance(5_000);
+      cluster.start('c1');
+    } else {
+      const joiner = cluster.newNode('c');
+      cluster.node(joiner).setRebuildRate(1_000);
+      cluster.beginChange({ kind: 'join', member: cluster.memberOf(joiner) });
+    }
+    for (const user of users) {
+      expect(cluster.list(user, { via: 'b1' })).toEqual(['y']);
+      cluster.advance(20);
+    }
+  });
+
+  it('some replica serves every read while levels change and a node joins', () => {
+    const property = fc.property(fc.nat(), (seed) => {
+      const [cluster, random] = [testCluster({ seed }), new SeededRandom(seed)];
+      const succeeds = (request: (via: string) => unknown) =>
+        cluster.nodes.some((via) => failureOf(() => request(via)) === undefined);
+      for (let step = 0; step < 60; step++) {
+        if (step === 20) {
+          const joiner = cluster.newNode('c');
+          cluster.node(joiner).setRebuildRate(1_000);
+          cluster.beginChange({ kind: 'join', member: cluster.memberOf(joiner) });
+        }
+        setLevel(cluster, random.pick(['low', 'low', 'reserve', 'spent']), [random.pick(cluster.nodes)]);
+        succeeds((via) => cluster.add(`user-${random.below(5)}`, `film-${step}`, { via }));
+        const user = `user-${random.below(5)}`;
+        expect(
+          succeeds((via) => cluster.list(user, { via })),
+          `step ${step}`,
+        ).toBe(true);
+      }
+    });
+    fc.assert(property, { numRuns: 3, endOnFailure: true });
   });
 
   it('a rebuild does not count until its rows fit', () => {

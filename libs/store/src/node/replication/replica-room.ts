@@ -7,7 +7,8 @@
  *
  * A replica keeps storing what others have accepted until its margin is spent. It then falls behind like a read-only node, so that
  * hints, repair and other regions cannot take the room that it needs for removals. However, reads and removals need a repaired
- * quorum. If there is none without this node, it still stores the rows that clients are using.
+ * quorum. If there is none without this node, because a peer is down, full or still fetching its rows, it still stores the rows
+ * that clients are using.
  */
 import { type NodeId, type RowKey, SHARED_TABLE, TriptychError, type ConsistencyLevel } from '@app/contracts';
 import { type Cancel, type Clock, repeat } from '@app/time';
@@ -40,6 +41,8 @@ export class ReplicaRoom {
   removals = 0;
   /** The nodes at their reserve, each with the timer that repeats or forgets this. */
   readonly #atReserve = new Map<NodeId, Cancel>();
+  /** The peers that had a vote for all their rows when this node last told them its level. */
+  readonly #voters = new Set<NodeId>();
   /** The rows that clients have used in this interval, and in the one before. */
   #inUse: readonly [Set<string>, Set<string>] = [new Set(), new Set()];
 
@@ -82,9 +85,11 @@ export class ReplicaRoom {
     if (this.isSpent) throw this.behindError();
   }
 
-  /** Whether adds to the row continue without this node. */
+  /** Whether adds and reads of the row continue without this node. */
   isLeftBehind(key: RowKey): boolean {
-    return this.isSpent && !this.#isExempt(key) && this.#countWithRoom(key) >= this.#quorum;
+    if (!this.isSpent || this.#isExempt(key)) return false;
+    const [before] = this.#setsOf(key);
+    return this.#countWithRoom(key, (node) => this.#voters.has(node) && before!.includes(node)) >= this.#quorum;
   }
 
   /** Returns why this replica does not store a change of some items from their `held` versions, or null. */
@@ -122,10 +127,10 @@ export class ReplicaRoom {
   }
 
   /** Counts the replicas that are up and have room, in the replica set that has the fewest. */
-  #countWithRoom(key: RowKey): number {
+  #countWithRoom(key: RowKey, qualifies: (node: NodeId) => boolean = () => true): number {
     const { view, isDown } = this.ports;
     const counts = (node: NodeId): boolean => !this.#atReserve.has(node) && (node === view.self || !isDown(node));
-    return Math.min(...this.#setsOf(key).map((set) => set.filter(counts).length));
+    return Math.min(...this.#setsOf(key).map((set) => set.filter(counts).filter(qualifies).length));
   }
 
   #set(node: NodeId, timer: Cancel | null): void {
@@ -139,6 +144,10 @@ export class ReplicaRoom {
     const { view, clock, send } = this.ports;
     this.#inUse = [new Set(), this.#inUse[0]];
     const context = backgroundCall(clock, 'disk-reserve', TELL_EVERY_MS);
-    for (const peer of view.peers) send(peer, { kind: 'ping', from: view.self, isAtReserve }, context, () => {});
+    for (const peer of view.peers)
+      send(peer, { kind: 'ping', from: view.self, isAtReserve }, context, (reply) => {
+        if (reply?.kind === 'pong' && reply.isSyncing !== true) this.#voters.add(peer);
+        else this.#voters.delete(peer);
+      });
   }
 }

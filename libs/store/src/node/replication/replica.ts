@@ -32,7 +32,7 @@ export class Replica {
     private readonly antiEntropy: Pick<AntiEntropy, 'answer'>,
     private readonly hlc: HybridLogicalClock,
     private readonly clock: Clock,
-    private readonly slotSync: Pick<SlotSync, 'hasVote' | 'hasKept' | 'source'>,
+    private readonly slotSync: Pick<SlotSync, 'hasVote' | 'hasKept' | 'source' | 'waitingSlots'>,
     private readonly witness: Pick<Witness, 'mayAcknowledge' | 'answer'>,
     private readonly keep: HintedHandoff['storeAsStandIn'],
     private readonly hasTable: (table: string) => boolean,
@@ -115,7 +115,9 @@ export class Replica {
       }
       case 'ping':
         if (request.confirmed !== undefined) this.relay.confirmed(request.confirmed);
-        return answer({ kind: 'pong' });
+        return answer(
+          request.isAtReserve === true ? { kind: 'pong', isSyncing: this.slotSync.waitingSlots > 0 } : { kind: 'pong' },
+        );
       case 'tree':
       case 'leaves':
         return answer(this.antiEntropy.answer(request));
