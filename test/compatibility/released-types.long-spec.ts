@@ -2,7 +2,7 @@ import { beforeAll, expect, it } from 'vitest';
 import { readSource } from '../repository/source-tree.js';
 import { packedTarball } from '../support/installed-package.js';
 import { brokenTypes } from './broken-types.js';
-import { packedDeclarations } from './declarations.js';
+import { loadDeclarations, packedDeclarations } from './declarations.js';
 import { recorded } from './records.js';
 
 /**
@@ -21,6 +21,12 @@ const INTERNAL: readonly string[] = [
 let today: string;
 beforeAll(async () => {
   today = packedDeclarations(await packedTarball());
+});
+
+it('the declarations compile without their internal members', () => {
+  const { program } = loadDeclarations([today]);
+  const errors = program.getRootFileNames().flatMap((name) => program.getSemanticDiagnostics(program.getSourceFile(name)));
+  expect(errors.map(({ file, messageText }) => [file?.fileName, messageText])).toEqual([]);
 });
 
 it.each(recorded('declarations.txt'))('the types of the package are compatible with %s', (at) => {
