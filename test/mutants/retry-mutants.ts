@@ -80,6 +80,15 @@ export const RETRY_MUTANTS: readonly Mutant[] = [
     test: 'fetches and removes',
   },
   {
+    name: 'clear-strips-update-from-value',
+    breaks: 'F28: a clear supersedes an update only together with its version',
+    file: 'libs/store/store-client/clear-row.ts',
+    find: ', includeCells)',
+    replace: ')',
+    foundBy: FIELDS_SPEC,
+    test: 'cleared together',
+  },
+  {
     name: 'adds-of-maps-not-recorded',
     breaks: 'G4: a token records the adds to every kind of list',
     file: 'libs/store/src/node/regions/foreign-sessions.ts',

@@ -14,6 +14,7 @@ import {
   ITEMS_AT_ONCE_MAX,
   type ListReply,
   type ListRequest,
+  type PrepareBatchReply,
   TriptychError,
 } from '@app/contracts';
 import { type ClearReply, type LimitedClearRequest, resumedState } from '@app/list-store';
@@ -22,6 +23,7 @@ import {
   type Delta,
   decodeSeen,
   deltasOf,
+  type Dot,
   isEncodedSeen,
   listedWrites,
   mergeSeen,
@@ -138,8 +140,13 @@ function isUnmoved({ page, context, written }: ClearedPage, later: ListReply, no
 function remove(run: BatchRun, items: readonly string[], basis: SeenRow): Observable<Delta[]> {
   if (items.length === 0) return of([]);
   const pending = listedWrites(basis);
-  const removable = basis.context.union(CausalContext.of(pending.map(({ dot }) => dot)));
-  return prepareBatch(run, { add: [], remove: items }, pending).pipe(
+  let removable = basis.context.union(CausalContext.of(pending.map(({ dot }) => dot)));
+  // An update can arrive before its cell. That cell is older than the clear too, and must not remain without the update (F28).
+  const includeCells = ({ updates = [] }: PrepareBatchReply): void => {
+    const cells = updates.filter(({ dot }) => removable.has(dot as Dot)).map(({ cell }) => cell as Dot);
+    removable = removable.union(CausalContext.of(cells));
+  };
+  return prepareBatch(run, { add: [], remove: items }, pending, includeCells).pipe(
     concatMap((prepared) => {
       const deltas = deltasOf(prepared)
         .map((delta) => ({ ...delta, supersedes: delta.supersedes.filter((dot) => removable.has(dot)) }))

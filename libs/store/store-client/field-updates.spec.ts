@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { FILM_TABLES, type Operation, TriptychError } from '@app/contracts';
 import { openRetryToken, sealRetryToken } from '@app/list-store';
 import { objectIn, setOf, updateOf } from '@app/list-store/testing';
-import { decodeDelta, decodeSeen } from '@app/store';
+import { decodeDelta, decodeSeen, encodeSeen } from '@app/store';
 import { testCluster, type TestCluster, testRegions } from '@app/store/testing';
 import { clientOf } from './testing/client-of-cluster.js';
 
@@ -131,6 +131,24 @@ describe('[L12] updates', () => {
     write(updateOf({ a: 'tv' }));
     commit(second);
     expect(rice()).toEqual({ count: 8, a: 'tv' });
+  });
+
+  it('[F28] are cleared together with their value, even if the clear had seen only the update', () => {
+    const { cluster, read, write, rice } = openCart();
+    const before = decodeSeen(read().seen);
+    write(setOf({ count: 2 }));
+    const withValue = decodeSeen(read().seen).context;
+    write(updateOf({ done: true }));
+    // A third region can receive an update before the value that it applies to.
+    const context = before.context.union(decodeSeen(read().seen).context.minus(withValue));
+    const { store } = clientOf(cluster);
+    const clear = () => cluster.run(store.clear({ ...CART, within: [encodeSeen({ ...before, context })] }, cluster.context()));
+    clear();
+    expect(read().items).toEqual([]);
+    write(setOf({ count: 3 }));
+    write(updateOf({ done: false }));
+    clear();
+    expect(rice()).toEqual({ count: 3, done: false });
   });
 
   it('fit in a retry token at their largest', () => {

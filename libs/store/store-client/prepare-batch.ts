@@ -16,7 +16,14 @@ import {
   throwError,
   toArray,
 } from 'rxjs';
-import { type Item, type PrepareBatchRequest, type PrepareRequest, type RowRequest, TriptychError } from '@app/contracts';
+import {
+  type Item,
+  type PrepareBatchReply,
+  type PrepareBatchRequest,
+  type PrepareRequest,
+  type RowRequest,
+  TriptychError,
+} from '@app/contracts';
 import { batchItems } from '@app/list-store';
 import { CausalContext, decodeBatch, decodeDelta, decodeSeen, mergeSeen, type PendingDot, type PreparedItem } from '@app/store';
 import { type BatchRun, inParts } from './batch-run.js';
@@ -31,7 +38,12 @@ const REMOVALS_AT_ONCE = 16;
  * Has no effect on the row. Emits the adds and then the removals.
  * @param overridden writes of unknown outcome that the deltas must supersede, in addition to those of the session
  */
-export function prepareBatch(run: BatchRun, writes: Writes, overridden: readonly PendingDot[]): Observable<PreparedItem[]> {
+export function prepareBatch(
+  run: BatchRun,
+  writes: Writes,
+  overridden: readonly PendingDot[],
+  onReply?: (reply: PrepareBatchReply) => void,
+): Observable<PreparedItem[]> {
   const names = batchItems(writes);
   const isRefresh = writes.refreshAtMs !== undefined;
   const { pending } = run.seen;
@@ -43,6 +55,7 @@ export function prepareBatch(run: BatchRun, writes: Writes, overridden: readonly
   return run
     .read((terms, until) => run.calls.prepareBatch({ ...terms, ...writes }, until))
     .pipe(
+      tap(onReply),
       map((reply) => decodeBatch((isRefresh ? requireLimits(reply) : reply).batch, names)),
       catchError((error: unknown) => {
         if (error instanceof TriptychError && error.code === 'ROUTE_UNKNOWN')

@@ -32,6 +32,7 @@ import { encodeSeen, seenAfterPrepare, seenAfterRead } from '../../core/causalit
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { operationAddsData } from '../../core/row/adds-data.js';
 import { encodeDelta, isCell, type LiveDelta } from '../../core/row/delta.js';
+import { cellOf } from '../../core/row/field-updates.js';
 import { deltasOf, encodeBatch } from '../../core/row/prepared-batch.js';
 import { lastWrittenAtMs } from '../../core/row/refresh.js';
 import { namesOf } from '../../core/row/row-names.js';
@@ -174,9 +175,11 @@ export class Coordinator {
     if (this.ports.room.isShort && request.add.length > 0) this.ports.room.checkAdd(request, terms.level);
     const names = [...request.add.map(({ item }) => item), ...request.remove];
     this.#readBatch(call, request, names, terms, context, (read) => {
-      const batch = encodeBatch(this.#batches.prepare(request, terms, read, false));
+      const items = this.#batches.prepare(request, terms, read, false);
+      const updates = items.flatMap((item) => item.updates ?? []).map((update) => ({ dot: update.dot, cell: cellOf(update) }));
       call.answer({
-        batch,
+        batch: encodeBatch(items),
+        ...(updates.length > 0 && { updates }),
         ...replyOf(this.#basisOf(terms, read)),
         ...(request.refreshAtMs !== undefined && { knowsLimits: true }),
       });
