@@ -9,6 +9,7 @@ import { CommandError, UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { Context } from './context.js';
 import { connect, withClusterOptions } from './options.js';
+import { hasStoredAudit, storeAudit } from './stored-audit.js';
 
 /**
  * Time allowed for a stopped job to withdraw its reports and release any writes that are held for a cutover. If the job takes
@@ -56,7 +57,8 @@ export async function runJob(
   const { environment, build } = context;
   const output = json ? { ...context.output, print: context.output.warn } : context.output;
   const cluster = await connect({ data, context: contextName }, context, { wire: true });
-  if (audit !== undefined) await cluster.audit(audit, output);
+  const storesAudit = audit !== undefined && hasStoredAudit(cluster);
+  if (audit !== undefined && !storesAudit) await cluster.audit(audit, output);
   const target = { cluster, directory: dataDirectoryOf(data, environment) };
   const stop = new AbortController();
   const { signal } = stop;
@@ -68,9 +70,10 @@ export async function runJob(
     stop.abort(name);
     setTimeout(exitStopped, CLEAN_UP_MS).unref();
   }, exitStopped);
-  const hasSucceeded = await withConnection({ ...target, build, reportsAs: reportsAs ?? null, signal }, (connection) =>
-    job(connection, { clock: systemClock, output, pace, signal }, cluster),
-  )
+  const hasSucceeded = await withConnection({ ...target, build, reportsAs: reportsAs ?? null, signal }, async (connection) => {
+    if (storesAudit) await storeAudit(connection.engine.store, audit, context);
+    return job(connection, { clock: systemClock, output, pace, signal }, cluster);
+  })
     .catch((error: unknown) => {
       if (signal.aborted) return false;
       const isExpected = error instanceof GatewaysBehind || error instanceof TriptychError;

@@ -31,7 +31,7 @@ export interface ClusterConnection extends ClusterAccess {
   isReadOnly(): Promise<boolean>;
   /** Replaces the caller's credential. Resolves to null, or to the reason why the command cannot replace it. */
   rotateCredential(output: Output): Promise<string | null>;
-  /** Records a command in the audit log, if the cluster has one. Never fails. */
+  /** Records a command in the store nodes' audit log, or warns that it could not. Never fails. */
   audit(entry: object, output: Output): Promise<void>;
 
   /**

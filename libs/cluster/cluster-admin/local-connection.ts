@@ -47,9 +47,10 @@ export function localConnection(dataDirectory: string, environment: Environment)
       output.print('The console keeps its URL until the cluster restarts.');
       return null;
     },
-    async audit(body) {
-      // Failures are ignored, because a cluster has no audit log if it has no store nodes or runs an older release.
-      await this.call({ method: 'POST', path: 'audit', body, timeoutMs: CALL_TIMEOUT_MS }).catch(() => {});
+    async audit(body, { warn }) {
+      await this.call({ method: 'POST', path: 'audit', body, timeoutMs: CALL_TIMEOUT_MS }).catch((error: Error) =>
+        warn(`the audit log may not show this command: ${error.message}`),
+      );
     },
 
     supervisor: () => supervisor,

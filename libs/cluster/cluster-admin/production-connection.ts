@@ -44,7 +44,7 @@ export function productionConnection(origin: Origin, access: ClusterAccess, envi
       return null;
     },
     async audit(body, { warn }) {
-      if (!this.hasCredential) return;
+      if (!this.hasCredential) return warn('the audit log does not show this command, because it runs without a credential');
       await this.call({ method: 'POST', path: 'audit', body, timeoutMs: CALL_TIMEOUT_MS }).catch((error: Error) =>
         warn(`the audit log may not show this command: ${error.message}`),
       );

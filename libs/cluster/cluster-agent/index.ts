@@ -44,3 +44,4 @@ export type {
 } from './state-keys.js';
 export { change } from './state-keys.js';
 export { readSavedKeys, saveKeys } from './saved-keys.js';
+export { AUDIT_ENTRIES_MAX } from './cluster-state.js';

@@ -125,6 +125,10 @@ it.concurrent('a dump is imported, and both kinds of export import again unchang
     { row: 'smith@cart', item: 'rice', writtenAt: '2024-01-05T13:04:05.123Z', value: { quantity: 2.5, isTicked: false } },
   ]);
   expect(await run('export --list cart --group jones')).toEqual(lines.slice(0, 1));
+  for (const selection of ['--list cart', 'user-sets', '--list cart --group smith', 'user-sets --user smith']) {
+    const live = await triptych(['export', ...selection.split(' ')], { TRIPTYCH_ZONE: 'a', ...cluster.environment });
+    expect(live.lines.sort()).toEqual((await run(`export ${selection}`)).sort());
+  }
   save('lines', lines);
   save('smith', await run('users export smith --group'));
 
@@ -156,6 +160,7 @@ it.concurrent('exported favorites import again unchanged, and an unknown name ac
   const before = await cluster.list();
   for (const command of [
     ['users', 'export', 'ann'],
+    ['export', 'favorites'],
     ['export', 'favorites', '--from', cluster.in('backup')],
   ]) {
     writeFileSync(cluster.in('file'), (await run(...command)).lines.join('\n'));

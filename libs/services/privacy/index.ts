@@ -18,6 +18,7 @@ export {
 } from './list-directory.js';
 export { registryOf, rowsOfUser } from './list-registry.js';
 export { registerStoredLists, scanRows } from './list-scan.js';
+export { readStableRow } from './read-row.js';
 export { erasureView, parseErasures, parseUserIds, savedErasure, subjectView } from './saved-files.js';
 export {
   coveringSubjects,

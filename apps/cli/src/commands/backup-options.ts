@@ -7,9 +7,9 @@ import type { Context } from '../context.js';
 import { connect } from '../options.js';
 
 export const fromOption = () =>
-  new Option('--from <dir>', 'the backup: a directory, or s3://BUCKET/PREFIX')
-    .argParser((text) => backupLocation(text, '--from'))
-    .makeOptionMandatory();
+  new Option('--from <dir>', 'the backup: a directory, or s3://BUCKET/PREFIX').argParser((text) =>
+    backupLocation(text, '--from'),
+  );
 
 export const atOption = () =>
   new Option('--at <time>', 'use the lists as of this time (default: the latest restore point)').argParser((text) =>

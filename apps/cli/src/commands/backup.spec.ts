@@ -120,7 +120,7 @@ describe('the backup commands', () => {
     ['backup --to x --keep long', {}, /--keep is "long": expected a duration/],
     ['backup --to x --every 1s', {}, /--every is "1s": expected at least 5s/],
     ['backup --to x --key-file=', {}, /--key-file is "": expected a local path/],
-    ['export favorites', {}, /--from <dir> is required/],
+    ['export favorites --at 2026-12-01T00:00:00Z', {}, /need --from <dir>/],
     ['export --from x', {}, /specify a table, or pass --list/],
     ['export films --from x', {}, /there is no table "films": choose one of favorites, catalog/],
     ['restore --from x --key-file s3://films/key', {}, /--key-file is "s3:..films.key": expected a local path, not a URL/],

@@ -1,34 +1,16 @@
 import { hostname } from 'node:os';
 import { Command } from '@commander-js/extra-typings';
-import { concatMap, defer, lastValueFrom, type Observable, retry, throwError, timer } from 'rxjs';
-import { type RowKey, TriptychError } from '@app/contracts';
+import { concatMap, lastValueFrom } from 'rxjs';
+import { type RowKey } from '@app/contracts';
 import { type Connection, type JobPorts, pacedPorts } from '@app/migration-control';
-import {
-  BUILT_IN_LISTS,
-  fullNameOf,
-  isRowOfList,
-  knownLists,
-  partsOfRow,
-  listsNamed,
-  type NamedList,
-  scanRows,
-} from '@app/privacy';
+import { BUILT_IN_LISTS, fullNameOf, knownLists, partsOfRow, listsNamed, type NamedList } from '@app/privacy';
 import { concurrently } from '@app/runtime';
 import { CommandError, counted } from '@app/terminal';
 import { confirm } from '../confirm.js';
 import type { Context } from '../context.js';
 import { pacedCommand, runJob } from '../list-job.js';
-import { callContext, listNamed, servingStore } from './list-options.js';
-
-const RETRIES = 10;
-const RETRY_PAUSE_MS = 500;
-
-/** A drop is the way out of full disks, so it must outlast the timeouts of a cluster that is busy shrinking its files. */
-function patiently<T>(call: () => Observable<T>): Observable<T> {
-  const delay = (error: unknown): Observable<unknown> =>
-    error instanceof TriptychError && error.about !== 'request' ? timer(RETRY_PAUSE_MS) : throwError(() => error);
-  return defer(call).pipe(retry({ count: RETRIES, delay }));
-}
+import { callContext, listNamed } from './list-options.js';
+import { liveRows, patiently } from './live-rows.js';
 
 export function lists(context: Context): Command {
   const owners = pacedCommand('owners')
@@ -99,17 +81,7 @@ async function forEachRow(
   visit: (key: RowKey) => unknown,
 ): Promise<void> {
   const { turn, concurrency } = pacedPorts(ports);
-  async function* keys(): AsyncGenerator<RowKey> {
-    for await (const key of scanRows(
-      { scan: (request) => patiently(() => servingStore(engine).scan(request, callContext())) },
-      list.table,
-      callContext,
-    )) {
-      ports.signal.throwIfAborted();
-      if (isRowOfList(key, list)) yield key;
-    }
-  }
-  await concurrently(keys(), concurrency, async (key) => {
+  await concurrently(liveRows(engine, list, ports.signal), concurrency, async (key) => {
     const page$ = turn().pipe(
       concatMap(() => patiently(() => engine.store.list({ ...key, limit: 1, level: 'QUORUM' }, callContext()))),
     );

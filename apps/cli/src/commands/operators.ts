@@ -3,6 +3,8 @@ import type { AuditEntry, OperatorEntry } from '@app/cluster-agent';
 import { tableOf } from '@app/terminal';
 import type { Context } from '../context.js';
 import { connect, jsonOption, report, withClusterOptions } from '../options.js';
+import { runJob } from '../list-job.js';
+import { hasStoredAudit, storedAudit } from '../stored-audit.js';
 
 const timeoutMs = 10_000;
 
@@ -42,7 +44,14 @@ export const audit = (context: Context) =>
     .addOption(jsonOption())
     .action(async (options) => {
       const cluster = await connect(options, context);
-      const { entries } = await cluster.call<{ entries: AuditEntry[] }>({ method: 'GET', path: 'audit', timeoutMs });
-      const rows = entries.map(({ at, by, via, outcome, call, body = '' }) => [at, by, via, outcome, `${call} ${body}`.trim()]);
-      report(context, options.json, entries, tableOf([['at', 'by', 'via', 'outcome', 'call'], ...rows]));
+      const show = (entries: readonly AuditEntry[]): void => {
+        const rows = entries.map(({ at, by, via, outcome, call, body = '' }) => [at, by, via, outcome, `${call} ${body}`.trim()]);
+        report(context, options.json, entries, tableOf([['at', 'by', 'via', 'outcome', 'call'], ...rows]));
+      };
+      if (!hasStoredAudit(cluster))
+        return show((await cluster.call<{ entries: AuditEntry[] }>({ method: 'GET', path: 'audit', timeoutMs })).entries);
+      return runJob(context, { ...options, workers: 1 }, async ({ engine }) => {
+        show(await storedAudit(engine.store));
+        return true;
+      });
     });

@@ -37,7 +37,7 @@ export const restore = (context: Context) =>
         '--list, --user and --group narrow such a restore. The command can also restore ' +
         'into the empty data directory of a new local cluster, or of one store node if its environment variables are set.',
     )
-    .addOption(fromOption().makeOptionMandatory(false))
+    .addOption(fromOption())
     .addOption(atOption())
     .addOption(keyFileOption())
     .addOption(erasuresOption())

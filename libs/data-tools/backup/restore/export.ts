@@ -20,7 +20,7 @@ export function exportTable(filter: string | RowFilter, source: BackupSource, ou
     let done = 0;
     try {
       for await (const key of selected.keys()) {
-        for (const item of rows.items(key)) output.print(lineOf(key.row, item));
+        for (const item of rows.items(key)) output.print(exportedLine(key.row, item));
         progress.update({ done: ++done });
       }
     } finally {
@@ -29,5 +29,5 @@ export function exportTable(filter: string | RowFilter, source: BackupSource, ou
   });
 }
 
-const lineOf = (row: string, { item, writtenAtMs, value }: Item): string =>
+export const exportedLine = (row: string, { item, writtenAtMs, value }: Item): string =>
   JSON.stringify({ row, item, writtenAt: new Date(writtenAtMs).toISOString(), value: storedValue(value) });
