@@ -10,7 +10,7 @@
  * Items are not clustered by position. A move would then be a delete and an insert, and an interrupted move could duplicate the
  * item.
  */
-import type { CountRequest, Item, NodeId, RowKey, ZoneId } from '@app/contracts';
+import type { CountRequest, FieldChange, Item, NodeId, RowKey, ZoneId } from '@app/contracts';
 import type { Observable } from 'rxjs';
 
 /** The Cassandra consistency levels that the store uses. */
@@ -37,14 +37,27 @@ export interface Coordinated {
 }
 
 export interface StoredItem extends Item {
-  /** The stamp of the item's value. */
+  /** The stamp of the item's value, or of its fallback. A tombstone with a lower stamp does not remove the item. */
   readonly stamp: number;
+  readonly positionStamp?: number | undefined;
+  /** Set if the item has entries in the column `fields`. It has their highest generation and stamp. */
+  readonly updated?: { readonly cells: ItemCells; readonly generation: number; readonly stamp: number };
+}
+
+/** The live cells of an item's Cassandra row (item-cells.ts). */
+export interface ItemCells {
+  readonly value: Pick<StoredItem, 'value' | 'writtenAtMs' | 'stamp'> | null;
+  readonly position: string | null;
+  readonly positionStamp?: number | undefined;
+  readonly fields: Readonly<Record<string, string>> | null;
 }
 
 export interface RowCells extends Coordinated {
   readonly head: RowHead;
   /** The requested items that exist, in any order. */
   readonly items: readonly StoredItem[];
+  /** Whether the table is known to have the column `fields`. */
+  readonly hasFields?: boolean;
 }
 
 export interface RowPlaces extends Coordinated {
@@ -55,7 +68,20 @@ export interface RowPlaces extends Coordinated {
 
 export type Place = Pick<Item, 'item' | 'position'>;
 
+/** Writes entries of the column `fields`. */
+export interface Merge {
+  readonly kind: 'merge';
+  /** `keep` and `create` also write the item as its fallback, so that it exists without the cells of earlier generations. */
+  readonly role: 'update' | 'keep' | 'create';
+  /** The item after the change. */
+  readonly item: Item;
+  readonly fields: readonly FieldChange[];
+  /** The write timestamp of the entries; at most the stamp of the mutation. */
+  readonly generation: number;
+}
+
 export type Change =
+  | Merge
   | { readonly kind: 'put'; readonly item: Item }
   | { readonly kind: 'place'; readonly place: Place }
   | { readonly kind: 'remove'; readonly item: string }

@@ -14,7 +14,7 @@ import type { ListCache } from './list-cache.js';
 import type { ListTable } from './list-table.js';
 import { createSchema, readColumns, readDurability, readRemovalsKeptMs, readReplication } from './prepare-keyspace.js';
 import { copiesElsewhere, copiesIn, copiesMissing, loginsAtRisk, racksIgnored } from './replication.js';
-import { absentTables, schemaProblem } from './schema.js';
+import { absentTables, schemaProblem, tablesWithFields } from './schema.js';
 import { whenConnected } from './when-connected.js';
 
 export interface CassandraConnectionOptions extends CqlSessionOptions {
@@ -140,7 +140,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
         removalsKeptMs: await readRemovalsKeptMs(session, keyspace),
         commitLogSync: await readDurability(session),
       };
-      cells = new CqlCells(session, keyspace, absentTables(keyspace, tables, columns));
+      cells = new CqlCells(session, keyspace, absentTables(keyspace, tables, columns), new Set(tablesWithFields(columns)));
       for (const text of warnings) warn(text);
     } catch (error) {
       failure = error instanceof TriptychError ? error : translateError(error, 'read');

@@ -1,12 +1,14 @@
 /** Implements Cells with CQL statements. Each list is a partition whose first row is the head. */
 import { type CountRequest, ID_PATTERN, nodeId, type RowKey, zoneId, type TriptychError } from '@app/contracts';
-import { catchError, defer, from, map, type Observable, type ObservableInput, tap, of, throwError } from 'rxjs';
+import { catchError, concatMap, defer, from, map, type Observable, type ObservableInput, tap, of, throwError } from 'rxjs';
 import type {
   Coordinated,
   CellCall,
   Cells,
   Change,
+  ItemCells,
   Mutation,
+  Place,
   RowCells,
   RowHead,
   RowPlaces,
@@ -16,12 +18,20 @@ import type {
 } from './cells.js';
 import type { CqlOptions, CqlRows, CqlStatement } from './cql-session.js';
 import { translateError } from './driver-errors.js';
+import { entriesOf, FALLBACK_POSITION, positionOf, storedItem } from './item-cells.js';
 import { HEAD, tableIn } from './schema.js';
 
 type Row = CqlRows['rows'][number];
 
-const ITEM = 'item, position, value, written_at, WRITETIME(value) AS written, stamp, item_count';
-const PLACE = 'item, position, WRITETIME(value) AS written, stamp, item_count';
+/** The columns to select from a table without and with the column `fields`. */
+type Selection = readonly [plain: string, withFields: string];
+
+const SHARED = 'item, position, WRITETIME(value) AS written, stamp, item_count';
+const WHOLE = `${SHARED}, value, written_at, WRITETIME(position) AS placed`;
+const ITEM: Selection = [WHOLE, `${WHOLE}, fields`];
+const PLACE: Selection = [SHARED, `${SHARED}, fields['${FALLBACK_POSITION}'] AS fallback`];
+/** The head's `position` once the list has had an update. It tells a reader that the table has gained the column `fields`. */
+const HAS_FIELDS = 'fields';
 /** A page size that exceeds the maximum length of a list. */
 const WHOLE_LIST = 100_000;
 /** The page size for counting. The coordinator queries the replicas once per page. */
@@ -51,41 +61,43 @@ export class CqlCells implements Cells {
   #requests = 0;
   #hedges = 0;
 
-  /** @param absentTables the tables that the keyspace lacked when this process connected */
+  /**
+   * @param absentTables the tables that the keyspace lacked when this process connected
+   * @param withFields the tables that are known to have the column `fields`; reads add to it
+   */
   constructor(
     private readonly session: CqlCalls,
     private readonly keyspace: string,
     private readonly absentTables: readonly string[] = [],
+    private readonly withFields: Set<string> = new Set(),
   ) {}
 
   readItems(key: RowKey, items: readonly string[], call: CellCall): Observable<RowCells> {
-    const query = `SELECT ${ITEM} FROM ${this.#table(key)} WHERE list = ? AND item IN ?`;
-    return this.#read({ query, parameters: [key.row, [HEAD, ...items]] }, call, 1 + items.length).pipe(map(cellsOf));
-  }
-
-  readRow(key: RowKey, limit: number, call: CellCall): Observable<RowCells & { readonly isWhole: boolean }> {
-    const query = `SELECT ${ITEM} FROM ${this.#table(key)} WHERE list = ?`;
-    return this.#read({ query, parameters: [key.row] }, call, 1 + limit).pipe(
-      map((read) => ({ ...cellsOf(read), isWhole: !read.hasMore })),
+    return this.#select(ITEM, key, [HEAD, ...items], call, 1 + items.length).pipe(
+      map((read) => ({ ...cellsOf(read), hasFields: this.withFields.has(key.table) })),
     );
   }
 
+  readRow(key: RowKey, limit: number, call: CellCall): Observable<RowCells & { readonly isWhole: boolean }> {
+    return this.#select(ITEM, key, null, call, 1 + limit).pipe(map((read) => ({ ...cellsOf(read), isWhole: !read.hasMore })));
+  }
+
   readPlaces(key: RowKey, call: CellCall): Observable<RowPlaces> {
-    const query = `SELECT ${PLACE} FROM ${this.#table(key)} WHERE list = ?`;
-    return this.#read({ query, parameters: [key.row] }, call, WHOLE_LIST).pipe(
-      map((read) => ({
-        ...answered(read),
-        head: headIn(read.rows),
-        places: read.rows.filter(isItem).map(({ item, position }) => ({ item: String(item), position: String(position) })),
-      })),
+    return this.#select(PLACE, key, null, call, WHOLE_LIST).pipe(
+      map((read) => ({ ...answered(read), head: headIn(read.rows), places: read.rows.flatMap((row) => placeOf(row) ?? []) })),
     );
   }
 
   write(key: RowKey, { stamp, head, changes }: Mutation, { consistency, timeoutMs }: CellCall): Observable<Coordinated> {
     const table = this.#table(key);
     const statements = [
-      headStatement(head, table, key.row),
-      ...changes.map((change) => statementOf(change, BigInt(stamp), table, key.row)),
+      headStatement(
+        head,
+        table,
+        key.row,
+        changes.some(({ kind }) => kind === 'merge'),
+      ),
+      ...changes.map((change) => statementOf(change, stamp, table, key.row, this.withFields.has(key.table))),
     ];
     return this.#ask('write', () => this.session.batch(statements, { consistency, timeoutMs })).pipe(map(answered));
   }
@@ -109,6 +121,25 @@ export class CqlCells implements Cells {
     const query = `SELECT COUNT(value) AS lists FROM ${tableIn(this.keyspace, table)} WHERE item = ?`;
     return this.#read({ query, parameters: [item] }, call, COUNTED_AT_ONCE).pipe(
       map(({ rows }) => Number(rows[0]?.['lists'] ?? 0)),
+    );
+  }
+
+  /** @param items null selects all rows of the list */
+  #select(
+    columns: Selection,
+    key: RowKey,
+    items: readonly string[] | null,
+    call: CellCall,
+    rowsMax: number,
+  ): Observable<CqlRows> {
+    const hasFields = this.withFields.has(key.table);
+    const query = `SELECT ${columns[hasFields ? 1 : 0]} FROM ${this.#table(key)} WHERE list = ?${items ? ' AND item IN ?' : ''}`;
+    return this.#read({ query, parameters: items ? [key.row, items] : [key.row] }, call, rowsMax).pipe(
+      concatMap((read) => {
+        if (hasFields || read.rows.find(({ item }) => item === HEAD)?.['position'] !== HAS_FIELDS) return of(read);
+        this.withFields.add(key.table);
+        return this.#select(columns, key, items, call, rowsMax);
+      }),
     );
   }
 
@@ -136,19 +167,30 @@ export class CqlCells implements Cells {
   }
 }
 
-function headStatement({ stamp, itemCount }: Mutation['head'], table: string, list: string): CqlStatement {
+function headStatement({ stamp, itemCount }: Mutation['head'], table: string, list: string, isUpdate: boolean): CqlStatement {
   const time = BigInt(stamp);
-  return update(table, time, list, HEAD, { stamp: time, ...(itemCount !== null && { item_count: itemCount }) });
+  return update(table, time, list, HEAD, {
+    stamp: time,
+    ...(itemCount !== null && { item_count: itemCount }),
+    ...(isUpdate && { position: HAS_FIELDS }),
+  });
 }
 
-function statementOf(change: Change, time: bigint, table: string, list: string): CqlStatement {
+function statementOf(change: Change, stamp: number, table: string, list: string, hasFields: boolean): CqlStatement {
+  if (change.kind === 'merge') {
+    const query = `UPDATE ${table} USING TIMESTAMP ? SET fields = fields + ? WHERE list = ? AND item = ?`;
+    return { query, parameters: [BigInt(change.generation), entriesOf(change, stamp), list, change.item.item] };
+  }
+  const time = BigInt(stamp);
   if (change.kind === 'place') return update(table, time, list, change.place.item, { position: change.place.position });
   if (change.kind === 'clear')
     return { query: `DELETE FROM ${table} USING TIMESTAMP ? WHERE list = ? AND item > ?`, parameters: [time, list, HEAD] };
   if (change.kind === 'remove')
     return { query: `DELETE FROM ${table} USING TIMESTAMP ? WHERE list = ? AND item = ?`, parameters: [time, list, change.item] };
   const { item, position, value, writtenAtMs } = change.item;
-  return update(table, time, list, item, { position, value: Buffer.from(value), written_at: new Date(writtenAtMs) });
+  const columns = { position, value: Buffer.from(value), written_at: new Date(writtenAtMs) };
+  // Assigning a map deletes only the entries with a lower timestamp, so the updates of this value stay.
+  return update(table, time, list, item, hasFields ? { ...columns, fields: {} } : columns);
 }
 
 function update(table: string, time: bigint, list: string, item: string, columns: object): CqlStatement {
@@ -156,9 +198,6 @@ function update(table: string, time: bigint, list: string, item: string, columns
   const query = `UPDATE ${table} USING TIMESTAMP ? SET ${assignments.join(', ')} WHERE list = ? AND item = ?`;
   return { query, parameters: [time, ...Object.values(columns), list, item] };
 }
-
-/** A move that races with a removal can leave a position without a value. Such a row is not an item. */
-const isItem = ({ item, written, position }: Row): boolean => item !== HEAD && written !== null && position !== null;
 
 function headIn(rows: CqlRows['rows']): RowHead {
   const head = rows.find(({ item }) => item === HEAD);
@@ -168,17 +207,24 @@ function headIn(rows: CqlRows['rows']): RowHead {
 const cellsOf = (read: CqlRows): RowCells => ({
   ...answered(read),
   head: headIn(read.rows),
-  items: read.rows.filter(isItem).map(itemOf),
+  items: read.rows.flatMap((row) => itemOf(row) ?? []),
 });
 
-function itemOf({ item, position, value, written_at: writtenAt, written }: Row): StoredItem {
-  return {
-    item: String(item),
-    position: String(position),
-    value: value as Uint8Array,
-    writtenAtMs: (writtenAt as Date).getTime(),
-    stamp: Number(written),
-  };
+function itemOf({ item, position, placed, value, written_at: writtenAt, written, fields = null }: Row): StoredItem | null {
+  return storedItem(String(item), {
+    value:
+      written === null
+        ? null
+        : { value: value as Uint8Array, writtenAtMs: (writtenAt as Date).getTime(), stamp: Number(written) },
+    position: position as string | null,
+    positionStamp: Number(placed),
+    fields: fields as ItemCells['fields'],
+  });
+}
+
+function placeOf({ item, position: own, written, fallback = null }: Row): Place | null {
+  const position = positionOf(own as string | null, written === null ? null : Number(written), fallback as string | null);
+  return position === null ? null : { item: String(item), position };
 }
 
 /** Omits the coordinator if its address or rack is not a valid id, as with an IPv6 address. */

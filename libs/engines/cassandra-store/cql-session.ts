@@ -5,7 +5,7 @@ import type { CqlLevel } from './cells.js';
 
 export interface CqlStatement {
   readonly query: string;
-  /** Strings, byte arrays, Dates, numbers (for `int`), bigints (for `bigint`), and arrays of these. */
+  /** Strings, byte arrays, Dates, numbers (for `int`), bigints (for `bigint`), and arrays and records (for `map`) of these. */
   readonly parameters: readonly unknown[];
 }
 

@@ -10,8 +10,8 @@ const READ_TIMEOUT = 0x1200;
 const READ_FAILURE = 0x1300;
 const WRITE_FAILURE = 0x1500;
 const INVALID = 0x2200;
-/** The protocol has no code for a missing table. Cassandra 4 and later use the first wording. */
-const NO_TABLE = /^table \S+ does not exist|^unconfigured table/;
+/** The protocol has no code for a missing table or column. Cassandra 4 and later use the first wording. */
+const NO_TABLE = /^table \S+ does not exist|^unconfigured table|^Undefined column name fields/;
 
 /** The driver's protocol version does not say why a replica failed a read. */
 const READ_FAILURE_ADVICE = "if Cassandra's log reports tombstones, the list has had too many removals, so clear the list";

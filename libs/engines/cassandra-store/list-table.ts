@@ -9,6 +9,8 @@ export interface ListTable {
   readonly attributes?: boolean;
   /** Whether the table supports `count`. */
   readonly counted?: boolean;
+  /** Whether the fields of values can be updated. */
+  readonly updatable?: boolean;
   /** Whether an existing keyspace may lack the table. If the table is missing, only the requests for that table fail. */
   readonly addedLater?: boolean;
 }

@@ -1,7 +1,9 @@
 /** Pure functions that compute the mutation for a write from the current state of the row. */
 import { type Item, type Operation, TriptychError } from '@app/contracts';
 import type { Change, Mutation, Place, RowCells, StoredItem } from './cells.js';
+import { generationOf } from './item-cells.js';
 import type { ListTable } from './list-table.js';
+import { planUpdate } from './plan-update.js';
 import { hasNeighbour, positionFor } from './position.js';
 
 export const VALUE_MAX_BYTES = 8 * 1024;
@@ -25,6 +27,8 @@ export interface WriteInputs {
   readonly overrides: number;
   /** Whether an add rewrites an item that it finds, because an older removal may arrive from another datacenter (G1). */
   readonly rewritesFound: boolean;
+  /** Whether the items of the table can have updates. */
+  readonly hasFields: boolean;
   readonly nowMs: number;
   /** The date for a new item. A migration sets it to keep the original date. Default: now. */
   readonly writtenAtMs?: number | undefined;
@@ -58,7 +62,8 @@ export function needsPlaces(
 
 /** @throws TriptychError ITEM_NOT_FOUND, NEIGHBOUR_NOT_FOUND, POSITION_EXHAUSTED, LIST_FULL, STORE_VALUE_TOO_LARGE */
 export function planWrite(item: string, operation: Operation, read: RowCells, inputs: WriteInputs): PlannedWrite {
-  if (operation.kind === 'update') throw new TriptychError('REQUEST_INVALID', 'Cassandra does not support updates of fields');
+  if (operation.kind === 'update' && inputs.table.updatable !== true)
+    throw new TriptychError('REQUEST_INVALID', `the items of ${inputs.table.name} have no fields to update`);
   const found = read.items.find((stored) => stored.item === item) ?? null;
   const { stamp, places } = inputs;
   const itemCount = places?.length ?? read.head.itemCount;
@@ -66,7 +71,7 @@ export function planWrite(item: string, operation: Operation, read: RowCells, in
     if (found === null || found.writtenAtMs >= inputs.writtenBeforeMs) return { mutation: null, result: null };
     // A tombstone wins a tie. It gets the lowest stamp that covers the old cells, so that it loses to a concurrent write.
     const removal = mutationOf(stamp, Math.max(0, itemCount - 1), [{ kind: 'remove', item }]);
-    return { mutation: { ...removal, stamp: Math.max(found.stamp, 1_000 * inputs.writtenBeforeMs - 1) }, result: null };
+    return { mutation: { ...removal, stamp: Math.max(generationOf(found), 1_000 * inputs.writtenBeforeMs - 1) }, result: null };
   }
   if (operation.kind === 'remove') {
     // Write the tombstone even if the item is absent, because an add that missed its quorum may still arrive.
@@ -75,6 +80,7 @@ export function planWrite(item: string, operation: Operation, read: RowCells, in
   }
   if (operation.kind === 'add') return planAdd(item, operation, found, itemCount, inputs);
   if (found === null) throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`);
+  if (operation.kind === 'update') return planUpdate(found, operation, inputs);
   return planExisting(found, operation, itemCount, inputs);
 }
 
@@ -109,8 +115,14 @@ function planExisting(
   // Rewrite the whole item if an earlier removal with an unknown outcome could still delete it.
   const isWhole = replaces || found.stamp < inputs.overrides || (operation.kind === 'add' && inputs.rewritesFound);
   if (!isWhole && placement === undefined) return { mutation: null, result };
-  const change: Change = isWhole ? { kind: 'put', item: result } : { kind: 'place', place: { item, position: result.position } };
-  return { mutation: mutationOf(stamp, itemCount, [change]), result };
+  const place: Change = { kind: 'place', place: { item, position: result.position } };
+  if (isWhole && operation.kind === 'move' && inputs.hasFields) {
+    // Writing the value would discard concurrent updates.
+    const generation = Math.max(generationOf(found), inputs.overrides) + 1;
+    const kept: Change = { kind: 'merge', role: 'keep', item: result, fields: [], generation };
+    return { mutation: mutationOf(stamp, itemCount, [kept, place]), result };
+  }
+  return { mutation: mutationOf(stamp, itemCount, [isWhole ? { kind: 'put', item: result } : place]), result };
 }
 
 function planNew(

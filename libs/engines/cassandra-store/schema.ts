@@ -15,6 +15,9 @@ export const COLUMNS = {
   item_count: 'int',
 } as const;
 
+/** The column of an updatable table that holds the updates (item-cells.ts). Only updates fail if an older keyspace lacks it. */
+const FIELDS = { column: 'fields', type: 'map<text, text>' } as const;
+
 export interface SchemaPlace {
   /** Lowercase letters, digits and underscores. */
   readonly keyspace: string;
@@ -38,6 +41,9 @@ export function schemaStatements(
       ({ name }) => `CREATE TABLE IF NOT EXISTS ${tableIn(keyspace, name)} (${columns.join(', ')}, PRIMARY KEY ((list), item))`,
     ),
     ...tables
+      .filter(({ updatable }) => updatable === true)
+      .map(({ name }) => `ALTER TABLE ${tableIn(keyspace, name)} ADD IF NOT EXISTS ${FIELDS.column} ${FIELDS.type}`),
+    ...tables
       .filter(({ counted }) => counted === true)
       .map(
         ({ name }) =>
@@ -60,6 +66,12 @@ export const absentTables = (keyspace: string, tables: readonly ListTable[], fou
         addedLater === true && !found.some(({ table }) => `${keyspace}.${table}` === tableIn(keyspace, name)),
     )
     .map(({ name }) => name);
+
+/** Returns the names of the tables that can store updates. */
+export const tablesWithFields = (found: readonly FoundColumn[]): string[] =>
+  found
+    .filter(({ column, type }) => column === FIELDS.column && type === FIELDS.type)
+    .map(({ table }) => table.replaceAll('_', '-'));
 
 /** Describes the first missing or mismatched column, or returns null if the schema is usable. */
 export function schemaProblem(keyspace: string, tables: readonly ListTable[], found: readonly FoundColumn[]): string | null {

@@ -24,9 +24,13 @@ export function writeItem(
     const mutation = repeatedMutation(pending, steps.stamps.next(recordedStamp(pending)), steps.oldestRepeated());
     return commit(steps, { mutation, result: pending.result }, request, levels, seen, context);
   }
-  const overrides = Math.max(seen.pending, pending === undefined ? 0 : recordedStamp(pending));
-  return steps.read(request, [item], levels, context).pipe(
+  const unknown = Math.max(seen.pending, pending === undefined ? 0 : recordedStamp(pending));
+  // An update applies only to the value that it has read, and one replica may lack an acknowledged value.
+  const isUpdate = operation.kind === 'update';
+  const readsMore = isUpdate && levels.level === 'ONE';
+  return steps.read(request, [item], readsMore ? levelsOf({ level: 'QUORUM', fallback: 'ONE' }) : levels, context).pipe(
     concatMap(({ value: read, ...achieved }) => {
+      const overrides = isUpdate && read.head.stamp < seen.stamp ? Math.max(unknown, seen.stamp) : unknown;
       const newCount = operation.kind === 'add' ? 1 : 0;
       const isWhole = needsPlaces(table, read, newCount, operation);
       return steps.inTurn(isWhole && newCount > 0, request, context, () =>
@@ -38,7 +42,7 @@ export function writeItem(
               writtenBeforeMs: request.writtenBeforeMs,
             });
             if (planned.mutation === null) return of({ item: planned.result, ...steps.unchanged(read, achieved, seen) });
-            return commit(steps, planned, request, afterReading(achieved, levels), seen, context);
+            return commit(steps, planned, request, readsMore ? levels : afterReading(achieved, levels), seen, context);
           }),
         ),
       );

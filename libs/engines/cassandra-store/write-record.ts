@@ -7,19 +7,30 @@ import { TriptychError } from '@app/contracts';
 import type { PendingWrite } from '@app/list-store';
 import type { Change, Mutation } from './cells.js';
 
-const KINDS = ['put', 'place', 'remove'] as const;
+const KINDS = ['put', 'place', 'remove', 'update', 'keep', 'create'] as const;
 /** No other engine's records start with this byte. */
 export const VERSION = 0xca;
 const RECORD_BYTES = 10;
+/** The record of a merge has its role as the kind, and ends with its generation. */
+const MERGE_RECORD_BYTES = 18;
 
-export function recordOf({ stamp, changes: [change] }: Mutation): Uint8Array {
-  const record = Buffer.alloc(RECORD_BYTES);
+interface WriteRecord {
+  readonly kind: (typeof KINDS)[number];
+  readonly stamp: number;
+  readonly generation: number;
+}
+
+export function recordOf({ stamp, changes }: Mutation): Uint8Array {
+  const change = changes[0]!;
+  const isMerge = change.kind === 'merge';
+  const record = Buffer.alloc(isMerge ? MERGE_RECORD_BYTES : RECORD_BYTES);
   record.writeUInt8(VERSION, 0);
   record.writeUInt8(
-    KINDS.findIndex((kind) => kind === change!.kind),
+    KINDS.findIndex((kind) => kind === (isMerge ? change.role : change.kind)),
     1,
   );
   record.writeBigUInt64BE(BigInt(stamp), 2);
+  if (isMerge) record.writeBigUInt64BE(BigInt(change.generation), RECORD_BYTES);
   return record;
 }
 
@@ -31,21 +42,25 @@ export function recordedStamp({ delta }: PendingWrite): number {
 /**
  * Rebuilds the mutation for a retry.
  * @param headStamp a new stamp for the head
- * @param oldest the oldest stamp with which an add may be retried. If the item was removed after an older add, the tombstone may
- *   have expired, and the retry would bring the item back.
+ * @param oldest the oldest stamp with which an add or an update may be retried. If the item was removed after an older one, the
+ *   tombstone may have expired, and the retry would bring the item back.
  * @throws TriptychError RETRY_TOKEN_INVALID if the add is older than `oldest`, or another engine made the write
  */
-export function repeatedMutation({ item, delta, result }: PendingWrite, headStamp: number, oldest: number): Mutation {
-  const { kind, stamp } = recorded(delta);
-  if (kind === 'put') requireRecent(stamp, oldest);
-  if ((result === null) !== (kind === 'remove')) throw foreign();
-  const change: Change =
-    result === null
-      ? { kind: 'remove', item }
-      : kind === 'place'
-        ? { kind, place: { item, position: result.position } }
-        : { kind: 'put', item: result };
-  return { stamp, head: { stamp: headStamp, itemCount: null }, changes: [change] };
+export function repeatedMutation(pending: PendingWrite, headStamp: number, oldest: number): Mutation {
+  const record = recorded(pending.delta);
+  const { kind, stamp } = record;
+  if (kind !== 'place' && kind !== 'remove') requireRecent(stamp, oldest);
+  return { stamp, head: { stamp: headStamp, itemCount: null }, changes: changesOf(pending, record) };
+}
+
+function changesOf({ item, operation, result }: PendingWrite, { kind, generation }: WriteRecord): Change[] {
+  if (kind === 'remove' && result === null) return [{ kind, item }];
+  if (kind === 'remove' || result === null) throw foreign();
+  if (kind === 'put') return [{ kind, item: result }];
+  const place: Change = { kind: 'place', place: { item, position: result.position } };
+  if (kind === 'place') return [place];
+  const merge = { kind: 'merge', role: kind, item: result, generation } as const;
+  return operation.kind === 'update' ? [{ ...merge, fields: operation.fields }] : [{ ...merge, fields: [] }, place];
 }
 
 /** @throws TriptychError RETRY_TOKEN_INVALID */
@@ -57,12 +72,14 @@ export function requireRecent(stamp: number, oldest: number): void {
   );
 }
 
-function recorded(delta: Uint8Array): { readonly kind: (typeof KINDS)[number]; readonly stamp: number } {
+function recorded(delta: Uint8Array): WriteRecord {
   const record = Buffer.from(delta.buffer, delta.byteOffset, delta.byteLength);
-  const kind = record.length === RECORD_BYTES && record[0] === VERSION ? KINDS[record[1]!] : undefined;
+  const isMerge = record[1]! >= KINDS.indexOf('update');
+  const kind =
+    record.length === (isMerge ? MERGE_RECORD_BYTES : RECORD_BYTES) && record[0] === VERSION ? KINDS[record[1]!] : undefined;
   const stamp = kind === undefined ? Infinity : Number(record.readBigUInt64BE(2));
   if (kind === undefined || !Number.isSafeInteger(stamp)) throw foreign();
-  return { kind, stamp };
+  return { kind, stamp, generation: isMerge ? Number(record.readBigUInt64BE(RECORD_BYTES)) : stamp };
 }
 
 export const foreign = (): TriptychError =>

@@ -83,7 +83,8 @@ export class WriteSteps {
       // An erasure's time is stored as a date in the shared table. That date must not be later than the clear that follows.
       const nowMs = timeAfter(key.table === SHARED_TABLE ? 0 : headStamp, clock.wallMs());
       const rewritesFound = (this.options.datacenterTag?.() ?? null) !== null;
-      return { table, overrides, rewritesFound, stamp: first + count - 1, nowMs, mark: this.#mark };
+      const hasFields = table.updatable === true && read.hasFields === true;
+      return { table, overrides, rewritesFound, hasFields, stamp: first + count - 1, nowMs, mark: this.#mark };
     };
     if (!isWhole) return of({ ...inputsOf(read.head.stamp), places: null });
     const timeoutMs = this.#leftMs(context);

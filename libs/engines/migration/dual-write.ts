@@ -10,9 +10,18 @@
  * write has undone it. If a cutover has happened in the meantime and the write has not been undone, it is then sent to the new
  * serving store as a new write.
  */
-import { type CallContext, type Item, type RowKey, TriptychError } from '@app/contracts';
-import { type PendingWrite, UncertainWrite, type WriteReply, type WriteRequest } from '@app/list-store';
+import {
+  type CallContext,
+  type FieldChange,
+  FILM_TABLES,
+  type Item,
+  type RowKey,
+  TriptychError,
+  withFields,
+} from '@app/contracts';
+import { type PendingWrite, sameOperation, UncertainWrite, type WriteReply, type WriteRequest } from '@app/list-store';
 import { catchError, concatMap, forkJoin, map, type Observable, of, throwError } from 'rxjs';
+import { startedElsewhere } from './foreign-data.js';
 import { hasSameContent } from './list-difference.js';
 import { type MigrationPlan, type MigrationSide, otherSide, type Side } from './migration-plan.js';
 import { HALF_DONE, isHalfDoneAt, readReply, writeOne } from './write-one.js';
@@ -37,8 +46,11 @@ export function dualWrite(
     return writeOne(second, request, context).pipe(
       concatMap(() => readItem(second, key, context)),
       concatMap((now) => {
-        const isUndone = operation.kind === 'remove' ? now !== null : now === null;
-        if (isUndone) return readReply(first, request, context);
+        if (operation.kind === 'update' && sameOperation(pending.operation, operation) && !hasFields(now, operation.fields)) {
+          // Later updates reach this store as whole values, so it cannot tell which fields they wrote.
+          return makeEqual(first, second, key, context).pipe(concatMap(() => throwError(startedElsewhere)));
+        }
+        if (isUndone(request, now)) return readReply(first, request, context);
         const { pending: _, ...anew } = request;
         return dualWrite(sides, plan, { ...anew, ...(now !== null && { writtenAtMs: now.writtenAtMs }) }, context);
       }),
@@ -46,13 +58,9 @@ export function dualWrite(
   }
   return writeOne(first, request, context).pipe(
     concatMap((reply) => {
-      const date = reply.item !== null && { writtenAtMs: reply.item.writtenAtMs };
-      // An update cannot be given a date, and the other store may not support updates.
-      const copied = operation.kind === 'update' && reply.item ? ({ kind: 'add', value: reply.item.value } as const) : operation;
-      const copy = { ...key, operation: copied, level: 'QUORUM', ...date } as const;
       const copied$ =
         pending === undefined
-          ? second.store.write(copy, context)
+          ? second.store.write(copyOfWrite(request, reply.item), context)
           : readItem(first, key, context).pipe(concatMap((now) => replace(second, key, now, false, context)));
       return copied$.pipe(
         catchError(ignoreRejection),
@@ -67,6 +75,32 @@ export function dualWrite(
   );
 }
 
+/**
+ * Returns the write that has the same effect in another store. An update becomes a set, because it cannot be given a date, and the
+ * other store may lack the item.
+ * @param result the item in the serving store after the write
+ */
+export function copyOfWrite({ table, row, item, operation }: WriteRequest, result: Item | null): WriteRequest {
+  const copy = { table, row, item, operation, level: 'QUORUM' } as const;
+  if (result === null) return operation.kind === 'update' ? { ...copy, operation: { kind: 'remove' } } : copy;
+  const { value, writtenAtMs } = result;
+  return { ...copy, writtenAtMs, ...(operation.kind === 'update' && { operation: { kind: 'add', value } }) };
+}
+
+function isUndone({ table, operation, pending }: WriteRequest, now: Item | null): boolean {
+  if (operation.kind === 'remove') return now !== null;
+  if (now === null) return true;
+  const isRetriedSet = operation.kind === 'add' && replacesValues(table) && sameOperation(pending!.operation, operation);
+  return isRetriedSet && Buffer.compare(now.value, operation.value) !== 0;
+}
+
+const hasFields = (item: Item | null, fields: readonly FieldChange[]): boolean =>
+  item !== null && Buffer.compare(withFields(item.value, fields), withFields(item.value, [])) === 0;
+
+/** Returns whether an add replaces the value of an existing item. Such an item is copied in place, which keeps its position. */
+export const replacesValues = (table: string): boolean =>
+  FILM_TABLES.some(({ name, siblings }) => name === table && siblings === 'latest');
+
 export function halfDoneMessage(error: unknown): string {
   // An operator must fix a missing table, and the error message explains how.
   const remedy = error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN' ? `: ${error.message}` : '';
@@ -80,8 +114,8 @@ export function ignoreRejection(error: unknown): Observable<null> {
 }
 
 /**
- * Copies the item until both stores agree. The first attempt is a plain add. Later attempts remove the item first, because adding
- * an existing item may leave its old value in place.
+ * Copies the item until both stores agree. The first attempt is a plain add. In a set, later attempts remove the item first, because
+ * adding an existing item leaves its old value in place.
  * @param rewrites the number of attempts so far
  */
 function makeEqual(
@@ -117,7 +151,7 @@ function replace(
   if (wanted === null) return removed$;
   const { value, writtenAtMs } = wanted;
   const added$ = store.write({ ...key, operation: { kind: 'add', value }, writtenAtMs, level: 'QUORUM' }, context);
-  return inPlace ? added$ : removed$.pipe(concatMap(() => added$));
+  return inPlace || replacesValues(key.table) ? added$ : removed$.pipe(concatMap(() => added$));
 }
 
 export const isSame = (a: Item | null, b: Item | null, anyDate: boolean): boolean =>

@@ -2,7 +2,7 @@
 import { BATCH_ITEMS_MAX, type CallContext, type Item, ITEMS_AT_ONCE_MAX, type RowKey } from '@app/contracts';
 import { chunksOf, type ListStore, type WriteAllRequest } from '@app/list-store';
 import { concatMap, forkJoin, from, map, type Observable, of, tap, toArray } from 'rxjs';
-import { isSame } from './dual-write.js';
+import { isSame, replacesValues } from './dual-write.js';
 
 /** Emits once, when the target has the source's version of each named item. Fails with the errors of the stores. */
 export function makeItemsEqual(
@@ -20,14 +20,14 @@ export function makeItemsEqual(
             for (const one of results) if (one.result === 'rejected') throw one.error;
           }),
         );
-  /** The first pass adds in place. Later passes remove first, because adding an existing item may leave its old value. */
+  /** The first pass adds in place. In a set, later passes remove first, because adding an existing item leaves its old value. */
   const pass = (asked: readonly string[], rewrites: number): Observable<unknown> =>
     forkJoin([readItems(source, key, asked, context), readItems(target, key, asked, context)]).pipe(
       concatMap(([wanted, found]) => {
         const different = [...asked.keys()].filter((at) => !isSame(wanted[at]!, found[at]!, rewrites > 1));
         if (different.length === 0) return of(null);
         const remove = different
-          .filter((at) => wanted[at] === null || (rewrites > 0 && found[at] !== null))
+          .filter((at) => wanted[at] === null || (rewrites > 0 && found[at] !== null && !replacesValues(key.table)))
           .map((at) => asked[at]!);
         const add = different
           .flatMap((at) => wanted[at] ?? [])

@@ -18,6 +18,7 @@ import { type Clock, LatencyHistogram } from '@app/time';
 import { forkJoin, type Observable } from 'rxjs';
 import { CallsByPlan } from './calls-by-plan.js';
 import { copyOf } from './dual-batch.js';
+import { copyOfWrite } from './dual-write.js';
 import { type MigrationPlan, type MigrationPorts, otherSide } from './migration-plan.js';
 import { untilCertain, writeUntilCertain } from './write-until-certain.js';
 
@@ -66,8 +67,8 @@ export class ShadowCalls {
   }
 
   /** @param left the item's state in the serving store after the write */
-  write({ table, row, item, operation }: WriteRequest, left: Item | null): void {
-    const request = { table, row, item, operation, level: 'QUORUM', ...(left && { writtenAtMs: left.writtenAtMs }) } as const;
+  write(served: WriteRequest, left: Item | null): void {
+    const request = copyOfWrite(served, left);
     this.#repeatWrite(request, (store) => writeUntilCertain(store, request, () => this.#context()));
   }
 

@@ -19,7 +19,6 @@ export function contractOverCells(name: string, open: (clock: SimClock) => Cells
   listStoreContract(name, harnessOf, {
     levelsRefused: { LINEARIZABLE: 'ordinary writes take no part in Cassandra’s consensus' },
     notKept: {
-      'updates fields': 'a value is one cell',
       'names replicas': 'Cassandra does not say which replicas responded',
       'resumes watches': 'Cassandra does not show what was removed, so a watcher who comes back is sent the whole list',
     },

@@ -1,4 +1,4 @@
-/** In-memory cells with Cassandra's conflict rule: the higher stamp wins, and a removal wins a tie. */
+/** In-memory cells with Cassandra's conflict rule: the higher stamp wins, and a removal or else the greater entry wins a tie. */
 import { hash } from 'node:crypto';
 import type { CountRequest, RowKey } from '@app/contracts';
 import { defer, type Observable, of } from 'rxjs';
@@ -14,6 +14,7 @@ import type {
   TableRow,
   TokenRange,
 } from '../cells.js';
+import { entriesOf, storedItem } from '../item-cells.js';
 
 interface Cell<T> {
   readonly stamp: number;
@@ -23,6 +24,7 @@ interface Cell<T> {
 interface ItemRow {
   position?: Cell<string>;
   value?: Cell<{ readonly bytes: Uint8Array; readonly writtenAtMs: number }>;
+  readonly fields: Map<string, Cell<string>>;
   /** The stamp of the tombstone, which hides all cells up to and including this stamp. */
   removed: number;
 }
@@ -40,7 +42,9 @@ export class MemoryCells implements Cells {
   readonly #partitions = new Map<string, Partition>();
 
   readItems(key: RowKey, items: readonly string[], _call?: CellCall): Observable<RowCells> {
-    return defer(() => of({ head: this.#head(key), items: this.#items(key).filter(({ item }) => items.includes(item)) }));
+    return defer(() =>
+      of({ head: this.#head(key), items: this.#items(key).filter(({ item }) => items.includes(item)), hasFields: true }),
+    );
   }
 
   readRow(key: RowKey, limit: number, _call?: CellCall): Observable<RowCells & { isWhole: boolean }> {
@@ -66,9 +70,15 @@ export class MemoryCells implements Cells {
         }
         const name = change.kind === 'remove' ? change.item : change.kind === 'place' ? change.place.item : change.item.item;
         let row = partition.items.get(name);
-        if (row === undefined) partition.items.set(name, (row = { removed: 0 }));
+        if (row === undefined) partition.items.set(name, (row = { fields: new Map(), removed: 0 }));
         if (change.kind === 'remove') row.removed = Math.max(row.removed, stamp);
-        else {
+        else if (change.kind === 'merge') {
+          for (const [entry, value] of Object.entries(entriesOf(change, stamp))) {
+            const old = row.fields.get(entry) ?? { stamp: 0, value: '' };
+            if (change.generation > old.stamp || (change.generation === old.stamp && value > old.value))
+              row.fields.set(entry, { stamp: change.generation, value });
+          }
+        } else {
           const { position } = change.kind === 'place' ? change.place : change.item;
           if (stamp > (row.position?.stamp ?? 0)) row.position = { stamp, value: position };
         }
@@ -114,16 +124,17 @@ export class MemoryCells implements Cells {
 
   #items(key: RowKey): StoredItem[] {
     const { items, cleared } = this.#partition(key);
-    return [...items].flatMap(([item, { position, value, removed: own }]) => {
+    return [...items].flatMap(([item, { position, value, fields, removed: own }]) => {
       const removed = Math.max(own, cleared);
-      if (value === undefined || value.stamp <= removed || position === undefined || position.stamp <= removed) return [];
-      return {
-        item,
-        position: position.value,
-        value: value.value.bytes,
-        writtenAtMs: value.value.writtenAtMs,
-        stamp: value.stamp,
+      const isLive = <T>(cell: Cell<T> | undefined): cell is Cell<T> => cell !== undefined && cell.stamp > removed;
+      const entries = [...fields].filter(([, cell]) => isLive(cell) && cell.stamp >= (value?.stamp ?? 0));
+      const cells = {
+        value: isLive(value) ? { value: value.value.bytes, writtenAtMs: value.value.writtenAtMs, stamp: value.stamp } : null,
+        position: isLive(position) ? position.value : null,
+        positionStamp: position?.stamp,
+        fields: entries.length === 0 ? null : Object.fromEntries(entries.map(([entry, cell]) => [entry, cell.value])),
       };
+      return storedItem(item, cells) ?? [];
     });
   }
 

@@ -345,11 +345,4 @@ describe('an updatable map', () => {
       unreadableValues: 2,
     });
   });
-
-  it('is rejected at startup on Cassandra', async () => {
-    const imports = [TriptychModule.forRoot({ seeds: [], clusterId: 'test', zone: 'zone-a' }), ListsModule.forFeature(cart)];
-    const connection = memoryConnection({ store: new MemoryListStore(new SimClock()), replacements: {}, usesCassandra: true });
-    const compiling = Test.createTestingModule({ imports }).overrideProvider(StoreConnection).useValue(connection).compile();
-    await expect(compiling).rejects.toThrow('the list cart is updatable, which Cassandra does not support');
-  });
 });

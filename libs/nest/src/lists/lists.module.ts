@@ -86,13 +86,8 @@ export class ListsModule {
       ServicesModule.forFeature({
         service,
         inject: [StoreConnection, CLOCK, ProtectedServices],
-        useFactory: (
-          { store, hostList, usesCassandra }: StoreConnection,
-          clock: Clock,
-          { registry, ports }: ProtectedServices,
-        ) => {
-          const { name, list: options } = service.declaration;
-          assert(!options.updatable || !usesCassandra, `the list ${name} is updatable, which Cassandra does not support`);
+        useFactory: ({ store, hostList }: StoreConnection, clock: Clock, { registry, ports }: ProtectedServices) => {
+          const { name } = service.declaration;
           const onUnreadable = (): void => {
             if (registry.countUnreadable(name) === 1)
               ports.log.warn({ list: name }, 'a stored value does not fit the schema of its list, and is read as null');

@@ -22,7 +22,7 @@ export interface ListOptions {
   readonly kind: 'set' | 'map';
   readonly value?: z.ZodType;
   /**
-   * Gives a map the method `update`. Its value must be an object without a rule that spans fields. Not supported on Cassandra.
+   * Gives a map the method `update`. Its value must be an object without a rule that spans fields.
    * Default: false.
    */
   readonly updatable?: boolean;

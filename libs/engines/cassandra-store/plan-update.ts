@@ -1,0 +1,33 @@
+/**
+ * Computes the mutation for an update of fields. The fields are written with the timestamp of the value that the update has read,
+ * not with the current time. Whatever removes or replaces that value therefore deletes the fields too, even if they arrive later
+ * and regardless of clocks (row model, F26 and F28).
+ */
+import { checkUpdate, type Operation, TriptychError } from '@app/contracts';
+import type { Merge, StoredItem } from './cells.js';
+import { entriesOf, generationOf, storedItem } from './item-cells.js';
+import type { PlannedWrite, WriteInputs } from './plan-write.js';
+
+/** Limits the entries of an item, because a deleted field keeps its entry until the next set. */
+const ENTRIES_MAX_LENGTH = 32 * 1024;
+
+/** @throws TriptychError REQUEST_INVALID, STORE_VALUE_TOO_LARGE */
+export function planUpdate(found: StoredItem, { fields }: Operation & { kind: 'update' }, inputs: WriteInputs): PlannedWrite {
+  checkUpdate(found.value, fields);
+  const { stamp, overrides, nowMs } = inputs;
+  // The fields also apply to a set of the session that has not arrived yet.
+  const generation = Math.max(generationOf(found), overrides);
+  const { item, position, value } = found;
+  const dated = { item, position, value, writtenAtMs: Math.max(found.writtenAtMs, nowMs) };
+  const change: Merge = { kind: 'merge', role: 'update', item: dated, fields, generation };
+  const result = { ...dated, value: valueAfter(found, entriesOf(change, stamp)) };
+  return { mutation: { stamp, head: { stamp, itemCount: null }, changes: [{ ...change, item: result }] }, result };
+}
+
+/** Returns exactly the bytes that a read will show. */
+function valueAfter(found: StoredItem, entries: Readonly<Record<string, string>>): Uint8Array {
+  const cells = found.updated?.cells ?? { value: found, position: found.position, fields: null };
+  const fields = { ...cells.fields, ...entries };
+  if (JSON.stringify(fields).length <= ENTRIES_MAX_LENGTH) return storedItem(found.item, { ...cells, fields })!.value;
+  throw new TriptychError('STORE_VALUE_TOO_LARGE', `too many fields of ${found.item} have been updated: set its whole value`);
+}
