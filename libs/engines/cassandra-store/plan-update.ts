@@ -12,7 +12,7 @@ import type { PlannedWrite, WriteInputs } from './plan-write.js';
 const ENTRIES_MAX_LENGTH = 32 * 1024;
 
 /** @throws TriptychError REQUEST_INVALID, STORE_VALUE_TOO_LARGE */
-export function planUpdate(found: StoredItem, { fields }: Operation & { kind: 'update' }, inputs: WriteInputs): PlannedWrite {
+export function planUpdate(found: StoredItem, { fields, defaults }: Operation & { kind: 'update' }, inputs: WriteInputs): PlannedWrite {
   checkUpdate(found.value, fields);
   const { stamp, overrides, nowMs } = inputs;
   // The fields also apply to a set of the session that has not arrived yet.
@@ -21,7 +21,10 @@ export function planUpdate(found: StoredItem, { fields }: Operation & { kind: 'u
   const dated = { item, position, value, writtenAtMs: Math.max(found.writtenAtMs, nowMs) };
   const change: Merge = { kind: 'merge', role: 'update', item: dated, fields, generation };
   const result = { ...dated, value: valueAfter(found, entriesOf(change, stamp)) };
-  return { mutation: { stamp, head: { stamp, itemCount: null }, changes: [{ ...change, item: result }] }, result };
+  // An upsert must outlive a removal of the session that has not arrived yet.
+  const keeps = defaults !== undefined && found.stamp <= overrides;
+  const written: Merge = { ...change, item: result, ...(keeps && { role: 'keep', generation: generation + 1 }) };
+  return { mutation: { stamp, head: { stamp, itemCount: null }, changes: [written] }, result };
 }
 
 /** Returns exactly the bytes that a read will show. */

@@ -1,5 +1,5 @@
 /** Pure functions that compute the mutation for a write from the current state of the row. */
-import { type Item, type Operation, TriptychError } from '@app/contracts';
+import { checkUpdate, type FieldChange, type Item, type Operation, TriptychError, withFields } from '@app/contracts';
 import type { Change, Mutation, Place, RowCells, StoredItem } from './cells.js';
 import { generationOf } from './item-cells.js';
 import type { ListTable } from './list-table.js';
@@ -79,6 +79,8 @@ export function planWrite(item: string, operation: Operation, read: RowCells, in
     return { mutation: mutationOf(stamp, left, [{ kind: 'remove', item }]), result: null };
   }
   if (operation.kind === 'add') return planAdd(item, operation, found, itemCount, inputs);
+  if (found === null && operation.kind === 'update' && operation.defaults !== undefined)
+    return planCreation(item, operation.defaults, operation.fields, itemCount, inputs);
   if (found === null) throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`);
   if (operation.kind === 'update') return planUpdate(found, operation, inputs);
   return planExisting(found, operation, itemCount, inputs);
@@ -140,6 +142,14 @@ function planNew(
     writtenAtMs: dateOf(writtenAtMs, nowMs),
   };
   return { mutation: mutationOf(stamp, itemCount + 1, [{ kind: 'put', item: result }]), result };
+}
+
+/** The defaults are only the item's fallback, so they lose to every field and value that anybody writes. */
+function planCreation(item: string, defaults: Uint8Array, fields: readonly FieldChange[], itemCount: number, inputs: WriteInputs): PlannedWrite {
+  checkUpdate(defaults, fields);
+  const { mutation, result } = planNew(item, { kind: 'add', value: withFields(defaults, fields) }, itemCount, inputs);
+  const change: Change = { kind: 'merge', role: 'create', item: result!, fields, generation: inputs.stamp };
+  return { mutation: { ...mutation!, changes: [change] }, result };
 }
 
 const mutationOf = (stamp: number, itemCount: number, changes: readonly Change[]): Mutation => ({

@@ -31,7 +31,7 @@ export function writeItem(
   return steps.read(request, [item], readsMore ? levelsOf({ level: 'QUORUM', fallback: 'ONE' }) : levels, context).pipe(
     concatMap(({ value: read, ...achieved }) => {
       const overrides = isUpdate && read.head.stamp < seen.stamp ? Math.max(unknown, seen.stamp) : unknown;
-      const newCount = operation.kind === 'add' ? 1 : 0;
+      const newCount = operation.kind === 'add' || (isUpdate && operation.defaults !== undefined) ? 1 : 0;
       const isWhole = needsPlaces(table, read, newCount, operation);
       return steps.inTurn(isWhole && newCount > 0, request, context, () =>
         steps.inputs(table, request, read, isWhole, overrides, seen, achieved.level, context).pipe(
