@@ -4,8 +4,9 @@
  */
 import { DATACENTER } from '../../libs/local-cluster/src/cassandra/node-settings.js';
 import { contractOverCells, CqlCells, createSchema, PrefixedCells } from '@app/cassandra-store/testing';
-import { connectCassandraStore } from '@app/cassandra-store';
-import { type CallContext, FILM_TABLES, serviceContext } from '@app/contracts';
+import { connectCassandraStore, type ListTable } from '@app/cassandra-store';
+import { type CallContext, FILM_TABLES, type Operation, serviceContext } from '@app/contracts';
+import { objectIn, setOf, updateOf, upsertOf } from '@app/list-store/testing';
 import { eraseUser } from '@app/privacy';
 import { systemClock, systemRandom } from '@app/time';
 import { defer, firstValueFrom, lastValueFrom, of } from 'rxjs';
@@ -95,6 +96,15 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       expect(await cluster.films('a', 'bob')).toEqual([]);
       expect((await cluster.at('b').get('/v1/films/heat-1995/favorites-count').expect(200)).body.count).toBe(0);
 
+      const printed: string[] = [];
+      await cluster.at('a').put(film).expect(200);
+      await runOn(cluster.dataDirectory, ['export', 'favorites'], (line) => printed.push(line));
+      await runOn(cluster.dataDirectory, ['audit', '--json'], (line) => printed.push(line));
+      expect(printed.map((line) => JSON.parse(line))).toMatchObject([
+        { row: 'ann', item: 'heat-1995' },
+        [{ body: '{"action":"export favorites"}' }],
+      ]);
+
       const gateway = cluster.processes.find(({ role }) => role === 'gateway')!;
       const edit = (method: 'PUT' | 'DELETE', id: string, body?: object) =>
         cluster.connection.admin(gateway, { method, path: `catalog/films/${id}`, body, timeoutMs: 30_000 });
@@ -163,9 +173,9 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
     }
   });
 
-  it('a keyspace from before declared lists still serves, and gains their tables without a restart', async () => {
+  it('a keyspace from before declared lists still serves, and gains their tables and then updates without a restart', async () => {
     const place = { keyspace: 'former', datacenter: DATACENTER, replicationFactor: 1 };
-    const create = (tables: readonly (typeof FILM_TABLES)[number][]): Promise<void> =>
+    const create = (tables: readonly ListTable[]): Promise<void> =>
       createSchema({ execute: async (...words) => session!.execute(...words) }, place, tables);
     await create(FILM_TABLES.filter((table) => !('addedLater' in table)));
     const { contactPoints } = cassandra!;
@@ -190,9 +200,24 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
         message: expect.stringContaining('TRIPTYCH_CASSANDRA_SCHEMA=create'),
       });
       expect(await scan()).toEqual([]);
-      await create(FILM_TABLES);
+      await create(FILM_TABLES.map((table) => ({ ...table, updatable: false })));
       await add('user-sets', 'ann:hidden');
       expect(await scan()).toMatchObject([{ row: 'ann:hidden' }]);
+
+      const cart = { table: 'user-maps', row: 'ann:cart' };
+      const write = (item: string, change: Operation) =>
+        firstValueFrom(connection.store.write({ ...cart, item, operation: change }, context()));
+      await write('rice', setOf({ count: 1 }));
+      await expect(write('rice', updateOf({ done: true }))).rejects.toMatchObject({
+        code: 'STORE_TABLE_UNKNOWN',
+        message: expect.stringContaining('TRIPTYCH_CASSANDRA_SCHEMA=create'),
+      });
+      await create(FILM_TABLES);
+      await write('rice', updateOf({ done: true }));
+      await write('tea', upsertOf({ done: true }, { count: 2 }));
+      await write('rice', { kind: 'move', placement: { after: 'tea' } });
+      const { items } = await firstValueFrom(connection.store.list({ ...cart, limit: 9 }, context()));
+      expect(items.map(objectIn)).toEqual([2, 1].map((count) => ({ count, done: true })));
     } finally {
       connection.close();
     }

@@ -12,7 +12,11 @@ import type { PlannedWrite, WriteInputs } from './plan-write.js';
 const ENTRIES_MAX_LENGTH = 32 * 1024;
 
 /** @throws TriptychError REQUEST_INVALID, STORE_VALUE_TOO_LARGE */
-export function planUpdate(found: StoredItem, { fields, defaults }: Operation & { kind: 'update' }, inputs: WriteInputs): PlannedWrite {
+export function planUpdate(
+  found: StoredItem,
+  { fields, defaults }: Operation & { kind: 'update' },
+  inputs: WriteInputs,
+): PlannedWrite {
   checkUpdate(found.value, fields);
   const { stamp, overrides, nowMs } = inputs;
   // The fields also apply to a set of the session that has not arrived yet.

@@ -145,7 +145,13 @@ function planNew(
 }
 
 /** The defaults are only the item's fallback, so they lose to every field and value that anybody writes. */
-function planCreation(item: string, defaults: Uint8Array, fields: readonly FieldChange[], itemCount: number, inputs: WriteInputs): PlannedWrite {
+function planCreation(
+  item: string,
+  defaults: Uint8Array,
+  fields: readonly FieldChange[],
+  itemCount: number,
+  inputs: WriteInputs,
+): PlannedWrite {
   checkUpdate(defaults, fields);
   const { mutation, result } = planNew(item, { kind: 'add', value: withFields(defaults, fields) }, itemCount, inputs);
   const change: Change = { kind: 'merge', role: 'create', item: result!, fields, generation: inputs.stamp };
