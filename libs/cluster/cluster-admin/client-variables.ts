@@ -20,7 +20,7 @@ export function environmentOfCluster(directory: string, environment: Environment
   const { clusterId, replicationFactor, engine = 'triptych', tls = 'off', migration, processes } = record;
   const nodes = textOfAddresses(processes.filter(({ role }) => role === (engine === 'cassandra' ? 'cassandra' : 'store')));
   const isFromCassandra = migration?.from === 'cassandra';
-  const cassandra = textOfAddresses(migration?.contactPoints ?? []);
+  const cassandra = textOfAddresses(migration?.contactPoints ?? record.contactPoints ?? []);
   return {
     ...environment,
     TRIPTYCH_CLUSTER_ID: clusterId,
@@ -30,7 +30,7 @@ export function environmentOfCluster(directory: string, environment: Environment
     TRIPTYCH_TLS: tls,
     TRIPTYCH_TLS_DIR: path.join(certificatesIn(directory), OWN_CALLS.role, OWN_CALLS.name),
     TRIPTYCH_ENGINE: migration?.from ?? engine,
-    TRIPTYCH_SEEDS: isFromCassandra ? cassandra : nodes || environment.TRIPTYCH_CONTACT_POINTS,
+    TRIPTYCH_SEEDS: isFromCassandra ? cassandra : nodes || environment.TRIPTYCH_CONTACT_POINTS || cassandra,
     ...(migration !== undefined && {
       TRIPTYCH_MIGRATE_TO: isFromCassandra ? 'triptych' : 'cassandra',
       TRIPTYCH_MIGRATE_SEEDS: isFromCassandra ? nodes : cassandra,

@@ -121,6 +121,8 @@ export interface ClusterRecord {
   readonly tls?: TlsMode;
   /** Absent for the built-in engine. */
   readonly engine?: 'cassandra';
+  /** Present if the lists are in a Cassandra cluster that the supervisor does not run. */
+  readonly contactPoints?: readonly Address[];
   /** Set once a migration has begun. engines.json then says which engine has the current lists. */
   readonly hadBothEngines?: true;
   /** Present while the gateways use both engines. */

@@ -26,6 +26,7 @@ export function recordOf(
     ...(builds && { builds: builds.record }),
     ...(tls.mode !== 'off' && { tls: tls.mode }),
     ...(cassandra && { engine: 'cassandra' }),
+    ...(cassandra?.contactPoints && { contactPoints: cassandra.contactPoints }),
     ...((migration || directory.previous?.hadBothEngines) && { hadBothEngines: true }),
     ...(migration && { migration }),
     processes: parts.supervisor.processes,
