@@ -216,8 +216,16 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       await write('rice', updateOf({ done: true }));
       await write('tea', upsertOf({ done: true }, { count: 2 }));
       await write('rice', { kind: 'move', placement: { after: 'tea' } });
-      const { items } = await firstValueFrom(connection.store.list({ ...cart, limit: 9 }, context()));
+      const { items, seen } = await firstValueFrom(connection.store.list({ ...cart, limit: 9 }, context()));
       expect(items.map(objectIn)).toEqual([2, 1].map((count) => ({ count, done: true })));
+
+      const retention = connection.store.retention!;
+      expect(await firstValueFrom(retention.clocks(context())[0]!)).toBeGreaterThanOrEqual(items[0]!.writtenAtMs);
+      await firstValueFrom(retention.evict({ ...cart, items, seen }, context()));
+      const query = 'SELECT item FROM former.user_maps';
+      expect(session!.execute({ query, parameters: [] }, { consistency: 'LOCAL_ONE', timeoutMs: 30_000 }).rows).toEqual([
+        { item: '' },
+      ]);
     } finally {
       connection.close();
     }

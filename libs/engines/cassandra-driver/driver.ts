@@ -85,9 +85,16 @@ export async function openCqlSession(options: CqlSessionOptions): Promise<CqlSes
       .values()
       .filter((host) => host.datacenter === datacenter && host.isUp())
       .sort((a, b) => (a.address < b.address ? -1 : 1))[0];
-  const optionsOf = ({ consistency, timeoutMs, rowsMax, changesSchema = false }: CqlOptions) => ({
-    prepare: true,
-    isIdempotent: !changesSchema,
+  const hostAt = (address: string): Host => {
+    const found = client.hosts.values().find((host) => withoutPort(host.address) === address);
+    if (found === undefined) throw new Error(`the node ${address} has left the cluster`);
+    return found;
+  };
+  const optionsOf = ({ consistency, timeoutMs, rowsMax, changesSchema = false, node }: CqlOptions) => ({
+    // Preparing a statement may involve any node.
+    prepare: node === undefined,
+    isIdempotent: !changesSchema && node === undefined,
+    ...(node !== undefined && { host: hostAt(node) }),
     ...(changesSchema && { host: schemaNode() }),
     consistency: CONSISTENCIES[consistency],
     readTimeout: Math.ceil(timeoutMs),

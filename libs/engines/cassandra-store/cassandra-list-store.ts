@@ -22,6 +22,7 @@ import type {
   ListReply,
   ListStore,
   ListStoreRequest,
+  Retention,
   RowEvent,
   RowReply,
   TableScan,
@@ -32,11 +33,12 @@ import type {
   WriteReply,
   WriteRequest,
 } from '@app/list-store';
-import { defer, map, Observable } from 'rxjs';
+import { defer, map, Observable, of } from 'rxjs';
 import { achievedBy } from './achieved.js';
 import { atLevels, levelsOf, readTimeout } from './at-levels.js';
 import type { CellCall, RowCells, RowReader } from './cells.js';
 import { inDatacenter } from './datacenter-sessions.js';
+import { evictItems } from './evict-items.js';
 import { itemsByName } from './items-by-name.js';
 import type { ListCache } from './list-cache.js';
 import type { ListTable } from './list-table.js';
@@ -56,6 +58,8 @@ export interface CassandraListStoreOptions extends WriteStepsOptions {
   readonly tables?: readonly ListTable[];
   readonly watchPolicy?: WatchPolicy;
   readonly listCache?: ListCache | undefined;
+  /** See `Retention.clocks`. Default: `clock` is the only one. */
+  readonly clocks?: (timeoutMs: number) => readonly Observable<number>[];
 }
 
 export class CassandraListStore implements ListStore, TableScan {
@@ -63,6 +67,15 @@ export class CassandraListStore implements ListStore, TableScan {
   readonly #tables: ReadonlyMap<string, ListTable>;
   readonly #steps: WriteSteps;
   readonly #watches: RowWatches;
+
+  readonly retention: Retention = {
+    clocks: (context) => this.#options.clocks?.(this.#leftMs(context)) ?? [defer(() => of(this.#options.clock.wallMs()))],
+    evict: (request, context) =>
+      this.#writing(request, () => {
+        this.#table(request);
+        return evictItems(this.#steps, request, context);
+      }),
+  };
 
   constructor(options: CassandraListStoreOptions) {
     const { cells, clock, tables = FILM_TABLES, watchPolicy = defaultWatchPolicy } = options;
@@ -114,7 +127,8 @@ export class CassandraListStore implements ListStore, TableScan {
         this.#readForSession(local, context, (call) => cells.readItems(request, request.items, call)).pipe(
           map(({ answer, ...reply }) => {
             const found = itemsByName(answer.items);
-            return { items: request.items.map((item) => found.get(item) ?? null), ...reply };
+            const count = request.forLimits && { estimatedTotal: answer.head.itemCount };
+            return { items: request.items.map((item) => found.get(item) ?? null), ...count, ...reply };
           }),
         ),
       );

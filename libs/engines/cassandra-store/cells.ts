@@ -84,7 +84,10 @@ export type Change =
   | Merge
   | { readonly kind: 'put'; readonly item: Item }
   | { readonly kind: 'place'; readonly place: Place }
-  | { readonly kind: 'remove'; readonly item: string }
+  /** `stamp` replaces that of the mutation. */
+  | { readonly kind: 'remove'; readonly item: string; readonly stamp?: number }
+  /** Deletes only the position. */
+  | { readonly kind: 'unplace'; readonly item: string; readonly stamp: number }
   /** Removes every item whose stamp is at most that of the mutation. */
   | { readonly kind: 'clear' };
 

@@ -12,6 +12,7 @@ import { datacenterTagOf } from './datacenter-sessions.js';
 import { translateError } from './driver-errors.js';
 import type { ListCache } from './list-cache.js';
 import type { ListTable } from './list-table.js';
+import { nodeClocks } from './node-clocks.js';
 import { createSchema, readColumns, readDurability, readRemovalsKeptMs, readReplication } from './prepare-keyspace.js';
 import { copiesElsewhere, copiesIn, copiesMissing, loginsAtRisk, racksIgnored } from './replication.js';
 import { absentTables, schemaProblem, tablesWithFields } from './schema.js';
@@ -166,6 +167,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
     random,
     tables,
     listCache: options.listCache,
+    clocks: (timeoutMs) => (session === null ? [] : nodeClocks(session, timeoutMs)),
     replicationFactor: () => found?.copies ?? null,
     datacenterTag: () => found?.datacenterTag ?? null,
     removalsKeptMs: () => found?.removalsKeptMs ?? Infinity,

@@ -181,7 +181,8 @@ function statementOf(change: Change, stamp: number, table: string, list: string,
     const query = `UPDATE ${table} USING TIMESTAMP ? SET fields = fields + ? WHERE list = ? AND item = ?`;
     return { query, parameters: [BigInt(change.generation), entriesOf(change, stamp), list, change.item.item] };
   }
-  const time = BigInt(stamp);
+  const time = BigInt('stamp' in change ? (change.stamp ?? stamp) : stamp);
+  if (change.kind === 'unplace') return update(table, time, list, change.item, { position: null });
   if (change.kind === 'place') return update(table, time, list, change.place.item, { position: change.place.position });
   if (change.kind === 'clear')
     return { query: `DELETE FROM ${table} USING TIMESTAMP ? WHERE list = ? AND item > ?`, parameters: [time, list, HEAD] };

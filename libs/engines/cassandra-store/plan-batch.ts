@@ -21,7 +21,11 @@ export interface PlannedClear {
 }
 
 /** The positions of new items come from consecutive stamps that end at `inputs.stamp`. */
-export function planBatch({ add = [], remove = [] }: WriteAllRequest, read: RowCells, inputs: WriteInputs): PlannedBatch {
+export function planBatch(
+  { add = [], remove = [], refreshAtMs }: WriteAllRequest,
+  read: RowCells,
+  inputs: WriteInputs,
+): PlannedBatch {
   const { stamp, places } = inputs;
   const stored = new Map(read.items.map((found) => [found.item, found]));
   // As for a single removal, absent items get a tombstone too.
@@ -34,7 +38,7 @@ export function planBatch({ add = [], remove = [] }: WriteAllRequest, read: RowC
   const adds = add.map(({ item, value, writtenAtMs }, at): ItemResult => {
     const found = stored.get(item) ?? null;
     try {
-      const own = { ...inputs, writtenAtMs, stamp: stamp - add.length + 1 + at };
+      const own = { ...inputs, writtenAtMs, refreshAtMs, stamp: stamp - add.length + 1 + at };
       const { mutation, result } = planAdd(item, { kind: 'add', value }, found, itemCount, own);
       changes.push(...(mutation?.changes ?? []));
       if (found === null) itemCount++;

@@ -1,4 +1,4 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { ListStoreDriver, objectIn, setOf, updateOf } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { CassandraListStore, LosingCells, MemoryCells } from './testing/index.js';
@@ -52,4 +52,57 @@ it('deleted fields cannot pile up without a limit', () => {
   expect([1, 2, 3, 4].map(deleting)).toEqual(['value', 'value', 'value', 'STORE_VALUE_TOO_LARGE']);
   right.answer(right.write('rice', setOf({})));
   expect(deleting(4)).toBe('value');
+});
+
+describe('in a list with limits', () => {
+  const evictAll = (): void => {
+    const { items, seen } = ahead.answer(ahead.page({ limit: 9 }));
+    ahead.answer(ahead.evict(items, seen));
+  };
+  beforeEach(() => {
+    right.terms.refreshAtMs = right.clock.wallMs() + 1;
+    right.answer(right.write('rice', updateOf({ b: 1 })));
+    right.terms.refreshAtMs++;
+  });
+
+  it('concurrent updates keep their whole item through an eviction, until the next one', () => {
+    const { position } = right.found('rice')!;
+    const late = [{ c: 1 }, { d: 1 }].map((fields) => right.lose('rice', updateOf(fields), false));
+    const retryAll = (): unknown => late.map((pending) => right.answer(right.write('rice', pending.operation, pending)));
+    evictAll();
+    expect(rice()).toBeNull();
+    retryAll();
+    expect([rice(), right.found('rice')]).toMatchObject([
+      { a: 0, b: 1, c: 1, d: 1 },
+      { position, writtenAtMs: right.terms.refreshAtMs },
+    ]);
+    evictAll();
+    retryAll();
+    expect(rice()).toBeNull();
+  });
+
+  it.each([setOf({ a: 1 }), updateOf({ a: 1 })])('a refresh ($kind) survives a later move and an eviction', (operation) => {
+    const pending = right.lose('rice', operation, false);
+    ahead.answer(ahead.write('rice', { kind: 'move', placement: 'first' }));
+    evictAll();
+    right.answer(right.write('rice', operation, pending));
+    expect(rice()).toMatchObject({ a: 1 });
+  });
+
+  it('an update does not survive a concurrent removal', () => {
+    right.rest();
+    const removal = right.lose('rice', { kind: 'remove' }, false);
+    right.answer(right.write('rice', updateOf({ c: 1 })));
+    right.answer(right.write('rice', removal.operation, removal));
+    expect(rice()).toBeNull();
+  });
+
+  it('an eviction spares a delayed refresh that has arrived since its read', () => {
+    const pending = right.lose('rice', updateOf({ b: 1 }), false);
+    ahead.added('tea');
+    const { items, seen } = ahead.answer(ahead.page({ limit: 9 }));
+    right.answer(right.write('rice', pending.operation, pending));
+    ahead.answer(ahead.evict(items, seen));
+    expect(right.items()).toEqual(['rice']);
+  });
 });

@@ -10,6 +10,11 @@ import type { PlannedWrite, WriteInputs } from './plan-write.js';
 
 /** Limits the entries of an item, because a deleted field keeps its entry until the next set. */
 const ENTRIES_MAX_LENGTH = 32 * 1024;
+/**
+ * The generation of a refresh is this far in the past. It loses to a concurrent removal, but wins over the eviction of an old write
+ * that it has not read.
+ */
+const REFRESH_LAG_US = 60_000_000;
 
 /** @throws TriptychError REQUEST_INVALID, STORE_VALUE_TOO_LARGE */
 export function planUpdate(
@@ -18,16 +23,17 @@ export function planUpdate(
   inputs: WriteInputs,
 ): PlannedWrite {
   checkUpdate(found.value, fields);
-  const { stamp, overrides, nowMs } = inputs;
+  const { stamp, overrides, nowMs, refreshAtMs } = inputs;
   // The fields also apply to a set of the session that has not arrived yet.
   const generation = Math.max(generationOf(found), overrides);
   const { item, position, value } = found;
-  const dated = { item, position, value, writtenAtMs: Math.max(found.writtenAtMs, nowMs) };
+  const dated = { item, position, value, writtenAtMs: Math.max(found.writtenAtMs, refreshAtMs ?? nowMs) };
   const change: Merge = { kind: 'merge', role: 'update', item: dated, fields, generation };
   const result = { ...dated, value: valueAfter(found, entriesOf(change, stamp)) };
-  // An upsert must outlive a removal of the session that has not arrived yet.
-  const keeps = defaults !== undefined && found.stamp <= overrides;
-  const written: Merge = { ...change, item: result, ...(keeps && { role: 'keep', generation: generation + 1 }) };
+  // A refresh must outlive an eviction, and an upsert must outlive a removal of the session that has not arrived yet.
+  const keeps = refreshAtMs !== undefined || (defaults !== undefined && found.stamp <= overrides);
+  const raised = Math.max(generation + 1, refreshAtMs === undefined ? 0 : stamp - REFRESH_LAG_US);
+  const written: Merge = { ...change, item: result, ...(keeps && { role: 'keep', generation: raised }) };
   return { mutation: { stamp, head: { stamp, itemCount: null }, changes: [written] }, result };
 }
 

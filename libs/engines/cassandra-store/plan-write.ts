@@ -34,6 +34,8 @@ export interface WriteInputs {
   readonly writtenAtMs?: number | undefined;
   /** See `WriteRequest.writtenBeforeMs`. */
   readonly writtenBeforeMs?: number | undefined;
+  /** See `WriteRequest.refreshAtMs`. */
+  readonly refreshAtMs?: number | undefined;
   readonly mark: string;
   /** The positions of all items, if `needsPlaces` returned true. */
   readonly places: readonly Place[] | null;
@@ -108,14 +110,17 @@ function planExisting(
   const { stamp, places } = inputs;
   const replaces = operation.kind === 'add' && inputs.table.siblings === 'latest';
   const { placement } = operation;
+  const refreshAtMs = operation.kind === 'add' ? inputs.refreshAtMs : undefined;
+  const dateMs = replaces ? dateOf(inputs.writtenAtMs, inputs.nowMs) : found.writtenAtMs;
   const result: Item = {
     item,
     position: placement === undefined ? found.position : positionFor(item, placement, places ?? [], stamp, inputs.mark),
     value: replaces ? operation.value : found.value,
-    writtenAtMs: replaces ? dateOf(inputs.writtenAtMs, inputs.nowMs) : found.writtenAtMs,
+    writtenAtMs: refreshAtMs === undefined ? dateMs : Math.max(refreshAtMs, found.writtenAtMs),
   };
   // Rewrite the whole item if an earlier removal with an unknown outcome could still delete it.
-  const isWhole = replaces || found.stamp < inputs.overrides || (operation.kind === 'add' && inputs.rewritesFound);
+  const isWhole =
+    replaces || refreshAtMs !== undefined || found.stamp < inputs.overrides || (operation.kind === 'add' && inputs.rewritesFound);
   if (!isWhole && placement === undefined) return { mutation: null, result };
   const place: Change = { kind: 'place', place: { item, position: result.position } };
   if (isWhole && operation.kind === 'move' && inputs.hasFields) {
@@ -139,7 +144,7 @@ function planNew(
     item,
     position: positionFor(item, placement, places ?? [], stamp, mark),
     value,
-    writtenAtMs: dateOf(writtenAtMs, nowMs),
+    writtenAtMs: inputs.refreshAtMs ?? dateOf(writtenAtMs, nowMs),
   };
   return { mutation: mutationOf(stamp, itemCount + 1, [{ kind: 'put', item: result }]), result };
 }

@@ -40,6 +40,7 @@ export function writeItem(
               ...inputs,
               writtenAtMs: request.writtenAtMs,
               writtenBeforeMs: request.writtenBeforeMs,
+              refreshAtMs: request.refreshAtMs,
             });
             if (planned.mutation === null) return of({ item: planned.result, ...steps.unchanged(read, achieved, seen) });
             return commit(steps, planned, request, readsMore ? levels : afterReading(achieved, levels), seen, context);

@@ -107,12 +107,19 @@ export function dualClear(
 }
 
 /** Returns the batch that has the same effect in another store, with the same dates, or null if every add was rejected. */
-export function copyOf({ table, row, remove = [] }: WriteAllRequest, results: readonly ItemResult[]): WriteAllRequest | null {
+export function copyOf(
+  { table, row, remove = [], refreshAtMs }: WriteAllRequest,
+  results: readonly ItemResult[],
+): WriteAllRequest | null {
   const add = results.flatMap((one) => (one.result === 'added' || one.result === 'present' ? one.item : []));
-  return batchOf({ table, row }, add, remove);
+  return batchOf({ table, row, refreshAtMs }, add, remove);
 }
 
-function batchOf(key: RowKey, items: readonly Item[], remove: readonly string[]): WriteAllRequest | null {
+function batchOf(
+  key: RowKey & { readonly refreshAtMs?: number },
+  items: readonly Item[],
+  remove: readonly string[],
+): WriteAllRequest | null {
   const add = items.map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
   return add.length + remove.length === 0 ? null : { ...key, level: 'QUORUM', add, remove };
 }
@@ -124,14 +131,14 @@ function resumeAfterCutover(
   request: WriteAllRequest,
   context: CallContext,
 ): Observable<WriteAllReply> {
-  const { table, row, level, fallback, seen, add = [], remove = [] } = request;
+  const { table, row, level, fallback, seen, refreshAtMs, add = [], remove = [] } = request;
   return writeAllInOne(second, request, context).pipe(
     concatMap(({ results }) =>
       readItems(second.store, { table, row }, batchItems(request), context).pipe(
         concatMap((now): Observable<RowReply> => {
           const kept = add.flatMap((_, at) => (results[at]!.result === 'rejected' ? [] : (now[at] ?? [])));
           const anew = batchOf(
-            { table, row },
+            { table, row, refreshAtMs },
             kept,
             remove.filter((_, at) => now[add.length + at] === null),
           );

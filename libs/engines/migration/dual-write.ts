@@ -48,7 +48,7 @@ export function dualWrite(
       concatMap((now) => {
         if (operation.kind === 'update' && sameOperation(pending.operation, operation) && !hasFields(now, operation.fields)) {
           // Later updates reach this store as whole values, so it cannot tell which fields they wrote.
-          return makeEqual(first, second, key, context).pipe(concatMap(() => throwError(startedElsewhere)));
+          return makeEqual(first, second, request, context).pipe(concatMap(() => throwError(startedElsewhere)));
         }
         if (isUndone(request, now)) return readReply(first, request, context);
         const { pending: _, ...anew } = request;
@@ -64,7 +64,7 @@ export function dualWrite(
           : readItem(first, key, context).pipe(concatMap((now) => replace(second, key, now, false, context)));
       return copied$.pipe(
         catchError(ignoreRejection),
-        concatMap(() => makeEqual(first, second, key, context)),
+        concatMap(() => makeEqual(first, second, request, context)),
         map(() => reply),
         catchError((error: unknown) => {
           const left: PendingWrite = { ...key, operation, delta: HALF_DONE[first.engine], result: reply.item };
@@ -80,11 +80,16 @@ export function dualWrite(
  * other store may lack the item.
  * @param result the item in the serving store after the write
  */
-export function copyOfWrite({ table, row, item, operation }: WriteRequest, result: Item | null): WriteRequest {
+export function copyOfWrite({ table, row, item, operation, refreshAtMs }: WriteRequest, result: Item | null): WriteRequest {
   const copy = { table, row, item, operation, level: 'QUORUM' } as const;
   if (result === null) return operation.kind === 'update' ? { ...copy, operation: { kind: 'remove' } } : copy;
   const { value, writtenAtMs } = result;
-  return { ...copy, writtenAtMs, ...(operation.kind === 'update' && { operation: { kind: 'add', value } }) };
+  return {
+    ...copy,
+    writtenAtMs,
+    ...(refreshAtMs !== undefined && { refreshAtMs: writtenAtMs }),
+    ...(operation.kind === 'update' && { operation: { kind: 'add', value } }),
+  };
 }
 
 function isUndone({ table, operation, pending }: WriteRequest, now: Item | null): boolean {
@@ -121,18 +126,23 @@ export function ignoreRejection(error: unknown): Observable<null> {
 function makeEqual(
   source: MigrationSide,
   target: MigrationSide,
-  key: ItemKey,
+  request: WriteRequest,
   context: CallContext,
   rewrites = 0,
 ): Observable<null> {
+  const { table, row, item, refreshAtMs } = request;
+  const key = { table, row, item };
   return forkJoin([readItem(source, key, context), readItem(target, key, context)]).pipe(
     concatMap(([wanted, found]) => {
       // After two attempts, ignore the date. A store replaces a date that is far ahead of its clock, so the dates may never
       // agree.
       if (isSame(wanted, found, rewrites > 1)) return of(null);
-      return replace(target, key, wanted, rewrites === 0, context).pipe(
-        concatMap(() => makeEqual(source, target, key, context, rewrites + 1)),
-      );
+      // Concurrent refreshes make the dates differ. One more refresh keeps the position, which a removal would lose.
+      const copied$: Observable<unknown> =
+        refreshAtMs !== undefined && wanted !== null && isSame(wanted, found, true) && !replacesValues(table)
+          ? target.store.write(copyOfWrite({ ...request, operation: { kind: 'add', value: wanted.value } }, wanted), context)
+          : replace(target, key, wanted, rewrites === 0, context);
+      return copied$.pipe(concatMap(() => makeEqual(source, target, request, context, rewrites + 1)));
     }),
   );
 }

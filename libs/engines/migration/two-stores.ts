@@ -21,6 +21,7 @@ import type {
   ListReply,
   ListStore,
   ListStoreRequest,
+  Retention,
   RowEvent,
   WriteAllReply,
   WriteAllRequest,
@@ -30,11 +31,13 @@ import type {
 import type { Clock } from '@app/time';
 import { concatMap, defer, distinctUntilChanged, filter, finalize, map, merge, Observable, of, switchMap, take, tap } from 'rxjs';
 import { CallsByPlan } from './calls-by-plan.js';
+import { withLastWrites } from './last-writes.js';
 import { listAcrossCutover } from './list-across-cutover.js';
 import { type MigrationPlan, type MigrationPorts, type MigrationSide, otherSide } from './migration-plan.js';
 import { withoutForeignSession } from './foreign-data.js';
 import type { ShadowCalls } from './shadow-calls.js';
 import { clearInOne, dualClear, dualWriteAll, writeAllInOne } from './dual-batch.js';
+import { dualEvict, evictInOne } from './dual-eviction.js';
 import { dualWrite } from './dual-write.js';
 import { writeOne } from './write-one.js';
 
@@ -63,6 +66,18 @@ export class TwoStores implements ListStore {
     write: (request, context) => defer(() => this.#writeUnder(this.ports.plan.value, request, context)),
   };
 
+  readonly retention: Retention = {
+    clocks: (context) => this.#serving.store.retention!.clocks(context),
+    evict: (request, context) =>
+      this.#underPlan(context, ({ serving, writesBoth }) => {
+        const sides = this.#sidesFor(true);
+        // Without dual writes, the next copy round removes the items from the other store.
+        return writesBoth
+          ? dualEvict(sides[serving], sides[otherSide(serving)], request, context)
+          : evictInOne(sides[serving], request, context);
+      }),
+  };
+
   /** True if no write is in flight under an earlier plan. */
   get isSettled(): boolean {
     return this.#writes.areSettled && this.shadow.areWritesSettled;
@@ -74,7 +89,7 @@ export class TwoStores implements ListStore {
 
   writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
     return this.#underPlan(context, ({ serving, writesBoth }) => {
-      const { sides } = this.ports;
+      const sides = this.#sidesFor(request.refreshAtMs !== undefined);
       if (writesBoth) return dualWriteAll(sides[serving], sides[otherSide(serving)], request, context);
       return writeAllInOne(sides[serving], request, context).pipe(tap(({ results }) => this.shadow.writeAll(request, results)));
     });
@@ -146,8 +161,14 @@ export class TwoStores implements ListStore {
     return sides[plan.value.serving];
   }
 
-  #writeUnder(plan: MigrationPlan, request: WriteRequest, context: CallContext): Observable<WriteReply> {
+  #sidesFor(hasLimits: boolean): MigrationPorts['sides'] {
     const { sides } = this.ports;
+    const dated = (side: MigrationSide): MigrationSide => ({ ...side, store: withLastWrites(side.store) });
+    return hasLimits ? { old: dated(sides.old), new: dated(sides.new) } : sides;
+  }
+
+  #writeUnder(plan: MigrationPlan, request: WriteRequest, context: CallContext): Observable<WriteReply> {
+    const sides = this.#sidesFor(request.refreshAtMs !== undefined);
     if (plan.writesBoth) return dualWrite(sides, plan, request, context);
     const side = sides[plan.serving];
     return writeOne(side, request, context).pipe(tap((reply) => this.shadow.write(request, reply.item)));

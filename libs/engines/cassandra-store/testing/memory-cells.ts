@@ -22,7 +22,7 @@ interface Cell<T> {
 }
 
 interface ItemRow {
-  position?: Cell<string>;
+  position?: Cell<string | null>;
   value?: Cell<{ readonly bytes: Uint8Array; readonly writtenAtMs: number }>;
   readonly fields: Map<string, Cell<string>>;
   /** The stamp of the tombstone, which hides all cells up to and including this stamp. */
@@ -68,11 +68,14 @@ export class MemoryCells implements Cells {
           partition.cleared = Math.max(partition.cleared, stamp);
           continue;
         }
-        const name = change.kind === 'remove' ? change.item : change.kind === 'place' ? change.place.item : change.item.item;
+        const name =
+          change.kind === 'place' ? change.place.item : typeof change.item === 'string' ? change.item : change.item.item;
         let row = partition.items.get(name);
         if (row === undefined) partition.items.set(name, (row = { fields: new Map(), removed: 0 }));
-        if (change.kind === 'remove') row.removed = Math.max(row.removed, stamp);
-        else if (change.kind === 'merge') {
+        if (change.kind === 'remove') row.removed = Math.max(row.removed, change.stamp ?? stamp);
+        else if (change.kind === 'unplace') {
+          if (change.stamp >= (row.position?.stamp ?? 0)) row.position = { stamp: change.stamp, value: null };
+        } else if (change.kind === 'merge') {
           for (const [entry, value] of Object.entries(entriesOf(change, stamp))) {
             const old = row.fields.get(entry) ?? { stamp: 0, value: '' };
             if (change.generation > old.stamp || (change.generation === old.stamp && value > old.value))

@@ -3,7 +3,7 @@
  * any other store, so a test fails if a migration sends them to the wrong one.
  */
 import { assert } from '@app/contracts';
-import type { ListStore, TableScan } from '@app/list-store';
+import type { ListStore } from '@app/list-store';
 import { catchError, defer, map, type Observable, throwError } from 'rxjs';
 import type { MigrationSide } from '../migration-plan.js';
 
@@ -32,21 +32,18 @@ export function markedStore<S extends ListStore>(store: S, mark: string): Migrat
       // A limited clear ignores the limits from another store.
       made,
     );
-  const call = (name: keyof (ListStore & TableScan)) => (request: unknown, context: unknown) =>
-    defer(() =>
-      ((store as unknown as ListStore & TableScan)[name] as (request: unknown, context: unknown) => Observable<unknown>).call(
-        store,
-        take(request),
-        context,
-      ),
-    ).pipe(
+  const call = (owner: object | undefined, name: string) => (request: unknown, context: unknown) =>
+    defer(() => (owner as Record<string, (...call: unknown[]) => Observable<unknown>>)[name]!(take(request), context)).pipe(
       map(give),
       catchError((error: object) => throwError(() => Object.assign(error, give({ ...error })))),
     );
   const names = ['write', 'writeAll', 'clear', 'addAll', 'list', 'get', 'count', 'watch', 'scan'] as const;
   return {
     engine: mark === 'o' ? 'cassandra' : 'triptych',
-    store: Object.fromEntries(names.map((name) => [name, call(name)])) as unknown as S,
+    store: {
+      ...Object.fromEntries(names.map((name) => [name, call(store, name)])),
+      retention: { ...store.retention, evict: call(store.retention, 'evict') },
+    } as unknown as S,
     made,
     madePosition: (position) => position[0] === mark,
   };

@@ -8,6 +8,7 @@ import { concatMap, defer, Observable } from 'rxjs';
 export const CALL_MAX_MS = 20;
 
 export function slowStore(store: ListStore & TableScan, clock: SimClock, random: Random): ListStore & TableScan {
+  const { retention } = store;
   const part = <T>(value: T): Observable<T> =>
     new Observable((subscriber) =>
       clock.after(random.fraction() * (CALL_MAX_MS / 2), () => {
@@ -30,6 +31,7 @@ export function slowStore(store: ListStore & TableScan, clock: SimClock, random:
     list: slow((request, context) => store.list(request, context)),
     get: slow((request, context) => store.get(request, context)),
     scan: slow((request, context) => store.scan(request, context)),
+    retention: retention && { ...retention, evict: slow((request, context) => retention.evict(request, context)) },
     count: (request, context) => store.count(request, context),
     watch: (request, context) => store.watch(request, context),
   };
