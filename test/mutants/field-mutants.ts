@@ -1,7 +1,10 @@
 import { MAP, type Mutant } from './mutant.js';
 
 const FIELDS = 'libs/store/src/core/row/field-updates.ts';
-const PREPARATION = 'libs/store/src/node/replication/update-preparation.ts';
+const PREPARATION = 'libs/store/src/core/row/plan-update.ts';
+const SUPERSEDED = 'libs/store/src/core/row/superseded-dots.ts';
+const MODEL = 'libs/store/src/core/row/upsert-model.spec.ts';
+const UPSERTS = 'libs/store/store-client/upserts.spec.ts';
 const SEEDS = 'test/mutants/field-seeds.ts';
 const SPEC = 'libs/store/store-client/field-updates.spec.ts';
 
@@ -55,7 +58,7 @@ export const FIELD_MUTANTS: readonly Mutant[] = [
     name: 'field-update-replaces-those-of-other-cells',
     breaks: 'F27: an update supersedes only the updates of its own cell',
     file: PREPARATION,
-    find: 'sameDot(cellOf(update), shown.cell.dot)',
+    find: 'isShown(cellOf(update))',
     replace: 'true',
     foundBy: SPEC,
     test: 'has not seen their cell',
@@ -90,7 +93,7 @@ export const FIELD_MUTANTS: readonly Mutant[] = [
   {
     name: 'field-update-removed-before-its-cell',
     breaks: 'F28: a removal spares an update whose cell it has not seen',
-    file: 'libs/store/src/core/row/superseded-dots.ts',
+    file: SUPERSEDED,
     find: 'hasSeen(read, cellOf(version))',
     replace: 'true',
     foundBy: SPEC,
@@ -100,9 +103,101 @@ export const FIELD_MUTANTS: readonly Mutant[] = [
     name: 'field-update-sent-to-an-older-region',
     breaks: 'M28: a region receives updates only after it has activated them',
     file: 'libs/store/src/node/regions/linked-region.ts',
-    find: 'this.#ring?.hasUpdates === true ||',
+    find: 'feature === null ||',
     replace: 'true ||',
     foundBy: SPEC,
     test: 'reaches another region',
+  },
+  {
+    name: 'upsert-drops-other-creations',
+    breaks: 'F32: concurrent creations merge',
+    file: FIELDS,
+    find: 'creations.flatMap(fieldsOfCreation)',
+    replace: 'creations.slice(0, 1).flatMap(fieldsOfCreation)',
+    foundBy: SEEDS,
+    test: 'update-lost',
+  },
+  {
+    name: 'upsert-defaults-beat-a-set',
+    breaks: 'F32: defaults never win over a value that was set',
+    file: MAP,
+    find: 'cell ??= firstCreation',
+    replace: 'cell = firstCreation ?? cell',
+    foundBy: MODEL,
+  },
+  {
+    name: 'upsert-update-on-one-creation',
+    breaks: 'F33: an update is based on every creation that it read',
+    file: PREPARATION,
+    find: '[shown.cell, ...creations]',
+    replace: '[shown.cell]',
+    foundBy: MODEL,
+  },
+  {
+    name: 'upsert-always-creates',
+    breaks: 'F33: an upsert that finds its item is an update',
+    file: PREPARATION,
+    find: 'shown === null || !isSafe',
+    replace: 'true',
+    foundBy: MODEL,
+  },
+  {
+    name: 'upsert-ignores-pending-writes',
+    breaks: "F34: an upsert survives its session's pending writes",
+    file: PREPARATION,
+    find: 'shown === null || !isSafe',
+    replace: 'shown === null',
+    foundBy: MODEL,
+  },
+  {
+    name: 'upsert-loses-to-a-fast-set',
+    breaks: 'F34: a creation applies to the sets that it follows',
+    file: FIELDS,
+    find: 'follows(creation, cell.dot)',
+    replace: 'false',
+    foundBy: MODEL,
+  },
+  {
+    name: 'upsert-ignores-a-pending-clear',
+    breaks: "F34: an upsert survives its session's pending clear",
+    file: PREPARATION,
+    find: ', ...markers]',
+    replace: ']',
+    foundBy: UPSERTS,
+    test: 'late clear',
+  },
+  {
+    name: 'upsert-removal-spares-followed-writes',
+    breaks: 'F35: a removal supersedes the writes that a creation follows',
+    file: SUPERSEDED,
+    find: 'concat(followed, awaited)',
+    replace: 'concat(awaited)',
+    foundBy: MODEL,
+  },
+  {
+    name: 'upsert-removal-spares-awaited-writes',
+    breaks: 'F35: a removal supersedes the writes that an update awaits',
+    file: SUPERSEDED,
+    find: 'concat(followed, awaited)',
+    replace: 'concat(followed)',
+    foundBy: MODEL,
+  },
+  {
+    name: 'upsert-based-on-a-late-write',
+    breaks: 'F35: an upsert is never based on a pending write',
+    file: PREPARATION,
+    find: '[...cells, ...late] : cells',
+    replace: '[...cells, ...late] : [...cells, ...late]',
+    foundBy: UPSERTS,
+    test: 'outlive a clear',
+  },
+  {
+    name: 'upsert-sent-as-an-update',
+    breaks: 'M28: a region receives creations only after it has activated upserts',
+    file: 'libs/store/src/core/membership/features.ts',
+    find: 'isUpdate(delta) ?',
+    replace: 'true ?',
+    foundBy: UPSERTS,
+    test: 'confirmed the format',
   },
 ];

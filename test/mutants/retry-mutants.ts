@@ -119,7 +119,7 @@ export const RETRY_MUTANTS: readonly Mutant[] = [
   {
     name: 'late-add-undoes-later-update',
     breaks: 'F30: an update applies to the pending adds of the updates that it read',
-    file: 'libs/store/src/node/replication/update-preparation.ts',
+    file: 'libs/store/src/core/row/plan-update.ts',
     find: ', ...awaited',
     replace: '',
     foundBy: FIELDS_SPEC,

@@ -27,9 +27,21 @@ const table = new Map(
 );
 
 describe('the rules of the row model', () => {
-  it('are F1 to F21 and F25 to F30', () =>
+  it('are F1 to F21, F25 to F30 and F32 to F35', () =>
     expect(RULES.toSorted()).toEqual(
-      [...Array.from({ length: 21 }, (_, i) => `F${i + 1}`), 'F25', 'F26', 'F27', 'F28', 'F29', 'F30'].toSorted(),
+      [
+        ...Array.from({ length: 21 }, (_, i) => `F${i + 1}`),
+        'F25',
+        'F26',
+        'F27',
+        'F28',
+        'F29',
+        'F30',
+        'F32',
+        'F33',
+        'F34',
+        'F35',
+      ].toSorted(),
     ));
   it.each(RULES)('%s is tested in the files that docs/internals/testing.md lists', (rule) => {
     const files = table.get(rule) ?? [];

@@ -5,7 +5,7 @@ import { expect, vi } from 'vitest';
 import { z } from 'zod';
 import { connectCluster } from '@app/cluster-admin';
 import { TriptychError } from '@app/contracts';
-import { setOf, updateOf } from '@app/list-store/testing';
+import { setOf, updateOf, upsertOf } from '@app/list-store/testing';
 import { eraseUser, guardedStore, publishList, registryOf } from '@app/privacy';
 import { defineList, describeList, type ListDeclaration } from '@app/services';
 import { connectListStore, ReplicatedListStore, whenReady } from '@app/store-client';
@@ -188,6 +188,17 @@ async function cartOf(cluster: WireCluster) {
   const clear = () => Promise.all(['rice', 'milk'].map((item) => cluster.write(item, { kind: 'remove' }, SMITHS)));
   return { ...tools, empty, filled, update, cart, clear };
 }
+
+it.concurrent('an undo restores the merged upserts of an item, without the value that it had before', async ({ cluster }) => {
+  const { run, backUp, empty, cart, clear } = await cartOf(cluster);
+  const upsert = (fields: object) => cluster.write('rice', upsertOf(fields, { a: 0 }), SMITHS);
+  await vi.waitFor(() => upsert({ e: 1 }), { timeout: 30_000 });
+  await clear();
+  await Promise.all([upsert({ c: 1 }), upsert({ d: 1 })]);
+  await clear();
+  await run(`restore --undo-removals ${empty} ${await backUp()}`);
+  expect(await cart()).toBe('milka1b1 ricea0c1d1');
+});
 
 it.concurrent('updated items keep their fields and order in an import and an undo', async ({ cluster }) => {
   const { run, backUp, declare, empty, filled, cart, clear } = await cartOf(cluster);

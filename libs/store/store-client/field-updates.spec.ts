@@ -1,34 +1,16 @@
 /** Updates of fields in a simulated cluster, in the schedules that the simulator rarely finds. */
 import { throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { FILM_TABLES, type Operation, TriptychError } from '@app/contracts';
+import { FILM_TABLES, TriptychError } from '@app/contracts';
 import { openRetryToken, sealRetryToken } from '@app/list-store';
-import { objectIn, setOf, updateOf } from '@app/list-store/testing';
+import { setOf, updateOf } from '@app/list-store/testing';
 import { decodeDelta, decodeSeen, encodeSeen } from '@app/store';
-import { testCluster, type TestCluster, testRegions } from '@app/store/testing';
+import { testCluster, testRegions } from '@app/store/testing';
+import { CART, cartIn } from './testing/cart.js';
 import { clientOf } from './testing/client-of-cluster.js';
 
-const CART = { table: 'user-maps', row: 'smith@cart' };
 const OLDER_TABLES = FILM_TABLES.map((table) => ({ ...table, updatable: false }));
 const DAY_MS = 86_400_000;
-
-function cartIn(cluster: TestCluster) {
-  const prepare = (operation: Operation, via = 'a1', seen?: Uint8Array) =>
-    cluster.run(cluster.node(via).prepare({ ...CART, item: 'rice', operation, seen }, cluster.context()));
-  const commit = ({ delta, seen }: ReturnType<typeof prepare>) =>
-    cluster.run(cluster.node('a1').commit({ ...CART, delta: delta!, seen }, cluster.context()));
-  const read = (via = 'b1', seen?: Uint8Array) =>
-    cluster.run(cluster.node(via).list({ ...CART, limit: 9, seen }, cluster.context()));
-  return {
-    cluster,
-    prepare,
-    commit,
-    read,
-    write: (...args: Parameters<typeof prepare>) => commit(prepare(...args)),
-    rice: () => objectIn(read().items[0] ?? null),
-    stored: () => cluster.nodes.map((node) => cluster.node(node).rows.versions(CART, 'rice').length),
-  };
-}
 
 /** Activates the table, adds the item, and requests the activation of updates if `updates` is set. */
 function openCart(cluster = testCluster(), updates = true) {

@@ -38,9 +38,7 @@ function harnessOf({ maxItems }: ListStoreHarnessOptions, isOlderRelease: boolea
   return { store, clock, loseNextReply: (applied) => lost.push(applied), forgetSteps };
 }
 
-listStoreContract('ReplicatedListStore over a simulated cluster', (options) => harnessOf(options, false), {
-  notKept: { upserts: 'rows cannot store them' },
-});
+listStoreContract('ReplicatedListStore over a simulated cluster', (options) => harnessOf(options, false));
 listStoreContract('ReplicatedListStore over nodes of an older release', (options) => harnessOf(options, true), {
   only: 'batches',
   notKept: { 'limits lists': 'the removals of a batch make no room for its adds; see batches.spec.ts' },

@@ -15,6 +15,7 @@ import {
   decodeSeen,
   type Delta,
   encodeSeen,
+  followedBy,
   isCell,
   NOTHING_SEEN,
   type PendingDot,
@@ -34,8 +35,8 @@ export function removedSince(
   context: CallContext,
 ): Observable<Delta[]> {
   const settled = basis.context.minus(dotsOf(basis.pending));
-  const foundBy = ({ supersedes }: Delta): Delta['supersedes'] => supersedes.filter((dot) => settled.has(dot));
-  const expected = basis.context.union(CausalContext.of(deltas.flatMap(({ dot, supersedes }) => [dot, ...supersedes])));
+  const foundBy = (delta: Delta): Delta['supersedes'] => namedBy(delta).filter((dot) => settled.has(dot));
+  const expected = basis.context.union(CausalContext.of(deltas.flatMap((delta) => [delta.dot, ...namedBy(delta)])));
   const terms = { table, row, level: readLevelOf(level), fallback: fallback && readLevelOf(fallback) };
 
   const check = (adds: readonly Delta[]): Observable<Delta> => {
@@ -56,5 +57,7 @@ export function removedSince(
   };
   return from(inParts(deltas.filter((delta) => isCell(delta) && foundBy(delta).length > 0))).pipe(concatMap(check), toArray());
 }
+
+const namedBy = (delta: Delta): Delta['supersedes'] => [...delta.supersedes, ...followedBy(delta)];
 
 const dotsOf = (pending: readonly PendingDot[]): CausalContext => CausalContext.of(pending.map(({ dot }) => dot));

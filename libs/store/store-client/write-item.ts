@@ -184,7 +184,12 @@ function commitDelta(calls: ReplicaCalls, known: KnownWrite, terms: RowRequest, 
 /** A node of an older release cannot decode an update, and gives no reason code. The caller should retry after the upgrade. */
 function explainOlderNode(cause: unknown): never {
   if (!(cause instanceof TriptychError) || cause.code !== 'REQUEST_INVALID' || cause.message !== 'malformed message') throw cause;
-  throw new TriptychError('STORE_TABLE_UNKNOWN', 'a store node does not support field updates: upgrade it', {}, { cause });
+  throw new TriptychError(
+    'STORE_TABLE_UNKNOWN',
+    'a store node does not support field updates or upserts: upgrade it',
+    {},
+    { cause },
+  );
 }
 
 const cannotLimit = (node: NodeId): TriptychError =>

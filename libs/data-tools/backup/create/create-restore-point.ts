@@ -121,6 +121,7 @@ async function markAndCopy(backup: Backup, run: Run, sinceMs: number | null): Pr
       ...(secret === null && { withoutKeys: true }),
       ...(everyMs !== null && { everyMs }),
       ...(marked.some(({ hasUpdates }) => hasUpdates) && { hasUpdates: true }),
+      ...(marked.some(({ hasUpserts }) => hasUpserts) && { hasUpserts: true }),
     };
     await orFail(run.to, () => backup.add({ format: 1, ...settings, ...optional, mark, epoch, members: [...members], nodes }));
     // The nodes export the time of the last backup as a metric. The alert works as long as at least one node records that time.

@@ -11,7 +11,7 @@ import type { RemoteNode } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
 import type { Responses } from './open-nodes.js';
 
-export interface MarkedNode extends Pick<MarkAnswer, 'segment' | 'directory' | 'isComplete' | 'hasUpdates'> {
+export interface MarkedNode extends Pick<MarkAnswer, 'segment' | 'directory' | 'isComplete' | 'hasUpdates' | 'hasUpserts'> {
   readonly node: string;
   readonly remote: RemoteNode;
 }

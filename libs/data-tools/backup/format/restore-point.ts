@@ -15,6 +15,7 @@ const FORMAT = 1;
 const ENCRYPTED_FORMAT = 2;
 /** The same two formats for a cluster with field updates. Older releases reject them, and would skip updated rows as damaged. */
 const WITH_UPDATES = { plain: 3, encrypted: 4 } as const;
+const WITH_UPSERTS = { plain: 5, encrypted: 6 } as const;
 
 const name = z.string().regex(ID_PATTERN);
 const chainPart = z.object({
@@ -48,9 +49,10 @@ const member = z.object({
   place: name.transform(nodeId).optional(),
 });
 const restorePointSchema = z.object({
-  format: z.literal([FORMAT, WITH_UPDATES.plain]),
+  format: z.literal([FORMAT, WITH_UPDATES.plain, WITH_UPSERTS.plain]),
   /** Set if the cluster had activated field updates. */
   hasUpdates: z.boolean().optional(),
+  hasUpserts: z.boolean().optional(),
   clusterId: name,
   release: z.string().nullable(),
   /** `sentAtMs` uses the clock of the host that made the backup. */
@@ -77,7 +79,7 @@ const restorePointSchema = z.object({
 });
 
 const encryptedSchema = z.object({
-  format: z.literal([ENCRYPTED_FORMAT, WITH_UPDATES.encrypted]),
+  format: z.literal([ENCRYPTED_FORMAT, WITH_UPDATES.encrypted, WITH_UPSERTS.encrypted]),
   /** The id of the key. */
   key: z.string(),
   /** Base64. */
@@ -114,11 +116,11 @@ export function decodeRestorePoint(file: string, text: string, cipher: ArchiveCi
   const content: unknown = decoded(file, () => JSON.parse(text));
   const { format } = (content ?? {}) as { format?: unknown };
   const backup = path.dirname(file);
-  if (typeof format === 'number' && format > WITH_UPDATES.encrypted) {
-    const formats = `format ${format}; this release reads ${WITH_UPDATES.encrypted}`;
+  if (typeof format === 'number' && format > WITH_UPSERTS.encrypted) {
+    const formats = `format ${format}; this release reads ${WITH_UPSERTS.encrypted}`;
     throw new CommandError(`${file} was written by a newer release (${formats}): use that release`);
   }
-  if (format !== ENCRYPTED_FORMAT && format !== WITH_UPDATES.encrypted) {
+  if (!encryptedSchema.shape.format.safeParse(format).success) {
     if (cipher === null) return decoded(file, () => restorePointSchema.parse(content));
     // Accepting plaintext would let someone without the key replace the lists.
     throw new CommandError(`${backup} is not encrypted: omit --key-file and TRIPTYCH_BACKUP_KEY, or choose another location`);
@@ -148,7 +150,11 @@ function decoded<T>(file: string, decode: () => T): T {
 
 /** @param name the file name, to which the ciphertext is bound */
 export function encodeRestorePoint(name: string, point: RestorePoint, cipher: ArchiveCipher | null): string {
-  const formats = point.hasUpdates === true ? WITH_UPDATES : { plain: FORMAT, encrypted: ENCRYPTED_FORMAT };
+  const formats = point.hasUpserts
+    ? WITH_UPSERTS
+    : point.hasUpdates
+      ? WITH_UPDATES
+      : { plain: FORMAT, encrypted: ENCRYPTED_FORMAT };
   if (cipher === null) return textOf({ ...point, format: formats.plain });
   const encrypted = cipher.encryptWhole(name, Buffer.from(JSON.stringify(point)));
   return textOf({ format: formats.encrypted, key: cipher.id, moment: encrypted.toString('base64') });

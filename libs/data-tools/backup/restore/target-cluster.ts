@@ -3,7 +3,7 @@ import { readRing } from '@app/cluster-admin';
 import { FILM_TABLES, SHARED_TABLE, type TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
 import { waitUntil } from '@app/runtime';
-import { ringOf, tokenOf, UPDATES_FEATURE, type RestoreStanding } from '@app/store';
+import { ringOf, tokenOf, type RestoreStanding } from '@app/store';
 import { RestoreTarget, type RestoredRows } from '@app/store/adapters';
 import { CommandError, type Output } from '@app/terminal';
 import type { WireIdentity, WireNetwork } from '@app/wire';
@@ -64,7 +64,7 @@ export class TargetCluster {
     const tables = FILM_TABLES.map(({ name }) => name).filter((table) => rows.rowsOf(table).next().done !== true);
     let total = 0;
     for (const table of tables) total += await countRows(rows, table);
-    const standings = await this.#untilReady((await rows.hasUpdates()) ? [...tables, UPDATES_FEATURE] : tables, false);
+    const standings = await this.#untilReady([...tables, ...(await rows.features())], false);
     const { ring: current, epochMark } = standings[0]!;
     const takesRecords = standings.every((one) => one.takesRecords) ? this.storeId : null;
     const ring = ringOf(current.members, current.replicationFactor);

@@ -7,7 +7,8 @@ import type { Item, RowKey } from '@app/contracts';
 import { sameDot } from '../core/causality/dot.js';
 import { physicalMs } from '../core/causality/hybrid-logical-clock.js';
 import { asItem, hasSeen, showItem } from '../core/row/causal-map.js';
-import { isCell, type LiveDelta } from '../core/row/delta.js';
+import { isCell, isCreation, type LiveDelta } from '../core/row/delta.js';
+import { isLater } from '../core/row/field-updates.js';
 import { visitWrittenVersions } from '../node/backup/written-versions.js';
 import { rowId } from '../node/rows/row-records.js';
 import { ArchiveFolder } from './archive-folder.js';
@@ -18,6 +19,8 @@ import { zstdCompressor } from './zstd-compressor.js';
 export class RemovedItems {
   /** The versions found, by row id and then by item. */
   readonly #rows = new Map<string, { readonly key: RowKey; readonly versions: Map<string, LiveDelta[]> }>();
+  /** For each cell found, the cells that it was merged with (F32). Earlier cells of the item may have been removed before. */
+  readonly #merged = new Map<LiveDelta, readonly LiveDelta[]>();
 
   /** @param tables the names of the tables to search */
   constructor(
@@ -31,7 +34,9 @@ export class RemovedItems {
     const release = await fetch?.();
     try {
       const files = { disk: new ArchiveFolder(folder, cipher), compressor: zstdCompressor };
-      await runToEnd(visitWrittenVersions(files, names, (key, version) => this.#note(key, version)));
+      await runToEnd(
+        visitWrittenVersions(files, names, (key, versions) => versions.forEach((each) => this.#note(key, each, versions))),
+      );
     } finally {
       release?.();
     }
@@ -45,22 +50,27 @@ export class RemovedItems {
   /** Returns each item with its last value and position, and with the date that it had before any update of its fields. */
   items(key: RowKey): (Item & { readonly addedAtMs: number })[] {
     return [...(this.#rows.get(rowId(key))?.versions ?? [])].flatMap(([item, written]) => {
-      const versions = [...this.before.versions(key, item), ...written];
-      const latest = showItem(versions, 'latest');
-      if (latest === null) return [];
-      const shown = showItem([latest.cell, ...versions.filter((version) => !isCell(version))], 'latest')!;
-      return { ...asItem(shown), addedAtMs: physicalMs(latest.cell.hlc) };
+      const held = this.before.versions(key, item);
+      const versions = [...held, ...written];
+      const [latest] = versions.filter(isCell).sort((a, b) => (isLater(a, b) ? -1 : 1));
+      if (latest === undefined) return [];
+      const cells = this.#merged.get(latest) ?? (held.includes(latest) ? held : [latest]);
+      const shown = showItem([...cells, ...versions.filter((version) => !isCell(version))], 'latest')!;
+      return { ...asItem(shown), addedAtMs: physicalMs(shown.cell.hlc) };
     });
   }
 
-  #note(key: RowKey, version: LiveDelta): void {
+  #note(key: RowKey, version: LiveDelta, together: readonly LiveDelta[]): void {
     const { item, dot } = version;
     if (!this.tables.includes(key.table) || hasSeen(this.before.knowledge(key), dot) || !hasSeen(this.after.knowledge(key), dot))
       return;
     if (this.after.versions(key, item).some(isCell)) return;
     const row = this.#rows.get(rowId(key)) ?? { key, versions: new Map<string, LiveDelta[]>() };
     const known = row.versions.get(item) ?? [];
-    if (!known.some((other) => sameDot(other.dot, dot))) row.versions.set(item, [...known, version]);
+    const noted = known.find((other) => sameDot(other.dot, dot)) ?? version;
+    if (noted === version) row.versions.set(item, [...known, version]);
+    const cells = together.filter(isCell);
+    if (cells.some(isCreation) && cells.length > (this.#merged.get(noted)?.length ?? 1)) this.#merged.set(noted, cells);
     this.#rows.set(rowId(key), row);
   }
 }

@@ -74,11 +74,9 @@ export async function restoreNodes(options: RestoreOptions): Promise<void> {
     const rows = await RestoredRows.open({ ...merge, storeId, tables, directory: scratch, keeps });
     try {
       await edit?.(rows);
-      const hasUpdates = await rows.hasUpdates();
+      const features = await rows.features();
       const wallMs = systemClock.wallMs();
-      await runToEnd(
-        fillDirectories(rows.records(), { directories, replicasOf, compressor: zstdCompressor, wallMs, hasUpdates }),
-      );
+      await runToEnd(fillDirectories(rows.records(), { directories, replicasOf, compressor: zstdCompressor, wallMs, features }));
     } finally {
       await rows.close();
     }

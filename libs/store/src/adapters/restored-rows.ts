@@ -92,8 +92,8 @@ export class RestoredRows {
     return new LostWrites(this.knowledge(key), (item) => this.versions(key, item), seen);
   }
 
-  hasUpdates(): Promise<boolean> {
-    return runToEnd(this.copy.hasUpdates());
+  features(): Promise<string[]> {
+    return runToEnd(this.copy.features());
   }
 
   /** Changes this copy, but not the backup. */

@@ -7,7 +7,7 @@ import { TriptychError } from '@app/contracts';
 import type { CallContext, ListReply, ListRequest, NodeId, RowKey } from '@app/contracts';
 import { TokenBucket, type TokenBucketPolicy } from '@app/time';
 import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
-import { featuresKnown, featuresOnDemand, isTableInUse, UPDATES_FEATURE } from '../core/membership/features.js';
+import { featuresKnown, featuresOnDemand, isTableInUse, UPDATES_FEATURE, UPSERTS_FEATURE } from '../core/membership/features.js';
 import { RowHasher } from '../core/row/row-header.js';
 import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
 import type { TableSchema } from '../core/row/table-schema.js';
@@ -426,13 +426,14 @@ export class NodeParts {
     });
     // A directory that was restored from a backup has rows, but no active features.
     for (const table of waitingTables) if (rowsIn(engine, table).next().done !== true) requestTable(table);
-    if (options.recovery?.hasUpdates === true) this.requestUpdates();
+    if (options.recovery?.hasUpdates === true)
+      this.requestUpdates(options.recovery.hasUpserts ? UPSERTS_FEATURE : UPDATES_FEATURE);
   }
 
-  /** Returns whether field updates are active. If not, starts their activation. */
-  requestUpdates = (): boolean => {
-    if (this.members.membership?.features?.includes(UPDATES_FEATURE) === true) return true;
-    this.members.demandFeatures([UPDATES_FEATURE]);
+  /** Returns whether one of the DELTA_FEATURES is active. If not, starts its activation. */
+  requestUpdates = (feature: string): boolean => {
+    if (this.members.membership?.features?.includes(feature) === true) return true;
+    this.members.demandFeatures([UPDATES_FEATURE, feature]);
     return false;
   };
 

@@ -41,7 +41,10 @@ export interface StoreNodeOptions {
   readonly watches?: RowWatchLimits;
   readonly inlineRowBytes?: number;
   /** The state of the data directory when it was opened. Default: a new directory. */
-  readonly recovery?: Pick<Recovery, 'isNew' | 'cleanStop' | 'sameDirectory' | 'isCut' | 'wasPeriodic' | 'hasUpdates'>;
+  readonly recovery?: Pick<
+    Recovery,
+    'isNew' | 'cleanStop' | 'sameDirectory' | 'isCut' | 'wasPeriodic' | 'hasUpdates' | 'hasUpserts'
+  >;
   readonly founding: Membership | null;
   /** Nodes to ask for the membership, in addition to the known members. */
   readonly seeds?: readonly NodeId[];

@@ -189,4 +189,6 @@ export interface Recovery {
   readonly wasPeriodic: boolean;
   /** True if the directory's format allows field updates. */
   readonly hasUpdates?: boolean;
+  /** True if it also allows upserts. */
+  readonly hasUpserts?: boolean;
 }

@@ -45,7 +45,8 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
   const known = { actor, counter };
   const dot = { actor, counter: 1_000 + random.below(1_000) };
   const context = (dots: object[]): unknown => encoded(dots, (changed: Dot[]) => CausalContext.of(changed));
-  const versions: Record<Version['facet'], object> = {
+  const versions: Record<Version['facet'] | 'creation', object> = {
+    creation: { facet: 'cell', position: 'T1', value, creation: { fields: [{ name: 'a', json: '2' }], follows: [known] } },
     cell: { facet: 'cell', position: 'T1', value },
     place: { facet: 'place', position: 'U1', bases: [known] },
     update: { facet: 'update', fields: [{ name: 'a', json: '2', dot, hlc, bases: [known] }] },
@@ -67,7 +68,7 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     add: { value, ...maybe({ placement }) },
     remove: {},
     move: { placement },
-    update: { fields: [{ name: 'a', json: '2' }] },
+    update: { fields: [{ name: 'a', json: '2' }], ...maybe({ defaults: value }) },
   };
   const write = {
     ...row,

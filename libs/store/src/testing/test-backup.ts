@@ -214,8 +214,8 @@ export function restoreInto(into: TestCluster, chains: readonly MemoryChain[], e
   const replicasOf = ({ table, row }: RowKey) => into.ring.replicas(tokenOf(table, row));
   const wallMs = clock.wallMs();
   function* fill(): Generator<unknown> {
-    const hasUpdates = yield* copy.hasUpdates();
-    yield* fillDirectories(copy.records(), { directories, replicasOf, compressor: zstdCompressor, wallMs, hasUpdates });
+    const features = yield* copy.features();
+    yield* fillDirectories(copy.records(), { directories, replicasOf, compressor: zstdCompressor, wallMs, features });
   }
   for (const _ of fill()) clock.advance(1);
   let open = directories.length;

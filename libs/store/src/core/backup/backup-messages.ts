@@ -64,6 +64,8 @@ export interface BackupStanding {
 export interface MarkAnswer extends BackupStanding {
   /** Set if the cluster has activated field updates. */
   readonly hasUpdates?: true;
+  /** Set if it has also activated upserts. */
+  readonly hasUpserts?: true;
   /** File name of the segment that contains the mark. */
   readonly segment: string;
   /** Identifies the data directory. It changes when the disk is lost or replaced, and the log then starts from scratch. */

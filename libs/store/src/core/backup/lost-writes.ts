@@ -9,10 +9,10 @@
  * cluster had lost it. An item for which this is possible is marked as doubtful.
  */
 import type { CausalContext } from '../causality/causal-context.js';
-import { sameDot, type Dot } from '../causality/dot.js';
+import { isAmong, sameDot, type Dot } from '../causality/dot.js';
 import { decodeSeen } from '../causality/seen-row.js';
 import { hasSeen, type RowKnowledge } from '../row/causal-map.js';
-import { decodeDelta, encodeDelta, isCell, isUpdate, type LiveDelta } from '../row/delta.js';
+import { decodeDelta, encodeDelta, isCell, isCreation, isUpdate, type LiveDelta } from '../row/delta.js';
 import { cellOf } from '../row/field-updates.js';
 
 export interface ItemRepair {
@@ -52,7 +52,10 @@ export class LostWrites {
     if (this.backup.context.covers(this.#applied)) return { writes, isOutdated: false };
     // Suppose that the cluster applied an older version, which a lost write superseded. The item then survived the loss, so it is
     // probably absent now because it was removed later.
-    const isProbablyRemoved = cells.some(({ supersedes }) => supersedes.some((dot) => this.#applied.has(dot)));
+    // The same holds for a cell that a lost creation was merged with.
+    const merged = cells.some(isCreation) ? this.versionsOf(item).filter(isCell) : [];
+    const older = [...cells.flatMap(({ supersedes }) => supersedes), ...merged.map(({ dot }) => dot)];
+    const isProbablyRemoved = older.some((dot) => this.#applied.has(dot));
     return { writes: isProbablyRemoved ? [] : writes, isOutdated: false, isDoubtful: true };
   }
 
@@ -67,9 +70,16 @@ export class LostWrites {
     return { writes: this.#lostVersions(item).map((delta) => encodeDelta(delta)), isOutdated: !dots.some(isHeld) };
   }
 
-  /** An update of a cell that is still live cannot undo later writes, because each field has its own time (F27). */
+  /**
+   * An update of a cell that is still live cannot undo later writes, because each field has its own time (F27). Nor can a creation
+   * that the backup holds beside such a cell (F32).
+   */
   #lostUpdates(item: string, live: readonly Dot[]): ItemRepair {
-    const lost = this.#lostVersions(item).filter((delta) => isUpdate(delta) && live.some((dot) => sameDot(dot, cellOf(delta))));
+    const isLive = isAmong(live);
+    const isSameItem = this.versionsOf(item).some((version) => isCell(version) && isLive(version.dot));
+    const creations = isSameItem ? this.#lostVersions(item).filter(isCreation) : [];
+    const isKept = isAmong([...live, ...creations.map(({ dot }) => dot)]);
+    const lost = [...creations, ...this.#lostVersions(item).filter((delta) => isUpdate(delta) && isKept(cellOf(delta)))];
     return { writes: lost.map((delta) => encodeDelta(delta)), isOutdated: false };
   }
 

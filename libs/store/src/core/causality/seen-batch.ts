@@ -10,7 +10,7 @@
  */
 import { isCell, type Delta } from '../row/delta.js';
 import { CausalContext } from './causal-context.js';
-import { sameDot, type ActorId } from './dot.js';
+import { sameDot, type ActorId, type Dot } from './dot.js';
 import { seenAfterPrepare, withRecentAdds, type PendingDot, type SeenRow } from './seen-row.js';
 import { ANY_ITEM } from './seen-updates.js';
 
@@ -30,6 +30,9 @@ const markerOf = (basis: SeenRow, kind: Kind): PendingDot => ({
 });
 
 const isMarker = ({ item }: PendingDot): boolean => item === ANY_ITEM;
+
+/** Whether the dot stands for the unlisted removals of a batch or a clear. */
+export const isRemovalMarker = ({ actor }: Dot): boolean => actor === MARKER_ACTORS.batch || actor === MARKER_ACTORS.clear;
 
 /** Whether a removal of unknown outcome that the session does not list may still delete any item of the row. */
 export const hasUnlistedRemovals = ({ pending }: SeenRow): boolean => pending.some(isMarker);

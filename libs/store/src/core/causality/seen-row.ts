@@ -88,7 +88,8 @@ export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: bool
 }
 
 export function seenAfterWrite(seen: SeenRow, delta: Delta, isOnQuorum: boolean, hlc: number): SeenRow {
-  const { item, dot, supersedes } = delta;
+  const { item, dot, supersedes, version } = delta;
+  const hasFields = version?.facet === 'cell' ? version.creation !== undefined : version?.facet === 'update';
   const isSettled = isAmong([dot, ...supersedes]);
   const pending = seen.pending.filter((other) => other.item !== item || !isSettled(other.dot));
   return {
@@ -96,7 +97,7 @@ export function seenAfterWrite(seen: SeenRow, delta: Delta, isOnQuorum: boolean,
     context: seen.context.with(dot),
     isOnQuorum: seen.isOnQuorum && isOnQuorum,
     hlc,
-    pending: delta.version?.facet === 'update' ? withoutPendingUpdate(pending, delta.hlc) : pending,
+    pending: hasFields ? withoutPendingUpdate(pending, delta.hlc) : pending,
   };
 }
 
@@ -129,7 +130,9 @@ export function seenAfterPrepare(seen: SeenRow, { item, dot, hlc, supersedes, ve
   const isNamed = isAmong(dots);
   const pending = seen.pending.filter((other) => !isNamed(other.dot));
   for (const named of dots) pending.push({ item, dot: named });
-  return { ...seen, hlc: Math.max(seen.hlc, hlc), pending };
+  // A creation is pending both as an add and as an update.
+  const isCreation = version?.facet === 'cell' && version.creation !== undefined;
+  return { ...seen, hlc: Math.max(seen.hlc, hlc), pending: isCreation ? withPendingUpdate(pending, hlc) : pending };
 }
 
 export function mergeSeen(one: SeenRow, other: SeenRow): SeenRow {

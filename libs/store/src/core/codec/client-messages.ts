@@ -29,6 +29,7 @@ import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { OptionalFields, type AllFields } from './optional-fields.js';
 import { packItems, unpackItems } from './packed-list.js';
+import { decodeChanges, encodeChanges } from '../row/delta.js';
 
 /** Add new fields of these messages here, as described in optional-fields.ts. */
 export const LATER_FIELDS = {
@@ -342,6 +343,8 @@ const ADD = 0;
 const REMOVE = 1;
 const MOVE = 2;
 const UPDATE = 3;
+/** A kind of its own, so that an older node rejects it instead of ignoring the defaults. */
+const UPSERT = 4;
 
 function writeOperation(writer: ByteWriter, operation: Operation): void {
   switch (operation.kind) {
@@ -355,11 +358,9 @@ function writeOperation(writer: ByteWriter, operation: Operation): void {
       writer.u8(MOVE);
       return writePlacement(writer, operation.placement);
     case 'update':
-      writer.u8(UPDATE);
-      return writer.list(operation.fields, ({ name, json }) => {
-        writer.string(name);
-        writer.string(json ?? '');
-      });
+      writer.u8(operation.defaults === undefined ? UPDATE : UPSERT);
+      if (operation.defaults !== undefined) writer.bytes(operation.defaults);
+      return encodeChanges(operation.fields, writer);
     default:
       throw new TriptychError('REQUEST_INVALID', `unknown operation ${String((operation satisfies never as Operation).kind)}`);
   }
@@ -372,8 +373,8 @@ function readOperation(reader: ByteReader): Operation {
       Extract<Operation, { kind: 'add' }>
     >;
   if (kind === REMOVE) return { kind: 'remove' } satisfies AllFields<Extract<Operation, { kind: 'remove' }>>;
-  if (kind === UPDATE)
-    return { kind: 'update', fields: reader.list(() => ({ name: reader.string(), json: reader.string() || null })) };
+  if (kind === UPDATE) return { kind: 'update', fields: decodeChanges(reader) };
+  if (kind === UPSERT) return { kind: 'update', defaults: reader.bytes(), fields: decodeChanges(reader) };
   const placement = readPlacement(reader);
   if (kind !== MOVE || placement === undefined) throw reader.corrupt('unknown operation');
   return { kind: 'move', placement } satisfies AllFields<Extract<Operation, { kind: 'move' }>>;

@@ -6,6 +6,7 @@
  * Until activation, nothing that depends on the feature is stored or sent, so releases can run side by side and a rollback is
  * possible.
  */
+import { hasFields, isUpdate, type Delta } from '../row/delta.js';
 
 /** Activated only by the first link to another region (region-changes.ts), because a single cluster does not need it. */
 export const REGIONS_FEATURE = 'regions';
@@ -15,6 +16,16 @@ export const WORKERS_FEATURE = 'workers';
 
 /** Activated only by the first update of a field (field-updates.ts). A node supports it if it has an `updatable` table. */
 export const UPDATES_FEATURE = 'field updates';
+
+/** Activated only by the first upsert, together with UPDATES_FEATURE. */
+export const UPSERTS_FEATURE = 'upserts';
+
+/** The features that add a kind of delta. */
+export const DELTA_FEATURES: readonly string[] = [UPDATES_FEATURE, UPSERTS_FEATURE];
+
+/** Returns the feature that a cluster must activate before it stores the delta, or null if there is none. */
+export const featureOf = (delta: Delta): string | null =>
+  hasFields(delta) ? (isUpdate(delta) ? UPDATES_FEATURE : UPSERTS_FEATURE) : null;
 
 /** Features of the store itself. Once a name has been released, its meaning must never change. */
 export const OWN_FEATURES: readonly string[] = [REGIONS_FEATURE, WORKERS_FEATURE];
@@ -32,7 +43,7 @@ export const tableFeature = (table: string): string => `table ${table}`;
 export function featuresKnown(tables: readonly TableNames[]): readonly string[] {
   return [
     ...OWN_FEATURES,
-    ...(tables.some(({ updatable }) => updatable === true) ? [UPDATES_FEATURE] : []),
+    ...(tables.some(({ updatable }) => updatable === true) ? DELTA_FEATURES : []),
     ...tables.filter(({ addedLater }) => addedLater === true).map(({ name }) => tableFeature(name)),
   ].sort();
 }

@@ -112,10 +112,15 @@ export interface ShownItem {
  */
 export function showItem(versions: readonly LiveDelta[], siblings: SiblingRule): ShownItem | null {
   let cell: CellDelta | null = null;
+  let firstCreation: CellDelta | null = null;
   for (const version of versions) {
     if (!isCell(version)) continue;
-    if (cell === null || (siblings === 'latest') === isLater(version, cell)) cell = version;
+    if (version.version.creation !== undefined) {
+      if (firstCreation === null || isLater(firstCreation, version)) firstCreation = version;
+    } else if (cell === null || (siblings === 'latest') === isLater(version, cell)) cell = version;
   }
+  // Defaults never win over a value that was written (F32).
+  cell ??= firstCreation;
   if (cell === null) return null;
   let place: PlaceDelta | null = null;
   for (const version of versions) {
@@ -124,7 +129,7 @@ export function showItem(versions: readonly LiveDelta[], siblings: SiblingRule):
     if (isBased && (place === null || isLater(version, place))) place = version;
   }
   const { position } = (place ?? cell).version;
-  const fields = versions.length > 1 && versions.some(isUpdate) ? fieldsOn(cell.dot, versions) : null;
+  const fields = firstCreation !== null || (versions.length > 1 && versions.some(isUpdate)) ? fieldsOn(cell, versions) : null;
   if (fields === null || fields.length === 0) return { cell, position, value: cell.version.value, hlc: cell.hlc };
   const hlc = fields.reduce((latest, field) => Math.max(latest, field.hlc), cell.hlc);
   return { cell, position, value: withFields(cell.version.value, fields), hlc };

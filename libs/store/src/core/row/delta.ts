@@ -29,6 +29,14 @@ export interface CellVersion {
   /** The item's position until it is moved. */
   readonly position: string;
   readonly value: Uint8Array;
+  /** Set if an upsert wrote the cell. `value` then holds only the defaults (F32). */
+  readonly creation?: Creation;
+}
+
+export interface Creation {
+  readonly fields: readonly FieldChange[];
+  /** The pending writes and markers (seen-batch.ts) that the upsert comes after, and the cell that it found, if any (F34). */
+  readonly follows: readonly Dot[];
 }
 
 export interface PlaceVersion {
@@ -52,13 +60,19 @@ export interface Field extends FieldChange {
 }
 
 export type CellDelta = Delta & { readonly version: CellVersion };
+export type CreationDelta = CellDelta & { readonly version: { readonly creation: Creation } };
 export type PlaceDelta = Delta & { readonly version: PlaceVersion };
 export type UpdateDelta = Delta & { readonly version: UpdateVersion };
 export type LiveDelta = CellDelta | PlaceDelta | UpdateDelta;
 
 export const isCell = (delta: Delta): delta is CellDelta => delta.version?.facet === 'cell';
+export const isCreation = (delta: Delta): delta is CreationDelta =>
+  delta.version?.facet === 'cell' && delta.version.creation !== undefined;
 export const isPlace = (delta: Delta): delta is PlaceDelta => delta.version?.facet === 'place';
 export const isUpdate = (delta: Delta): delta is UpdateDelta => delta.version?.facet === 'update';
+/** Whether the delta is an update or a creation. */
+export const hasFields = ({ version }: Delta): boolean =>
+  version?.facet === 'cell' ? version.creation !== undefined : version?.facet === 'update';
 
 export const DELTA_FORMAT = 1;
 const REMOVAL = 0;
@@ -66,6 +80,8 @@ export const CELL = 1;
 export const PLACE = 2;
 /** Written only once the cluster has activated UPDATES_FEATURE. */
 export const UPDATE = 3;
+/** Written only once the cluster has activated UPSERTS_FEATURE. */
+export const CREATION = 4;
 const KINDS = { cell: CELL, place: PLACE, update: UPDATE };
 
 /**
@@ -91,7 +107,7 @@ class DecodedDelta implements Delta {
   }
 }
 
-/** Layout: format, kind, item, dot, hlc, superseded dots; then position and value (cell), position and bases (place), or fields. */
+/** Layout: format, kind, item, dot, hlc, superseded dots; then position, any creation and value; position and bases; or fields. */
 export function encodeDelta(delta: Delta, into?: ByteWriter): Uint8Array {
   const known = DecodedDelta.bytesOf(delta);
   if (known !== undefined && into === undefined) return known;
@@ -101,7 +117,8 @@ export function encodeDelta(delta: Delta, into?: ByteWriter): Uint8Array {
     return writer.finish();
   }
   writer.u8(DELTA_FORMAT);
-  writer.u8(delta.version === null ? REMOVAL : KINDS[delta.version.facet]);
+  const creation = delta.version?.facet === 'cell' ? delta.version.creation : undefined;
+  writer.u8(delta.version === null ? REMOVAL : creation ? CREATION : KINDS[delta.version.facet]);
   writer.string(delta.item);
   encodeDot(delta.dot, writer);
   writer.varint(delta.hlc);
@@ -109,6 +126,7 @@ export function encodeDelta(delta: Delta, into?: ByteWriter): Uint8Array {
   if (delta.version?.facet === 'update') encodeFields(delta.version.fields, writer);
   else if (delta.version !== null) {
     writer.string(delta.version.position);
+    if (creation) encodeCreation(creation, writer);
     if (delta.version.facet === 'cell') writer.bytes(delta.version.value);
     else encodeDots(delta.version.bases, writer);
   }
@@ -120,7 +138,7 @@ export function decodeDelta(bytes: Uint8Array): Delta {
   const reader = new ByteReader(bytes);
   reader.format('delta', DELTA_FORMAT);
   const kind = reader.u8();
-  if (kind > UPDATE) throw reader.corrupt(`unknown delta kind ${kind}`);
+  if (kind > CREATION) throw reader.corrupt(`unknown delta kind ${kind}`);
   const item = reader.string();
   const dot = decodeDot(reader);
   const hlc = reader.varint();
@@ -129,6 +147,8 @@ export function decodeDelta(bytes: Uint8Array): Delta {
   if (dot.counter === 0 || supersedes.some(({ counter }) => counter === 0)) throw reader.corrupt('a dot has the counter 0');
   let version: Version | null = null;
   if (kind === UPDATE) version = { facet: 'update', fields: decodeFields(reader) };
+  else if (kind === CREATION)
+    version = { facet: 'cell', position: reader.string(), creation: decodeCreation(reader), value: reader.bytes() };
   else if (kind !== REMOVAL) {
     const position = reader.string();
     version =
@@ -161,6 +181,23 @@ export function decodeFields(reader: ByteReader): Field[] {
   if (fields.length === 0) throw reader.corrupt('an update has no field');
   return fields;
 }
+
+export function encodeChanges(changes: readonly FieldChange[], writer: ByteWriter): void {
+  writer.list(changes, ({ name, json }) => {
+    writer.string(name);
+    writer.string(json ?? '');
+  });
+}
+
+export const decodeChanges = (reader: ByteReader): FieldChange[] =>
+  reader.list(() => ({ name: reader.string(), json: reader.string() || null }));
+
+export function encodeCreation({ fields, follows }: Creation, writer: ByteWriter): void {
+  encodeChanges(fields, writer);
+  encodeDots(follows, writer);
+}
+
+export const decodeCreation = (reader: ByteReader): Creation => ({ fields: decodeChanges(reader), follows: decodeDots(reader) });
 
 export function encodeDot(dot: Dot, writer: ByteWriter): void {
   writer.hex(dot.actor);

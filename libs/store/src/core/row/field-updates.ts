@@ -6,8 +6,18 @@
  * therefore has one update. One delta per field would need no carrying, but could show half of an update.
  */
 import type { FieldChange } from '@app/contracts';
-import { compareDots, sameDot, type Dot } from '../causality/dot.js';
-import { isCell, isUpdate, type Delta, type Field, type LiveDelta, type UpdateDelta } from './delta.js';
+import { compareDots, isAmong, sameDot, type Dot } from '../causality/dot.js';
+import {
+  isCell,
+  isCreation,
+  isUpdate,
+  type CellDelta,
+  type CreationDelta,
+  type Delta,
+  type Field,
+  type LiveDelta,
+  type UpdateDelta,
+} from './delta.js';
 
 type Stamp = Pick<Delta, 'hlc' | 'dot'>;
 /** Returns whether the row has applied or voided a dot. */
@@ -15,15 +25,30 @@ type IsSeen = (dot: Dot) => boolean;
 
 export const isLater = (a: Stamp, b: Stamp): boolean => a.hlc > b.hlc || (a.hlc === b.hlc && compareDots(a.dot, b.dot) > 0);
 
-/** Returns the latest value of each field that applies to the cell, sorted by name. */
-export function fieldsOn(cell: Dot, versions: readonly LiveDelta[]): Field[] {
+/**
+ * Returns the latest value of each field that applies to the cell, sorted by name. The fields of all live creations and of their
+ * updates apply too, unless the cell holds a whole value that was written later (F32).
+ */
+export function fieldsOn(cell: CellDelta, versions: readonly LiveDelta[]): Field[] {
+  const creations = versions.filter(isCreation);
+  const isCreated = isAmong(creations.map(({ dot }) => dot));
+  // A cell counts as older than a creation that follows it, whatever their clocks say (F34).
+  const starts = [cell, ...creations.filter((creation) => follows(creation, cell.dot))];
+  const isAfterCell = (field: Field): boolean => isCreation(cell) || starts.some((start) => !isLater(start, field));
+  const applies = (field: Field): boolean => isBasedOn(field, cell.dot) || (field.bases.some(isCreated) && isAfterCell(field));
   const latest = new Map<string, Field>();
-  for (const field of fieldsIn(versions)) {
+  for (const field of [...creations.flatMap(fieldsOfCreation), ...fieldsIn(versions)]) {
     const other = latest.get(field.name);
-    if (isBasedOn(field, cell) && (other === undefined || isLater(field, other))) latest.set(field.name, field);
+    if (applies(field) && (other === undefined || isLater(field, other))) latest.set(field.name, field);
   }
   return [...latest.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
+
+export const follows = ({ version }: CreationDelta, write: Dot): boolean =>
+  version.creation.follows.some((dot) => sameDot(dot, write));
+
+const fieldsOfCreation = ({ dot, hlc, version }: CreationDelta): Field[] =>
+  version.creation.fields.map((change) => ({ ...change, dot, hlc, bases: [dot] }));
 
 /**
  * Drops the updates whose cells are all gone (F28). A removal cannot name a concurrent update, whose data would otherwise stay on
@@ -36,9 +61,17 @@ export function withoutOrphans(versions: readonly LiveDelta[], isSeen: IsSeen): 
 /** Returns the cell that an update saw. */
 export const cellOf = ({ version }: UpdateDelta): Dot => version.fields[0]!.bases[0]!;
 
-/** Returns the writes that the row has not seen, and to which an update of the cell applies too. */
-export const awaitedWith = (cell: Dot, versions: readonly LiveDelta[], isSeen: IsSeen): Dot[] =>
-  fieldsIn(versions).flatMap((field) => (isBasedOn(field, cell) ? field.bases.filter((base) => !isSeen(base)) : []));
+/** Returns every version that a field of the update applies to. */
+export const basesOf = ({ version }: UpdateDelta): Dot[] => version.fields.flatMap(({ bases }) => bases);
+
+export const isOnAny = (update: UpdateDelta, creations: readonly CreationDelta[]): boolean =>
+  basesOf(update).some(isAmong(creations.map(({ dot }) => dot)));
+
+/** Returns the writes that the row has not seen, and to which an update of one of the cells applies too. */
+export function awaitedWith(cells: readonly Dot[], versions: readonly LiveDelta[], isSeen: IsSeen): Dot[] {
+  const isShown = isAmong(cells);
+  return fieldsIn(versions).flatMap(({ bases }) => (bases.some(isShown) ? bases.filter((base) => !isSeen(base)) : []));
+}
 
 /**
  * Returns the fields of an update that supersedes `earlier`. The changes apply to every cell that any earlier field applies to, and

@@ -19,7 +19,11 @@ function anyItems(random: SeededRandom): InlineItems {
     const field = { name: 'größe', json: random.pick([null, '12']), dot, hlc, bases: [anyDot(), ...anyDots()] };
     if (random.below(4) === 0) return { ...delta, version: { facet: 'update', fields: [field, field] } };
     if (random.below(4) === 0) return { ...delta, version: { facet: 'place', position, bases: anyDots() } };
-    return { ...delta, version: { facet: 'cell', position, value: random.bytes(random.pick([0, 0, 5, 127, 128, 300])) } };
+    const created = random.below(4) === 0 && { creation: { fields: [field], follows: anyDots() } };
+    return {
+      ...delta,
+      version: { facet: 'cell', position, ...created, value: random.bytes(random.pick([0, 0, 5, 127, 128, 300])) },
+    };
   };
   let items = InlineItems.NONE;
   for (let count = random.below(8); count > 0; count--) {

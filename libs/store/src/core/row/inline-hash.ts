@@ -6,8 +6,8 @@
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import { sipHashWords } from '../codec/sip-hash.js';
-import { CELL, decodeDot, decodeDots, decodeFields, DELTA_FORMAT, PLACE, UPDATE } from './delta.js';
-import { HAS_SUPERSEDED, IS_PLACE, IS_PUT_LAST, IS_UPDATE, readFlags } from './item-record.js';
+import { CELL, CREATION, decodeCreation, decodeDot, decodeDots, decodeFields, DELTA_FORMAT, PLACE, UPDATE } from './delta.js';
+import { HAS_SUPERSEDED, IS_CREATION, IS_PLACE, IS_PUT_LAST, IS_UPDATE, readFlags } from './item-record.js';
 import { lastPosition } from './position.js';
 
 /** Room for the fields of a delta that the record omits. */
@@ -56,7 +56,8 @@ export function hashInlineItems(
     let cellCount = 0;
     for (let left = reader.varint(); left > 0; left--) {
       const flags = readFlags(reader);
-      const kind = (flags & IS_UPDATE) !== 0 ? UPDATE : (flags & IS_PLACE) !== 0 ? PLACE : CELL;
+      const kind =
+        (flags & IS_UPDATE) !== 0 ? UPDATE : (flags & IS_PLACE) !== 0 ? PLACE : (flags & IS_CREATION) !== 0 ? CREATION : CELL;
       at = names.length;
       delta[at++] = DELTA_FORMAT;
       delta[at++] = kind;
@@ -76,8 +77,9 @@ export function hashInlineItems(
         for (let i = 0; i < position.length; i++) delta[at++] = position.charCodeAt(i);
       }
       if (kind === PLACE) decodeDots(reader);
+      if (kind === CREATION) decodeCreation(reader);
       copy(start);
-      if (kind === CELL) {
+      if (kind === CELL || kind === CREATION) {
         const value = values[valueNumbers[cellCount++] ?? values.length];
         if (!value) throw reader.corrupt('an item refers to a missing value');
         delta.set(value, at);

@@ -9,10 +9,12 @@ import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import type { ShownItem } from './causal-map.js';
 import {
+  decodeCreation,
   decodeDelta,
   decodeDot,
   decodeDots,
   decodeFields,
+  encodeCreation,
   encodeDot,
   encodeDots,
   encodeFields,
@@ -26,12 +28,14 @@ export const IS_PLACE = 1;
 export const HAS_SUPERSEDED = 2;
 export const IS_PUT_LAST = 4;
 export const IS_UPDATE = 8;
+export const IS_CREATION = 16;
 const FACET_FLAGS = { cell: 0, place: IS_PLACE, update: IS_UPDATE };
 
 /** @throws TriptychError STORE_RECORD_CORRUPT */
 export function readFlags(reader: ByteReader): number {
   const flags = reader.u8();
-  if ((flags & ~HAS_SUPERSEDED) > IS_UPDATE) throw reader.corrupt(`unknown version flags ${flags}`);
+  if ((flags & ~HAS_SUPERSEDED) > IS_UPDATE && (flags & ~(HAS_SUPERSEDED | IS_PUT_LAST)) !== IS_CREATION)
+    throw reader.corrupt(`unknown version flags ${flags}`);
   return flags;
 }
 
@@ -51,7 +55,9 @@ export function encodeVersions(
   writer.varint(versions.length);
   for (const { dot, hlc, supersedes, version } of versions) {
     const isPutLast = version.facet !== 'update' && isLastPosition(version.position, hlc, dot);
-    writer.u8(FACET_FLAGS[version.facet] | (supersedes.length > 0 ? HAS_SUPERSEDED : 0) | (isPutLast ? IS_PUT_LAST : 0));
+    const creation = version.facet === 'cell' ? version.creation : undefined;
+    const kind = creation ? IS_CREATION : FACET_FLAGS[version.facet];
+    writer.u8(kind | (supersedes.length > 0 ? HAS_SUPERSEDED : 0) | (isPutLast ? IS_PUT_LAST : 0));
     encodeDot(dot, writer);
     writer.varint(hlc);
     if (supersedes.length > 0) encodeDots(supersedes, writer);
@@ -60,6 +66,7 @@ export function encodeVersions(
       continue;
     }
     if (!isPutLast) writer.string(version.position);
+    if (creation) encodeCreation(creation, writer);
     if (version.facet === 'cell') writeValue(version.value);
     else encodeDots(version.bases, writer);
   }
@@ -92,6 +99,14 @@ function decodeVersion(reader: ByteReader, item: string, readValue: () => Uint8A
   if ((flags & IS_UPDATE) !== 0)
     return { item, dot, hlc, supersedes, version: { facet: 'update', fields: decodeFields(reader) } };
   const position = (flags & IS_PUT_LAST) === 0 ? reader.string() : lastPosition(hlc, dot);
+  if ((flags & IS_CREATION) !== 0)
+    return {
+      item,
+      dot,
+      hlc,
+      supersedes,
+      version: { facet: 'cell', position, creation: decodeCreation(reader), value: readValue() },
+    };
   return (flags & IS_PLACE) === 0
     ? { item, dot, hlc, supersedes, version: { facet: 'cell', position, value: readValue() } }
     : { item, dot, hlc, supersedes, version: { facet: 'place', position, bases: decodeDots(reader) } };

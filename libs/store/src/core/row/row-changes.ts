@@ -13,7 +13,7 @@ import type { ItemChange } from '@app/contracts';
 import type { CausalContext } from '../causality/causal-context.js';
 import { dotText, type Dot } from '../causality/dot.js';
 import { asItem, sameValue, showItem, type ShownItem, type SiblingRule } from './causal-map.js';
-import { isUpdate, type Delta, type LiveDelta } from './delta.js';
+import { isCreation, isPlace, type Delta, type LiveDelta } from './delta.js';
 
 /** What the replica knows in the later state. */
 export interface KnownOperations {
@@ -40,7 +40,7 @@ export function rowChanges(
       item,
       visibleBefore(seen, deltas, versions, known.deltasOf(item), siblings),
       showItem(versions, siblings),
-      (cell) => seen.has(cell) && !deltas.some(isUpdate),
+      (cell) => seen.has(cell) && (siblings === 'earliest' || deltas.every(isPlace)),
     );
     if (change !== null) changes.push(change);
   }
@@ -67,7 +67,8 @@ function visibleBefore(
     for (const dot of supersedes) {
       if (!seen.has(dot) || wasSupersededBefore(dot)) continue;
       const body = seenToo.find((delta) => dotText(delta.dot) === dotText(dot));
-      if (body === undefined) return 'unknown';
+      // The updates of a creation may have been dropped with it, while the item remains (F28).
+      if (body === undefined || isCreation(body)) return 'unknown';
       if (body.version !== null) live.set(dotText(dot), body as LiveDelta);
     }
   }

@@ -10,10 +10,11 @@
  * supersedes a dot that may belong to a cell (F13).
  */
 import { distinctDots, type Dot } from '../causality/dot.js';
+import { isRemovalMarker } from '../causality/seen-batch.js';
 import type { SeenRow } from '../causality/seen-row.js';
 import { hasSeen, type RowKnowledge } from './causal-map.js';
-import { isCell, isPlace, isUpdate, type Delta, type LiveDelta } from './delta.js';
-import { cellOf } from './field-updates.js';
+import { isCell, isCreation, isPlace, isUpdate, type Delta, type LiveDelta } from './delta.js';
+import { basesOf, cellOf, isOnAny } from './field-updates.js';
 
 /** A session's earlier writes to one item, for which the session does not know whether they were applied. */
 export interface PendingWrites {
@@ -48,11 +49,19 @@ export interface ItemKnowledge {
 
 /** Returns the dots superseded by an add that writes the item's cell. */
 export function supersededByCell({ held, pending, read }: ItemKnowledge): Dot[] {
+  const creations = held.filter(isCreation);
   // An update is superseded only together with its cell, which would otherwise be shown without the update (F28).
-  const replaced = held.filter((version) => !isUpdate(version) || hasSeen(read, cellOf(version)));
-  const dots = dotsOf(replaced, [...pending.dots, ...(pending.delta?.supersedes ?? [])], read);
+  const replaced = held.filter((version) => !isUpdate(version) || hasSeen(read, cellOf(version)) || isOnAny(version, creations));
+  // Updates and upserts leave their session's pending writes in place, so those writes end with them (F35).
+  const followed = (pending.delta === null ? creations : [...creations, pending.delta]).flatMap(followedBy);
+  const awaited = replaced.filter(isUpdate).flatMap(basesOf);
+  const dots = dotsOf(replaced, [...pending.dots, ...(pending.delta?.supersedes ?? [])].concat(followed, awaited), read);
   return withAll(dots, replaced.filter(isUpdate).map(cellOf));
 }
+
+/** Returns the writes that a creation follows. Other deltas follow none. */
+export const followedBy = (delta: Delta): Dot[] =>
+  isCreation(delta) ? delta.version.creation.follows.filter((dot) => !isRemovalMarker(dot)) : [];
 
 /** Returns the dots superseded by a removal. */
 export function supersededByRemove(item: ItemKnowledge): Dot[] {

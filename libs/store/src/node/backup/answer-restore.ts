@@ -5,7 +5,7 @@
 import { defer, forkJoin, map, Observable, of } from 'rxjs';
 import { type RingReply } from '@app/contracts';
 import { type RecordPart, type RestoreRequest, type RestoreStanding } from '../../core/backup/restore-messages.js';
-import { UPDATES_FEATURE } from '../../core/membership/features.js';
+import { DELTA_FEATURES } from '../../core/membership/features.js';
 import { RowNames } from '../../core/row/row-names.js';
 import type { NodeParts } from '../node-parts.js';
 import { notSynced, tableUnknown } from '../rows/row-records.js';
@@ -66,9 +66,11 @@ function takeRecords(node: Parts, parts: readonly RecordPart[], epochMark: numbe
 }
 
 function inspect(node: Parts, ring: RingReply, activate: readonly string[]): RestoreStanding {
-  const unknown = activate.find((name) => name !== UPDATES_FEATURE && !node.hasTable(name));
+  const unknown = activate.find((name) => !DELTA_FEATURES.includes(name) && !node.hasTable(name));
   if (unknown !== undefined) throw tableUnknown(unknown);
-  const inactive = activate.filter((name) => !(name === UPDATES_FEATURE ? node.requestUpdates() : node.requestTable(name)));
+  const inactive = activate.filter(
+    (name) => !(DELTA_FEATURES.includes(name) ? node.requestUpdates(name) : node.requestTable(name)),
+  );
   return {
     notReadyReason: notReadyReason(node, inactive),
     epochMark: node.members.mark,
@@ -84,6 +86,7 @@ function notReadyReason({ members, witness }: Parts, inactive: readonly string[]
   const { phase } = members.status();
   if (phase === 'unknown' || !witness.isKnown || !witness.mayAcknowledge) return 'it is waiting for the other store nodes';
   if (phase === 'joint') return 'a membership change is in progress';
-  if (inactive[0] === UPDATES_FEATURE) return 'field updates are not active yet';
-  return inactive.length === 0 ? null : `the table ${inactive[0]} is not active yet`;
+  const [name] = inactive;
+  if (name === undefined) return null;
+  return DELTA_FEATURES.includes(name) ? `${name} are not active yet` : `the table ${name} is not active yet`;
 }

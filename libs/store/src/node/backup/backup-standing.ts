@@ -4,7 +4,7 @@
  */
 import type { BackupStanding, MarkAnswer } from '../../core/backup/backup-messages.js';
 import type { Mark } from '../../core/backup/mark.js';
-import { UPDATES_FEATURE } from '../../core/membership/features.js';
+import { UPDATES_FEATURE, UPSERTS_FEATURE } from '../../core/membership/features.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { ringOf } from '../membership/cluster-view.js';
 import type { StoreNode } from '../store-node.js';
@@ -44,6 +44,8 @@ export function markNode({ node, engine }: MarkedNode, mark: Mark, settled: (ans
     const after = backupStanding(node);
     const isComplete = before.isComplete && after.isComplete && before.epoch === after.epoch;
     const hasUpdates = node.members.membership?.features?.includes(UPDATES_FEATURE) === true;
-    settled({ ...after, ...(hasUpdates && { hasUpdates }), isComplete, segment, directory: node.stats().witness.directory.id });
+    const hasUpserts = node.members.membership?.features?.includes(UPSERTS_FEATURE) === true;
+    const features = { ...(hasUpdates && { hasUpdates }), ...(hasUpserts && { hasUpserts }) };
+    settled({ ...after, ...features, isComplete, segment, directory: node.stats().witness.directory.id });
   });
 }

@@ -14,7 +14,8 @@ import { TriptychError, type RowKey } from '@app/contracts';
 import { seal, unseal } from '../../core/codec/log-record.js';
 import { decodeHint, hintRange } from '../../core/hints/hint-record.js';
 import { coversKnowledge } from '../../core/row/causal-map.js';
-import { decodeDelta, isUpdate } from '../../core/row/delta.js';
+import { featureOf } from '../../core/membership/features.js';
+import { decodeDelta } from '../../core/row/delta.js';
 import { decodeHeader, EMPTY_HEADER, type RowHasher } from '../../core/row/row-header.js';
 import { RowKeys, rowOfRecordKey } from '../../core/row/row-keys.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
@@ -140,8 +141,9 @@ export class WorkingCopy {
     for (const settle of this.#settlements.splice(0)) settle();
   }
 
-  /** Returns whether any row holds a field update, yielding every few rows. A cluster must activate updates to store such a row. */
-  *hasUpdates(): Generator<void, boolean> {
+  /** Returns the features that a cluster must activate to store these rows, yielding every few rows. */
+  *features(): Generator<void, string[]> {
+    const features = new Set<string | null>();
     const records = new RowRecords(
       this.reader,
       () => 'latest',
@@ -151,11 +153,11 @@ export class WorkingCopy {
     for (const { name } of this.tables.filter(({ updatable }) => updatable === true)) {
       for (const key of rowsIn(this.reader, name)) {
         for (const versions of this.orSkip(key, () => records.items(key))?.values() ?? [])
-          if (versions.some(isUpdate)) return true;
+          for (const version of versions) features.add(featureOf(version));
         if (++count % RECORDS_A_TURN === 0) yield;
       }
     }
-    return false;
+    return [...features].filter((feature) => feature !== null);
   }
 
   /** Yields the token index and all rows as a node stores them, in key order. */

@@ -11,19 +11,19 @@ import { isCheckpoint } from './copy-files.js';
 /**
  * Visits the versions, yielding every few groups.
  * @param names checkpoint and segment files, in any order
- * @param visit may be called more than once for the same version
+ * @param visit receives the versions that an item had at one time, so it may receive a version more than once
  * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged; I/O errors
  */
 export function* visitWrittenVersions(
   files: CheckpointFiles,
   names: readonly string[],
-  visit: (key: RowKey, version: LiveDelta) => void,
+  visit: (key: RowKey, versions: readonly LiveDelta[]) => void,
 ): Generator<unknown, void> {
   const visitRecords = (records: readonly Mutation[]): void => {
     for (const { key: recordKey, value } of records) {
       const key = rowOfRecordKey(recordKey);
       if (key === null || value === null) continue;
-      for (const version of versionsIn(key, recordKey, value)) visit(key, version);
+      for (const versions of versionsIn(key, recordKey, value)) visit(key, versions);
     }
   };
   for (const name of names) {
@@ -33,11 +33,11 @@ export function* visitWrittenVersions(
 }
 
 /** Decodes one record by treating it as the only surviving record of its row. */
-function versionsIn(key: RowKey, recordKey: Uint8Array, sealed: Uint8Array): LiveDelta[] {
+function versionsIn(key: RowKey, recordKey: Uint8Array, sealed: Uint8Array): Iterable<readonly LiveDelta[]> {
   const records = new RowRecords(
     { get: () => undefined, scan: (_, visit) => void visit(recordKey, unseal(recordKey, sealed)) },
     () => 'latest',
     () => undefined,
   );
-  return [...records.salvage(key).items.values()].flat();
+  return records.salvage(key).items.values();
 }

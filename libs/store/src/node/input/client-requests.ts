@@ -84,6 +84,10 @@ export function checkPrepare(request: PrepareRequest): void {
     case 'move':
       return checkPlacement(operation.placement);
     case 'update':
+      if (operation.defaults !== undefined) {
+        checkNewItem({ item, value: operation.defaults });
+        checkValueSize(operation.defaults);
+      }
       return checkFields(operation.fields);
     default:
       check(operation?.kind === 'remove', 'an operation must be an add, a remove, a move or an update');

@@ -4,6 +4,7 @@
  * each field is decoded only once.
  */
 import { isJsonField, type RowKey, TriptychError } from '@app/contracts';
+import { followedBy } from '../../core/row/superseded-dots.js';
 import { COUNTER_MAX, type Dot } from '../../core/causality/dot.js';
 import { decodeSeen, type PendingDot, type SeenRow } from '../../core/causality/seen-row.js';
 import { ANY_ITEM } from '../../core/causality/seen-updates.js';
@@ -53,7 +54,9 @@ export function decodeRequestDelta(bytes: Uint8Array, { table, row }: RowKey): D
     check(areValid, 'the delta has an invalid field');
   } else if (version !== null) {
     check(POSITION.test(position) && (version.facet === 'cell' || areDots(version.bases)), 'the delta has an invalid position');
-    if (version.facet === 'cell') checkValueSize(version.value);
+    if (version.facet === 'cell') checkValueSize(version.creation ? bytes : version.value);
+    if (version.facet === 'cell' && version.creation)
+      check(version.creation.fields.every(isJsonField) && areDots(followedBy(delta)), 'the delta has an invalid field');
   }
   return delta;
 }

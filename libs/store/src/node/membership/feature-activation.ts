@@ -11,7 +11,7 @@
  */
 import type { NodeId } from '@app/contracts';
 import { type Cancel, pollTimers, repeat } from '@app/time';
-import { OWN_FEATURES, UPDATES_FEATURE } from '../../core/membership/features.js';
+import { DELTA_FEATURES, OWN_FEATURES, UPDATES_FEATURE } from '../../core/membership/features.js';
 import { allMembers, beginFeatures } from '../../core/membership/membership.js';
 import { encodeMembership } from '../../core/membership/membership-record.js';
 import type { EpochAgreement, EpochAgreementPorts } from './epoch-agreement.js';
@@ -72,7 +72,9 @@ export class FeatureActivation {
     this.#startChecks();
     this.#check();
     // Gateways request their tables at startup, but a user is waiting for the first update.
-    if (features.includes(UPDATES_FEATURE)) this.#cancelEarlyCheck = this.ports.clock.after(ASK_AGAIN_MS, () => this.#check());
+    if (!features.includes(UPDATES_FEATURE)) return;
+    this.#cancelEarlyCheck?.();
+    this.#cancelEarlyCheck = this.ports.clock.after(ASK_AGAIN_MS, () => this.#check());
   }
 
   /** Asks every member whether it supports an inactive feature. `settle` receives the members that do not confirm in time. */
@@ -111,7 +113,7 @@ export class FeatureActivation {
 
   get #wanted(): readonly string[] {
     const { features, onDemand } = this.ports;
-    const isOptional = (feature: string): boolean => feature === UPDATES_FEATURE || onDemand.includes(feature);
+    const isOptional = (feature: string): boolean => DELTA_FEATURES.includes(feature) || onDemand.includes(feature);
     return features.filter((feature) => !OWN_FEATURES.includes(feature) && (this.#demanded.has(feature) || !isOptional(feature)));
   }
 

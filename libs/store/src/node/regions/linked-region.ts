@@ -7,14 +7,14 @@
 import { Subscription } from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import { repeat, type Cancel, type Clock, type Random } from '@app/time';
-import { UPDATES_FEATURE } from '../../core/membership/features.js';
+import { DELTA_FEATURES, featureOf } from '../../core/membership/features.js';
 import type { Contact, RegionLink } from '../../core/membership/membership.js';
 import { decodeMembership } from '../../core/membership/membership-record.js';
 import { isJoining } from '../../core/regions/region-change.js';
 import { regionTagOf } from '../../core/regions/region-tag.js';
 import { firstTokenOfSlot } from '../../core/ring/token-allocator.js';
 import type { TokenRing } from '../../core/ring/token-ring.js';
-import { isUpdate, type Delta } from '../../core/row/delta.js';
+import type { Delta } from '../../core/row/delta.js';
 import { encodeDifference, type RowDifference } from '../../core/row/row-difference.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { RegionReply, RegionRequest, RegionTransport } from '../../ports/region-transport.js';
@@ -40,8 +40,8 @@ export interface RegionRing {
   readonly isJoining: boolean;
   /** Maps each table that the region uses to its schema hash. */
   readonly tables: Readonly<Record<string, string>>;
-  /** Whether the region has activated field updates. */
-  readonly hasUpdates?: boolean;
+  /** Those of DELTA_FEATURES that the region has activated. */
+  readonly features?: readonly string[];
   /** The region's own links. */
   readonly links: readonly RegionLink[];
 }
@@ -123,16 +123,16 @@ export class LinkedRegion {
     return typeof hash === 'string' && hash === this.ports.ownTables()[table];
   }
 
-  /** Returns whether the region can store the deltas. It activates field updates once it learns that this region has done so. */
+  /** Returns whether the region can store the deltas. It activates their features once it learns that this region has done so. */
   accepts(deltas: readonly Delta[]): boolean {
-    return this.#ring?.hasUpdates === true || !deltas.some(isUpdate);
+    return deltas.map(featureOf).every((feature) => feature === null || this.#ring?.features?.includes(feature));
   }
 
   /** @throws TriptychError STORE_QUORUM_UNAVAILABLE if the region cannot store the difference yet */
   encode(difference: RowDifference): Uint8Array {
     if (this.accepts(difference.kind === 'deltas' ? difference.deltas : difference.snapshot.versions))
       return encodeDifference(difference);
-    throw new TriptychError('STORE_QUORUM_UNAVAILABLE', `region ${this.name} has not activated field updates`, {
+    throw new TriptychError('STORE_QUORUM_UNAVAILABLE', `region ${this.name} has not activated field updates or upserts`, {
       needed: 1,
       alive: 0,
     });
@@ -226,7 +226,7 @@ export class LinkedRegion {
       replicationFactor,
       isJoining: isJoining({ clusterId: this.clusterId, storeId }, membership),
       tables,
-      hasUpdates: membership.features?.includes(UPDATES_FEATURE) === true,
+      features: DELTA_FEATURES.filter((feature) => membership.features?.includes(feature)),
       links: regions?.links ?? [],
     };
     this.ports.onRing(this.#ring);

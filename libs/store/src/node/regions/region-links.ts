@@ -19,7 +19,7 @@ export interface RegionLinksPorts {
   readonly tables: ReadonlyMap<string, TableSchema>;
   /** See NodeParts. */
   readonly requestTable: (table: string) => boolean;
-  readonly requestUpdates: () => boolean;
+  readonly requestUpdates: (feature: string) => boolean;
 }
 
 export class RegionLinks {
@@ -98,9 +98,9 @@ export class RegionLinks {
   }
 
   /** A feature that is activated by use may have no clients in this region, so its use in another region activates it too. */
-  #ringLearnt({ tables, hasUpdates }: RegionRing): void {
+  #ringLearnt({ tables, features = [] }: RegionRing): void {
     for (const table of Object.keys(tables)) this.ports.requestTable(table);
-    if (hasUpdates === true) this.ports.requestUpdates();
+    for (const feature of features) this.ports.requestUpdates(feature);
     this.#notify();
   }
 

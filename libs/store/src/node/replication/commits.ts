@@ -17,7 +17,7 @@ import { seenAfterWrite, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import type { ShippedWrite } from '../../core/regions/shipment.js';
 import { deltaAddsData } from '../../core/row/adds-data.js';
-import { isUpdate, type Delta } from '../../core/row/delta.js';
+import { hasFields, isCreation, type Delta } from '../../core/row/delta.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { ClientCall } from './client-call.js';
 import {
@@ -97,7 +97,7 @@ export class Commits {
     reply: (achieved: Achieved, isOnQuorum: boolean) => T,
     origin: 'client' | 'import' | 'region' = 'client',
   ): void {
-    if (deltas.some(isUpdate)) requireUpdates(this.ports, key.table);
+    if (deltas.some(hasFields)) requireUpdates(this.ports, key.table, deltas.some(isCreation));
     const placement = placementOf(this.ports, key);
     if (this.ports.room.isShort && deltas.some(deltaAddsData)) this.ports.room.checkAdd(key, level);
     const shipping = this.ports.shipping();
@@ -137,7 +137,7 @@ export class Commits {
   }
 
   #storeHints(call: ClientCall<CommitReply>, request: CommitRequest, delta: Delta, seen: SeenRow): void {
-    if (isUpdate(delta)) requireUpdates(this.ports, request.table);
+    if (hasFields(delta)) requireUpdates(this.ports, request.table, isCreation(delta));
     if (this.ports.room.isShort && deltaAddsData(delta)) this.ports.room.checkAdd(request, 'ANY');
     const owners = this.ports.view.replicasOf(request);
     let [left, keptCount] = [owners.length, 0];

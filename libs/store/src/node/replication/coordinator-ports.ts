@@ -8,6 +8,7 @@ import {
   type RowReply,
   type ZoneId,
 } from '@app/contracts';
+import { UPDATES_FEATURE, UPSERTS_FEATURE } from '../../core/membership/features.js';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeSeen, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
@@ -35,7 +36,7 @@ export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly minter: DotMinter;
   readonly tables: ReadonlyMap<string, TableSchema>;
   readonly requestTable: (table: string) => boolean;
-  readonly requestUpdates: () => boolean;
+  readonly requestUpdates: (feature: string) => boolean;
   readonly inReadOrder: (key: RowKey, others: readonly NodeId[]) => readonly NodeId[];
   readonly sessions: () => ForeignSessions;
   readonly storeAsStandIn: HintedHandoff['storeAsStandIn'];
@@ -59,12 +60,13 @@ export function placementOf(ports: CoordinatorPorts, key: RowKey): RowPlacement 
 }
 
 /** @throws TriptychError REQUEST_INVALID, or STORE_TABLE_UNKNOWN until the cluster has activated updates */
-export function requireUpdates(ports: CoordinatorPorts, table: string): void {
+export function requireUpdates(ports: CoordinatorPorts, table: string, isUpsert: boolean): void {
   const schema = ports.tables.get(table);
   if (schema?.updatable !== true || schema.siblings !== 'latest')
     throw new TriptychError('REQUEST_INVALID', `table ${table} does not support updates`);
-  if (ports.requestUpdates()) return;
-  const message = 'field updates are not active yet: the cluster activates them once every store node is up and supports them';
+  const feature = isUpsert ? UPSERTS_FEATURE : UPDATES_FEATURE;
+  if (ports.requestUpdates(feature)) return;
+  const message = `${feature} are not active yet: the cluster activates them once every store node is up and supports them`;
   throw new TriptychError('STORE_TABLE_UNKNOWN', message, { table }, { reasonCode: 'table-not-active' });
 }
 

@@ -130,7 +130,7 @@ export class Coordinator {
     this.#checkCanMint(request);
     const { operation } = request;
     if (this.ports.room.isShort && operationAddsData(operation)) this.ports.room.checkAdd(request, level);
-    if (operation.kind === 'update') requireUpdates(this.ports, request.table);
+    if (operation.kind === 'update') requireUpdates(this.ports, request.table, operation.defaults !== undefined);
     const pending = pendingOf(request, seen);
     // Later writes must be dated after the limit. The read below passes this time on to the other replicas.
     if (request.writtenBeforeMs !== undefined)
@@ -138,7 +138,7 @@ export class Coordinator {
     const answer = (found: FoundItem | null, { achieved, seen: before }: ReplyBasis, latest?: readonly LiveDelta[]): void => {
       const { delta, item } =
         operation.kind === 'update'
-          ? prepareUpdate(this.ports, request, operation.fields, terms, pending, found!)
+          ? prepareUpdate(this.ports, this.#preparation, request, operation, terms, pending, found!)
           : this.#preparation.prepare(request, terms, pending, found, latest);
       const after = delta === null ? before : seenAfterPrepare(before, delta, found?.item === null);
       const reply = { achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item };

@@ -8,7 +8,7 @@ import { sameDot, type Dot } from '../../core/causality/dot.js';
 import { physicalMs, readingAt, type HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { hasUnlistedRemovals } from '../../core/causality/seen-batch.js';
 import { asItem, NOTHING_KNOWN, showItem, type RowKnowledge, type ShownItem } from '../../core/row/causal-map.js';
-import type { Delta, LiveDelta, Version } from '../../core/row/delta.js';
+import { isCell, type Delta, type LiveDelta, type Version } from '../../core/row/delta.js';
 import { firstPosition, lastPosition, positionBetween } from '../../core/row/position.js';
 import { refreshReading } from '../../core/row/refresh.js';
 import { namesOf } from '../../core/row/row-names.js';
@@ -65,6 +65,20 @@ export class DeltaPreparation {
    */
   roomFor(key: RowKey, { maxItemsPerRow }: TableSchema, items: readonly string[]): number {
     return maxItemsPerRow - this.ports.rows.latestHeader(key).itemCount - this.#promised.count(key, items);
+  }
+
+  /**
+   * Returns the dot for an upsert of an absent item, which now counts toward the row's limit.
+   * @throws TriptychError LIST_FULL
+   */
+  reserveRoom(key: RowKey, schema: TableSchema, item: string, mint: () => Dot): Dot {
+    const { rows } = this.ports;
+    // A concurrent upsert of the same item may have taken the last place since the read.
+    if (rows.latestVersions(key, item).some(isCell)) return mint();
+    if (this.roomFor(key, schema, [item]) < 1) throw listFull(schema);
+    const dot = mint();
+    this.#promised.add(key, item, dot, schema.maxItemsPerRow - rows.latestHeader(key).itemCount);
+    return dot;
   }
 
   /**

@@ -2,7 +2,7 @@
  * Describes one replica's copy of a row: its items, their versions, what each version superseded, and the causal context. This is
  * a diagnostic view that shows why two replicas differ. The store itself does not use it.
  */
-import type { ContextInterval, HeldItem, HeldRow, HeldVersion, RowKey } from '@app/contracts';
+import { withFields, type ContextInterval, type HeldItem, type HeldRow, type HeldVersion, type RowKey } from '@app/contracts';
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import { dotText } from '../../core/causality/dot.js';
 import { physicalMs } from '../../core/causality/hybrid-logical-clock.js';
@@ -47,5 +47,6 @@ function versionOf(delta: LiveDelta): HeldVersion {
 
 function textOf(version: Version): string | null {
   if (version.facet === 'update') return version.fields.map(({ name, json }) => `${name}: ${json ?? 'deleted'}`).join(', ');
-  return version.facet === 'cell' ? Buffer.from(version.value).toString() : null;
+  if (version.facet === 'place') return null;
+  return Buffer.from(version.creation ? withFields(version.value, version.creation.fields) : version.value).toString();
 }

@@ -24,6 +24,8 @@ export const FORMAT_WITH_REGIONS = 5;
 export const FORMAT_WITH_WORKERS = 6;
 /** The format written once the cluster has activated field updates, or has been restored from rows that contain one. */
 export const FORMAT_WITH_UPDATES = 7;
+/** The same for upserts. */
+export const FORMAT_WITH_UPSERTS = 8;
 const OLDEST_FORMAT = 1;
 /** A subdirectory that exists until a restore into the data directory is complete. */
 export const RESTORING = 'restoring';
@@ -56,7 +58,7 @@ export interface TableMark {
   readonly doubt?: string;
 }
 
-export interface OpenedDirectory extends Pick<Recovery, 'isNew' | 'sameDirectory' | 'wasPeriodic' | 'hasUpdates'> {
+export interface OpenedDirectory extends Pick<Recovery, 'isNew' | 'sameDirectory' | 'wasPeriodic' | 'hasUpdates' | 'hasUpserts'> {
   /** Null if there was no clean-stop marker, or if the directory is a copy. */
   readonly cleanStopLsn: number | null;
   /** Checksum of the stop note, or null. It is valid only together with `cleanStopLsn`. */
@@ -82,6 +84,7 @@ export function openDirectory(disk: Disk, owner: DirectoryOwner, isPeriodic: boo
     stopNote: found.stopNote ?? null,
     tableMark: found.table,
     hasUpdates: format >= FORMAT_WITH_UPDATES,
+    hasUpserts: format >= FORMAT_WITH_UPSERTS,
   };
 }
 
@@ -129,10 +132,10 @@ function readIdentity(disk: Disk): Identity | null {
 }
 
 function checkOwner(found: Identity, owner: DirectoryOwner): void {
-  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_UPDATES)) {
+  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_UPSERTS)) {
     throw refused(
       'other-format',
-      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_UPDATES}`,
+      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_UPSERTS}`,
     );
   }
   if (found.clusterId !== owner.clusterId) {

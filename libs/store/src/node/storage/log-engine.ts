@@ -87,7 +87,7 @@ export function openLogEngine(options: EngineOptions): OpenedEngine {
   const { disk, settings } = options;
   const cutsTail = settings?.cutsTail ?? DEFAULT_SETTINGS.cutsTail;
   const directory = openDirectory(disk, options, cutsTail);
-  const { isNew, sameDirectory, wasPeriodic, hasUpdates } = directory;
+  const { isNew, sameDirectory, wasPeriodic, hasUpdates, hasUpserts } = directory;
   const trust = new TableTrust(disk, options.tables, directory, options.clock.wallMs());
   const segments = listSegments(disk);
   const files = { ...options, segments, checkpoints: listCheckpoints(disk), cutsTail: cutsTail || wasPeriodic };
@@ -101,6 +101,7 @@ export function openLogEngine(options: EngineOptions): OpenedEngine {
     sameDirectory,
     wasPeriodic,
     ...(hasUpdates && { hasUpdates }),
+    ...(hasUpserts && { hasUpserts }),
     cleanStop: found.method === 'none' && !isNew,
   };
   const note = consumeStopNote(disk, recovery.cleanStop ? directory.stopNote : null);
