@@ -1,18 +1,22 @@
 /**
  * Devices that edit one list together. They mostly update a few fields of two items, and sometimes set, move or remove an item.
  * Some of their COMMITs are lost or arrive late. One device ignores all tokens.
+ *
+ * The devices of UPSERTING_USER mostly upsert, and continue with a new item every few beats.
  */
 import { type Operation as StoreOperation, writeTimeoutMs } from '@app/contracts';
 import type { Operation, WriteOperation } from '@app/history';
 import type { PendingWrite, RowReply, WriteFailure } from '@app/list-store';
 import { favorites } from '@app/store/testing';
-import { setOf, updateOf } from '../../libs/contracts/list-store/testing/field-operations.js';
+import { setOf, updateOf, upsertOf } from '../../libs/contracts/list-store/testing/field-operations.js';
 import type { BatchWorld } from './batches.js';
 import { shownOf } from './device.js';
 import { between } from './fault.js';
 import { REQUEST_TIMEOUT_MS } from './final-checks.js';
 import { LATE_COMMIT_MS, LOSES_COMMITS, LOST_COMMIT_TIMEOUT_MS, type Gateway } from './gateway.js';
 
+export const UPSERTING_USER = 'progress';
+const UPSERTED = { itemCount: 60, eachMs: 2_000 };
 const ITEMS = ['e1', 'e2'];
 const FIELDS = [['a'], ['b'], ['c'], ['a', 'b']];
 /** The devices act on a common beat, so that their operations overlap. */
@@ -29,6 +33,7 @@ class EditingDevice {
   #seen: Uint8Array | undefined;
   #sessionNumber = 0;
   #lastValue = 0;
+  #lastEndMs = 0;
   readonly #absent = new Set<string>();
   readonly #unfinished: { readonly recorded: WriteOperation; readonly pending: PendingWrite }[] = [];
 
@@ -49,16 +54,19 @@ class EditingDevice {
     // After the loss of a region, a retry can be a new operation.
     const retried = random.fraction() < 0.15 && lostRegions.length === 0 ? this.#unfinished.shift() : undefined;
     if (retried !== undefined) return this.#send(retried.recorded, retried.pending.operation, retried.pending);
-    const [film, value, chance] = [random.pick(ITEMS), `${this.name}/${++this.#lastValue}`, random.fraction()];
+    const upserts = this.user === UPSERTING_USER;
+    const film = upserts ? `u${Math.floor(this.#lastEndMs / UPSERTED.eachMs) % UPSERTED.itemCount}` : random.pick(ITEMS);
+    const [value, chance] = [`${this.name}/${++this.#lastValue}`, random.fraction()];
     const write = (operation: StoreOperation, more: Partial<WriteOperation> = {}): void =>
       this.#send(
         history.beginWrite({ kind: operation.kind, session: this.#session, user: this.user, film, level: 'QUORUM', ...more }),
         operation,
       );
-    if (this.#absent.delete(film) || chance < 0.05) return write(setOf({ value }), { value });
+    if ((this.#absent.delete(film) && !upserts) || chance < 0.05) return write(setOf({ value }), { value });
     if (chance < 0.1) return write({ kind: 'move', placement: random.pick(['first', 'last'] as const) });
-    if (chance < 0.25 && film === ITEMS[0]) return write({ kind: 'remove' });
+    if (chance < 0.25 && film !== ITEMS[1]) return write({ kind: 'remove' });
     const fields = Object.fromEntries(random.pick(FIELDS).map((name) => [name, value]));
+    if (upserts && chance > 0.4) return write(upsertOf(fields, {}), { fields, isUpsert: true });
     write(updateOf(fields), { fields });
   }
 
@@ -124,7 +132,8 @@ class EditingDevice {
     if (reply !== undefined && this.hasTokens) this.#seen = reply.seen;
     if (reply?.achieved.tokenAhead === true) this.#sessionNumber++;
     world.history.ended(operation, outcome, this.hasTokens && operation.session === this.#session);
-    world.count(`editing ${operation.kind}: ${outcome}`);
+    this.#lastEndMs = operation.endMs!;
+    world.count(`editing ${'isUpsert' in operation ? 'upsert' : operation.kind}: ${outcome}`);
     const pauseMs = world.random.fraction() < 0.3 ? 0 : BEAT_MS - (operation.endMs! % BEAT_MS);
     world.after(pauseMs + between(world.random, JITTER_MS), () => world.isHarming && this.act());
   }

@@ -8,7 +8,7 @@
  *     --erasures   adds users who erase their data, and ends every seed with a restore
  *     --abandoned  fails one zone at a time, and adds devices without tokens, whose abandoned writes must stay dead
  *     --positions  adds devices that place new films, whose acknowledged positions must take effect
- *     --fields     adds devices that update the fields of one list's items
+ *     --fields     adds devices that update and upsert the fields of the same items
  *     --retries    adds pairs of devices that lose and retry their writes, to sets and to maps
  *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed

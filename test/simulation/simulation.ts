@@ -10,7 +10,7 @@ import { restoreInto } from '../../libs/store/src/testing/test-backup.js';
 import { Backups, type RestorePoint } from './backups.js';
 import { ClusterScene } from './cluster-scene.js';
 import { Device, type DeviceWorld } from './device.js';
-import { beginEditing } from './editing-device.js';
+import { beginEditing, UPSERTING_USER } from './editing-device.js';
 import { IDLE_FILM, REQUEST_TIMEOUT_MS } from './final-checks.js';
 import type { Gateway } from './gateway.js';
 import { beginHouseholds } from './household.js';
@@ -74,9 +74,9 @@ export const POSITIONS: SimulationOptions = {
   hasBackups: false,
 };
 
-/** Additional devices update the fields of the items in one list. */
+/** Additional devices update the fields of the items in one list, and upsert those of another. */
 export const FIELDS: SimulationOptions = {
-  editingUsers: ['cart'],
+  editingUsers: ['cart', UPSERTING_USER],
   isSet: true,
   isSloppy: false,
   lists: [{ user: 'ann', reads: ['QUORUM'], writes: ['QUORUM'] }],

@@ -17,6 +17,7 @@ import { checkPositions } from './position-rules.js';
 import { checkRegisters } from './register-rules.js';
 import { checkSessions } from './session-rules.js';
 import { checkTokens } from './token-rules.js';
+import { checkUpserts, hasUpserts } from './upsert-rules.js';
 import type { Violation } from './violation.js';
 
 /**
@@ -26,6 +27,10 @@ import type { Violation } from './violation.js';
 export function checkHistory(history: readonly Operation[]): Violation[] {
   const violations: Violation[] = [];
   for (const all of Map.groupBy(history, ({ user }) => user).values()) {
+    if (hasUpserts(all)) {
+      for (const violation of checkUpserts(all)) violations.push(violation);
+      continue;
+    }
     const operations = all.filter(({ kind }) => kind !== 'update');
     const answered = operations.filter(isRead).filter(({ outcome }) => outcome === 'acknowledged');
     const writes = operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused');

@@ -35,6 +35,8 @@ export interface WriteOperation extends OperationBase {
   readonly value?: string;
   /** The fields that an update changes. The values of each field are unique within the history. */
   readonly fields?: Readonly<Record<string, string>>;
+  /** Whether an update creates an absent item. Its defaults have no `value`. */
+  readonly isUpsert?: boolean;
   /** The `value` of the add that an update found, if a response or a retry token reported it. */
   appliedTo?: string | undefined;
   /** Whether an add names a place in the list. A move always does. */

@@ -12,6 +12,7 @@ import { checkPositions } from './position-rules.js';
 import { checkRegisters } from './register-rules.js';
 import { checkSessions } from './session-rules.js';
 import { checkTokens } from './token-rules.js';
+import { checkUpserts, hasUpserts } from './upsert-rules.js';
 import type { Violation } from './violation.js';
 
 /** A request that `region` remove its link to `from`. `atMs` is the time of the request on the recorder's clock. */
@@ -35,6 +36,7 @@ export function checkRegionHistory(
   const arrivals = new Arrivals(watermarks);
   const regions = [...new Set(history.flatMap((operation) => operation.regions ?? []))];
   return [...Map.groupBy(history, ({ user }) => user).values()].flatMap((operations) => {
+    if (hasUpserts(operations)) return checkUpserts(operations, (write, other) => arrivals.arrivedMs(write, other.regions ?? []));
     const reads = operations.filter(isRead).filter(({ outcome }) => outcome === 'acknowledged');
     const writes = operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused');
     return [
