@@ -301,8 +301,8 @@ describe('the book shop', { timeout: 400_000 }, () => {
     for (const book of ['emma', 'dune'])
       await untilServed(() =>
         as('ann', 'gateway', 'a')
-          .put(`/v1/users/smith/cart/${book}`)
-          .send({ value: { quantity: 1 } }),
+          .patch(`/v1/users/smith/cart/${book}`)
+          .send({ fields: { isGift: false }, upsert: true }),
       );
     await expectShown('1 emma, 1 dune', '1 emma, 1 dune');
 
@@ -312,11 +312,13 @@ describe('the book shop', { timeout: 400_000 }, () => {
       `Promise.all([cart.update('emma', { isGift: true }), cart.update('dune', { quantity: 5 }), cart.move('dune', 'first')])`,
     );
     await ann.evaluate(`Promise.all([cart.update('emma', { quantity: 3 }), cart.update('dune', { note: 'signed' })])`);
+    await cat.evaluate(`cart.update('kim', { quantity: 2 }, { upsert: true })`);
+    await ann.evaluate(`cart.update('kim', { isGift: true }, { upsert: true })`);
     await untilSent(ann);
-    expect(await cat.evaluate('client.queue.status.changes.length')).toBe(3);
+    expect(await cat.evaluate('client.queue.status.changes.length')).toBe(4);
     await cat.context().setOffline(false);
     await untilSent(cat);
-    await expectShown('5 dune signed, 3 emma gift', '5 dune signed, 3 emma gift');
+    await expectShown('5 dune signed, 3 emma gift, 2 kim gift', '5 dune signed, 3 emma gift, 2 kim gift');
     expect([await ann.evaluate('held'), await cat.evaluate('held')]).toEqual([[], []]);
     startStore('b');
     startGateway('b');

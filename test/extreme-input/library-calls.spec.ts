@@ -66,7 +66,7 @@ beforeAll(async () => {
   await app.listen(0, '127.0.0.1');
   url = await app.getUrl();
   await vi.waitFor(() => writeNote('first'), PATIENCE);
-  const update = { user: 'first', item: 'one', fields: { text: 'b' } };
+  const update = { user: 'first', item: 'one', fields: { text: 'b' }, upsert: true };
   await vi.waitFor(() => firstValueFrom(app.get(Notes).update(update, context())), PATIENCE);
 }, 150_000);
 
@@ -138,7 +138,7 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
       lookup: { user, ...options, [`${name}s`]: [item] },
       add: { ...one, ...written, position },
       set: { ...one, ...written },
-      update: { ...one, fields: note },
+      update: { ...one, fields: note, ...maybe({ upsert: true }) },
       move: { ...one, position },
       remove: { ...one, ...extra },
       writeAll: { user, ...options, add: [{ [name]: item, ...written }], remove: ['three'] },
@@ -149,7 +149,13 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
   };
   const call = { deadlineMs: 500 };
   const onDevice = (written: unknown): Samples => ({
-    ...{ add: [item, { position }], set: [item, written], update: [item, note], move: [item, position], remove: ['three', call] },
+    ...{
+      add: [item, { position }],
+      set: [item, written],
+      update: [item, note, maybe({ upsert: true })],
+      move: [item, position],
+      remove: ['three', call],
+    },
     ...{ batch: [{ add: [item], remove: ['three'] }], clear: [call], has: [item], get: [item], getMany: [[item]], all: [call] },
     ...{ list: [{ limit: 10, ...maybe({ cursor: 'a' }) }], follow: [() => {}, {}] },
     ...{ search: ['title', { limit: 10 }], genres: [call], similar: [item, { limit: 10 }], favoritesCount: [item] },

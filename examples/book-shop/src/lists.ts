@@ -7,7 +7,11 @@ export class Wishes extends clientOf(defineList('wishes', { kind: 'set' })) {}
 export class Shelf extends clientOf(defineList('shelf', { kind: 'set', shared: true })) {}
 export class Members extends clientOf(defineList('members', { kind: 'set', shared: true })) {}
 
-const Line = z.object({ quantity: z.int().min(1), isGift: z.boolean().default(false), note: z.string().max(200).optional() });
+const Line = z.object({
+  quantity: z.int().min(1).default(1),
+  isGift: z.boolean().default(false),
+  note: z.string().max(200).optional(),
+});
 export class Cart extends clientOf(defineList('cart', { kind: 'map', value: Line, shared: true, updatable: true })) {}
 
 @Injectable()

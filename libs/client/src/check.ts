@@ -81,6 +81,12 @@ export function checkFields(fields: unknown): object {
   throw mistake('an update needs an object with at least one field');
 }
 
+/** Returns the body of an update. It omits a false `upsert`, which gateways of earlier releases reject. */
+export const checkUpdate = (fields: unknown, options: unknown): object => ({
+  fields: checkFields(fields),
+  upsert: checkBody(Object(options).upsert || undefined),
+});
+
 /** Requires a function rather than the token itself, because tokens expire. */
 export function checkToken(token: unknown): void {
   if (token && typeof token !== 'function') throw mistake('`token` must be a function that returns the bearer token');

@@ -45,9 +45,15 @@ export interface List<Value> {
   set(item: string, value: Value, options?: AddOptions): Promise<ListEntry<Value>>;
   /**
    * Changes the named top-level fields of an item in an `updatable` map, and keeps the others. Null deletes an optional field that
-   * cannot be null. Fails with ITEM_NOT_FOUND if the item is not in the list.
+   * cannot be null. With `upsert`, an absent item is created from the schema's defaults, so `fields` must include every required field
+   * that has none. Otherwise, an absent item fails with ITEM_NOT_FOUND. The offline client reports that as a conflict instead, and
+   * resolves with a null `value` if it does not know the item.
    */
-  update(item: string, fields: ListFields<Value>, options?: CallOptions): Promise<ListEntry<Value>>;
+  update(
+    item: string,
+    fields: ListFields<Value>,
+    options?: CallOptions & { readonly upsert?: boolean },
+  ): Promise<ListEntry<Value>>;
   remove(item: string, options?: CallOptions): Promise<void>;
   /** Adds or sets, and removes, up to 500 items in one request. Returns a result for each item, adds first. */
   batch(

@@ -1,7 +1,7 @@
 /** Maps the methods of any list to its routes. */
 import type { AddOptions, CallOptions } from './call-options.js';
 import type { Ask } from './calls.js';
-import { checkFields, checkId, checkPosition } from './check.js';
+import { checkUpdate, checkId, checkPosition } from './check.js';
 import { idOf, isSameList, type Listed } from './core/followed-list.js';
 import type { Asked, CallEnvironment } from './flight.js';
 import { type Following, makeFollow } from './follow.js';
@@ -108,7 +108,7 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
   const methods: ListMethods = {
     add: (item, options) => put(item, options && options.value, options),
     set: (item, value, options) => put(item, value, options, shape.setQuery),
-    update: async (item, fields, options) => write('PATCH', item, options, { fields: checkFields(fields) }),
+    update: async (item, fields, options) => write('PATCH', item, options, checkUpdate(fields, options)),
     remove: async (item, options) => void (await write('DELETE', item, options)),
     async move(item, position, options) {
       checkPosition(position, noun);

@@ -15,7 +15,7 @@ export const isItemwise = ({ list }: Pick<AnyChange, 'list'>): boolean => !!shap
 
 /** Returns a change without the queue's own fields. */
 export function changeOf(change: AnyChange): AnyChange {
-  const { id, list, type, position, value, fields, madeAt } = change;
+  const { id, list, type, position, value, fields, upsert, madeAt } = change;
   return {
     id,
     list,
@@ -24,6 +24,7 @@ export function changeOf(change: AnyChange): AnyChange {
     ...(position && { position }),
     ...(value !== undefined && { value }),
     ...(fields && { fields }),
+    ...(upsert && { upsert }),
     madeAt,
   };
 }

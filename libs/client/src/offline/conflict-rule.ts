@@ -131,7 +131,7 @@ export type Decision = 'send' | 'unsure' | 'done' | 'changed' | 'unknown';
  * @param isInPlace for a move, whether the item is already at the requested position
  */
 export function decide(
-  { type, value, fields, base, isBlind, doubt }: Entry,
+  { type, value, fields, upsert, base, isBlind, doubt }: Entry,
   theirs: Placed | null,
   isInPlace: boolean,
 ): Decision {
@@ -139,7 +139,7 @@ export function decide(
   const different = isBlind && !base ? 'unknown' : 'changed';
   if (!theirs || !now) {
     if (type === 'remove') return 'done';
-    if (base || type === 'move' || fields) return different;
+    if (base || type === 'move' || (fields && !upsert)) return different;
     return doubt === NONE ? 'send' : doubt === LIKELY ? 'unknown' : 'unsure';
   }
   const isSame = !!base && base.written === now.written;
@@ -149,6 +149,8 @@ export function decide(
       JSON.stringify([Object(theirs.value)[name]]) !== JSON.stringify([other[name]]);
     const left = Object.keys(fields).filter(differsFrom(fields));
     if (left.length === 0) return 'done';
+    // Another device has created the item too. A field that differs may hold its value, or only a default.
+    if (upsert && !base) return left.some(differsFrom({})) ? 'unsure' : 'send';
     if (!base || left.some(differsFrom(fieldsIn(base)))) return different;
     // An item that was added again looks like one that was both moved and updated.
     return !isSame && base.position && now.position && base.position !== now.position ? 'unknown' : 'send';

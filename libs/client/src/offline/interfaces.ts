@@ -35,6 +35,8 @@ export interface ListChange<Value = unknown> extends Pick<QueuedChange, 'id' | '
   readonly value?: Value;
   /** The fields of an `update`. */
   readonly fields?: ListFields<Value>;
+  /** Set if the `update` creates an absent item. */
+  readonly upsert?: true;
 }
 
 /** A queued change that the gateway rejected, or that may collide with another device's change. */

@@ -1,6 +1,6 @@
 /** The methods of any list, with the offline queue. */
 import type { CallOptions } from '../call-options.js';
-import { checkFields, checkId, checkNumber, checkPosition } from '../check.js';
+import { checkUpdate, checkId, checkNumber, checkPosition } from '../check.js';
 import type { ClientParts } from '../client.js';
 import { ClientError, mistake } from '../client-error.js';
 import { idOf, isSameList, type Listed } from '../core/followed-list.js';
@@ -209,7 +209,7 @@ export function offlineList(
     add: (item, given = {}) => write('add', item, { position: given.position, value: given.value }, given),
     move: (item, position, given) => write('move', item, { position }, given),
     set: (item, value, given) => write('set', item, { value, position: given && given.position }, given),
-    update: async (item, fields, given) => write('update', item, { fields: checkFields(fields) }, given),
+    update: async (item, fields, given) => write('update', item, checkUpdate(fields, given), given),
     remove: async (item, given) => void (await write('remove', item, {}, given)),
     batch: (changes, given) =>
       afterQueue(() =>

@@ -7,7 +7,7 @@ import { type AnyChange, isPartial } from './change.js';
 export type ShownChange = AnyChange & { readonly entry?: Listed | undefined };
 
 export const entryOf = (change: AnyChange, device?: string): Listed =>
-  shapeOf(change.list).entry(idOf(change), change.value, change.madeAt, device);
+  shapeOf(change.list).entry(idOf(change), change.upsert ? change.fields : change.value, change.madeAt, device);
 
 /** Returns `known` itself if the change makes no difference to it. */
 function entryAfter(known: Listed | undefined, change: ShownChange, device?: string): Listed {
@@ -32,7 +32,7 @@ export function withChanges<Entry extends Listed>(
     const { type, position } = change;
     const id = idOf(change);
     let at = ids.indexOf(id);
-    if (at < 0 && type !== 'add' && type !== 'set') continue;
+    if (at < 0 && type !== 'add' && type !== 'set' && !change.upsert) continue;
     const entry = entryAfter(list[at], change, device);
     if (at < 0) at = ids.length;
     list.splice(at, 1);

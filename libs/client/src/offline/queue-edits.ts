@@ -9,7 +9,7 @@ const CONFLICTS_MAX = 1_000;
 /** Whether a change makes an earlier change of the same item obsolete. */
 const overrides = (later: AnyChange, earlier: AnyChange): boolean =>
   later.fields
-    ? !!earlier.fields && Object.keys(earlier.fields).every((name) => name in later.fields!)
+    ? !!earlier.fields && (later.upsert || !earlier.upsert) && Object.keys(earlier.fields).every((name) => name in later.fields!)
     : !isPartial(later) || !/set|update/.test(earlier.type);
 
 /** Appends a change. It replaces an unsent bookmark, rating, value or update, and any held change, that it makes obsolete. */
@@ -46,6 +46,8 @@ export function changesToKeep(change: AnyChange): AnyChange[] {
   const { later } = change;
   if (!later) return later === null ? [] : [change];
   if (!change.fields) return [change, { ...change, type: 'update', fields: { ...later }, value: undefined, position: undefined }];
+  // An upsert may have to create the item, and then needs all its fields.
+  if (change.upsert) return [{ ...change, fields: { ...change.fields, ...later } }];
   const fields: Record<string, unknown> = { ...change.fields };
   for (const name in later) delete fields[name];
   return Object.keys(fields).length > 0 ? [{ ...change, fields }] : [];

@@ -231,7 +231,8 @@ export class SendRun {
     const isOurs = entry.wasSent && !(entry.type === 'add' && this.isForeign(theirs, this.environment.parts.device));
     this.environment.sent(entry, undefined, isOurs);
     const conflict = isOurs && entry.isUnsure ? conflictOf('unknown', true, null) : undefined;
-    if (entry.fields) return this.end([{ entry, conflict, written: stampAfterUpdate(entry, theirs!) }]);
+    if (entry.fields)
+      return this.end([{ entry, conflict, written: stampAfterUpdate(entry, theirs!), isGuess: !!entry.upsert && !entry.base }]);
     return this.end([{ entry, conflict, written: isOurs ? stampOf(theirs) : undefined, isGuess: true }]);
   }
 
@@ -242,7 +243,8 @@ export class SendRun {
   /** The token makes this the same operation as before, so it needs no decision. */
   private async resume(entries: readonly Entry[], resumable: Resumable): Promise<void> {
     // An add that no replica had stored takes effect only now.
-    const isLate = (entry: Entry): boolean => entry.type === 'add' && entry.doubt !== NONE && !this.checked(entry);
+    const isLate = (entry: Entry): boolean =>
+      (entry.upsert || entry.type === 'add') && entry.doubt !== NONE && !this.checked(entry);
     await this.send(
       entries.map((entry) => ({ ...entry, isUnsure: entry.isUnsure || isLate(entry) })),
       resumable,
@@ -308,13 +310,20 @@ export class SendRun {
             : undefined;
       // This device's own move is no sign that the item was added again.
       const seen = base && type === 'move' && entry.itemId ? { written: base.written } : base;
-      return { entry, conflict, written: entry.fields ? stampAfterUpdate(entry, item!) : isTheirs ? seen : stampOf(item) };
+      // The user has not seen the other fields of an item that another device created.
+      const isGuess = !!entry.upsert && !base && !!checked;
+      return {
+        entry,
+        conflict,
+        isGuess,
+        written: entry.fields ? stampAfterUpdate(entry, item!) : isTheirs ? seen : stampOf(item),
+      };
     });
     return this.end(endings);
   }
 
   private requestOf(group: readonly Entry[], { isBatch, device }: Resumable): Asked {
-    const { list, type, position, value, fields } = group[0]!;
+    const { list, type, position, value, fields, upsert } = group[0]!;
     const { addBody, batchBody, setQuery } = shapeOf(list);
     const listPath = this.environment.parts.listOf(list).path;
     if (isBatch) {
@@ -323,7 +332,7 @@ export class SendRun {
     }
     const path = `${listPath}/${idOf(group[0]!)}`;
     if (type === 'remove') return { method: 'DELETE', path };
-    if (type === 'move' || fields) return { method: 'PATCH', path, body: { position, fields } };
+    if (type === 'move' || fields) return { method: 'PATCH', path, body: { position, fields, upsert } };
     return { method: 'PUT', path, query: type === 'set' ? setQuery : undefined, body: addBody(position, value, device) };
   }
 

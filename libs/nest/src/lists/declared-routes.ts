@@ -24,6 +24,11 @@ const MoveBody = z
   )
   .meta({ id: 'MoveItem' });
 
+const Upsert = z
+  .boolean()
+  .nullish()
+  .describe('Creates an absent item from the defaults. `fields` must then include every required field that has no default.');
+
 interface NewEntry {
   readonly itemId: string;
   readonly value?: unknown;
@@ -102,8 +107,9 @@ function patchOperation(title: string, { updatable, value }: ListDeclaration['li
     operationId: `update${title}Entry`,
     summary: 'Changes some fields of an item, or moves the item',
     body: z
-      .strictObject({ fields: fields.nullish(), position: Position.nullish() })
+      .strictObject({ fields: fields.nullish(), upsert: Upsert, position: Position.nullish() })
       .refine((body) => !body.fields !== !body.position, 'must have either fields or position, but not both')
+      .refine((body) => !body.upsert || !body.position, 'a move cannot be an upsert')
       .meta({ id: `${title}EntryUpdate` }),
   };
 }

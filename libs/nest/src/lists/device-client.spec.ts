@@ -95,6 +95,9 @@ describe('client.list', () => {
     ]);
     expect([idsOf(await lines.all()), (await lines.get('a'))!.value]).toEqual(['bca', { count: 2, done: true }]);
     await expect(lines.update('x', { count: 1 })).rejects.toMatchObject({ code: 'ITEM_NOT_FOUND' });
+    expect((await lines.update('x', { count: 1 }, { upsert: true })).value).toEqual({ count: 1, done: false });
+    const move = { body: { position: 'first', upsert: true } };
+    await expect(client.request('PATCH', '/v1/users/ann/cart/a', move)).rejects.toThrow('a move cannot be an upsert');
     await expect(lines.update('a', {})).rejects.toThrow('at least one field');
     await expect(progress.update('a', { page: 1 })).rejects.toThrow('updatable: true');
     const body = { fields: { count: 3 }, position: 'first' };
@@ -178,6 +181,40 @@ describe('the offline queue', () => {
     expect(await state()).toEqual(['b', [6, 6]]);
     // The favorites, which this gateway lacks, do not keep the status at `connecting`.
     await until(() => third.status.following === 'live');
+  });
+
+  it("merges a delayed upsert with another device's creation, and holds it if the item was removed", async () => {
+    const { options, client } = await start();
+    const { conflicts, network, open } = device(options);
+    const [theirs, upsert] = [client.list<Line>('cart'), { upsert: true }];
+    await theirs.set('c', { count: 1 });
+    const first = open();
+    await first.list('cart').all();
+    first.close();
+
+    network.isUp = false;
+    const second = open();
+    const mine = second.list<Line>('cart');
+    for (const count of [1, 2]) for (const item of 'abc') await mine.update(item, { count, done: true }, upsert);
+    for (const item of 'bc') await mine.update(item, { count: 3, done: true });
+    expect((await mine.get('a'))!.value).toEqual({ count: 2, done: true });
+    expect(second.queue.status.changes.filter((change) => (change as ListChange).itemId === 'b')).toHaveLength(2);
+    second.close();
+
+    await theirs.update('a', { count: 2, note: 'theirs' }, upsert);
+    await theirs.remove('c');
+    network.isUp = true;
+    const { queue } = open();
+    await queue.flush();
+    expect(conflicts[0]).toMatchObject({ change: { itemId: 'a', upsert: true }, reason: 'unknown', isApplied: true });
+    expect(idsOf(await theirs.all())).toBe('ab');
+    await queue.resolve(queue.status.conflicts[0]!, 'mine');
+    await queue.flush();
+    expect((await theirs.all()).map((entry) => entry.value)).toEqual([
+      { count: 2, done: true, note: 'theirs' },
+      { count: 3, done: true },
+      { count: 3, done: true },
+    ]);
   });
 
   it('merges delayed updates with those of another device, and holds only real conflicts', async () => {

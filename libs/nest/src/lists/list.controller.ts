@@ -159,11 +159,12 @@ export function listController(routes: ListRoutes): Type {
     @Route(Patch(`:${idField}`), operations.patch, { refusals: [404, 409] })
     patch(
       @ItemParam { userId: user, [idField]: item }: Named,
-      @valid(Body, operations.patch?.body, checkBody) { position, fields }: Named,
+      @valid(Body, operations.patch?.body, checkBody) { position, fields, upsert }: Named,
       @Context() context: RequestContext,
       @valid(Query, operations.patch?.query) _query?: Named,
     ): Observable<object> {
-      if (fields) return this.list.update({ user, [names.item]: item, fields }, context).pipe(entryView);
+      if (fields)
+        return this.list.update({ user, [names.item]: item, fields, ...(upsert && { upsert }) }, context).pipe(entryView);
       return this.list.move({ user, [names.item]: item, position }, context).pipe(entryView);
     }
   }

@@ -4,7 +4,6 @@ import { deferMap } from '@app/circuit';
 import {
   assert,
   type CallContext,
-  type FieldChange,
   type Item,
   type ListRequest,
   type Operation,
@@ -29,7 +28,7 @@ export interface ListFormat {
    */
   readonly encode: (write: Named) => Uint8Array;
   /** Required for `update`. @throws REQUEST_INVALID */
-  readonly encodeFields?: (fields: unknown) => readonly FieldChange[];
+  readonly encodeUpdate?: (request: Named) => Operation;
   /** Returns null to leave an unreadable item out of pages and lookups. */
   readonly entryOf: (item: Item) => object | null;
   /** Returns the filter of a page request, if it has one. */
@@ -83,8 +82,7 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
     },
     add: (request, context) => add(request, request.position, context),
     set: (request, context) => add(request, request.position, context),
-    update: (request, context) =>
-      deferMap(() => write(request, { kind: 'update', fields: format.encodeFields!(request.fields) }, context), entryReply),
+    update: (request, context) => deferMap(() => write(request, format.encodeUpdate!(request), context), entryReply),
     move: (request, context) =>
       deferMap(() => write(request, { kind: 'move', placement: withoutUnset(request.position) }, context), entryReply),
     remove: (request, context) => deferMap(() => write(request, { kind: 'remove' }, context), metadataOf),

@@ -1,6 +1,6 @@
 /** Validates and encodes the fields of an update. Each field is checked alone, because the store merges it without the schema. */
 import { z } from 'zod';
-import { assert, checkJsonDepth, type FieldChange, TriptychError } from '@app/contracts';
+import { assert, checkJsonDepth, type FieldChange, type Operation, TriptychError, withFields } from '@app/contracts';
 import { parsed } from '../client/call-steps.js';
 import { requireLossless } from './lossless-value.js';
 
@@ -45,9 +45,32 @@ export function encodeFields(list: string, value: z.ZodType, fields: unknown): F
       input === null && isDeletedByNull(field)
         ? undefined
         : parsed(field, input, 'REQUEST_INVALID', `the field ${name} of ${list}`);
-    const json = JSON.stringify(output) ?? null;
     requireLossless(field, input, output, `fields.${name}`);
-    if (json === null || JSON.stringify(field.safeParse(JSON.parse(json)).data) === json) return { name, json };
-    throw new TriptychError('INTERNAL', `the value schema of ${list} must accept its own output as JSON, unchanged`);
+    return changeOf(list, name, field, output);
   });
+}
+
+/** @throws TriptychError as `encodeFields` does */
+export function encodeUpdate(list: string, value: z.ZodType, given: unknown, upsert: unknown): Operation {
+  if (typeof (upsert ?? false) !== 'boolean') throw new TriptychError('REQUEST_INVALID', 'upsert: must be true or false');
+  const fields = encodeFields(list, value, given);
+  return upsert ? { kind: 'update', fields, defaults: encodeDefaults(list, value, fields) } : { kind: 'update', fields };
+}
+
+/** A missing required field is rejected even if the item exists, so that the mistake does not wait for an absent item to show. */
+function encodeDefaults(list: string, value: z.ZodType, named: readonly FieldChange[]): Uint8Array {
+  const omitted = Object.entries(shapeOf(value)).filter(([name]) => !named.some((field) => field.name === name));
+  const defaults = omitted.map(([name, field]) => {
+    const { success, data } = field.safeParse(undefined);
+    // An `exactOptional` field may be missing, although it rejects undefined.
+    if (success || field.def.type === 'optional') return changeOf(list, name, field, data);
+    throw new TriptychError('REQUEST_INVALID', `fields.${name}: an upsert must include this field, because it has no default`);
+  });
+  return withFields(new Uint8Array(0), defaults);
+}
+
+function changeOf(list: string, name: string, field: z.ZodType, output: unknown): FieldChange {
+  const json = JSON.stringify(output) ?? null;
+  if (json === null || JSON.stringify(field.safeParse(JSON.parse(json)).data) === json) return { name, json };
+  throw new TriptychError('INTERNAL', `the value schema of ${list} must accept its own output as JSON, unchanged`);
 }

@@ -113,11 +113,16 @@ export interface MapService<Value, Input = Value> extends ListService<Value, Inp
 export interface UpdatableMapService<Value, Input = Value> extends MapService<Value, Input> {
   /**
    * Changes the named top-level fields, and keeps all others. Concurrent updates of different fields all survive. Null deletes an
-   * optional field that cannot be null. Fails with ITEM_NOT_FOUND if the item is not in the list.
+   * optional field that cannot be null. Without `upsert`, fails with ITEM_NOT_FOUND if the item is not in the list.
    */
   readonly update: ServiceCall<
     ListWrite & {
       readonly fields: { readonly [Name in keyof Input]?: Input[Name] | (undefined extends Input[Name] ? null : never) };
+      /**
+       * Appends an absent item, with the schema's defaults for the other fields, or fails with LIST_FULL. Fails with REQUEST_INVALID
+       * if `fields` omits a required field that has no default. Default: false.
+       */
+      readonly upsert?: boolean | undefined;
     },
     EntryReply<Value>
   >;

@@ -169,6 +169,19 @@ describe('an updatable map', () => {
     expect(run(open(newer).page({ user, limit: 1 }, context)).value!.items[0]!.value).toEqual({ ...entry.value, unit: 'kg' });
   });
 
+  it('stores the defaults of an upsert once, and requires the fields that have none', () => {
+    const { context, open, run } = world();
+    let serial = 0;
+    const value = Line.extend({ serial: z.int().default(() => ++serial), unit: z.string().exactOptional() });
+    const cart = open(defineList('cart', { kind: 'map', updatable: true, value }));
+    const upsert = (fields: object, upsert = true) => run(cart.update({ ...rice, fields, upsert }, context));
+    const created = upsert({ count: 1 }).value!.entry.value;
+    expect(created).toEqual({ count: 1, done: false, serial: expect.any(Number) });
+    expect(upsert({ count: 2 }).value!.entry.value).toEqual({ ...created, count: 2 });
+    expect(String(upsert({ done: true }).error)).toContain('fields.count: an upsert must include this field');
+    expect(String(upsert({ count: 1 }, 'false' as never).error)).toContain('upsert: must be true or false');
+  });
+
   it.each([
     [{}, 'at least one field'],
     [null, 'at least one field'],

@@ -6,7 +6,7 @@ import type { Clock } from '@app/time';
 import { isoOf } from '../stored/written-at.js';
 import { listCalls, type ListFormat, type RowStore } from './list-calls.js';
 import { type ListDeclaration, listRow } from './list-declaration.js';
-import { encodeFields } from './list-fields.js';
+import { encodeUpdate } from './list-fields.js';
 import { LIST_NAMES, type ListMethod } from './list-methods.js';
 import type { ListEntry } from './list-service.js';
 import { decodeValue, encodeValue } from './list-value.js';
@@ -24,7 +24,7 @@ export function storedList<S>(declaration: ListDeclaration<S>, store: RowStore, 
     rowOf: (user) => listRow(declaration, checkId('user', user)),
     checkItem: (item) => checkId('item', item),
     encode: ({ value }) => encodeValue(declaration, value),
-    encodeFields: (fields) => encodeFields(declaration.name, declaration.list.value!, fields),
+    encodeUpdate: ({ fields, upsert }) => encodeUpdate(declaration.name, declaration.list.value!, fields, upsert),
     entryOf: ({ item, value, writtenAtMs }): ListEntry<unknown> => ({
       item,
       value: decodeValue(declaration, value, onUnreadable),
