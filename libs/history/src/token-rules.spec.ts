@@ -35,3 +35,14 @@ it("reports an item that survives a removal in another region, if it is among th
   };
   expect([rulesOf('xabc', 'tv'), rulesOf('xabcd', 'tv'), rulesOf('x', 'phone')]).toEqual([['removed-came-back'], [], []]);
 });
+
+it('accepts a lost add that its device overrode in another region, but only until that write has arrived', () => {
+  const history = [
+    write('add', 0, 9, { device: 'tv', regions: ['a'], lost: { failedMs: 1, retriedMs: 8 } }),
+    write('remove', 2, 3, { device: 'tv', regions: ['b'] }),
+    write('remove', 4, 5, { device: 'tv', regions: ['a'] }),
+    read(20, 21, ['x'], { regions: ['a'] }),
+  ];
+  const countOf = (atMs: number) => checkRegionHistory(history, [{ region: 'a', from: 'b', atMs, watermarkMs: 4 }]).length;
+  expect([countOf(30), countOf(10)]).toEqual([0, 2]);
+});

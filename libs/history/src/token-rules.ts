@@ -16,6 +16,12 @@ const RECORDED_ADDS = 4;
 const maySkipRead = ({ value, hasPlacement, level }: WriteOperation): boolean =>
   value === undefined && hasPlacement !== true && level !== 'LINEARIZABLE' && level !== 'EACH_QUORUM';
 
+/** Returns whether the add's own device began `write` between the add's lost attempt and its retry. */
+const isLostAt = (
+  { device, lost }: WriteOperation,
+  write: { readonly device?: string | undefined; readonly startMs: number },
+): boolean => device === write.device && lost !== undefined && lost.failedMs < write.startMs && write.startMs < lost.retriedMs;
+
 /** Runs the check on the operations of one list. */
 export function checkTokens(operations: readonly Operation[], arrivedMs: ArrivedMs = lastEffectMs): Violation[] {
   const reads = operations.filter(isRead).filter((read) => read.outcome === 'acknowledged' && isQuorum(read));
@@ -24,7 +30,7 @@ export function checkTokens(operations: readonly Operation[], arrivedMs: Arrived
 
   const isInToken = (add: WriteOperation, { device, startMs }: WriteOperation): boolean => {
     if (add.device !== device) return false;
-    if (add.lost !== undefined && add.lost.failedMs < startMs && startMs < add.lost.retriedMs) return true;
+    if (isLostAt(add, { device, startMs })) return true;
     const since = acknowledgedAdds.filter(
       (other) => other.device === device && other.endMs! >= add.endMs! && other.endMs! < startMs,
     );
@@ -43,14 +49,20 @@ export function checkTokens(operations: readonly Operation[], arrivedMs: Arrived
           removes.every((other) => other.startMs > lost.failedMs || lastEffectMs(other) < found.startMs),
       );
     };
+    // A lost add leaves the token with the device's next write. If another region took that write, it must arrive first.
+    const earlierOverrides = (remove: WriteOperation): WriteOperation[] =>
+      [...adds, ...removes].filter(
+        (next) => lastEffectMs(next) < remove.startMs && adds.some((add) => isLostAt(add, next) && isLostAt(add, remove)),
+      );
     return removes.flatMap((remove): Violation[] => {
       if (remove.device === undefined) return [];
       const unseen = adds.filter((add) => arrivedMs(add, remove) >= remove.startMs && !isInToken(add, remove));
       const surviving = unseen.filter((add) => !isRetriedAfter(add, remove));
+      const needed = [remove, ...earlierOverrides(remove)];
       const read = reads.find(
         (each) =>
           each.films.includes(film) &&
-          arrivedMs(remove, each) < each.startMs &&
+          needed.every((write) => arrivedMs(write, each) < each.startMs) &&
           surviving.every(({ startMs }) => startMs > each.endMs!),
       );
       if (read === undefined) return [];
