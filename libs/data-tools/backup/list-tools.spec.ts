@@ -14,8 +14,9 @@ import { triptych } from '../../../apps/cli/src/testing/triptych.js';
 import { callContext } from './restore/list-changes.js';
 import { withBackup } from './restore/read-backup.js';
 import { storeOptionsOf } from './restore/restore-lists.js';
+import { restoreStore } from './restore/restore-store.js';
 import { it } from './testing/cluster-test.js';
-import type { WireCluster } from './testing/wire-cluster.js';
+import { WireCluster } from './testing/wire-cluster.js';
 
 const CART = { kind: 'map', shared: true, value: z.object({ quantity: z.number(), isTicked: z.boolean() }) } as const;
 const DUMP = 'libs/data-tools/import/testing/postgres/cart.csv';
@@ -326,6 +327,55 @@ it.concurrent('a restore does not readmit an erased member', async ({ cluster })
   await expect(run(`${undo} --list members`)).rejects.toThrow('skipped bob, which is the id of an erased user');
   await run(undo);
   expect(await having('bob')).toEqual(['smith:notes', 'smith:wishes']);
+});
+
+it.concurrent('neither a whole restore nor a replay of lost writes readmits an erased member', async ({
+  cluster,
+  onTestFinished,
+}) => {
+  const { run, write, backUp, having } = await toolsOf(cluster);
+  const staleMs = await cluster.backUp();
+  // The backup has this erasure, so the groups have kept their item `a` on purpose.
+  await run('users erase a --yes');
+  await write('add', 'bob');
+  await backUp();
+  await run('users erase bob --yes');
+  await run('users erasures --save ./saved');
+
+  const target = await WireCluster.create({ clusterId: 'new', zones: ['a'] });
+  onTestFinished(() => target.end());
+  const erasures = [{ name: 'a file', erasures: [{ user: 'bob', erasedAtMs: Date.now() }] }];
+  const store = {
+    nodeId: target.members[0]!.node,
+    clusterId: 'new',
+    storeId: 'new',
+    members: target.members,
+    replicationFactor: 1 as const,
+  };
+  const files = { dataDirectory: target.in('a1'), secretFile: target.in('secret') };
+  await restoreStore({ backup: cluster.in('backup'), atMs: null, erasures }, { ...store, ...files }, target.output);
+  await target.startAll();
+  const lists = () => Promise.all(['smith@members', 'smith:notes'].map((row) => target.list('user-sets', row, 'a1')));
+  expect(await vi.waitFor(lists, { timeout: 30_000 })).toEqual([['a'], ['a', 'bob']]);
+  expect(target.printed.join()).toContain('smith@members: skipped bob');
+
+  for (const { node } of cluster.members) await cluster.stopNode(node);
+  await cluster.restoreNodes(staleMs);
+  await cluster.startAll();
+  await run('restore --table user-sets --erasures ./saved');
+  expect(await having('bob')).toEqual(['smith:notes', 'smith:wishes']);
+});
+
+it.concurrent('a repeated drop or restore succeeds, and says that it did nothing', async ({ cluster }) => {
+  const { run, backUp } = await toolsOf(cluster);
+  await backUp();
+  for (const command of ['lists drop shelf --yes', `restore --group smith --from ${cluster.in('backup')}`]) {
+    const once = () => triptych(command.split(' '), { TRIPTYCH_ZONE: 'a', ...cluster.environment });
+    expect((await once()).errors.join()).not.toContain('nothing');
+    const { code, errors } = await once();
+    expect([code, errors.join()]).toEqual([0, expect.stringMatching(/nothing to (remove|restore)/)]);
+  }
+  await expect(run('lists drop shlef --yes')).rejects.toThrow('there is no list "shlef"');
 });
 
 it.concurrent('a replaced catalog is restored', async ({ cluster }) => {

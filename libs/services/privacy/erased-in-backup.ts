@@ -91,6 +91,11 @@ export class ErasedInBackup {
     return this.atMs > erasedAtMs + CLOCK_SKEW_MAX_MS ? erasedAtMs : Infinity;
   }
 
+  /** Returns whether an item has the id of a user whose erasure was not complete at the time of the backup. */
+  namesErasedUser({ item, writtenAtMs }: Item): boolean {
+    return writtenAtMs < this.cutoffOf(item) || (this.#open.has(item) && writtenAtMs <= this.latest.get(item)!);
+  }
+
   /**
    * Filters erased items out of `written`: the items added after this state of the backup and removed before a later state.
    * @param later the erasures in that later state

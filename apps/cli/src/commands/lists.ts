@@ -52,6 +52,8 @@ export function lists(context: Context): Command {
             `Removed ${counted(count.items, 'item')} of ${counted(count.owners, list.isShared ? 'group' : 'user')}.`,
           );
         }
+        // A script may repeat a drop, so this is not a failure.
+        if (count.items === 0) ports.output.warn(`there was nothing to remove: ${name} was already empty`);
         return true;
       });
     });

@@ -1,7 +1,7 @@
 /**
  * Shared code for restores into a running cluster: reads lists, changes them with limited concurrency, and counts the changes.
  */
-import { serviceContext, TriptychError, type CallContext, type Item, type RowKey } from '@app/contracts';
+import { serviceContext, sharedListOf, TriptychError, type CallContext, type Item, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { concurrently, retried } from '@app/runtime';
 import { counted, type Output } from '@app/terminal';
@@ -29,7 +29,16 @@ export interface ChangeOptions {
   readonly onChange: (change: Change) => void;
   /** Receives a warning about an item whose correct state cannot be determined. */
   readonly warn: (line: string) => void;
+  /** The time of each user's latest erasure, in ms since 1970. */
+  readonly erased?: ReadonlyMap<string, number>;
 }
+
+/** Any shared list may hold the group's members, and its policy would then admit whoever has this id. */
+export const isErasedMember = (key: RowKey, { item, writtenAtMs }: Item, { erased }: ChangeOptions): boolean =>
+  sharedListOf(key) !== null && (erased?.get(item) ?? -1) >= writtenAtMs;
+
+export const skippedMember = ({ table, row }: RowKey, item: string): string =>
+  `${table} of ${row}: skipped ${item}, which is the id of an erased user`;
 
 export type Rows<Row> = Generator<Row> | AsyncGenerator<Row>;
 

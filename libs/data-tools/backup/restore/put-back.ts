@@ -6,11 +6,11 @@
  * former position among the items that are present.
  */
 import { lastValueFrom } from 'rxjs';
-import { FILM_TABLES, SHARED_TABLE, sharedListOf, TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
+import { FILM_TABLES, SHARED_TABLE, TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
 import { isFilmRow } from '@app/films';
 import type { ListStore } from '@app/list-store';
 import type { RestoredRows } from '@app/store/adapters';
-import { callContext, readList, type Change, type ChangeOptions } from './list-changes.js';
+import { callContext, isErasedMember, readList, skippedMember, type Change, type ChangeOptions } from './list-changes.js';
 
 export interface RowToFill {
   readonly key: RowKey;
@@ -23,8 +23,6 @@ export interface RowToFill {
 interface PutBackOptions extends ChangeOptions {
   /** What to do with an item that has another value than in the backup. Default: it is not even reported. */
   readonly ifChanged?: 'keep' | 'overwrite';
-  /** The time of each user's latest erasure, in ms since 1970. */
-  readonly erased?: ReadonlyMap<string, number>;
 }
 
 /** The value of a set's item never changes, and the cluster's own records, such as its erasures, must not go back in time. */
@@ -50,7 +48,7 @@ export async function putBack(
   for (const found of items) {
     const { item } = found;
     const kind = wanted.has(item) ? changeOf(key, found, present.get(item), options) : undefined;
-    if (kind === 'skip') options.warn(`${key.table} of ${key.row}: skipped ${item}, which is the id of an erased user`);
+    if (kind === 'skip') options.warn(skippedMember(key, item));
     if (kind === 'put back' || kind === 'overwrite') {
       if (!options.isDryRun) await add(store, key, found, previous === null ? 'first' : { after: previous });
       present.set(item, found);
@@ -60,15 +58,10 @@ export async function putBack(
   }
 }
 
-function changeOf(
-  key: RowKey,
-  then: Item,
-  now: Item | undefined,
-  { ifChanged, erased }: PutBackOptions,
-): Change['kind'] | undefined {
+function changeOf(key: RowKey, then: Item, now: Item | undefined, options: PutBackOptions): Change['kind'] | undefined {
+  const { ifChanged } = options;
   if (now !== undefined && (!ifChanged || !hasOverwrites(key) || Buffer.compare(now.value, then.value) === 0)) return undefined;
-  // Any shared list may hold the group's members, and its policy would then admit whoever has this id.
-  if (sharedListOf(key) !== null && (erased?.get(then.item) ?? -1) >= then.writtenAtMs) return 'skip';
+  if (isErasedMember(key, then, options)) return 'skip';
   return now === undefined ? 'put back' : ifChanged;
 }
 

@@ -3,13 +3,14 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { FILM_TABLES, SHARED_TABLE, TriptychError } from '@app/contracts';
+import { DECLARED_LIST_TABLES, FILM_TABLES, type RowKey, SHARED_TABLE, sharedListOf, TriptychError } from '@app/contracts';
 import { RestoredRows, type restoreNodes } from '@app/store/adapters';
 import { CommandError, counted, type Output } from '@app/terminal';
 import { timeOf } from '../format/restore-point.js';
 import { whenStopped, withCleanUp } from '../stopping.js';
 import { BackupErasures } from './backup-erasures.js';
 import { openBackup, type BackupSource, type OpenedBackup } from './choose-restore-point.js';
+import { skippedMember } from './list-changes.js';
 
 /** The name of a restore's work folder. A node does not start while this folder exists in its data directory. */
 export const RESTORING = 'restoring';
@@ -84,8 +85,24 @@ export async function restoreInto(
   const edit = async (rows: RestoredRows): Promise<void> => {
     const applied = await BackupErasures.apply(rows, opened, path.join(folder, 'erasures'), output.warn);
     for (const line of applied.lines()) output.print(line);
+    await leaveOutErasedMembers(rows, applied, output);
   };
   await whenStopped(empty, () => merge(opened, directory, output, (options) => restore({ ...options, edit })));
+}
+
+/** For restores that copy whole rows. Each item is named, because it may be a product that only shares its id with the user. */
+export async function leaveOutErasedMembers(rows: RestoredRows, { erased }: BackupErasures, output: Output): Promise<void> {
+  if (erased.latest.size === 0) return;
+  const edits: { key: RowKey; remove: string[] }[] = [];
+  for (const table of Object.values(DECLARED_LIST_TABLES)) {
+    for await (const key of inTurns(rows.rowsOf(table))) {
+      if (sharedListOf(key) === null) continue;
+      const remove = rows.items(key).flatMap((one) => (erased.namesErasedUser(one) ? one.item : []));
+      for (const item of remove) output.warn(skippedMember(key, item));
+      if (remove.length > 0) edits.push({ key, remove });
+    }
+  }
+  await rows.edit(edits);
 }
 
 /** Runs `work`, which merges the chains into a directory, and reports its progress and errors. */

@@ -7,7 +7,7 @@ import type { Item, Operation, RowKey } from '@app/contracts';
 import type { RestoredRows } from '@app/store/adapters';
 import type { connectListStore } from '@app/store-client';
 import { lastValueFrom } from 'rxjs';
-import { callContext, readList, type ChangeOptions } from './list-changes.js';
+import { callContext, isErasedMember, readList, skippedMember, type ChangeOptions } from './list-changes.js';
 
 export type RepairedStore = Pick<ReturnType<typeof connectListStore>['store'], 'list' | 'get' | 'write' | 'prepare'>;
 
@@ -41,7 +41,10 @@ export async function repairRow(store: RepairedStore, backup: RestoredRows, key:
       const doubt = writes.length > 0 ? `${item} may have been removed` : `skipped ${item}, which was probably removed`;
       warn(`${key.table} of ${key.row}: ${doubt} since the backup`);
     }
-    if (then !== undefined && writes.length > 0) {
+    if (then !== undefined && writes.length > 0 && isErasedMember(key, then, options)) {
+      warn(skippedMember(key, item));
+      onChange({ key, item, kind: 'skip' });
+    } else if (then !== undefined && writes.length > 0) {
       for (const delta of writes) await commit(item, { kind: 'add', value: then.value }, delta);
       sentAgain.push(item);
     }

@@ -20,7 +20,7 @@ import { readSecret } from '../format/backup.js';
 import { timeOf } from '../format/restore-point.js';
 import { openBackup, type BackupSource, type ErasureSource, type OpenedBackup } from './choose-restore-point.js';
 import { erasuresOfCluster } from './live-erasures.js';
-import { withRows } from './read-backup.js';
+import { leaveOutErasedMembers, withRows } from './read-backup.js';
 import { RestoreControl } from './restore-control.js';
 import { storeOptionsOf } from './restore-lists.js';
 import { TargetCluster } from './target-cluster.js';
@@ -79,6 +79,7 @@ async function restore(
     const erasures = [...opened.erasures, { ...(await ownErasures()), name: 'the new cluster', isOtherCluster: true as const }];
     const count = await withRows({ ...opened, erasures, storeId: target.storeId }, output, async (rows, { applied }) => {
       for (const line of applied.lines()) output.print(line);
+      await leaveOutErasedMembers(rows, applied, output);
       await control.change({ state: 'running', point });
       hasRows = true;
       return target.fill(rows);

@@ -84,7 +84,9 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
         putBack(store, wholeRow(rows, key), { ...options, ifChanged, erased }),
       );
     const ifUnchanged = `found no lost writes in the backup ${asOf}: if data was lost before then, choose an earlier time with --at`;
-    return change({ ...table, ifUnchanged }, keys, (store, { key }, options) => repairRow(store, rows, key, options));
+    return change({ ...table, ifUnchanged }, keys, (store, { key }, options) =>
+      repairRow(store, rows, key, { ...options, erased }),
+    );
   });
 }
 
@@ -150,7 +152,11 @@ async function change<Row extends { readonly key: RowKey }>(
         return restored;
       });
     });
-    if (ifUnchanged !== undefined && changes.isEmpty) output.print(ifUnchanged);
+    if (changes.isEmpty && changes.omissions === '') {
+      // A script may repeat a restore, so this is not a failure.
+      if (ifUnchanged === undefined) output.warn('there was nothing to restore, so no list was changed');
+      else output.print(ifUnchanged);
+    }
   } catch (error) {
     throw new CommandError(`the restore is incomplete; run it again to resume: ${(error as Error).message}`, { cause: error });
   } finally {

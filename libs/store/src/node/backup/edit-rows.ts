@@ -20,6 +20,8 @@ export interface RowEdit {
   readonly removeBeforeMs?: number;
   /** Removes the versions recorded in these `seen` values, like a clear with `within`. */
   readonly removeWithin?: readonly Uint8Array[];
+  /** Removes all versions of these items. */
+  readonly remove?: readonly string[];
   /** Adds these items, or replaces their values. */
   readonly put?: readonly Required<NewItem>[];
 }
@@ -35,7 +37,7 @@ export function* editRows(copy: WorkingCopy, edits: Iterable<RowEdit>, actor: Ac
     () => 'latest',
     () => undefined,
   );
-  const apply = ({ key, removeBeforeMs = 0, removeWithin = [], put = [] }: RowEdit): void => {
+  const apply = ({ key, removeBeforeMs = 0, removeWithin = [], remove = [], put = [] }: RowEdit): void => {
     const held = records.items(key);
     const limits = removeWithin.filter(isEncodedSeen).map(decodeSeen);
     const isWithin = (dot: Dot): boolean =>
@@ -48,7 +50,7 @@ export function* editRows(copy: WorkingCopy, edits: Iterable<RowEdit>, actor: Ac
     const nextDot = (): Dot => ({ actor, counter: ++counter });
     for (const [item, versions] of held) {
       const supersedes = versions
-        .filter(({ hlc, dot }) => physicalMs(hlc) < removeBeforeMs || isWithin(dot))
+        .filter(({ hlc, dot }) => physicalMs(hlc) < removeBeforeMs || isWithin(dot) || remove.includes(item))
         .map(({ dot }) => dot);
       if (supersedes.length > 0) deltas.push({ item, dot: nextDot(), hlc: 0, supersedes, version: null });
     }
