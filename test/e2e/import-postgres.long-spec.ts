@@ -108,6 +108,11 @@ describe.skipIf(lacks('postgres', whyNoPostgres()))('a table that PostgreSQL wri
       expect(await importedValues(file, schema)).toEqual(rows);
   });
 
+  it('is read from JSON lines in the text format', async () => {
+    for (const { file, schema, rows } of copied('FORMAT text', (table) => `SELECT row_to_json(r) FROM (${queryOf(table)}) r`))
+      await expectRoundTrip(file, schema, 'postgres-text', rows);
+  });
+
   it('is rejected in the binary format', async () => {
     await expect(importedValues(copied('FORMAT binary')[0]!.file, undefined)).rejects.toThrow("PostgreSQL's binary format");
   });

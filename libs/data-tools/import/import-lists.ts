@@ -19,7 +19,6 @@ const ROUNDS_MAX = 5;
 const ROUND_PAUSE_MS = 5_000;
 /** An import can run for days, during which films are added to the catalog. */
 const GENRE_REFRESH_MS = 60_000;
-const NOTHING_COPIED = { isComplete: false, lists: 0, failedLists: 0, copiedLists: 0, copiedItems: 0 };
 
 export interface ImportPorts extends JobPorts {
   readonly target: ListStore;
@@ -38,6 +37,8 @@ export interface ImportSummary {
   /** Totals over all finished rounds: the lists that were written to, and the items added, removed, rewritten or moved. */
   readonly copiedLists: number;
   readonly copiedItems: number;
+  /** With `--deleted skip`: the number of rows that were marked as deleted. */
+  readonly skippedRows?: number;
 }
 
 /** @throws SourceError; UsageError as in `checkSource`; the abort reason if the signal is aborted before the source is open */
@@ -46,18 +47,19 @@ export async function importLists(from: string, options: SourceOptions, ports: I
   const genres$ = catalogGenres(target, () => callContext(clock));
   const genreOf = await unlessAborted(lastValueFrom(genres$), signal);
   const progress = output.progress({ label: 'reading the source' });
-  const opening = openSource(from, options, { clock, genreOf, openCql, signal, print: output.print });
+  const skipped = options.deleted === 'skip' ? new Map<string, number>() : undefined;
+  const opening = openSource(from, { ...options, skipped }, { clock, genreOf, openCql, signal, print: output.print });
   const opened = await unlessAborted(opening, signal).finally(progress.end);
   // A failed refresh keeps the previous genres.
   const refreshGenres = (): void => void genres$.subscribe({ error: () => {} });
   const stopRefreshing = repeat(clock, () => GENRE_REFRESH_MS, refreshGenres);
   try {
     opened.reading.forEach(output.print);
-    if (options.dryRun && 'listsIn' in opened.source) {
-      output.print('the file is valid; nothing was written');
-      return { table: opened.table, ...NOTHING_COPIED, isComplete: true, lists: opened.source.lists };
-    }
-    return await copyFrom(opened, options.follow ?? false, ports);
+    const summary = await copyFrom(opened, options, ports);
+    if (skipped === undefined) return summary;
+    const skippedRows = [...skipped.values()].reduce((sum, count) => sum + count, 0);
+    output.print(`skipped ${counted(skippedRows, 'row')} marked as deleted`);
+    return { ...summary, skippedRows };
   } finally {
     stopRefreshing();
     opened.source.close();
@@ -79,9 +81,13 @@ function roundsOf({ source, table }: OpenedSource, importPorts: ImportPorts): As
   );
 }
 
-async function copyFrom(opened: OpenedSource, follow: boolean, ports: ImportPorts): Promise<ImportSummary> {
+async function copyFrom(opened: OpenedSource, { follow, dryRun }: SourceOptions, ports: ImportPorts): Promise<ImportSummary> {
   const { clock, output } = ports;
-  const summary = { table: opened.table, ...NOTHING_COPIED };
+  const summary = { table: opened.table, isComplete: false, lists: 0, failedLists: 0, copiedLists: 0, copiedItems: 0 };
+  if (dryRun && 'listsIn' in opened.source) {
+    output.print('the file is valid; nothing was written');
+    return { ...summary, isComplete: true, lists: opened.source.lists };
+  }
   let rounds = 0;
   for await (const round of roundsOf(opened, ports)) {
     summary.isComplete = isComplete(round);

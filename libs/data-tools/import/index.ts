@@ -1,6 +1,7 @@
 /** Imports lists from a file, a Redis server or a Cassandra table, imports a person's own list, and imports and exports the catalog. */
 export { CATALOG_FIELDS } from './catalog/catalog-columns.js';
 export { type CatalogPorts, exportCatalog, importCatalog, loadSamples, removeFilms } from './catalog/catalog-jobs.js';
+export { loadDeclaration } from './declared/value-schema.js';
 export { importLists } from './import-lists.js';
 export { checkPersonal, importPersonal } from './personal/import-personal.js';
 export { PERSONAL_FIELDS } from './personal/personal-columns.js';

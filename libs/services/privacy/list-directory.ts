@@ -41,11 +41,7 @@ export function publishList(
   context: NextContext,
 ): Observable<unknown> {
   const whole = JSON.stringify({ schema: list.schema });
-  // A large schema may still fit without the exact checks of its strings.
-  const partial = JSON.stringify({ schema: { ...list.schema, 'x-partial': true } }, (key, part) =>
-    key === 'x-checks' ? undefined : part,
-  );
-  const json = [whole, partial].find((one) => Buffer.byteLength(one) <= SCHEMA_MAX_BYTES) ?? '{}';
+  const json = Buffer.byteLength(whole) <= SCHEMA_MAX_BYTES ? whole : '{}';
   const operation = { kind: 'add', value: Buffer.from(`\u0001${json}`) } as const;
   const item = [list.table, list.name, list.isShared ? 'group' : 'user', list.declaredAs].join('.');
   return defer(() => store.write({ ...LIST_DECLARATIONS, item, operation, level: 'QUORUM' }, context()));

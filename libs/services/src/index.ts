@@ -40,9 +40,8 @@ export type {
 } from './lists/list-service.js';
 export { LIST_NAMES, type ListCalls, type ListNames, type Named } from './lists/list-methods.js';
 export { fieldsSchema } from './lists/list-fields.js';
-export { type DescribedSchema, misfitOf, resolvedSchema, validatorOf } from './lists/described-schema.js';
 export { describeList } from './lists/list-description.js';
-export { storedJson } from './lists/list-value.js';
+export { encodeValue, storedJson } from './lists/list-value.js';
 export { requireLossless } from './lists/lossless-value.js';
 export { storedList } from './lists/stored-list.js';
 export { readInPages } from './read-in-pages.js';

@@ -8,6 +8,7 @@ import {
   FIELDS,
   importLists,
   importPersonal,
+  loadDeclaration,
   PERSONAL_FIELDS,
   ROUNDINGS,
 } from '@app/import';
@@ -59,6 +60,10 @@ export function importSyntax() {
     .optionsGroup('Source options:')
     .addOption(choice('--table <table>', 'the table to import into', ['favorites', 'bookmarks', 'ratings']))
     .addOption(new Option('--list <name>', 'the list to import into, such as a declared list').conflicts('table'))
+    .option(
+      '--declaration <module>',
+      'run this JavaScript module, which exports the declared list, and check values with its schema',
+    )
     .addOption(groupOption('import only the items of this group, or give it all items if the file names no group'))
     .option(
       '--column <field=name>',
@@ -116,9 +121,11 @@ export const importCommand = (context: Context) =>
       return run(async (engine) => {
         const list = await listNamed(engine, name, owner?.isGroup);
         if (BUILT_IN_LISTS.includes(list)) throw new UsageError(`use --list ${list.name}`);
-        return { ...options, column: {}, declared: { list, owner: owner?.id, columns: column } };
+        const declaration = options.declaration === undefined ? undefined : await loadDeclaration(options.declaration, list);
+        return { ...options, column: {}, declared: { list, declaration, owner: owner?.id, columns: column } };
       });
     }
+    if (options.declaration !== undefined) throw new UsageError('--declaration needs --list with a declared list');
     if (options.group !== undefined) throw new UsageError('--group needs --list with a shared list');
     const fields: readonly string[] = user === undefined ? FIELDS : PERSONAL_FIELDS;
     const misplaced = Object.keys(column).find((field) => !fields.includes(field));

@@ -32,5 +32,7 @@ export async function readIds(name: string, signal?: AbortSignal): Promise<strin
     }
     return ids;
   };
-  return read({}).catch((error: unknown) => (error instanceof NoHeader ? read({ header: ['id'] }) : Promise.reject(error)));
+  return read({ escapes: 'none' }).catch((error: unknown) =>
+    error instanceof NoHeader ? read({ header: ['id'] }) : Promise.reject(error),
+  );
 }

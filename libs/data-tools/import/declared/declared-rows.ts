@@ -2,11 +2,12 @@
 import { ID_PATTERN } from '@app/contracts';
 import { isRowOfList, partsOfRow, qualifiedNameOf } from '@app/privacy';
 import { openCsv, withoutTextMarks } from '../sources/csv-reader.js';
-import { type FieldRow, type FieldRows, within } from '../sources/field-rows.js';
+import type { Cell } from '../sources/csv-records.js';
+import { type FieldRow, type FieldRows, SKIPPED, within } from '../sources/field-rows.js';
 import type { DeclaredTarget, FileOptions } from '../sources/file-options.js';
 import { bare } from '../sources/film-record.js';
-import { isJson, JsonReader, rejectCsvOptions, requireNamedKeys } from '../sources/json-reader.js';
-import { type JsonObject, jsonRecords } from '../sources/json-records.js';
+import { isJson, JsonReader } from '../sources/json-reader.js';
+import { type JsonObject } from '../sources/json-records.js';
 import { textIn } from '../sources/json-rows.js';
 import { isImported } from '../sources/other-columns.js';
 import { entriesIn, isExportedLine, isOwnersExport } from '../sources/own-export.js';
@@ -57,13 +58,12 @@ export class DeclaredRows implements FieldRows {
     this.#describe(names, columns);
     // Spaces are part of a text, unless the header shows that one follows every separator.
     const isSpaced = table.line > 0 && names.slice(1).every((name) => name.startsWith(' '));
-    const unspaced = (cell: string | null): string | null => cell && (cell.replace(/^ (?:\\N$)?/, '') || null);
+    const unspaced = (cell: Cell): Cell => cell && (cell === ' \\N' ? null : cell.replace(/^ /, '') || undefined);
     yield* table.batches((cells, line) => this.#rowOf(names, isSpaced ? cells.map(unspaced) : cells, columns, line)[0] ?? null);
   }
 
   async *#json(): AsyncGenerator<Iterable<FieldRow>> {
     const { file, target } = this;
-    rejectCsvOptions(file, this.options);
     const reader = new JsonReader(target.columns, (keys) => {
       const columns = this.#layout.columnsOf(keys, target.columns);
       if (columns === null)
@@ -73,14 +73,13 @@ export class DeclaredRows implements FieldRows {
       this.#describe(keys, columns);
       return { columns };
     });
-    for await (const { object, line } of jsonRecords(file)) {
+    for await (const { object, line } of reader.records(file, this.options)) {
       yield within(file, line, () => {
         if (isExportedLine(object) || isOwnersExport(object)) return this.#exported(object, line);
         const flat = reader.withNamedPaths(object);
         return this.#rowOf(Object.keys(flat), Object.values(flat), reader.layoutOf(Object.keys(flat)).columns, line);
       });
     }
-    requireNamedKeys(file, target.columns, reader);
   }
 
   /** Values are taken as they were stored, because they may have been written with an earlier or a later schema. */
@@ -115,7 +114,8 @@ export class DeclaredRows implements FieldRows {
       return text === undefined || exactIds ? text : withoutTextMarks(text);
     };
     const user = textAt(this.#layout.ownerField, 'id') ?? this.target.owner!;
-    if (!this.#isWanted(user) || !isImported(names, cells, columns, this.options)) return [];
+    if (!this.#isWanted(user)) return [];
+    if (!isImported(names, cells, columns, this.options)) return [SKIPPED];
     const date = textAt('date', 'date');
     const texts = {
       user,
@@ -136,8 +136,8 @@ export class DeclaredRows implements FieldRows {
     for (const [field, at] of Object.entries(columns)) this.names[field] = names[at!]!;
     const ignored = names.filter((name, at) => name.trim() !== '' && !Object.values(columns).includes(at));
     if (ignored.length > 0) this.#note(`ignored columns: ${ignored.map(quoted).join(', ')}`);
-    if (this.#layout.schema['x-partial'])
-      this.#note("not checked: the schema's own functions, such as refine; a value that they reject is read as null");
+    if (this.#layout.schema['x-partial'] && !this.target.declaration)
+      this.#note('not checked: rules such as refine. A value that breaks one is read as null; to check them, add --declaration');
     for (const field of this.#layout.missingIn(columns)) this.#note(`no column for ${field}`);
   }
 

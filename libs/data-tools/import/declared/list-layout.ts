@@ -1,7 +1,8 @@
 /** Maps the columns of a table to the entries of a declared list. */
+import type { z } from 'zod';
 import { LIST_VALUE_MAX_BYTES } from '@app/contracts';
 import type { NamedList } from '@app/privacy';
-import { type DescribedSchema, misfitOf, resolvedSchema } from '@app/services';
+import { describeList, encodeValue, type ListDeclaration } from '@app/services';
 import { LIST_NAMES } from '../sources/columns.js';
 import type { Cell } from '../sources/csv-records.js';
 import type { DeclaredTarget } from '../sources/file-options.js';
@@ -9,6 +10,7 @@ import { isMissing, type RecordOptions } from '../sources/film-record.js';
 import { located, quoted, SourceError } from '../sources/source-error.js';
 import { type ColumnsOf, type NamesOf, plainName, unclear, Vocabulary } from '../sources/vocabulary.js';
 import { fieldsOf, textMeaning, typedValue, type ValueField } from './typed-value.js';
+import { resolvedSchema, type Schema, validatorOf } from './value-schema.js';
 
 const withIds = (names: string): string => names.replaceAll(/\w+/g, '$& $&id');
 const NAMES = {
@@ -24,15 +26,18 @@ export type Columns = ColumnsOf<string>;
 export class ListLayout {
   readonly ownerField: 'user' | 'group';
   readonly needed: readonly string[];
-  readonly schema: DescribedSchema;
+  readonly schema: Schema;
   readonly #list: NamedList;
+  readonly #declaration: ListDeclaration | undefined;
+  #validator: z.ZodType | undefined;
   /** By their names in `--column`, such as `value.quantity`. */
   readonly #fields: ReadonlyMap<string, ValueField>;
   readonly #vocabulary: Vocabulary<string>;
 
   /** @throws SourceError if `--column` names a field that the list lacks */
-  constructor({ list, owner, columns }: DeclaredTarget) {
-    this.#list = list;
+  constructor({ list: published, declaration, owner, columns }: DeclaredTarget) {
+    const list = (this.#list = declaration ? describeList(declaration) : published);
+    this.#declaration = declaration;
     this.schema = resolvedSchema(list.schema ?? {});
     this.ownerField = list.isShared ? 'group' : 'user';
     this.needed = owner === undefined ? [this.ownerField, 'item'] : ['item'];
@@ -94,11 +99,11 @@ export class ListLayout {
     if (schema === null) return 'null';
     if (schema === undefined)
       throw new SourceError(
-        `the cluster does not know the schema of ${name}: start the application that declares it with this release; its JSON Schema may have up to 8 kB`,
+        `the cluster does not know the schema of ${name}: add --declaration, or start the application with this release`,
       );
     const read = (field: string, type: ValueField): unknown => {
       const at = columns[field];
-      const convert = (): unknown => typedValue(cells[at!] ?? null, type, options, isJson);
+      const convert = (): unknown => typedValue(cells[at!], type, options, isJson);
       if (at !== undefined) return located(() => field, convert);
       if (type.isRequired) throw new SourceError(`no column was found for ${field}: specify it with --column ${field}=NAME`);
       return undefined;
@@ -108,9 +113,15 @@ export class ListLayout {
         ? read('value', { schema: this.schema, isRequired: true })
         : Object.fromEntries(Array.from(this.#fields, ([field, type]) => [field.slice('value.'.length), read(field, type)]));
     const json = limited(value, LIST_VALUE_MAX_BYTES);
-    const misfit = misfitOf(this.schema, json);
-    if (misfit === null) return json;
-    throw new SourceError(misfit);
+    try {
+      if (this.#declaration) return Buffer.from(encodeValue(this.#declaration, value && JSON.parse(json))).toString('utf8', 1);
+      const issue = (this.#validator ??= validatorOf(schema as Schema)).safeParse(JSON.parse(json)).error?.issues[0];
+      if (issue === undefined) return json;
+      const help = this.schema['x-partial'] ? ' (for an exact check, add --declaration)' : '';
+      throw new Error(`${['value', ...issue.path].join('.')} does not fit the list's schema in ${json}: ${issue.message}${help}`);
+    } catch (error) {
+      throw new SourceError((error as Error).message);
+    }
   }
 }
 

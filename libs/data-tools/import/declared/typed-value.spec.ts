@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { importedCart, importedValues } from '../testing/declared-file.js';
+import { ListLayout } from './list-layout.js';
 
 const UNDATED = '--undated 2020-01-01';
 const csv = (cell: string): string => `group,item,value\ns,a,"${cell.replaceAll('"', '""')}"\n`;
@@ -9,6 +10,8 @@ const BIG = '1234567890123456789';
 
 it.each<[string, z.ZodType, unknown]>([
   [csv('WAHR'), z.boolean(), true],
+  [csv('2027-02-01 00:00:00+01'), z.iso.date(), '2027-02-01'],
+  [csv('28.02.2027'), z.iso.date(), '2027-02-28'],
   [csv('FAUX'), z.boolean(), false],
   [json('{"a":[0,1]}'), z.object({ a: z.array(z.boolean()) }), { a: [false, true] }],
   [json('{"$oid":"64b0"}'), z.string(), '64b0'],
@@ -37,6 +40,10 @@ it.each<[string, z.ZodType, string]>([
   [json(`[1,${BIG}]`), z.unknown(), 'would be rounded'],
   [json(`{"$numberLong":"${BIG}"}`), z.number(), 'would be rounded'],
   [json('[1e999]'), z.json(), 'would be rounded'],
+  [csv('2027-02-01 09:30:00+01'), z.iso.date(), 'would lose its time'],
+  [csv('2027-02-01 01:00:00+01'), z.iso.date(), 'would lose its time'],
+  [csv('2027-02-01 00:00:00.000001'), z.iso.date(), 'would lose its time'],
+  [json('{"$date":"2027-02-01T09:00:00Z"}'), z.iso.date(), 'would lose its time'],
   [csv('NaN'), z.number().nullable(), 'is not a number'],
   [json('2'), z.boolean(), 'is not a boolean'],
   [csv('2027-02-01 09:30:00.5+00'), z.iso.datetime({ precision: 0 }), 'does not fit'],
@@ -53,20 +60,12 @@ describe('an import accepts what the declared schema accepts:', () => {
     ['uuid', z.uuidv4(), '11111111-1111-4111-8111-111111111111', '11111111-1111-1111-8111-111111111111'],
     ['emoji', z.emoji(), '😀', 'a'],
     ['httpUrl', z.httpUrl().describe('link').default(web), web, ftp],
-    ['email', z.email({ pattern: z.regexes.unicodeEmail }), 'ü@example.com', 'ü'],
     ['hex', z.hex(), 'ff', 'fg'],
     ['time', z.iso.time(), '09:30', '25:00'],
     ['offset', z.iso.datetime({ offset: true }), '2027-02-01T09:30:00+01:00', 'soon'],
-    [
-      'flags',
-      z
-        .string()
-        .regex(/^\p{Ll}+$/iu)
-        .startsWith('a'),
-      'aÄ',
-      'a1',
-    ],
-    ['trim', z.string().trim().min(1).max(2), ' ab ', ' '],
+    ['httpUrl host', z.httpUrl(), 'HTTP://ü.example.com:80', 'http://localhost/a.b'],
+    ['metadata', z.string().min(1).meta({ format: 'email' }), 'a', ''],
+    ['ipv6', z.ipv6(), '::ffff:1.2.3.4', '1'],
     ['a narrowed reference', z.object({ a: z.int().meta({ id: 'Int' }).max(3) }), { a: 3 }, { a: 4 }],
     ['recursion', Tree, { url: web, children: [{ url: web }] }, { url: web, children: [{ url: ftp }] }],
     ['record', z.record(z.emoji(), z.httpUrl()), { '😀': web }, { a: web }],
@@ -84,13 +83,49 @@ describe('an import accepts what the declared schema accepts:', () => {
 
   it('without the unknown fields that a PUT rejects', async () => {
     const file = json('[{"a":1,"b":2}]');
-    await expect(importedValues(file, z.array(z.object({ a: z.int() })))).rejects.toThrow('line 1: value.0.b: the schema');
+    await expect(importedValues(file, z.array(z.object({ a: z.int() })))).rejects.toThrow(/line 1: value.0 .*"b"/);
     expect(await importedValues(file, z.array(z.looseObject({ a: z.int() })))).toEqual([[{ a: 1, b: 2 }]]);
   });
 
-  it('or says that it could not check a function', async () => {
-    const notes = async (schema: z.ZodType) => (await importedCart(json('["a"]'), z.array(schema))).reading.join();
-    expect(await notes(z.string().refine((text) => text !== 'a'))).toContain('not checked');
-    expect(await notes(z.hex().trim())).not.toContain('not checked');
+  it.each<[string, z.ZodType, valid: unknown, invalid: unknown]>([
+    [
+      'flags',
+      z
+        .string()
+        .regex(/^\p{Ll}+$/iu)
+        .startsWith('a'),
+      'aÄ',
+      'a1',
+    ],
+    ['trim', z.string().trim().min(1).max(2), 'ab', ' '],
+    ['email', z.email({ pattern: z.regexes.unicodeEmail }), 'ü@example.com', 'ü'],
+    ['refine', z.array(z.int().refine((number) => number % 2 === 0)), [2], [1]],
+    ['pipe', z.string().pipe(z.email()), 'a@example.com', 'a'],
+    ['protocol', z.url({ protocol: /^ftp$/ }), ftp, web],
+    [
+      'preprocess',
+      z.preprocess((old: { n: number }) => ({ a: old.n, ...old }), z.object({ a: z.int() })),
+      { a: 1, n: 1 },
+      { n: 0.5 },
+    ],
+  ])('%s with --declaration, and otherwise says that it could not check', async (_, schema, valid, invalid) => {
+    const read = (value: unknown) => importedValues(json(JSON.stringify(value)), schema, '--declaration lists.js');
+    expect(await read(valid)).toEqual([schema.parse(valid)]);
+    await expect(read(invalid)).rejects.toThrow('line 1: the value for cart is invalid');
+    expect((await importedCart(json(JSON.stringify(valid)), schema)).reading.join()).toContain('not checked');
+  });
+
+  it('without a warning if the description is complete', async () => {
+    expect((await importedCart(json('[1]'), z.array(z.int().min(1)).max(2))).reading.join()).not.toContain('not checked');
+  });
+
+  it('in the description of an earlier release', () => {
+    const value = z.object({ a: z.emoji().nullable().meta({ id: 'Old' }), b: z.guid() }).meta({ id: 'Older' });
+    const list = { table: 'user-maps', name: 'cart', isShared: true, schema: z.toJSONSchema(value, { io: 'input' }) };
+    const [layout, b] = [new ListLayout({ list, columns: {} }), '11111111-1111-1111-1111-111111111111'];
+    for (const a of [null, '😀'])
+      expect(layout.valueOf([a, b], { 'value.a': 0, 'value.b': 1 }, { table: 'favorites', nowMs: 0 }, false)).toBe(
+        JSON.stringify({ a, b }),
+      );
   });
 });

@@ -1,6 +1,5 @@
 /** Converts a cell to the type that the list's schema expects. The text alone cannot tell the string 007 from the number 7. */
 import { LIST_VALUE_MAX_BYTES } from '@app/contracts';
-import { type DescribedSchema as Schema, validatorOf } from '@app/services';
 import { withoutTextMarks } from '../sources/csv-reader.js';
 import { readDate } from '../sources/date-order.js';
 import { bare, booleanOf, isMissing, numberIn, type RecordOptions } from '../sources/film-record.js';
@@ -9,12 +8,14 @@ import { JsonNumber, keepDigits } from '../sources/json-records.js';
 import { textIn, WRAPPER } from '../sources/json-rows.js';
 import { quoted, SourceError } from '../sources/source-error.js';
 import { postgresArray } from './postgres-array.js';
+import { type Schema, validatorOf } from './value-schema.js';
 
 export interface ValueField {
   readonly schema: Schema;
   readonly isRequired: boolean;
 }
 
+const ANY: Schema = {};
 const alternativesOf = (schema: Schema): Schema[] => (schema.anyOf ?? schema.oneOf)?.flatMap(alternativesOf) ?? [schema];
 
 /** Returns the top-level fields of an object, or of any object in a union. */
@@ -27,7 +28,10 @@ export function fieldsOf(schema: Schema): Map<string, ValueField> {
   return new Map(
     Array.from(byName, ([name, found]) => [
       name,
-      { schema: { anyOf: found.map(([, one]) => one) }, isRequired: objects.every(({ required }) => required?.includes(name)) },
+      {
+        schema: { anyOf: found.map(([, one]) => one as Schema) },
+        isRequired: objects.every(({ required }) => required?.includes(name)),
+      },
     ]),
   );
 }
@@ -36,52 +40,54 @@ const kinds = new WeakMap<Schema, ReturnType<typeof newKind>>();
 const kindOf = (schema: Schema) => kinds.get(schema) ?? kinds.set(schema, newKind(schema)).get(schema)!;
 
 function newKind(schema: Schema) {
-  const types = alternativesOf(schema).flatMap(({ type }) => type ?? 'any');
+  const types: string[] = alternativesOf(schema).flatMap(({ type }) => type ?? 'any');
   const [first = {}, ...others] = alternativesOf(schema).filter(({ type }) => type !== 'null');
-  const formatOf = (one: Schema) => (one['x-checks']?.some(([name]) => name === '$ZodISODateTime') ? 'date-time' : one.format);
-  const date = ['date', 'date-time'].find((format) => [first, ...others].every((one) => formatOf(one) === format));
+  const date = ['date', 'date-time'].find((format) =>
+    [first, ...others].every((one) => (one['x-format'] ?? one.format) === format),
+  );
   const takes = (type: string): boolean => types.includes(type) || types.includes('any');
   const isOnly = (...some: string[]): boolean => types.every((type) => type === 'null' || some.includes(type));
   const takesText = date === undefined && first.enum === undefined && takes('string');
-  return {
-    first,
-    only: others.length === 0 ? first : {},
-    date,
-    takes,
-    isOnly,
-    takesText,
-    absent: types.includes('null') ? null : undefined,
-  };
+  // Nested schemas can have cycles, and no conversion depends on them.
+  const flat = validatorOf({
+    anyOf: alternativesOf(schema).map((one) => (/string|number|integer/.test(String(one.type)) ? one : { type: one.type })),
+  });
+  const fits = (value: unknown): boolean => flat.safeParse(value).success;
+  const only: Schema = others.length === 0 ? first : {};
+  const absent = types.includes('null') ? null : undefined;
+  return { first, only, date, takes, isOnly, takesText, fits, fields: fieldsOf(schema), absent };
 }
 
-/** Returns the text that a field makes of NULL, an empty cell or a placeholder, or null if it makes none. */
-export function textMeaning(cell: string | null, { schema, isRequired }: ValueField): string | null {
+/** Returns the text that a field makes of a blank cell or a placeholder, or null if it makes none. */
+export function textMeaning(cell: string | null | undefined, { schema, isRequired }: ValueField): string | null {
   const { first, takesText, absent } = kindOf(schema);
-  if (cell === null) return isRequired && takesText && absent !== null ? '' : null;
+  if (typeof cell !== 'string') return isRequired && takesText && absent !== null ? '' : null;
   return takesText || first.enum?.includes(bare(cell)) ? cell : null;
 }
 
 /**
- * @param cell text, or any JSON value; null for the dialect's NULL
+ * @param cell a `Cell`, or any JSON value
  * @returns undefined if the field is to be left out
  * @throws SourceError
  */
 export function typedValue(cell: unknown, field: ValueField, options: RecordOptions, isJson: boolean): unknown {
-  const { first, only, date, takes, isOnly, takesText, absent } = kindOf(field.schema);
-  const fits = (value: unknown): boolean => validatorOf(field.schema).safeParse(value).success;
+  const { first, only, date, takes, isOnly, takesText, fits, fields, absent } = kindOf(field.schema);
   const asText = (text: string): unknown => typedValue(text, field, { ...options, decimal: 'point' }, false);
-  const inner = (value: unknown, schema: Schema | false = false, isText = false): unknown =>
+  const inner = (value: unknown, schema: unknown, isText = false): unknown =>
     value === null
       ? null
-      : (typedValue(value, { schema: schema || {}, isRequired: true }, { ...options, decimal: 'point' }, !isText) ?? null);
-  if (cell === null) return (isJson ? null : textMeaning(null, field)) ?? absent;
+      : (typedValue(value, { schema: (schema || ANY) as Schema, isRequired: true }, { ...options, decimal: 'point' }, !isText) ??
+        null);
+  if (cell === undefined) return textMeaning(cell, field) ?? absent;
+  if (cell === null && field.isRequired && !takes('null')) throw new SourceError("NULL does not fit the list's schema");
+  if (cell === null) return field.isRequired ? null : absent;
   if (typeof cell === 'number' || cell instanceof JsonNumber) {
     const digits = textIn(cell, 'value', 'id');
     return isOnly('boolean') || isOnly('string') ? asText(digits) : unrounded(Number(digits), digits);
   }
   if (Array.isArray(cell)) return cell.map((one, at) => inner(one, only.prefixItems?.[at] ?? only.items));
   if (isNested(cell)) {
-    const [entries, fields] = [Object.entries(cell), fieldsOf(field.schema)];
+    const entries = Object.entries(cell);
     if (takes('object') || entries.length !== 1 || !WRAPPER.test(entries[0]![0]))
       return Object.fromEntries(
         entries.map(([key, one]) => [key, inner(one, fields.get(key)?.schema ?? only.additionalProperties)]),
@@ -128,10 +134,12 @@ function unrounded(number: number, text: string): number {
 /** Returns the ISO 8601 forms of a date that lose none of its digits, most usual first. */
 function spellingsOf(text: string, format: string, options: RecordOptions): string[] {
   const { timeZone, nowMs } = options;
-  const { ms, hasZone } = readDate(text, options, typeof nowMs === 'number' ? nowMs : nowMs());
   // A day is the one that is written, whatever the offset.
-  if (format === 'date') return [/^\d{4}-\d\d-\d\d/.exec(text)?.[0] ?? new Date(ms).toISOString().slice(0, 10)];
+  const written = format === 'date' ? text.replace(/(:\d\d(?:[.,]\d+)?) ?[+-][\d:]{2,5}$/, '$1') : text;
+  const { ms, hasZone } = readDate(written, options, typeof nowMs === 'number' ? nowMs : nowMs());
   const belowMs = /:\d\d[.,]\d{3}(\d+)/.exec(text)?.[1] ?? '';
+  if (format === 'date' && (ms % 86_400_000 || Number(belowMs))) reject(text, 'would lose its time: export only the date');
+  if (format === 'date') return [new Date(ms).toISOString().slice(0, 10)];
   const inZone = (atMs: number, zone: string): string[] => {
     const full = new Date(atMs).toISOString().slice(0, -1) + belowMs.padEnd(6, '0');
     // The lengths with milliseconds, microseconds, nanoseconds, seconds, minutes, and any other number of decimals.

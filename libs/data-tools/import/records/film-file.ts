@@ -5,8 +5,8 @@ import type { CsvOptions } from '../sources/dialects.js';
 import { within } from '../sources/field-rows.js';
 import { bare, isMissing } from '../sources/film-record.js';
 import { withHome } from '../sources/home-path.js';
-import { type JsonObject, jsonRecords } from '../sources/json-records.js';
-import { isJson, isNested, JsonReader, rejectCsvOptions, requireNamedKeys } from '../sources/json-reader.js';
+import { type JsonObject } from '../sources/json-records.js';
+import { isJson, isNested, JsonReader } from '../sources/json-reader.js';
 import { quoted, SourceError } from '../sources/source-error.js';
 import { openText, type TextFile } from '../sources/text-file.js';
 import { type NamesOf, plainName } from '../sources/vocabulary.js';
@@ -86,7 +86,6 @@ async function* jsonFilms<F extends string>(
   rule: FilmFileRule<F>,
   options: FilmFileOptions<F>,
 ): AsyncGenerator<NamedRecord<F>> {
-  rejectCsvOptions(file, options);
   const named: NamesOf<F> = options.column ?? {};
   const given = Object.entries(named) as [F, string][];
   const reader = new JsonReader(named, (names): Layout<F> => {
@@ -104,7 +103,7 @@ async function* jsonFilms<F extends string>(
     return { names, columns, isCsv: false, isOwn: rule.isOwn(names) };
   });
   let isFirst = true;
-  for await (const { object: nested, line } of jsonRecords(file, true)) {
+  for await (const { object: nested, line } of reader.records(file, options, true)) {
     if (isFirst && file.firstCharacter === '{') within(file, line, () => rejectList(nested));
     isFirst = false;
     const withPaths = reader.withNamedPaths(nested);
@@ -112,5 +111,4 @@ async function* jsonFilms<F extends string>(
     const layout = within(file, line, () => reader.layoutOf(Object.keys(object)));
     yield new NamedRecord(layout, Object.values(object), line);
   }
-  requireNamedKeys(file, named, reader);
 }

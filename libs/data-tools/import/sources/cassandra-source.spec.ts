@@ -58,7 +58,9 @@ describe('a table of one’s own in Cassandra', () => {
       return reply;
     };
     await expect(open()).rejects.toThrow('--deleted skip');
-    const source = await open({ deleted: 'skip' });
+    const skipped = new Map<string, number>();
+    const source = await open({ deleted: 'skip', skipped });
+    expect(skipped.get('7')).toBe(1);
     expect((await firstValueFrom(source.list({ table: 'favorites', row: '7', limit: 10 }, context))).items).toMatchObject([
       { item: 'alien' },
     ]);

@@ -109,7 +109,7 @@ class CassandraLists implements LiveLists {
   }
 
   async has(user: string): Promise<boolean> {
-    return (await this.content.filmsOf(user, 'keep')).length > 0;
+    return (await this.content.filmsOf(user, { deleted: 'keep' })).length > 0;
   }
 
   close(): void {
@@ -117,7 +117,7 @@ class CassandraLists implements LiveLists {
   }
 
   async #read(user: string): Promise<Item[]> {
-    const texts = await this.content.filmsOf(user, this.options.deleted);
+    const texts = await this.content.filmsOf(user, this.options);
     const options = { ...this.options, table: this.table, timeZone: this.#timeZone, order: this.options.order ?? 'dates' };
     const records = (): FilmRecord[] => texts.map((each, at) => recordOf(each, at + 1, options));
     const location = (): string => `the list of ${quoted(user)}`;

@@ -2,7 +2,7 @@
 import type { CqlRows, CqlSession, CqlStatement } from '@app/cassandra-store';
 import { TriptychError } from '@app/contracts';
 import { columnsOf, FIELDS, type Field, type NamedColumns } from './columns.js';
-import type { FieldTexts } from './film-record.js';
+import type { FieldTexts, RecordOptions } from './film-record.js';
 import { unambiguous } from './number-text.js';
 import { DELETION_MARK, isImported } from './other-columns.js';
 import { LIST_MAX_ENTRIES } from './record-limits.js';
@@ -88,7 +88,7 @@ export class CassandraTable {
   }
 
   /** Returns a user's films in the table's clustering order. */
-  async filmsOf(user: string, deleted?: 'skip' | 'keep'): Promise<FieldTexts[]> {
+  async filmsOf(user: string, { deleted, skipped }: Pick<RecordOptions, 'deleted' | 'skipped'>): Promise<FieldTexts[]> {
     const names = [...Object.values(this.columns), ...this.marks].map(identifier).join(', ');
     const query = `SELECT ${names} FROM ${this.name} WHERE ${identifier(this.columns.user!)} = ?`;
     const id = (WHOLE_NUMBERS[this.userType] ?? String)(user);
@@ -97,6 +97,7 @@ export class CassandraTable {
     const fields = Object.entries(this.columns) as [Field, string][];
     const marksOf = (row: (typeof rows)[number]): string[] => this.marks.map((name) => textOf(row[name]));
     const kept = rows.filter((row) => isImported(this.marks, marksOf(row), {}, { deleted, undatedMs: 0 }));
+    skipped?.set(user, rows.length - kept.length);
     return kept.map((row) => Object.fromEntries(fields.map(([field, name]) => [field, fieldText(field, row[name])])));
   }
 }

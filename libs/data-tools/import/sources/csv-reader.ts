@@ -41,8 +41,8 @@ export async function openCsv<F extends string>(
   const imported = [...(rule.importsAll ? names : fields).keys()];
   const identifying = rule.importsAll ? imported : rule.needed.map((field) => columns[field]!);
   const repeatsHeader = headerTest(names, imported, identifying, options.exactIds === true);
-  const isOwn = (options.dialect ?? options.escapes) === undefined && rule.isOwn?.(names.map(bare));
-  const resultOf = (cells: readonly Cell[]): Cell[] => imported.map((at) => rule.meaningOf(cells[at] ?? null, fields.get(at)));
+  const isOwn = options.dialect === undefined && options.escapes !== 'backslash' && rule.isOwn?.(names.map(bare));
+  const resultOf = (cells: readonly Cell[]): Cell[] => imported.map((at) => rule.meaningOf(cells[at], fields.get(at)));
   const comparison = { file, header, resultOf, rowsMax: rule.rowsMax ?? Infinity };
   const dialect = isOwn ? 'csv' : await detectDialect(dialectsFor(separator, options), comparison);
 
@@ -52,7 +52,7 @@ export async function openCsv<F extends string>(
       const help = `put values that contain ${quoted(separator)} in quotes`;
       throw new SourceError(`${cells.length} values, but the header has ${names.length} names: ${help}`);
     }
-    const texts = names.map((_, at) => (cells[at] && (rule.importsAll || fields.has(at) ? textOf : nameOf)(cells[at])) ?? null);
+    const texts = names.map((_, at) => cells[at] && (rule.importsAll || fields.has(at) ? textOf : nameOf)(cells[at]));
     if (imported.every((at) => bare(texts[at] ?? '') === '')) return null;
     if (cells.length >= names.length || /[\r\n]$/.test(written) || imported.every((at) => at < cells.length - 1)) return texts;
     const cause = `its last row has only ${cells.length} of ${names.length} values`;

@@ -10,8 +10,8 @@ import { RECORD_MAX_BYTES, RECORD_MAX_VALUES, tooLarge, tooManyValues } from './
 import { quoted, SourceError } from './source-error.js';
 import { chunksOf, lineEndsIn, type TextFile } from './text-file.js';
 
-/** Null is the dialect's NULL. */
-export type Cell = string | null;
+/** Null is the dialect's NULL. Undefined is a blank cell, in a dialect that writes an empty text like NULL. */
+export type Cell = string | null | undefined;
 
 export interface CsvRecord {
   /** The bytes as Latin-1, regardless of the file's encoding. Decode them with `textOf`. */
@@ -22,12 +22,11 @@ export interface CsvRecord {
   readonly line: number;
 }
 
-const CONTROLS: Readonly<Record<string, string>> = { 0: '\0', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
+export const CONTROLS: Readonly<Record<string, string>> = { 0: '\0', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 
 /** Reads a file once. */
 export class CsvScanner {
-  /** The spellings of NULL so far. */
-  readonly nulls = new Set<string>();
+  hasNull = false;
   /** The last line with a quote that is readable, although the dialect would have doubled or escaped it; 0 if there is none. */
   strayQuoteLine = 0;
   readonly #dialect: Dialect;
@@ -119,8 +118,8 @@ export class CsvScanner {
       text = text.replace(/\r$/, '');
     if (hasQuotes && (escapes ? text.replaceAll(/\\[^]/g, '') : text).includes('"')) this.strayQuoteLine = this.#line;
     if (!nulls.includes(text)) return this.#unescaped(text, false);
-    this.nulls.add(text);
-    return null;
+    this.hasNull = true;
+    return text === '' && this.name !== 'postgres-csv' ? undefined : null;
   }
 
   #unescaped(text: string, isQuoted: boolean): string {

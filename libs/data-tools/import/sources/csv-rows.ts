@@ -5,7 +5,7 @@ import { ID_PATTERN } from '@app/contracts';
 import { columnsOf, type Field } from './columns.js';
 import { type CsvRule, openCsv, withoutTextMarks } from './csv-reader.js';
 import { looksLikeDate } from './date-order.js';
-import type { FieldRows } from './field-rows.js';
+import { type FieldRows, SKIPPED } from './field-rows.js';
 import type { FileOptions } from './file-options.js';
 import { bare, isMissing, isPlaceholder } from './film-record.js';
 import { isImported } from './other-columns.js';
@@ -45,7 +45,7 @@ export async function csvTable(file: TextFile, options: FileOptions): Promise<Fi
       table.batches((cells, line) => {
         const texts: Partial<Record<Field, string>> = {};
         for (const [field, at] of fields) texts[field] = cleaned(field, cells[at] ?? '', line);
-        return fields.length === names.length || isImported(names, cells, columns, options) ? { texts, line } : null;
+        return fields.length === names.length || isImported(names, cells, columns, options) ? { texts, line } : SKIPPED;
       }),
   };
 }

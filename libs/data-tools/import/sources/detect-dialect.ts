@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { Header } from './csv-header.js';
 import { type Cell, type CsvRecord, CsvScanner } from './csv-records.js';
-import type { DialectName } from './dialects.js';
+import { type DialectName, DIALECTS } from './dialects.js';
 import { quoted, SourceError } from './source-error.js';
 import { nameOf, type TextFile } from './text-file.js';
 
@@ -38,15 +38,13 @@ class Reading {
           const { cells, line, written } = record;
           if (line === header.line && cells.some((cell, at) => nameOf(cell ?? '') !== header.cells[at])) this.fit = 'none';
           if (this.fit === 'none' || count++ > rowsMax) break scan;
-          if (line <= header.line) scanner.nulls.clear();
           if (line <= header.line) continue;
-          if (cells.length !== header.cells.length || scanner.strayQuoteLine === line || scanner.nulls.size > 1)
-            this.fit = 'loose';
+          if (cells.length !== header.cells.length || scanner.strayQuoteLine === line) this.fit = 'loose';
           if (DISPUTED.test(written)) yield { record, result: JSON.stringify([line, resultOf(cells)]) };
         }
       }
       // Without its word for NULL, this dialect is plain CSV.
-      if (this.name === 'csv-null' && scanner.nulls.size === 0) this.fit = 'none';
+      if (this.name === 'csv-null' && !scanner.hasNull) this.fit = 'none';
     } catch (error) {
       if (!(error instanceof SourceError)) throw error;
       this.fit = 'none';
@@ -61,17 +59,22 @@ class Reading {
 export async function detectDialect(names: readonly DialectName[], comparison: Comparison): Promise<DialectName> {
   if (names.length === 1) return names[0]!;
   const digests = new Map<Reading, string>();
-  // Only a tab admits dialects without quotes, and those with quotes differ only in backslashes and NULL.
-  const needsOthers = comparison.header.separator === '\t' ? /^/ : /\\|NULL/;
+  const { separator } = comparison.header;
+  // With commas or semicolons, a file is standard CSV unless it has a backslash or NULL.
+  let mayLackQuotes = '\t|'.includes(separator);
   let isDisputed = false;
   for (const name of names) {
+    if (!DIALECTS[name].hasQuotes && !mayLackQuotes) continue;
     const [reading, digest] = [new Reading(name, comparison), createHash('sha256')];
     for await (const { record, result } of reading.rows()) {
       digest.update(result);
-      isDisputed ||= needsOthers.test(record.written);
+      mayLackQuotes ||= name === 'csv' && record.written.includes('\\');
+      isDisputed ||= mayLackQuotes || /\\|NULL/.test(record.written);
     }
     isDisputed ||= reading.fit === 'none';
     if (!isDisputed) return name;
+    // A stray quote is damage, not evidence of an unusual delimiter.
+    if (name === 'csv' && reading.fit === 'none') mayLackQuotes = separator === '\t';
     digests.set(reading, digest.digest('hex'));
   }
   const { exact, loose = [] } = Object.groupBy(digests.keys(), ({ fit }) => fit);

@@ -87,3 +87,43 @@ it('quotes in an ignored column do not swallow favorites', async () => {
   await expect(importedFile(file)).rejects.toThrow('--dialect');
   expect((await importedFile(file, '--dialect postgres-text')).lists['u']).toHaveLength(2);
 });
+
+it.each([
+  ['|', ['"green"', '']],
+  ['|', ['a\\bb']],
+  [',', ['"Big" TV', 'a\\nb']],
+  [';', ['"green"', 'a\\vb']],
+])("PostgreSQL's text format with %j does not misread %j", async (separator, cells) => {
+  const values = cells.map((cell) => cell.replace('\\b', '\b').replace('\\n', '\n').replace('\\v', '\v'));
+  await expectRoundTrip(tableOf(separator, cells), Note, 'postgres-text', values);
+});
+
+it('several spellings of NULL in one file do not decide its dialect', () =>
+  expect(importedValues(tableOf(',', ['"a,b"', '', 'NULL', '\\N']), Note)).rejects.toThrow(/--dialect csv .*--dialect csv-null/));
+
+it.each([
+  ['\\N', 'postgres-text'],
+  ['', 'postgres-csv'],
+  ['NULL', 'csv-null'],
+  ['\\N', 'csv'],
+])('%j in %s is not an empty text', async (cell, dialect) => {
+  const read = (schema: z.ZodType) => importedValues(tableOf(',', [cell]), schema, `--dialect ${dialect}`);
+  await expect(read(z.string())).rejects.toThrow('line 2: value: NULL');
+  expect(await read(z.unknown())).toEqual([null]);
+});
+
+const jsonLines = (values: string[]): string =>
+  values.map((value, at) => `${JSON.stringify({ group: 's', item: `i${at}`, value })}\n`).join('');
+
+it.each(['a\nb', 'C:\\dir', '\x1a', '3" screws'])('JSON lines that COPY has written keep %j', async (value) => {
+  await expectRoundTrip(jsonLines(['a', value]).replaceAll('\\', '\\\\'), Note, 'postgres-text', ['a', value]);
+});
+
+it('plain JSON needs an option only if COPY could have written it', async () => {
+  for (const values of [['C:\\dir'], ['C:\\new', 'a\nb']]) expect(await importedValues(jsonLines(values), Note)).toEqual(values);
+  const file = jsonLines(['C:\\new']);
+  const exported = JSON.stringify({ row: 's@cart', item: 'a', writtenAt: '2024-01-01', value: 'C:\\new' });
+  await expect(importedValues(file, Note)).rejects.toThrow(/line 1: .*--escapes none/);
+  for (const [text, flags] of [[file, '--escapes none'], [`[\n${file}]`], [exported]])
+    expect(await importedValues(text!, Note, flags)).toEqual(['C:\\new']);
+});

@@ -5,7 +5,7 @@ export interface Dialect {
   readonly hasQuotes: boolean;
   /** The characters that can follow a backslash, besides a backslash and the separator. Absent if backslashes are text. */
   readonly escapes?: string;
-  /** The ways to write NULL, always without quotes. One file uses only one of them. */
+  /** The ways to write NULL, always without quotes. */
   readonly nulls: readonly string[];
   /** Whether a value can contain a carriage return that is neither quoted nor escaped. */
   readonly hasBareReturns?: true;
@@ -17,10 +17,10 @@ export const DIALECTS = {
   csv: { hasQuotes: true, nulls: ['', '\\N'] },
   tsv: { hasQuotes: false, nulls: ['', '\\N'], separators: '\t' },
   'postgres-csv': { hasQuotes: true, nulls: [''], separators: ',;|' },
-  'postgres-text': { hasQuotes: false, escapes: 'bfnrtv', nulls: ['\\N'], separators: '\t' },
+  'postgres-text': { hasQuotes: false, escapes: 'bfnrtv', nulls: ['\\N'] },
   cqlsh: { hasQuotes: true, escapes: '"nrtx', nulls: ['', '\\N'] },
   'mysql-csv': { hasQuotes: true, escapes: '"0\r\n', nulls: ['', '\\N'] },
-  'mysql-text': { hasQuotes: false, escapes: '0\r\n', nulls: ['\\N'], hasBareReturns: true, separators: '\t' },
+  'mysql-text': { hasQuotes: false, escapes: '0\r\n', nulls: ['\\N'], hasBareReturns: true },
   'mysql-batch': { hasQuotes: false, escapes: '0nt', nulls: ['NULL'], hasBareReturns: true, separators: '\t' },
   'csv-null': { hasQuotes: true, nulls: ['NULL', '\\N'] },
 } satisfies Record<string, Dialect>;

@@ -13,6 +13,9 @@ export interface FieldRow {
   readonly value?: ((options: RecordOptions) => string) | undefined;
 }
 
+/** Stands for each row that `--deleted skip` leaves out. */
+export const SKIPPED: FieldRow = { texts: {}, line: 0 };
+
 export interface FieldRows {
   /** The name of each field's column or key in the file. */
   readonly names: Readonly<Partial<Record<Field, string>>>;

@@ -1,5 +1,6 @@
 import type { Item } from '@app/contracts';
 import type { NamedList } from '@app/privacy';
+import type { ListDeclaration } from '@app/services';
 import type { NamedColumns } from './columns.js';
 import type { CsvOptions } from './dialects.js';
 import type { ListOptions } from './film-list.js';
@@ -8,6 +9,7 @@ import type { ListTable, RecordOptions } from './film-record.js';
 /** The declared list that receives a file. Its records are read like favorites: `user` is the owner, and `film` the item. */
 export interface DeclaredTarget {
   readonly list: NamedList;
+  readonly declaration?: ListDeclaration | undefined;
   /** The only owner to import, or the owner of all records if the file names none. */
   readonly owner?: string | undefined;
   /** The values of `--column`. */
@@ -18,7 +20,7 @@ export interface FileOptions
   extends
     CsvOptions,
     Pick<ListOptions, 'order' | 'takesLatest' | 'genreOf'>,
-    Pick<RecordOptions, 'dates' | 'decimal' | 'deleted' | 'scale' | 'round'> {
+    Pick<RecordOptions, 'dates' | 'decimal' | 'deleted' | 'skipped' | 'scale' | 'round'> {
   /** The current time, in ms since 1970. */
   readonly nowMs: number;
   /** Default: favorites, provided that the file has no seconds or stars. */

@@ -37,6 +37,8 @@ export interface RecordOptions extends OrderOptions, StarOptions {
   readonly decimal?: DecimalSign | undefined;
   /** What to do with rows that are marked as deleted. Default: reject them. */
   readonly deleted?: 'skip' | 'keep' | undefined;
+  /** Receives the number of skipped rows of a file, or of each list in a source that is read repeatedly. */
+  readonly skipped?: Map<string, number> | undefined;
   /** Whether to accept ids that look like placeholders or reformatted numbers. */
   readonly exactIds?: boolean | undefined;
   /**

@@ -2,7 +2,10 @@
  * Splits JSON into objects. Accepts one object per line, or an array of objects in any layout. `JSON.parse` receives one object
  * at a time, after its size and depth have been checked.
  */
+import { CONTROLS } from './csv-records.js';
+import type { CsvOptions } from './dialects.js';
 import { within } from './field-rows.js';
+import { isExportedLine, isOwnersExport } from './own-export.js';
 import {
   EXPORT_MAX_BYTES,
   RECORD_MAX_BYTES,
@@ -61,16 +64,30 @@ function envelopeEnd(text: string, start: number, isLast: boolean): number | nul
   return start + extent.end - opening.length;
 }
 
+/** The escapes of JSON after PostgreSQL's `COPY` has doubled their backslashes. The result is still JSON, but has other texts. */
+const DOUBLED_ESCAPES = /\\\\(?:\\\\|[bfnrt/]|u[\da-fA-F]{4})/g;
+const IF_COPIED = "if PostgreSQL's COPY has doubled the backslashes, add --dialect postgres-text";
+
 /**
  * @param opensEnvelopes whether to unwrap an object such as `{"results": [...]}` and yield the records in its array
  * @throws SourceError with the line number, after yielding the preceding records
  */
-export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>, opensEnvelopes = false): AsyncGenerator<JsonRecord> {
+export async function* jsonRecords(
+  file: Pick<TextFile, 'name' | 'stream'>,
+  { header, dialect, escapes }: CsvOptions = {},
+  opensEnvelopes = false,
+): AsyncGenerator<JsonRecord> {
+  const isCopied = dialect === 'postgres-text';
+  const misplaced = header ? 'header' : escapes === 'backslash' ? 'escapes' : !isCopied && dialect && `dialect ${dialect}`;
+  if (misplaced) throw new SourceError(`--${misplaced} applies only to CSV, but ${file.name} is JSON`);
+  let [mayBeCopied, escapedLine, backslash] = [!isCopied && escapes === undefined, 0, ''];
   const gap = /[ \t\r\n,]*/y;
   let [line, rest, isInArray, isInEnvelope] = [1, '', false, false];
   let scannedLength = 0;
   for await (const { chunk, isLast } of chunksOf(file)) {
-    const text = rest + chunk;
+    const written = backslash + chunk;
+    backslash = isCopied && written.replaceAll('\\\\', ' ').endsWith('\\') ? '\\' : '';
+    const text = rest + (isCopied ? written.replaceAll(/\\([\\nrt]|$)/g, (_, name: string) => CONTROLS[name] ?? name) : chunk);
     rest = text;
     // Scanning a large export again after every chunk would take quadratic time.
     if (!isLast && scannedLength > RECORD_MAX_BYTES && text.length < 1.5 * scannedLength) continue;
@@ -101,13 +118,19 @@ export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>, open
       const extent = within(file, startLine, () => extentOf(text, start, isLast));
       if (extent === null) break;
       const bytes = text.slice(start, extent.end);
-      yield { object: within(file, startLine, () => parsed(textOf(bytes), extent.keyCount)), line: startLine };
+      const object = within(file, startLine, () => parsed(textOf(bytes), extent.keyCount));
+      yield { object, line: startLine };
+      // COPY writes each value on one line.
+      mayBeCopied &&= !(isInArray && startLine > line) && !/[\\\n]/.test(bytes.replaceAll(DOUBLED_ESCAPES, ''));
+      if (bytes.includes('\\') && !isExportedLine(object) && !isOwnersExport(object)) escapedLine ||= startLine;
       [done, line] = [extent.end, startLine + lineEndsIn(bytes)];
     }
     rest = text.slice(done);
     scannedLength = rest.length;
   }
   if (isInArray) throw new SourceError(`${file.name} is truncated: its JSON array is not closed`);
+  if (mayBeCopied && escapedLine > 0)
+    throw new SourceError(`${file.name}, line ${escapedLine}: ${IF_COPIED}; otherwise add --escapes none`);
 }
 
 /** @throws SourceError unless the text is a single object within the record limits */
@@ -118,7 +141,7 @@ export const objectIn = (text: string): JsonObject => parsed(text, extentOf(text
  * object.
  */
 function extentOf(text: string, start: number, isLast: boolean): { readonly end: number; readonly keyCount: number } | null {
-  const malformed = (): SourceError => notAnObject(text.slice(start, start + 100).split(/[\r\n]/)[0]!);
+  const malformed = (): SourceError => notAnObject(text.slice(start, start + RECORD_MAX_BYTES).split(/[\r\n]/)[0]!);
   if (text[start] !== '{') throw malformed();
   OWNERS_EXPORT.lastIndex = start;
   const isExport = OWNERS_EXPORT.test(text);
@@ -168,7 +191,6 @@ function parsed(text: string, keyCount: number): JsonObject {
   return object;
 }
 
+const EXPECTED = 'expected one per line or an array of them, such as {"user":"ann","film":"alien-1979"}';
 const notAnObject = (text: string): SourceError =>
-  new SourceError(
-    `${quoted(text)} is not a JSON object: expected one per line or an array of them, such as {"user":"ann","film":"alien-1979"}`,
-  );
+  new SourceError(`${quoted(text)} is not a JSON object: ${EXPECTED}${text.includes('\\') ? `; ${IF_COPIED}` : ''}`);

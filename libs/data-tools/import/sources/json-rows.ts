@@ -2,20 +2,18 @@
 import { DECLARED_LIST_TABLES } from '@app/contracts';
 import { partsOfRow } from '@app/privacy';
 import { type Columns, columnsOf, type Field, type NamedColumns } from './columns.js';
-import { type FieldRows, within } from './field-rows.js';
+import { type FieldRows, SKIPPED, within } from './field-rows.js';
 import type { FileOptions } from './file-options.js';
 import type { FieldTexts } from './film-record.js';
-import { JsonReader, rejectCsvOptions, requireNamedKeys } from './json-reader.js';
-import { JsonNumber, type JsonObject, jsonRecords } from './json-records.js';
+import { JsonReader } from './json-reader.js';
+import { JsonNumber, type JsonObject } from './json-records.js';
 import { unambiguous } from './number-text.js';
 import { isImported } from './other-columns.js';
 import { entriesIn, exportedFavorite, isExportedLine, isOwnersExport } from './own-export.js';
 import { quoted, SourceError } from './source-error.js';
 import type { TextFile } from './text-file.js';
 
-/** @throws SourceError if a CSV-only option is given */
 export function jsonTable(file: TextFile, options: FileOptions): FieldRows {
-  rejectCsvOptions(file, options);
   const { columns = {} } = options;
   const shapes = new ObjectShapes(columns, options);
   const isFavorites = (options.table ?? 'favorites') === 'favorites';
@@ -36,15 +34,14 @@ export function jsonTable(file: TextFile, options: FileOptions): FieldRows {
     names: columns,
     notes: () => [],
     async *batches() {
-      for await (const { object, line } of jsonRecords(file)) {
+      for await (const { object, line } of shapes.records(file, options)) {
         yield within(file, line, () =>
-          recordsIn(object).flatMap((one) => {
+          recordsIn(object).map((one) => {
             const value = isOrdered && isFavorites ? exportedFavorite(one) : undefined;
-            return shapes.textsOf(one).map((texts) => ({ line, isExact: isOrdered, texts, value }));
+            return shapes.textsOf(one).map((texts) => ({ line, isExact: isOrdered, texts, value }))[0] ?? SKIPPED;
           }),
         );
       }
-      requireNamedKeys(file, columns, shapes);
     },
   };
 }

@@ -20,6 +20,10 @@ describe.each([
     expect([await itemsOf(text, '--deleted skip'), await itemsOf(text, '--deleted keep')]).toEqual([['a'], ['a', 'b']]);
   });
 
+  it.each([{ can: { delete: true } }, { deleted_at: null, author: { deleted: true } }])('%j is a live row', async (more) => {
+    expect([await itemsOf(objects(more)), await itemsOf(objects(more), '--deleted skip')]).toEqual([['a'], ['a']]);
+  });
+
   it.each([{ S: '2024-03-01T09:00:00Z' }, { S: 1709283600 }])('the nested date %j is not dropped', async (createdAt) => {
     const text = objects({ meta: { createdAt } });
     await expect(itemsOf(text)).rejects.toThrow('"meta.createdAt.S" has dates');
@@ -53,4 +57,10 @@ it.each<[name: string, live: unknown]>([
   const text = JSON.stringify([live, 1].map((mark, at) => ({ group: 's', item: 'ab'[at], [name]: mark })));
   const { items } = await importedCart(text, undefined, '--deleted skip');
   expect(items.map((item) => item[1])).toEqual(['a']);
+});
+
+it('a large number in the value is not taken for the date of its row', async () => {
+  const schema = z.object({ bytes: z.int(), code: z.string() });
+  const values = await importedValues('group,item,bytes,code\ns,a,1709283600,20240301\n', schema);
+  expect(values).toEqual([{ bytes: 1709283600, code: '20240301' }]);
 });

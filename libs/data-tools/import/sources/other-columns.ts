@@ -8,7 +8,7 @@ import { quoted, SourceError } from './source-error.js';
 import type { ColumnsOf } from './vocabulary.js';
 
 export const DELETION_MARK: RegExp =
-  /(?:^|\.)[_ ]*(?:is|date|soft)?[-_ ]?(?:deleted?|deletion|del(?=[-_ ]?flag)|removed|discarded)[-_ ]?(?:at|on|date|time|timestamp|ts|flag)?(?:[-_ ]?utc)? *(?:\.|$)/i;
+  /(?:^|\.(?!delete(?:\.|$)))[_ ]*(?:is|date|soft)?[-_ ]?(?:deleted?|deletion|del(?=[-_ ]?flag)|removed|discarded)[-_ ]?(?:at|on|date|time|timestamp|ts|flag)?(?:[-_ ]?utc)? *(?:\.|$)/i;
 /** What a live row has in a column that cannot be NULL. `Buffer` is the type of a bit that Node has written as JSON. */
 const NEVER = /^(?:(?:000[01]|9999)-\d\d-|1970-01-01|(?:-?infinity|0\.0+|Buffer)$)/i;
 
@@ -36,14 +36,18 @@ export function isImported(
 ): boolean {
   const used = Object.values(columns).map((at) => names[at!]!);
   const others = names.flatMap((name, at) => leavesOf(name, cells[at], used));
-  const [mark] = others.find(([path, text]) => DELETION_MARK.test(path) && isSet(text)) ?? [];
+  // Beside a mark of the row itself, one such as `author.deleted` is about something else.
+  const isOwnMark = (path: string): boolean => path.search(DELETION_MARK) === 0;
+  const marks = others.filter(([path, text]) => DELETION_MARK.test(path) && isSet(text));
+  const [mark] = marks.find(([path]) => isOwnMark(path) || !names.some(isOwnMark)) ?? [];
   if (mark !== undefined && options.deleted === 'skip') return false;
   if (mark !== undefined && options.deleted === undefined)
     throw new SourceError(`${quoted(mark)} marks this row as deleted: choose with --deleted skip or --deleted keep`);
   if ('date' in columns || options.undatedMs !== undefined) return true;
-  // A text in the value of a declared list may also be the entry's date.
+  // A text in the value of a declared list may also be the entry's date, unless it is a number.
   for (const [field, at = 0] of Object.entries(columns))
-    if (field.startsWith('value') && typeof cells[at] === 'string') others.push([names[at]!, cells[at]]);
+    if (field.startsWith('value') && typeof cells[at] === 'string' && !/^ *\d+(?:[.,]\d+)? *$/.test(cells[at]))
+      others.push([names[at]!, cells[at]]);
   const [dated] = others.find(([path, text]) => looksLikeDate(text) && !DELETION_MARK.test(path)) ?? [];
   if (dated === undefined) return true;
   throw unknownDates(what, dated, options.columns?.date);

@@ -1,5 +1,4 @@
 /** Recognizes what `triptych export` and `triptych users export` write. Both keep the order of each list. */
-import { isNested } from './json-reader.js';
 import type { JsonObject } from './json-records.js';
 import { quoted, SourceError } from './source-error.js';
 
@@ -7,7 +6,7 @@ export const isExportedLine = (object: JsonObject): boolean =>
   ['row', 'item', 'writtenAt', 'value'].every((key) => key in object);
 
 export const isOwnersExport = (object: JsonObject): boolean =>
-  'exportedAt' in object && isNested(object['lists']) && ('userId' in object || 'groupId' in object);
+  'exportedAt' in object && object['lists'] instanceof Object && ('userId' in object || 'groupId' in object);
 
 /** Returns the entries of one list in the export of a user or a group. */
 export const entriesIn = (list: unknown): JsonObject[] =>

@@ -3,7 +3,6 @@ import type { Item } from '@app/contracts';
 import { datedItemsOf, type ListOptions } from './film-list.js';
 import { type FieldTexts, recordOf, type RecordOptions } from './film-record.js';
 import { objectIn } from './json-records.js';
-import { missingKey } from './json-reader.js';
 import { ObjectShapes } from './json-rows.js';
 import type { NamedColumns } from './columns.js';
 import { unambiguous } from './number-text.js';
@@ -45,7 +44,7 @@ export class RedisLists {
 
   /** Describes a `--column` key that has not appeared in any entry yet; null if there is none. */
   get missingKey(): string | null {
-    return missingKey(this.options.columns ?? {}, [this.#members, this.#values]);
+    return this.#members.missingKey(this.#values);
   }
 
   /**
@@ -58,6 +57,7 @@ export class RedisLists {
     if (entryCount > LIST_MAX_ENTRIES) throw new SourceError(`it has more than ${LIST_MAX_ENTRIES} entries`);
     if (content.some((entry) => Buffer.byteLength(entry) > RECORD_MAX_BYTES)) throw tooLarge();
     const entries = this.#texts(user, type, content);
+    this.options.skipped?.set(user, entryCount - entries.length);
     if (this.options.isTableAssumed === true) for (const texts of entries) rejectUnclearTable('an entry', texts);
     const records = entries.map((texts, at) => recordOf(texts, at + 1, this.options));
     // ioredis replaces bytes that it cannot decode with U+FFFD.

@@ -53,6 +53,11 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
     await redis.hset('favorites:ann', { a: '{"date":"2022-01-01"}', b: '{"date":"2022-01-01","deleted":true}' });
     expect(await refusal()).toContain('--deleted skip');
     expect((await imported(url, '--key-pattern favorites:{user} --deleted skip')).lists).toEqual({ ann: ['a 2022-01-01'] });
+    const skipped = new Map<string, number>();
+    (
+      await redisSource(url, { keyPattern: 'favorites:{user}', table: 'favorites', nowMs: Date.now(), deleted: 'skip', skipped })
+    ).close();
+    expect([...skipped]).toEqual([['ann', 1]]);
   });
 
   it('has lists, sets, sorted sets and hashes, with their order and dates', async () => {

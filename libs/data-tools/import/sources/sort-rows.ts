@@ -1,7 +1,7 @@
 /** Reads and validates every row of a file, and partitions the rows into groups by user. */
 import { dependsOnOrder, isDotted, ordersOf } from './date-order.js';
 import { DAY_ORDERS, type DayOrder } from './date-text.js';
-import { type FieldRow, type FieldRows, within } from './field-rows.js';
+import { type FieldRow, type FieldRows, SKIPPED, within } from './field-rows.js';
 import type { FileOptions } from './file-options.js';
 import { groupOf } from './film-list.js';
 import { bare, type FilmRecord, type ListTable, recordOf, type RecordOptions } from './film-record.js';
@@ -32,6 +32,8 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
   try {
     for await (const batch of rows.batches()) {
       for (const row of batch) {
+        if (row === SKIPPED) options.skipped?.set(file.name, (options.skipped.get(file.name) ?? 0) + 1);
+        if (row === SKIPPED) continue;
         if (parser.observe(row)) await parser.learnDates(row);
         const record = errors.collect(() => parser.recordOf(row));
         if (record !== undefined)

@@ -3,20 +3,21 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { z } from 'zod';
 import { storedValue } from '@app/privacy';
-import { describeList } from '@app/services';
+import { describeList, type ListDeclaration } from '@app/services';
 import { openSource } from '../sources/open-source.js';
 import { itemsIn, sourceOptions } from './imported.js';
 
-/** Imports into the shared map `cart`, and returns `[row, item, date, value]` for each item. */
+/** Imports into the shared map `cart`, and returns `[row, item, date, value]` for each item. `--declaration` takes any name. */
 export async function importedCart(text: string | Buffer, value: z.ZodType | undefined, flags = '', owner?: string) {
   const directory = mkdtempSync(path.join(tmpdir(), 'declared-'));
   try {
     const file = path.join(directory, 'cart');
     writeFileSync(file, text);
     const { column: columns = {}, ...options } = sourceOptions(flags);
-    const list = describeList({ name: 'cart', list: { kind: 'map', shared: true, ...(value && { value }) } });
+    const cart = { name: 'cart', list: { kind: 'map', shared: true, ...(value && { value }) } } as ListDeclaration;
+    const declared = { list: describeList(cart), declaration: 'declaration' in options ? cart : undefined, owner, columns };
     const clock = { wallMs: () => Date.parse('2025-06-01') };
-    const { source, table, reading } = await openSource(file, { ...options, declared: { list, owner, columns } }, { clock });
+    const { source, table, reading } = await openSource(file, { ...options, declared }, { clock });
     const items = Object.entries(await itemsIn(source, table)).flatMap(([row, all]) =>
       all.map((one) => [row, one.item, new Date(one.writtenAtMs).toISOString(), storedValue(one.value)]),
     );

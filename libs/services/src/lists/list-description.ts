@@ -1,6 +1,6 @@
-/** Describes a declared list to commands, which cannot load its declaration. */
+/** Describes a declared list to commands, which may not have its declaration. */
+import { z } from 'zod';
 import { DECLARED_LIST_TABLES } from '@app/contracts';
-import { describeSchema } from './described-schema.js';
 import type { ListDeclaration } from './list-declaration.js';
 
 interface ListDescription {
@@ -20,3 +20,32 @@ export const describeList = ({ name, list }: Pick<ListDeclaration, 'name' | 'lis
   isShared: list.shared === true,
   schema: list.value === undefined ? null : describeSchema(list.value),
 });
+
+/** The rules that JSON Schema expresses exactly, unless they have a pattern with flags. */
+const EXACT = /length|_than|_with|_of|int|float|regex|case|[gu]uid|email|date|time/;
+/** Every `z.httpUrl()` has this protocol and a domain name. */
+const HTTP_URL = String.raw`^\s*[Hh][Tt][Tt][Pp][Ss]?:/*[^/?#]*\.\D`;
+
+type Rule = { check: string; format?: string } & Partial<Record<'pattern' | 'protocol' | 'hostname', RegExp>>;
+
+/** Sets `x-partial` if the description may lack a rule. Metadata is left out, because it can override keywords. */
+function describeSchema(value: z.ZodType): object {
+  let isPartial = false;
+  const override: z.core.ToJSONSchemaParams['override'] = ({ zodSchema, jsonSchema }) => {
+    const { def } = zodSchema._zod;
+    isPartial ||= def.type === 'pipe' || def.type === 'catch';
+    // A function may consume other fields.
+    if (def.type === 'pipe' && jsonSchema.type === 'object') jsonSchema.additionalProperties ??= {};
+    const rules = [...('check' in def ? [def] : []), ...(def.checks ?? []).map(({ _zod }) => _zod.def)] as Rule[];
+    for (const { check, format = check, pattern, protocol, hostname } of rules) {
+      isPartial ||= 'fn' in def || !EXACT.test(format) || Boolean(pattern?.flags);
+      // Without its flags, a pattern would reject valid values.
+      if (pattern?.flags) Object.assign(jsonSchema, { pattern: '', allOf: undefined });
+      if (protocol?.source === '^https?$' && hostname?.source === z.regexes.domain.source) jsonSchema.pattern ??= HTTP_URL;
+      // A local time has no standard format.
+      if (format === 'datetime') jsonSchema['x-format'] = 'date-time';
+    }
+  };
+  const described = z.toJSONSchema(value, { io: 'input', unrepresentable: 'any', metadata: z.registry(), override });
+  return isPartial ? { ...described, 'x-partial': true } : described;
+}
