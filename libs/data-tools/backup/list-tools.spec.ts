@@ -349,8 +349,8 @@ it.concurrent('neither a whole restore nor a replay of lost writes readmits an e
     nodeId: target.members[0]!.node,
     clusterId: 'new',
     storeId: 'new',
-    members: target.members,
-    replicationFactor: 1 as const,
+    members: [...target.members],
+    replicationFactor: 1,
   };
   const files = { dataDirectory: target.in('a1'), secretFile: target.in('secret') };
   await restoreStore({ backup: cluster.in('backup'), atMs: null, erasures }, { ...store, ...files }, target.output);

@@ -76,9 +76,7 @@ export async function readCatalogFile(
     }
   } catch (error) {
     // A syntax error ends the reading, and is reported together with the earlier errors.
-    errors.collect(() => {
-      throw error;
-    });
+    errors.add(error);
   }
   errors.raise();
   for (const [option, names] of Object.entries({ custom, ignore })) {

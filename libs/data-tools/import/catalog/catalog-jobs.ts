@@ -174,17 +174,9 @@ export async function exportCatalog({ file, format, dryRun }: CatalogExport, por
   return films.length;
 }
 
-const CHUNK_LENGTH = 1 << 16;
-
 function* textOf(lines: Iterable<string>, start: string, lineEnd: string): Generator<string> {
-  let chunk = start;
-  for (const line of lines) {
-    chunk += line + lineEnd;
-    if (chunk.length < CHUNK_LENGTH) continue;
-    yield chunk;
-    chunk = '';
-  }
-  yield chunk;
+  yield start;
+  for (const line of lines) yield line + lineEnd;
 }
 
 function catalogOf({ target, clock, output, signal }: CatalogPorts): Promise<Film[]> {

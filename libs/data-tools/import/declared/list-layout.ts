@@ -8,7 +8,7 @@ import type { Cell } from '../sources/csv-records.js';
 import type { DeclaredTarget } from '../sources/file-options.js';
 import { isMissing, type RecordOptions } from '../sources/film-record.js';
 import { located, quoted, SourceError } from '../sources/source-error.js';
-import { type ColumnsOf, type NamesOf, plainName, unclear, Vocabulary } from '../sources/vocabulary.js';
+import { type ColumnsOf, type NamesOf, placesOf, plainName, unclear, Vocabulary } from '../sources/vocabulary.js';
 import { fieldsOf, textMeaning, typedValue, type ValueField } from './typed-value.js';
 import { resolvedSchema, type Schema, validatorOf } from './value-schema.js';
 
@@ -61,9 +61,7 @@ export class ListLayout {
   columnsOf(names: readonly string[], named: NamesOf<string>): Columns | null {
     const ofValue: Columns = {};
     for (const field of named['value'] === undefined ? this.#fields.keys() : []) {
-      const wanted = named[field] ?? field.slice('value.'.length);
-      const similar = [...names.keys()].filter((at) => plainName(names[at]!) === plainName(wanted));
-      const places = names.includes(wanted) ? similar.filter((at) => names[at] === wanted) : similar;
+      const places = placesOf(named[field] ?? field.slice('value.'.length), names, names.map(plainName));
       const candidates = places.map((at) => names[at]!);
       if (places.length > 1) throw unclear(field, candidates);
       if (places.length === 1) ofValue[field] = places[0]!;

@@ -42,6 +42,9 @@ export function validatorOf(schema: Schema): z.ZodType {
   const corrected = JSON.parse(JSON.stringify(schema), (_, node) => {
     // A PUT rejects unknown fields.
     if (node?.type === 'object') node.additionalProperties ??= false;
+    // Zod ignores the required keys of a record.
+    if (node?.type === 'object')
+      for (const key of node.required ?? []) (node.properties ??= {})[key] ??= node.additionalProperties;
     if (node?.type !== 'string' || node.pattern === undefined || node.format === 'uri') return node;
     // Zod would apply a format with its default options, whereas the pattern reflects the declared ones.
     return { ...node, [/emoji|v6|base64/.test(node.format) ? 'pattern' : 'format']: undefined };

@@ -136,11 +136,8 @@ export async function readPersonalList(
   }
   errors.raise();
   if (options.order !== undefined && records.every(({ order }) => order !== null)) throw orderWithoutEffect();
-  const ordered = inOrder(
-    records,
-    { table, order: options.order ?? 'rows', undatedMs },
-    ({ line }) => `${file.name}, line ${line}`,
-  );
+  const place = ({ line }: FilmRecord): string => `${file.name}, line ${line}`;
+  const ordered = inOrder(records, { table, order: options.order ?? 'rows', undatedMs, place });
   const undated = records.filter(({ atMs }) => atMs === null).length;
   return {
     table,

@@ -3,7 +3,8 @@ import { firstValueFrom } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { imported } from '../testing/imported.js';
 import { COLUMNS, TableOfMembers } from '../testing/table-of-members.js';
-import { type CassandraOptions, cassandraSource } from './cassandra-source.js';
+import { cassandraSource } from './cassandra-source.js';
+import type { LiveOptions } from './file-options.js';
 
 const nowMs = Date.parse('2026-12-01');
 const context: CallContext = {
@@ -25,7 +26,7 @@ beforeEach(() => {
   table.lists.set(8, new Map([['brazil', null]]));
 });
 
-const open = (options: Partial<CassandraOptions> = {}, url = 'cassandra://ann:p%40ss@db.example/shop/favorites?datacenter=eu') =>
+const open = (options: Partial<LiveOptions> = {}, url = 'cassandra://ann:p%40ss@db.example/shop/favorites?datacenter=eu') =>
   cassandraSource(url, { table: 'favorites', nowMs, undatedMs: Date.parse('2020-01-01'), ...options }, async (opened) => {
     table.opened = opened;
     return table;

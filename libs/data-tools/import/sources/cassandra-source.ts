@@ -2,24 +2,18 @@
  * Reads lists from a Cassandra table that has the operator's own schema. The table is never written to. If a user has no films,
  * such a table has no partition for that user.
  */
-import { type CqlSession, type CqlSessionOptions, type OpenCqlSession, tokensOf } from '@app/cassandra-store';
+import { type CqlSession, type CqlSessionOptions, type OpenCqlSession } from '@app/cassandra-store';
 import type { Item } from '@app/contracts';
 import { chunksOf } from '@app/list-store';
 import { CassandraTable } from './cassandra-table.js';
-import type { FileOptions } from './file-options.js';
-import { datedItemsOf, type ListOptions, orderWithoutEffect } from './film-list.js';
-import { type FilmRecord, type ListTable, recordOf, type RecordOptions } from './film-record.js';
-import { type LiveLists, liveSource, type LiveSource } from './live-source.js';
+import type { LiveOptions } from './file-options.js';
+import { orderWithoutEffect } from './film-list.js';
+import { type FilmRecord, recordOf } from './film-record.js';
+import { liveItemsOf, type LiveLists, liveSource, type LiveSource } from './live-source.js';
 import { located, quoted, SourceError } from './source-error.js';
 import { malformedUrl, readUrl, tlsOf, type UrlForm } from './source-url.js';
 import { rejectUnclearTable } from './table-choice.js';
-import { type TimeZone, timeZoneOf } from './time-zone.js';
-
-export type CassandraOptions = Omit<ListOptions & RecordOptions, 'undatedMs' | 'timeZone' | 'table'> &
-  Pick<FileOptions, 'table' | 'columns' | 'timeZone'> & {
-    /** The date for films that have none, in ms since 1970. Without it, a list with such a film is rejected. */
-    readonly undatedMs?: number | undefined;
-  };
+import { timeZoneOf } from './time-zone.js';
 
 const CQL_PORT = 9042;
 const AT_ONCE = 8;
@@ -35,7 +29,7 @@ const FORM: UrlForm = {
  * @param url cassandra://user:password@host:port/keyspace/table?datacenter=NAME, with `tls=on` for TLS; never shown in messages
  * @throws SourceError if the table cannot be used
  */
-export async function cassandraSource(url: string, options: CassandraOptions, open: OpenCqlSession): Promise<LiveSource> {
+export async function cassandraSource(url: string, options: LiveOptions, open: OpenCqlSession): Promise<LiveSource> {
   const { keyspace, table, connection } = placeOf(url);
   const session = await open(connection).catch((error: Error) => {
     throw new SourceError(`cannot reach Cassandra: ${error.message}`);
@@ -44,7 +38,7 @@ export async function cassandraSource(url: string, options: CassandraOptions, op
     const content = await CassandraTable.open(session, keyspace, table, options.columns ?? {});
     if (options.table === undefined) rejectUnclearTable(`the table ${quoted(table)}`, content.columns);
     if (options.order !== undefined && content.columns.order !== undefined) throw orderWithoutEffect();
-    return await liveSource(new CassandraLists(session, content, table, options));
+    return await liveSource(listsOf(session, content, table, options));
   } catch (error) {
     await session.close();
     throw error;
@@ -72,55 +66,26 @@ function placeOf(text: string): { readonly keyspace: string; readonly table: str
   return { keyspace, table, connection };
 }
 
-class CassandraLists implements LiveLists {
-  readonly reading: readonly string[];
-  readonly place: string;
-  readonly #timeZone: TimeZone | undefined;
-
-  constructor(
-    private readonly session: CqlSession,
-    private readonly content: CassandraTable,
-    name: string,
-    private readonly options: CassandraOptions,
-  ) {
-    this.reading = [content.reading];
-    this.place = `the table ${quoted(name)}`;
-    this.#timeZone = timeZoneOf(options.timeZone);
-  }
-
-  get table(): ListTable {
-    return this.options.table ?? 'favorites';
-  }
-
-  async *users(): AsyncGenerator<readonly string[]> {
-    const { after, to } = tokensOf(0, 1);
-    let next: string | null = String(after);
-    while (next !== null) {
-      const page = await this.content.users(BigInt(next), to);
-      yield page.users;
-      next = page.next;
-    }
-  }
-
-  async read(users: readonly string[]): Promise<Item[][]> {
-    const lists: Item[][] = [];
-    for (const some of chunksOf(users, AT_ONCE)) lists.push(...(await Promise.all(some.map((user) => this.#read(user)))));
-    return lists;
-  }
-
-  async has(user: string): Promise<boolean> {
-    return (await this.content.filmsOf(user, { deleted: 'keep' })).length > 0;
-  }
-
-  close(): void {
-    void this.session.close();
-  }
-
-  async #read(user: string): Promise<Item[]> {
-    const texts = await this.content.filmsOf(user, this.options);
-    const options = { ...this.options, table: this.table, timeZone: this.#timeZone, order: this.options.order ?? 'dates' };
-    const records = (): FilmRecord[] => texts.map((each, at) => recordOf(each, at + 1, options));
+function listsOf(session: CqlSession, content: CassandraTable, name: string, options: LiveOptions): LiveLists {
+  const { table = 'favorites', order = 'dates' } = options;
+  const recordOptions = { ...options, table, timeZone: timeZoneOf(options.timeZone) };
+  async function readList(user: string): Promise<Item[]> {
+    const texts = await content.filmsOf(user, options);
+    const records = (): FilmRecord[] => texts.map((each, at) => recordOf(each, at + 1, recordOptions));
     const location = (): string => `the list of ${quoted(user)}`;
-    return located(location, () => datedItemsOf(records(), options, ({ line }) => `row ${line}`));
+    return located(location, () => liveItemsOf(records(), { ...options, order }, 'row'));
   }
+  return {
+    table,
+    reading: [content.reading],
+    place: `the table ${quoted(name)}`,
+    users: () => content.users(),
+    async read(users) {
+      const lists: Item[][] = [];
+      for (const some of chunksOf(users, AT_ONCE)) lists.push(...(await Promise.all(some.map(readList))));
+      return lists;
+    },
+    has: async (user) => (await content.filmsOf(user, { deleted: 'keep' })).length > 0,
+    close: () => void session.close(),
+  };
 }

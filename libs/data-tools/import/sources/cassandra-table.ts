@@ -1,5 +1,5 @@
 /** Discovers the columns of an existing Cassandra table, which has one row per user and film, and queries it. */
-import type { CqlRows, CqlSession, CqlStatement } from '@app/cassandra-store';
+import { type CqlRows, type CqlSession, type CqlStatement, tokensOf } from '@app/cassandra-store';
 import { TriptychError } from '@app/contracts';
 import { columnsOf, FIELDS, type Field, type NamedColumns } from './columns.js';
 import type { FieldTexts, RecordOptions } from './film-record.js';
@@ -10,12 +10,6 @@ import { quoted, SourceError } from './source-error.js';
 
 const TIMEOUT_MS = 10_000;
 const USERS_PAGE = 1_000;
-
-export interface UserPage {
-  readonly users: readonly string[];
-  /** The token of the last user, or null on the last page. */
-  readonly next: string | null;
-}
 
 /** Converts a user id from text back to the type of its column. */
 const WHOLE_NUMBERS: Readonly<Record<string, (text: string) => unknown>> = {
@@ -79,12 +73,16 @@ export class CassandraTable {
       .join(', ')}`;
   }
 
-  /** Returns a page of users in token order, from token `after` (exclusive) to token `to` (inclusive). */
-  async users(after: bigint, to: bigint): Promise<UserPage> {
+  /** Yields pages of users, in token order. */
+  async *users(): AsyncGenerator<string[]> {
     const user = identifier(this.columns.user!);
     const query = `SELECT DISTINCT ${user}, TOKEN(${user}) AS place FROM ${this.name} WHERE TOKEN(${user}) > ? AND TOKEN(${user}) <= ?`;
-    const { rows, hasMore } = await ask(this.session, { query, parameters: [after, to] }, USERS_PAGE);
-    return { users: rows.map((row) => textOf(row[this.columns.user!])), next: hasMore ? String(rows.at(-1)!['place']) : null };
+    for (let { after, to } = tokensOf(0, 1); ;) {
+      const { rows, hasMore } = await ask(this.session, { query, parameters: [after, to] }, USERS_PAGE);
+      yield rows.map((row) => textOf(row[this.columns.user!]));
+      if (!hasMore) return;
+      after = BigInt(String(rows.at(-1)!['place']));
+    }
   }
 
   /** Returns a user's films in the table's clustering order. */

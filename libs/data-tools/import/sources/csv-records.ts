@@ -26,7 +26,8 @@ export const CONTROLS: Readonly<Record<string, string>> = { 0: '\0', b: '\b', f:
 
 /** Reads a file once. */
 export class CsvScanner {
-  hasNull = false;
+  /** The spellings of NULL so far. */
+  readonly nulls = new Set<string>();
   /** The last line with a quote that is readable, although the dialect would have doubled or escaped it; 0 if there is none. */
   strayQuoteLine = 0;
   readonly #dialect: Dialect;
@@ -118,7 +119,7 @@ export class CsvScanner {
       text = text.replace(/\r$/, '');
     if (hasQuotes && (escapes ? text.replaceAll(/\\[^]/g, '') : text).includes('"')) this.strayQuoteLine = this.#line;
     if (!nulls.includes(text)) return this.#unescaped(text, false);
-    this.hasNull = true;
+    this.nulls.add(text);
     return text === '' && this.name !== 'postgres-csv' ? undefined : null;
   }
 

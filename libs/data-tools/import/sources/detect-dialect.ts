@@ -38,13 +38,16 @@ class Reading {
           const { cells, line, written } = record;
           if (line === header.line && cells.some((cell, at) => nameOf(cell ?? '') !== header.cells[at])) this.fit = 'none';
           if (this.fit === 'none' || count++ > rowsMax) break scan;
+          if (line <= header.line) scanner.nulls.clear();
           if (line <= header.line) continue;
+          // Plain TSV has one spelling of NULL, and no empty text.
+          if (this.name === 'tsv' && scanner.nulls.size > 1) this.fit = 'loose';
           if (cells.length !== header.cells.length || scanner.strayQuoteLine === line) this.fit = 'loose';
           if (DISPUTED.test(written)) yield { record, result: JSON.stringify([line, resultOf(cells)]) };
         }
       }
       // Without its word for NULL, this dialect is plain CSV.
-      if (this.name === 'csv-null' && !scanner.hasNull) this.fit = 'none';
+      if (this.name === 'csv-null' && scanner.nulls.size === 0) this.fit = 'none';
     } catch (error) {
       if (!(error instanceof SourceError)) throw error;
       this.fit = 'none';

@@ -3,7 +3,6 @@ import { SourceError } from './source-error.js';
 
 export class ErrorCollector {
   readonly #messages: string[] = [];
-  #all: SourceError | null = null;
 
   /** @param shown validation stops after this many errors */
   constructor(private readonly shown = 5) {}
@@ -16,12 +15,15 @@ export class ErrorCollector {
     try {
       return read();
     } catch (error) {
-      if (!(error instanceof SourceError) || error === this.#all) throw error;
-      this.#messages.push(error.message);
-      if (this.#messages.length < this.shown) return undefined;
-      this.#all = new SourceError([...this.#messages, 'The rest was not checked.'].join('\n'));
-      throw this.#all;
+      return this.add(error);
     }
+  }
+
+  /** Like `collect`, for an error that the caller has caught. */
+  add(error: unknown): undefined {
+    if (!(error instanceof SourceError) || this.#messages.length >= this.shown) throw error;
+    if (this.#messages.push(error.message) < this.shown) return;
+    throw new SourceError([...this.#messages, 'The rest was not checked.'].join('\n'));
   }
 
   /** @throws SourceError with all messages, if any have been recorded */

@@ -37,6 +37,9 @@ export interface FileOptions
   readonly undatedMs?: number | undefined;
 }
 
+/** Unlike a file, Redis and Cassandra have no modification time that could serve as the default date. */
+export type LiveOptions = Omit<FileOptions, 'nowMs'> & Pick<RecordOptions, 'nowMs'>;
+
 export interface FileList {
   readonly row: string;
   /** Returns at least one item, in list order. */

@@ -74,7 +74,7 @@ describe('the same lists come from', () => {
     ['big-endian UTF-16', utf16(`\uFEFF${CSV}`).swap16()],
     ['Windows-1252', Buffer.from(CSV, 'latin1'), { encoding: 'windows-1252' }],
     ['semicolons', separated(';')],
-    ['bars', separated('|')],
+    ['bars', separated('|'), { dialect: 'csv' }],
     [
       'semicolons with everything in quotes',
       separated(';')

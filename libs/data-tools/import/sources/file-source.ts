@@ -10,7 +10,7 @@ import type { FileOptions, FileSource } from './file-options.js';
 import { GroupedScratch } from './grouped-scratch.js';
 import { isJson } from './json-reader.js';
 import { jsonTable } from './json-rows.js';
-import { SortedLists } from './sorted-lists.js';
+import { sortedLists } from './sorted-lists.js';
 import { sortRows } from './sort-rows.js';
 import { openText } from './text-file.js';
 
@@ -32,7 +32,7 @@ export async function fileSource(name: string, given: FileOptions): Promise<File
     const { table, reading } = await sortRows(file, rows, scratch, options);
     const undatedMs = options.undatedMs ?? Math.floor(Math.min(file.modifiedMs, options.nowMs));
     const order = options.order ?? (rows.isOrdered ? 'rows' : undefined);
-    return await new SortedLists(file.name, scratch, reading, { ...options, table, undatedMs, order }).checked(options.signal);
+    return await sortedLists(file.name, scratch, reading, { ...options, table, undatedMs, order });
   } catch (error) {
     scratch.close();
     throw error;

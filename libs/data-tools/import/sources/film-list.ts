@@ -18,6 +18,8 @@ export interface ListOptions extends Pick<RecordOptions, 'declared'> {
   readonly takesLatest?: boolean | undefined;
   /** The date for films that have none, in ms since 1970. */
   readonly undatedMs: number;
+  /** Describes a record's location, for messages. */
+  readonly place: (record: FilmRecord) => string;
   /** Returns the genre slug that is stored with a favorite. */
   readonly genreOf?: ((film: string) => string | null) | undefined;
 }
@@ -25,15 +27,10 @@ export interface ListOptions extends Pick<RecordOptions, 'declared'> {
 /**
  * Removes duplicates, and sorts the films into list order.
  * @param records one user's records, in source order
- * @param place describes a record's location, for messages
  * @throws SourceError
  */
-export function filmsOf(
-  records: readonly FilmRecord[],
-  options: ListOptions,
-  place: (record: FilmRecord) => string,
-): FilmRecord[] {
-  const films = inOrder(eachOnce(records, options, place), options, place);
+export function filmsOf(records: readonly FilmRecord[], options: ListOptions): FilmRecord[] {
+  const films = inOrder(eachOnce(records, options), options);
   const max = maxFilmsOf(options.table);
   if (films.length > max)
     throw new SourceError(
@@ -42,7 +39,7 @@ export function filmsOf(
   return films;
 }
 
-export function itemsOf(films: readonly FilmRecord[], { table, genreOf, undatedMs }: ListOptions): Item[] {
+export function itemsOf(films: readonly FilmRecord[], { table, genreOf, undatedMs }: Omit<ListOptions, 'place'>): Item[] {
   const kind = MARKS[table];
   return films.map(({ film, atMs, value, isJson }, at) => ({
     item: film,
@@ -68,27 +65,7 @@ function addedFrom(device: string | null, genre: string | null): Uint8Array {
   return value;
 }
 
-/** Combines `filmsOf` and `itemsOf`. Also throws a SourceError if a film has no date and there is no `undatedMs`. */
-export function datedItemsOf(
-  records: readonly FilmRecord[],
-  given: Omit<ListOptions, 'undatedMs'> & { readonly undatedMs?: number | undefined },
-  place: (record: FilmRecord) => string,
-): Item[] {
-  const undated = records.find(({ atMs }) => atMs === null);
-  if (undated !== undefined && given.undatedMs === undefined) {
-    throw new SourceError(
-      `the film ${quoted(undated.film)} has no date: set a date for such films, for example --undated 2024-12-31`,
-    );
-  }
-  const options: ListOptions = { ...given, undatedMs: given.undatedMs ?? 0 };
-  return itemsOf(filmsOf(records, options, place), options);
-}
-
-function eachOnce(
-  records: readonly FilmRecord[],
-  { takesLatest, declared }: ListOptions,
-  place: (record: FilmRecord) => string,
-): FilmRecord[] {
+function eachOnce(records: readonly FilmRecord[], { takesLatest, declared, place }: ListOptions): FilmRecord[] {
   const films = new Map<string, FilmRecord>();
   for (const record of records) {
     const other = films.get(record.film);
@@ -111,11 +88,7 @@ function eachOnce(
  * Sorts films into list order.
  * @throws SourceError
  */
-export function inOrder<T extends FilmRecord>(
-  films: T[],
-  { table, order, undatedMs, declared }: ListOptions,
-  place: (record: FilmRecord) => string,
-): T[] {
+export function inOrder<T extends FilmRecord>(films: T[], { table, order, undatedMs, declared, place }: ListOptions): T[] {
   const byDate = (): T[] => films.toSorted((a, b) => (a.atMs ?? undatedMs) - (b.atMs ?? undatedMs));
   if (table !== 'favorites') return byDate();
   const unplaced = films.find((film) => film.order === null);

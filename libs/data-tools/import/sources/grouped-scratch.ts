@@ -25,7 +25,7 @@ export class GroupedScratch {
   readonly #groups: readonly Group[];
   #sizeBytes = 0;
 
-  constructor(groupCount: number) {
+  constructor(readonly groupCount: number) {
     const directory = mkdtempSync(path.join(tmpdir(), 'triptych-'));
     this.#file = openSync(path.join(directory, 'lists'), 'wx+', 0o600);
     rmSync(directory, { recursive: true });
@@ -34,10 +34,6 @@ export class GroupedScratch {
       usedBytes: 0,
       blocks: [],
     }));
-  }
-
-  get groupCount(): number {
-    return this.#groups.length;
   }
 
   /** @throws SourceError if the disk or the group is full */

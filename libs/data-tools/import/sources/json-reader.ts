@@ -13,8 +13,8 @@ const CACHED_LENGTH_MAX = 10_000_000;
 
 /** Objects with the same keys share one layout, of the type `L`. */
 export class JsonReader<F extends string, L extends { readonly columns: ColumnsOf<F> }> {
-  /** The entries of `named` that no object has had yet. */
-  readonly #unmatched: Map<string, string>;
+  /** The keys in `named` that have occurred in at least one object. */
+  readonly #matched = new Set<unknown>();
   readonly #layouts = new Map<string, L>();
   #cachedLength = 0;
   /** The column names that may be paths to nested keys. */
@@ -22,11 +22,10 @@ export class JsonReader<F extends string, L extends { readonly columns: ColumnsO
 
   /** @param newLayout may throw a SourceError to reject a set of keys */
   constructor(
-    named: NamesOf<F>,
+    private readonly named: NamesOf<F>,
     private readonly newLayout: (keys: readonly string[]) => L,
   ) {
-    this.#unmatched = new Map(Object.entries(named) as [F, string][]);
-    this.#paths = [...this.#unmatched.values()].filter((name) => name.includes('.'));
+    this.#paths = (Object.values(named) as string[]).filter((name) => name.includes('.'));
   }
 
   /** Returns the object with a top-level key for each path in `named`, such as `meta.added`. */
@@ -39,7 +38,7 @@ export class JsonReader<F extends string, L extends { readonly columns: ColumnsO
     const known = this.#layouts.get(shape);
     if (known !== undefined) return known;
     const layout = this.newLayout(keys);
-    for (const field in layout.columns) this.#unmatched.delete(field);
+    for (const field in layout.columns) this.#matched.add(this.named[field as F]);
     if (this.#layouts.size === LAYOUTS_CACHED || this.#cachedLength > CACHED_LENGTH_MAX) {
       this.#layouts.clear();
       this.#cachedLength = 0;
@@ -50,15 +49,15 @@ export class JsonReader<F extends string, L extends { readonly columns: ColumnsO
   }
 
   /** Describes a `--column` key that no object has had yet, here or in `other`. Returns null if there is none. */
-  missingKey(other: JsonReader<F, L> = this): string | null {
-    const missing = [...this.#unmatched].find(([field]) => other.#unmatched.has(field));
-    return missing === undefined ? null : `the key ${quoted(missing[1])} of --column ${missing[0]}`;
+  missingKey(named: NamesOf<string> = this.named, other: JsonReader<F, L> = this): string | null {
+    const missing = Object.entries(named).find(([, key]) => !this.#matched.has(key) && !other.#matched.has(key));
+    return missing === undefined ? null : `the key ${quoted(missing[1]!)} of --column ${missing[0]}`;
   }
 
   /** Like `jsonRecords`, but also throws if a `--column` key appears in no object. */
   async *records(file: TextFile, options: CsvOptions, opensEnvelopes = false): AsyncGenerator<JsonRecord> {
     yield* jsonRecords(file, options, opensEnvelopes);
-    if (this.#unmatched.size > 0) throw new SourceError(`no record of ${file.name} has ${this.missingKey()}`);
+    if (this.missingKey() !== null) throw new SourceError(`no record of ${file.name} has ${this.missingKey()}`);
   }
 }
 

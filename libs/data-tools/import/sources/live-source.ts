@@ -18,9 +18,10 @@ import {
 } from '@app/list-store';
 import { ListsGone } from '@app/migration-control';
 import { defer, from, map, type Observable, of } from 'rxjs';
-import { groupOf, pageOf, versionOf } from './film-list.js';
-import type { ListTable } from './film-record.js';
-import { SourceError } from './source-error.js';
+import type { LiveOptions } from './file-options.js';
+import { filmsOf, groupOf, itemsOf, type ListOptions, pageOf, versionOf } from './film-list.js';
+import type { FilmRecord, ListTable } from './film-record.js';
+import { quoted, SourceError } from './source-error.js';
 
 export interface LiveLists {
   readonly table: ListTable;
@@ -45,6 +46,16 @@ export interface LiveLists {
 export interface LiveSource extends Pick<ListStore, 'list'>, TableScan {
   readonly reading: readonly string[];
   close(): void;
+}
+
+/** Builds one list. `noun` is the source's word for a record. @throws SourceError */
+export function liveItemsOf(records: readonly FilmRecord[], given: LiveOptions, noun: string): Item[] {
+  const undated = records.find(({ atMs }) => atMs === null);
+  const help = 'set a date for such films, for example --undated 2024-12-31';
+  if (undated && given.undatedMs === undefined) throw new SourceError(`the film ${quoted(undated.film)} has no date: ${help}`);
+  const { table = 'favorites', undatedMs = 0 } = given;
+  const options: ListOptions = { ...given, table, undatedMs, place: ({ line }) => `${noun} ${line}` };
+  return itemsOf(filmsOf(records, options), options);
 }
 
 const PAGE_LISTS = 200;

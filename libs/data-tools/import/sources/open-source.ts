@@ -119,7 +119,7 @@ export async function openSource(from: string, options: SourceOptions, ports: So
   const live = (source: LiveSource): OpenedSource => ({ source, table, reading: source.reading });
   switch (kindOf(from)) {
     case 'Redis':
-      return live(await redisSource(from, { ...common, table, isTableAssumed: chosen === undefined, keyPattern, print }));
+      return live(await redisSource(from, { ...common, keyPattern, print }));
     case 'Cassandra':
       if (openCql === undefined) throw new SourceError('this program has no Cassandra driver');
       return live(await cassandraSource(from, common, openCql));

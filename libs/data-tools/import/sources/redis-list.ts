@@ -1,27 +1,22 @@
 /** Converts the value of a Redis key (a list, set, sorted set or hash) into a list of items. */
 import type { Item } from '@app/contracts';
-import { datedItemsOf, type ListOptions } from './film-list.js';
+import type { LiveOptions } from './file-options.js';
 import { type FieldTexts, recordOf, type RecordOptions } from './film-record.js';
 import { objectIn } from './json-records.js';
 import { ObjectShapes } from './json-rows.js';
-import type { NamedColumns } from './columns.js';
+import { liveItemsOf } from './live-source.js';
 import { unambiguous } from './number-text.js';
 import { LIST_MAX_ENTRIES, RECORD_MAX_BYTES, tooLarge } from './record-limits.js';
 import { quoted, SourceError } from './source-error.js';
 import { rejectUnclearTable } from './table-choice.js';
+import { timeZoneOf } from './time-zone.js';
 
-export interface RedisListOptions extends Omit<ListOptions, 'undatedMs' | 'order'>, RecordOptions {
-  /** True if the user has not chosen the table. Entries with seconds or stars are then rejected. */
-  readonly isTableAssumed?: boolean | undefined;
-  /** The names of the fields in JSON entries. */
-  readonly columns?: NamedColumns | undefined;
+export interface RedisListOptions extends LiveOptions {
   /**
    * If this is `order`, the scores of a sorted set determine only the order of its films. By default, a score of at least 1e8 is
    * read as a date, and a lower score as seconds or stars.
    */
   readonly scores?: 'order' | undefined;
-  /** The date for films that have none, in ms since 1970. Without it, a list with such a film is rejected. */
-  readonly undatedMs?: number | undefined;
 }
 
 export type RedisType = 'list' | 'set' | 'zset' | 'hash';
@@ -32,10 +27,12 @@ const VALUE_FIELD = { favorites: 'date', bookmarks: 'seconds', ratings: 'stars' 
 const [USER, FILM] = ['\u0001user', '\u0001film'];
 
 export class RedisLists {
+  readonly recordOptions: RecordOptions;
   readonly #members: ObjectShapes;
   readonly #values: ObjectShapes;
 
   constructor(private readonly options: RedisListOptions) {
+    this.recordOptions = { ...options, table: options.table ?? 'favorites', timeZone: timeZoneOf(options.timeZone) };
     // Redis has no default date, so an entry without a date is rejected later.
     const others = { deleted: options.deleted, undatedMs: 0 };
     this.#members = new ObjectShapes({ ...options.columns, user: USER }, others);
@@ -44,7 +41,7 @@ export class RedisLists {
 
   /** Describes a `--column` key that has not appeared in any entry yet; null if there is none. */
   get missingKey(): string | null {
-    return this.#members.missingKey(this.#values);
+    return this.#members.missingKey(this.options.columns ?? {}, this.#values);
   }
 
   /**
@@ -58,8 +55,8 @@ export class RedisLists {
     if (content.some((entry) => Buffer.byteLength(entry) > RECORD_MAX_BYTES)) throw tooLarge();
     const entries = this.#texts(user, type, content);
     this.options.skipped?.set(user, entryCount - entries.length);
-    if (this.options.isTableAssumed === true) for (const texts of entries) rejectUnclearTable('an entry', texts);
-    const records = entries.map((texts, at) => recordOf(texts, at + 1, this.options));
+    if (this.options.table === undefined) for (const texts of entries) rejectUnclearTable('an entry', texts);
+    const records = entries.map((texts, at) => recordOf(texts, at + 1, this.recordOptions));
     // ioredis replaces bytes that it cannot decode with U+FFFD.
     const damaged = records.find(({ value }) => typeof value === 'string' && value.includes('\uFFFD'));
     if (damaged !== undefined) throw new SourceError(`the device ${quoted(String(damaged.value))} is not UTF-8`);
@@ -67,7 +64,7 @@ export class RedisLists {
     // order.
     const isUnordered = type === 'set' || type === 'hash';
     if (isUnordered) records.sort((a, b) => (a.film < b.film ? -1 : 1));
-    return datedItemsOf(records, { ...this.options, order: isUnordered ? 'dates' : 'rows' }, ({ line }) => `entry ${line}`);
+    return liveItemsOf(records, { ...this.options, order: isUnordered ? 'dates' : 'rows' }, 'entry');
   }
 
   #texts(user: string, type: RedisType, content: readonly string[]): FieldTexts[] {
@@ -95,10 +92,10 @@ export class RedisLists {
     const size = Math.abs(Number(score));
     if (this.options.scores === 'order') return {};
     if (size >= FIRST_DATE_SCORE) return { date: String(size) };
-    return this.options.table === 'favorites' ? {} : this.#valueTexts(unambiguous(score));
+    return this.recordOptions.table === 'favorites' ? {} : this.#valueTexts(unambiguous(score));
   }
 
   #valueTexts(value: string): FieldTexts {
-    return { [VALUE_FIELD[this.options.table]]: value };
+    return { [VALUE_FIELD[this.recordOptions.table]]: value };
   }
 }

@@ -13,17 +13,14 @@ import { connectRedis } from './redis-connection.js';
 import { type RedisListOptions, RedisLists, type RedisType } from './redis-list.js';
 import { ErrorCollector } from './error-collector.js';
 import { located, quoted, SourceError } from './source-error.js';
-import { timeZoneOf } from './time-zone.js';
 
-export interface RedisOptions extends Omit<RedisListOptions, 'timeZone'> {
+export interface RedisOptions extends RedisListOptions {
   /** The keys to read, with `{user}` in place of the user id, such as `favorites:{user}`. */
   readonly keyPattern: string;
   /** Whether to skip keys whose user part is not a valid id. By default, such a key is an error. */
   readonly skipOtherKeys?: boolean | undefined;
   /** Receives notices about skipped keys, and about a database that can no longer be selected. */
   readonly print?: ((line: string) => void) | undefined;
-  /** The time zone of dates that have none, such as Europe/Berlin. Default: UTC. */
-  readonly timeZone?: string | undefined;
 }
 
 const SCAN_COUNT = 1_000;
@@ -33,7 +30,7 @@ const SCAN_COUNT = 1_000;
  * @throws SourceError if the server cannot be used, it has no lists, or the first lists are invalid
  */
 export async function redisSource(url: string, options: RedisOptions): Promise<LiveSource> {
-  const lists = new RedisLists({ ...options, timeZone: timeZoneOf(options.timeZone) });
+  const lists = new RedisLists(options);
   const pattern = new KeyPattern(options.keyPattern);
   const redis = await connectRedis(url, options.print);
   try {
@@ -57,7 +54,7 @@ class RedisKeys implements LiveLists {
   ) {}
 
   get table(): ListTable {
-    return this.options.table;
+    return this.lists.recordOptions.table;
   }
 
   get place(): string {

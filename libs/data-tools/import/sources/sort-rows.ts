@@ -42,9 +42,7 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
     }
   } catch (error) {
     // A syntax error ends the reading, and is reported together with the earlier errors.
-    errors.collect(() => {
-      throw error;
-    });
+    errors.add(error);
   }
   errors.raise();
   return parser;

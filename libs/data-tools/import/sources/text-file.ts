@@ -6,8 +6,8 @@
  * value is not valid UTF-8.
  */
 import { createReadStream } from 'node:fs';
-import { open, stat } from 'node:fs/promises';
-import { addAbortSignal, pipeline, type Readable, Transform } from 'node:stream';
+import { stat } from 'node:fs/promises';
+import { addAbortSignal, pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { quoted, SourceError } from './source-error.js';
 
@@ -20,7 +20,7 @@ export interface TextFile {
   readonly firstCharacter: string;
   readonly modifiedMs: number;
   /** Streams the content from the start, without a byte order mark. It is UTF-8, or an unknown ASCII-compatible code page. */
-  stream(): Readable;
+  stream(): AsyncIterable<Buffer>;
 }
 
 /** The magic numbers of other formats that users may try to import. */
@@ -45,22 +45,24 @@ const SAMPLE_BYTES = 4_096;
  * @throws SourceError
  */
 export async function openText(file: string, encoding?: string, signal?: AbortSignal): Promise<TextFile> {
-  const { start, stats } = await startOf(file).catch((error: unknown) => {
-    throw new SourceError(`${file} cannot be read: ${(error as Error).message}`);
+  const stats = await stat(file).catch((error: unknown) => {
+    throw unreadable(file, error);
   });
   if (!stats.isFile())
     throw new SourceError(`${file} is not a file: it is read more than once, so it cannot be a pipe or a directory`);
+  const start = await firstChunk(createReadStream(file, { end: SAMPLE_BYTES - 1 }), file);
   const foreign = FOREIGN.find(([bytes]) => start.toString('hex').startsWith(bytes));
   if (foreign !== undefined) throw new SourceError(`${file} ${foreign[1]}`);
   const isGzipped = start[0] === 0x1f && start[1] === 0x8b;
   const raw = (): Readable => {
     const source = createReadStream(file, { highWaterMark: 1 << 18 });
-    const unpacked = isGzipped ? through(source, createGunzip({ chunkSize: 1 << 18 })) : source;
+    // Errors surface on the last stream of a pipeline.
+    const unpacked = isGzipped ? pipeline(source, createGunzip({ chunkSize: 1 << 18 }), () => {}) : source;
     return signal === undefined ? unpacked : addAbortSignal(signal, unpacked);
   };
   const sample = isGzipped ? await firstChunk(raw(), file) : start;
   const { name, markBytes } = encodingOf(file, sample, encoding);
-  const stream = (): Readable => through(raw(), name === null ? withoutMark(markBytes) : decoding(name, markBytes, file));
+  const stream = (): AsyncIterable<Buffer> => decoded(raw(), name, markBytes, file);
   const text = (await firstChunk(stream(), file)).toString('latin1');
   if (SQL.test(text.slice(0, SAMPLE_BYTES)))
     throw new SourceError(`${file} is an SQL dump: load it, and export its table as CSV`);
@@ -74,22 +76,9 @@ export async function openText(file: string, encoding?: string, signal?: AbortSi
   };
 }
 
-async function startOf(file: string) {
-  const stats = await stat(file);
-  // Opening a named pipe would wait for a writer.
-  if (!stats.isFile()) return { start: Buffer.alloc(0), stats };
-  const handle = await open(file);
+async function firstChunk(stream: AsyncIterable<Buffer>, file: string): Promise<Buffer> {
   try {
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(SAMPLE_BYTES), 0, SAMPLE_BYTES, 0);
-    return { start: buffer.subarray(0, bytesRead), stats };
-  } finally {
-    await handle.close();
-  }
-}
-
-async function firstChunk(stream: Readable, file: string): Promise<Buffer> {
-  try {
-    for await (const chunk of stream) return chunk as Buffer;
+    for await (const chunk of stream) return chunk;
     return Buffer.alloc(0);
   } catch (error) {
     throw unreadable(file, error);
@@ -104,7 +93,7 @@ export async function* chunksOf(
   file: Pick<TextFile, 'name' | 'stream'>,
 ): AsyncGenerator<{ readonly chunk: string; readonly isLast: boolean }> {
   try {
-    for await (const bytes of file.stream()) yield { chunk: (bytes as Buffer).toString('latin1'), isLast: false };
+    for await (const bytes of file.stream()) yield { chunk: bytes.toString('latin1'), isLast: false };
   } catch (error) {
     throw unreadable(file.name, error);
   }
@@ -130,11 +119,6 @@ const MARKS: readonly (readonly [bytes: string, encoding: string])[] = [
 /** `name` is null if the file is UTF-8, or is assumed to be. */
 function encodingOf(file: string, sample: Buffer, asked: string | undefined): { name: string | null; markBytes: number } {
   const label = asked === undefined ? undefined : labelOf(asked);
-  if (label === null) {
-    throw new SourceError(
-      `--encoding ${quoted(asked!)} is unknown: expected a name such as utf-8, utf-16le, windows-1252 or shift_jis`,
-    );
-  }
   const [mark = '', marked] = MARKS.find(([bytes]) => sample.toString('hex', 0, 3).startsWith(bytes)) ?? [];
   // Ignore the "le" or "be" suffix, because the byte order mark always determines the byte order of UTF-16.
   if (marked !== undefined && label !== undefined && label.slice(0, 6) !== marked.slice(0, 6)) {
@@ -149,40 +133,29 @@ function encodingOf(file: string, sample: Buffer, asked: string | undefined): { 
   return { name: null, markBytes: 0 };
 }
 
-function labelOf(name: string): string | null {
+function labelOf(name: string): string {
   try {
     return new TextDecoder(name).encoding;
   } catch {
-    return null;
+    const expected = 'expected a name such as utf-8, utf-16le, windows-1252 or shift_jis';
+    throw new SourceError(`--encoding ${quoted(name)} is unknown: ${expected}`);
   }
 }
 
-function through(source: Readable, transform: Transform): Readable {
-  // Errors surface on the returned stream.
-  return pipeline(source, transform, () => {}) as unknown as Readable;
-}
-
-function withoutMark(markBytes: number): Transform {
-  let left = markBytes;
-  return new Transform({
-    transform(chunk: Buffer, _, done) {
-      const rest = chunk.subarray(left);
-      left -= chunk.length - rest.length;
-      done(null, rest);
-    },
-  });
-}
-
-function decoding(name: string, markBytes: number, file: string): Transform {
-  const decoder = new TextDecoder(name, { fatal: true, ignoreBOM: markBytes === 0 });
-  const decode = (chunk: Buffer | undefined, done: (error: Error | null, data?: Buffer) => void): void => {
-    try {
-      done(null, Buffer.from(chunk === undefined ? decoder.decode() : decoder.decode(chunk, { stream: true })));
-    } catch {
-      done(new SourceError(`${file} has bytes that are not ${name}: specify its encoding with --encoding`));
+/** Removes the byte order mark, and converts from the encoding `name`, if there is one, to UTF-8. */
+async function* decoded(chunks: AsyncIterable<Buffer>, name: string | null, markBytes: number, file: string) {
+  const decoder = name === null ? null : new TextDecoder(name, { fatal: true, ignoreBOM: true });
+  try {
+    for await (const chunk of chunks) {
+      const rest = chunk.subarray(markBytes);
+      markBytes -= chunk.length - rest.length;
+      yield decoder === null ? rest : Buffer.from(decoder.decode(rest, { stream: true }));
     }
-  };
-  return new Transform({ transform: (chunk: Buffer, _, done) => decode(chunk, done), flush: (done) => decode(undefined, done) });
+    if (decoder !== null) yield Buffer.from(decoder.decode());
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_ENCODING_INVALID_ENCODED_DATA') throw error;
+    throw new SourceError(`${file} has bytes that are not ${name}: specify its encoding with --encoding`);
+  }
 }
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

@@ -63,7 +63,7 @@ export class Vocabulary<F extends string> {
 }
 
 /** Returns the exact matches or, if there are none, the matches that ignore case and punctuation. */
-function placesOf(name: string, names: readonly string[], plain: readonly string[]): number[] {
+export function placesOf(name: string, names: readonly string[], plain: readonly string[]): number[] {
   const where = (all: readonly string[], wanted: string): number[] =>
     all.flatMap((one, at) => (one.trim() === wanted ? [at] : []));
   const exact = where(names, name.trim());
