@@ -335,8 +335,9 @@ it.concurrent('neither a whole restore nor a replay of lost writes readmits an e
 }) => {
   const { run, write, backUp, having } = await toolsOf(cluster);
   const staleMs = await cluster.backUp();
-  // The backup has this erasure, so the groups have kept their item `a` on purpose.
-  await run('users erase a --yes');
+  // These erasures are still open in the backup, but `c` has joined again.
+  await run('users erase a c --yes');
+  await write('add', 'c');
   await write('add', 'bob');
   await backUp();
   await run('users erase bob --yes');
@@ -356,7 +357,7 @@ it.concurrent('neither a whole restore nor a replay of lost writes readmits an e
   await restoreStore({ backup: cluster.in('backup'), atMs: null, erasures }, { ...store, ...files }, target.output);
   await target.startAll();
   const lists = () => Promise.all(['smith@members', 'smith:notes'].map((row) => target.list('user-sets', row, 'a1')));
-  expect(await vi.waitFor(lists, { timeout: 30_000 })).toEqual([['a'], ['a', 'bob']]);
+  expect(await vi.waitFor(lists, { timeout: 30_000 })).toEqual([['c'], ['a', 'c', 'bob']]);
   expect(target.printed.join()).toContain('smith@members: skipped bob');
 
   for (const { node } of cluster.members) await cluster.stopNode(node);

@@ -2,16 +2,14 @@
 import { writeFileSync } from 'node:fs';
 import { lastValueFrom, throwError } from 'rxjs';
 import { beforeAll, expect, it, vi } from 'vitest';
-import { connectCluster } from '@app/cluster-admin';
-import { TriptychError } from '@app/contracts';
+import { TriptychError, zoneId } from '@app/contracts';
+import { callContext } from '@app/migration-control';
 import { publishList } from '@app/privacy';
 import { describeList } from '@app/services';
 import { connectListStore, ReplicatedListStore, whenReady } from '@app/store-client';
 import { systemClock } from '@app/time';
 import { triptych } from '../../../apps/cli/src/testing/triptych.js';
-import { callContext } from '../backup/restore/list-changes.js';
-import { storeOptionsOf } from '../backup/restore/restore-lists.js';
-import { WireCluster } from '../backup/testing/wire-cluster.js';
+import { CLUSTER_ID, WireCluster } from '../backup/testing/wire-cluster.js';
 import { Stays } from './testing/stays.js';
 
 const DECLARED = '--list stays --declaration libs/data-tools/import/testing/stays.ts';
@@ -20,10 +18,10 @@ let cluster: WireCluster;
 let fileCount = 0;
 beforeAll(async () => {
   cluster = await WireCluster.start();
-  const connection = connectListStore(await storeOptionsOf(connectCluster(undefined, cluster.environment)));
+  const connection = connectListStore({ seeds: cluster.members, clusterId: CLUSTER_ID, nodeName: 'app', zone: zoneId('a') });
   await whenReady(connection);
-  await lastValueFrom(publishList(connection.store, describeList(Stays.declaration), callContext)).finally(() =>
-    connection.close(),
+  await lastValueFrom(publishList(connection.store, describeList(Stays.declaration), () => callContext(systemClock))).finally(
+    () => connection.close(),
   );
   const activate = () => cluster.write('a', { kind: 'remove' }, { table: 'user-maps', row: 'ann:stays' });
   await vi.waitFor(activate, { timeout: 30_000 });

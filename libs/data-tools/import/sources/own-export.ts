@@ -1,6 +1,7 @@
 /** Recognizes what `triptych export` and `triptych users export` write. Both keep the order of each list. */
-import type { JsonObject } from './json-records.js';
 import { quoted, SourceError } from './source-error.js';
+
+type JsonObject = Readonly<Record<string, unknown>>;
 
 export const isExportedLine = (object: JsonObject): boolean =>
   ['row', 'item', 'writtenAt', 'value'].every((key) => key in object);
