@@ -105,6 +105,8 @@ export function configurationOf(entry, outputPath = path.join(root, 'dist')) {
       rules: [
         // It must run before any decorator, but the bundler would run a CommonJS import after the ES modules beside it.
         { test: /reflect-metadata[\\/]Reflect\.js$/, type: 'javascript/esm' },
+        // This file imports an application's module at run time.
+        { test: /declared.value-schema\.ts$/, parser: { importDynamic: false } },
         {
           test: /\.[cm]?js$/,
           loader: 'builtin:swc-loader',

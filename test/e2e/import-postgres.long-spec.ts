@@ -105,7 +105,7 @@ describe.skipIf(lacks('postgres', whyNoPostgres()))('a table that PostgreSQL wri
   it('is read from JSON lines', async () => {
     const verbatim = "FORMAT csv, QUOTE E'\\1', DELIMITER E'\\2'";
     for (const { file, schema, rows } of copied(verbatim, (table) => `SELECT row_to_json(r) FROM (${queryOf(table)}) r`))
-      expect(await importedValues(file, schema)).toEqual(rows);
+      expect(await importedValues(file, schema, '--escapes none')).toEqual(rows);
   });
 
   it('is read from JSON lines in the text format', async () => {

@@ -5,6 +5,12 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { lastValueFrom } from 'rxjs';
+import { connectCluster } from '@app/cluster-admin';
+import { publishList } from '@app/privacy';
+import { connectListStore, whenReady } from '@app/store-client';
+import { callContext } from '../../libs/data-tools/backup/restore/list-changes.js';
+import { storeOptionsOf } from '../../libs/data-tools/backup/restore/restore-lists.js';
 import { triptych } from '../../apps/cli/src/testing/triptych.js';
 import { NO_REDIS, startRedis } from '../../libs/data-tools/import/testing/redis-server.js';
 import { lacks } from '../support/capability.js';
@@ -54,6 +60,26 @@ describe('import', () => {
     expect(await ended).toBe(0);
     const counts = { lists: 1, failedLists: 0, copiedLists: 1, copiedItems: 2 };
     expect(JSON.parse(json)).toEqual({ table: 'favorites', isComplete: true, ...counts });
+  });
+
+  it("checks values with an application's compiled module, and exits although that module keeps a timer", async () => {
+    const connection = connectListStore(await storeOptionsOf(connectCluster(cluster.dataDirectory, {})));
+    await whenReady(connection);
+    const list = { table: 'user-maps', name: 'pairs', declaredAs: 'pairs', isShared: false, schema: {} };
+    await lastValueFrom(publishList(connection.store, list, callContext)).finally(() => connection.close());
+    const [file, module] = [path.join(cluster.dataDirectory, 'pairs.csv'), path.join(cluster.dataDirectory, 'lists.cjs')];
+    writeFileSync(file, 'user,item,value\nann,a,2\nann,b,3\n');
+    writeFileSync(
+      module,
+      `const load = require('node:module').createRequire(${JSON.stringify(path.resolve('package.json'))});
+      const value = load('zod').z.int().refine((count) => count % 2 === 0, 'is odd');
+      exports.pairs = { name: 'pairs', list: { kind: 'map', value } };
+      setInterval(() => {}, 1000);`,
+    );
+    const { said, ended } = begin(file, '--list', 'pairs', '--declaration', module);
+    expect([await ended, said]).toEqual([1, [expect.stringMatching(/line 3: .* is odd$/)]]);
+    writeFileSync(file, 'user,item,value\nann,a,2\n');
+    expect(await begin(file, '--list', 'pairs', '--declaration', module, '--dry-run').ended).toBe(0);
   });
 
   it.skipIf(lacks('redis', NO_REDIS))('follows what devices change in Redis', async () => {

@@ -31,5 +31,6 @@ process.exitCode = await runCommand(process.argv.slice(2), {
 });
 
 // A failed connection can leave timers behind, for example in the Cassandra driver. Force an exit, so that these timers do not
-// keep a failed command running.
-if (process.exitCode !== 0) setTimeout(() => process.exit(), 1_000).unref();
+// keep a failed command running. An application's module can leave timers and connections behind too.
+const hasRunModule = process.argv.some((word) => word.startsWith('--declaration'));
+if (process.exitCode !== 0 || hasRunModule) setTimeout(() => process.exit(), 1_000).unref();
