@@ -337,6 +337,8 @@ export interface ScanRequest {
   /** Start of the range within the ring's 4,096 slots. `toSlot` is exclusive. */
   readonly fromSlot: number;
   readonly toSlot: number;
+  /** @internal The epoch of the caller's ring. A node in the same epoch needs to have synced only the slots that it holds. */
+  readonly epoch?: number;
   /** `lookedTo` from the previous page. */
   readonly after?: RowKey;
   /** Number of rows to examine across all tables, 1 to 1,000. */

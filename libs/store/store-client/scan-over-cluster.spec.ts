@@ -77,6 +77,17 @@ describe('[N3] a scan of a table', () => {
     expect(() => scanning.page(0)).toThrow(expect.objectContaining<Partial<TriptychError>>({ code: 'STORE_QUORUM_UNAVAILABLE' }));
   });
 
+  it('relies on a rebuilt node, which never syncs the slots of other nodes', () => {
+    const scanning = new Scanning(60);
+    const { cluster, client } = scanning;
+    cluster.node('b1').syncSlots(allSlots, 'lost-disk');
+    cluster.advance(60_000);
+    client.transport.crash('a1');
+    expect([...scanning.all().keys()].sort()).toEqual(scanning.users().sort());
+    const ofOlderRing = { table: 'favorites', fromSlot: 0, toSlot: 4_096, limit: 1, epoch: 0 };
+    expect(() => cluster.node('b1').scan(ofOlderRing)).toThrow('has not synced');
+  });
+
   it('refuses a part that does not exist', () => {
     const scanning = new Scanning(0);
     for (const part of [-1, 3, 0.5]) expect(() => scanning.page(part)).toThrow('0 <= part < parts <= 4096');

@@ -210,7 +210,9 @@ export class StoreNode {
   /** Lists local rows (see scanRows). Throws STORE_NOT_SYNCED if any requested slot may be missing rows. */
   scan = (request: ScanRequest): ScanReply => {
     checkScan(request);
-    const slots = new Uint8Array(SLOT_COUNT).fill(1, request.fromSlot, request.toSlot);
+    const { view } = this.options;
+    const asked = new Uint8Array(SLOT_COUNT).fill(1, request.fromSlot, request.toSlot);
+    const slots = request.epoch === view.epoch ? view.ownSlots.map((isOwn, slot) => isOwn & asked[slot]!) : asked;
     if (!this.#parts.slotSync.hasVoteForAll(slots))
       throw new TriptychError('STORE_NOT_SYNCED', 'this node has not synced all its rows yet', { node: this.id });
     return this.#parts.containment.attempt(() => scanRows(this.#parts.rows, request));
