@@ -3,7 +3,7 @@
  * checked afterwards (repeated-adds.ts). Three kinds of write need a preliminary step:
  *
  * - The first write to a declared list in this process registers the list (list-registry.ts).
- * - The retry of an add is rejected if its user has been erased since the first attempt.
+ * - The retry of a write that can add its item is rejected if its user has been erased since the first attempt.
  * - An add with an explicit date, as in an import, first sweeps its user's open erasures. It also closes those of an older release,
  *   whose sweep would remove it as old data.
  */
@@ -71,8 +71,9 @@ export function guardedStore(
   const write = (request: WriteRequest, context: CallContext): Observable<WriteReply> => {
     const { pending, operation, writtenAtMs, seen } = request;
     const isDated = writtenAtMs !== undefined;
-    const firstAttempt =
-      operation.kind === 'add' && !isDated && pending && sameOperation(pending.operation, operation) && pending.result;
+    const mayAdd =
+      operation.kind === 'add' || (operation.kind === 'update' && (operation.defaults ?? request.refreshAtMs) !== undefined);
+    const firstAttempt = mayAdd && !isDated && pending && sameOperation(pending.operation, operation) && pending.result;
     const ready$ = firstAttempt
       ? rejectIfErased(store, request, firstAttempt.writtenAtMs, context).pipe(
           stillUnknown((error) => new UncertainWrite('STORE_WRITE_UNCERTAIN', error.message, error.details, pending, seen)),

@@ -169,7 +169,17 @@ export class MemoryRows {
       if (present === undefined) this.#checkRoom(row.items.size + 1);
       const [valueHex, update] = [Buffer.from(defaults).toString('hex'), { fields, bases: [common.id, ...supersedes] }];
       return {
-        delta: encode({ ...common, supersedes: [], position, valueHex, writtenAtMs, moves: false, creates: true, update }),
+        delta: encode({
+          ...common,
+          supersedes: [],
+          position,
+          valueHex,
+          writtenAtMs,
+          moves: false,
+          creates: true,
+          update,
+          replaces: refreshAtMs !== undefined && present !== undefined,
+        }),
         item: { item, position, value: withFields(value, fields), writtenAtMs },
       };
     }

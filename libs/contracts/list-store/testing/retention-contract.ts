@@ -1,6 +1,8 @@
 /** The ListStore contract for lists with limits. It applies to every store that has `retention`. */
 import { expect } from 'vitest';
+import { DECLARED_LIST_TABLES } from '@app/contracts';
 import type { Clause } from './contract-clause.js';
+import { setOf, updateOf } from './field-operations.js';
 
 const DAY_MS = 86_400_000;
 
@@ -37,4 +39,20 @@ export function retentionContract(declare: Clause): void {
     list.answer(list.evict(items, seen));
     expect(list.items()).toEqual(['b', 'c', 'a']);
   });
+
+  clause(
+    'does not let the retry of a refreshing update bring back a removed item',
+    (list) => {
+      list.table = DECLARED_LIST_TABLES.map;
+      list.terms.refreshAtMs = list.clock.wallMs();
+      // An engine may activate the table and then the format on their first use.
+      while (list.endingOf(list.write('rice', updateOf({ count: 0 })))[0] === 'STORE_TABLE_UNKNOWN') list.rest();
+      list.answer(list.write('rice', setOf({ count: 1 })));
+      const pending = list.lose('rice', updateOf({ count: 2 }), false);
+      list.answer(list.write('rice', { kind: 'remove' }));
+      list.endingOf(list.write('rice', pending.operation, pending));
+      expect(list.items()).toEqual([]);
+    },
+    'continues writes',
+  );
 }

@@ -6,6 +6,7 @@ import type { RowPart } from '../core/backup/restore-messages.js';
 import { actorIdFrom } from '../core/causality/dot.js';
 import { knowledgeOfIntact, mergeKnowledge, NOTHING_KNOWN, type RowKnowledge } from '../core/row/causal-map.js';
 import type { Delta, LiveDelta } from '../core/row/delta.js';
+import { lastWrittenAtMs } from '../core/row/refresh.js';
 import { encodeDifference } from '../core/row/row-difference.js';
 import { digestKeyOf, RowHasher } from '../core/row/row-header.js';
 import type { TableSchema } from '../core/row/table-schema.js';
@@ -57,6 +58,11 @@ export class RestoredRows {
   /** Returns all items of a row, in list order. */
   items(key: RowKey): readonly Item[] {
     return this.copy.orSkip(key, () => this.copy.rows.page(key, Infinity).items) ?? [];
+  }
+
+  /** Like `items`, with the dates of `ListRequest.forLimits`. */
+  itemsForLimits(key: RowKey): readonly Item[] {
+    return this.items(key).map((one) => ({ ...one, writtenAtMs: lastWrittenAtMs(this.versions(key, one.item)) }));
   }
 
   /** Returns the set of operations that the row has seen. */

@@ -46,7 +46,16 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
   const dot = { actor, counter: 1_000 + random.below(1_000) };
   const context = (dots: object[]): unknown => encoded(dots, (changed: Dot[]) => CausalContext.of(changed));
   const versions: Record<Version['facet'] | 'creation', object> = {
-    creation: { facet: 'cell', position: 'T1', value, creation: { fields: [{ name: 'a', json: '2' }], follows: [known] } },
+    creation: {
+      facet: 'cell',
+      position: 'T1',
+      value,
+      creation: {
+        fields: [{ name: 'a', json: '2' }],
+        follows: [known],
+        carried: [{ name: 'b', json: '1', dot: known, hlc: 1, bases: [known] }],
+      },
+    },
     cell: { facet: 'cell', position: 'T1', value },
     place: { facet: 'place', position: 'U1', bases: [known] },
     update: { facet: 'update', fields: [{ name: 'a', json: '2', dot, hlc, bases: [known] }] },
@@ -157,7 +166,9 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     [PATTERNS.commitAll]: [{ ...row, deltas: [delta] }],
     [PATTERNS.watch]: [{ ...key, ...maybe({ seen }), ...maybe({ atLeast: seen }) }],
     [PATTERNS.count]: [{ table: key.table, item }],
-    [PATTERNS.scan]: [{ table: key.table, fromSlot: 0, toSlot: SLOT_COUNT, limit: 10, ...maybe({ after: key }) }],
+    [PATTERNS.scan]: [
+      { table: key.table, fromSlot: 0, toSlot: SLOT_COUNT, limit: 10, epoch: follows.epoch, ...maybe({ after: key }) },
+    ],
     [PATTERNS.ring]: [{}],
     [PATTERNS.peer]: withKinds(peer, { hlc, epoch: node.members.mark }),
     [PATTERNS.region]: withKinds(region, maybe({ epoch: follows.epoch })),

@@ -37,6 +37,8 @@ export interface Creation {
   readonly fields: readonly FieldChange[];
   /** The pending writes and markers (seen-batch.ts) that the upsert comes after, and the cell that it found, if any (F34). */
   readonly follows: readonly Dot[];
+  /** The earlier fields of the item that a refresh found, if it had any (F37). */
+  readonly carried?: readonly Field[];
 }
 
 export interface PlaceVersion {
@@ -192,12 +194,18 @@ export function encodeChanges(changes: readonly FieldChange[], writer: ByteWrite
 export const decodeChanges = (reader: ByteReader): FieldChange[] =>
   reader.list(() => ({ name: reader.string(), json: reader.string() || null }));
 
-export function encodeCreation({ fields, follows }: Creation, writer: ByteWriter): void {
+export function encodeCreation({ fields, follows, carried }: Creation, writer: ByteWriter): void {
   encodeChanges(fields, writer);
   encodeDots(follows, writer);
+  writer.u8(carried === undefined ? 0 : 1);
+  if (carried !== undefined) encodeFields(carried, writer);
 }
 
-export const decodeCreation = (reader: ByteReader): Creation => ({ fields: decodeChanges(reader), follows: decodeDots(reader) });
+export const decodeCreation = (reader: ByteReader): Creation => ({
+  fields: decodeChanges(reader),
+  follows: decodeDots(reader),
+  ...(reader.oneOf([false, true]) && { carried: decodeFields(reader) }),
+});
 
 export function encodeDot(dot: Dot, writer: ByteWriter): void {
   writer.hex(dot.actor);

@@ -47,8 +47,10 @@ export function fieldsOn(cell: CellDelta, versions: readonly LiveDelta[]): Field
 export const follows = ({ version }: CreationDelta, write: Dot): boolean =>
   version.creation.follows.some((dot) => sameDot(dot, write));
 
-const fieldsOfCreation = ({ dot, hlc, version }: CreationDelta): Field[] =>
-  version.creation.fields.map((change) => ({ ...change, dot, hlc, bases: [dot] }));
+const fieldsOfCreation = ({ dot, hlc, version }: CreationDelta): Field[] => [
+  ...(version.creation.carried ?? []),
+  ...version.creation.fields.map((change) => ({ ...change, dot, hlc, bases: [dot] })),
+];
 
 /**
  * Drops the updates whose cells are all gone (F28). A removal cannot name a concurrent update, whose data would otherwise stay on

@@ -13,6 +13,7 @@ import { hasSeen, type RowKnowledge, type ShownItem } from './causal-map.js';
 import { isCreation, isUpdate, type CreationDelta, type Field, type LiveDelta } from './delta.js';
 import { awaitedWith, basesOf, cellOf, fieldsAfter, follows, isOnAny } from './field-updates.js';
 import { lastPosition } from './position.js';
+import { refreshingUpdate, refreshReading } from './refresh.js';
 import { followedBy, withAbsentAdds, type PendingWrites } from './superseded-dots.js';
 
 export interface UpdatePlan {
@@ -29,6 +30,8 @@ export interface UpdatePlan {
   /** A new dot, and a new reading of the coordinator's clock. */
   readonly dot: Dot;
   readonly reading: number;
+  /** See `WriteRequest.refreshAtMs`. */
+  readonly refreshAtMs?: number | undefined;
 }
 
 export function planUpdate({
@@ -42,20 +45,24 @@ export function planUpdate({
   uncertain,
   dot,
   reading,
+  refreshAtMs,
 }: UpdatePlan): LiveDelta {
   const isSeen = (write: Dot): boolean => hasSeen(row, write);
   const earlier = Math.max(...versions.map((each) => each.hlc), lastPendingUpdate(seen.pending), uncertain.delta?.hlc ?? 0);
   const stamp = { dot, hlc: Math.max(reading, Math.min(earlier + 1, Number.MAX_SAFE_INTEGER)) };
+  if (refreshAtMs !== undefined)
+    stamp.hlc = refreshReading(refreshAtMs, versions, uncertain.delta, lastPendingUpdate(seen.pending));
   const creations = versions.filter(isCreation);
   const cells = shown === null ? [] : [shown.cell, ...creations].map((cell) => cell.dot);
   const pending = withAbsentAdds(uncertain, seen, item, row).dots.filter((write) => !isSeen(write));
   const awaited = awaitedWith(cells, versions, isSeen);
   const late = [...pending, ...awaited];
 
+  const indirect = uncertain.delta === null ? [] : [...uncertain.delta.supersedes, ...followedBy(uncertain.delta)];
+  const markers = seen.pending.map((write) => write.dot).filter(isRemovalMarker);
+  const open = [...late, ...indirect.filter((write) => !isSeen(write)), ...markers];
+  if (refreshAtMs !== undefined && shown !== null) return refreshingUpdate({ row, versions, shown }, changes, open, stamp);
   if (defaults !== undefined) {
-    const indirect = uncertain.delta === null ? [] : [...uncertain.delta.supersedes, ...followedBy(uncertain.delta)];
-    const markers = seen.pending.map((write) => write.dot).filter(isRemovalMarker);
-    const open = [...late, ...indirect.filter((write) => !isSeen(write)), ...markers];
     // Any of these writes may remove the cells that the read found, but not a creation that came after it (F34).
     const isSafe = open.length === 0 || creations.some((creation) => open.every((write) => follows(creation, write)));
     if (shown === null || !isSafe) {

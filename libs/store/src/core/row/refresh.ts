@@ -1,6 +1,14 @@
-/** The dates of items in lists with limits (docs/internals/retention.md). */
+/** The dates of items in lists with limits, and the updates that refresh them (docs/internals/retention.md). */
+import type { FieldChange } from '@app/contracts';
+import { distinctDots, isAmong, type Dot } from '../causality/dot.js';
 import { physicalMs, readingAt } from '../causality/hybrid-logical-clock.js';
-import { isPlace, type Delta } from './delta.js';
+import { hasSeen, type RowKnowledge, type ShownItem } from './causal-map.js';
+import { isCreation, isPlace, type Delta, type LiveDelta } from './delta.js';
+import { fieldsOn } from './field-updates.js';
+import { followedBy } from './superseded-dots.js';
+
+/** A write that never arrives would otherwise be passed on by every later refresh. */
+const INHERITED_MAX = 32;
 
 /** A move does not count, because it is dated by the clock of one node. Neither does a removal. */
 const lastWriteOf = (deltas: readonly Delta[]): number =>
@@ -10,7 +18,42 @@ const lastWriteOf = (deltas: readonly Delta[]): number =>
 export const lastWrittenAtMs = (versions: readonly Delta[]): number => physicalMs(lastWriteOf(versions));
 
 /** Returns the timestamp of a refresh, which does not depend on this node's clock (F39). */
-export function refreshReading(atMs: number, versions: readonly Delta[], pending: Delta | null): number {
-  const earlier = lastWriteOf(pending === null ? versions : [...versions, pending]);
+export function refreshReading(atMs: number, versions: readonly Delta[], pending: Delta | null, lastPending = 0): number {
+  const earlier = Math.max(lastPending, lastWriteOf(pending === null ? versions : [...versions, pending]));
   return Math.max(readingAt(atMs), Math.min(earlier + 1, Number.MAX_SAFE_INTEGER));
+}
+
+interface Found {
+  readonly row: RowKnowledge;
+  readonly versions: readonly LiveDelta[];
+  readonly shown: ShownItem;
+}
+
+/**
+ * Returns a creation that holds the whole item, so that it survives the eviction of all versions that the read found (F37).
+ * @param pending the writes of unknown outcome that the update comes after (F34)
+ */
+export function refreshingUpdate(
+  { row, versions, shown }: Found,
+  changes: readonly FieldChange[],
+  pending: readonly Dot[],
+  stamp: Pick<Delta, 'dot' | 'hlc'>,
+): LiveDelta {
+  const { cell, position, value } = shown;
+  // A concurrent move is based on the shown cell. An earlier move may be based only on other cells.
+  const places = versions.filter(isPlace).map(({ version }) => version.bases);
+  const isNeeded = isAmong([cell.dot, ...places.filter((bases) => !isAmong(bases)(cell.dot)).flat()]);
+  const replaced = versions.filter(isCreation).filter(({ dot }) => !isNeeded(dot));
+  const inherited = replaced.flatMap(followedBy).filter((dot) => !hasSeen(row, dot));
+  const follows = distinctDots([...inherited.slice(-INHERITED_MAX), ...pending, cell.dot]);
+  const carried = fieldsOn(cell, versions)
+    .filter((field) => !changes.some(({ name }) => name === field.name))
+    .map((field) => ({ ...field, bases: [stamp.dot, cell.dot] }));
+  const creation = { fields: changes, follows, ...(carried.length > 0 && { carried }) };
+  return {
+    item: cell.item,
+    ...stamp,
+    supersedes: replaced.map(({ dot }) => dot),
+    version: { facet: 'cell', position, creation, value },
+  };
 }

@@ -8,7 +8,7 @@ import { followedBy } from '../../core/row/superseded-dots.js';
 import { COUNTER_MAX, type Dot } from '../../core/causality/dot.js';
 import { decodeSeen, type PendingDot, type SeenRow } from '../../core/causality/seen-row.js';
 import { ANY_ITEM } from '../../core/causality/seen-updates.js';
-import { decodeDelta, type Delta } from '../../core/row/delta.js';
+import { decodeDelta, type Delta, type Field } from '../../core/row/delta.js';
 import { hasSeen } from '../../core/row/causal-map.js';
 import { MAX_POSITION_LENGTH } from '../../core/row/position.js';
 import { VALUE_MAX_BYTES } from '../../core/row/table-schema.js';
@@ -50,16 +50,23 @@ export function decodeRequestDelta(bytes: Uint8Array, { table, row }: RowKey): D
   check(version === null || keyBytes <= MAX_KEY_BYTES, 'the row name or user id is too long for this item');
   if (version?.facet === 'update') {
     checkValueSize(bytes);
-    const areValid = version.fields.every((field) => isJsonField(field) && isDot(field.dot) && areDots(field.bases));
+    const areValid = version.fields.every(isField);
     check(areValid, 'the delta has an invalid field');
   } else if (version !== null) {
     check(POSITION.test(position) && (version.facet === 'cell' || areDots(version.bases)), 'the delta has an invalid position');
     if (version.facet === 'cell') checkValueSize(version.creation ? bytes : version.value);
     if (version.facet === 'cell' && version.creation)
-      check(version.creation.fields.every(isJsonField) && areDots(followedBy(delta)), 'the delta has an invalid field');
+      check(
+        version.creation.fields.every(isJsonField) &&
+          (version.creation.carried ?? []).every(isField) &&
+          areDots(followedBy(delta)),
+        'the delta has an invalid field',
+      );
   }
   return delta;
 }
+
+const isField = (field: Field): boolean => isJsonField(field) && isDot(field.dot) && areDots(field.bases);
 
 /**
  * Limits what a COMMIT adds to its row's context. The writes that the row has seen do not count, so that every item can be removed.

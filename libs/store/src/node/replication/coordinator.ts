@@ -130,7 +130,8 @@ export class Coordinator {
     this.#checkCanMint(request);
     const { operation } = request;
     if (this.ports.room.isShort && operationAddsData(operation)) this.ports.room.checkAdd(request, level);
-    if (operation.kind === 'update') requireUpdates(this.ports, request.table, operation.defaults !== undefined);
+    if (operation.kind === 'update')
+      requireUpdates(this.ports, request.table, (operation.defaults ?? request.refreshAtMs) !== undefined);
     const pending = pendingOf(request, seen);
     // Later writes must be dated after the limit. The read below passes this time on to the other replicas.
     if (request.writtenBeforeMs !== undefined)

@@ -43,6 +43,7 @@ export function prepareUpdate(
     uncertain,
     dot,
     reading: hlc.next(clock.wallMs()),
+    refreshAtMs: request.refreshAtMs,
   });
   if (encodeDelta(delta).length > VALUE_MAX_BYTES)
     throw new TriptychError('STORE_VALUE_TOO_LARGE', `too many fields of ${item} have been updated: set its whole value`);
