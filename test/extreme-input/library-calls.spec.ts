@@ -25,6 +25,9 @@ import { methodsOf } from './methods-of.js';
 
 const value = z.object({ text: z.string(), more: z.json().optional() });
 class Notes extends nest.clientOf(nest.defineList('notes', { kind: 'map', value, updatable: true })) {}
+class Recent extends nest.clientOf(
+  nest.defineList('recent', { kind: 'map', value, updatable: true, keepNewest: 2, expireAfterMs: 60_000 }),
+) {}
 class Wishes extends nest.clientOf(nest.defineList('wishes', { kind: 'set' })) {}
 
 /** These codes blame a node or a process for the input. Timeouts are not among them, because a busy machine causes them too. */
@@ -55,7 +58,7 @@ beforeAll(async () => {
   const principalOf = () => ({ kind: 'service', name: 'test' }) as const;
   const imports = [
     nest.TriptychModule.forRoot({ ...cluster, secretFile: `${directory}/secret`, principalOf }),
-    nest.ListsModule.forFeature(Notes, Wishes),
+    nest.ListsModule.forFeature(Notes, Recent, Wishes),
     ...[nest.FavoritesModule, nest.BookmarksModule, nest.RatingsModule, nest.FilmsModule, nest.HomeModule, nest.PrivacyModule],
   ];
   app = (await Test.createTestingModule({ imports }).compile()).createNestApplication({
@@ -219,6 +222,7 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
     ['bookmarks', app.get(nest.BookmarksService), ofList('film', { value: 1 })],
     ['ratings', app.get(nest.RatingsService), ofList('film', { value: 1 })],
     ['notes', app.get(Notes), ofList('item', { value: note })],
+    ['recent', app.get(Recent), ofList('item', { value: note })],
     ['wishes', app.get(Wishes), ofList('item', {})],
     [
       'films',

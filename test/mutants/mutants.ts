@@ -10,6 +10,7 @@ import { FIELD_MUTANTS } from './field-mutants.js';
 import { LATE_WRITE_MUTANTS } from './late-write-mutants.js';
 import { LEVEL_MUTANTS } from './level-mutants.js';
 import { MEMBERSHIP_MUTANTS } from './membership-mutants.js';
+import { LIMIT_MUTANTS } from './limit-mutants.js';
 import { LINK_MUTANTS } from './link-mutants.js';
 import type { Mutant } from './mutant.js';
 import { PEER_MUTANTS } from './peer-mutants.js';
@@ -52,6 +53,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RETRY_MUTANTS,
   ...BACKUP_MUTANTS,
   ...ERASURE_MUTANTS,
+  ...LIMIT_MUTANTS,
   ...BATCH_MUTANTS,
   ...CACHE_MUTANTS,
   ...DNS_MUTANTS,

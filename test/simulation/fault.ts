@@ -6,6 +6,7 @@ import type { SeededRandom } from '@app/time';
 export interface FaultScene {
   readonly cluster: TestCluster;
   readonly random: SeededRandom;
+  readonly profile?: { readonly hasLimits?: boolean };
   /** Names of the gateways, with the zone letter of each. */
   readonly clients: readonly { readonly name: string; readonly zone: string }[];
   readonly users: readonly string[];

@@ -21,6 +21,8 @@ it.each([
   { from: 1, count: 4, flags: ['--fields', '--regions'] },
   { from: 1, count: 12, flags: ['--retries'] },
   { from: 1, count: 6, flags: ['--retries', '--regions'] },
+  { from: 1, count: 10, flags: ['--limits'] },
+  { from: 1, count: 2, flags: ['--limits', '--regions'] },
   { from: 1_001, count: LATER_SEEDS, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',

@@ -54,7 +54,8 @@ export const MACHINE_FAULTS: readonly Fault[] = [
   {
     name: 'clock jump',
     lastsMs: [0, 0],
-    begin: ({ cluster, random }, victim) => {
+    begin: ({ cluster, random, profile }, victim) => {
+      if (profile?.hasLimits && cluster.nodes.some((node) => node !== victim && cluster.skewOf(node) !== 0)) return null;
       cluster.skew(victim, (random.fraction() - 0.5) * 2 * random.pick([1_000, 3_600_000, 30 * 24 * 3_600_000]));
       return NOTHING_TO_UNDO;
     },

@@ -4,7 +4,9 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { MUTANTS } from '../mutants/mutants.js';
 
-const MODEL = ['row-model', 'field-updates'].map((page) => readFileSync(`docs/internals/${page}.md`, 'utf8')).join('\n');
+const MODEL = ['row-model', 'field-updates', 'retention']
+  .map((page) => readFileSync(`docs/internals/${page}.md`, 'utf8'))
+  .join('\n');
 const RULES = [...MODEL.matchAll(/^\*\*(F\d+) /gm)].map(([, rule]) => rule!);
 const specs = ['libs', 'test']
   .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => path.join(folder, file)))
@@ -27,7 +29,7 @@ const table = new Map(
 );
 
 describe('the rules of the row model', () => {
-  it('are F1 to F21, F25 to F30 and F32 to F35', () =>
+  it('are F1 to F21, F25 to F30 and F32 to F41', () =>
     expect(RULES.toSorted()).toEqual(
       [
         ...Array.from({ length: 21 }, (_, i) => `F${i + 1}`),
@@ -41,6 +43,7 @@ describe('the rules of the row model', () => {
         'F33',
         'F34',
         'F35',
+        ...Array.from({ length: 6 }, (_, i) => `F${i + 36}`),
       ].toSorted(),
     ));
   it.each(RULES)('%s is tested in the files that docs/internals/testing.md lists', (rule) => {

@@ -10,6 +10,7 @@
  *     --positions  adds devices that place new films, whose acknowledged positions must take effect
  *     --fields     adds devices that update and upsert the fields of the same items
  *     --retries    adds pairs of devices that lose and retry their writes, to sets and to maps
+ *     --limits     adds devices whose lists keep their newest items, or expire them
  *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed
  *     --record     writes the results to the docs
@@ -21,10 +22,10 @@ import { disableFastApiCalls } from '@app/runtime';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
-import { ABANDONED, BATCHES, ERASURES, FIELDS, MANY_ADDS, POSITIONS, REGIONS, RETRIES } from './simulation.js';
+import { ABANDONED, BATCHES, ERASURES, FIELDS, LIMITS, MANY_ADDS, POSITIONS, REGIONS, RETRIES } from './simulation.js';
 
 const USAGE =
-  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--retries] [--regions] [--history] [--record]';
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--retries] [--limits] [--regions] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -36,6 +37,7 @@ interface Options {
   readonly withManyAdds: boolean;
   readonly withBatches: boolean;
   readonly withErasures: boolean;
+  readonly withLimits: boolean;
   readonly withAbandoned: boolean;
   readonly withPositions: boolean;
   readonly withFields: boolean;
@@ -58,6 +60,7 @@ function parseOptions(): Options {
         'many-adds': { type: 'boolean', default: false },
         batches: { type: 'boolean', default: false },
         erasures: { type: 'boolean', default: false },
+        limits: { type: 'boolean', default: false },
         abandoned: { type: 'boolean', default: false },
         positions: { type: 'boolean', default: false },
         fields: { type: 'boolean', default: false },
@@ -72,9 +75,11 @@ function parseOptions(): Options {
       throw new Error('--seeds, --from and --workers must be integers >= 1');
     if (values.backups && values['many-adds']) throw new Error('--backups and --many-adds cannot be combined');
     if (values.regions && (values.backups || values['many-adds'] || values.batches || values.erasures || values.positions))
-      throw new Error('--regions can be combined only with --abandoned, --fields and --retries');
+      throw new Error('--regions can be combined only with --abandoned, --limits, --fields and --retries');
     if (values.retries && (values.backups || values.erasures || values.abandoned))
       throw new Error('--retries cannot be combined with --backups, --erasures or --abandoned');
+    if (values.limits && (values.backups || values.erasures || values.abandoned || values.fields || values.retries))
+      throw new Error('--limits cannot be combined with --backups, --erasures, --abandoned, --fields or --retries');
     if (values.abandoned && (values.backups || values.erasures))
       throw new Error('--abandoned cannot be combined with --backups or --erasures');
     if (values.positions && (values.backups || values.erasures))
@@ -87,6 +92,7 @@ function parseOptions(): Options {
       withManyAdds: values['many-adds'],
       withBatches: values.batches,
       withErasures: values.erasures,
+      withLimits: values.limits,
       withAbandoned: values.abandoned,
       withPositions: values.positions,
       withFields: values.fields,
@@ -109,6 +115,7 @@ async function main({
   withManyAdds,
   withBatches,
   withErasures,
+  withLimits,
   withAbandoned,
   withPositions,
   withFields,
@@ -122,6 +129,7 @@ async function main({
     ...(withBackups && { hasBackups: true }),
     ...(withBatches && BATCHES),
     ...(withErasures && ERASURES),
+    ...(withLimits && LIMITS),
     ...(withAbandoned && ABANDONED),
     ...(withPositions && POSITIONS),
     ...(withFields && FIELDS),
@@ -132,6 +140,7 @@ async function main({
     (withManyAdds ? ' --many-adds' : withBackups ? ' --backups' : '') +
     (withBatches ? ' --batches' : '') +
     (withErasures ? ' --erasures' : '') +
+    (withLimits ? ' --limits' : '') +
     (withAbandoned ? ' --abandoned' : '') +
     (withPositions ? ' --positions' : '') +
     (withFields ? ' --fields' : '') +

@@ -47,6 +47,8 @@ export interface SeedProfile {
   readonly writesBatches: boolean;
   /** Additional users erase their data (leavers.ts). */
   readonly erases?: boolean;
+  /** Additional devices use lists with limits (limited-lists.ts). Only one clock is then wrong at a time. */
+  readonly hasLimits?: boolean;
   /**
    * Only one zone is faulty at a time (zone-faults.ts), and each of these additional users has a device without tokens
    * (plain-device.ts).

@@ -15,6 +15,7 @@ import { IDLE_FILM, REQUEST_TIMEOUT_MS } from './final-checks.js';
 import type { Gateway } from './gateway.js';
 import { beginHouseholds } from './household.js';
 import { Leavers } from './leavers.js';
+import { LimitedLists } from './limited-lists.js';
 import { PlacingDevice } from './placing-device.js';
 import { PlainDevice } from './plain-device.js';
 import { simulateRegions } from './regions/region-simulation.js';
@@ -43,6 +44,7 @@ export type SimulationOptions = Partial<
     | 'hasBackups'
     | 'habits'
     | 'erases'
+    | 'hasLimits'
     | 'olderRelease'
     | 'plainUsers'
     | 'placingUsers'
@@ -91,6 +93,17 @@ export const RETRIES: SimulationOptions = {
   deviceCount: 1,
 };
 
+/** Additional devices use lists that keep their newest items, or expire them. */
+export const LIMITS: SimulationOptions = {
+  hasLimits: true,
+  isSet: false,
+  isSloppy: false,
+  olderRelease: 'none',
+  hasBackups: false,
+  lists: FIELDS.lists!,
+  deviceCount: 2,
+};
+
 /** Two or three linked clusters (regions/region-simulation.ts). */
 export const REGIONS: SimulationOptions = { hasRegions: true };
 
@@ -98,7 +111,12 @@ export const REGIONS: SimulationOptions = { hasRegions: true };
 export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
   const retries = options.households && { ...RETRIES, isSet: options.isSet ?? seed % 2 === 1 };
   if (options.hasRegions === true)
-    return simulateRegions(seed, { ...(options.plainUsers && ONE_FAULTY_ZONE), ...(options.editingUsers && FIELDS), ...retries });
+    return simulateRegions(seed, {
+      ...(options.plainUsers && ONE_FAULTY_ZONE),
+      ...(options.hasLimits && LIMITS),
+      ...(options.editingUsers && FIELDS),
+      ...retries,
+    });
   const first = new Simulation(seed, retries ? { ...options, ...retries, hasBackups: false } : options);
   const result = first.run();
   const point = first.restorePoint();
@@ -120,6 +138,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
   devices: readonly Device[] = [];
   readonly #backups: Backups;
   readonly #leavers = new Leavers(this);
+  #limited: LimitedLists | null = null;
 
   /** @param restored null for a new cluster */
   constructor(
@@ -157,6 +176,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
       else this.#goOn(this.restored);
       if (erases(this.profile)) this.#leavers.begin();
       beginEditing(this.profile.editingUsers, () => this, this.restored === null ? 'editor' : 'later-editor');
+      if (this.profile.hasLimits) this.#limited = new LimitedLists([this]);
       this.beginFaults();
       if (this.profile.hasBackups) this.#backups.begin();
       record.runFor(cluster.clock, this.restored === null ? SHORTEST_RUN : RESTORED);
@@ -210,6 +230,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
     clock.advance(REQUEST_TIMEOUT_MS);
     if (this.restored !== null) this.#repeatUnfinished();
     if (erases(this.profile)) this.#leavers.finish();
+    this.#limited?.finish();
     this.checks.checkAll();
   }
 

@@ -12,7 +12,9 @@ const Line = z.object({
   isGift: z.boolean().default(false),
   note: z.string().max(200).optional(),
 });
-export class Cart extends clientOf(defineList('cart', { kind: 'map', value: Line, shared: true, updatable: true })) {}
+export class Cart extends clientOf(
+  defineList('cart', { kind: 'map', value: Line, shared: true, updatable: true, expireAfterMs: 30 * 86_400_000 }),
+) {}
 
 @Injectable()
 export class MembersOnly implements SharedListPolicy {

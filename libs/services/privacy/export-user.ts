@@ -8,13 +8,15 @@ import type { ListStore } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { erasedAt } from './erasure-records.js';
 import { rowsOfUser } from './list-registry.js';
+import { readerWithinLimits } from './published-limits.js';
 import { type NextContext, readStableRow } from './read-row.js';
 import { subjectView } from './saved-files.js';
+import { storedValue } from './stored-value.js';
 import { coveringSubjects, distinctNameOf, partsOfRow } from './subjects.js';
 
 export interface ExportPorts {
   readonly store: Pick<ListStore, 'list' | 'get'>;
-  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly clock: Clock;
   readonly context: NextContext;
   /** Default: QUORUM. */
   readonly level?: 'QUORUM' | 'ALL';
@@ -64,11 +66,12 @@ export async function* exportUser(ports: ExportPorts, user: string): AsyncGenera
   }
   yield '"lists":{';
   const declared = keys.filter(({ table }) => !(table in ENTRIES));
+  const readDeclared = declared.length === 0 ? read : await readerWithinLimits(store, clock, context, level);
   let separator = '';
   const lists = declared.map((key) => partsOfRow(key)!.list);
   for (const [at, key] of declared.entries()) {
     const name = distinctNameOf(lists[at]!, lists);
-    const items = await read(key);
+    const items = await readDeclared(key);
     const entries = items.map(({ item, value, writtenAtMs }) => ({
       itemId: item,
       value: storedValue(value),
@@ -81,14 +84,3 @@ export async function* exportUser(ports: ExportPorts, user: string): AsyncGenera
 }
 
 const isoOf = (ms: number): string => new Date(ms).toISOString();
-
-/** Decodes a stored value. Values are JSON, which most tables prefix with a version byte. Any other value is returned as base64. */
-export function storedValue(value: Uint8Array): unknown {
-  const bytes = Buffer.from(value);
-  if (bytes.length === 0) return null;
-  try {
-    return JSON.parse((bytes[0]! < 0x20 ? bytes.subarray(1) : bytes).toString()) as unknown;
-  } catch {
-    return { base64: bytes.toString('base64') };
-  }
-}

@@ -3,7 +3,7 @@ export { eraseUser, eraseUsers, type ErasingSession } from './erase-user.js';
 export { backupRowsOfUser, ErasedInBackup, erasuresIn } from './erased-in-backup.js';
 export { erasedAt, type ListedErasure, listErasures, listSweeps } from './erasure-records.js';
 export { type Erasure, isErasureRow, isOpenErasureRow, type SweptErasure } from './erasure-rows.js';
-export { exportUser, storedValue } from './export-user.js';
+export { exportUser } from './export-user.js';
 export { guardedStore, type GuardOptions } from './guarded-store.js';
 export {
   BUILT_IN_LISTS,
@@ -18,7 +18,8 @@ export {
 } from './list-directory.js';
 export { registryOf, rowsOfUser } from './list-registry.js';
 export { registerStoredLists, scanRows } from './list-scan.js';
-export { readStableRow } from './read-row.js';
+export { leaseLimits, limitedLists, limitedListsIn, readerWithinLimits } from './published-limits.js';
+export { storedValue } from './stored-value.js';
 export { erasureView, parseErasures, parseUserIds, savedErasure, subjectView } from './saved-files.js';
 export {
   coveringSubjects,

@@ -5,7 +5,7 @@
 import { defer, forkJoin, map, type Observable } from 'rxjs';
 import { BUILT_IN_LIST_TABLES, type Item, LIST_DECLARATIONS, type RowKey, TriptychError } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
-import { storedValue } from './export-user.js';
+import { storedValue } from './stored-value.js';
 import { registeredLists } from './list-registry.js';
 import type { NextContext, RowReader } from './read-row.js';
 import { partsOfRow, type StoredList } from './subjects.js';
@@ -34,14 +34,18 @@ export function isRowOfList(key: RowKey, list: StoredList): boolean {
   return found !== null && fullNameOf(found.list) === fullNameOf(list);
 }
 
-/** Emits once a quorum has the declaration. Fails with the errors of a write. */
+/**
+ * Emits once a quorum has the declaration. Fails with the errors of a write.
+ * @param lease see published-limits.ts
+ */
 export function publishList(
   store: Pick<ListStore, 'write'>,
   list: Required<NamedList>,
   context: NextContext,
+  lease?: object,
 ): Observable<unknown> {
-  const whole = JSON.stringify({ schema: list.schema });
-  const json = Buffer.byteLength(whole) <= SCHEMA_MAX_BYTES ? whole : '{}';
+  const whole = JSON.stringify({ schema: list.schema, lease });
+  const json = Buffer.byteLength(whole) <= SCHEMA_MAX_BYTES ? whole : JSON.stringify({ lease });
   const operation = { kind: 'add', value: Buffer.from(`\u0001${json}`) } as const;
   const item = [list.table, list.name, list.isShared ? 'group' : 'user', list.declaredAs].join('.');
   return defer(() => store.write({ ...LIST_DECLARATIONS, item, operation, level: 'QUORUM' }, context()));

@@ -80,7 +80,7 @@ describe('[N3] a scan of a table', () => {
   it('relies on a rebuilt node, which never syncs the slots of other nodes', () => {
     const scanning = new Scanning(60);
     const { cluster, client } = scanning;
-    cluster.node('b1').syncSlots(allSlots, 'lost-disk');
+    cluster.node('b1').syncSlots(allSlots, 'regained');
     cluster.advance(60_000);
     client.transport.crash('a1');
     expect([...scanning.all().keys()].sort()).toEqual(scanning.users().sort());

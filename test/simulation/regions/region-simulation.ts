@@ -15,6 +15,7 @@ import { IDLE_FILM, leaksIn, MAX_RECOVERY_MS, POLL_EVERY_MS, REQUEST_TIMEOUT_MS 
 import type { Gateway } from '../gateway.js';
 import { beginHouseholds } from '../household.js';
 import { Leavers } from '../leavers.js';
+import { LimitedLists } from '../limited-lists.js';
 import { ReleaseChanges } from '../release-changes.js';
 import { RunRecord, SHORTEST_RUN } from '../run-record.js';
 import { PlainDevice } from '../plain-device.js';
@@ -49,6 +50,7 @@ class RegionSimulation {
   readonly #operator = new RegionOperator(this.#regions);
   readonly #watermarks: WatermarkSample[] = [];
   #leavers: Leavers | null = null;
+  #limited: LimitedLists | null = null;
   #isOver = false;
 
   constructor(
@@ -111,6 +113,7 @@ class RegionSimulation {
       this.#leavers = new Leavers(survivor);
       this.#leavers.begin(this.#regions.filter((region) => region !== survivor));
     }
+    if (this.#profile.hasLimits) this.#limited = new LimitedLists(this.#regions.filter((region) => region !== doomed));
     for (const region of this.#regions) region.beginFaults();
     const backedUp = random.pick(this.#regions);
     if (hasBackups) backedUp.backups.begin();
@@ -221,6 +224,7 @@ class RegionSimulation {
     }
     clock.advance(REQUEST_TIMEOUT_MS);
     this.#leavers?.finish();
+    this.#limited?.finish();
     const isConverged = this.#converge();
     if (!live.every(({ checks }) => checks.checkRecovery()) || !isConverged) return;
     const reads = live.flatMap(({ checks, name }) => checks.readBack(`final-${name}`));

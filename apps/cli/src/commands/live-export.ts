@@ -1,10 +1,11 @@
-import { lastValueFrom } from 'rxjs';
+import { from, lastValueFrom } from 'rxjs';
 import { exportedLine, type RowFilter } from '@app/backup';
 import type { RowKey } from '@app/contracts';
 import type { Connection, JobPorts } from '@app/migration-control';
-import { isRowOfList, readStableRow, rowsOfUser, subjectOf } from '@app/privacy';
+import { isRowOfList, readerWithinLimits, rowsOfUser, subjectOf } from '@app/privacy';
 import { concurrently } from '@app/runtime';
 import { CommandError } from '@app/terminal';
+import { systemClock } from '@app/time';
 import { callContext, listNamed, registerAll } from './list-options.js';
 import { liveRows, patiently } from './live-rows.js';
 
@@ -17,8 +18,9 @@ export async function exportLive(
   filter: RowFilter,
   { output, pace, signal }: JobPorts,
 ): Promise<void> {
+  const read = await lastValueFrom(patiently(() => from(readerWithinLimits(engine.store, systemClock, callContext, 'QUORUM'))));
   await concurrently(selectedRows(engine, filter, signal), pace.workers, async (key) => {
-    const items = await lastValueFrom(patiently(() => readStableRow(engine.store, key, callContext, 'QUORUM')));
+    const items = await lastValueFrom(patiently(() => from(read(key))));
     for (const item of items) output.print(exportedLine(key.row, item));
   });
 }

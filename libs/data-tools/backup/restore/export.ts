@@ -2,6 +2,7 @@ import type { Item } from '@app/contracts';
 import { storedValue } from '@app/privacy';
 import { CommandError, type Output } from '@app/terminal';
 import type { BackupSource } from './choose-restore-point.js';
+import { shownInBackup } from './list-limits.js';
 import { withBackup } from './read-backup.js';
 import { hasOwner, type RowFilter, selectRows } from './row-selection.js';
 
@@ -11,7 +12,8 @@ import { hasOwner, type RowFilter, selectRows } from './row-selection.js';
  *     {"row":"ann","item":"alien-1979","writtenAt":"2026-12-24T18:00:00.000Z","value":{"zone":"zone-a","device":null}}
  */
 export function exportTable(filter: string | RowFilter, source: BackupSource, output: Output): Promise<void> {
-  return withBackup(source, output, async (rows, { applied }) => {
+  return withBackup(source, output, async (rows, { applied, atMs }) => {
+    const itemsOf = shownInBackup(rows, atMs);
     const selected = await selectRows(rows, typeof filter === 'string' ? { table: filter } : filter);
     const owner = typeof filter === 'string' ? undefined : filter.owner;
     if (owner && !hasOwner(rows, owner)) throw new CommandError(`the backup has no list of ${owner.id} at that time`);
@@ -20,7 +22,7 @@ export function exportTable(filter: string | RowFilter, source: BackupSource, ou
     let done = 0;
     try {
       for await (const key of selected.keys()) {
-        for (const item of rows.items(key)) output.print(exportedLine(key.row, item));
+        for (const item of itemsOf(key)) output.print(exportedLine(key.row, item));
         progress.update({ done: ++done });
       }
     } finally {

@@ -1,5 +1,6 @@
 /** `restore` into a running cluster, as a production deployment runs it. */
 import { expect, vi } from 'vitest';
+import { LIST_DECLARATIONS } from '@app/contracts';
 import { keepBackingUp } from '../create/continuous-backup.js';
 import { it } from '../testing/cluster-test.js';
 import type { WireCluster } from '../testing/wire-cluster.js';
@@ -209,4 +210,28 @@ it.concurrent('[B9] restore --table repeats the adds and removals that the clust
     'ratings of ann: skipped contact, which was probably removed since the backup',
   );
   expect((await cluster.list('ratings')).toSorted()).toEqual(['alien=2', 'brazil=3']);
+});
+
+it.concurrent('exports and restores respect the limit of a list, and undo one that was too short', async ({ cluster }) => {
+  const key = { table: 'user-sets', row: 'ann:history' };
+  const list = () => cluster.list(key.table, key.row);
+  const declare = (keepNewest: number) => {
+    const value = Buffer.from(`\u0001${JSON.stringify({ lease: { keepNewest, renewedAtMs: Date.now() } })}`);
+    return cluster.write('user-sets.history.user.history', { kind: 'add', value }, LIST_DECLARATIONS);
+  };
+  await declare(3);
+  for (const item of 'abcd') await vi.waitFor(() => cluster.write(item, { kind: 'add', value: Buffer.from('1') }, key), WAIT);
+  const fromMs = await cluster.backUp();
+  const exported = await run(cluster, 'export', 'user-sets', '--from', cluster.in('backup'));
+  expect(exported.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line).item)).toEqual(['b', 'c', 'd']);
+
+  await declare(1);
+  for (const item of 'abc') await cluster.write(item, { kind: 'remove' }, key);
+  const undo = ['--list', 'history', '--undo-removals', textOf(fromMs), textOf(await cluster.backUp())];
+  expect(await restore(cluster, '--user', 'ann', '--at', textOf(fromMs))).toContain(
+    "left out 3 items beyond a list's current keepNewest or expireAfterMs",
+  );
+  await declare(3);
+  await restore(cluster, ...undo);
+  expect(await list()).toEqual(['b=1', 'c=1', 'd=1']);
 });

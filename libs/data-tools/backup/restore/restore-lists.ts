@@ -12,6 +12,7 @@ import { timeOf } from '../format/restore-point.js';
 import type { BackupSource } from './choose-restore-point.js';
 import { erasuresOfCluster, unlessErasedSince } from './live-erasures.js';
 import { callContext, ListChanges, type ChangeOptions, type Rows } from './list-changes.js';
+import { type LiveLimits, liveLimits } from './list-limits.js';
 import { putBack, wholeRow } from './put-back.js';
 import { withBackup } from './read-backup.js';
 import { withRemovals } from './removed-between.js';
@@ -46,9 +47,9 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     return withRemovals({ ...source, ...scope, select }, output, async ({ rows, gap, applied, leftOut }) => {
       const erased = applied.erased.latest;
       let hasRemovals = false;
-      await change({ cluster, isDryRun, output, erased }, rows, (store, row, options) => {
+      await change({ cluster, isDryRun, output, erased }, rows, (store, row, options, limits) => {
         hasRemovals = true;
-        return putBack(store, row, { ...options, erased });
+        return putBack(store, limits.apply(row), { ...options, erased });
       });
       for (const line of applied.lines(leftOut)) output.print(line);
       if (gap === null && !hasRemovals)
@@ -80,8 +81,8 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     const table = { ...target, total: await selected.count() };
     const keys = keysOf(selected);
     if (scope.kind === 'items')
-      return change(table, keys, (store, { key }, options) =>
-        putBack(store, wholeRow(rows, key), { ...options, ifChanged, erased }),
+      return change(table, keys, (store, { key }, options, limits) =>
+        putBack(store, limits.apply(wholeRow(rows, key), rows), { ...options, ifChanged, erased }),
       );
     const ifUnchanged = `found no lost writes in the backup ${asOf}: if data was lost before then, choose an earlier time with --at`;
     return change({ ...table, ifUnchanged }, keys, (store, { key }, options) =>
@@ -128,7 +129,7 @@ interface Target {
 async function change<Row extends { readonly key: RowKey }>(
   { cluster, isDryRun, output, erased, total, ifUnchanged }: Target,
   rows: Rows<Row>,
-  changeRow: (store: RepairedStore, row: Row, options: ChangeOptions) => Promise<void>,
+  changeRow: (store: RepairedStore, row: Row, options: ChangeOptions, limits: LiveLimits) => Promise<void>,
 ): Promise<void> {
   const changes = new ListChanges(isDryRun, output);
   const connection = connectListStore(cluster);
@@ -137,9 +138,10 @@ async function change<Row extends { readonly key: RowKey }>(
   try {
     await whenReadable(connection);
     const { store } = connection;
+    const limits = await liveLimits(store);
     await changes.apply(rows, async (row, options) => {
       progress.update({ done: done++, detail: changes.summary });
-      if (isDryRun) return changeRow(store, row, options);
+      if (isDryRun) return changeRow(store, row, options, limits);
       await lastValueFrom(registryOf(store).register(row.key, callContext));
       await unlessErasedSince(store, row.key, erased, async () => {
         const restored: string[] = [];
@@ -147,11 +149,12 @@ async function change<Row extends { readonly key: RowKey }>(
           if (made.kind === 'put back' || made.kind === 'overwrite') restored.push(made.item);
           options.onChange(made);
         };
-        await changeRow(store, row, { ...options, onChange });
+        await changeRow(store, row, { ...options, onChange }, limits);
         if (restored.length > 0 && isFilmRow(row.key)) await announceFilms(store, row.key);
         return restored;
       });
     });
+    limits.report(output);
     if (changes.isEmpty && changes.omissions === '') {
       // A script may repeat a restore, so this is not a failure.
       if (ifUnchanged === undefined) output.warn('there was nothing to restore, so no list was changed');

@@ -4,9 +4,10 @@ import { Subscription } from 'rxjs';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { BUILT_IN_LIST_TABLES, mayUseList } from '@app/contracts';
 import type { GatewayConfiguration } from '@app/environment';
-import { sweepContinuously } from '@app/privacy';
+import { limitedLists, sweepContinuously } from '@app/privacy';
+import { sweepLimitedLists } from '@app/retention';
 import type { LocalNode } from '@app/store-client';
-import type { Clock } from '@app/time';
+import { type Clock, systemRandom } from '@app/time';
 import { CONFIGURATION, LOGGER } from '@app/nest/configuration/gateway-options';
 import { Readiness } from '@app/nest/health/readiness';
 import { Admission } from '@app/nest/http/admission';
@@ -17,7 +18,7 @@ import { ServiceLayer } from '../services/service-layer.js';
 import { rehearse, ROUNDS } from './rehearsal.js';
 import { WarmUp, WarmUpRoutes } from './warm-up.js';
 
-/** Warms up the gateway, keeps the search index current, sweeps erasures, and measures the event loop's lag. */
+/** Warms up the gateway, keeps the search index current, sweeps erasures and limits, and measures the event loop's lag. */
 @Injectable()
 export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #running = new Subscription();
@@ -60,7 +61,23 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
       this.#running.add(
         sweepContinuously({ store: connection.store, migration: connection.migration, clock, onFailure }).subscribe(),
       );
+    if (rights === undefined) this.#sweepLimits();
     this.admission.eventLoopLag.start();
+  }
+
+  #sweepLimits(): void {
+    const { connection, clock, log } = this;
+    const { store } = connection;
+    if (connection.servingEngine === undefined) return;
+    const sweep$ = sweepLimitedLists({
+      store,
+      engine: () => connection.servingEngine!(),
+      lists: (time, context) => limitedLists(store, time, context),
+      clock,
+      random: systemRandom,
+      onFailure: (err) => log.warn({ err }, 'could not trim some lists to their limits; will retry'),
+    });
+    this.#running.add(sweep$.subscribe());
   }
 
   onModuleDestroy(): void {

@@ -7,11 +7,12 @@
  * shared table, whatever its own consistency level. It also publishes the declarations, for commands such as `import`.
  */
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
-import { concatMap, defer, EMPTY, map, retry, Subscription } from 'rxjs';
+import { concatMap, defer, EMPTY, map, mergeMap, retry, Subscription } from 'rxjs';
 import { pause } from '@app/circuit';
 import { DECLARED_LIST_TABLES, serviceContext, type TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { publishList, registryOf } from '@app/privacy';
+import { leaseLimits, publishList, registryOf } from '@app/privacy';
+import { limitsIn } from '@app/retention';
 import { describeList, type ListDeclaration, listRow } from '@app/services';
 import type { Clock } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
@@ -69,6 +70,12 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
     const unlessReadOnly = ({ code }: TriptychError) => (code === 'ACCESS_DENIED' ? EMPTY : pause(clock, RETRY_MS));
     const context = () => serviceContext('lists', clock.monotonicMs() + TIMEOUT_MS);
     const registry = registryOf(this.connection.store);
+    const publish = (list: ListDeclaration) => {
+      const [described, limits] = [describeList(list), limitsIn(list.list)];
+      return limits === null
+        ? publishList(this.connection.store, described, context)
+        : leaseLimits(this.connection.store, described, limits, clock, context);
+    };
     const activated$ = defer(() => store.list({ ...UNUSED_ROW, limit: 1, level: 'ONE' }, context())).pipe(
       retry({ delay }),
       concatMap(() => this.#lists),
@@ -78,7 +85,7 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
           map(() => list),
         ),
       ),
-      concatMap((list) => publishList(this.connection.store, describeList(list), context).pipe(retry({ delay: unlessReadOnly }))),
+      mergeMap((list) => publish(list).pipe(retry({ delay: unlessReadOnly }))),
     );
     this.#reading.add(activated$.subscribe());
   }

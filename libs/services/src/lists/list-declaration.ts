@@ -9,6 +9,7 @@ import {
   type RowKey,
   sharedRowName,
 } from '@app/contracts';
+import { limitsProblem } from '@app/retention';
 import { defineService, type ServiceDeclaration } from '../declaration/service-declaration.js';
 import { requireIndependentFields } from './list-fields.js';
 import { LIST_NAMES, listMethods } from './list-methods.js';
@@ -26,6 +27,10 @@ export interface ListOptions {
    * Default: false.
    */
   readonly updatable?: boolean;
+  /** Keeps only this many items, those that were most recently added, set or updated: 1 to 5,000. Default: no limit. */
+  readonly keepNewest?: number | undefined;
+  /** Removes an item this long after it was last added, set or updated, in ms: at least 1,000. Default: never. */
+  readonly expireAfterMs?: number | undefined;
 }
 
 export interface ListDeclaration<S = unknown> extends ServiceDeclaration<S> {
@@ -44,20 +49,23 @@ const Lookup = z.looseObject({
  * Declares a list that every user or group has. `storedAs` or the name, the kind and `shared` identify the stored data, so changing
  * any of them starts an empty list.
  * @param name 1 to 40 characters of a-z, 0-9 and -, starting with a letter
- * @throws InvariantViolation if the name is malformed or built in, if a map has no value schema, or if the schema's output is not
- *   JSON
+ * @throws InvariantViolation if the name is malformed or built in, if a map has no value schema, if the schema's output is not
+ *   JSON, or if a limit is out of range
  */
 export function defineList(
   name: string,
-  options: Pick<ListOptions, 'shared' | 'storedAs'> & { readonly kind: 'set' },
+  options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & { readonly kind: 'set' },
 ): ListDeclaration<SetService<null, undefined>>;
 export function defineList<Value, Input>(
   name: string,
-  options: Pick<ListOptions, 'shared' | 'storedAs'> & { readonly kind: 'set'; readonly value: z.ZodType<Value, Input> },
+  options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & {
+    readonly kind: 'set';
+    readonly value: z.ZodType<Value, Input>;
+  },
 ): ListDeclaration<SetService<Value, Input>>;
 export function defineList<Value, Input>(
   name: string,
-  options: Pick<ListOptions, 'shared' | 'storedAs'> & {
+  options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & {
     readonly kind: 'map';
     readonly value: z.ZodType<Value, Input>;
     readonly updatable: true;
@@ -65,7 +73,10 @@ export function defineList<Value, Input>(
 ): ListDeclaration<UpdatableMapService<Value, Input>>;
 export function defineList<Value, Input>(
   name: string,
-  options: Pick<ListOptions, 'shared' | 'storedAs'> & { readonly kind: 'map'; readonly value: z.ZodType<Value, Input> },
+  options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & {
+    readonly kind: 'map';
+    readonly value: z.ZodType<Value, Input>;
+  },
 ): ListDeclaration<MapService<Value, Input>>;
 export function defineList(name: string, list: ListOptions): ListDeclaration {
   const { kind, value, updatable = false } = list;
@@ -81,6 +92,8 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
     LIST_NAME_PATTERN.test(storedAs) && !TAKEN.includes(storedAs),
     `storedAs of ${name} must be a valid name for a declared list`,
   );
+  const problem = limitsProblem(list);
+  assert(problem === null, `the list ${name} has an invalid limit: ${problem}`);
   if (value !== undefined) requireJsonOutput(name, value);
   assert(!updatable || kind === 'map', `the list ${name} is updatable, so it must be a map`);
   if (updatable) requireIndependentFields(name, value!);

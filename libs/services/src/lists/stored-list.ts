@@ -2,6 +2,7 @@
 import { catchError, concatMap, defer, type Observable } from 'rxjs';
 import { pause } from '@app/circuit';
 import { type CallContext, ID_PATTERN, TriptychError } from '@app/contracts';
+import { limitedStore, limitsIn } from '@app/retention';
 import type { Clock } from '@app/time';
 import { isoOf } from '../stored/written-at.js';
 import { listCalls, type ListFormat, type RowStore } from './list-calls.js';
@@ -31,7 +32,8 @@ export function storedList<S>(declaration: ListDeclaration<S>, store: RowStore, 
       writtenAt: isoOf(writtenAtMs),
     }),
   };
-  const calls = listCalls(format, store);
+  const limits = limitsIn(declaration.list);
+  const calls = listCalls(format, limits === null ? store : limitedStore(store, limits, clock));
   const methods = (Object.keys(declaration.methods) as ListMethod[]).map((method) => [
     method,
     (request: unknown, context: CallContext) =>

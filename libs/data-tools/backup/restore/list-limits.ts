@@ -1,0 +1,47 @@
+/** Keeps exports and restores from bringing back items that a list's limits have evicted or expired. */
+import { lastValueFrom } from 'rxjs';
+import { type Item, LIST_DECLARATIONS, type RowKey } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
+import { limitedLists, limitedListsIn } from '@app/privacy';
+import { AgreedTime, limitsOfRow, withinLimits } from '@app/retention';
+import type { RestoredRows } from '@app/store/adapters';
+import { counted, type Output } from '@app/terminal';
+import { systemClock } from '@app/time';
+import { callContext } from './list-changes.js';
+import type { RowToFill } from './put-back.js';
+
+/** Returns a function that gives the items of a row as a read at the backup's time would have. */
+export function shownInBackup(rows: RestoredRows, atMs: number): (key: RowKey) => readonly Item[] {
+  const lists = limitedListsIn(rows.items(LIST_DECLARATIONS), atMs);
+  return (key) => {
+    const limits = limitsOfRow(lists, key);
+    return limits === undefined ? rows.items(key) : withinLimits(rows.itemsForLimits(key), limits, atMs);
+  };
+}
+
+export interface LiveLimits {
+  /** Leaves out the items that are beyond the limits. @param rows the backup, if `row` is one of its rows */
+  apply(row: RowToFill, rows?: RestoredRows): RowToFill;
+  report(output: Output): void;
+}
+
+/** Reads the limits of the running cluster. Those in the backup may be the mistake that the restore undoes. */
+export async function liveLimits(store: ListStore): Promise<LiveLimits> {
+  const time = new AgreedTime(store.retention!, systemClock);
+  const lists = await lastValueFrom(limitedLists(store, time, callContext));
+  const nowMs = lists.length === 0 ? 0 : await lastValueFrom(time.now());
+  let leftOut = 0;
+  return {
+    apply(row, rows) {
+      const limits = limitsOfRow(lists, row.key);
+      if (limits === undefined) return row;
+      const items = withinLimits(rows?.itemsForLimits(row.key) ?? row.items, limits, nowMs);
+      const wanted = new Set(items.map(({ item }) => item).filter((item) => row.wanted.has(item)));
+      leftOut += row.wanted.size - wanted.size;
+      return { ...row, items, wanted };
+    },
+    report(output) {
+      if (leftOut > 0) output.warn(`left out ${counted(leftOut, 'item')} beyond a list's current keepNewest or expireAfterMs`);
+    },
+  };
+}

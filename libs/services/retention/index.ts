@@ -1,0 +1,5 @@
+/** Lists that limit themselves, on any engine. docs/internals/retention.md has the rules. */
+export { AgreedTime } from './agreed-time.js';
+export { limitedStore, type LimitedStore } from './limited-store.js';
+export { type LimitedList, limitsIn, limitsOfRow, limitsProblem, type ListLimits, withinLimits } from './limits.js';
+export { sweepLimitedLists } from './limit-sweep.js';

@@ -1,0 +1,193 @@
+import fc from 'fast-check';
+import type { Observable } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { CassandraListStore } from '@app/cassandra-store';
+import { MemoryCells } from '@app/cassandra-store/testing';
+import { FILM_TABLES, type Item, serviceContext, TriptychError } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
+import { MemoryListStore } from '@app/list-store/testing';
+import { eraseUser, guardedStore } from '@app/privacy';
+import { SeededRandom, SimClock } from '@app/time';
+import { objectIn, setOf, updateOf, upsertOf } from '../../contracts/list-store/testing/field-operations.js';
+import { ListStoreDriver } from '../../contracts/list-store/testing/list-store-driver.js';
+import { limitedStore } from './limited-store.js';
+import type { ListLimits } from './limits.js';
+
+const REMOVE = { kind: 'remove' } as const;
+const names = (items: readonly Item[]): string[] => items.map(({ item }) => item);
+const range = (from: number, count: number): string[] => Array.from({ length: count }, (_, at) => `i${from + at}`);
+
+function listWith(limits: ListLimits, table = 'user-sets') {
+  const clock = new SimClock();
+  const memory = new MemoryListStore(clock);
+  const over = (store: object) =>
+    Object.assign(
+      new ListStoreDriver(
+        { store: store as ListStore, clock, forgetSteps() {}, loseNextReply: (applied) => memory.loseNextReply(applied) },
+        [],
+      ),
+      { table },
+    );
+  const failEvictions = (error: TriptychError): void => {
+    const evict = memory.retention.evict.bind(null);
+    memory.retention.evict = (...call) => (memory.failNext(error), evict(...call));
+  };
+  return { list: over(limitedStore(memory, limits, clock)), stored: over(memory), over, clock, memory, failEvictions };
+}
+
+describe('[F40] a list with limits', () => {
+  const step = fc.tuple(
+    fc.constantFrom('add', 'add', 'add', 'batch', 'remove', 'move', 'wait', 'get', 'pages', 'clear'),
+    fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'),
+  );
+  const anyLimits = fc.constantFrom<ListLimits>(
+    { keepNewest: 3 },
+    { expireAfterMs: 10_000 },
+    { keepNewest: 2, expireAfterMs: 10_000 },
+  );
+
+  it.each(['in memory', 'on Cassandra'])('behaves like a list that removes its excess at once, %s', (engine) => {
+    const property = fc.property(
+      anyLimits,
+      fc.boolean(),
+      fc.array(step, { minLength: 30, maxLength: 40 }),
+      (limits, isWatched, steps) => {
+        const { over, memory, clock } = listWith(limits);
+        const store =
+          engine === 'in memory'
+            ? memory
+            : new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1), tables: FILM_TABLES });
+        const list = over(limitedStore(store, limits, clock));
+        const watcher = isWatched && store === memory ? list.watch() : null;
+        const dates = new Map<string, number>();
+        let order: string[] = [];
+        for (const [kind, item] of steps) {
+          const has = order.includes(item);
+          if (kind === 'add') list.added(item);
+          if (kind === 'batch')
+            expect(list.answer(list.writeAll({ add: [item] })).results[0]!.result).toBe(has ? 'present' : 'added');
+          if (kind === 'remove') list.answer(list.write(item, REMOVE));
+          if (kind === 'move')
+            expect(list.endingOf(list.write(item, { kind, placement: 'first' }))[0]).toBe(has ? 'value' : 'ITEM_NOT_FOUND');
+          if (kind === 'wait') clock.advance(6_000);
+          if (kind === 'get') expect(list.found(item) !== null).toBe(has);
+          if (kind === 'clear') expect(list.answer(list.clear()).removed).toBe(order.length);
+          if (kind === 'pages') {
+            const { items, total } = list.answer(list.page({ limit: 1, withTotal: true }));
+            expect([names([...items, ...list.answer(list.page({ limit: 9, after: items[0] })).items]), total]).toEqual([
+              order,
+              order.length,
+            ]);
+          }
+
+          if (kind === 'clear') dates.clear();
+          if (kind === 'add' || kind === 'batch' || kind === 'remove') dates.delete(item);
+          if (kind === 'add' || kind === 'batch') dates.set(item, clock.wallMs());
+          for (const [old, atMs] of dates)
+            if (dates.size > limits.keepNewest! || atMs + limits.expireAfterMs! <= clock.wallMs()) dates.delete(old);
+          order = [...new Set(kind === 'move' ? [item, ...order] : [...order, item])].filter((one) => dates.has(one));
+          if (watcher) expect(names(watcher.items)).toEqual(order);
+        }
+        expect(list.items()).toEqual(order);
+      },
+    );
+    fc.assert(property, { numRuns: 60 });
+  });
+
+  it('does not show an evicted item again when a newer one is removed', () => {
+    const { list } = listWith({ keepNewest: 2 });
+    list.added('a', 'b', 'c');
+    list.answer(list.write('c', REMOVE));
+    expect(list.items()).toEqual(['b']);
+    list.added('d', 'e');
+    list.answer(list.writeAll({ remove: ['e'] }));
+    expect(list.items()).toEqual(['d']);
+  });
+
+  it('treats an expired item as absent in updates, upserts and placements', () => {
+    const { list, clock } = listWith({ expireAfterMs: 1_000 }, 'user-maps');
+    const expired = <T>(call$: Observable<T>): Observable<T> => {
+      list.answer(list.write('tea', setOf({ count: 1, note: 'old' })));
+      clock.advance(1_000);
+      return call$;
+    };
+    expect(list.failure(expired(list.write('tea', updateOf({ count: 2 })))).code).toBe('ITEM_NOT_FOUND');
+    expect(list.failure(expired(list.write('rice', { ...list.add(), placement: { after: 'tea' } }))).code).toBe(
+      'NEIGHBOUR_NOT_FOUND',
+    );
+    expect(objectIn(list.answer(expired(list.write('tea', upsertOf({ count: 2 }, { isGift: false })))).item)).toEqual({
+      count: 2,
+      isGift: false,
+    });
+  });
+
+  it('trims a row of several pages', () => {
+    const { list, stored } = listWith({ keepNewest: 450 });
+    list.answer(list.writeAll({ add: range(0, 260) }));
+    list.answer(list.writeAll({ add: range(260, 260) }));
+    expect([list.items(), stored.items()]).toEqual([range(70, 450), range(70, 450)]);
+  });
+
+  it('hides the excess from a reader that may not remove it', () => {
+    const { list, clock, failEvictions } = listWith({ keepNewest: 3, expireAfterMs: 5_000 });
+    list.added('a', 'b', 'c', 'd', 'a', 'e', 'f', 'e');
+    list.added('g');
+    failEvictions(new TriptychError('ACCESS_DENIED', 'read-only'));
+    const [e, , g] = list.itemsInFull();
+    expect(list.answer(list.page({ limit: 1, after: e }))).toMatchObject({ items: [{ item: 'f' }], more: true, total: 3 });
+    expect(list.answer(list.page({ limit: 2, fromEnd: true, before: g }))).toMatchObject({
+      items: [{ item: 'f' }, { item: 'e' }],
+      more: false,
+    });
+    const watcher = list.watch();
+    clock.advance(5_000);
+    expect(watcher.take()).toEqual(['full e f g', 'removed f', 'removed e', 'removed g']);
+    expect(list.watch(watcher.seen).take()).toEqual(['full']);
+  });
+
+  it('rejects a removal if it cannot evict first, and keeps the token of a retry', () => {
+    const { list, failEvictions } = listWith({ keepNewest: 1 });
+    list.added('a');
+    const pending = list.lose('a', REMOVE, false);
+    list.added('b');
+    failEvictions(new TriptychError('STORE_WRITE_UNCERTAIN', 'lost'));
+    expect(list.failure(list.write('b', REMOVE))).toMatchObject({ applied: 'no' });
+    expect(list.failure(list.write('a', REMOVE, pending))).toMatchObject({ applied: 'unknown', pending });
+    expect(list.items()).toEqual(['b']);
+  });
+
+  it('[F39] lets no item from the future evict a new one', () => {
+    const { list, memory, clock } = listWith({ keepNewest: 1 });
+    const future = {
+      table: list.table,
+      row: list.row,
+      item: 'future',
+      operation: list.add(),
+      refreshAtMs: clock.wallMs() + 86_400_000,
+    };
+    list.answer(memory.write(future, serviceContext('test', Infinity)));
+    list.added('a', 'b');
+    expect(list.items()).toEqual(['future', 'b']);
+  });
+
+  it.each([
+    ['an update', updateOf({ count: 2 })],
+    ['an upsert', upsertOf({ count: 2 }, {})],
+  ])('does not let the retry of %s bring back the value of an erased user', (_, operation) => {
+    const { over, memory, clock } = listWith({}, 'user-maps');
+    const store = guardedStore({ store: memory }, clock);
+    const list = Object.assign(over(limitedStore(store, { keepNewest: 5 }, clock)), { row: 'ann:cart' });
+    list.answer(list.write('tea', setOf({ note: 'private' })));
+    const pending = list.lose('tea', operation, false);
+    list.answer(eraseUser({ store, clock, random: new SeededRandom(1) }, 'ann', () => serviceContext('test', Infinity)));
+    list.answer(list.write('tea', upsertOf({ count: 1 }, {})));
+    expect(list.failure(list.write('tea', operation, pending)).code).toBe('RETRY_TOKEN_INVALID');
+  });
+
+  it('needs an engine that supports limits', () => {
+    const { memory, clock } = listWith({});
+    expect(() => limitedStore(Object.assign(memory, { retention: undefined }), { keepNewest: 1 }, clock)).toThrow(
+      'does not support',
+    );
+  });
+});

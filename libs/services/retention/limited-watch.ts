@@ -1,0 +1,120 @@
+/**
+ * Streams the part of a row that is within its limits. The stream keeps a copy of the row, so it always starts with the whole list.
+ * That copy comes from one replica, so the stream trims the row before it hides an item, or shows a hidden one again.
+ */
+import { catchError, concatMap, defer, EMPTY, filter, map, merge, type Observable, of, Subject, switchMap, tap } from 'rxjs';
+import { pause } from '@app/circuit';
+import type { CallContext, Item, ItemChange, WatchRequest } from '@app/contracts';
+import type { ListStore, RowEvent } from '@app/list-store';
+import { byPlace, expiresAtMs, withinLimits } from './limits.js';
+import { trim, type TrimPorts } from './trim.js';
+
+type Ports = TrimPorts & { readonly store: Pick<ListStore, 'watch'> };
+
+const CALL_TIMEOUT_MS = 2_000;
+/** Timers cannot wait for weeks, and the agreed time may be corrected meanwhile. */
+const WAIT_MAX_MS = 3_600_000;
+
+export function watchWithinLimits(ports: Ports, request: WatchRequest, context: CallContext): Observable<RowEvent> {
+  const { store, limits, time, clock } = ports;
+  const key = { table: request.table, row: request.row };
+  const soon = (): CallContext => ({ ...context, deadlineMs: clock.monotonicMs() + CALL_TIMEOUT_MS });
+
+  return defer(() => {
+    const row = new Map<string, Item>();
+    const hidden = new WeakSet<Item>();
+    const waits$ = new Subject<number>();
+    let seen: Uint8Array;
+    let shown: readonly Item[] | null = null;
+    let isQueued = false;
+
+    const apply = (event: RowEvent): void => {
+      ({ seen } = event);
+      if (event.kind === 'full') {
+        row.clear();
+        for (const item of event.items) row.set(item.item, item);
+        return;
+      }
+      for (const change of event.changes) {
+        if (change.kind === 'removed') row.delete(change.item);
+        else row.set(change.item, change.now);
+      }
+    };
+
+    /** The quorum may know a later write of an item (F38), or an eviction that the replica has missed. */
+    const corrected = (items: readonly Item[], kept: readonly Item[]): Item[] => {
+      const byName = new Map(kept.map((one) => [one.item, one]));
+      return items.flatMap((item) => {
+        const found = byName.get(item.item);
+        if (found === undefined) return hidden.has(item) ? [] : item;
+        hidden.delete(item);
+        if (found.writtenAtMs <= item.writtenAtMs) return item;
+        if (row.get(item.item) === item) row.set(item.item, found);
+        return found;
+      });
+    };
+
+    const step = (nowMs: number): Observable<RowEvent> => {
+      isQueued = false;
+      const [items, seenThen] = [[...row.values()], seen];
+      const within = new Set(withinLimits(items, limits, nowMs));
+      const items$ = items.every((item) => within.has(item) !== hidden.has(item))
+        ? of(items)
+        : trim(ports, key, soon()).pipe(
+            map(({ kept }) => corrected(items, kept)),
+            catchError(() => of(items)),
+          );
+      return items$.pipe(
+        concatMap((known): RowEvent[] => {
+          const [before, now] = [shown, withinLimits(known, limits, nowMs).sort(byPlace)];
+          shown = now;
+          for (const item of known) hidden.add(item);
+          for (const item of now) hidden.delete(item);
+          waits$.next(Math.min(...now.map((item) => expiresAtMs(item, limits))) - nowMs);
+          if (before === null) return [{ kind: 'full', items: now, seen: seenThen }];
+          const changes = changesBetween(before, now);
+          return changes.length === 0 ? [] : [{ kind: 'changes', changes, seen: seenThen }];
+        }),
+      );
+    };
+
+    const expiries$ = waits$.pipe(switchMap((ms) => (ms === Infinity ? EMPTY : pause(clock, Math.min(ms, WAIT_MAX_MS)))));
+    const events$ = startOf(store, request, soon()).pipe(
+      concatMap((atLeast) => store.watch({ ...key, atLeast }, context)),
+      tap(apply),
+    );
+    // One waiting step covers any number of events.
+    return merge(expiries$, events$).pipe(
+      filter(() => !isQueued),
+      tap(() => (isQueued = true)),
+      concatMap(() => time.now().pipe(concatMap(step))),
+    );
+  });
+}
+
+/** Emits a state that includes what a resumed stream has shown, and what its session has seen on a quorum. */
+function startOf(
+  store: Ports['store'],
+  { table, row, seen, atLeast }: WatchRequest,
+  context: CallContext,
+): Observable<Uint8Array | undefined> {
+  if (seen === undefined) return of(atLeast);
+  return store.list({ table, row, seen, level: 'QUORUM', limit: 1 }, context).pipe(
+    map((reply) => reply.seen),
+    catchError(() => of(atLeast ?? seen)),
+  );
+}
+
+/** Removals come first, so that the list never exceeds its limit while a subscriber applies the changes. */
+function changesBetween(before: readonly Item[], after: readonly Item[]): ItemChange[] {
+  const gone = new Map(before.map((one) => [one.item, one]));
+  const written = after.flatMap((now): ItemChange[] => {
+    const was = gone.get(now.item);
+    gone.delete(now.item);
+    if (was === now) return [];
+    if (was?.writtenAtMs !== now.writtenAtMs || Buffer.compare(was.value, now.value) !== 0)
+      return [{ kind: 'added', item: now.item, now }];
+    return was.position === now.position ? [] : [{ kind: 'moved', item: now.item, now }];
+  });
+  return [...[...gone.keys()].map((item) => ({ kind: 'removed', item }) as const), ...written];
+}
