@@ -12,7 +12,7 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     name: 'limits-evicts-later-write',
     breaks: 'F36: an eviction names only the versions that were judged',
     file: 'libs/store/store-client/retention.ts',
-    find: '.filter(isJudged)',
+    find: '.filter(isJudged).map(asRead)',
     replace: '',
     foundBy: CONTRACT_SPEC,
   },

@@ -97,6 +97,18 @@ it('[F36] a stale replica evicts nothing', () => {
   expect(a!.transport.log.join()).not.toContain(PATTERNS.prepareBatch);
 });
 
+it('[F36] evicts an item whose update follows a write that never arrives', () => {
+  const cluster = testCluster(OPTIONS);
+  const { list, stored, store } = gatewayOf(cluster, { keepNewest: 1 }, { table: 'user-maps' });
+  list.answer(list.write('tea', setOf({ a: 1 })));
+  const lost = { table: list.table, row: list.row, item: 'tea', operation: setOf({ a: 2 }) };
+  list.terms.seen = cluster.run(store.prepare(lost, cluster.context())).seen;
+  list.answer(list.write('tea', updateOf({ a: 3 })));
+  list.added('rice');
+  list.answer(list.write('rice', { kind: 'remove' }));
+  expect([list.items(), stored.items()]).toEqual([[], []]);
+});
+
 describe.each([YEAR_MS, -YEAR_MS])('[F39] a host whose clock is off by %d ms', (skewMs) => {
   it.each(['user-sets', 'user-maps'])('changes no date or order in %s, even while another host is down', (table) => {
     const cluster = testCluster(OPTIONS);

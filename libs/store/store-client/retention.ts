@@ -2,7 +2,7 @@
 import { concatMap, defer, from, map, type Observable, reduce } from 'rxjs';
 import { type CallContext, PATTERNS, type RingMember, type RingReply } from '@app/contracts';
 import type { EvictRequest } from '@app/list-store';
-import { decodeSeen, type Delta, deltasOf, encodeSeen, seenAfterWrites } from '@app/store';
+import { decodeSeen, type Delta, deltasOf, type Dot, encodeSeen, seenAfterWrites } from '@app/store';
 import { type BatchCalls, BatchRun, inParts } from './batch-run.js';
 import { limitsUnsupported } from './knows-limits.js';
 import { prepareBatch } from './prepare-batch.js';
@@ -38,12 +38,16 @@ export function evict(
 ): Observable<{ seen: Uint8Array }> {
   return defer(() => {
     const judged = decodeSeen(seen);
-    const isJudged = ({ supersedes }: Delta): boolean => supersedes.every((dot) => judged.context.has(dot));
     // The removals run outside the session, whose pending writes they would supersede.
     const run = new BatchRun(calls, { table, row, level: 'QUORUM' }, context);
+    const wasRead = (dot: Dot): boolean => judged.context.has(dot);
+    // A removal also names writes that have not arrived, and may never arrive (F35). They neither keep the item nor end with it.
+    const isJudged = ({ supersedes }: Delta): boolean =>
+      supersedes.some(wasRead) && supersedes.every((dot) => wasRead(dot) || !run.seen.context.has(dot));
+    const asRead = (delta: Delta): Delta => ({ ...delta, supersedes: delta.supersedes.filter(wasRead) });
     const remove = (names: readonly string[]): Observable<Delta[]> =>
       prepareBatch(run, { add: [], remove: names }, []).pipe(
-        map((prepared) => deltasOf(prepared).filter(isJudged)),
+        map((prepared) => deltasOf(prepared).filter(isJudged).map(asRead)),
         concatMap((deltas) => run.commit(deltas).pipe(map(() => deltas))),
       );
     return from(inParts(items.map(({ item }) => item))).pipe(
