@@ -102,7 +102,7 @@ it('[F36] evicts an item whose update follows a write that never arrives', () =>
   const { list, stored, store } = gatewayOf(cluster, { keepNewest: 1 }, { table: 'user-maps' });
   list.answer(list.write('tea', setOf({ a: 1 })));
   const lost = { table: list.table, row: list.row, item: 'tea', operation: setOf({ a: 2 }) };
-  list.terms.seen = cluster.run(store.prepare(lost, cluster.context())).seen;
+  list.terms = { ...list.terms, seen: cluster.run(store.prepare(lost, cluster.context())).seen };
   list.answer(list.write('tea', updateOf({ a: 3 })));
   list.added('rice');
   list.answer(list.write('rice', { kind: 'remove' }));
