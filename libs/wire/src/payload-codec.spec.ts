@@ -120,3 +120,27 @@ describe('payloads', () => {
     expect(({} as Record<string, unknown>)['admin']).toBeUndefined();
   });
 });
+
+describe('the limit on nesting', () => {
+  class Entity {
+    readonly parent = this;
+    constructor(readonly json: unknown) {}
+    toJSON(): unknown {
+      return this.json;
+    }
+  }
+  const text = 'x'.repeat(2_000);
+  const sent = (value: unknown) => through(new PayloadEncoder(), new PayloadDecoder(), value);
+
+  it('ignores members that are not sent', () => {
+    const error = new Error(text);
+    expect(sent(new Entity({ text }))).toEqual({ text });
+    expect(sent(Object.assign(error, { request: { error } }))).toEqual(['Error', text, undefined]);
+  });
+
+  it('counts those that are', () => {
+    const deep: unknown = JSON.parse('['.repeat(1_001) + ']'.repeat(1_001));
+    for (const value of [deep, new Entity(deep), new Error('', { cause: deep }), new Map([[1, deep]]), new Set([deep])])
+      expect(() => sent(value)).toThrow('levels of nesting');
+  });
+});

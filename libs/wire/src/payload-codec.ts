@@ -46,11 +46,20 @@ function checkDepth(value: unknown): void {
     const next: unknown[] = [];
     for (const part of level) {
       if (typeof part !== 'object' || ArrayBuffer.isView(part)) continue;
-      for (const member of Symbol.iterator in part! ? (part as Iterable<unknown>) : Object.values(part!))
-        if (typeof member === 'object' && member !== null) next.push(member);
+      for (const member of encodedMembers(part!)) if (typeof member === 'object' && member !== null) next.push(member);
     }
     level = next;
   }
+}
+
+/** Follows msgpackr's rules, because a member that it leaves out may be cyclic. */
+function encodedMembers(part: { toJSON?: () => unknown }): Iterable<unknown> {
+  if (Array.isArray(part)) return part;
+  if (part.constructor === Object) return Object.values(part);
+  const json = part.toJSON ? part.toJSON() : part;
+  if (json !== part) return [json];
+  if (part instanceof Error) return [part.cause];
+  return part.constructor === Map || part instanceof Set ? (part as Iterable<unknown>) : Object.values(part);
 }
 
 /** Encodes for one direction of one connection. */
