@@ -189,7 +189,16 @@ export const FIELD_MUTANTS: readonly Mutant[] = [
     find: '[...cells, ...late] : cells',
     replace: '[...cells, ...late] : [...cells, ...late]',
     foundBy: UPSERTS,
-    test: 'outlive a clear',
+    test: 'outlive an eviction',
+  },
+  {
+    name: 'upsert-clear-spares-followed-writes',
+    breaks: 'F35: a clear supersedes the writes that a creation follows',
+    file: SUPERSEDED,
+    find: ': followedBy(version))',
+    replace: ': [])',
+    foundBy: UPSERTS,
+    test: 'failed attempt',
   },
   {
     name: 'upsert-sent-as-an-update',

@@ -152,7 +152,7 @@ export interface PrepareBatchRequest extends RowRequest {
 export interface PrepareBatchReply extends RowReply {
   /** The results and the deltas (prepared-batch.ts in libs/store). `seen` does not record the deltas. */
   readonly batch: Uint8Array;
-  /** @internal The updates that the removals found, each with the dot of its cell. Absent if there are none. */
+  /** @internal The updates and creations that the removals found, each with a write that ends with it. Absent if none. */
   readonly updates?: readonly Readonly<Record<'dot' | 'cell', { readonly actor: string; readonly counter: number }>>[];
   /** @internal Confirms that the node applied `refreshAtMs`. Nodes of older releases ignore it. */
   readonly knowsLimits?: true;

@@ -61,12 +61,21 @@ describe('[L13] upserts', () => {
     expect(cluster.node('a1').rows.latestHeader(CART).voided.isEmpty).toBe(true);
   });
 
-  it('[F35] do not outlive a clear together with a late set', () => {
-    const { cluster, prepare, commit, write, rice } = openCart();
+  it("[F35] end with another device's clear, together with the failed attempt that they repeat", () => {
+    const { cluster, prepare, commit, write, read } = openCart();
+    const failed = prepare(upsert({ a: 1 }));
+    write(upsert({ a: 1 }), 'a1', failed.seen);
+    cluster.run(clientOf(cluster).store.clear(CART, cluster.context()));
+    commit(failed);
+    expect(read().items).toEqual([]);
+  });
+
+  it('[F35] do not outlive an eviction together with a late set', () => {
+    const { cluster, prepare, commit, write, read, rice } = openCart();
     const late = prepare(setOf({ count: 7 }));
     write(upsert({ b: 1 }), 'a1', write(upsert({ a: 1 }), 'a1', late.seen).seen);
     const concurrent = prepare(upsert({ c: 1 }));
-    cluster.run(clientOf(cluster).store.clear(CART, cluster.context()));
+    cluster.run(clientOf(cluster).store.retention.evict({ ...CART, ...read() }, cluster.context()));
     [concurrent, late].forEach(commit);
     expect(rice()).toEqual({ count: 7 });
   });

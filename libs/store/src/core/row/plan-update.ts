@@ -75,7 +75,7 @@ export function planUpdate({
   // The updates of another cell must stay, because a replica that is behind may still show that cell.
   const isShown = isAmong(cells);
   const own = versions.filter(isUpdate).filter((update) => isShown(cellOf(update)) || isOnAny(update, creations));
-  // An upsert is never based on a late write, with which its fields could outlive a clear (F35).
+  // An upsert is never based on a late write, with which its fields could outlive an eviction (F35).
   const replaced = defaults === undefined ? own : own.filter((update) => basesOf(update).every(isSeen));
   const bases = defaults === undefined ? [...cells, ...late] : cells;
   const fields = withFewBases(fieldsAfter(replaced, changes, bases, stamp), creations);

@@ -9,7 +9,7 @@ import { assert, TriptychError, type ErrorCode, type ErrorDetails, type Item } f
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import { asItem, showItem } from './causal-map.js';
-import { decodeDot, decodeDots, encodeDot, encodeDots, isCell, type Delta, type UpdateDelta } from './delta.js';
+import { decodeDot, decodeDots, encodeDot, encodeDots, isCell, type Delta } from './delta.js';
 import { decodeVersions, encodeVersions } from './item-record.js';
 
 export type BatchResult =
@@ -21,8 +21,8 @@ export interface PreparedItem {
   readonly outcome: BatchResult;
   /** A cell or a removal. Null if there is nothing to write. */
   readonly delta: Delta | null;
-  /** @internal The updates that a removal found. They are not encoded. */
-  readonly updates?: readonly UpdateDelta[];
+  /** @internal The updates and creations that a removal found. They are not encoded. */
+  readonly updates?: readonly Delta[];
 }
 
 /** Returns the deltas of a batch in the order in which they are committed: the removals, and then the adds in request order. */

@@ -63,6 +63,9 @@ export function supersededByCell({ held, pending, read }: ItemKnowledge): Dot[] 
 export const followedBy = (delta: Delta): Dot[] =>
   isCreation(delta) ? delta.version.creation.follows.filter((dot) => !isRemovalMarker(dot)) : [];
 
+/** Returns the writes that a clear supersedes together with a version, even if they have not arrived (F28, F35). */
+export const endingWith = (version: Delta): Dot[] => (isUpdate(version) ? [cellOf(version)] : followedBy(version));
+
 /** Returns the dots superseded by a removal. */
 export function supersededByRemove(item: ItemKnowledge): Dot[] {
   return withAll(supersededByCell(item), item.pending.dots);

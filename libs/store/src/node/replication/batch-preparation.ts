@@ -4,7 +4,7 @@
  */
 import { assert, type PrepareBatchRequest, type PrepareRequest } from '@app/contracts';
 import type { RowKnowledge } from '../../core/row/causal-map.js';
-import { isCell, isUpdate, type LiveDelta } from '../../core/row/delta.js';
+import { hasFields, isCell, type LiveDelta } from '../../core/row/delta.js';
 import type { PreparedItem } from '../../core/row/prepared-batch.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { RowStore } from '../rows/row-store.js';
@@ -48,7 +48,7 @@ export class BatchPreparation {
       const write: PrepareRequest = { table, row, item, operation: REMOVE };
       const found = foundAt(at);
       const { delta } = single.prepare(write, terms, pendingOf(write, seen), found, latest[at]);
-      const updates = [...new Set([...found.versions, ...latest[at]!])].filter(isUpdate);
+      const updates = [...new Set([...found.versions, ...latest[at]!])].filter(hasFields);
       return { outcome: found.item === null ? { result: 'absent' } : { result: 'removed', item: found.item }, delta, updates };
     });
     const adds = add.map(({ item, value, writtenAtMs }, at): PreparedItem => {

@@ -32,10 +32,10 @@ import { encodeSeen, seenAfterPrepare, seenAfterRead } from '../../core/causalit
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { operationAddsData } from '../../core/row/adds-data.js';
 import { encodeDelta, isCell, type LiveDelta } from '../../core/row/delta.js';
-import { cellOf } from '../../core/row/field-updates.js';
 import { deltasOf, encodeBatch } from '../../core/row/prepared-batch.js';
 import { lastWrittenAtMs } from '../../core/row/refresh.js';
 import { namesOf } from '../../core/row/row-names.js';
+import { endingWith } from '../../core/row/superseded-dots.js';
 import { BatchPreparation, type BatchRead } from './batch-preparation.js';
 import type { ClientCall } from './client-call.js';
 import { Commits } from './commits.js';
@@ -177,7 +177,9 @@ export class Coordinator {
     const names = [...request.add.map(({ item }) => item), ...request.remove];
     this.#readBatch(call, request, names, terms, context, (read) => {
       const items = this.#batches.prepare(request, terms, read, false);
-      const updates = items.flatMap((item) => item.updates ?? []).map((update) => ({ dot: update.dot, cell: cellOf(update) }));
+      const updates = items
+        .flatMap((item) => item.updates ?? [])
+        .flatMap((update) => endingWith(update).map((cell) => ({ dot: update.dot, cell })));
       call.answer({
         batch: encodeBatch(items),
         ...(updates.length > 0 && { updates }),
