@@ -9,6 +9,7 @@ import { counted, type Output } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { callContext } from './list-changes.js';
 import type { RowToFill } from './put-back.js';
+import { readList } from './list-changes.js';
 
 /** Returns a function that gives the items of a row as a read at the backup's time would have. */
 export function shownInBackup(rows: RestoredRows, atMs: number): (key: RowKey) => readonly Item[] {
@@ -21,7 +22,7 @@ export function shownInBackup(rows: RestoredRows, atMs: number): (key: RowKey) =
 
 export interface LiveLimits {
   /** Leaves out the items that are beyond the limits. @param rows the backup, if `row` is one of its rows */
-  apply(row: RowToFill, rows?: RestoredRows): RowToFill;
+  apply(row: RowToFill, rows?: RestoredRows): Promise<RowToFill>;
   report(output: Output): void;
 }
 
@@ -32,10 +33,14 @@ export async function liveLimits(store: ListStore): Promise<LiveLimits> {
   const nowMs = lists.length === 0 ? 0 : await lastValueFrom(time.now());
   let leftOut = 0;
   return {
-    apply(row, rows) {
+    async apply(row, rows) {
       const limits = limitsOfRow(lists, row.key);
       if (limits === undefined) return row;
-      const items = withinLimits(rows?.itemsForLimits(row.key) ?? row.items, limits, nowMs);
+      const then = rows?.itemsForLimits(row.key) ?? row.items;
+      const { items: present } = await readList(store, row.key);
+      const missing = then.filter(({ item }) => row.wanted.has(item) && !present.has(item));
+      const kept = new Set(withinLimits([...present.values(), ...missing], limits, nowMs).map(({ item }) => item));
+      const items = then.filter(({ item }) => kept.has(item));
       const wanted = new Set(items.map(({ item }) => item).filter((item) => row.wanted.has(item)));
       leftOut += row.wanted.size - wanted.size;
       return { ...row, items, wanted };

@@ -234,4 +234,10 @@ it.concurrent('exports and restores respect the limit of a list, and undo one th
   await declare(3);
   await restore(cluster, ...undo);
   expect(await list()).toEqual(['b=1', 'c=1', 'd=1']);
+
+  // An item that is newer than the backup has evicted b.
+  await cluster.write('e', { kind: 'add', value: Buffer.from('1') }, key);
+  await cluster.write('b', { kind: 'remove' }, key);
+  await restore(cluster, '--user', 'ann', '--at', textOf(fromMs));
+  expect(await list()).toEqual(['c=1', 'd=1', 'e=1']);
 });

@@ -47,9 +47,9 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     return withRemovals({ ...source, ...scope, select }, output, async ({ rows, gap, applied, leftOut }) => {
       const erased = applied.erased.latest;
       let hasRemovals = false;
-      await change({ cluster, isDryRun, output, erased }, rows, (store, row, options, limits) => {
+      await change({ cluster, isDryRun, output, erased }, rows, async (store, row, options, limits) => {
         hasRemovals = true;
-        return putBack(store, limits.apply(row), { ...options, erased });
+        return putBack(store, await limits.apply(row), { ...options, erased });
       });
       for (const line of applied.lines(leftOut)) output.print(line);
       if (gap === null && !hasRemovals)
@@ -81,8 +81,8 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     const table = { ...target, total: await selected.count() };
     const keys = keysOf(selected);
     if (scope.kind === 'items')
-      return change(table, keys, (store, { key }, options, limits) =>
-        putBack(store, limits.apply(wholeRow(rows, key), rows), { ...options, ifChanged, erased }),
+      return change(table, keys, async (store, { key }, options, limits) =>
+        putBack(store, await limits.apply(wholeRow(rows, key), rows), { ...options, ifChanged, erased }),
       );
     const ifUnchanged = `found no lost writes in the backup ${asOf}: if data was lost before then, choose an earlier time with --at`;
     return change({ ...table, ifUnchanged }, keys, (store, { key }, options) =>
