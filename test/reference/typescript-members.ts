@@ -37,6 +37,7 @@ function memberRows(type: ts.Type, prefix: string, checker: ts.TypeChecker): str
     if (node === undefined || node.getSourceFile().isDeclarationFile || /^(#|__|on(Module|Application))/.test(member.name))
       return [];
     if (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.NonPublicAccessibilityModifier) return [];
+    if (member.getJsDocTags(checker).some((tag) => tag.name === 'internal')) return [];
     const name = `${prefix}${member.name}${member.flags & ts.SymbolFlags.Optional ? '?' : ''}`;
     const written = signaturesOf(name, member).join(' or ') || code(node.type ? `${name}: ${textOf(node.type)}` : name);
     const tags = member.getJsDocTags(checker).map(({ name: tag, text = [] }) => {
