@@ -76,9 +76,9 @@ export const POSITIONS: SimulationOptions = {
   hasBackups: false,
 };
 
-/** Additional devices update the fields of the items in one list, and upsert those of another. */
+/** Additional devices update the fields of the items in one list. In even seeds, they mostly upsert. */
 export const FIELDS: SimulationOptions = {
-  editingUsers: ['cart', UPSERTING_USER],
+  editingUsers: ['cart'],
   isSet: true,
   isSloppy: false,
   lists: [{ user: 'ann', reads: ['QUORUM'], writes: ['QUORUM'] }],
@@ -108,13 +108,14 @@ export const LIMITS: SimulationOptions = {
 export const REGIONS: SimulationOptions = { hasRegions: true };
 
 /** @param options overrides for the seed's profile */
-export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
+export function simulate(seed: number, given: SimulationOptions = {}): SimulationResult {
+  const options = given.editingUsers && seed % 2 === 0 ? { ...given, editingUsers: [UPSERTING_USER] } : given;
   const retries = options.households && { ...RETRIES, isSet: options.isSet ?? seed % 2 === 1 };
   if (options.hasRegions === true)
     return simulateRegions(seed, {
       ...(options.plainUsers && ONE_FAULTY_ZONE),
       ...(options.hasLimits && LIMITS),
-      ...(options.editingUsers && FIELDS),
+      ...(options.editingUsers && { ...FIELDS, editingUsers: options.editingUsers }),
       ...retries,
     });
   const first = new Simulation(seed, retries ? { ...options, ...retries, hasBackups: false } : options);
