@@ -170,35 +170,15 @@ export function pageConfigurationOf(outputPath = path.join(root, 'dist')) {
 
 /** Properties of the device client that the minifier may rename. No application sees them, and they are neither sent nor stored. */
 const CLIENT_INTERNALS =
-  '^((monotonic|avoid|avoidMax|avoidedUntil|pause|pauseMax|patience|readPatience|writePatience|retryAfter|sent|until)Ms|' +
-  'patienceGrowth|mayHaveApplied|canRenewSession|nextAttempt|forRequest|levelsOf|batchMax|addBody|callsMax|' +
-  'checkLists|dropErased|lastMs|isForeign|isPrompt|itemsOf|mayBeErased|requestOf|sendFront|' +
+  '^((monotonic|avoid|avoidMax|avoidedUntil|closedUntil|pause|pauseMax|patience|readPatience|writePatience|retryAfter|sent|until)Ms|' +
+  'patienceGrowth|mayHaveApplied|canRenewSession|hasRenewed|nextAttempt|forRequest|levelsOf|batchMax|addBody|callsMax|' +
+  'erasureChecksMs|checkedMs|hasBatches|assessed|checkLists|dropErased|lastMs|environment|isForeign|isPrompt|itemsOf|mayBeErased|requestOf|sendFront|' +
   'acknowledge|acknowledged|withAcknowledged|dropVersion|inTurn|isAwaited|remember|saveSoon|sawList|unsave|' +
   'copyOf|knownOf|listOf|madeMs|makeRoom|isLoaded|isItemwise|batchBody|checkValue|setQuery|enqueue|isGuess|refuser|triesOf|' +
   'decide|entryOf|isDamaged|isHidden|isWrite|listIn|onStored|onWake|timeMs|verdict|followed|' +
   'atMs|draw|isKept|isLocked|isOnce|keyOf|listen|newId|nowMs|onChange|onFailure|onStep|onToken|received|retryMs|settle|' +
   'triesMax|begin|erased|record|report|idle|take|edit|isPartial|asked|clock|known|plan|skip|abandoned|keep|listener|' +
-  'answered|board|flight|forget|latest|learn|machine|methods|noun|parts|running|times|failure|failures|leave|partial|tries)$';
-
-/** More such properties. The minifier skips them, because the DOM has the same name or only `this.name =` defines them. */
-const CLIENT_FIELDS = (
-  'environment served ahead merged placed loading checkedMs assessed hasBatches erasureChecksMs isStored cancelSave ' +
-  'closedUntilMs isOver strangers failedMs hasRenewed expiries opened loaded finish'
-).split(' ');
-
-/** A plugin that renames CLIENT_FIELDS in the minified code, wherever one is accessed or destructured. */
-function shortenClientFields(compiler) {
-  const fields = new RegExp(`(?<=[.{,])(${CLIENT_FIELDS.join('|')})\\b`, 'g');
-  // The minifier gives no property such a name until it has renamed thousands.
-  const shorten = (code) => code.replace(fields, (name) => `_${CLIENT_FIELDS.indexOf(name).toString(36)}`);
-  const options = { name: 'shortenClientFields', stage: rspack.Compilation.PROCESS_ASSETS_STAGE_OPTIMIZE_SIZE + 1 };
-  compiler.hooks.compilation.tap(options.name, (compilation) =>
-    compilation.hooks.processAssets.tap(options, (assets) => {
-      for (const [file, asset] of Object.entries(assets))
-        compilation.updateAsset(file, new rspack.sources.RawSource(shorten(asset.source().toString())));
-    }),
-  );
-}
+  'answered|board|flight|forget|latest|learn|machine|methods|noun|parts|running|times|failure|failures|leave)$';
 
 /**
  * The device client as one module, compiled for Chromium 68, which many TVs run.
@@ -220,7 +200,6 @@ export function clientConfigurationOf(outputPath = path.join(root, 'dist/client'
         new rspack.SwcJsMinimizerRspackPlugin({
           minimizerOptions: { module: true, ecma: 2018, compress: { passes: 3 }, mangle: { props: { regex: CLIENT_INTERNALS } } },
         }),
-        shortenClientFields,
       ],
     },
     resolve: { extensions: ['.ts'], extensionAlias: { '.js': ['.ts'] } },
