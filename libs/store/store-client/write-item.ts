@@ -55,11 +55,9 @@ interface KnownWrite {
 }
 
 /** @throws TriptychError REQUEST_INVALID if `pending` belongs to another item */
-export function writeItem(
-  calls: ReplicaCalls,
-  { table, row, item, operation, pending, seen, level: asked, fallback, writtenAtMs, writtenBeforeMs, refreshAtMs }: WriteRequest,
-  context: CallContext,
-): Observable<WriteReply> {
+export function writeItem(calls: ReplicaCalls, request: WriteRequest, context: CallContext): Observable<WriteReply> {
+  const { table, row, item, operation, pending, seen, level: asked, fallback } = request;
+  const { writtenAtMs, writtenBeforeMs, refreshAtMs } = request;
   if (pending !== undefined && !(pending.table === table && pending.row === row && pending.item === item)) {
     throw new TriptychError('REQUEST_INVALID', 'the pending write belongs to another item');
   }
