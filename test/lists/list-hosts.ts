@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import type { INestApplication, ModuleMetadata } from '@nestjs/common';
 import { ExpressAdapter } from '@nestjs/platform-express';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
-import { Test } from '@nestjs/testing';
+import { Test, type TestingModuleBuilder } from '@nestjs/testing';
 import {
   CLOCK,
   type DocsOptions,
@@ -26,6 +26,9 @@ export const HOSTS = ['a gateway', 'Express', 'Fastify'] as const;
 
 /** The users whom their group has removed. */
 export const expelled = new Set<string>();
+
+/** If `attach` is set, it gives each new host another engine than the store in memory. */
+export const engine: { attach?: (fakes: FakeServices<Clock>, builder: TestingModuleBuilder) => void } = {};
 
 export class ShelfPolicy {
   /** Takes longer than Nest waits before it sends the headers of an `@Sse` route. */
@@ -62,6 +65,7 @@ export async function startHost(kind: (typeof HOSTS)[number], conventions: Conve
     providers,
   });
   builder.overrideProvider(CLOCK).useValue(clock);
+  engine.attach?.(fakes, builder);
   let app: INestApplication;
   if (kind === 'a gateway') app = await createTestGateway(builder, { fakes, accessControl: true, configure });
   else {

@@ -71,7 +71,7 @@ export async function runJob(
     setTimeout(exitStopped, CLEAN_UP_MS).unref();
   }, exitStopped);
   const hasSucceeded = await withConnection({ ...target, build, reportsAs: reportsAs ?? null, signal }, async (connection) => {
-    if (storesAudit) await storeAudit(connection.engine.store, audit, context);
+    if (storesAudit) await storeAudit(connection.engine.store, audit, output);
     return job(connection, { clock: systemClock, output, pace, signal }, cluster);
   })
     .catch((error: unknown) => {

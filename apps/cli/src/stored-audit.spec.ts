@@ -2,34 +2,34 @@ import { expect, it } from 'vitest';
 import { connectCluster } from '@app/cluster-admin';
 import { TriptychError } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
-import { plainOutput } from '@app/terminal';
+import { plainOutput, userName } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { hasStoredAudit, storeAudit, storedAudit } from './stored-audit.js';
 
 function recording() {
   const warnings: string[] = [];
   const output = { ...plainOutput(() => {}), warn: (line: string) => void warnings.push(line) };
-  return { store: new MemoryListStore(systemClock), warnings, output, environment: { USER: 'ann' } };
+  return { store: new MemoryListStore(systemClock), warnings, output };
 }
 
 it('keeps the last 1,000 commands, oldest first', async () => {
-  const { store, ...context } = recording();
-  for (let count = 1; count <= 1_002; count++) await storeAudit(store, { count }, context);
+  const { store, output } = recording();
+  for (let count = 1; count <= 1_002; count++) await storeAudit(store, { count }, output);
   const entries = await storedAudit(store);
   expect([entries.length, entries[0], entries.at(-1)]).toMatchObject([
     1_000,
-    { by: 'ann', body: '{"count":3}' },
+    { by: userName(), body: '{"count":3}' },
     { body: '{"count":1002}' },
   ]);
 });
 
 it('never drops an entry silently', async () => {
-  const { store, ...context } = recording();
+  const { store, output, warnings } = recording();
   store.failNext(new TriptychError('STORE_READ_TIMEOUT', 'too slow'));
-  await storeAudit(store, {}, context);
-  await connectCluster(undefined, { TRIPTYCH_SEEDS: '127.0.0.1:1' }).audit({}, context.output);
-  await connectCluster('no-such-cluster', {}).audit({}, context.output);
-  expect(context.warnings).toEqual(Array(3).fill(expect.stringContaining('audit log')));
+  await storeAudit(store, {}, output);
+  await connectCluster(undefined, { TRIPTYCH_SEEDS: '127.0.0.1:1' }).audit({}, output);
+  await connectCluster('no-such-cluster', {}).audit({}, output);
+  expect(warnings).toEqual(Array(3).fill(expect.stringContaining('audit log')));
 });
 
 it.each([

@@ -9,8 +9,8 @@ import type { ClusterConnection } from '@app/cluster-admin';
 import { AUDIT_ENTRIES_MAX, type AuditEntry } from '@app/cluster-agent';
 import { BATCH_ITEMS_MAX, type RowKey, SHARED_TABLE } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
+import { type Output, userName } from '@app/terminal';
 import { callContext } from './commands/list-options.js';
-import type { Context } from './context.js';
 
 const AUDIT_ROW: RowKey = { table: SHARED_TABLE, row: 'audit' };
 
@@ -23,14 +23,10 @@ export function hasStoredAudit(cluster: Pick<ClusterConnection, 'origin' | 'vari
 }
 
 /** Appends an entry, and drops the oldest ones. A failure is only a warning, so that operators can act during an outage. */
-export async function storeAudit(
-  store: ListStore,
-  action: object,
-  { environment, output }: Pick<Context, 'environment' | 'output'>,
-): Promise<void> {
+export async function storeAudit(store: ListStore, action: object, output: Output): Promise<void> {
   const entry: AuditEntry = {
     at: new Date().toISOString(),
-    by: environment['SUDO_USER'] || environment['USER'] || 'unknown',
+    by: userName(),
     via: hostname(),
     call: 'command',
     body: JSON.stringify(action),
