@@ -4,7 +4,7 @@ import { CassandraListStore } from '@app/cassandra-store';
 import { LosingCells, MemoryCells } from '@app/cassandra-store/testing';
 import { DECLARED_LIST_TABLES } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { ListStoreDriver, updateOf } from '@app/list-store/testing';
+import { ListStoreDriver, updateOf, upsertOf } from '@app/list-store/testing';
 import { TABLES } from '@app/store';
 import { TestCluster } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
@@ -33,7 +33,7 @@ export function migrationFrom(from: keyof typeof MADE_BY) {
     });
   // The first requests activate the built-in engine's table and features.
   const activating = Object.assign(driverOf(builtIn), { row: 'other' });
-  for (const operation of [updateOf({ a: 0 }), updateOf({ a: 0 })]) {
+  for (const operation of [updateOf({ a: 0 }), updateOf({ a: 0 }), upsertOf({ a: 0 }, {})]) {
     activating.endingOf(activating.write('rice', operation));
     activating.rest();
   }

@@ -1,6 +1,6 @@
 import { forkJoin } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { objectIn, setOf, updateOf } from '@app/list-store/testing';
+import { objectIn, setOf, updateOf, upsertOf } from '@app/list-store/testing';
 import { migrationFrom } from './both-engines.js';
 
 describe.each(['triptych', 'cassandra'] as const)('a migration from %s', (from) => {
@@ -23,6 +23,19 @@ describe.each(['triptych', 'cassandra'] as const)('a migration from %s', (from) 
       migration.change({ serving });
       expect([list.items(), rice()]).toEqual([['rice', 'tea'], Object.assign({}, ...fields)]);
     }
+  });
+
+  it('merges concurrent upserts of a new item, and completes a lost one after the cutover', () => {
+    const upsert = (name: string) => upsertOf({ [name]: 1 }, { a: 0, b: 0, c: 0, d: 0 });
+    list.answer(forkJoin(['a', 'b'].map((name) => list.write('salt', upsert(name)))));
+    const pending = migration.lose('oil', upsert('a'), false);
+    migration.change({ serving: 'new' });
+    list.answer(list.write('oil', pending.operation, pending));
+    list.answer(list.write('salt', upsert('c')));
+    expect(list.itemsInFull().slice(2).map(objectIn)).toEqual([
+      { a: 1, b: 1, c: 1, d: 0 },
+      { a: 1, b: 0, c: 0, d: 0 },
+    ]);
   });
 
   it('refreshes the items of a set in place', () => {

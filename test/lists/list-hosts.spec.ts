@@ -10,7 +10,7 @@ import { createClient } from '@app/client';
 import { Readiness } from '@app/nest/health/readiness';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
 import { until } from '../../apps/gateway/src/testing/until.js';
-import { type Conventions, HOSTS, startHost } from './list-hosts.js';
+import { type Conventions, engine, HOSTS, startHost } from './list-hosts.js';
 
 const [GENERATED, OWN] = ['/v1/users/ann/wishes', '/own/ann/wishes'];
 const authorization = 'Bearer ann';
@@ -42,8 +42,10 @@ describe.each(HOSTS)('on %s', (kind) => {
 
   it("a batch keeps its token despite the application's filter: in the header if short, and else in the body", async () => {
     const { http, store } = await start((app) => app.useGlobalFilters(ownFilter));
-    for (const path of [GENERATED, OWN])
-      for (const add of [newItems(2), newItems(300)]) {
+    // Distinct values make the token long on either engine.
+    const notes = (count: number) => newItems(count).map(({ itemId }) => ({ itemId, value: { text: itemId, page: 1 } }));
+    for (const path of ['/v1/users/ann/notes', '/own/ann/notes'])
+      for (const add of [notes(2), notes(200)]) {
         store.loseNextReply(true);
         const { headers, body } = await http.post(path).send({ add }).expect(503);
         expect(['retry-token' in headers, 'retryToken' in body]).toEqual([add.length === 2, add.length > 2]);
@@ -106,7 +108,8 @@ describe.each(HOSTS)('on %s', (kind) => {
     await until(() => second.events.length > 0);
     await overTime(app.close());
     await until(() => second.ending !== null);
-    expect([second.events.map(({ event }) => event), second.ending]).toEqual([['added'], 'end']);
+    // Cassandra resumes with the whole list.
+    expect([second.events.map(({ event }) => event), second.ending]).toEqual([[engine.attach ? 'list' : 'added'], 'end']);
   });
 
   it("readiness includes the application's checks", async () => {

@@ -1,6 +1,7 @@
 import { ABANDONED_WRITE_MUTANTS } from './abandoned-write-mutants.js';
 import { BACKUP_MUTANTS } from './backup-mutants.js';
 import { BATCH_MUTANTS } from './batch-mutants.js';
+import { CASSANDRA_MUTANTS } from './cassandra-mutants.js';
 import { CACHE_MUTANTS } from './cache-mutants.js';
 import { CONTROL_PLANE_MUTANTS } from './control-plane-mutants.js';
 import { COORDINATION_MUTANTS } from './coordination-mutants.js';
@@ -55,6 +56,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ERASURE_MUTANTS,
   ...LIMIT_MUTANTS,
   ...BATCH_MUTANTS,
+  ...CASSANDRA_MUTANTS,
   ...CACHE_MUTANTS,
   ...DNS_MUTANTS,
   ...ABANDONED_WRITE_MUTANTS,

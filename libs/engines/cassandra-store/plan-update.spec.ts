@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ListStoreDriver, objectIn, setOf, updateOf } from '@app/list-store/testing';
+import { ListStoreDriver, objectIn, setOf, updateOf, upsertOf } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { CassandraListStore, LosingCells, MemoryCells } from './testing/index.js';
 
@@ -39,6 +39,14 @@ it("a move that overrides its session's lost write keeps a concurrent update", (
   right.answer(right.write('rice', updateOf({ a: 1 })));
   ahead.answer(ahead.write('rice', pending.operation, pending));
   expect([right.items(), rice()]).toEqual([['tea', 'rice'], { a: 1 }]);
+});
+
+it('a late creation does not undo a later update', () => {
+  const [first, second] = [1, 2].map((a) => right.lose('tea', upsertOf({ a }, {}), false));
+  right.answer(right.write('tea', first!.operation, first));
+  right.answer(right.write('tea', updateOf({ a: 3 })));
+  right.answer(right.write('tea', second!.operation, second));
+  expect(objectIn(right.found('tea'))).toEqual({ a: 3 });
 });
 
 it('a field can have any name', () => {
