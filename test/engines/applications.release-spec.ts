@@ -41,6 +41,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('on Apache Cassandra', { timeo
     await import('../lists/conventions.spec.js');
     await import('../lists/interceptors.spec.js');
     await import('../lists/nesting.spec.js');
+    await import('../lists/limited-lists.spec.js');
   });
 
   describe('the book shop', () => {

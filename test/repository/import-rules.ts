@@ -187,6 +187,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'files',
     'list-store',
     'migration',
+    'privacy',
     'runtime',
     'settings',
     'store-client',

@@ -8,6 +8,8 @@ import { isUnmarkedCutover, type MigrationPlan, type Side } from '@app/migration
 import { type Output, plainOutput } from '@app/terminal';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readList } from '@app/list-store';
+import { publishList } from '@app/privacy';
+import { defineList, describeList } from '@app/services';
 import { context, SimulatedMigration } from '../../engines/migration/testing/simulated-migration.js';
 import type { Connection } from './connection.js';
 import { Migration } from './migration.js';
@@ -288,4 +290,19 @@ describe('a check', () => {
     other.stop.abort();
     await finish(copying);
   });
+});
+
+it('a list with limits is copied and compared with the date of its last write', async () => {
+  const { store } = cluster.sides.old;
+  const history = { table: 'user-sets', row: 'ann:history' };
+  const lease = { keepNewest: 2, renewedAtMs: 1 };
+  cluster.run(publishList(store, describeList(defineList('history', { kind: 'set' })), context, lease));
+  cluster.run(store.write({ ...history, item: 'a', operation: { kind: 'add', value: Uint8Array.of(1) } }, context()));
+  add('old', 'heat');
+  const reads = vi.spyOn(store, 'list');
+  await finish(command().migration.copy({ once: true }));
+  await finish(command().migration.check({ report: path.join(directory, 'report'), repair: false }));
+  const termsFor = ({ row }: typeof KEY) =>
+    new Set(reads.mock.calls.filter(([one]) => one.row === row).map(([one]) => one.forLimits));
+  expect([termsFor(history), termsFor(KEY)]).toEqual([new Set([true]), new Set([undefined])]);
 });

@@ -11,7 +11,9 @@ import {
   PlanChanges,
   readReports,
   type Side,
+  withLastWrites,
 } from '@app/migration';
+import { publishedWithLimits } from '@app/privacy';
 import { unlessAborted } from '@app/runtime';
 import { CommandError, commandTo } from '@app/terminal';
 import { catchError, firstValueFrom, forkJoin, lastValueFrom, map, type Observable, of } from 'rxjs';
@@ -101,7 +103,8 @@ export class Migration {
   copy({ once }: { readonly once: boolean }): Promise<boolean> {
     return this.#withLease(async (lease) => {
       const unsafe = new AbortController();
-      const [source, target] = [this.#serving.store, lease.guard(this.#standby.store, (error) => unsafe.abort(error))];
+      const [source, standby] = await this.#stores();
+      const target = lease.guard(standby, (error) => unsafe.abort(error));
       const checkpoints = await this.#checkpoints();
       const job = { source, target, checkpoints, parts: MIGRATED_PARTS, pauseMs: ROUND_PAUSE_MS };
       let isCopied = false;
@@ -117,9 +120,11 @@ export class Migration {
 
   /** A repair writes to the standby, so it needs the same lease as a copy. */
   check(options: CheckOptions): Promise<CheckResult> {
-    const checkAgainst = (target: ListTarget) => checkLists(this.#serving.store, target, options, this.ports);
-    if (!options.repair) return checkAgainst(this.#standby.store);
-    return this.#withLease((lease) => checkAgainst(lease.guard(this.#standby.store)));
+    const check = async (lease?: CopyLease): Promise<CheckResult> => {
+      const [source, standby] = await this.#stores();
+      return checkLists(source, lease?.guard(standby) ?? standby, options, this.ports);
+    };
+    return options.repair ? this.#withLease(check) : check();
   }
 
   async setShadowTraffic(shares: Partial<Pick<MigrationPlan, 'shadowWrites' | 'shadowReads'>>): Promise<void> {
@@ -181,6 +186,17 @@ export class Migration {
     } finally {
       record();
     }
+  }
+
+  /** Returns the serving store and the standby, as a copy or a check must read them. */
+  async #stores(): Promise<[ListTarget, ListTarget]> {
+    const [serving, standby] = [this.#serving, this.#standby];
+    const hasLimits = await lastValueFrom(publishedWithLimits(serving.store, () => callContext(this.ports.clock)));
+    const viewOf = ({ store }: typeof serving): ListTarget => ({
+      ...withLastWrites(store, hasLimits),
+      scan: (request, context) => store.scan(request, context),
+    });
+    return [viewOf(serving), viewOf(standby)];
   }
 
   get #serving(): ConfiguredEngine['sides']['old'] {

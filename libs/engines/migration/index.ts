@@ -6,6 +6,7 @@ export { addCounts, copyList, countsOfCopied, countsOfFailed, NO_COPIES } from '
 export { copyRound, type CopyRound, isComplete, partsOf, roundOf } from './copy-table.js';
 export { CUTOVER_MARK, isUnmarkedCutover } from './cutover-mark.js';
 export { GatewayReporter, type GatewayReport, readReports, SILENT_MS } from './gateway-reports.js';
+export { withLastWrites } from './last-writes.js';
 export { isCopied, KEY_IDS_ROW, STORE_ROW } from './local-rows.js';
 export { MigratingStore, type MigratingStorePorts } from './migrating-store.js';
 export { type MigrationPlan, type MigrationSide, NOT_MIGRATING, otherSide, type Side } from './migration-plan.js';

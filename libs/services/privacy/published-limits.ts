@@ -54,6 +54,13 @@ export function limitedListsIn(declarations: readonly Item[], nowMs: number): Li
     .sort((a, b) => b.renewedAtMs - a.renewedAtMs);
 }
 
+/** Emits whether the list of a row was last published with limits, even if their lease has run out. */
+export const publishedWithLimits = (store: RowReader, context: NextContext): Observable<(key: RowKey) => boolean> =>
+  readList(store, LIST_DECLARATIONS, context).pipe(
+    map((items) => items.flatMap(leasesIn)),
+    map((lists) => (key: RowKey) => limitsOfRow(lists, key) !== undefined),
+  );
+
 /** An application can publish any value, so an invalid lease is ignored. */
 function leasesIn(declaration: Item): (LimitedList & Pick<Lease, 'renewedAtMs'>)[] {
   const lease = Object(Object(storedValue(declaration.value)).lease) as Lease;
