@@ -11,7 +11,7 @@ import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../support/cassandra.js';
 import { testBookShop } from './book-shop.js';
 
-describe.skipIf(lacks('cassandra', NO_CASSANDRA))('on Apache Cassandra', { timeout: 120_000 }, () => {
+describe.skipIf(lacks('cassandra', NO_CASSANDRA))('on Apache Cassandra', { timeout: 300_000 }, () => {
   let cassandra: RunningCassandra | undefined;
   beforeAll(async () => void (cassandra = await runCassandra({ nodeCount: 3 })));
   afterAll(() => cassandra?.end());

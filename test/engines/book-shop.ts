@@ -3,11 +3,12 @@
  * Each test continues where the previous one ended.
  */
 import type { ChildProcess } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import supertest from 'supertest';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { textOfAddresses } from '@app/environment';
 import { freePortBlock } from '@app/local-cluster';
 import { systemClock } from '@app/time';
@@ -51,7 +52,8 @@ async function build(seeds: string): Promise<InstalledPackage> {
     readFileSync(path.join(shop.project, 'shop.module.ts'), 'utf8').replace('forRoot({', `$& ...${options},`),
   );
   for (const [name, text] of Object.entries(MAINS)) shop.write(`${name}.ts`, text);
-  for (const name of ['secret', 'token']) writeFileSync(path.join(shop.project, name), name.repeat(12), { mode: 0o600 });
+  for (const name of ['secret', 'token'])
+    writeFileSync(path.join(shop.project, name), randomBytes(32).toString('hex'), { mode: 0o600 });
   expect(await compileAsUser(shop, ...COMPILER_OPTIONS, 'gateway.ts', 'shop.ts')).toBe('');
   return shop;
 }
@@ -79,7 +81,7 @@ export function testBookShop(cassandra: () => RunningCassandra): void {
   async function start(program: Program, environment: NodeJS.ProcessEnv): Promise<void> {
     running.push(shop.start(environment, process.execPath, `${program}.js`));
     running.at(-1)!.stdout!.pipe(process.stderr);
-    await expect.poll(() => fetch(`${urlOf(program)}/health/ready`).then(({ status }) => status, String), POLL).toBe(200);
+    await vi.waitFor(async () => expect((await fetch(`${urlOf(program)}/health/ready`)).status).toBe(200), POLL);
   }
 
   async function expectMerged(books: readonly string[]): Promise<void> {
@@ -157,6 +159,7 @@ export function testBookShop(cassandra: () => RunningCassandra): void {
 
   it('puts a dropped list back from an export, erases the family, and audits the commands', async () => {
     const before = await cart();
+    expect(await triptych('lists owners cart')).toContain('smith');
     shop.write('cart.jsonl', await triptych('export --list cart'));
     expect(await triptych('lists drop cart --yes')).toContain('Removed 20 items');
     await triptych('import cart.jsonl --list cart');
