@@ -6,8 +6,9 @@
 import { type Item, TriptychError } from '@app/contracts';
 import type { ItemResult, WriteAllRequest } from '@app/list-store';
 import type { Change, Mutation, RowCells } from './cells.js';
-import { planAdd, type WriteInputs } from './plan-write.js';
+import { planAdd } from './plan-write.js';
 import type { Seen } from './seen.js';
+import type { WriteInputs } from './write-plan.js';
 
 export interface PlannedBatch {
   /** Null if nothing needs to change. */

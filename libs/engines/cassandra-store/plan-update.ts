@@ -6,7 +6,7 @@
 import { checkUpdate, type Operation, TriptychError } from '@app/contracts';
 import type { Merge, StoredItem } from './cells.js';
 import { entriesOf, generationOf, storedItem } from './item-cells.js';
-import type { PlannedWrite, WriteInputs } from './plan-write.js';
+import type { PlannedWrite, WriteInputs } from './write-plan.js';
 
 /** Limits the entries of an item, because a deleted field keeps its entry until the next set. */
 const ENTRIES_MAX_LENGTH = 32 * 1024;

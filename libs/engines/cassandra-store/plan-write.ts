@@ -1,10 +1,11 @@
 /** Pure functions that compute the mutation for a write from the current state of the row. */
 import { checkUpdate, type FieldChange, type Item, type Operation, TriptychError, withFields } from '@app/contracts';
-import type { Change, Mutation, Place, RowCells, StoredItem } from './cells.js';
+import type { Change, Mutation, RowCells, StoredItem } from './cells.js';
 import { generationOf } from './item-cells.js';
 import type { ListTable } from './list-table.js';
 import { planUpdate } from './plan-update.js';
 import { hasNeighbour, positionFor } from './position.js';
+import type { PlannedWrite, WriteInputs } from './write-plan.js';
 
 export const VALUE_MAX_BYTES = 8 * 1024;
 /**
@@ -16,37 +17,6 @@ const EXACT_FROM = 0.9;
 /** The count is corrected each time the list grows by this fraction of the limit. */
 const COUNTED_EVERY = 0.01;
 const AHEAD_MAX_MS = 60_000;
-
-export interface WriteInputs {
-  readonly table: ListTable;
-  readonly stamp: number;
-  /**
-   * The highest stamp among the session's writes whose outcome is unknown, or 0 if there are none. Such writes may arrive late,
-   * and must not undo this write.
-   */
-  readonly overrides: number;
-  /** Whether an add rewrites an item that it finds, because an older removal may arrive from another datacenter (G1). */
-  readonly rewritesFound: boolean;
-  /** Whether the items of the table can have updates. */
-  readonly hasFields: boolean;
-  readonly nowMs: number;
-  /** The date for a new item. A migration sets it to keep the original date. Default: now. */
-  readonly writtenAtMs?: number | undefined;
-  /** See `WriteRequest.writtenBeforeMs`. */
-  readonly writtenBeforeMs?: number | undefined;
-  /** See `WriteRequest.refreshAtMs`. */
-  readonly refreshAtMs?: number | undefined;
-  readonly mark: string;
-  /** The positions of all items, if `needsPlaces` returned true. */
-  readonly places: readonly Place[] | null;
-}
-
-export interface PlannedWrite {
-  /** Null if nothing needs to change. */
-  readonly mutation: Mutation | null;
-  /** The item after the write. */
-  readonly result: Item | null;
-}
 
 /** Returns whether the write must read all positions, either to find a neighbour or to count the items exactly. */
 export function needsPlaces(

@@ -4,10 +4,11 @@ import { type PendingWrite, sameOperation, UncertainWrite, type WriteReply, type
 import { catchError, concatMap, map, type Observable, of, throwError } from 'rxjs';
 import { afterReading, type Levels, levelsOf } from './at-levels.js';
 import type { ListTable } from './list-table.js';
-import { needsPlaces, planWrite, type PlannedWrite } from './plan-write.js';
+import { needsPlaces, planWrite } from './plan-write.js';
 import { decodeSeen, encodeSeen, type Seen } from './seen.js';
 import { recordedStamp, recordOf, repeatedMutation } from './write-record.js';
 import type { WriteSteps } from './write-steps.js';
+import type { PlannedWrite } from './write-plan.js';
 
 export function writeItem(
   steps: WriteSteps,

@@ -15,11 +15,12 @@ import type { DatacenterOptions } from './datacenter-sessions.js';
 import { KeyedQueue } from './keyed-queue.js';
 import { cqlLevelOf } from './levels.js';
 import type { ListTable } from './list-table.js';
-import { timeAfter, type WriteInputs } from './plan-write.js';
+import { timeAfter } from './plan-write.js';
 import { writerMark } from './position.js';
 import { encodeSeen, type Seen } from './seen.js';
 import { Stamps } from './stamps.js';
 import { within } from './within.js';
+import type { WriteInputs } from './write-plan.js';
 
 export interface WriteStepsOptions extends DatacenterOptions {
   readonly random: Random;
