@@ -199,7 +199,7 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
         ...{ scan: [{ table: key.table, fromSlot: 0, toSlot: 1, limit: 1, after: key }], hasTable: [key.table] },
         ...{ heldRow: [key], acceptRow: [key, () => {}] },
         // extreme-messages.spec.ts covers these.
-        ...without('peer', 'region', 'restore', 'ring'),
+        ...without('peer', 'region', 'restore', 'ring', 'journal'),
         // These are the controls of the process that embeds the node.
         ...without('rejectClients', 'backupRejection', 'endWatches', 'dismissPossibleLoss', 'hasVoteForAll', 'farewell'),
         ...without('syncSlots', 'setRebuildRate', 'discardObsoleteHints', 'onSynced', 'stats', 'stop'),

@@ -125,6 +125,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'time',
   ],
   films: ['caller-context', 'circuit', 'contracts', 'list-store', 'time'],
+  followers: ['circuit', 'contracts', 'list-store', 'time'],
   history: ['contracts'],
   host: [
     'admin-api',
@@ -176,7 +177,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'time',
   ],
   logging: ['contracts', 'environment', 'time', 'wire'],
-  metrics: ['logging', 'runtime', 'time', 'wire'],
+  metrics: ['contracts', 'logging', 'runtime', 'time', 'wire'],
   migration: ['circuit', 'contracts', 'list-store', 'settings', 'time'],
   'migration-control': [
     'cluster-admin',
@@ -204,6 +205,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'engines',
     'environment',
     'host',
+    'followers',
     'http',
     'list-store',
     'logging',
@@ -273,7 +275,7 @@ const ABOVE: Readonly<Record<string, readonly string[]>> = {
  * They may use all of its types.
  */
 const VOCABULARY =
-  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|FILM_TABLES|SHARED_TABLE|WRITE_BUDGET|listOfRow|withFields|checkUpdate|isJsonField|[A-Z_]+_(?:MAX|MS))$/;
+  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|FILM_TABLES|SHARED_TABLE|DECLARED_LIST_TABLES|LIST_NAME_PATTERN|FOLLOWER_PARTS|PART_LEAVES|WRITE_BUDGET|listOfRow|withFields|checkUpdate|isJsonField|[A-Z_]+_(?:MAX|MS))$/;
 
 /** Maps each alias in tsconfig.json, such as `@app/store`, to its entry file. */
 const ALIASES: Readonly<Record<string, string>> = Object.fromEntries(

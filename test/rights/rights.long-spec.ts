@@ -35,14 +35,22 @@ const OTHER_LISTS = [
 const COMMON = ['settings', 'films.3', 'film-stamps', 'declared-lists', 'shared-lists', 'open-erasures.1'].map(
   (row) => `catalog ${row}`,
 );
-const INTERNAL = ['gateways', 'gateway-keys', 'list-declarations', 'swept-erasures.1', 'of-a-later-release'].map(
-  (row) => `catalog ${row}`,
-);
+const INTERNAL = [
+  'gateways',
+  'gateway-keys',
+  'list-declarations',
+  'swept-erasures.1',
+  'followers.prices.other',
+  'of-a-later-release',
+].map((row) => `catalog ${row}`);
 /** The store's rows that each line of the table is about, as `TABLE ROW`. */
 const ROWS: Readonly<Record<string, readonly string[]>> = {
   'Read a list of --read or --write': [...READABLE, ...WRITABLE],
   'Write a list of --write': WRITABLE,
   'Read the settings, the catalog, the names of lists and the open erasures': COMMON,
+  'Follow a list of --read or --write': ['user-maps ann:prices', 'user-sets smith@wishes'],
+  'Follow any other list': ['user-sets ann:wishes-2', 'user-sets ann:favorites'],
+  "Keep the progress of one's own followers": ['catalog followers.prices.shop'],
   'Check whether one user was erased': ['catalog erasures.1'],
   'List the erased users': ['catalog erasures.1'],
   'Read any other row': [...OTHER_LISTS, ...INTERNAL],
@@ -136,7 +144,8 @@ describe('the threat model', { timeout: 300_000 }, () => {
       for (const [table, row] of (ROWS[title] ?? ['favorites ann']).map((key) => key.split(' '))) {
         // A count covers a whole table, and declared lists share theirs.
         const expected = call === 'count' && table!.startsWith('user-') ? { ...cells, Application: 'no' } : cells;
-        const found = await cellsOf((caller) => maySend(caller, `store.${call}`, { table, row, ...FIELDS }));
+        const journal = call === 'journal' && { suffix: row!.replace(/^\w+/, ''), follower: 'mirror', parts: [] };
+        const found = await cellsOf((caller) => maySend(caller, `store.${call}`, { table, row, ...FIELDS, ...journal }));
         expect(found, `${call} ${table} ${row}`).toEqual(expected);
       }
   });

@@ -44,3 +44,4 @@ export { foreignCursorError, POSITIONS } from './foreign-cursor.js';
 export { type PackedResult, packResult, unpackResult } from './packed-results.js';
 export { chunksOf } from './chunks-of.js';
 export { LIST_PAGE_ITEMS, readList } from './read-list.js';
+export type { ChangeFeed, FeedPage, FeedRequest } from './change-feed.js';

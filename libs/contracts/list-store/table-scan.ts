@@ -1,6 +1,7 @@
 /** Enumerates the rows of a table, for copying and comparison. An engine may implement this in addition to ListStore. */
 import type { Observable } from 'rxjs';
 import type { CallContext } from '@app/contracts';
+import type { ChangeFeed } from './change-feed.js';
 
 export interface TableScanRequest {
   readonly table: string;
@@ -25,6 +26,8 @@ export interface ScannedRow {
 }
 
 export interface TableScan {
+  /** @internal Absent if only a scan can find the rows that have changed. */
+  readonly changes?: ChangeFeed;
   /** Emits one page per subscription. Fails with STORE_QUORUM_UNAVAILABLE if too few nodes respond to find every row. */
   scan(request: TableScanRequest, context: CallContext): Observable<TableScanReply>;
 }

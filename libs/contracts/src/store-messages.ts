@@ -390,6 +390,7 @@ export const PATTERNS = {
   ring: 'store.ring',
   count: 'store.count',
   scan: 'store.scan',
+  journal: 'store.journal',
   watch: 'store.watch',
   peer: 'store.peer',
   region: 'store.region',

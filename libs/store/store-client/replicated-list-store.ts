@@ -29,10 +29,11 @@ import {
 } from '@app/contracts';
 import {
   type AddAllReply,
+  type ChangeFeed,
   type ClearReply,
-  type LimitedClearRequest,
   foreignCursorError,
   type ItemCount,
+  type LimitedClearRequest,
   type ListStore,
   type ListStoreRequest,
   type Retention,
@@ -60,6 +61,7 @@ import { gatherScan } from './scan-gather.js';
 import { runWatch } from './watch-run.js';
 import { writeBatch } from './write-batch.js';
 import { writeItem, type WriteReply } from './write-item.js';
+import { JournalFeed } from './journal-feed.js';
 
 export class ReplicatedListStore implements ListStore, TableScan {
   readonly ring: RingView;
@@ -69,6 +71,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
     clocks: (context) => clockProbes(this.ring.ring?.reply.members ?? [], this.options.transport, context),
     evict: (request, context) => evict(this.#batchCalls, request, context),
   };
+  /** @internal */
+  readonly changes: ChangeFeed;
   readonly #calls: ReplicaCalls;
   readonly #batchCalls: BatchCalls;
 
@@ -76,6 +80,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
     const calls = (this.#calls = new ReplicaCalls(options));
     this.ring = calls.ring;
     this.standings = calls.standings;
+    this.changes = new JournalFeed(() => this.ring.ring, options.transport, options.clock);
     this.#batchCalls = {
       list: (request, context) => this.list(request, context),
       get: (request, context) => this.get(request, context),

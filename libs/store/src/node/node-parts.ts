@@ -36,7 +36,7 @@ import { WriteConfirmations, WriteRelay } from './replication/write-relay.js';
 import { RowRebuild } from './repair/row-rebuild.js';
 import { RowRelease } from './membership/row-release.js';
 import { notSynced } from './rows/row-records.js';
-import { RowStore } from './rows/row-store.js';
+import { isEmpty, RowStore } from './rows/row-store.js';
 import { RowSummary } from './summary/row-summary.js';
 import { RowWatches } from './rows/row-watch.js';
 import { allSlots, SlotSync } from './repair/slot-sync.js';
@@ -47,6 +47,7 @@ import type { StoreNodeOptions } from './store-node-options.js';
 import type { StoreNodeStats } from './store-node-stats.js';
 import { BackgroundScheduler } from './background/background-scheduler.js';
 import { Containment, isContained } from './containment.js';
+import { ChangeJournals } from './rows/change-journals.js';
 
 /** At most one read in twenty is hedged. The burst covers the reads that go to a slow replica before the snitch demotes it. */
 const HEDGE_BUDGET: TokenBucketPolicy = { perRequest: 0.05, burst: 20 };
@@ -82,6 +83,7 @@ export class NodeParts {
   readonly detector: FailureDetector;
   readonly #hlc = new HybridLogicalClock();
   readonly #calls: PeerCalls;
+  #journals: ChangeJournals | null = null;
   readonly #tables: ReadonlyMap<string, TableSchema>;
 
   /** @param list the node's list operation, used to bring a watched row up to date */
@@ -181,6 +183,8 @@ export class NodeParts {
         minter.rowDurable(key, after.context);
         this.summary.changed(key, before, after, gains);
         this.watches.rowChanged(key);
+        // Only a row that has moved to other nodes loses its context.
+        if (this.#journals !== null && !isEmpty(after)) this.#journals.changed(key);
         if (after.itemCount < before.itemCount) room.removals++;
         clock.activity?.note();
       },
@@ -437,6 +441,11 @@ export class NodeParts {
     return false;
   };
 
+  /** Created by the first follower, so that other clusters pay nothing. */
+  get journals(): ChangeJournals {
+    return (this.#journals ??= new ChangeJournals(this.rows, this.options.clock, this.options.random));
+  }
+
   hasTable = (table: string): boolean => this.#tables.has(table);
 
   /** Advances this node's clock to the reading of a restored version, so that later writes are dated after that version. */
@@ -471,6 +480,7 @@ export class NodeParts {
       regions: this.regions.status(),
       release: this.#release.stats(),
       watches: this.watches.stats(),
+      followers: this.#journals?.lags() ?? [],
       ...this.#peerStats(),
     };
   }

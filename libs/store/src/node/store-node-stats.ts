@@ -1,5 +1,5 @@
 /** What a store node reports about itself. */
-import type { NodeId } from '@app/contracts';
+import type { FollowerLag, NodeId } from '@app/contracts';
 import type { EngineStats } from '../ports/storage-engine.js';
 import type { PeerRequestBody } from '../ports/transport.js';
 import type { AntiEntropyStats } from './repair/anti-entropy.js';
@@ -34,6 +34,8 @@ export interface StoreNodeStats {
   readonly regions: RegionsStatus;
   readonly release: RowReleaseStats;
   readonly watches: RowWatchStats;
+  /** @internal */
+  readonly followers: readonly FollowerLag[];
   readonly peers: Readonly<Record<NodeId, PeerStanding & PeerLatency>>;
   readonly stalls: FailureDetectorStats['stalls'];
   readonly stalledMs: FailureDetectorStats['stalledMs'];

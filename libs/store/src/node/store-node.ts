@@ -16,6 +16,8 @@ import type {
   GetReply,
   GetRequest,
   HeldRow,
+  JournalPartReply,
+  JournalRequest,
   ListReply,
   ListRequest,
   NodeId,
@@ -61,6 +63,7 @@ import {
   checkContext,
   checkCount,
   checkGet,
+  checkJournal,
   checkList,
   checkPrepare,
   checkPrepareAll,
@@ -216,6 +219,12 @@ export class StoreNode {
     if (!this.#parts.slotSync.hasVoteForAll(slots))
       throw new TriptychError('STORE_NOT_SYNCED', 'this node has not synced all its rows yet', { node: this.id });
     return this.#parts.containment.attempt(() => scanRows(this.#parts.rows, request));
+  };
+
+  /** Reads this node's journal of a list (change-journals.ts). @internal */
+  journal = (request: JournalRequest, application: string | null = null): JournalPartReply[] => {
+    checkJournal(request);
+    return this.#parts.containment.attempt(() => this.#parts.journals.read(request, application));
   };
 
   /** Returns this replica's durable copy of a row, for diagnostics. A long row is truncated to its first items. */

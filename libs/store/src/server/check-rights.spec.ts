@@ -7,3 +7,14 @@ const RIGHTS = { read: [], write: ['favorites'] };
 it('denies a message that it does not know', () => {
   expect(() => checkRights('store.later', { table: 'favorites', row: 'ann' }, RIGHTS)).toThrow('may not send');
 });
+
+it("lets a reader follow only its lists, and use only its own followers' progress", () => {
+  const send = (pattern: string, payload: object) => () =>
+    checkRights(pattern, payload, { read: ['wishes'], write: [] }, 'shop-1a2b');
+  const follow = (suffix: string) => send('store.journal', { table: 'user-sets', suffix, follower: 'sql', parts: [] });
+  const progress = (row: string) => send('store.get', { table: 'catalog', row: `followers.${row}` });
+  for (const allowed of [follow(':wishes'), follow('@wishes'), progress('wishes.shop')]) expect(allowed).not.toThrow();
+  expect(follow(':notes')).toThrow('does not allow');
+  for (const suffix of ['', 'wishes', ':notes:wishes']) expect(follow(suffix)).toThrow('must name a list');
+  for (const row of ['wishes', 'wishes.other', 'notes.shop']) expect(progress(row)).toThrow('may not read');
+});

@@ -3,14 +3,18 @@
  * docs/reference/threat-model.md has the resulting table.
  */
 import {
+  applicationOfReplica,
   DECLARED_LIST_TABLES,
   isBuiltInList,
+  isProgressRow,
+  type JournalRequest,
   LIST_DECLARATIONS,
   LIST_REGISTRY,
   listOfRow,
   type ListRights,
   PATTERNS,
   type PrepareRequest,
+  progressRow,
   requireList,
   type RowKey,
   SHARED_LIST_REGISTRY,
@@ -19,6 +23,7 @@ import {
 } from '@app/contracts';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
 import { checkItem, checkRowKey } from '../node/input/fields.js';
+import { checkJournal } from '../node/input/client-requests.js';
 
 /** The rows that every process reads, by table. None of them holds a user's list. */
 const COMMON_ROWS: ReadonlyMap<string, RegExp> = new Map([
@@ -35,30 +40,35 @@ const COMMON_ROWS: ReadonlyMap<string, RegExp> = new Map([
 const ERASURE_RECORDS = /^erasures\.\d+$/;
 
 /** @throws TriptychError ACCESS_DENIED, or the error for a malformed request */
-export function checkRights(pattern: string, payload: unknown, rights: ListRights): void {
+export function checkRights(pattern: string, payload: unknown, rights: ListRights, replica = ''): void {
   switch (pattern) {
     case PATTERNS.ring:
       return;
     case PATTERNS.count:
       return checkRow(rights, 'read', { ...(payload as RowKey), row: '*' });
     case PATTERNS.list:
-      return checkRow(rights, 'read', LIST.decodeRequest(payload));
+      return checkRow(rights, 'read', LIST.decodeRequest(payload), replica);
+    case PATTERNS.journal: {
+      const request = payload as JournalRequest;
+      checkJournal(request);
+      return checkRow(rights, 'read', { table: request.table, row: `any${request.suffix}` });
+    }
     case PATTERNS.watch:
       return checkRow(rights, 'read', payload);
     case PATTERNS.get: {
       const key = keyOf(payload);
-      return key.table === SHARED_TABLE && ERASURE_RECORDS.test(key.row) ? undefined : checkRow(rights, 'read', key);
+      return key.table === SHARED_TABLE && ERASURE_RECORDS.test(key.row) ? undefined : checkRow(rights, 'read', key, replica);
     }
     case PATTERNS.prepare: {
       const request = PREPARE.decodeRequest(payload);
-      return isListRegistry(keyOf(request)) ? checkRegistration(rights, request) : checkRow(rights, 'write', request);
+      return isListRegistry(keyOf(request)) ? checkRegistration(rights, request) : checkRow(rights, 'write', request, replica);
     }
     case PATTERNS.prepareAll:
     case PATTERNS.prepareBatch:
     case PATTERNS.commitAll:
       return checkRow(rights, 'write', payload);
     case PATTERNS.commit:
-      return checkRow(rights, 'write', COMMIT.decodeRequest(payload));
+      return checkRow(rights, 'write', COMMIT.decodeRequest(payload), replica);
     default:
       throw denied('Applications may not send this message.');
   }
@@ -74,13 +84,18 @@ function keyOf(request: unknown): RowKey {
   return request as RowKey;
 }
 
-function checkRow(rights: ListRights, action: keyof ListRights, request: unknown): void {
+/** @param replica the caller's name, if followers send this message for their progress */
+function checkRow(rights: ListRights, action: keyof ListRights, request: unknown, replica?: string): void {
   const key = keyOf(request);
   if (action === 'read' && isCommonRow(key)) return;
   const list = listOfRow(key);
+  if (list === null && replica !== undefined && isOwnProgress(rights, key, replica)) return;
   if (list === null) throw denied(`Applications may not ${action} this row.`);
   requireList(rights, action, list);
 }
+
+const isOwnProgress = ({ read, write }: ListRights, key: RowKey, replica: string): boolean =>
+  isProgressRow(key) && [...read, ...write].some((list) => progressRow(list, applicationOfReplica(replica)).row === key.row);
 
 /** See register-list.ts. */
 function checkRegistration(rights: ListRights, { row, item, operation }: PrepareRequest): void {

@@ -7,8 +7,8 @@ import { checkRights } from './check-rights.js';
  * certificate.
  * @throws TriptychError ACCESS_DENIED
  */
-export function checkRole(pattern: string, { role, rights }: Peer, payload: unknown): void {
-  if (rights !== undefined) return checkRights(pattern, payload, rights);
+export function checkRole(pattern: string, { name, role, rights }: Peer, payload: unknown): void {
+  if (rights !== undefined) return checkRights(pattern, payload, rights, name);
   if (role === REGION_ROLE) {
     if (pattern !== PATTERNS.region) throw denied('Other regions may not send this message.', role);
   } else if (pattern === PATTERNS.region) throw denied('Only other regions may send this message.', role);

@@ -6,9 +6,11 @@
  */
 import { of, type Observable } from 'rxjs';
 import {
-  PATTERNS,
+  applicationOfReplica,
   type CallContext,
   type CountRequest,
+  type JournalRequest,
+  PATTERNS,
   type PrepareReply,
   type PrepareRequest,
   type RowRequest,
@@ -27,8 +29,9 @@ import { checkRole } from './check-role.js';
 import type { PeerMessageCounts } from './peer-message-counts.js';
 import { registerList } from './register-list.js';
 import { ofKnownTable } from './requested-table.js';
-import { CALL_KINDS, type CallKind } from './sharing/call-costs.js';
+import { CALL_KINDS, type CallKind, JOURNAL_CALL } from './sharing/call-costs.js';
 import type { Tenants } from './sharing/tenants.js';
+import { checkJournal } from '../node/input/client-requests.js';
 
 /**
  * Registers the handlers for the calls that applications can make, and for those of peers. `list`, `prepare`, `commit` and the messages
@@ -36,7 +39,7 @@ import type { Tenants } from './sharing/tenants.js';
  */
 export function handleHotMessages(
   server: Pick<WireServer, 'handle'>,
-  node: Pick<StoreNode, keyof typeof CALL_KINDS | 'peer' | 'region' | 'hasTable'>,
+  node: StoreNode,
   counts: PeerMessageCounts,
   tenants: Pick<Tenants, 'admit' | 'servedPeer'>,
 ): void {
@@ -66,6 +69,13 @@ export function handleHotMessages(
   server.handle(PATTERNS.count, (payload, context, peer) => {
     const request = ofKnownTable(node, payload as CountRequest);
     return tenants.admit(CALL_KINDS.count, { table: request?.table, row: '' }, context, peer, () => of(node.count(request)));
+  });
+  server.handle(PATTERNS.journal, (payload, context, peer) => {
+    const request = ofKnownTable(node, payload as JournalRequest);
+    checkJournal(request);
+    const call = { table: request.table, row: `any${request.suffix}`, parts: request.parts };
+    const application = peer.rights ? applicationOfReplica(peer.name) : null;
+    return tenants.admit(JOURNAL_CALL, call, context, peer, () => of(node.journal(request, application)));
   });
   const answerPeer = (payload: unknown, context: CallContext, peer: Peer): Observable<PeerReply> => {
     const request = decodePeerRequest(payload);

@@ -1,18 +1,19 @@
 /** Support for operations on a simulated cluster: tracking a call, dispatching it to a node, and building common requests. */
 import { defer, map, of, throwError, type Observable, type Subscription } from 'rxjs';
 import {
+  type AddAllRequest,
   assert,
-  InvariantViolation,
-  PATTERNS,
   type CallContext,
   type CommitAllRequest,
   type CommitRequest,
   type CountRequest,
   type GetRequest,
+  InvariantViolation,
+  type JournalRequest,
   type ListRequest,
   type Operation,
+  PATTERNS,
   type Placement,
-  type AddAllRequest,
   type PrepareBatchRequest,
   type PrepareRequest,
   type RowKey,
@@ -85,6 +86,8 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
       return of(node.count(payload as CountRequest));
     case PATTERNS.scan:
       return defer(() => of(node.scan(payload as ScanRequest)));
+    case PATTERNS.journal:
+      return defer(() => of(node.journal(payload as JournalRequest)));
     case PATTERNS.watch:
       return node.watch(payload as WatchRequest, context);
     default:
@@ -92,9 +95,9 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
   }
 }
 
-/** Makes a node respond like a release that has no PREPARE for batches, no `total` and no `isLimited`. */
+/** Makes a node respond like a release that has no PREPARE for batches, no journals, no `total` and no `isLimited`. */
 export function asOlderRelease(pattern: string, answer$: Observable<unknown>): Observable<unknown> {
-  if (pattern === PATTERNS.prepareBatch)
+  if (pattern === PATTERNS.prepareBatch || pattern === PATTERNS.journal)
     return throwError(() => new TriptychError('ROUTE_UNKNOWN', 'This process has no handler for the pattern.', { pattern }));
   if (pattern === PATTERNS.prepare) return answer$.pipe(map((reply) => ({ ...(reply as object), isLimited: undefined })));
   return pattern === PATTERNS.list ? answer$.pipe(map((page) => ({ ...(page as object), total: undefined }))) : answer$;

@@ -169,6 +169,14 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     [PATTERNS.scan]: [
       { table: key.table, fromSlot: 0, toSlot: SLOT_COUNT, limit: 10, epoch: follows.epoch, ...maybe({ after: key }) },
     ],
+    [PATTERNS.journal]: [
+      {
+        table: 'user-sets',
+        suffix: ':wishes',
+        follower: 'mirror',
+        parts: [{ part: 1, lagMs: 5, ...maybe({ cursor: { journal: 'abc', offset: 0 } }), ...maybe({ scanFrom: 0 }) }],
+      },
+    ],
     [PATTERNS.ring]: [{}],
     [PATTERNS.peer]: withKinds(peer, { hlc, epoch: node.members.mark }),
     [PATTERNS.region]: withKinds(region, maybe({ epoch: follows.epoch })),

@@ -8,11 +8,17 @@ import {
   type CallContext,
   type CommitAllRequest,
   type CountRequest,
+  DECLARED_LIST_TABLES,
   type FieldChange,
+  FOLLOWER_PARTS,
   type GetRequest,
   ITEMS_AT_ONCE_MAX,
+  type JournalPartRequest,
+  type JournalRequest,
+  LIST_NAME_PATTERN,
   type ListRequest,
   type NewItem,
+  PART_LEAVES,
   type Placement,
   type PrepareBatchRequest,
   type PrepareRequest,
@@ -147,6 +153,21 @@ export function checkScan(request: ScanRequest): void {
   check(isRange, `a scan needs integer slots with 0 <= fromSlot < toSlot <= ${SLOT_COUNT}`);
   check(isInteger(limit, 1, SCAN_LIMIT_MAX), `limit must be between 1 and ${SCAN_LIMIT_MAX}`);
   if (after != null) checkRowKey(after);
+}
+
+export function checkJournal(request: JournalRequest): void {
+  const isName = (name: unknown): boolean => typeof name === 'string' && LIST_NAME_PATTERN.test(name);
+  const isPart = (asked: JournalPartRequest): boolean =>
+    isInteger(asked?.part, 0, FOLLOWER_PARTS - 1) &&
+    (asked.cursor === undefined || (isId(asked.cursor?.journal) && isInteger(asked.cursor.offset))) &&
+    (asked.lagMs === undefined || isInteger(asked.lagMs)) &&
+    (asked.scanFrom === undefined || isInteger(asked.scanFrom, 0, PART_LEAVES - 1));
+  check(Object.values<string>(DECLARED_LIST_TABLES).includes(request?.table), 'only declared lists have journals');
+  const { suffix, follower, parts } = request;
+  check(typeof suffix === 'string' && /^[:@]/.test(suffix) && isName(suffix.slice(1)), 'a request must name a list');
+  check(isName(follower), 'a request must name a follower');
+  check(isList(parts, FOLLOWER_PARTS, isPart), `a request must name up to ${FOLLOWER_PARTS} valid parts`);
+  check(parts.filter(({ scanFrom }) => scanFrom !== undefined).length <= 1, 'a request may scan only one part');
 }
 
 function checkNewItem({ value, writtenAtMs }: NewItem): void {

@@ -10,10 +10,12 @@ import type {
   CommitRequest,
   GetRequest,
   Item,
+  JournalRequest,
   ListRequest,
   NewItem,
   PrepareBatchRequest,
   PrepareRequest,
+  RowKey,
 } from '@app/contracts';
 import { ITEMS_AT_ONCE_MAX } from '@app/contracts';
 import { deltaAddsData, operationAddsData } from '../../core/row/adds-data.js';
@@ -42,6 +44,12 @@ function costOfWrites(writes: readonly (NewItem | Uint8Array)[]): number {
   }
   return cost;
 }
+
+/** A read of a journal may also scan some rows. */
+export const JOURNAL_CALL: CallKind<RowKey & Pick<JournalRequest, 'parts'>> = {
+  step: 'read',
+  cost: ({ parts }) => (parts.some(({ scanFrom }) => scanFrom !== undefined) ? 10 : 1) * READ.call,
+};
 
 export const CALL_KINDS = {
   list: {

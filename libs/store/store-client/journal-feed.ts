@@ -1,0 +1,143 @@
+/**
+ * The ChangeFeed of the built-in engine. It keeps one invariant for each node (F42): every write that the node holds has been
+ * reported, is in its journal after the cursor, or is in a leaf that remains to be scanned. A new follower, a new node and a lost
+ * journal are therefore the same case, and a node that is down is simply read later.
+ */
+import { catchError, defer, forkJoin, map, type Observable, of } from 'rxjs';
+import {
+  type CallContext,
+  type JournalCursor,
+  type JournalPartReply,
+  type JournalRequest,
+  type NodeId,
+  PART_LEAVES,
+  PATTERNS,
+  type RingMember,
+} from '@app/contracts';
+import type { ChangeFeed, FeedPage, FeedRequest } from '@app/list-store';
+import type { Clock } from '@app/time';
+import type { PlacedRing } from './placed-ring.js';
+import type { StoreTransport } from './store-transport.js';
+
+interface NodePosition {
+  readonly cursor: JournalCursor;
+  /** The first leaf of the part that has not been scanned since the last gap. */
+  readonly scannedTo: number;
+}
+
+type Position = Readonly<Partial<Record<NodeId, NodePosition>>>;
+
+interface Reply extends JournalPartReply, NodePosition {
+  readonly node: NodeId;
+}
+
+const TIMEOUT_MS = 2_000;
+/** A node that is known to be down must not hold back the changes of the others. */
+const DOWN_TIMEOUT_MS = 100;
+
+export class JournalFeed implements ChangeFeed<Position> {
+  readonly isResumable = true;
+  /** The nodes whose last call failed. No scan waits for them. */
+  readonly #silent = new Set<NodeId>();
+
+  constructor(
+    private readonly ring: () => PlacedRing | null,
+    private readonly transport: StoreTransport,
+    private readonly clock: Clock,
+  ) {}
+
+  storeId(): string | null {
+    return this.ring()?.reply.clusterId ?? null;
+  }
+
+  /** Needs a `storeId`. Fails only if every node fails. */
+  read({ parts, mayScan, ...list }: FeedRequest<Position>, context: CallContext): Observable<FeedPage<Position>[]> {
+    return defer(() => {
+      const ring = this.ring()!;
+      const askedAtMs = this.clock.monotonicMs();
+      const { members } = ring.reply;
+      const responsive = members.filter(({ node }) => !this.#silent.has(node));
+      const starts = parts.map(({ position }) => Math.min(...responsive.map(({ node }) => position?.[node]?.scannedTo ?? 0)));
+      const scannedAt = mayScan ? starts.findIndex((leaf) => leaf < PART_LEAVES) : -1;
+      const requestTo = ({ node }: RingMember): JournalRequest => ({
+        ...list,
+        parts: parts.map(({ part, position, lagMs }, at) => ({
+          part,
+          ...(position?.[node] && { cursor: position[node].cursor }),
+          ...(lagMs !== undefined && { lagMs }),
+          ...(at === scannedAt && { scanFrom: starts[at]! }),
+        })),
+      });
+      return forkJoin(members.map((member) => this.#call(member, requestTo(member), context))).pipe(
+        map((outcomes) => {
+          if (outcomes.every(({ pages }) => pages === undefined)) throw outcomes[0]!.error;
+          return parts.map(({ position = {} }, at) => {
+            const replies = members.flatMap(({ node }, index): Reply[] => {
+              const page = outcomes[index]!.pages?.[at];
+              return page === undefined ? [] : [{ ...page, node, scannedTo: page.hasGap ? 0 : position[node]!.scannedTo }];
+            });
+            const { isCurrent, ...page } = pageOf(ring, list.table, position, replies, starts[at]!);
+            return isCurrent ? { ...page, currentAtMs: askedAtMs } : page;
+          });
+        }),
+      );
+    });
+  }
+
+  #call(
+    member: RingMember,
+    request: JournalRequest,
+    context: CallContext,
+  ): Observable<{ pages?: JournalPartReply[]; error?: unknown }> {
+    const deadlineMs = this.clock.monotonicMs() + (this.transport.isDown(member) ? DOWN_TIMEOUT_MS : TIMEOUT_MS);
+    return this.transport.call(member, PATTERNS.journal, request, { ...context, deadlineMs }).pipe(
+      map((pages) => {
+        this.#silent.delete(member.node);
+        return { pages: pages as JournalPartReply[] };
+      }),
+      catchError((error: unknown) => {
+        this.#silent.add(member.node);
+        return of({ error });
+      }),
+    );
+  }
+}
+
+function pageOf(
+  ring: PlacedRing,
+  table: string,
+  before: Position,
+  replies: readonly Reply[],
+  scanFrom: number,
+): FeedPage<Position> & { readonly isCurrent: boolean } {
+  // A node with unread entries has not reported all that its digests show.
+  const hasScan = replies.every(({ scan, more }) => scan !== undefined && !more);
+  const upTo = hasScan ? Math.min(...replies.map(({ scan }) => scan!.upTo)) : 0;
+  const position: Record<NodeId, NodePosition> = {};
+  for (const { node } of ring.reply.members) if (before[node] !== undefined) position[node] = before[node];
+  for (const { node, cursor, scannedTo } of replies)
+    position[node] = { cursor, scannedTo: scannedTo < scanFrom ? scannedTo : Math.max(scannedTo, upTo) };
+  const current = new Set(replies.flatMap(({ node, more }) => (more || position[node]!.scannedTo < PART_LEAVES ? [] : node)));
+  const quorum = ring.replicasNeeded('QUORUM');
+  return {
+    changed: [...new Set(replies.flatMap(({ changed }) => changed))],
+    scanned: hasScan ? unreportedRows(ring, table, replies, upTo) : [],
+    position,
+    more: current.size < replies.length,
+    isCurrent: ring.sets.sets.every(({ nodes }) => nodes.filter((node) => current.has(node)).length >= quorum),
+  };
+}
+
+/** Omits a row whose state a quorum has already reported (F43), so that a node's restart causes few deliveries. */
+function unreportedRows(ring: PlacedRing, table: string, replies: readonly Reply[], upTo: number): string[] {
+  const copies = replies.flatMap(({ node, scan, scannedTo }) =>
+    scan!.rows.flatMap(({ row, leaf, digest }) => (leaf < upTo ? { node, row, digest, isReported: leaf < scannedTo } : [])),
+  );
+  return [...Map.groupBy(copies, ({ row }) => row)].flatMap(([row, own]) => {
+    const replicas = ring.replicasOf({ table, row }).map(({ node }) => node);
+    const reported = own.filter(({ node, digest, isReported }) => isReported && digest !== null && replicas.includes(node));
+    const isKnown = (digest: string | null): boolean =>
+      reported.filter((copy) => copy.digest === digest).length >= ring.replicasNeeded('QUORUM');
+    return own.every(({ digest, isReported }) => isReported || isKnown(digest)) ? [] : row;
+  });
+}
