@@ -13,8 +13,8 @@ const CONTENTS = [
   {
     text: 'Nest teams',
     items: [
-      ...pagesIn('extend', 'index tutorial gateway controllers services remote-services lists updates retention endpoints cache'),
-      ...pagesIn('extend', 'circuits recipes testing nest-applications ship libraries'),
+      ...pagesIn('extend', 'index tutorial gateway controllers services remote-services lists updates retention followers'),
+      ...pagesIn('extend', 'endpoints cache circuits recipes testing nest-applications ship libraries'),
     ],
   },
   { text: 'Failover testers', items: pagesIn('drill', 'index scripts production reports') },

@@ -53,6 +53,7 @@ export { HealthModule } from '@app/nest/health/health.module';
 export { ReadinessChecks } from '@app/nest/health/readiness-checks';
 export { HomeModule } from './home/home.module.js';
 export { Id, NextCursor, Page } from '@app/nest/http/schemas';
+export type { ListFollower } from '@app/nest/lists/list-follower';
 export { type ListFeature, ListsModule } from '@app/nest/lists/lists.module';
 export { PrivacyModule } from '@app/nest/privacy/privacy.module';
 export { UserData, type UserDataSource } from '@app/nest/privacy/user-data';

@@ -6,7 +6,7 @@
  * therefore optional, and every new field must be optional too. Nested objects declare only the fields that some reader uses.
  */
 import type { CacheState } from '@app/cache';
-import type { RingMember } from '@app/contracts';
+import type { FollowerLag, RingMember } from '@app/contracts';
 import type { ProcessProblem } from '@app/metrics';
 import type { StoreUsage, Survival } from '@app/store';
 import type { LatencyCounts } from '@app/time';
@@ -78,6 +78,7 @@ export interface StoreNodeState extends CommonState {
     readonly witness?: { readonly standing: string };
     readonly membership: ReportedMembership;
     readonly watches?: { readonly watches: number };
+    readonly followers?: readonly FollowerLag[];
   };
   readonly wire: {
     readonly connections: number;
@@ -132,6 +133,8 @@ export interface GatewayState extends CommonState {
   /** The latency histograms, by status class. */
   readonly latencies: Readonly<Record<string, LatencyCounts>>;
   readonly admission: object;
+  /** The followers that scan their store. Store nodes report the others. */
+  readonly followers?: readonly FollowerLag[];
   /** Null if the gateway has no cache nodes. */
   readonly cache?: CacheState | null;
   readonly store: {

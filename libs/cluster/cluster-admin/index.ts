@@ -81,4 +81,5 @@ export {
 export { type ClusterChoice, connectCluster, dataDirectoryOf, openCluster } from './open-cluster.js';
 export { Contexts } from './remote/contexts.js';
 export { addContext } from './remote/credentials.js';
+export { followerLine, followerStatusOf } from './status/follower-status.js';
 export { usageLines, usageStatusOf } from './status/usage-status.js';

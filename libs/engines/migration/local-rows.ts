@@ -1,5 +1,5 @@
 /** Rows that are specific to one store, and are never copied to the other. */
-import type { RowKey } from '@app/contracts';
+import { isProgressRow, type RowKey } from '@app/contracts';
 import { REPORTS } from './gateway-reports.js';
 
 /** Holds the store's random id as an item. */
@@ -9,4 +9,4 @@ export const STORE_ROW: RowKey = { table: 'catalog', row: 'store' };
 export const KEY_IDS_ROW: RowKey = { table: 'catalog', row: 'gateway-keys' };
 
 export const isCopied = ({ table, row }: RowKey): boolean =>
-  ![REPORTS, STORE_ROW, KEY_IDS_ROW].some((own) => own.table === table && own.row === row);
+  !isProgressRow({ table, row }) && ![REPORTS, STORE_ROW, KEY_IDS_ROW].some((own) => own.table === table && own.row === row);

@@ -1,3 +1,4 @@
+export { followerMetrics } from './follower-metrics.js';
 export { firstObstacle, type MetricsPorts, metricsServer, serveMetrics, serveRoleMetrics } from './metrics-server.js';
 export { MetricsText, type Sample } from './metrics-text.js';
 export { problemMetrics } from './problem-metrics.js';

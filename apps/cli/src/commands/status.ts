@@ -6,6 +6,8 @@ import {
   type ClusterChoice,
   type ClusterConnection,
   detailLines,
+  followerLine,
+  followerStatusOf,
   healthOf,
   lastBackupLine,
   lastBackupOf,
@@ -20,12 +22,12 @@ import {
   stopVerdict,
   surveyCluster,
   survivalVerdict,
+  trustedGateways,
   usageLines,
   usageStatusOf,
   type Verdict,
   verdictLines,
   waitForVerdict,
-  trustedGateways,
 } from '@app/cluster-admin';
 import { readDuration } from '@app/terminal';
 import type { Context } from '../context.js';
@@ -101,6 +103,7 @@ async function readStatus(cluster: ClusterConnection) {
   const regionSummary = regions === null ? [] : regionLines(regions);
   const cache = cacheStatusOf(survey);
   const usage = usageStatusOf(survey);
+  const followers = followerStatusOf(survey);
   const result = {
     ...survey.record,
     ...(problems.length > 0 && { problems }),
@@ -108,6 +111,7 @@ async function readStatus(cluster: ClusterConnection) {
     ...(regionSummary.length > 0 && { regions }),
     ...(cache && { cache }),
     ...(usage && { usage }),
+    ...(followers.length > 0 && { followers }),
     health: healthOf(survey),
     lastBackupMs,
     verdict,
@@ -117,6 +121,7 @@ async function readStatus(cluster: ClusterConnection) {
     ...detailLines(survey, members),
     ...regionSummary,
     ...(usage === null ? [] : usageLines(usage)),
+    ...followers.map(followerLine),
     ...(cache?.zones.flatMap(cacheLines) ?? []),
     ...(lastBackupMs === undefined ? [] : [lastBackupLine(lastBackupMs, Date.now())]),
     ...reportLines(backups, Date.now()),

@@ -1,5 +1,6 @@
 /** The metrics of a store node. docs/reference/monitoring.md explains the important ones. */
 import {
+  followerMetrics,
   MetricsText,
   problemMetrics,
   processMetrics,
@@ -46,6 +47,7 @@ export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFi
   );
   replicas(text, stats);
   regionMetrics(text, stats.regions);
+  followerMetrics(text, stats.followers);
   lastBackupMetrics(text, running.engine);
   if (running.tenants !== undefined) usageMetrics(text, running.tenants.usage());
   const { peers, stalls, stalledMs, membership } = stats;

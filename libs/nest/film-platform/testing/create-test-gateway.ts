@@ -72,8 +72,10 @@ export function createTestGateway(
 
 /** @internal Returns a connection whose services and lists obey the rules of the fakes. */
 export function connectionTo(fakes: FakeServices<Clock> | undefined): StoreConnection {
+  const memoryStore = fakes?.store ?? new MemoryListStore(systemClock);
   return memoryConnection({
-    store: guardedStore({ store: fakes?.store ?? new MemoryListStore(systemClock) }, systemClock),
+    store: guardedStore({ store: memoryStore }, systemClock),
+    memoryStore,
     replacements: fakes?.services ?? {},
     hostList: (declaration, list) => fakes?.listOfApplication(declaration, list) ?? list,
   });

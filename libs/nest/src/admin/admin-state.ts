@@ -8,6 +8,7 @@ import type { Drain } from '../http/drain.js';
 import type { ClusterConnection } from '../store/cluster-connection.js';
 import type { ProcessName } from '../tokens.js';
 import type { RequestCounters } from './request-counters.js';
+import { followerLagsOf } from '../lists/list-follower.js';
 
 export interface GatewayParts {
   readonly process: ProcessName;
@@ -66,6 +67,7 @@ export function adminState({
       clientRequests: counters.clientRequests,
       latencies: counters.latencies(),
       admission: admission.state(),
+      followers: followerLagsOf(connection),
       cache: connection.cache?.hasNodes ? connection.cache.state() : null,
       store: connection.state(),
     }),

@@ -1,6 +1,7 @@
 /** The metrics of a gateway. docs/reference/monitoring.md explains the important ones. */
 import type { ZonedCache } from '@app/cache';
 import {
+  followerMetrics,
   MetricsText,
   problemMetrics,
   processMetrics,
@@ -13,6 +14,7 @@ import type { CircuitStatistics } from '@app/circuit';
 import type { LiveSettings } from '@app/settings';
 import type { ListStoreState } from '@app/store-client';
 import type { TlsState } from '@app/wire';
+import type { FollowerLag } from '@app/contracts';
 import type { Admission } from '../http/admission.js';
 import type { ProtectedServices } from '../services/protected-services.js';
 import type { AchievedLevels } from './achieved-levels.js';
@@ -36,6 +38,7 @@ export interface GatewayFigures {
   readonly settings: Pick<LiveSettings, 'version'>;
   /** Null unless a migration is configured. */
   readonly migration?: MigrationFigures | null;
+  readonly followers?: readonly FollowerLag[];
 }
 
 export function gatewayMetrics({
@@ -51,6 +54,7 @@ export function gatewayMetrics({
   problems,
   settings,
   migration,
+  followers,
 }: GatewayFigures): string {
   const text = new MetricsText();
   processMetrics(text, names);
@@ -62,6 +66,7 @@ export function gatewayMetrics({
   );
   requests(text, counters);
   answers(text, levels);
+  if (followers?.length) followerMetrics(text, followers);
   refusals(text, admission);
   const { nodes, attempts, circuits } = store();
   const ofServices = services.statistics();

@@ -28,6 +28,7 @@ import { gatewayMetrics } from './gateway-metrics.js';
 import { RequestCounters } from './request-counters.js';
 import { servicesState } from './services-state.js';
 import { settingsRoutes } from './settings-routes.js';
+import { followerLagsOf } from '../lists/list-follower.js';
 
 /** Runs the interfaces for operators: the health monitor, the admin API and the metrics endpoint. */
 @Injectable()
@@ -148,6 +149,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       problems: () => monitor.status().problems,
       settings,
       migration: connection.engine.migration,
+      followers: followerLagsOf(connection),
     });
   }
 }

@@ -13,6 +13,7 @@ import { declaredRoutes } from './declared-routes.js';
 import { listController } from './list.controller.js';
 import { yieldToOwnRoutes } from './own-batch-route.js';
 import { TableActivation } from './table-activation.js';
+import { followerProviders, type FollowOptions } from './list-follower.js';
 
 /** A class that extends `clientOf(list)`. */
 type ListClass = Type & { readonly declaration: ListDeclaration };
@@ -38,6 +39,10 @@ class ListRoutesModule {}
 /** Holds the policy of one shared list. */
 @Module({})
 class ListPolicyModule {}
+
+/** Holds one follower. */
+@Module({})
+class ListFollowerModule {}
 
 function policyModule({ service, policy, imports }: Feature): DynamicModule[] {
   if (policy === undefined) return [];
@@ -109,6 +114,20 @@ export class ListsModule {
     };
     const providers = lists.length === 0 ? [] : [registration];
     return { module: ListsModule, imports: [...services, ...features.flatMap(policyModule), ...routes, ...tables], providers };
+  }
+
+  /**
+   * Runs a follower of a list while the application runs. The application's processes share its work, and need only the right to
+   * read the list. Startup fails if the name is malformed or used twice for the list, or if the follower is request-scoped.
+   */
+  static follow(list: ListFeature['service'], options: FollowOptions): DynamicModule {
+    const providers = followerProviders(isListDeclaration(list) ? list : list.declaration, options);
+    return {
+      module: ListFollowerModule,
+      imports: options.imports ?? [],
+      providers,
+      exports: options.imports ? [] : [options.follower],
+    };
   }
 }
 

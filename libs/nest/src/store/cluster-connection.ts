@@ -86,7 +86,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
   }
 
   /** @internal */
-  servingEngine(): TableScan {
+  servingEngine(): ListStore & TableScan {
     return this.engine.sides[this.engine.migration?.plan.serving ?? 'old']!.store;
   }
 

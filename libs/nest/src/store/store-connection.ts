@@ -20,7 +20,9 @@ export abstract class StoreConnection {
   /** @internal Lets a test wrap the implementation of a declared list. */
   declare readonly hostList?: (declaration: ListDeclaration, implementation: object) => object;
   /** @internal Absent in tests, whose stores have no data of earlier releases. */
-  declare readonly servingEngine?: () => TableScan;
+  declare readonly servingEngine?: () => ListStore & TableScan;
+  /** @internal The store of a test, without its wrappers. */
+  declare readonly memoryStore?: ListStore & TableScan;
   /** True if Cassandra stores the lists, or is one side of a migration. */
   declare readonly usesCassandra?: boolean;
   /** True if the lists are in this process's memory, as in a test. No partition can then separate the gateway from them. */

@@ -1,0 +1,114 @@
+/** Connects a team's handler to a Follower, for the lifetime of the application. */
+import type { ModuleMetadata, OnApplicationBootstrap, OnModuleDestroy, Provider, Type } from '@nestjs/common';
+import { concatMap, from, isObservable, lastValueFrom, type Observable, of } from 'rxjs';
+import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
+import { applicationOfReplica, assert, type FollowerLag, LIST_NAME_PATTERN, serviceContext } from '@app/contracts';
+import { Follower, type FollowerSource, ScanFeed } from '@app/followers';
+import { isListDeclaration, type ListDeclaration, type ListEntry, listRow, wholeListReader } from '@app/services';
+import { type Clock, systemRandom } from '@app/time';
+import { StoreConnection } from '../store/store-connection.js';
+import { CLOCK, LOG, type Log } from '../tokens.js';
+
+/** Keeps something outside the store, such as a table or a search index, in step with a list. See `ListsModule.follow`. */
+export interface ListFollower<Value = unknown> {
+  /**
+   * Receives an owner's whole current list: at first for every owner, and then at least once after each change. The call has
+   * succeeded when its result completes, and is retried if it fails. It must be safe to repeat.
+   * @param owner the id of a user, or of a group for a shared list
+   * @param items in list order; empty if the list was cleared or its owner was erased
+   */
+  reconcile(owner: string, items: readonly ListEntry<Value>[]): Observable<unknown> | PromiseLike<unknown> | void;
+  /**
+   * Returns the owners for which you hold data, in one or more arrays. After a restore of the whole cluster or a migration, each is
+   * reconciled, even if the store no longer knows it.
+   */
+  knownOwners?(): Observable<readonly string[]> | PromiseLike<readonly string[]>;
+}
+
+export interface FollowOptions {
+  /** 1 to 40 characters of a-z, 0-9 and -, starting with a letter. A new name starts again from every owner. */
+  readonly name: string;
+  /** A singleton provider. */
+  readonly follower: Type<ListFollower>;
+  /** The modules that export the follower. Without them, it is created here, and can inject only global providers. */
+  readonly imports?: ModuleMetadata['imports'];
+}
+
+const READ_TIMEOUT_MS = 5_000;
+const SCAN_REST_MS = 10_000;
+const WARN_EVERY_MS = 10_000;
+
+/** The followers of each application, by its connection. Two with one name would each get only some of the owners. */
+const registered = new WeakMap<object, Map<string, Pick<Follower<unknown>, 'unreportedLag'>>>();
+
+export const followerLagsOf = (connection: object): FollowerLag[] =>
+  [...(registered.get(connection)?.values() ?? [])].flatMap((follower) => follower.unreportedLag() ?? []);
+
+export function followerProviders(declaration: ListDeclaration, { name, follower, imports }: FollowOptions): Provider[] {
+  assert(isListDeclaration(declaration), 'only a list that was declared with defineList can be followed');
+  assert(
+    typeof name === 'string' && LIST_NAME_PATTERN.test(name),
+    `the follower name ${JSON.stringify(name)} must be 1 to 40 characters of a-z 0-9 -, starting with a letter`,
+  );
+  const { table, row: suffix } = listRow(declaration, '');
+  const id = `${name}/${table}${suffix}`;
+  const runner: Provider = {
+    provide: Symbol(`the follower ${name}`),
+    inject: [follower, StoreConnection, CLOCK, LOG, { token: CLUSTER_AGENT.gateway, optional: true }],
+    useFactory(
+      handler: ListFollower,
+      connection: StoreConnection,
+      clock: Clock,
+      log: Log,
+      agent?: ClusterAgent | null,
+    ): OnApplicationBootstrap & OnModuleDestroy {
+      const followers = registered.get(connection) ?? new Map();
+      assert(!followers.has(id), `the list ${declaration.name} has two followers named ${name}`);
+      const context = () => serviceContext('followers', clock.monotonicMs() + READ_TIMEOUT_MS);
+      const read = wholeListReader(declaration, connection.store, clock, connection.usesCassandra === true);
+      let warnedAtMs = -Infinity;
+      const running = new Follower<readonly ListEntry<unknown>[]>({
+        name,
+        application: agent?.replica ? applicationOfReplica(connection.wire.identity.name) : null,
+        list: { table, suffix },
+        source: () => sourceOf(connection, clock),
+        read: (owner) => read(owner, context),
+        // The follower may compare the items later, so a handler that modifies them gets a copy.
+        handle: (owner, items) => outcomeOf(handler.reconcile(owner, structuredClone(items))),
+        knownOwners: handler.knownOwners && (() => from(handler.knownOwners!())),
+        onFailure(err) {
+          if (clock.monotonicMs() - warnedAtMs < WARN_EVERY_MS) return;
+          warnedAtMs = clock.monotonicMs();
+          log.warn({ list: declaration.name, follower: name, err }, 'a follower failed; will retry');
+        },
+        clock,
+        random: systemRandom,
+      });
+      registered.set(connection, followers.set(id, running));
+      return {
+        onApplicationBootstrap: () => running.start(),
+        onModuleDestroy: () => lastValueFrom(running.stop(), { defaultValue: undefined }),
+      };
+    },
+  };
+  const singletonCheck: Provider = {
+    provide: Symbol(`the scope of the follower ${name}`),
+    inject: [StoreConnection],
+    useFactory: (connection: StoreConnection) => ({
+      onModuleInit: () => assert(registered.get(connection)?.has(id) === true, `the follower ${name} must not be request-scoped`),
+    }),
+  };
+  return [...(imports === undefined ? [follower] : []), runner, singletonCheck];
+}
+
+function sourceOf(connection: StoreConnection, clock: Clock): FollowerSource {
+  const store = connection.servingEngine?.() ?? connection.memoryStore;
+  assert(store !== undefined, 'this store does not support followers');
+  return { store, feed: store.changes ?? new ScanFeed(store, clock, connection.isInMemory ? 0 : SCAN_REST_MS) };
+}
+
+/** An async method may return an Observable, which does nothing unless it is subscribed. */
+const outcomeOf = (result: unknown): Observable<unknown> =>
+  isObservable(result)
+    ? result
+    : from(Promise.resolve(result)).pipe(concatMap((value) => (isObservable(value) ? value : of(value))));

@@ -1,0 +1,229 @@
+/** Followers on simulated nodes of the built-in engine. The rules are those of docs/internals/followers.md. */
+import { map, NEVER, type Observable, of, Subject, tap, throwError } from 'rxjs';
+import { expect, it, vi } from 'vitest';
+import { FILM_TABLES, PATTERNS, TriptychError } from '@app/contracts';
+import { readList } from '@app/list-store';
+import { MemoryListStore } from '@app/list-store/testing';
+import { ProcessClock, testCluster } from '@app/store/testing';
+import { clientOf } from '@app/store-client/testing';
+import { SeededRandom } from '@app/time';
+import { Follower, type FollowerSource } from './follower.js';
+import { ScanFeed } from './scan-feed.js';
+
+const OWNERS = Array.from({ length: 40 }, (_, at) => `user-${at}`);
+const keyOf = (owner: string) => ({ table: 'user-sets', row: `${owner}:wishes` });
+const ADD = { kind: 'add', value: new Uint8Array(0) } as const;
+
+class Scene {
+  readonly cluster = testCluster({
+    tablesOf: () => FILM_TABLES.map((table) => ({ ...table, addedLater: false, activatedByUse: false })),
+  });
+  readonly client = clientOf(this.cluster);
+  readonly mirror = new Map<string, string>();
+  readonly calls: string[] = [];
+  readonly #random = new SeededRandom(1);
+  source: FollowerSource = { store: this.client.store, feed: this.client.store.changes };
+  /** The nodes whose journals cannot be read. */
+  unread: readonly string[] = [];
+
+  constructor() {
+    const { transport } = this.client;
+    const call = transport.call.bind(transport);
+    transport.call = (to, pattern, ...rest) =>
+      pattern === PATTERNS.journal && this.unread.includes(to.node!)
+        ? throwError(() => new TriptychError('ROUTE_UNKNOWN', 'an old node'))
+        : call(to, pattern, ...rest);
+    for (const owner of OWNERS) this.add(owner, 'a');
+  }
+
+  add(owner: string, item: string): void {
+    this.cluster.run(this.source.store.write({ ...keyOf(owner), item, operation: ADD }, this.cluster.context()));
+  }
+
+  /** @param gate emits when a call takes effect */
+  follow(gate: (owner: string) => Observable<unknown> = () => of(null)) {
+    const clock = new ProcessClock(this.cluster.clock);
+    const follower = new Follower<string>({
+      name: 'mirror',
+      application: null,
+      list: { table: 'user-sets', suffix: ':wishes' },
+      source: () => this.source,
+      read: (owner) =>
+        readList(this.source.store, keyOf(owner), () => this.cluster.context()).pipe(
+          map((items) => items.map(({ item }) => item).join('')),
+        ),
+      handle: (owner, items) => {
+        this.calls.push(owner);
+        return gate(owner).pipe(tap(() => this.mirror.set(owner, items)));
+      },
+      knownOwners: () => of([...this.mirror.keys()]),
+      onFailure() {},
+      clock,
+      random: this.#random,
+    });
+    follower.start();
+    return { follower, clock };
+  }
+
+  /** Returns the calls since the last use, sorted. */
+  after(durationMs: number): string[] {
+    this.cluster.advance(durationMs);
+    return this.calls.splice(0).sort();
+  }
+
+  get lagMs(): number {
+    return this.cluster.node('a1').stats().followers[0]!.lagMs;
+  }
+}
+
+function following(gate?: Parameters<Scene['follow']>[0]) {
+  const scene = new Scene();
+  const first = scene.follow(gate);
+  expect(scene.after(5_000)).toEqual(OWNERS.toSorted());
+  return { scene, cluster: scene.cluster, first };
+}
+
+it('delivers every owner once, and then only the changes of its list, also without a zone', () => {
+  const { scene, cluster } = following();
+  scene.client.transport.crash('c1');
+  scene.add('ann', 'a');
+  for (const row of ['bob:other', 'bob@wishes'])
+    cluster.run(scene.client.store.write({ table: 'user-sets', row, item: 'a', operation: ADD }, cluster.context()));
+  expect(scene.after(500)).toEqual(['ann']);
+  cluster.run(scene.client.store.clear(keyOf('ann'), cluster.context()));
+  scene.after(3_000);
+  expect(scene.mirror.get('ann')).toBe('');
+  expect(scene.lagMs).toBeLessThan(1_000);
+});
+
+it('[F43] a rolling restart repeats no unchanged owner', () => {
+  const { scene, cluster } = following();
+  for (const node of cluster.nodes) {
+    scene.client.transport.crash(node);
+    scene.add(node, 'a');
+    scene.client.transport.start(node);
+    expect(new Set(scene.after(5_000))).toEqual(new Set([node]));
+  }
+});
+
+it('[F42] finds the changes that every journal has lost', () => {
+  const { scene, cluster } = following();
+  scene.unread = cluster.nodes;
+  scene.add('ann', 'a');
+  for (const node of cluster.nodes) cluster.restart(node);
+  scene.unread = [];
+  scene.after(8_000);
+  expect(scene.mirror.get('ann')).toBe('a');
+});
+
+it('[F43] delivers a write that only one replica has reported, before a quorum had it', () => {
+  const { scene, cluster } = following();
+  const { store } = scene.client;
+  scene.unread = ['b1', 'c1'];
+  const list = store.list.bind(store);
+  const missing = vi
+    .spyOn(store, 'list')
+    .mockImplementation((request, context) => list({ ...request, row: request.row.replace(/^ann/, 'none') }, context));
+  scene.add('ann', 'a');
+  expect([scene.after(1_000), scene.mirror.get('ann')]).toEqual([['ann'], '']);
+  missing.mockRestore();
+  for (const node of scene.unread) cluster.restart(node);
+  scene.after(2_000);
+  expect(scene.lagMs).toBeGreaterThan(2_000);
+  scene.unread = [];
+  scene.after(3_000);
+  expect(scene.mirror.get('ann')).toBe('a');
+});
+
+it('[F45] processes share the owners, and hand them over without a new pass', () => {
+  const { scene, first } = following();
+  const second = vi.fn<() => Observable<null>>(() => of(null));
+  scene.follow(second);
+  // The newcomer must not begin before the holder has let go.
+  first.clock.stop();
+  for (const owner of OWNERS) scene.add(owner, 'b');
+  expect(scene.after(3_000)).toEqual([]);
+  first.clock.goOn();
+  scene.after(5_000);
+  second.mockClear();
+  for (const owner of OWNERS) scene.add(owner, 'c');
+  scene.after(1_000);
+  expect(second.mock.calls.length).toBeGreaterThan(10);
+  expect(second.mock.calls.length).toBeLessThan(30);
+  first.follower.stop().subscribe();
+  expect(scene.after(3_000)).toEqual([]);
+  for (const owner of OWNERS) scene.add(owner, 'd');
+  scene.after(500);
+  expect(new Set(scene.mirror.values())).toEqual(new Set(['abcd']));
+});
+
+it.each([
+  ['fails', throwError(() => new Error('rejected'))],
+  ['hangs', NEVER],
+])('[F44] an owner whose handler %s blocks no other, shows as lag, and survives a crash', (_, outcome$) => {
+  const { scene, first } = following((owner) => (owner === 'ann' ? outcome$ : of(null)));
+  for (const owner of ['ann', ...OWNERS]) scene.add(owner, 'b');
+  expect(scene.after(10_000).filter((owner) => owner === 'ann').length).toBeLessThan(8);
+  expect(new Set(scene.mirror.values())).toEqual(new Set(['ab']));
+  expect(scene.lagMs).toBeGreaterThan(10_000);
+  first.clock.stop();
+  scene.follow();
+  scene.after(20_000);
+  expect(scene.mirror.get('ann')).toBe('b');
+  expect(scene.lagMs).toBeLessThan(1_000);
+});
+
+it.each(['complete', 'error'] as const)('[F46] a paused process corrects its late delivery that ends with %s', (end) => {
+  const late$ = new Subject<null>();
+  const gates = [late$];
+  const { scene, first } = following((owner) => (owner === 'ann' && gates.pop()) || of(null));
+  scene.add('ann', 'a');
+  scene.after(500);
+  first.clock.stop();
+  scene.follow();
+  scene.add('ann', 'b');
+  scene.after(25_000);
+  expect(scene.mirror.get('ann')).toBe('ab');
+  late$.next(null);
+  expect(scene.mirror.get('ann')).toBe('a');
+  late$[end](new Error('timed out'));
+  first.clock.goOn();
+  scene.after(1_000);
+  expect(scene.mirror.get('ann')).toBe('ab');
+});
+
+it('[F47] in a restored cluster, it ignores the old progress and clears the owners that are gone', () => {
+  const { scene } = following();
+  scene.mirror.set('later-than-the-backup', 'a');
+  vi.spyOn(scene.source.feed, 'storeId').mockReturnValue('restored');
+  expect(new Set(scene.after(5_000)).size).toBe(OWNERS.length + 1);
+  expect(scene.mirror.get('later-than-the-backup')).toBe('');
+});
+
+it('after a cutover to a store without journals, it scans for changes', () => {
+  const { scene, cluster, first } = following();
+  expect(first.follower.unreportedLag()).toBeNull();
+  const store = new MemoryListStore(cluster.clock);
+  scene.source = { store, feed: new ScanFeed(store, cluster.clock, 1_000) };
+  for (const owner of OWNERS.slice(1)) scene.add(owner, 'b');
+  scene.after(5_000);
+  expect(OWNERS.map((owner) => scene.mirror.get(owner))).toEqual(OWNERS.map((_, at) => (at === 0 ? '' : 'b')));
+  scene.add('user-7', 'c');
+  expect(scene.after(3_000)).toEqual(['user-7']);
+  expect(first.follower.unreportedLag()!.lagMs).toBeLessThan(2_000);
+  vi.spyOn(store, 'scan').mockReturnValue(throwError(() => new Error('down')));
+  scene.after(5_000);
+  expect(first.follower.unreportedLag()!.lagMs).toBeGreaterThan(5_000);
+});
+
+it('scans a part in pages, at a limited rate, while changes go first', () => {
+  const scene = new Scene();
+  for (let at = 0; at < 1_200; at++) scene.add(`more-${at}`, 'a');
+  scene.follow();
+  expect(scene.after(1_000).length).toBeLessThan(500);
+  for (const owner of OWNERS) scene.add(owner, 'b');
+  scene.after(300);
+  expect(new Set(OWNERS.map((owner) => scene.mirror.get(owner)))).toEqual(new Set(['ab']));
+  scene.after(8_000);
+  expect(scene.mirror.size).toBe(1_240);
+});

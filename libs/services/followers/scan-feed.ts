@@ -1,0 +1,65 @@
+/** A ChangeFeed for a store without journals. It scans the list's table periodically, and keeps each row's version in memory. */
+import { defer, forkJoin, map, type Observable, of } from 'rxjs';
+import { type CallContext, FOLLOWER_PARTS } from '@app/contracts';
+import type { ChangeFeed, FeedPage, FeedRequest, TableScan, TableScanReply } from '@app/list-store';
+import type { Clock } from '@app/time';
+
+interface Position {
+  /** The versions that the last complete scan found, if there was one. */
+  readonly known: ReadonlyMap<string, string> | null;
+  readonly found: Map<string, string>;
+  readonly after?: string;
+  readonly dueMs: number;
+}
+
+export class ScanFeed implements ChangeFeed<Position> {
+  readonly isResumable = false;
+
+  /** @param restMs the time between the end of a part's scan and the start of its next */
+  constructor(
+    private readonly engine: TableScan,
+    private readonly clock: Clock,
+    private readonly restMs: number,
+  ) {}
+
+  storeId(): string {
+    return 'scanned';
+  }
+
+  read({ table, suffix, parts, mayScan }: FeedRequest<Position>, context: CallContext): Observable<FeedPage<Position>[]> {
+    return defer(() => {
+      const positions = parts.map(
+        ({ position }): Position => position ?? { known: null, found: new Map(), dueMs: this.clock.monotonicMs() },
+      );
+      const scans = positions.map(({ known, after, dueMs }, at) =>
+        dueMs > this.clock.monotonicMs() || (known === null && !mayScan)
+          ? of(null)
+          : this.engine.scan(
+              { table, part: parts[at]!.part, parts: FOLLOWER_PARTS, ...(after !== undefined && { after }) },
+              context,
+            ),
+      );
+      return forkJoin(scans).pipe(map((replies) => replies.map((reply, at) => this.#pageOf(positions[at]!, reply, suffix))));
+    });
+  }
+
+  #pageOf(position: Position, reply: TableScanReply | null, suffix: string): FeedPage<Position> {
+    if (reply === null) return { changed: [], scanned: [], position, more: false };
+    const { known, found } = position;
+    const { next } = reply;
+    const rows = reply.rows.filter(({ row }) => row.endsWith(suffix));
+    for (const { row, version } of rows) found.set(row, version);
+    const differing = rows.flatMap(({ row, version }) => (known?.get(row) === version ? [] : row));
+    const vanished = next === null ? [...(known?.keys() ?? [])].filter((row) => !found.has(row)) : [];
+    return {
+      changed: known === null ? [] : [...differing, ...vanished],
+      scanned: known === null ? differing : [],
+      position:
+        next === null
+          ? { known: found, found: new Map(), dueMs: this.clock.monotonicMs() + this.restMs }
+          : { ...position, after: next },
+      more: next !== null,
+      currentAtMs: next === null ? position.dueMs : undefined,
+    };
+  }
+}
