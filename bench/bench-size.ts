@@ -59,6 +59,7 @@ const SIZES = {
   /** The number of users in the two clusters that are compared. Each user has one favorite. */
   fewUsers: [1_000, 20],
   manyUsers: [1_000_000, 200],
+  followedOwners: [100_000, 200],
   /** The size of the catalog that is compared with the sample films. */
   catalogFilms: [100_000, 500],
   /**

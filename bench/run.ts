@@ -21,6 +21,7 @@ import { comparison } from './comparison/comparison.js';
 import { diskPerFavorite } from './disk-per-favorite.js';
 import { drills } from './drills.js';
 import { duet } from './duet/duet.js';
+import { followers } from './followers.js';
 import { housekeeping } from './housekeeping/housekeeping.js';
 import { idleHosts, manyNodes } from './idle.js';
 import { largeCatalog } from './large-catalog.js';
@@ -54,6 +55,7 @@ const PARTS: Parts = {
   disk: diskPerFavorite,
   users,
   batch: batchCost,
+  followers,
   catalog: largeCatalog,
   'noisy-user': noisyUser,
   backup: backupCost,

@@ -8,6 +8,7 @@ import { COORDINATION_MUTANTS } from './coordination-mutants.js';
 import { DNS_MUTANTS } from './dns-mutants.js';
 import { ERASURE_MUTANTS } from './erasure-mutants.js';
 import { FIELD_MUTANTS } from './field-mutants.js';
+import { FOLLOWER_MUTANTS } from './follower-mutants.js';
 import { LATE_WRITE_MUTANTS } from './late-write-mutants.js';
 import { LEVEL_MUTANTS } from './level-mutants.js';
 import { MEMBERSHIP_MUTANTS } from './membership-mutants.js';
@@ -62,5 +63,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...ABANDONED_WRITE_MUTANTS,
   ...CONTROL_PLANE_MUTANTS,
   ...FIELD_MUTANTS,
+  ...FOLLOWER_MUTANTS,
   ...CONTAINMENT_MUTANTS,
 ];

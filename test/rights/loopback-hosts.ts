@@ -18,7 +18,7 @@ export interface Started {
   readonly output: () => string;
 }
 
-export const programOf = (name: string): string => path.resolve('dist/apps', name, 'main.js');
+export const programOf = (name: string, root = '.'): string => path.resolve(root, 'dist/apps', name, 'main.js');
 
 export const untilReady = (port: number, { output }: Started): Promise<void> =>
   vi.waitFor(async () => {
@@ -39,20 +39,32 @@ export class LoopbackHosts {
   };
   #firstPort = 0;
 
+  /** @param root this clone, or an installed package */
+  constructor(private readonly root = '.') {}
+
   /** Returns the first of six ports. The hosts have the blocks 0 to 2, and the blocks 3 to 7 are free. */
   portOf(block: number): number {
     return this.#firstPort + 6 * block;
   }
 
-  async create(): Promise<void> {
+  async create(): Promise<Started[]> {
     mkdirSync(this.#environment['TMPDIR']!);
     this.#firstPort = await freePortBlock('127.0.0.1', 48);
-    for (const [block, zone] of ZONES.entries()) {
-      const how = block === 0 ? 'init --no-auth --cluster films' : `join ${await this.operate('invite')}`;
-      await this.#triptych(`${how} --zone ${zone} --advertise 127.0.0.1 --port ${this.portOf(block)} --data ${zone}`);
-      this.start({}, process.execPath, programOf('server'), '--data', zone);
-    }
+    const hosts: Started[] = [];
+    for (const [block, zone] of ZONES.entries()) hosts.push(await this.add(zone, zone, block));
     await this.operate('status --wait 3m');
+    return hosts;
+  }
+
+  /** @param data the name of the new host's directory */
+  async add(data: string, zone: string, block: number): Promise<Started> {
+    const how = block === 0 ? 'init --no-auth --cluster films' : `join ${await this.operate('invite')}`;
+    await this.#triptych(`${how} --zone ${zone} --advertise 127.0.0.1 --port ${this.portOf(block)} --data ${data}`);
+    return this.serve(data);
+  }
+
+  serve(data: string): Started {
+    return this.start({}, process.execPath, programOf('server', this.root), '--data', data);
   }
 
   /** Runs a command on the first host, and returns its standard output. Rejects with all output if it fails. */
@@ -76,7 +88,7 @@ export class LoopbackHosts {
 
   #triptych(words: string): Promise<string> {
     const options = { cwd: this.directory, env: this.#environment };
-    return promisify(execFile)(process.execPath, [programOf('cli'), ...words.split(' ')], options).then(
+    return promisify(execFile)(process.execPath, [programOf('cli', this.root), ...words.split(' ')], options).then(
       ({ stdout }) => stdout.trim(),
       (error: Error & { stdout: string }) => Promise.reject(new Error(error.message + error.stdout)),
     );

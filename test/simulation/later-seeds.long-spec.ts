@@ -23,6 +23,7 @@ it.each([
   { from: 1, count: 6, flags: ['--retries', '--regions'] },
   { from: 1, count: 10, flags: ['--limits'] },
   { from: 1, count: 2, flags: ['--limits', '--regions'] },
+  { from: 1, count: 3, flags: ['--followers'] },
   { from: 1_001, count: LATER_SEEDS, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',

@@ -11,6 +11,7 @@
  *     --fields     adds devices that update and upsert the fields of the same items
  *     --retries    adds pairs of devices that lose and retry their writes, to sets and to maps
  *     --limits     adds devices whose lists keep their newest items, or expire them
+ *     --followers  adds a follower, whose mirror must end equal to the store
  *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed
  *     --record     writes the results to the docs
@@ -22,10 +23,10 @@ import { disableFastApiCalls } from '@app/runtime';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
-import { ABANDONED, BATCHES, ERASURES, FIELDS, LIMITS, MANY_ADDS, POSITIONS, REGIONS, RETRIES } from './simulation.js';
+import { ABANDONED, BATCHES, ERASURES, FIELDS, FOLLOWERS, LIMITS, MANY_ADDS, POSITIONS, REGIONS, RETRIES } from './simulation.js';
 
 const USAGE =
-  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--retries] [--limits] [--regions] [--history] [--record]';
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--retries] [--limits] [--followers] [--regions] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -38,6 +39,7 @@ interface Options {
   readonly withBatches: boolean;
   readonly withErasures: boolean;
   readonly withLimits: boolean;
+  readonly withFollowers: boolean;
   readonly withAbandoned: boolean;
   readonly withPositions: boolean;
   readonly withFields: boolean;
@@ -61,6 +63,7 @@ function parseOptions(): Options {
         batches: { type: 'boolean', default: false },
         erasures: { type: 'boolean', default: false },
         limits: { type: 'boolean', default: false },
+        followers: { type: 'boolean', default: false },
         abandoned: { type: 'boolean', default: false },
         positions: { type: 'boolean', default: false },
         fields: { type: 'boolean', default: false },
@@ -75,11 +78,16 @@ function parseOptions(): Options {
       throw new Error('--seeds, --from and --workers must be integers >= 1');
     if (values.backups && values['many-adds']) throw new Error('--backups and --many-adds cannot be combined');
     if (values.regions && (values.backups || values['many-adds'] || values.batches || values.erasures || values.positions))
-      throw new Error('--regions can be combined only with --abandoned, --limits, --fields and --retries');
+      throw new Error('--regions can be combined only with --abandoned, --limits, --followers, --fields and --retries');
     if (values.retries && (values.backups || values.erasures || values.abandoned))
       throw new Error('--retries cannot be combined with --backups, --erasures or --abandoned');
     if (values.limits && (values.backups || values.erasures || values.abandoned || values.fields || values.retries))
       throw new Error('--limits cannot be combined with --backups, --erasures, --abandoned, --fields or --retries');
+    if (
+      values.followers &&
+      (values.limits || values.backups || values.erasures || values.abandoned || values.fields || values.retries)
+    )
+      throw new Error('--followers cannot be combined with --limits, --backups, --erasures, --abandoned, --fields or --retries');
     if (values.abandoned && (values.backups || values.erasures))
       throw new Error('--abandoned cannot be combined with --backups or --erasures');
     if (values.positions && (values.backups || values.erasures))
@@ -93,6 +101,7 @@ function parseOptions(): Options {
       withBatches: values.batches,
       withErasures: values.erasures,
       withLimits: values.limits,
+      withFollowers: values.followers,
       withAbandoned: values.abandoned,
       withPositions: values.positions,
       withFields: values.fields,
@@ -116,6 +125,7 @@ async function main({
   withBatches,
   withErasures,
   withLimits,
+  withFollowers,
   withAbandoned,
   withPositions,
   withFields,
@@ -130,6 +140,7 @@ async function main({
     ...(withBatches && BATCHES),
     ...(withErasures && ERASURES),
     ...(withLimits && LIMITS),
+    ...(withFollowers && FOLLOWERS),
     ...(withAbandoned && ABANDONED),
     ...(withPositions && POSITIONS),
     ...(withFields && FIELDS),
@@ -141,6 +152,7 @@ async function main({
     (withBatches ? ' --batches' : '') +
     (withErasures ? ' --erasures' : '') +
     (withLimits ? ' --limits' : '') +
+    (withFollowers ? ' --followers' : '') +
     (withAbandoned ? ' --abandoned' : '') +
     (withPositions ? ' --positions' : '') +
     (withFields ? ' --fields' : '') +

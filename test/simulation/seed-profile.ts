@@ -49,6 +49,8 @@ export interface SeedProfile {
   readonly erases?: boolean;
   /** Additional devices use lists with limits (limited-lists.ts). Only one clock is then wrong at a time. */
   readonly hasLimits?: boolean;
+  /** A follower mirrors an additional list (mirrors.ts). */
+  readonly hasFollowers?: boolean;
   /**
    * Only one zone is faulty at a time (zone-faults.ts), and each of these additional users has a device without tokens
    * (plain-device.ts).

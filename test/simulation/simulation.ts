@@ -16,6 +16,7 @@ import type { Gateway } from './gateway.js';
 import { beginHouseholds } from './household.js';
 import { Leavers } from './leavers.js';
 import { LimitedLists } from './limited-lists.js';
+import { Mirrors } from './mirrors.js';
 import { PlacingDevice } from './placing-device.js';
 import { PlainDevice } from './plain-device.js';
 import { simulateRegions } from './regions/region-simulation.js';
@@ -45,6 +46,7 @@ export type SimulationOptions = Partial<
     | 'habits'
     | 'erases'
     | 'hasLimits'
+    | 'hasFollowers'
     | 'olderRelease'
     | 'plainUsers'
     | 'placingUsers'
@@ -104,6 +106,9 @@ export const LIMITS: SimulationOptions = {
   deviceCount: 2,
 };
 
+/** A follower mirrors an additional list. */
+export const FOLLOWERS: SimulationOptions = { ...LIMITS, hasLimits: false, hasFollowers: true };
+
 /** Two or three linked clusters (regions/region-simulation.ts). */
 export const REGIONS: SimulationOptions = { hasRegions: true };
 
@@ -116,6 +121,7 @@ export function simulate(seed: number, given: SimulationOptions = {}): Simulatio
       ...(options.plainUsers && ONE_FAULTY_ZONE),
       ...(options.hasLimits && LIMITS),
       ...(options.editingUsers && { ...FIELDS, editingUsers: options.editingUsers }),
+      ...(options.hasFollowers && FOLLOWERS),
       ...retries,
     });
   const first = new Simulation(seed, retries ? { ...options, ...retries, hasBackups: false } : options);
@@ -140,6 +146,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
   readonly #backups: Backups;
   readonly #leavers = new Leavers(this);
   #limited: LimitedLists | null = null;
+  #mirrors: Mirrors | null = null;
 
   /** @param restored null for a new cluster */
   constructor(
@@ -178,6 +185,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
       if (erases(this.profile)) this.#leavers.begin();
       beginEditing(this.profile.editingUsers, () => this, this.restored === null ? 'editor' : 'later-editor');
       if (this.profile.hasLimits) this.#limited = new LimitedLists([this]);
+      if (this.profile.hasFollowers) this.#mirrors = new Mirrors([this]);
       this.beginFaults();
       if (this.profile.hasBackups) this.#backups.begin();
       record.runFor(cluster.clock, this.restored === null ? SHORTEST_RUN : RESTORED);
@@ -232,6 +240,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
     if (this.restored !== null) this.#repeatUnfinished();
     if (erases(this.profile)) this.#leavers.finish();
     this.#limited?.finish();
+    this.#mirrors?.finish();
     this.checks.checkAll();
   }
 

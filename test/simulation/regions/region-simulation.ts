@@ -16,6 +16,7 @@ import type { Gateway } from '../gateway.js';
 import { beginHouseholds } from '../household.js';
 import { Leavers } from '../leavers.js';
 import { LimitedLists } from '../limited-lists.js';
+import { Mirrors } from '../mirrors.js';
 import { ReleaseChanges } from '../release-changes.js';
 import { RunRecord, SHORTEST_RUN } from '../run-record.js';
 import { PlainDevice } from '../plain-device.js';
@@ -51,6 +52,7 @@ class RegionSimulation {
   readonly #watermarks: WatermarkSample[] = [];
   #leavers: Leavers | null = null;
   #limited: LimitedLists | null = null;
+  #mirrors: Mirrors | null = null;
   #isOver = false;
 
   constructor(
@@ -114,6 +116,7 @@ class RegionSimulation {
       this.#leavers.begin(this.#regions.filter((region) => region !== survivor));
     }
     if (this.#profile.hasLimits) this.#limited = new LimitedLists(this.#regions.filter((region) => region !== doomed));
+    if (this.#profile.hasFollowers) this.#mirrors = new Mirrors(this.#regions.filter((region) => region !== doomed));
     for (const region of this.#regions) region.beginFaults();
     const backedUp = random.pick(this.#regions);
     if (hasBackups) backedUp.backups.begin();
@@ -225,6 +228,7 @@ class RegionSimulation {
     clock.advance(REQUEST_TIMEOUT_MS);
     this.#leavers?.finish();
     this.#limited?.finish();
+    this.#mirrors?.finish();
     const isConverged = this.#converge();
     if (!live.every(({ checks }) => checks.checkRecovery()) || !isConverged) return;
     const reads = live.flatMap(({ checks, name }) => checks.readBack(`final-${name}`));
