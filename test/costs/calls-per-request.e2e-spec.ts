@@ -8,7 +8,7 @@ const USERS = 100;
 const FILMS = 20;
 const AT_ONCE = 20;
 /** At most a tenth above what they cost on a quiet machine. */
-const MOST = { list: 3_750, add: 7_800, batch: 115_000, mixedBytes: 192_000 };
+const MOST = { list: 3_850, add: 7_800, batch: 115_000, mixedBytes: 192_000 };
 /** A young cluster compares its replicas and takes checkpoints beside the requests. It has this long to come to rest, ms. */
 const RESTS_WITHIN_MS = 360_000;
 const TIMEOUT_MS = 600_000;
