@@ -439,7 +439,8 @@ export function listStoreContract(
     addAllContract(clause);
     setContract((title, test, promise) => (promise === 'continues batches' ? batchClause : clause)(title, test, promise));
     watchContract(clause);
-    retentionContract(clause);
+    // An eviction is a batch.
+    retentionContract(batchClause);
     declaredListsContract(clause);
     updateContract(clause);
     upsertContract(clause);
