@@ -46,6 +46,9 @@ export interface CircuitPolicy {
   readonly judge?: (error: unknown) => ErrorVerdict;
 }
 
+/** All buckets are allocated at once, so a mistaken count would exhaust the memory of every process. */
+const BUCKETS_MAX = 100_000;
+
 /** Selects the recent calls, by age or by number, over which a circuit computes its failure and slow-call rates. */
 export type CallWindowPolicy =
   /** The last `durationMs`, in `bucketCount` equal buckets that expire one by one. */
@@ -119,6 +122,7 @@ export function assertPolicy(policy: CircuitPolicy): void {
   if (window.kind === 'time') {
     assertDurations({ 'window.durationMs': window.durationMs });
     assertCounts({ 'window.bucketCount': window.bucketCount });
+    assert(window.bucketCount <= BUCKETS_MAX, `window.bucketCount must be at most ${BUCKETS_MAX}, got ${window.bucketCount}`);
   } else {
     assertCounts({ 'window.callCount': window.callCount });
     assert(volumeThreshold <= window.callCount, 'volumeThreshold exceeds window.callCount: the circuit would never open');

@@ -87,7 +87,8 @@ export class Collapser<K extends string | number, V> {
       if (keys.length === 0) return lookup.finish();
       this.#counts.callers += keys.length;
       const lateMs = this.clock.monotonicMs() - context.deadlineMs;
-      if (lateMs >= 0) throw deadlineError(lateMs);
+      // A deadline that is not a number would become that of the whole batch.
+      if (!(lateMs < 0)) throw deadlineError(lateMs);
       const group = this.groupOf(context);
       subscriber.add(lookup);
       for (let at = 0, batch: Batch<K, V> | undefined; at < keys.length && !subscriber.closed; at++) {

@@ -43,6 +43,8 @@ export function withHedge<T>(policy: HedgePolicy, ports: HedgePorts): MonoTypeOp
     typeof policy.delayMs === 'function' || isDuration(policy.delayMs),
     'the delay of a hedge must be between 0 and 2^31 - 1 ms',
   );
+  // Only a timer uses the budget, and an error there would end the process.
+  assert(typeof ports.budget?.spend === 'function', 'a hedge needs a budget');
   return (source$) => new Observable<T>((subscriber) => new HedgedCall(subscriber, source$, policy, ports).begin());
 }
 
