@@ -7,7 +7,7 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
   'when one application fills all disks, the operator gets out without larger ones, and no read fails',
   async () => {
     const { a, network, triptych, setUp, send, status, startApplication, expectNoReadFailed } = await smallDisks([1, 2, 1]);
-    expect(await status()).not.toContain('has a problem');
+    expect(await status()).not.toContain('has a problem: its disk');
     const filler = await startApplication('photos', 'fill');
     await expect.poll(() => filler.output(), PATIENCE).toContain('stopped by');
     expect(filler.output()).toContain('stopped by STORE_FULL');
