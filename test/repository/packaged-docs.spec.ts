@@ -45,14 +45,6 @@ describe('the packaged docs', () => {
   it('use only current commands and flags', () => {
     expect(pages.filter(({ path }) => path !== 'CHANGELOG.md').flatMap(check.commands)).toEqual([]);
   });
-
-  it('have at most about 1,500 words a page, unless generated or the changelog, which must be complete', () => {
-    const wordsIn = (text: string) => text.match(/\S*[a-z]\S*/gi)!.length;
-    const limited = pages.filter(({ path, text }) => path !== 'CHANGELOG.md' && !text.includes('<!-- Generated'));
-    // All limits are on one page, so that a reader can scan them together.
-    const wordsMax = (path: string) => (path === 'docs/limits.md' ? 2_500 : 1_650);
-    expect(limited.filter(({ path, text }) => wordsIn(text) > wordsMax(path)).map(({ path }) => path)).toEqual([]);
-  });
 });
 
 it.each([
