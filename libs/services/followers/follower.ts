@@ -131,11 +131,19 @@ export class Follower<State> {
   }
 
   #newTerm(source: FollowerSource, storeId: string): Term {
-    const { name, application, list, clock, random } = this.ports;
+    const { name, application, list, clock, random, onFailure } = this.ports;
     // The row is also in backups and in linked regions, whose clusters have other ids.
     const scope = createHash('sha256').update(`${list.table}${list.suffix}/${storeId}`).digest('hex').slice(0, 12);
     const row = progressRow(list.suffix.slice(1), application);
-    const lease = new Lease({ store: source.store, row, prefix: `${name}.${scope}.`, clock, random, context: this.#context });
+    const lease = new Lease({
+      store: source.store,
+      row,
+      prefix: `${name}.${scope}.`,
+      clock,
+      random,
+      context: this.#context,
+      onFailure,
+    });
     return { ...source, storeId, lease, parts: [] };
   }
 

@@ -5,26 +5,31 @@
  * seen it unchanged for long enough, so wall clocks do not matter.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { catchError, concatMap, defer, EMPTY, ignoreElements, merge, type Observable, tap } from 'rxjs';
-import { type CallContext, FOLLOWER_PARTS, type Item, type Operation, type RowKey } from '@app/contracts';
-import { type ListStore, readList, type WriteFailure } from '@app/list-store';
+import { catchError, concatMap, defer, EMPTY, ignoreElements, merge, type Observable, of } from 'rxjs';
+import { type CallContext, FOLLOWER_PARTS, type Item, type Operation, type RowKey, type TriptychError } from '@app/contracts';
+import { type ListStore, readList } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
 
 const EXPIRY_MS = 15_000;
 /** Shorter than the expiry, because clocks run at different rates. */
 const VALID_MS = 13_000;
+/** The nodes have long dropped the journals of a follower that has written nothing for this long. */
+const ABANDONED_MS = 24 * 3_600_000;
+const REMOVALS_PER_RENEWAL = 16;
 const PARTS = Array.from({ length: FOLLOWER_PARTS }, (_, part) => part);
 
 export interface LeasePorts {
   readonly store: Pick<ListStore, 'list' | 'write'>;
   readonly row: RowKey;
-  /** Starts the names of this follower's items. */
+  /** `FOLLOWER.STORE.`, which starts the names of this follower's items. */
   readonly prefix: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly context: () => CallContext;
+  readonly onFailure: (error: unknown) => void;
 }
 
+/** The value of the item `member.ID.GENERATION`. */
 interface Member {
   readonly beat: number;
   readonly claims: readonly number[];
@@ -35,17 +40,18 @@ export class Lease {
   held: readonly number[] = [];
   /** Whether the next renewal changes nothing. */
   isSettled = false;
-  readonly #name: string;
-  #wanted: readonly number[] = [];
+  readonly #id: string;
+  /** Null while this process is a spare, which has no item. */
+  #claims: readonly number[] | null = [];
+  /** New claims get a new item, so that no late write can replace or remove them. */
+  #generation = 0;
   #beat = 0;
   #validUntilMs: number;
-  /** The session, so that a renewal overrides an earlier one that arrives late. */
-  #seen: Uint8Array | undefined;
-  #members = new Map<string, Member & { readonly sinceMs: number }>();
+  #members = new Map<string, Member & { readonly id: string; readonly sinceMs: number; readonly isLive: boolean }>();
   #items = new Map<string, Uint8Array>();
 
   constructor(private readonly ports: LeasePorts) {
-    this.#name = `member.${Buffer.from(ports.random.bytes(8)).toString('hex')}`;
+    this.#id = Buffer.from(ports.random.bytes(8)).toString('hex');
     this.#validUntilMs = ports.clock.monotonicMs() + VALID_MS;
   }
 
@@ -56,19 +62,17 @@ export class Lease {
 
   /** Emits once `held` is up to date. Fails with the errors of the store. */
   renew(): Observable<unknown> {
-    const { store, row, clock, context } = this.ports;
+    const { store, row, prefix, clock, context } = this.ports;
     return defer(() => {
       const beganMs = clock.monotonicMs();
-      const member: Member = { beat: ++this.#beat, claims: this.#wanted };
-      return this.#write(this.#name, { kind: 'add', value: encode(member) }, this.#seen).pipe(
-        tap({ next: ({ seen }) => (this.#seen = seen), error: ({ seen }: WriteFailure) => (this.#seen = seen ?? this.#seen) }),
+      return this.#writeClaims().pipe(
         concatMap(() => readList(store, row, context)),
         concatMap((items) => {
           if (!this.isValid) return EMPTY;
           this.#validUntilMs = beganMs + VALID_MS;
-          const expired = this.#observe(items, beganMs);
-          this.#divide(member.claims);
-          return merge([null], ...expired.map((name) => this.#attempt(name, { kind: 'remove' })));
+          const obsolete = [...this.#observe(items, beganMs), ...abandonedIn(items, prefix, clock.wallMs())];
+          this.#divide();
+          return merge([null], this.#remove(obsolete.slice(0, REMOVALS_PER_RENEWAL)));
         }),
       );
     });
@@ -80,10 +84,10 @@ export class Lease {
     return bytes && decode(bytes);
   }
 
-  /** Ignores failures, because older progress only repeats deliveries. */
+  /** Only reports a failure, because older progress just repeats deliveries. */
   save(name: string, progress: unknown): Observable<never> {
     const [value, stored] = [encode(progress), this.#items.get(name)];
-    return stored !== undefined && value.equals(stored) ? EMPTY : this.#attempt(name, { kind: 'add', value });
+    return stored !== undefined && value.equals(stored) ? EMPTY : this.#attempt(this.ports.prefix + name, { kind: 'add', value });
   }
 
   end(): void {
@@ -93,49 +97,88 @@ export class Lease {
   /** Lets others take over without waiting for the expiry. */
   release(): Observable<never> {
     this.end();
-    return this.#attempt(this.#name, { kind: 'remove' });
+    const own = new Set([this.#name, ...this.#items.keys()].filter((name) => name.startsWith(`member.${this.#id}.`)));
+    return this.#remove([...own].map((name) => this.ports.prefix + name));
   }
 
-  /** Returns the names of the expired members. */
+  get #name(): string {
+    return `member.${this.#id}.${this.#generation}`;
+  }
+
+  #writeClaims(): Observable<unknown> {
+    if (this.#claims === null) return of(null);
+    const member: Member = { beat: ++this.#beat, claims: this.#claims };
+    return this.#write(this.ports.prefix + this.#name, { kind: 'add', value: encode(member) }).pipe(
+      catchError((error: TriptychError) => {
+        if (error.code !== 'LIST_FULL') throw error;
+        // A spare still removes the obsolete items.
+        this.#claims = null;
+        this.ports.onFailure(error);
+        return of(null);
+      }),
+    );
+  }
+
+  /** Returns the items of expired members, and of this process's earlier claims. */
   #observe(items: readonly Item[], beganMs: number): string[] {
     const { prefix, clock } = this.ports;
     this.#items = new Map(
       items.filter(({ item }) => item.startsWith(prefix)).map(({ item, value }) => [item.slice(prefix.length), value]),
     );
     const before = this.#members;
-    const expired: string[] = [];
+    const obsolete: string[] = [];
     this.#members = new Map();
     for (const name of this.#items.keys()) {
-      if (!name.startsWith('member.') || name === this.#name) continue;
+      const [kind, id = ''] = name.split('.');
+      if (kind !== 'member' || name === this.#name) continue;
       const { beat = 0, claims = [] } = (this.saved(name) ?? {}) as Partial<Member>;
       const sinceMs = before.get(name)?.beat === beat ? before.get(name)!.sinceMs : clock.monotonicMs();
-      if (beganMs - sinceMs > EXPIRY_MS) expired.push(name);
-      else this.#members.set(name, { beat, claims, sinceMs });
+      const isLive = id !== this.#id && beganMs - sinceMs <= EXPIRY_MS;
+      if (!isLive) obsolete.push(prefix + name);
+      this.#members.set(name, { id, beat, claims, sinceMs, isLive });
     }
-    return expired;
+    return obsolete;
   }
 
-  #divide(claimed: readonly number[]): void {
-    const names = [this.#name, ...this.#members.keys()].sort();
-    const isFree = (part: number): boolean => ![...this.#members.values()].some(({ claims }) => claims.includes(part));
-    this.#wanted = PARTS.filter((part) => names[part % names.length] === this.#name);
-    this.held = this.#wanted.filter((part) => this.held.includes(part) || (claimed.includes(part) && isFree(part)));
-    this.isSettled = this.held.length === this.#wanted.length && this.held.length === claimed.length;
+  #divide(): void {
+    const claimed = this.#claims;
+    const others = [...this.#members.values()].filter(({ isLive }) => isLive);
+    const ids = [...new Set([this.#id, ...others.map(({ id }) => id)])].sort();
+    const isFree = (part: number): boolean => !others.some(({ claims }) => claims.includes(part));
+    const wanted = PARTS.filter((part) => ids[part % ids.length] === this.#id);
+    this.held = wanted.filter((part) => claimed?.includes(part) && (this.held.includes(part) || isFree(part)));
+    this.#claims = wanted.length === 0 ? null : wanted;
+    const isChanged = this.#claims?.join() !== claimed?.join();
+    if (isChanged) this.#generation++;
+    this.isSettled = !isChanged && this.held.length === wanted.length;
   }
 
-  #write(name: string, operation: Operation, seen?: Uint8Array): ReturnType<ListStore['write']> {
-    const { store, row, prefix, context } = this.ports;
-    return defer(() =>
-      store.write({ ...row, item: prefix + name, operation, level: 'QUORUM', ...(seen && { seen }) }, context()),
-    );
+  #write(item: string, operation: Operation): Observable<unknown> {
+    const { store, row, context } = this.ports;
+    return defer(() => store.write({ ...row, item, operation, level: 'QUORUM' }, context()));
   }
 
-  #attempt(name: string, operation: Operation): Observable<never> {
-    return this.#write(name, operation).pipe(
+  #remove(items: readonly string[]): Observable<never> {
+    return merge(...items.map((item) => this.#attempt(item, { kind: 'remove' })));
+  }
+
+  #attempt(item: string, operation: Operation): Observable<never> {
+    return this.#write(item, operation).pipe(
       ignoreElements(),
-      catchError(() => EMPTY),
+      catchError((error: unknown) => {
+        this.ports.onFailure(error);
+        return EMPTY;
+      }),
     );
   }
+}
+
+/** Returns the items of followers that were renamed or removed, or whose cluster is gone. */
+function abandonedIn(items: readonly Item[], ownPrefix: string, nowMs: number): string[] {
+  const others = items.filter(({ item }) => !item.startsWith(ownPrefix));
+  return [...Map.groupBy(others, ({ item }) => item.split('.', 2).join()).values()]
+    .filter((group) => group.every(({ writtenAtMs }) => nowMs - writtenAtMs > ABANDONED_MS))
+    .flatMap((group) => group.map(({ item }) => item));
 }
 
 /** A position names every node, and must fit into one value. */

@@ -68,7 +68,7 @@ export function checkRights(pattern: string, payload: unknown, rights: ListRight
     case PATTERNS.commitAll:
       return checkRow(rights, 'write', payload);
     case PATTERNS.commit:
-      return checkRow(rights, 'write', COMMIT.decodeRequest(payload), replica);
+      return checkRow(rights, 'write', COMMIT.decodeRequest(payload));
     default:
       throw denied('Applications may not send this message.');
   }
@@ -84,7 +84,7 @@ function keyOf(request: unknown): RowKey {
   return request as RowKey;
 }
 
-/** @param replica the caller's name, if followers send this message for their progress */
+/** @param replica the caller's name, if followers send this message for their progress (save-progress.ts) */
 function checkRow(rights: ListRights, action: keyof ListRights, request: unknown, replica?: string): void {
   const key = keyOf(request);
   if (action === 'read' && isCommonRow(key)) return;

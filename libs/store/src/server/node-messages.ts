@@ -15,6 +15,7 @@ import {
   type PrepareRequest,
   type RowRequest,
   type ScanRequest,
+  SHARED_TABLE,
 } from '@app/contracts';
 import type { Peer, WireHandler, WireServer } from '@app/wire';
 import { decodePeerRequest, encodePeerReply } from '../adapters/peer-messages.js';
@@ -29,6 +30,7 @@ import { checkRole } from './check-role.js';
 import type { PeerMessageCounts } from './peer-message-counts.js';
 import { registerList } from './register-list.js';
 import { ofKnownTable } from './requested-table.js';
+import { saveProgress } from './save-progress.js';
 import { CALL_KINDS, type CallKind, JOURNAL_CALL } from './sharing/call-costs.js';
 import type { Tenants } from './sharing/tenants.js';
 import { checkJournal } from '../node/input/client-requests.js';
@@ -53,8 +55,10 @@ export function handleHotMessages(
       const request = ofKnownTable(node, decode === undefined ? (payload as Request) : decode(payload));
       return tenants.admit(kind, request, context, peer, () => begin(request, context, demand, peer));
     };
-  const prepare = (request: PrepareRequest, context: CallContext, _: Demand, { rights }: Peer): Observable<PrepareReply> =>
-    rights && isListRegistry(request) ? registerList(node, request, context) : node.prepare(request, context);
+  const prepare = (request: PrepareRequest, context: CallContext, _: Demand, { rights }: Peer): Observable<PrepareReply> => {
+    if (rights === undefined || request.table !== SHARED_TABLE) return node.prepare(request, context);
+    return (isListRegistry(request) ? registerList : saveProgress)(node, request, context);
+  };
   server.handle(PATTERNS.list, inTurn(CALL_KINDS.list, node.list, LIST.decodeRequest), LIST.encodeReply);
   server.handle(PATTERNS.get, inTurn(CALL_KINDS.get, node.get));
   server.handle(PATTERNS.prepare, inTurn(CALL_KINDS.prepare, prepare, PREPARE.decodeRequest), PREPARE.encodeReply);

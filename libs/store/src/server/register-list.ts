@@ -3,7 +3,7 @@
  * tells the caller that there is nothing to commit. If an application could send deltas for that row, it could remove the entries of
  * other teams, and their lists would then survive an erasure. Declarations are published in the same way.
  */
-import { concatMap, defer, EMPTY, expand, finalize, map, type Observable, of, reduce } from 'rxjs';
+import { concatMap, defer, EMPTY, expand, finalize, type Observable, reduce } from 'rxjs';
 import {
   type CallContext,
   type Item,
@@ -14,6 +14,7 @@ import {
   TriptychError,
 } from '@app/contracts';
 import type { StoreNode } from '../node/store-node.js';
+import { writeForCaller } from './write-for-caller.js';
 
 type Node = Pick<StoreNode, 'list' | 'prepare' | 'commit'>;
 
@@ -58,15 +59,8 @@ export function registerList(node: Node, request: PrepareRequest, context: CallC
   });
 }
 
-function add(node: Node, { table, row, item, operation }: PrepareRequest, context: CallContext): Observable<PrepareReply> {
-  const terms = { table, row, level: 'QUORUM' } as const;
+function add(node: Node, request: PrepareRequest, context: CallContext): Observable<PrepareReply> {
+  const { row, operation } = request;
   const value = row === LIST_DECLARATIONS.row && operation.kind === 'add' ? operation.value : new Uint8Array(0);
-  return node.prepare({ ...terms, item, operation: { kind: 'add', value } }, context).pipe(
-    concatMap((prepared) => {
-      if (prepared.delta === null) return of(prepared);
-      return node
-        .commit({ ...terms, delta: prepared.delta, seen: prepared.seen }, context)
-        .pipe(map(({ achieved, seen }) => ({ achieved, seen, item: prepared.item, delta: null })));
-    }),
-  );
+  return writeForCaller(node, request, { kind: 'add', value }, context);
 }

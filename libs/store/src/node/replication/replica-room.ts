@@ -116,7 +116,7 @@ export class ReplicaRoom {
     return replicasRequired('QUORUM', this.ports.view.replicationFactor);
   }
 
-  /** The table holds the settings and the records of erasures. The catalog beside them has a size limit. */
+  /** The table holds the settings and the records of erasures. The catalog and the progress of followers have size limits. */
   #isExempt({ table }: RowKey): boolean {
     return table === SHARED_TABLE && this.ports.tables.get(table)?.regionalRows !== undefined;
   }

@@ -1,24 +1,34 @@
 import { expect, it } from 'vitest';
 import { FOLLOWER_PARTS, type JournalPartReply } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
-import { ChangeJournals, PART_ENTRIES_MAX } from './change-journals.js';
+import { ChangeJournals } from './change-journals.js';
 
 function journalOfWishes() {
   const clock = new SimClock();
   const journals = new ChangeJournals(null as never, clock, new SeededRandom(1));
-  const read = (after: JournalPartReply[] = [], suffix = ':wishes') => {
+  const read = (after: JournalPartReply[] = [], suffix = ':wishes', application = 'shop', follower = 'mirror') => {
     const parts = Array.from({ length: FOLLOWER_PARTS }, (_, part) => ({ part, cursor: after[part]?.cursor }));
-    return journals.read({ table: 'user-sets', suffix, follower: 'mirror', parts }, 'shop');
+    return journals.read({ table: 'user-sets', suffix, follower, parts }, application);
   };
-  return { clock, journals, read, start: read(), change: () => journals.changed({ table: 'user-sets', row: 'ann:wishes' }) };
+  return { clock, journals, read, start: read(), change: (row: string) => journals.changed({ table: 'user-sets', row }) };
 }
 
-it('a journal reports a gap exactly when it has overwritten an unread entry', () => {
+it('all journals share 16 MB, and only the busiest lose entries, which is a gap', () => {
   const { read, start, change } = journalOfWishes();
-  for (let count = 0; count < PART_ENTRIES_MAX; count++) change();
-  expect(read(start).filter(({ more }) => more)).toMatchObject([{ hasGap: false, changed: ['ann:wishes'] }]);
-  change();
-  expect(read(start).filter(({ hasGap }) => hasGap)).toHaveLength(1);
+  const busy = [':a', ':b'].map((suffix) => ({ suffix, pages: read([], suffix) }));
+  const fill = (count: number): void => {
+    for (const { suffix } of busy) for (let at = 0; at < count; at++) change('x'.repeat(990) + suffix);
+  };
+  const gaps = () => busy.flatMap(({ suffix, pages }) => read(pages, suffix)).filter(({ hasGap }) => hasGap);
+  change('ann:wishes');
+  fill(8_000);
+  expect(gaps()).toEqual([]);
+  fill(2_000);
+  expect(gaps()).toHaveLength(2);
+  expect(read(start).flatMap(({ changed }) => changed)).toEqual(['ann:wishes']);
+  const end = read([], ':a');
+  change(`${'x'.repeat(990)}:a`);
+  expect(read(end, ':a').flatMap(({ changed }) => changed)).toHaveLength(1);
 });
 
 it('the lag of a stopped follower grows until its journal is dropped', () => {
@@ -30,8 +40,11 @@ it('the lag of a stopped follower grows until its journal is dropped', () => {
   expect(read(start)[0]!.hasGap).toBe(true);
 });
 
-it('a node keeps a limited number of journals', () => {
-  const { read } = journalOfWishes();
+it('an application that reaches its limits does not affect another', () => {
+  const { journals, read } = journalOfWishes();
   for (let count = 1; count < 256; count++) read([], `:list-${count}`);
   expect(() => read([], ':more')).toThrow('at most 256 lists');
+  for (let count = 0; count < 40; count++) read([], ':wishes', 'shop', `name-${count}`);
+  for (const suffix of [':more', ':wishes']) read([], suffix, 'search');
+  expect(journals.lags().filter(({ list }) => list === 'wishes')).toHaveLength(33);
 });

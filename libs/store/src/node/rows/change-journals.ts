@@ -1,6 +1,6 @@
 /**
- * Remembers which rows have recently changed on this node, for the lists that followers have asked about. A journal is a ring buffer
- * in memory, so no follower can slow a write or fill a disk. A follower that finds a gap scans the node's rows instead.
+ * Remembers which rows have recently changed on this node, for the lists that followers have asked about. The journals share a fixed
+ * amount of memory, so no follower can slow a write or fill a disk. A follower that finds a gap scans the node's rows instead.
  */
 import {
   FOLLOWER_PARTS,
@@ -17,10 +17,14 @@ import { leafOf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
 import type { RowStore } from './row-store.js';
 
-export const PART_ENTRIES_MAX = 32_768;
-const PAGE_ENTRIES = 2_000;
+/** For all journals together, because every zone would run out of memory at the same time. */
+const MEMORY_BYTES = 16 * 2 ** 20;
+/** What an entry takes in addition to the row's name. */
+const ENTRY_BYTES = 32;
+const PAGE_ENTRIES = 500;
 /** Includes the rows of other lists. */
 const SCAN_ROWS = 128;
+/** These two limits apply to each application, so that it cannot lock out another. */
 const JOURNALS_MAX = 256;
 const FOLLOWERS_PER_LIST_MAX = 32;
 /** A journal, or a follower's lag, is dropped this long after its last request. */
@@ -32,15 +36,25 @@ interface Reader extends Omit<FollowerLag, 'lagMs'> {
   askedAtMs: number;
 }
 
+interface Part {
+  readonly rows: string[];
+  /** The number of entries that have been dropped. */
+  start: number;
+  bytes: number;
+}
+
 interface Journal {
   readonly id: string;
-  readonly parts: readonly { readonly rows: string[]; end: number }[];
+  /** The application that first asked for it. */
+  readonly application: string | null;
+  readonly parts: readonly Part[];
   readonly readers: Map<string, Reader>;
   askedAtMs: number;
 }
 
 export class ChangeJournals {
   readonly #journals = new Map<string, Journal>();
+  #bytes = 0;
 
   constructor(
     private readonly rows: Pick<RowStore, 'rowsOfLeaves' | 'listed'>,
@@ -54,13 +68,16 @@ export class ChangeJournals {
     const journal = ownerEnd < 0 ? undefined : this.#journals.get(table + row.slice(ownerEnd));
     if (journal === undefined) return;
     const part = journal.parts[Math.floor(leafOf(tokenOf(table, row)) / PART_LEAVES)]!;
-    part.rows[part.end++ % PART_ENTRIES_MAX] = row;
+    part.rows.push(row);
+    part.bytes += ENTRY_BYTES + row.length;
+    this.#bytes += ENTRY_BYTES + row.length;
+    while (this.#bytes > MEMORY_BYTES) this.#trimLargest();
     if (this.#isAbandoned(journal)) this.#dropAbandoned();
   }
 
   /** @throws TriptychError WATCH_LIMIT, or STORE_RECORD_CORRUPT from a scan */
   read(request: JournalRequest, application: string | null): JournalPartReply[] {
-    const journal = this.#journalOf(request);
+    const journal = this.#journalOf(request, application);
     this.#noteLag(journal, request, application);
     return request.parts.map((asked) => ({
       ...entriesOf(journal, asked),
@@ -81,15 +98,16 @@ export class ChangeJournals {
       }));
   }
 
-  #journalOf({ table, suffix }: JournalRequest): Journal {
+  #journalOf({ table, suffix }: JournalRequest, application: string | null): Journal {
     const known = this.#journals.get(table + suffix);
     if (known !== undefined) return known;
     this.#dropAbandoned();
-    if (this.#journals.size >= JOURNALS_MAX)
-      throw new TriptychError('WATCH_LIMIT', `at most ${JOURNALS_MAX} lists can have followers`);
+    if (countOf(this.#journals, application) >= JOURNALS_MAX)
+      throw new TriptychError('WATCH_LIMIT', `an application can follow at most ${JOURNALS_MAX} lists`);
     const journal: Journal = {
       id: Buffer.from(this.random.bytes(6)).toString('hex'),
-      parts: Array.from({ length: FOLLOWER_PARTS }, () => ({ rows: [], end: 0 })),
+      application,
+      parts: Array.from({ length: FOLLOWER_PARTS }, () => ({ rows: [], start: 0, bytes: 0 })),
       readers: new Map(),
       askedAtMs: 0,
     };
@@ -101,7 +119,7 @@ export class ChangeJournals {
     const nowMs = (journal.askedAtMs = this.clock.monotonicMs());
     const id = `${follower}/${application ?? ''}`;
     if (!journal.readers.has(id)) {
-      if (journal.readers.size >= FOLLOWERS_PER_LIST_MAX) return;
+      if (countOf(journal.readers, application) >= FOLLOWERS_PER_LIST_MAX) return;
       const currentAtMs = journal.parts.map(() => nowMs);
       journal.readers.set(id, { list: suffix.slice(1), follower, application, currentAtMs, askedAtMs: nowMs });
     }
@@ -121,24 +139,39 @@ export class ChangeJournals {
     return { rows, upTo: Math.min(PART_LEAVES, page.upTo - firstLeaf) };
   }
 
+  /** A busy list therefore does not shorten the journal of a quiet one. */
+  #trimLargest(): void {
+    const part = [...this.#journals.values()].flatMap(({ parts }) => parts).reduce((a, b) => (b.bytes > a.bytes ? b : a));
+    const dropped = part.rows.splice(0, Math.ceil(part.rows.length / 4));
+    const bytes = dropped.reduce((sum, row) => sum + ENTRY_BYTES + row.length, 0);
+    part.start += dropped.length;
+    part.bytes -= bytes;
+    this.#bytes -= bytes;
+  }
+
   #isAbandoned({ askedAtMs }: Journal | Reader): boolean {
     return this.clock.monotonicMs() - askedAtMs > KEPT_MS;
   }
 
   #dropAbandoned(): void {
     for (const [name, journal] of this.#journals) {
-      if (this.#isAbandoned(journal)) this.#journals.delete(name);
       for (const [id, reader] of journal.readers) if (this.#isAbandoned(reader)) journal.readers.delete(id);
+      if (!this.#isAbandoned(journal)) continue;
+      this.#journals.delete(name);
+      for (const { bytes } of journal.parts) this.#bytes -= bytes;
     }
   }
 }
 
+const countOf = (all: ReadonlyMap<string, Journal | Reader>, application: string | null): number =>
+  [...all.values()].filter((one) => one.application === application).length;
+
 function entriesOf({ id, parts }: Journal, { part, cursor }: JournalPartRequest): JournalPartReply {
-  const { rows, end } = parts[part]!;
-  if (cursor?.journal !== id || cursor.offset < end - PART_ENTRIES_MAX || cursor.offset > end)
+  const { rows, start } = parts[part]!;
+  const end = start + rows.length;
+  if (cursor?.journal !== id || cursor.offset < start || cursor.offset > end)
     return { hasGap: true, changed: [], cursor: { journal: id, offset: end }, more: false };
   const offset = Math.min(end, cursor.offset + PAGE_ENTRIES);
-  const changed = new Set<string>();
-  for (let at = cursor.offset; at < offset; at++) changed.add(rows[at % PART_ENTRIES_MAX]!);
+  const changed = new Set(rows.slice(cursor.offset - start, offset - start));
   return { hasGap: false, changed: [...changed], cursor: { journal: id, offset }, more: offset < end };
 }

@@ -48,7 +48,7 @@ function costOfWrites(writes: readonly (NewItem | Uint8Array)[]): number {
 /** A read of a journal may also scan some rows. */
 export const JOURNAL_CALL: CallKind<RowKey & Pick<JournalRequest, 'parts'>> = {
   step: 'read',
-  cost: ({ parts }) => (parts.some(({ scanFrom }) => scanFrom !== undefined) ? 10 : 1) * READ.call,
+  cost: ({ parts }) => parts.reduce((sum, { scanFrom }) => sum + (scanFrom === undefined ? 1 : 10) * READ.call, READ.call),
 };
 
 export const CALL_KINDS = {
