@@ -53,7 +53,7 @@ const guide = new DeploymentGuide(
     '/backup/films': path.join(directory, 'backup'),
     [KEYS]: path.join(directory, 'keys.json'),
   }),
-  ['hosts', 'membership', 'upgrade'],
+  ['hosts', 'membership', 'upgrade', 'tls', 'restore'],
 );
 
 const host = (letter: string): Host => hosts.get(letter)!;

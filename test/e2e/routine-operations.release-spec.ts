@@ -51,7 +51,7 @@ const guide = new DeploymentGuide(
     '/backup/films': path.join(directory, 'backup'),
     [KEYS]: path.join(directory, 'keys.json'),
   }),
-  ['hosts', 'membership', 'upgrade', 'backup'],
+  ['hosts', 'membership', 'upgrade', 'backup', 'tls'],
 );
 
 const operate = async (command: string, values = {}): Promise<string> => (await guide.run(laptop, command, values)).stdout.trim();
