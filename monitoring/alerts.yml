@@ -92,7 +92,7 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $labels.region }} has had no watermark for {{ $labels.linked_region }} for five minutes'
-          description: Read problem and pullProblem in /admin/regions on the store nodes of {{ $labels.region }}.
+          description: Read problem and pullProblem in /admin/regions on the store nodes of {{ $labels.region }}. A node needs a complete pull round after it loses data or gains slots. Unlink a region that is permanently lost.
           runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychInternalErrors
@@ -161,7 +161,7 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $labels.instance }} cannot rebuild {{ $value }} damaged rows'
-          description: The rebuild needs replicas that are down. Restart those store nodes.
+          description: The rebuild needs replicas that are down. Restart those store nodes. If they are permanently lost, see docs/operate/recovery.md#a-row-stays-damaged.
           runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychHintsDropped

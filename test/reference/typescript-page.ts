@@ -56,7 +56,7 @@ export function typescriptPage(): string {
 }
 
 /** Reads only the repository's own files and utility types such as `Pick`, because loading the packages' types takes seconds. */
-function programOf(sources: readonly string[]): ts.Program {
+export function programOf(sources: readonly string[]): ts.Program {
   const { compilerOptions } = JSON.parse(readSource('tsconfig.json').text);
   const options = {
     ...ts.convertCompilerOptionsFromJson(compilerOptions, ROOT).options,

@@ -1,4 +1,4 @@
-/** Checks that the code in docs/extend/circuits.md is quoted from this file, and that docs/reference/services.md has the presets. */
+/** Checks that the code in docs/extend/circuits.md is quoted from this file. */
 import { readFileSync } from 'node:fs';
 import {
   briefRetry,
@@ -34,7 +34,6 @@ import { Diary } from './testing/fake-call.js';
 const ROOT = new URL('../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8');
 const guide = textOf('docs/extend/circuits.md');
-const reference = textOf('docs/reference/services.md');
 const DOWN = new TriptychError('WIRE_UNREACHABLE', 'the service is down');
 
 interface Film {
@@ -130,36 +129,5 @@ describe('docs/extend/circuits.md', () => {
     expect(excerpts).toHaveLength(2);
     for (const code of excerpts)
       expect(textOf('libs/circuit/src/circuits-guide.spec.ts')).toContain(code.replace(/^(?=.)/gm, '    '));
-  });
-
-  it('lists the values of the policies', () => {
-    const valueAt = (policy: CircuitPolicy, field: string): string =>
-      String(field.split('.').reduce<any>((value, name) => value?.[name], policy) ?? '-');
-    const rows = [...reference.matchAll(/^\| `([\w.]+)` \| (\S+) \| (\S+) \|$/gm)];
-    expect(rows).toHaveLength(11);
-    for (const [, field, store, service] of rows) {
-      expect([store, store, service], field).toEqual(
-        [storeRead, storeWrite, serviceRead].map((policy) => valueAt(policy, field!)),
-      );
-    }
-  });
-
-  it('lists the settings of the other presets', () => {
-    const presets: Record<string, object> = {
-      shortLine,
-      briefRetry,
-      lateHedge,
-      tenPercentMore,
-      pageLookups,
-      RequestCache: perRequest,
-    };
-    const rows = [...reference.matchAll(/^\| `(\w+)` \| `(\w+: [^`]+)` \|$/gm)];
-    expect(rows.map(([, name]) => name)).toEqual(Object.keys(presets));
-    for (const [, name, settings] of rows)
-      expect(
-        Object.entries(presets[name!]!)
-          .map((entry) => entry.join(': '))
-          .join(', '),
-      ).toBe(settings);
   });
 });

@@ -99,7 +99,7 @@ export interface ClusterRecord {
   readonly changes?: LayoutChanges;
   /** The credentials of applications in a production deployment. Absent if there are none. */
   readonly credentials?: readonly DescribedCredential[];
-  /** The applications that have token secrets which other gateways accept. Absent if there are none. */
+  /** The applications that received token secrets through `--keep-sessions`, until those secrets are retired. */
   readonly secretHolders?: readonly string[];
   /** Processes that have joined a production deployment, but have no address yet. Absent if there are none. */
   readonly neverStarted?: readonly { readonly name: string; readonly role: 'store' | 'gateway'; readonly zone: string }[];

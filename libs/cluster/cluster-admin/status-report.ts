@@ -1,11 +1,40 @@
 /** Formats what `triptych status` and `triptych members history` show. */
+import type { FollowerLag } from '@app/contracts';
 import { type HistoryEntry, hostsIn, workersIn } from '@app/store';
 import { counted, tableOf } from '@app/terminal';
+import type { BackupReport } from './backup/backups-file.js';
+import type { ClusterRecord } from './cluster-file.js';
 import type { MembersState } from './membership/read-members.js';
 import { featuresOf } from './process-health.js';
+import type { RegionStatus } from './regions/read-regions.js';
 import { lagLines, versionOf } from './settings/gateway-versions.js';
+import type { CacheZoneStatus } from './status/cache-status.js';
 import { clockProblem } from './status/clock-offsets.js';
+import type { ProcessHealth } from './status/process-table.js';
 import type { Survey } from './status/survey.js';
+import type { UsageStatus } from './status/usage-status.js';
+import type { SurvivalVerdict } from './status/verdicts.js';
+
+/** The output of `triptych status --json`. `npm run docs` lists its fields in docs/reference/status.md. */
+export interface StatusReport extends Pick<ClusterRecord, 'clusterId' | 'processes' | 'credentials' | 'secretHolders' | 'neverStarted'> {
+  /** Whether the cluster would survive the loss that it was created for. */
+  readonly verdict: SurvivalVerdict;
+  /** The state of each gateway and store node, by name. */
+  readonly health: Readonly<Record<string, ProcessHealth>>;
+  /** The [problems](docs/reference/monitoring.md#problems) that the processes report. */
+  readonly problems?: readonly ReportedProblem[];
+  /** The time of the latest restore point in Unix milliseconds, or null if there is none. Absent if no store node reports it. */
+  readonly lastBackupMs?: number | null | undefined;
+  /** The backups of a local cluster, by location. */
+  readonly backups?: BackupReport;
+  /** The region and its links, as `triptych region status --json` prints them. Absent for a serving region without links, unless drained. */
+  readonly regions?: RegionStatus | null;
+  readonly cache?: { readonly zones: readonly CacheZoneStatus[] };
+  /** The size and the calls of each application and list. Totals count from the start of each store node. */
+  readonly usage?: UsageStatus;
+  /** How far each follower is behind. */
+  readonly followers?: readonly FollowerLag[];
+}
 
 export interface ReportedProblem {
   readonly process: string;

@@ -48,9 +48,16 @@ const Server = z
 const Provider = z.discriminatedUnion('type', [
   z.strictObject({
     type: z.enum(['rfc2136', 'powerdns']),
+    /** The zone that contains the name. Every plan checks it against the primary server's SOA records. */
     zone: Domain,
+    /** The primary server, as `HOST` or `HOST:PORT`. Run it outside your regions, because every drain requires it. */
     server: Server,
+    /** The servers that resolvers query, each as `HOST` or `HOST:PORT`. The commands wait for each of them. */
     nameServers: z.array(Server).min(1).max(16),
+    /**
+     * A file with the TSIG key as one line, `hmac-sha256:NAME:BASE64`. The path is relative to the JSON file. SHA-384 and
+     * SHA-512 also work.
+     */
     keyFile: z.string(),
   }),
   z.strictObject({
@@ -61,11 +68,30 @@ const Provider = z.discriminatedUnion('type', [
 ]);
 
 const DnsFile = z.strictObject({
+  /**
+   * The name to manage. It must have no address or CNAME records yet. To move a name that is in use, set up a new name and then
+   * make the old one a CNAME to it.
+   */
   name: Domain,
+  /** An identifier for this deployment. A name with another owner is never changed. */
   owner: Word,
+  /** The TTL in seconds. */
   ttl: z.int().min(1).max(86_400).default(60),
+  /**
+   * The health check URL. The check does not resolve the host name, but connects to each address on the URL's port. The default
+   * is `https://NAME/health/region`. For a private CA, set `NODE_EXTRA_CA_CERTS`.
+   */
   healthUrl: z.url({ protocol: /^https?$/ }).optional(),
-  regions: z.record(Word, z.strictObject({ addresses: z.array(Ip).min(1), weight: z.int().min(0).max(255).default(100) })),
+  /**
+   * The `addresses` of each region, under the region's name. The limit is 32 addresses in total. All regions must use the same
+   * address families.
+   */
+  regions: z.record(Word, z.strictObject({
+      addresses: z.array(Ip).min(1),
+      /** Per region: the weight of each of its addresses, from 0 to 255. With 0, the region is not published. */
+      weight: z.int().min(0).max(255).default(100),
+})),
+  /** One to four providers. */
   providers: z.array(Provider).min(1).max(4),
 });
 

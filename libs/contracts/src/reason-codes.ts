@@ -1,8 +1,9 @@
 /**
  * A reason code distinguishes the causes that share an error code, so that no program has to match on a message. Released reason
- * codes never change. A test keeps this table in sync with docs/reference/errors.md.
+ * codes never change. `npm run docs` writes this table into docs/reference/errors.md.
  */
 export const REASON_CODES = {
+  /** Membership changes (mostly `MEMBERSHIP_REFUSED`). */
   membership: [
     'not-bootstrapped',
     'epoch-mismatch',
@@ -23,6 +24,7 @@ export const REASON_CODES = {
     'superseded',
     'not-stored',
   ],
+  /** Region links (mostly `MEMBERSHIP_REFUSED`). */
   regions: [
     'invalid-link',
     'cluster-id-conflict',
@@ -36,6 +38,7 @@ export const REASON_CODES = {
     'copy-incomplete',
     'region-joining',
   ],
+  /** Connections (mostly `WIRE_HANDSHAKE_REFUSED`). */
   connections: [
     'cluster',
     'version',
@@ -52,6 +55,7 @@ export const REASON_CODES = {
     'store-id',
     'hello-timeout',
   ],
+  /** Joining a cluster (`ACCESS_DENIED`). */
   enrollment: [
     'tls',
     'admin-token-mismatch',
@@ -65,6 +69,7 @@ export const REASON_CODES = {
     'join-token-withdrawn',
     'join-token-wrong-kind',
   ],
+  /** Other admin calls and messages between processes. */
   admin: [
     'role-not-allowed',
     'host-not-allowed',
@@ -82,6 +87,7 @@ export const REASON_CODES = {
     'invalid-row-name',
     'table-not-active',
   ],
+  /** Backups and restores. */
   backups: [
     'too-many-backups',
     'backup-run-lost',
@@ -93,6 +99,7 @@ export const REASON_CODES = {
     'restore-in-progress',
     'restore-not-pending',
   ],
+  /** Data directories (`STORE_FAILED`, `STORE_QUORUM_UNAVAILABLE`). */
   directories: [
     'in-use',
     'not-empty',
@@ -105,6 +112,7 @@ export const REASON_CODES = {
     'address-space',
     'disk-reserve',
   ],
+  /** Access tokens of devices (`AUTHENTICATION_REQUIRED`). */
   tokens: [
     'token-missing',
     'token-malformed',

@@ -19,6 +19,7 @@ import {
   readRegions,
   regionLines,
   regionStatusOf,
+  type StatusReport,
   stopVerdict,
   surveyCluster,
   survivalVerdict,
@@ -104,7 +105,7 @@ async function readStatus(cluster: ClusterConnection) {
   const cache = cacheStatusOf(survey);
   const usage = usageStatusOf(survey);
   const followers = followerStatusOf(survey);
-  const result = {
+  const result: StatusReport = {
     ...survey.record,
     ...(problems.length > 0 && { problems }),
     ...(Object.keys(backups).length > 0 && { backups }),

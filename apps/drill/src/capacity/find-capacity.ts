@@ -11,7 +11,10 @@ export interface CapacityPorts {
 }
 
 export interface Demand {
-  /** The rate that other clients sent before the search. Null if it is unknown or negligible. */
+  /**
+   * The rate that other clients sent before the search, with `--context` or `--data`. Null if it is unknown, or at most 2
+   * requests per second per gateway, which allows for health checks.
+   */
   readonly servedPerS: number | null;
   /** The rate that the user says the cluster must serve. */
   readonly requiredPerS: number | null;
@@ -20,8 +23,9 @@ export interface Demand {
 export interface Capacity extends Demand {
   readonly outcome: Outcome;
   readonly guarantees: Answers['promises'];
+  /** The search with all zones up. */
   readonly allZones: SearchResult;
-  /** Null if the second search was skipped, because no rate met the goals or a guarantee was violated. */
+  /** The same with a zone lost. Null if no rate met the goals with all zones up, or if a guarantee was violated. */
   readonly zoneLost: SearchResult | null;
   /** The lower of the two rates plus `servedPerS`, since the trials ran on top of that traffic. Null if a search found no rate. */
   readonly capacityPerS: number | null;
@@ -29,6 +33,7 @@ export interface Capacity extends Demand {
   readonly headroom: number | null;
   /** Whether the true capacity may be higher, because something other than the cluster ended the search. */
   readonly isLowerBound: boolean;
+  /** What did not recover after the fault. */
   readonly notUndone: readonly string[];
 }
 

@@ -15,7 +15,11 @@ export interface SearchPolicy {
 export interface SearchResult {
   /** The highest rate at which the goals held, or 0 if there was none. */
   readonly ratePerS: number;
-  /** The result of the trial at the next higher rate, or `max-rate` if there was no such trial. */
+  /**
+   * What ended the search. `missed`: the cluster missed a goal at the next higher rate. `stopped`: a safeguard or a violated
+   * guarantee. The other values make the result a lower bound. `max-rate`: the goals were met at `--max-rate`. `generator`: a
+   * generator was more than 90% busy, or its stalls could explain the missed goal. `unmeasured`: a goal could not be measured.
+   */
   readonly limit: Exclude<Trial['result'], 'held'> | 'max-rate';
   readonly reason: string;
   readonly trials: readonly Trial[];

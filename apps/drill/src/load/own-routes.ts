@@ -17,11 +17,13 @@ const BUILT_IN = Object.keys(DEFAULT_MIX);
 
 const Route = z
   .strictObject({
+    /** `GET`, `POST`, `PUT`, `PATCH` or `DELETE`. */
     method: z
       .string()
       .toUpperCase()
       .pipe(z.enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE']))
       .default('GET'),
+    /** The path and query. A write under `/v1/users` must go to `{user}`. */
     path: z
       .string()
       .max(2_000)
@@ -30,12 +32,18 @@ const Route = z
         error: 'the only placeholders are {user} and {film}',
       })
       .transform((path) => path.toWellFormed().replaceAll(/[^!-~]+/g, encodeURIComponent)),
+    /** A JSON value, whose strings may contain `{user}` and `{film}`. */
     body: z
       .json()
       .transform((body) => JSON.stringify(body))
       .refine((body) => body.length <= BODY_MAX_CHARACTERS, { error: `is longer than ${BODY_MAX_CHARACTERS} characters` })
       .optional(),
+    /** Statuses that count as a success besides 2xx, such as `[404]`. */
     okStatuses: z.array(z.int().min(300).max(499)).default([]),
+    /**
+     * Text that marks a response as degraded. By default, a response is degraded if any field named `degraded` is `true` or a
+     * non-empty array.
+     */
     degradedIf: z.string().min(1).optional(),
   })
   .refine(({ method, body }) => method !== 'GET' || body === undefined, {

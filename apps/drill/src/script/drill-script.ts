@@ -31,10 +31,11 @@ export type Command = z.output<typeof Command>;
 
 /** The fields of a fault that the drill does not implement, so the script must describe its effect. */
 const declared = {
-  /** The zone that becomes unavailable. If omitted, the clients of every zone must still be served. */
+  /** The zone that becomes unavailable; `b` also matches `zone-b`. If omitted, the clients of every zone must still be served. */
   zone: z.string().min(1).max(128).optional(),
+  /** A description for the report. */
   about: z.string().min(1).max(200).optional(),
-  /** How long the zone still counts as affected after the fault has ended. */
+  /** How long the zone still counts as affected after the undo. The drill then waits up to a minute for it to serve again. */
   recoverS: seconds.default(5),
 };
 
@@ -43,34 +44,61 @@ const Fault = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('kill'), target }),
   /** SIGTERM: the processes drain and exit. Undone by starting them again. */
   z.strictObject({ kind: z.literal('stop'), target }),
-  /** SIGSTOP: the processes hang, but their connections stay open. Undone by SIGCONT. `stopsClock` imitates a paused VM. */
+  /**
+   * SIGSTOP: the processes hang, but their connections stay open. With `"stopsClock": true`, their monotonic clocks stop too, as
+   * in a paused virtual machine.
+   */
   z.strictObject({ kind: z.literal('pause'), target, stopsClock: z.boolean().optional() }),
   /** Stops and restarts the processes one by one, waiting for each to recover. Ends when all have been restarted. */
   z.strictObject({ kind: z.literal('rolling-restart'), target }),
-  /** Blocks the target's outgoing traffic (`out`), its incoming traffic (`in`), or both (the default). */
+  /** Blocks the target's outgoing traffic (`out`), its incoming traffic (`in`), or both. */
   z.strictObject({ kind: z.literal('cut'), target, way: z.enum(['both', 'out', 'in']).default('both') }),
   /** Delays the target's outgoing traffic. */
   z.strictObject({ kind: z.literal('slow'), target, delayMs, jitterMs: z.number().min(0).max(60_000).default(0) }),
-  /** Drops a fraction of the traffic to and from the target. TCP retransmits it, so it arrives late. */
+  /** Drops the fraction `loss`, above 0 and below 1, of the traffic to and from the target. */
   z.strictObject({ kind: z.literal('lossy'), target, delayMs: delayMs.default(1), loss: z.number().gt(0).lt(1) }),
-  /** Disk writes fail. Undone by freeing space, after which the node exits and is restarted. */
+  /** Disk writes fail for lack of space. */
   z.strictObject({ kind: z.literal('disk-full'), target }),
   /** Shifts the wall clocks of the target. */
   z.strictObject({ kind: z.literal('clock-skew'), target, skewMs: z.int() }),
+  /** Multiplies the request rate by at most 20. The factors of overlapping steps multiply. */
   z.strictObject({ kind: z.literal('load'), factor: z.number().gt(0).max(20) }),
-  /** Runs the operator's commands. `timeoutS` applies to each command. */
-  z.strictObject({ kind: z.literal('exec'), ...declared, run: Command, undo: Command, timeoutS: seconds.gt(0).default(30) }),
+  /** Runs the operator's commands. */
+  z.strictObject({
+    kind: z.literal('exec'),
+    ...declared,
+    /**
+     * For `exec`: a program and its arguments. It must exist when the drill starts, and runs in the drill's directory and
+     * environment.
+     */
+    run: Command,
+    /** For `exec`: the command that ends the fault, in the same form. */
+    undo: Command,
+    /**
+     * For `exec`: the timeout of each command. The command and its children then receive SIGTERM, and SIGKILL 2 seconds later.
+     */
+    timeoutS: seconds.gt(0).default(30),
+  }),
   /** Someone else starts and ends the fault when the drill prompts them. */
   z.strictObject({ kind: z.literal('external'), ...declared }),
   /** Delays or fails a share of the calls to one service, in the gateways of `target`. */
   z
     .strictObject({
       kind: z.literal('service'),
+      /** One of your services, or `favorites`, `films`, `bookmarks`, `ratings` or `rows`. */
       service: z.string().min(1).max(128),
+      /** A zone or a gateway. The role `gateway` selects all gateways. */
       target: target.default('gateway'),
+      /** The fraction of calls that the fault affects. Retries and hedged calls are sampled independently. */
       share: z.number().gt(0).max(1).default(1),
+      /** The delay before a call reaches the service, or before it fails. */
       delayMs: delayMs.optional(),
+      /** With `true`, a call fails with `SERVICE_UNREACHABLE` and does not reach the service. */
       fail: z.boolean().default(false),
+      /**
+       * With `drill`, only the drill's requests are affected. They have their own breakers, bulkheads, batches and retry budget,
+       * and metrics omit those breakers. `all` affects every request.
+       */
       users: z.enum(['drill', 'all']).default('drill'),
     })
     .refine((fault) => fault.fail || fault.delayMs !== undefined, { error: 'expected delayMs, "fail": true, or both' }),

@@ -17,7 +17,7 @@ export function regionMetrics(text: MetricsText, { name: region, state, links }:
     )
     .gauge(
       'triptych_region_watermark_timestamp_seconds',
-      'This region has every write that the linked region acknowledged before this time. 0 if no such time is known.',
+      'This region has every write that the linked region acknowledged before this time. 0 if no such time is known. Use the maximum over its nodes.',
       each((link) => (link.watermarkMs ?? 0) / 1_000),
     )
     .gauge(

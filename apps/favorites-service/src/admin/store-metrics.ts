@@ -1,4 +1,4 @@
-/** The metrics of a store node. docs/reference/monitoring.md explains the important ones. */
+/** The metrics of a store node. `npm run docs` lists them in docs/reference/monitoring.md. */
 import {
   followerMetrics,
   MetricsText,

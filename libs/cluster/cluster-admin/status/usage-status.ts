@@ -13,6 +13,7 @@ interface Usage extends Omit<StoreUsage['calls'][number], 'application' | 'list'
 
 export interface UsageStatus {
   readonly applications: readonly Usage[];
+  /** Each list has the same fields as an application. */
   readonly lists: readonly Usage[];
 }
 

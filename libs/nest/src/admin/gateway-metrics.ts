@@ -1,4 +1,4 @@
-/** The metrics of a gateway. docs/reference/monitoring.md explains the important ones. */
+/** The metrics of a gateway. `npm run docs` lists them in docs/reference/monitoring.md. */
 import type { ZonedCache } from '@app/cache';
 import {
   followerMetrics,
@@ -61,7 +61,7 @@ export function gatewayMetrics({
   text.gauge('triptych_ready', 'Whether the gateway can serve requests, as reported by /health/ready.', Number(isReady()));
   text.gauge(
     'triptych_settings_version',
-    'Settings version in effect on this gateway. 0 if the settings are unchanged or have not been read yet.',
+    'Settings version in effect on this gateway. 0 if the settings are unchanged or have not been read yet. A gateway that lags cannot reach the store.',
     settings.version ?? 0,
   );
   requests(text, counters);
