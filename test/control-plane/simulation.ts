@@ -1,4 +1,4 @@
-/** Runs one seed of the control plane's simulation. docs/internals/testing.md describes what is real and what is modelled. */
+/** Runs one seed of the control plane's simulation. test/control-plane/README.md describes what is real and what is modelled. */
 import { waitUntil } from '@app/runtime';
 import { SeededRandom } from '@app/time';
 import { Commands } from './commands.js';

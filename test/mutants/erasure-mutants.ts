@@ -1,4 +1,4 @@
-/** Bugs in the erasure of users. The rules are those of docs/internals/erasure.md. */
+/** Bugs in the erasure of users. The rules are those of libs/services/privacy/README.md. */
 import type { Mutant } from './mutant.js';
 
 const ERASE_SPEC = 'libs/services/privacy/erase-user.spec.ts';

@@ -1,4 +1,4 @@
-/** Bugs in pull rounds and in the replication watermark (docs/internals/regions.md). */
+/** Bugs in pull rounds and in the replication watermark (libs/store/src/node/regions/README.md). */
 import type { Mutant } from './mutant.js';
 
 const REGIONS = 'libs/store/src/node/regions';

@@ -4,7 +4,7 @@ import type { SourceFile } from './source-tree.js';
 
 const LINK = /\]\(([^)\s]+)\)/g;
 /** A source file named in backticks, with or without its folder: `core/ring/snitch.ts`. */
-const NAMED_FILE = /`([\w./-]+\.(?:ts|mjs))(?::[^`]*)?`/g;
+const NAMED_FILE = /`([\w./-]+(?:\.ts|\.mjs|\/README\.md))(?::[^`]*)?`/g;
 const HEADING = /^#+ (.*)$/gm;
 
 /** GitHub's anchor of a heading. */

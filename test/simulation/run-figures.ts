@@ -1,4 +1,4 @@
-/** Aggregates the reports of many seeds, and records the totals in the docs. */
+/** Aggregates the reports of many seeds, and records the totals in README.md. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { FAULTS } from './faults.js';
@@ -84,7 +84,7 @@ const ROW_ENDS = '<!-- end of run -->';
  * Replaces the results of the last recorded run in a page.
  * @throws Error if the page lacks the markers around them
  */
-export function recordRun(figures: RunFigures, page = 'docs/internals/testing.md'): void {
+export function recordRun(figures: RunFigures, page = 'test/simulation/README.md'): void {
   const text = readFileSync(page, 'utf8');
   const [begin, end] = [text.indexOf(ROW_BEGINS), text.indexOf(ROW_ENDS)];
   if (begin < 0 || end < begin) throw new Error(`${page} lacks the markers between which the figures of a run belong`);

@@ -14,7 +14,7 @@
  *     --followers  adds a follower, whose mirror must end equal to the store
  *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed
- *     --record     writes the results to the docs
+ *     --record     writes the results to test/simulation/README.md
  */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';

@@ -1,6 +1,7 @@
 /**
  * Reads and changes a cluster's catalog through any `ListStore`. Editors take no lock. Each film is a single item, so concurrent
  * edits of different films all take effect, and if two edits change the same film, one version is kept in full.
+ * If one edit removes a film while another stores it, the film may remain.
  */
 import { catchError, concat, concatMap, defer, EMPTY, from, map, mergeMap, type Observable, of, reduce, tap } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';

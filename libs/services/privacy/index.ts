@@ -1,4 +1,4 @@
-/** Export and erasure of the data of users and groups, and the names of the stored lists, over any ListStore. See docs/internals/erasure.md. */
+/** Export and erasure of the data of users and groups, and the names of the stored lists, over any ListStore. See libs/services/privacy/README.md. */
 export { eraseUser, eraseUsers, type ErasingSession } from './erase-user.js';
 export { backupRowsOfUser, ErasedInBackup, erasuresIn } from './erased-in-backup.js';
 export { erasedAt, type ListedErasure, listErasures, listSweeps } from './erasure-records.js';

@@ -1,4 +1,4 @@
-/** Hosts with several workers (docs/internals/workers.md), as whole clusters in virtual time. */
+/** Hosts with several workers (apps/server/src/workers/README.md), as whole clusters in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { nodeId, TriptychError } from '@app/contracts';
 import { errorWith } from '../../../../contracts/src/testing/error-with.js';

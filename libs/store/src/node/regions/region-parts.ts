@@ -1,4 +1,4 @@
-/** Creates the components that connect a store node to other regions (docs/internals/regions.md), and wires them together. */
+/** Creates the components that connect a store node to other regions (libs/store/src/node/regions/README.md), and wires them together. */
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import type { Contact } from '../../core/membership/membership.js';
