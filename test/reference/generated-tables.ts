@@ -25,7 +25,8 @@ export const tableOf = (header: readonly string[], rows: readonly (readonly stri
 
 export const code = (...names: readonly string[]): string => names.map((name) => `\`${name}\``).join(', ');
 
-export const parse = (file: string): ts.SourceFile => ts.createSourceFile(file, readSource(file).text, ts.ScriptTarget.Latest, true);
+export const parse = (file: string): ts.SourceFile =>
+  ts.createSourceFile(file, readSource(file).text, ts.ScriptTarget.Latest, true);
 
 /** Returns the matching nodes in source order, including `root` itself. */
 export function nodesIn<T extends ts.Node>(root: ts.Node, matches: (node: ts.Node) => node is T): T[] {

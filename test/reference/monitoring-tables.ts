@@ -48,13 +48,16 @@ function cellsOf({ alert, expr, for: after = '', annotations }: AlertRule): stri
 function metricsIn(file: string): string[][] {
   return nodesIn(parse(file), ts.isCallExpression).flatMap(({ expression, arguments: [name, help, samples] }) => {
     if (!ts.isPropertyAccessExpression(expression) || !Object.hasOwn(TYPES, expression.name.text)) return [];
-    if (!ts.isStringLiteral(name!) || !ts.isStringLiteral(help!)) throw new Error(`${file}: a metric needs a literal name and help text`);
+    if (!ts.isStringLiteral(name!) || !ts.isStringLiteral(help!))
+      throw new Error(`${file}: a metric needs a literal name and help text`);
     return [[code(name.text), TYPES[expression.name.text]!, code(...labelsOf(samples!)), help.text]];
   });
 }
 
 /** Looks for `[{ ... }, value]` and `labels: { ... }` in the samples, and wherever the local variables that they use are filled. */
 function labelsOf(samples: ts.Node): Set<string> {
+  // A property or a sum is a single number, whatever it is computed from.
+  if (ts.isPropertyAccessExpression(samples) || /^\w+\.reduce\(/.test(samples.getText())) return new Set();
   const scope = ts.findAncestor(samples, ts.isFunctionLike)!;
   const used = nodesIn(samples, ts.isIdentifier).map(({ text }) => text);
   const declarations = nodesIn(scope, ts.isVariableDeclaration).filter(({ name }) => used.includes(name.getText()));
@@ -62,5 +65,7 @@ function labelsOf(samples: ts.Node): Set<string> {
   const labels = [...declarations, ...pushes, samples]
     .flatMap((node) => nodesIn(node, ts.isObjectLiteralExpression))
     .filter(({ parent }) => ts.isArrayLiteralExpression(parent) || parent.getText().startsWith('labels:'));
-  return new Set(labels.flatMap((one) => nodesIn(one, ts.isObjectLiteralElementLike)).flatMap(({ name }) => name?.getText() ?? []));
+  return new Set(
+    labels.flatMap((one) => nodesIn(one, ts.isObjectLiteralElementLike)).flatMap(({ name }) => name?.getText() ?? []),
+  );
 }

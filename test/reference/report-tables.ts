@@ -16,7 +16,10 @@ export const statusTables = (): Tables => ({ status: fieldTable('StatusReport', 
 
 export function drillReportTables(): Tables {
   const [, ...groups] = nodesIn(constantIn('apps/drill/src/judge/figure-names.ts', 'FIGURE_NAMES'), ts.isArrayLiteralExpression);
-  const measurements = groups.map((group) => [code(...nodesIn(group, ts.isStringLiteral).map(({ text }) => text)), requiredCommentOf(group)]);
+  const measurements = groups.map((group) => [
+    code(...nodesIn(group, ts.isStringLiteral).map(({ text }) => text)),
+    requiredCommentOf(group),
+  ]);
   const goals = [...Map.groupBy(new Set([...PROMISES, ...DEFAULT_GOALS]), drillsOf)].map(([drills, ofDrills]) => [
     drills,
     code(...ofDrills.map((goal) => `${goal.figure} ${targetOf(goal)}`)),

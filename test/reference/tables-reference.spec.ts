@@ -31,3 +31,10 @@ it('the reference has every metric that a process serves', () => {
   const listed = monitoringTables().metrics!.match(/(?<=^\| `)triptych_\w+/gm);
   expect(new Set(listed)).toEqual(new Set(served));
 });
+
+it.each([
+  '`triptych_answers_total` | counter | `level`, `replicas`, `fallback` |',
+  '`triptych_circuit_state` | gauge | `dependency`, `peer`, `state` |',
+  '`triptych_http_internal_errors_total` | counter |  |',
+  '`triptych_event_streams_refused_total` | counter |  |',
+])('the labels are found: %s', (cells) => expect(monitoringTables().metrics).toContain(cells));

@@ -27,7 +27,7 @@ export interface PlannedProcess {
   readonly host: string;
   /** The port for HTTP, the wire protocol (store nodes), CQL (Cassandra nodes) or memcached. */
   readonly port: number;
-  /** A loopback port; null if the process has no admin API. */
+  /** Null if the process has no admin API. */
   readonly adminPort: number | null;
   /** The read-only port for metrics and health checks. A cache has none. */
   readonly metricsPort?: number;

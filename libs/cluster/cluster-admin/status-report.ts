@@ -16,7 +16,10 @@ import type { UsageStatus } from './status/usage-status.js';
 import type { SurvivalVerdict } from './status/verdicts.js';
 
 /** The output of `triptych status --json`. `npm run docs` lists its fields in docs/reference/status.md. */
-export interface StatusReport extends Pick<ClusterRecord, 'clusterId' | 'processes' | 'credentials' | 'secretHolders' | 'neverStarted'> {
+export interface StatusReport extends Pick<
+  ClusterRecord,
+  'clusterId' | 'processes' | 'credentials' | 'secretHolders' | 'neverStarted'
+> {
   /** Whether the cluster would survive the loss that it was created for. */
   readonly verdict: SurvivalVerdict;
   /** The state of each gateway and store node, by name. */
@@ -27,8 +30,12 @@ export interface StatusReport extends Pick<ClusterRecord, 'clusterId' | 'process
   readonly lastBackupMs?: number | null | undefined;
   /** The backups of a local cluster, by location. */
   readonly backups?: BackupReport;
-  /** The region and its links, as `triptych region status --json` prints them. Absent for a serving region without links, unless drained. */
-  readonly regions?: RegionStatus | null;
+  /**
+   * The region and its links, as `triptych region status --json` prints them. Absent for a serving region without links, unless
+   * it is drained. A local cluster of several regions that cannot report this has an array of their names and directories
+   * instead.
+   */
+  readonly regions?: RegionStatus | ClusterRecord['regions'] | null;
   readonly cache?: { readonly zones: readonly CacheZoneStatus[] };
   /** The size and the calls of each application and list. Totals count from the start of each store node. */
   readonly usage?: UsageStatus;

@@ -86,11 +86,14 @@ const DnsFile = z.strictObject({
    * The `addresses` of each region, under the region's name. The limit is 32 addresses in total. All regions must use the same
    * address families.
    */
-  regions: z.record(Word, z.strictObject({
+  regions: z.record(
+    Word,
+    z.strictObject({
       addresses: z.array(Ip).min(1),
       /** Per region: the weight of each of its addresses, from 0 to 255. With 0, the region is not published. */
       weight: z.int().min(0).max(255).default(100),
-})),
+    }),
+  ),
   /** One to four providers. */
   providers: z.array(Provider).min(1).max(4),
 });

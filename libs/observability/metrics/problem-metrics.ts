@@ -7,7 +7,7 @@ const COMMON_KINDS = ['certificate', 'handshake', 'secret'];
 export function problemMetrics(text: MetricsText, problems: readonly ProcessProblem[]): void {
   const counts = new Map(COMMON_KINDS.map((kind) => [kind, 0]));
   for (const { kind } of problems) counts.set(kind, (counts.get(kind) ?? 0) + 1);
- 
+
   text.gauge(
     'triptych_problems',
     'Problems that need an operator, by kind. The log and `problems` in /admin/state describe them.',

@@ -1,7 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { type Call, PROTECTION_TABLE, type Values } from '../testing/protection-table.js';
-import { type CallFacts, type CallProtection, protectionOf } from './call-protection.js';
+import { protectionOf } from './call-protection.js';
 
 const EITHER = [false, true];
 const VALUES: Values = {
@@ -19,7 +18,6 @@ const CALLS = Object.entries(VALUES).reduce<object[]>(
   [{}],
 ) as Call[];
 
-
 const matches = (call: Call, when: Partial<Values>): boolean =>
   Object.entries<readonly unknown[]>(when).every(([fact, values]) => values.includes(call[fact as keyof Call]));
 
@@ -35,4 +33,3 @@ it.each(PROTECTION_TABLE)('%s gets the protection of its row', (name, _when, gua
     expect({ call, ...protectionOf(method, call) }).toEqual({ call, guard, mayHedge, deadline });
   }
 });
-
