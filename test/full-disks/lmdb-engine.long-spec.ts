@@ -8,6 +8,7 @@ import { openLmdbEngine } from '@app/store/adapters';
 import { SeededRandom, systemClock } from '@app/time';
 import { lacks } from '../support/capability.js';
 import { LoopMachine, whyNoLoop } from '../support/loop-machine.js';
+import { LmdbTables } from '../../libs/store/src/adapters/lmdb-table.js';
 
 const KIB = 1024;
 
@@ -74,13 +75,29 @@ describe.skipIf(lacks('loop', whyNoLoop()))('[S16] on a full disk', () => {
     onTestFinished(() => clearInterval(timer));
     while (fullCount < 50) {
       const keys = upTo(1 + random.below(40)).map(() => random.below(3_000));
-      expect(await scene.write(keys, random.below(4) === 0 ? null : random.below(5_000))).toBeUndefined();
+      const error = await scene.write(keys, random.below(4) === 0 ? null : random.below(5_000));
+      if (error !== undefined) throw error;
     }
     scene.free(1_000 * KIB);
     await scene.close();
     scene.reopen();
     expect(scene.recovery.method).toBe('none');
     scene.expectIntact();
+  });
+
+  it('the table reports a partial write as a lack of space, even if a small write would still fit', async () => {
+    const scene = engineOnSmallDisk();
+    const table = new LmdbTables(scene.machine.mountPoint).create();
+    const batch = [{ key: Buffer.from('a'), value: randomBytes(8_000 * KIB) }];
+    try {
+      scene.fill();
+      for (let step = 0; step < 30; step++) {
+        scene.free(150 * KIB);
+        expect(() => table.apply(batch)).toThrow(/ENOSPC/);
+      }
+    } finally {
+      await new Promise((resolve) => table.close(null, resolve));
+    }
   });
 
   it('a stop keeps the table, and a recovery needs no room for a copy of the log', async () => {

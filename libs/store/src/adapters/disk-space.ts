@@ -17,11 +17,11 @@ export function diskSpaceOf(directory: string): { readonly usedBytes: number; re
   return { usedBytes: (blocks - bfree) * frsize, freeBytes: bavail * frsize };
 }
 
-/** Tests whether the directory has no room left, by writing a temporary file. */
-export function isOutOfSpace(directory: string): boolean {
+/** Tests whether the directory has less room than `neededBytes`, by writing a temporary file. */
+export function isOutOfSpace(directory: string, neededBytes = TRIAL_BYTES): boolean {
   const path = join(directory, TRIAL_FILE);
   try {
-    fs.writeFileSync(path, randomBytes(TRIAL_BYTES), { mode: 0o600 });
+    fs.writeFileSync(path, randomBytes(neededBytes), { mode: 0o600 });
     return false;
   } catch (error) {
     return isNoSpace(error);

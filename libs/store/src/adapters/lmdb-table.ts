@@ -30,6 +30,8 @@ const FIRST_KEY = Buffer.alloc(1);
 /** Commits atomically before returning. See TransactionFlags in the lmdb package. */
 const SYNCHRONOUS_COMMIT = 2;
 const COMMIT_ATTEMPTS = 3;
+/** Linux reserves space for up to 2 MiB of a write at once, so a write can end early while a smaller one would still fit. */
+const PARTIAL_WRITE_ROOM_BYTES = 4 * 2 ** 20;
 
 export class LmdbTables implements TableFiles {
   readonly #path: string;
@@ -194,7 +196,8 @@ class LmdbTable implements OrderedTable {
       const { code } = error as { readonly code?: unknown };
       const { ENOSPC, EDQUOT, EIO } = constants.errno;
       // LMDB reports a partial write as EIO. If there is room now, another process may just have freed it.
-      this.#wasFull = code === ENOSPC || code === EDQUOT || (code === EIO && isOutOfSpace(dirname(this.path)));
+      this.#wasFull =
+        code === ENOSPC || code === EDQUOT || (code === EIO && isOutOfSpace(dirname(this.path), PARTIAL_WRITE_ROOM_BYTES));
       if (this.#wasFull) throw noSpace();
       if (code !== EIO || attempts === 1) throw error;
       this.#commit(mutations, lsn, attempts - 1);
