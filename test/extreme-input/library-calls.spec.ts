@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { inspect } from 'node:util';
-import { type INestApplication, StandardSchemaValidationPipe } from '@nestjs/common';
+import { type DynamicModule, type INestApplication, StandardSchemaValidationPipe } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import * as nest from '@triptych-queue/triptych/nest';
 import fc from 'fast-check';
@@ -13,7 +13,7 @@ import { firstValueFrom, from, isObservable, throwError, timeout } from 'rxjs';
 import { z } from 'zod';
 import { type Client, createClient } from '@app/client';
 import { createOfflineClient } from '@app/client/offline';
-import { FILM_TABLES, zoneId } from '@app/contracts';
+import { FILM_TABLES, TriptychError, zoneId } from '@app/contracts';
 import { LIST_STORE_METHODS } from '@app/list-store';
 import { freePortBlock } from '@app/local-cluster';
 import { decodeDelta, decodeSeen, encodeDelta, encodeSeen } from '@app/store';
@@ -41,6 +41,7 @@ let nodes: RunningNode[];
 let connection: ListStoreConnection;
 let app: INestApplication;
 let url: string;
+let rootModule: () => DynamicModule;
 
 const context = () => nodes[0]!.context();
 const writeNote = (user: string) => firstValueFrom(app.get(Notes).set({ user, item: 'one', value: { text: 'a' } }, context()));
@@ -56,8 +57,9 @@ beforeAll(async () => {
   connection = connectListStore({ ...cluster, nodeName: 'client', tables: FILM_TABLES });
   writeFileSync(`${directory}/secret`, 'a'.repeat(64), { mode: 0o600 });
   const principalOf = () => ({ kind: 'service', name: 'test' }) as const;
+  rootModule = () => nest.TriptychModule.forRoot({ ...cluster, secretFile: `${directory}/secret`, principalOf });
   const imports = [
-    nest.TriptychModule.forRoot({ ...cluster, secretFile: `${directory}/secret`, principalOf }),
+    rootModule(),
     nest.ListsModule.forFeature(Notes, Recent, Wishes),
     ...[nest.FavoritesModule, nest.BookmarksModule, nest.RatingsModule, nest.FilmsModule, nest.HomeModule, nest.PrivacyModule],
   ];
@@ -299,6 +301,34 @@ it('fails a call with extreme arguments alone, and keeps serving', { timeout: 0 
   });
   await fc.assert(property, { numRuns: 6, endOnFailure: true });
   expect([...succeeded].sort()).toEqual(names.sort());
+});
+
+it('an extreme declaration fails only the application that has it', { timeout: 0 }, async () => {
+  async function useList(name: any, options: any, user: string): Promise<void> {
+    class Declared extends nest.clientOf<any>(nest.defineList(name, options)) {}
+    const other = await Test.createTestingModule({
+      imports: [rootModule(), nest.ListsModule.forFeature(Declared as any)],
+    }).compile();
+    try {
+      await other.init();
+      const list: any = other.get(Declared);
+      await vi.waitFor(() => firstValueFrom(list.set({ user, item: 'one', value: { text: 'a' } }, context())), PATIENCE);
+    } finally {
+      await other.close();
+    }
+  }
+  const options = { kind: 'map', value, storedAs: 'kept', shared: false, updatable: true, keepNewest: 5, expireAfterMs: 60_000 };
+  await useList('declared', options, 'first');
+  const property = fc.asyncProperty(fc.noBias(fc.nat()), async (seed) => {
+    const [name, changed] = extremeOf(['declared', options], 1, new SeededRandom(seed)) as unknown[];
+    const [text, user] = [inspect([name, changed], { depth: 1, maxStringLength: 50 }), `declaring-${seed}`];
+    // A declaration that is accepted must work, so an error of the store is never the right outcome.
+    await useList(name, changed, user).catch((error) => expect(error, text).not.toBeInstanceOf(TriptychError));
+    expect(failedHandlers, text).toEqual([]);
+    await vi.waitFor(() => writeNote(user), PATIENCE);
+    await vi.waitFor(() => firstValueFrom(app.get(nest.UserData).export(user, context())), PATIENCE);
+  });
+  await fc.assert(property, { numRuns: 10, endOnFailure: true });
 });
 
 it('rejects a lookup whose keys are not an array', async () => {
