@@ -155,6 +155,12 @@ describe.each(HOSTS)('on %s', (kind) => {
     expect((await bob.get('/own/family-of-ann/shelf')).status).toBe(503);
   });
 
+  it('a stale body does not replace an error that precedes the access check', async () => {
+    const { ann, bob } = await start(using(staleOnError));
+    await ann.get('/own/ann/wishes').expect(200);
+    expect((await bob.get('/own/ann/wishes').set('consistency', 'unknown')).status).toBe(400);
+  });
+
   it('a subclass of CacheInterceptor sees each write, but cannot cache it', async () => {
     let invalidations = 0;
     class InvalidatingCache extends CacheInterceptor {
@@ -184,13 +190,14 @@ describe.each(HOSTS)('on %s', (kind) => {
     expect((await bob.post('/v1/users/ann/erase')).body.code).toBe('ACCESS_DENIED');
   });
 
-  it('a fallback hides neither a denial nor a failed removal', async () => {
+  it('a fallback hides no denial, failed read or failure of a list route', async () => {
     const { ann, bob, fakes } = await start(
       using(() => ({ intercept: (_, next) => next.handle().pipe(catchError(() => of(['fallback']))) })),
     );
     await bob.get('/own/ann/wishes').expect(403);
     fakes.failing('wishes');
     await ann.delete('/v1/users/ann/wishes/a').expect(503);
-    expect((await ann.get('/own/ann/wishes')).body).toEqual(['fallback']);
+    expect((await ann.get('/own/ann/wishes')).status).toBe(503);
+    expect((await ann.put('/own/ann/wishes/a')).body).toEqual(['fallback']);
   });
 });

@@ -2,7 +2,7 @@
  * Decides who may use a shared list. A token cannot decide this, because a member must lose access before the token expires. The
  * list's policy may have to look up the members, so this check is asynchronous, unlike that of policy.ts.
  */
-import { defer, first, map, type Observable, of, tap } from 'rxjs';
+import { defer, first, map, type Observable, of } from 'rxjs';
 import { inCallerContext } from '@app/caller-context';
 import { observableOf, withDeadline } from '@app/circuit';
 import { type Principal, type RowKey, sharedListOf, TriptychError } from '@app/contracts';
@@ -30,11 +30,6 @@ export const forKnownCallers = (policy: SharedListPolicy): SharedListPolicy => (
 
 /** The metadata key of a controller whose `userId` is a group, and whose routes all consult the list's policy. */
 export const SERVES_SHARED_LIST = Symbol.for('triptych.serves-shared-list');
-
-const policyFailures = new WeakSet<object>();
-
-/** Whether an error has left it undecided if the caller has access. */
-export const isPolicyFailure = (error: unknown): boolean => policyFailures.has(Object(error) as object);
 
 export class SharedLists {
   /** The policy of each list, by its stored name. A list without a policy is closed to all devices. */
@@ -70,6 +65,6 @@ export class SharedLists {
           return granted?.add(key);
         }),
       );
-    }).pipe(tap({ error: (error: unknown) => policyFailures.add(Object(error) as object) }));
+    });
   }
 }

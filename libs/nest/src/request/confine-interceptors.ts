@@ -12,7 +12,6 @@ import { concatMap, defer, mergeAll, type Observable, of, tap } from 'rxjs';
 import { HttpErrors } from '@app/circuit/nest';
 import { isSafeMethod } from '@app/http';
 import { servesRows } from '../access/route-access.js';
-import { isPolicyFailure } from '../access/shared-lists.js';
 import { usesContext } from './context.decorator.js';
 import { DeadlineInterceptor } from './deadline.interceptor.js';
 import { termsOf } from './operation.js';
@@ -107,8 +106,9 @@ function withRouteOutcome(
       if (response.statusCode >= 300) return of(body);
       if (outcome === undefined) return isSafeMethod(method) ? next.handle() : of(body);
       const { error } = outcome;
-      // A team's own route may have a fallback, but a device would take a list's for an acknowledgement.
-      if (error && (error.code === 'ACCESS_DENIED' || isPolicyFailure(error) || servesRows(execution.getClass()))) throw error;
+      if (error === undefined) return of(body);
+      // A read's fallback may be another caller's stale response, and a device would take a list's for an acknowledgement.
+      if (isSafeMethod(method) || error.code === 'ACCESS_DENIED' || servesRows(execution.getClass())) throw error;
       return of(body);
     }),
   );
