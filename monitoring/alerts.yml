@@ -7,13 +7,13 @@ groups:
     rules:
       - alert: FavoritesFailing
         expr: |
-          sum(rate(triptych_http_requests_total{status=~"5..", route=~"(/v1/users/:userId/favorites.*)?"}[5m]))
-            / sum(rate(triptych_http_requests_total{route=~"(/v1/users/:userId/favorites.*)?"}[5m])) > 0.01
+          sum(rate(triptych_http_requests_total{status=~"5..", route=~"(.*/:userId/.*)?"}[5m]))
+            / sum(rate(triptych_http_requests_total{route=~"(.*/:userId/.*)?"}[5m])) > 0.01
         for: 2m
         labels:
           severity: page
         annotations:
-          summary: '{{ $value | humanizePercentage }} of favorites requests are failing'
+          summary: '{{ $value | humanizePercentage }} of list requests are failing'
           description: >-
             {{ with query "up{job=\"triptych\"} == 0" | sortByLabel "instance" }}Start {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }}{{ end }}.
             {{- else }}All processes are up. If triptych_admission_refused_total is rising, the cluster is overloaded: add store nodes or gateways.

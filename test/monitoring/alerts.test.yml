@@ -121,7 +121,25 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: 5% of favorites requests are failing
+              summary: 5% of list requests are failing
+              description: >-
+                All processes are up. If triptych_admission_refused_total is rising, the cluster is overloaded: add store nodes or gateways.
+                Otherwise, check for unreachable store nodes and full disks.
+              runbook: docs/operate/monitoring.md#favoritesfailing
+
+  - name: failing requests to a declared list
+    interval: 1m
+    input_series:
+      - { series: 'up{job="triptych", instance="a1"}', values: '1x20' }
+      - { series: 'triptych_http_requests_total{job="triptych", instance="gateway-a", route="/v1/users/:userId/favorites", status="200"}', values: '0+950x20' }
+      - { series: 'triptych_http_requests_total{job="triptych", instance="gateway-a", route="/api/v1/users/:userId/cart/:itemId", status="503"}', values: '0+50x20' }
+    alert_rule_test:
+      - alertname: FavoritesFailing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: 5% of list requests are failing
               description: >-
                 All processes are up. If triptych_admission_refused_total is rising, the cluster is overloaded: add store nodes or gateways.
                 Otherwise, check for unreachable store nodes and full disks.
