@@ -61,6 +61,8 @@ export interface StoreNodeState extends CommonState {
     /** The requests sent to peers, by kind. */
     readonly asked?: { readonly apply: number };
     readonly damagedRows: number;
+    /** `table/row` */
+    readonly firstDamagedRow?: string | undefined;
     readonly hints: {
       readonly waitingCount: number;
       readonly stored?: number;

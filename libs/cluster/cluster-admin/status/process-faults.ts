@@ -16,7 +16,8 @@ export function storeFault(name: string, report: StoreReport | undefined): Fault
   if (storage.state !== 'open') return { kind: 'storage', detail: `the storage of ${name} is ${storage.state}` };
   const { waitingSlots } = store.slotSync;
   if (waitingSlots > 0) return { kind: 'syncing', detail: `${name} still has to fetch ${waitingSlots} slots of the ring` };
-  if (store.damagedRows > 0) return { kind: 'damage', detail: `${name} has ${store.damagedRows} damaged rows` };
+  const example = store.firstDamagedRow === undefined ? '' : `, such as ${encodeURI(store.firstDamagedRow)}`;
+  if (store.damagedRows > 0) return { kind: 'damage', detail: `${name} has ${store.damagedRows} damaged rows${example}` };
   return readinessFault(name, report, store.membership.epoch === 0 ? 'it has not joined the cluster' : null);
 }
 

@@ -467,6 +467,7 @@ export class NodeParts {
       engine: this.options.engine.stats(),
       asked: this.#calls.counts(),
       damagedRows: this.rebuild.waitingCount - blockedRows.length,
+      firstDamagedRow: this.rebuild.firstWaiting,
       containment: this.containment.stats(blockedRows),
       rebuiltRows: this.rebuild.rebuiltCount,
       hints: this.#handoff.stats(),

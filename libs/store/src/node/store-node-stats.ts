@@ -20,6 +20,8 @@ export interface StoreNodeStats {
   readonly engine: EngineStats;
   readonly asked: Readonly<Record<PeerRequestBody['kind'], number>>;
   readonly damagedRows: number;
+  /** One of those rows, as `table/row`. */
+  readonly firstDamagedRow?: string | undefined;
   readonly rebuiltRows: number;
   readonly containment: ContainmentStats;
   readonly hints: HintStats;

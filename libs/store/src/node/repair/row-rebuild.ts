@@ -41,6 +41,12 @@ export class RowRebuild {
     return [...this.#waiting.values()].filter(({ key }) => this.ports.view.placementOf(key) !== null).length;
   }
 
+  /** The row that has waited longest for other replicas, as `table/row`. */
+  get firstWaiting(): string | undefined {
+    const key = this.damagedRows.find((one) => !this.isBlocked(one) && this.ports.view.placementOf(one) !== null);
+    return key && `${key.table}/${key.row}`;
+  }
+
   /** All rows that are known to be damaged, including those that have moved to other nodes. */
   get damagedRows(): RowKey[] {
     return [...this.#waiting.values()].map(({ key }) => key);

@@ -662,7 +662,7 @@ describe('[R3] a damaged row', () => {
     cluster.rot('b1', 'ann', 'x');
     expect(codeOf(() => cluster.get('ann', 'x', { via: 'b1' }))).toBe('STORE_ROW_DAMAGED');
     cluster.advance(9_900);
-    expect(cluster.node('b1').stats().damagedRows).toBe(1);
+    expect(cluster.node('b1').stats()).toMatchObject({ damagedRows: 1, firstDamagedRow: 'favorites/ann' });
     cluster.advance(1_000);
     expect(cluster.node('b1').stats().damagedRows).toBe(0);
   });
