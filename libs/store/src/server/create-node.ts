@@ -242,7 +242,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     throw error;
   }
   const counts = new PeerMessageCounts();
-  const sizes = new ListSizes(node, engine);
+  const sizes = new ListSizes(node, engine, clock);
   const tenants = new Tenants({ clock, sizes, ringShare: () => ringShareOf(view.ownSlots) });
   handleHotMessages(checkingRoles(server), node, counts, tenants);
   const backups = new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler });

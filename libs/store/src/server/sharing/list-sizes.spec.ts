@@ -2,8 +2,10 @@ import { expect, it } from 'vitest';
 import { SeededRandom } from '@app/time';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import { ListSizes } from './list-sizes.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
 
-const track = (cluster: TestCluster, node: string): ListSizes => new ListSizes(cluster.node(node), cluster.engine(node));
+const track = (cluster: TestCluster, node: string): ListSizes =>
+  new ListSizes(cluster.node(node), cluster.engine(node), cluster.clock);
 
 function bytesOnceComplete(cluster: TestCluster, sizes: ListSizes): number {
   expect(cluster.clock.runUntil(() => sizes.isComplete, 60_000)).toBe(true);
@@ -44,4 +46,18 @@ it.each([10, 5_000])('counts an item of %i bytes with a small overhead, and noth
   expect(bytesOnceComplete(cluster, sizes) - length).toSatisfy((overhead) => overhead > 0 && overhead < 50);
   cluster.remove('ann', 'heat', { level: 'ALL' });
   expect(sizes.bytes.get('favorites')).toBe(0);
+});
+
+it('does not block the event loop for many reads of a slow disk in a row', () => {
+  const cluster = testCluster();
+  for (let user = 0; user < 50; user++) cluster.add(`user-${user}`, 'heat', { level: 'ALL' });
+  let [readCount, mostInOneStep] = [0, 0];
+  const scan: StorageEngine['scan'] = (range, visit) => {
+    const before = readCount;
+    cluster.engine('a1').scan(range, (key, record) => (readCount++, visit(key, record)));
+    mostInOneStep = Math.max(mostInOneStep, readCount - before);
+  };
+  const sizes = new ListSizes(cluster.node('a1'), { scan }, { monotonicMs: () => 10 * readCount });
+  expect(bytesOnceComplete(cluster, sizes)).toBe(bytesOnceComplete(cluster, track(cluster, 'a1')));
+  expect(mostInOneStep).toBe(2);
 });

@@ -10,11 +10,13 @@ import { itemBytesIn } from '../../node/rows/record-growth.js';
 import { unlessCorrupt } from '../../node/rows/row-records.js';
 import type { StoreNode } from '../../node/store-node.js';
 import { MAX_KEY_BYTES, type StorageEngine } from '../../ports/storage-engine.js';
-import type { Cancel } from '@app/time';
+import type { Cancel, Clock } from '@app/time';
 import { NAMES_MAX, OTHER_LISTS, usageNameOf } from './store-usage.js';
 
 const END = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 const STEP_BYTES = 128 * 1024;
+/** Ends a step early if the pages come from a disk, because each of those reads blocks the event loop. */
+const STEP_MAX_MS = 2;
 const RECORD_COST_BYTES = 256;
 const RETRY_MS = 1_000;
 
@@ -28,6 +30,7 @@ export class ListSizes {
   constructor(
     private readonly node: Pick<StoreNode, 'rows' | 'scheduler' | 'summary'>,
     private readonly engine: Pick<StorageEngine, 'scan'>,
+    private readonly clock: Pick<Clock, 'monotonicMs'>,
   ) {
     node.rows.onGrowth = (row, growth) => {
       let sum = 0;
@@ -64,12 +67,13 @@ export class ListSizes {
   #step(): number {
     const found: [RowKey, number][] = [];
     let leftBytes = this.node.scheduler.isServing ? STEP_BYTES : 8 * STEP_BYTES;
+    const endMs = this.clock.monotonicMs() + STEP_MAX_MS;
     let next: Uint8Array | null = null;
     this.engine.scan({ start: this.#next!, end: END }, (key, record) => {
       const row = rowOfRecordKey(key);
       // The key of a damaged record may be out of order, so the scan must not resume from it.
       if (row === null || record === null) return true;
-      if (leftBytes <= 0) next = Uint8Array.from(key);
+      if (leftBytes <= 0 || (found.length > 0 && this.clock.monotonicMs() >= endMs)) next = Uint8Array.from(key);
       else found.push([row, itemBytesIn(row, key, record)]);
       leftBytes -= record.length + RECORD_COST_BYTES;
       return next === null;
