@@ -18,6 +18,7 @@ it.each([
   { from: 1, count: 8, flags: ['--abandoned', '--regions'] },
   { from: 1, count: 10, flags: ['--positions'] },
   { from: 1, count: 30, flags: ['--fields'] },
+  { from: 1, count: 3, flags: ['--fields', '--batches'] },
   { from: 1, count: 4, flags: ['--fields', '--regions'] },
   { from: 1, count: 12, flags: ['--retries'] },
   { from: 1, count: 6, flags: ['--retries', '--regions'] },

@@ -78,7 +78,7 @@ export const POSITIONS: SimulationOptions = {
   hasBackups: false,
 };
 
-/** Additional devices update the fields of the items in one list. In even seeds, they mostly upsert. */
+/** Additional devices update the fields of the items in one list. In even seeds, they mostly upsert. BATCHES runs both. */
 export const FIELDS: SimulationOptions = {
   editingUsers: ['cart'],
   isSet: true,
@@ -112,9 +112,22 @@ export const FOLLOWERS: SimulationOptions = { ...LIMITS, hasLimits: false, hasFo
 /** Two or three linked clusters (regions/region-simulation.ts). */
 export const REGIONS: SimulationOptions = { hasRegions: true };
 
-/** @param options overrides for the seed's profile */
+/** Planted bugs are found by seeds up to this one, so those keep their schedules. */
+const LAST_UNMIXED_SEED = 10_000;
+/** The options of a later seed that is given none, by its last digit. No seed in past-seeds.ts ends in these digits. */
+const MIXED_IN: Readonly<Record<number, SimulationOptions>> = { 8: { ...FIELDS, ...BATCHES }, 9: LIMITS };
+
+function optionsOf(seed: number, given: SimulationOptions): SimulationOptions {
+  const options = seed > LAST_UNMIXED_SEED && Object.keys(given).length === 0 ? (MIXED_IN[seed % 10] ?? given) : given;
+  const { editingUsers, writesBatches } = options;
+  if (editingUsers?.length !== 1) return options;
+  if (writesBatches) return { ...options, editingUsers: [...editingUsers, UPSERTING_USER] };
+  return seed % 2 === 0 ? { ...options, editingUsers: [UPSERTING_USER] } : options;
+}
+
+/** @param given overrides for the seed's profile */
 export function simulate(seed: number, given: SimulationOptions = {}): SimulationResult {
-  const options = given.editingUsers && seed % 2 === 0 ? { ...given, editingUsers: [UPSERTING_USER] } : given;
+  const options = optionsOf(seed, given);
   const retries = options.households && { ...RETRIES, isSet: options.isSet ?? seed % 2 === 1 };
   if (options.hasRegions === true)
     return simulateRegions(seed, {
