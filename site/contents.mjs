@@ -9,15 +9,16 @@ const pagesIn = (folder, names) => names.split(' ').map((name) => `${folder}/${n
  */
 const CONTENTS = [
   { text: 'Start', items: ['index.md', ...pagesIn('start', 'install tutorial concepts guarantees')] },
-  { text: 'Device developers', items: pagesIn('use', 'index client lists offline api other-languages consistency') },
+  { text: 'Device developers', items: pagesIn('use', 'index client offline lists api consistency other-languages') },
   {
     text: 'Nest teams',
     items: [
-      ...pagesIn('extend', 'index tutorial gateway controllers services remote-services lists updates retention followers'),
-      ...pagesIn('extend', 'endpoints cache circuits recipes testing nest-applications ship libraries'),
+      ...pagesIn('extend', 'index tutorial lists updates retention followers controllers nest-applications ship'),
+      { text: 'Call services', items: pagesIn('extend', 'services remote-services circuits cache testing') },
+      { text: 'More topics', items: pagesIn('extend', 'gateway recipes endpoints libraries') },
     ],
   },
-  { text: 'Failover testers', items: pagesIn('drill', 'index scripts production reports') },
+  { text: 'Failover testers', items: pagesIn('drill', 'index scripts reports production') },
   {
     text: 'Operators',
     items: [

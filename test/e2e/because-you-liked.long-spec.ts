@@ -1,4 +1,4 @@
-/** Follows docs/extend/tutorial.md with the packed tarball. Each test continues where the previous one ended. */
+/** Follows examples/because-you-liked/README.md with the packed tarball. Each test continues where the previous one ended. */
 import type { ChildProcess } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

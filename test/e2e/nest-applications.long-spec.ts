@@ -1,4 +1,4 @@
-/** Two existing Nest applications install the packed tarball, and run the examples of docs/extend/nest-applications.md. */
+/** Two existing Nest applications install the packed tarball, and use a cluster and the example of docs/extend/circuits.md. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -36,7 +36,32 @@ const APPLICATIONS = [
   },
 ] as const;
 
-const examples = [...readFileSync('docs/extend/nest-applications.md', 'utf8').matchAll(/```ts\n\/\/ (\S+)\n([^]*?)```/g)];
+const BILLING = /```ts\n\/\/ billing\.ts\n([^]*?)```/.exec(readFileSync('docs/extend/circuits.md', 'utf8'))![1]!;
+
+const watchlistOf = (registration: string): string => `
+  import { Controller, Get, Module, Param, Put } from '@nestjs/common';
+  import { Context, FavoritesService, RequestContext, TriptychModule } from '@triptych-queue/triptych/nest';
+  import { map } from 'rxjs';
+
+  @Controller('watchlists/:user')
+  export class WatchlistController {
+    constructor(private readonly favorites: FavoritesService) {}
+
+    @Get()
+    list(@Param('user') user: string, @Context() context: RequestContext) {
+      return this.favorites.page({ user, limit: 20 }, context).pipe(map(({ items }) => items.map(({ film }) => film)));
+    }
+
+    @Put(':film')
+    add(@Param('user') user: string, @Param('film') film: string, @Context() context: RequestContext) {
+      return this.favorites.add({ user, film }, context).pipe(map(({ favorite }) => favorite));
+    }
+  }
+
+  const cluster = { seeds: process.env.STORE_SEEDS!, clusterId: process.env.CLUSTER_ID!, zone: 'zone-a', secretFile: process.env.SECRET_FILE };
+
+  @Module({ imports: [TriptychModule.${registration}], controllers: [WatchlistController] })
+  export class WatchlistModule {}`;
 
 const mainOf = (platform: string): string => `
   import { Module } from '@nestjs/common';
@@ -123,7 +148,8 @@ describe.each(APPLICATIONS)('$title', (application) => {
   const project = (): InstalledPackage => projects[APPLICATIONS.indexOf(application)]!;
 
   it('compiles, with the declarations of the libraries checked too', async () => {
-    for (const [, file, code] of examples) project().write(file!, code!.replace('forRoot(cluster)', application.registration));
+    project().write('billing.ts', BILLING);
+    project().write('watchlist.ts', watchlistOf(application.registration));
     project().write('main.ts', mainOf(application.platform));
     project().write('app.test.ts', JEST_TEST);
     const decorators = ['--experimentalDecorators', '--emitDecoratorMetadata'];

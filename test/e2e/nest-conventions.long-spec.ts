@@ -19,11 +19,11 @@ const PACKAGES = [
 ];
 
 const files = readdirSync(SOURCES).filter((file) => file.endsWith('.ts'));
-const GUIDES = ['gateway', 'controllers', 'services', 'lists', 'endpoints', 'cache', 'recipes', 'testing'];
+const GUIDES = ['tutorial', 'nest-applications', 'services', 'lists', 'endpoints', 'cache', 'recipes', 'testing'];
 /** A complete file is a code block whose first line names it. */
 const examples = GUIDES.flatMap((guide) => [
   ...readFileSync(`docs/extend/${guide}.md`, 'utf8').matchAll(/^```ts\n\/\/ (\S+\.ts)\n(.*?)^```$/gms),
-]).map(([, file, code]) => ({ file: file!, code: code! }));
+]).map(([, file, code]) => ({ file: path.basename(file!), code: code! }));
 const allFiles = [...files, ...examples.map(({ file }) => file)];
 const directory = mkdtempSync(path.join(tmpdir(), 'triptych-conventions-'));
 let installed: InstalledPackage;

@@ -6,22 +6,25 @@ import type { AddressInfo } from 'node:net';
 import { it } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Controller, Get, Param, Put } from '@nestjs/common';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
+import { Test } from '@nestjs/testing';
 import { Context, FavoritesService, type RequestContext } from '@triptych-queue/triptych/nest';
+import { withMemoryStore } from '@triptych-queue/triptych/nest/testing';
 import { map } from 'rxjs';
+import { ClusterModule } from './cluster.module.js';
 import { FavoritesGraphModule } from './favorites-graph.js';
 import { FilmPageService } from './film-page.js';
-import { gatewayWith } from './gateway.js';
+import { gatewayWith, type Send, senderTo } from './gateway.js';
 import { HealthModule } from './health.js';
 import { LoansModule } from './loans.js';
-import { NotInterestedModule } from './not-interested.js';
 import { RecommendationsModule } from './recommendations.js';
 import { RemoteRecommendationsModule } from './remote-recommendations.js';
 import { ReportsModule } from './reports.js';
 import { ShelfModule } from './shelf.js';
+import { ShopModule } from './shop.js';
 import { SoldOutError, SoldOutModule } from './sold-out.js';
 import { ThrottlingModule } from './throttling.js';
 import { trailers, trailersOverHttp } from './trailers.js';
-import { WatchedModule } from './watched.js';
 
 @Controller('shop')
 class ShopController {
@@ -55,14 +58,33 @@ async function eventually<T>(get: () => Promise<T>, passes: (result: T) => boole
   }
 }
 
-it('controllers: rates a film and removes it from the favorites', async () => {
-  await using gateway = await gatewayWith({ imports: [WatchedModule] });
-  const { send } = gateway;
-  assert.equal((await send('PUT /v1/users/ann/favorites/heat', { body: {} })).status, 200);
-  assert.equal((await send('PUT /v1/users/ann/watched/heat', { body: { stars: 6 } })).status, 400);
-  assert.deepEqual((await send('PUT /v1/users/ann/watched/heat', { body: { stars: 5 } })).body, { stars: 5 });
-  assert.deepEqual((await send('GET /v1/users/ann/favorites')).body.items, []);
-  assert.equal((await send('GET /v1/users/ann/ratings/heat')).body.stars, 5);
+async function checkSavingForLater(send: Send): Promise<void> {
+  const { body } = await send('PUT /v1/users/ann/cart/emma', { body: { value: { quantity: 2 } } });
+  assert.deepEqual([body.itemId, body.value], ['emma', { quantity: 2, isGift: false }]);
+  assert.equal((await send('PUT /v1/users/ann/save-for-later/emma', { body: {} })).status, 200);
+  assert.deepEqual((await send('GET /v1/users/ann/cart')).body.items, []);
+  assert.equal((await send('GET /v1/users/ann/saved/emma')).status, 200);
+}
+
+it('tutorial: moves an item from the cart to the saved items', async () => {
+  await using gateway = await gatewayWith({ imports: [ShopModule] });
+  await checkSavingForLater(gateway.send);
+});
+
+it("existing applications: serves the tutorial's lists, each only to its owner", async (test) => {
+  const module = await withMemoryStore(Test.createTestingModule({ imports: [ClusterModule] })).compile();
+  const app = module.createNestApplication(new FastifyAdapter());
+  test.after(() => app.close());
+  app.useGlobalGuards({
+    canActivate(execution) {
+      execution.switchToHttp().getRequest().user = { id: 'ann' };
+      return true;
+    },
+  });
+  await app.listen(0, '127.0.0.1');
+  const send = senderTo(await app.getUrl());
+  await checkSavingForLater(send);
+  assert.equal((await send('GET /v1/users/bob/cart')).status, 403);
 });
 
 it('services: combines a local service with a built-in one', async () => {
@@ -75,11 +97,9 @@ it('services: combines a local service with a built-in one', async () => {
   assert.deepEqual(body, { similar: ['ronin-1998'], stars: 4, degraded: false });
 });
 
-it('lists: serves a list, and applies the policy of a shared list', async () => {
-  await using gateway = await gatewayWith({ imports: [NotInterestedModule, ShelfModule] }, { accessControl: true });
-  const value = { reason: 'seen it' };
-  const { body } = await gateway.send('PUT /v1/users/ann/not-interested/heat-1995', { user: 'ann', body: { value } });
-  assert.deepEqual([body.itemId, body.value], ['heat-1995', value]);
+it('lists: applies the policy of a shared list', async () => {
+  await using gateway = await gatewayWith({ imports: [ShelfModule] }, { accessControl: true });
+
   const statusesOf = async (user: string) => [
     (await gateway.send('GET /v1/users/smith/shelf', { user })).status,
     (await gateway.send('PUT /v1/users/smith/shelf/emma', { user, body: {} })).status,

@@ -121,8 +121,8 @@ describe('docs/extend/circuits.md', () => {
   });
 
   it('quotes code that is tested', () => {
-    // install.long-spec.ts runs the first block, which is a complete program.
-    const [, ...excerpts] = [...guide.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code!);
+    // nest-applications.long-spec.ts runs the first block, and install.long-spec.ts runs the second.
+    const [, , ...excerpts] = [...guide.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code!);
     expect(excerpts).toHaveLength(2);
     for (const code of excerpts)
       expect(textOf('libs/circuit/src/circuits-guide.spec.ts')).toContain(code.replace(/^(?=.)/gm, '    '));
