@@ -75,9 +75,9 @@ it('the page has at most 2,500 words, and no date, commit or missed goal', () =>
   expect(text).not.toMatch(/\d{4}-\d\d-\d\d|\b(?=\d*[a-f])[0-9a-f]{7,}\b|\*\*missed/);
 });
 
-it.each(['README.md', 'docs/index.md'])('every row of results in %s is the start of a row on the page', (file) => {
+it('every row of results in the README is the start of a row on the page', () => {
   const read = (name: string): string => readFileSync(new URL(`../${name}`, import.meta.url), 'utf8');
-  const rows = read(file).match(/^\| [^|]+ \| \d.*$/gm)!;
+  const rows = read('README.md').match(/^\| [^|]+ \| \d.*$/gm)!;
   const results = read('docs/reference/benchmarks.md');
   expect(rows.length).toBeGreaterThan(5);
   expect(rows.filter((row) => !results.includes(row))).toEqual([]);

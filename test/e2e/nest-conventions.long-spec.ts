@@ -1,7 +1,7 @@
 /**
  * Installs the packed tarball beside Swagger, Terminus, the throttler, GraphQL and class-validator, and runs the tests in
  * test/nest-conventions there. Those tests are compiled only in that project, because the repository does not install these packages.
- * The complete files of docs/extend are compiled beside them. guides.cases.ts runs the modules among those files.
+ * The complete files of docs/extend and examples/recipes are compiled beside them. guides.cases.ts runs their modules.
  */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,12 +19,13 @@ const PACKAGES = [
 ];
 
 const files = readdirSync(SOURCES).filter((file) => file.endsWith('.ts'));
-const GUIDES = ['tutorial', 'nest-applications', 'services', 'lists', 'endpoints', 'cache', 'recipes', 'testing'];
+const GUIDES = ['tutorial', 'nest-applications', 'services', 'lists', 'endpoints', 'cache', 'testing'];
 /** A complete file is a code block whose first line names it. */
 const examples = GUIDES.flatMap((guide) => [
   ...readFileSync(`docs/extend/${guide}.md`, 'utf8').matchAll(/^```ts\n\/\/ (\S+\.ts)\n(.*?)^```$/gms),
 ]).map(([, file, code]) => ({ file: path.basename(file!), code: code! }));
-const allFiles = [...files, ...examples.map(({ file }) => file)];
+const RECIPES = 'examples/recipes';
+const allFiles = [...files, ...readdirSync(RECIPES), ...examples.map(({ file }) => file)];
 const directory = mkdtempSync(path.join(tmpdir(), 'triptych-conventions-'));
 let installed: InstalledPackage;
 
@@ -32,6 +33,7 @@ beforeAll(async () => {
   // Without scripts, because a dependency of Swagger sends install telemetry.
   installed = await installProject(directory, 'module', ['--ignore-scripts', ...PACKAGES, await packedTarball()]);
   for (const file of files) cpSync(path.join(SOURCES, file), path.join(installed.project, file));
+  cpSync(RECIPES, installed.project, { recursive: true });
   // In a generated project, the test runner provides `it` as a global.
   for (const { file, code } of examples)
     installed.write(file, file.endsWith('.spec.ts') ? `import { it } from 'node:test';\n${code}` : code);

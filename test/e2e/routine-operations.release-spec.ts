@@ -261,7 +261,9 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
 
   procedure("the move to a team's gateway", async () => {
     const [invite] = /^triptych invite .*> /m.exec(readFileSync('docs/extend/ship.md', 'utf8'))!;
-    await laptop.shell(invite.replace(/--write \S+/, '--write favorites,bookmarks,ratings,not-interested') + path.join(directory, 'triptych'));
+    await laptop.shell(
+      invite.replace(/--write \S+/, '--write favorites,bookmarks,ratings,not-interested') + path.join(directory, 'triptych'),
+    );
     for (const [zone, letter] of Object.entries(zones)) {
       startUnit(zone, letter);
       await untilGatewayReady(letter);

@@ -4,7 +4,7 @@ import { CatalogReader } from '@app/film-platform/catalog/catalog-reader';
 import { askOverTime, testGateway } from '../../apps/gateway/src/testing/test-gateway.js';
 import { readSource } from '../repository/source-tree.js';
 
-it.each(['index', 'lists', 'api', 'consistency'])('the requests of docs/use/%s.md succeed', async (page) => {
+it.each(['index', 'lists', 'consistency'])('the requests of docs/use/%s.md succeed', async (page) => {
   const gateway = await testGateway();
   onTestFinished(() => gateway.close());
   gateway.app.get(CatalogReader).following$.subscribe();

@@ -1,7 +1,17 @@
 /**
- * Applies the operators in the order that docs/extend/circuits.md explains. From the caller inwards: deadline, extra-load budget,
- * retry, hedge, bulkhead, circuit. Put fallbacks and the request cache outside `protect`. With a collapser, protect the batch
- * call.
+ * Applies these operators, from the caller inwards: deadline, extra-load budget, retry, hedge, bulkhead, circuit. The budget earns
+ * credit once for each call. With a collapser, protect the batch call.
+ *
+ * The reason for the position of each operator, outermost first. The caller applies the first four.
+ * - `withFallback`: It must cover every failure, including the deadline.
+ * - `LastAnswers`: It must not remember fallback values.
+ * - `RequestCache`: A hit needs no further work.
+ * - `Collapser`: A failed batch counts as one failure.
+ * - `withDeadline`: The deadline spans all attempts.
+ * - `withRetry`: A hedged call counts as one attempt.
+ * - `withHedge`: Each attempt needs its own place in the bulkhead.
+ * - `Bulkhead`: Time in the queue must not make the service look slow.
+ * - `Circuit`: It must measure only the service.
  */
 import { inCallerContext } from '@app/caller-context';
 import type { Clock, Random } from '@app/time';

@@ -1,7 +1,7 @@
 /**
  * One method of a protected client. A call passes through these steps, outermost first: request validation, access check,
  * fallback, sharing within the request, cache, batching, span, `ServiceProtection`, reply validation and session.
- * docs/extend/circuits.md explains the order, and call-protection.ts decides which protection a call gets.
+ * protect.ts in libs/circuit explains the order, and call-protection.ts decides which protection a call gets.
  */
 import { catchError, concatMap, defer, map, type Observable, take, throwError, throwIfEmpty } from 'rxjs';
 import { inCallerContext } from '@app/caller-context';
