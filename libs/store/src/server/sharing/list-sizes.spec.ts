@@ -1,8 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { SeededRandom } from '@app/time';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import { ListSizes } from './list-sizes.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 const track = (cluster: TestCluster, node: string): ListSizes =>
   new ListSizes(cluster.node(node), cluster.engine(node), cluster.clock);
@@ -60,4 +61,20 @@ it('does not block the event loop for many reads of a slow disk in a row', () =>
   const sizes = new ListSizes(cluster.node('a1'), { scan }, { monotonicMs: () => 10 * readCount });
   expect(bytesOnceComplete(cluster, sizes)).toBe(bytesOnceComplete(cluster, track(cluster, 'a1')));
   expect(mostInOneStep).toBe(2);
+});
+
+it.each([
+  [true, 3_000],
+  [false, 1],
+])('after a slow step, with reads from disk: %s, it rests for %i ms', (isCold, restMs) => {
+  const cluster = testCluster();
+  for (const user of ['ann', 'bob']) cluster.add(user, 'heat', { level: 'ALL' });
+  const after = vi.fn<Scheduler['after']>();
+  const node = { rows: {}, summary: { tree: { isReady: true } }, scheduler: { isServing: true, after } };
+  let nowMs = 0;
+  const scan: StorageEngine['scan'] = (range, visit) => ((nowMs += 20), cluster.engine('a1').scan(range, visit));
+  const prefetcher = { isNeeded: () => isCold } as never;
+  const sizes = new ListSizes(node as never, { scan, prefetcher }, { monotonicMs: () => nowMs });
+  after.mock.lastCall![2]();
+  expect([sizes.isComplete, after.mock.lastCall![1]]).toEqual([false, restMs]);
 });

@@ -17,6 +17,8 @@ const END = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 const STEP_BYTES = 128 * 1024;
 /** Ends a step early if the pages come from a disk, because each of those reads blocks the event loop. */
 const STEP_MAX_MS = 2;
+/** A step that takes longer has met a slow disk. The scan then rests for a multiple of the excess, so that it does not set the p99. */
+const SLOW_STEP = { ms: 10, restFactor: 300, restMaxMs: 30_000 };
 const RECORD_COST_BYTES = 256;
 const RETRY_MS = 1_000;
 
@@ -29,7 +31,7 @@ export class ListSizes {
 
   constructor(
     private readonly node: Pick<StoreNode, 'rows' | 'scheduler' | 'summary'>,
-    private readonly engine: Pick<StorageEngine, 'scan'>,
+    private readonly engine: Pick<StorageEngine, 'scan' | 'prefetcher'>,
     private readonly clock: Pick<Clock, 'monotonicMs'>,
   ) {
     node.rows.onGrowth = (row, growth) => {
@@ -66,20 +68,23 @@ export class ListSizes {
   /** Returns the delay before the next step, in ms. A step that fails changes nothing. */
   #step(): number {
     const found: [RowKey, number][] = [];
-    let leftBytes = this.node.scheduler.isServing ? STEP_BYTES : 8 * STEP_BYTES;
-    const endMs = this.clock.monotonicMs() + STEP_MAX_MS;
+    const { isServing } = this.node.scheduler;
+    let leftBytes = isServing ? STEP_BYTES : 8 * STEP_BYTES;
+    const startMs = this.clock.monotonicMs();
     let next: Uint8Array | null = null;
     this.engine.scan({ start: this.#next!, end: END }, (key, record) => {
       const row = rowOfRecordKey(key);
       // The key of a damaged record may be out of order, so the scan must not resume from it.
       if (row === null || record === null) return true;
-      if (leftBytes <= 0 || (found.length > 0 && this.clock.monotonicMs() >= endMs)) next = Uint8Array.from(key);
+      if (leftBytes <= 0 || (found.length > 0 && this.clock.monotonicMs() - startMs >= STEP_MAX_MS)) next = Uint8Array.from(key);
       else found.push([row, itemBytesIn(row, key, record)]);
       leftBytes -= record.length + RECORD_COST_BYTES;
       return next === null;
     });
     for (const [row, bytes] of found) this.#add(row, bytes);
     this.#next = next;
-    return 1;
+    const excessMs = this.clock.monotonicMs() - startMs - SLOW_STEP.ms;
+    const hasDelayedRequests = excessMs > 0 && isServing && this.engine.prefetcher?.isNeeded() === true;
+    return hasDelayedRequests ? Math.min(SLOW_STEP.restMaxMs, SLOW_STEP.restFactor * excessMs) : 1;
   }
 }
