@@ -30,7 +30,8 @@ export interface RunPorts {
 export async function runCluster(
   configuration: ClusterConfiguration,
   ports: RunPorts,
-  whenReady = async (cluster: ClusterHandle, _stopping: AbortSignal): Promise<void> => announce(cluster, ports.output),
+  whenReady = async (cluster: ClusterHandle, _stopping: AbortSignal): Promise<void> =>
+    announce(cluster, ports.output, configuration.application !== undefined),
 ): Promise<void> {
   const { print } = ports.output;
   const problem = nodeVersionProblem(process.versions.node);
@@ -74,8 +75,8 @@ export async function runCluster(
   print('stopped');
 }
 
-export function announce(cluster: ClusterHandle, { print }: Output): void {
-  for (const line of [...announcementOf(cluster), '', 'ready']) print(line);
+export function announce(cluster: ClusterHandle, { print }: Output, isOwnGateway: boolean): void {
+  for (const line of [...announcementOf(cluster, isOwnGateway), '', 'ready']) print(line);
 }
 
 async function optionsOf(configuration: ClusterConfiguration, { build, environment, output }: RunPorts): Promise<ClusterOptions> {

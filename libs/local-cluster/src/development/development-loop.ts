@@ -53,7 +53,7 @@ async function reloadUntil(stopping: AbortSignal, builds: Builds, cluster: Clust
       if (builds.isOutdated()) continue;
       if (failure !== null) output.print(`${failure}. The next save restarts the gateways.`);
       else if (isAnnounced) output.print(`Restarted the gateways in ${((performance.now() - beganMs) / 1000).toFixed(1)} s.`);
-      else announce(cluster, output);
+      else announce(cluster, output, true);
       isAnnounced ||= failure === null;
     }
   } finally {

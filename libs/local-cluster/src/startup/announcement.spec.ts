@@ -21,3 +21,9 @@ it('the commands to try use a token exactly if the gateways want one, and say wh
     ...commands,
   ]);
 });
+
+it("suggests no built-in route for a team's gateway", () => {
+  const cluster = { processes: [gateway], dataDirectory: '/data', tvUrl: null, consoleUrl: null } as unknown as Announced;
+  expect(announcementOf(cluster).join()).toContain('/favorites');
+  expect(announcementOf(cluster, true).join()).not.toContain('/favorites');
+});

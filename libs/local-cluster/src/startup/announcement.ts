@@ -19,7 +19,8 @@ export interface Announced {
   readonly hasIdentityProvider: boolean;
 }
 
-export function announcementOf(cluster: Announced): string[] {
+/** @param isOwnGateway whether the gateways run a team's application, which may lack the favorites */
+export function announcementOf(cluster: Announced, isOwnGateway = false): string[] {
   const { processes, dataDirectory, hasAuth, hasIdentityProvider } = cluster;
   const [first, ...others] = cluster.regions ?? [];
   const [balanced = ''] = urlsOf(processes, 'round-robin');
@@ -27,15 +28,20 @@ export function announcementOf(cluster: Announced): string[] {
   const data = dataDirectory === path.resolve('.triptych') ? [] : ['--data', shellQuoted(dataDirectory)];
   const list = '/v1/users/ann/favorites';
   const curl = hasAuth || hasIdentityProvider ? 'curl -H "Authorization: Bearer $TOKEN"' : 'curl';
-  return [
-    ...(others.length === 0 ? linesOf(cluster) : [first!, ...others].flatMap((one) => [`Region ${one.name}`, ...linesOf(one)])),
-    'Try it: add a film through one zone, then read the list through another and through the round robin.',
-    ...(hasAuth ? [`  TOKEN=$(${commandTo('token', 'ann', ...data)})`] : []),
-    ...(hasIdentityProvider ? ['  TOKEN=...   a token from your identity provider for the user ann'] : []),
+  const requests = [
     `  ${curl} -X PUT ${gateways[0]}${list}/${FILM}`,
     `  ${curl} ${gateways[1 % gateways.length]}${list}`,
     `  ${curl} ${balanced}${list}`,
     ...others.map(({ name, processes: own }) => `  ${curl} ${urlsOf(own, 'round-robin')[0]}${list}   # in ${name}`),
+  ];
+  return [
+    ...(others.length === 0 ? linesOf(cluster) : [first!, ...others].flatMap((one) => [`Region ${one.name}`, ...linesOf(one)])),
+    isOwnGateway
+      ? `Try your routes at ${balanced}/docs`
+      : 'Try it: add a film through one zone, then read the list through another and through the round robin.',
+    ...(hasAuth ? [`  TOKEN=$(${commandTo('token', 'ann', ...data)})`] : []),
+    ...(hasIdentityProvider ? ['  TOKEN=...   a token from your identity provider for the user ann'] : []),
+    ...(isOwnGateway ? [] : requests),
   ];
 }
 
