@@ -1,4 +1,8 @@
-/** Measures a follower's first pass, its delay and its throughput. Like an application, this process both writes and follows. */
+/**
+ * Measures a follower's first pass, its delay and its throughput. Direct writes have the highest rate, but a busy follower slows them
+ * down, because they share its event loop. The peak is therefore also measured through the gateways.
+ */
+import { Agent } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { EMPTY, lastValueFrom } from 'rxjs';
 import { type CallContext, type Item, type RowKey, serviceContext, zoneId } from '@app/contracts';
@@ -8,11 +12,12 @@ import { concurrently, retried } from '@app/runtime';
 import { connectListStore, whenReady } from '@app/store-client';
 import { systemClock, systemRandom } from '@app/time';
 import type { Bench } from './bench.js';
+import { send } from './load.js';
 import { type OpenLoopResult, p99, runOpenLoop } from './open-loop.js';
 import { type Finding, prose } from './report.js';
 import { startTriptych } from './targets.js';
 
-const LIST = { table: 'user-sets', suffix: ':wishes' };
+const LIST = { table: 'favorites', suffix: '' };
 const PATIENTLY = { intervalMs: 100, timeoutMs: 1_800_000 };
 const CALL_TIMEOUT_MS = 30_000;
 
@@ -44,18 +49,33 @@ class TimedList {
         }
         return EMPTY;
       },
+      knownOwners: () => EMPTY,
       onFailure() {},
       clock: systemClock,
       random: systemRandom,
     });
   }
 
-  readonly add = async (): Promise<void> => {
-    const [key, item] = [keyOf(`owner-${this.#count % this.owners}`), `book-${this.#count++}`];
+  #beginAdd(): { readonly key: RowKey; readonly item: string } {
+    const [key, item] = [keyOf(`owner-${this.#count % this.owners}`), `timed-${this.#count++}`];
     this.undelivered.set(item, performance.now());
+    return { key, item };
+  }
+
+  readonly add = async (): Promise<void> => {
+    const { key, item } = this.#beginAdd();
     const write$ = () =>
       this.store.write({ ...key, item, operation: { kind: 'add', value: new Uint8Array(0) } }, context('write'));
     await retried(() => lastValueFrom(write$()), { ...PATIENTLY, timeoutMs: CALL_TIMEOUT_MS });
+  };
+
+  readonly addThrough = async (url: string, agent: Agent): Promise<void> => {
+    const { key, item } = this.#beginAdd();
+    const put = async (): Promise<void> => {
+      const { failure } = await send(agent, { method: 'PUT', url: `${url}/v1/users/${key.row}/favorites/${item}` });
+      if (failure !== null) throw new Error(failure);
+    };
+    await retried(put, { ...PATIENTLY, timeoutMs: CALL_TIMEOUT_MS });
   };
 
   /** Waits for all deliveries, and returns the p99 of their delays since the last call. */
@@ -84,6 +104,7 @@ export async function followers({ programs, directory, size }: Bench): Promise<F
   const { cluster, urls } = server;
   const seeds = cluster.processes.filter(({ role }) => role === 'store');
   const connection = connectListStore({ seeds, clusterId: cluster.clusterId, nodeName: 'bench', zone: zoneId('zone-a') });
+  const agent = new Agent({ keepAlive: true });
   const list = new TimedList(connection.store, owners);
   const requests = (forSeconds: number): Promise<OpenLoopResult> =>
     runOpenLoop({
@@ -109,27 +130,36 @@ export async function followers({ programs, directory, size }: Bench): Promise<F
     const steadyMs = await list.delayMs();
     const peakPerSecond = (await concurrently(during(seconds), inFlight, list.add)).length / seconds;
     const peakMs = await list.delayMs();
+    let sent = 0;
+    await concurrently(during(seconds), inFlight, () => list.addThrough(urls[sent++ % urls.length]!, agent));
+    const gatewaysMs = await list.delayMs();
     const slowdown = p99(disturbed) / p99(calm);
     return {
       name: 'Followers',
       summary: prose`A follower's first pass over ${owners} owners takes ${passSeconds} s, during which requests have ${slowdown} times
         their usual p99. A change reaches the handler within ${steadyMs} ms at the p99, or ${peakMs} ms at the peak of
         ${peakPerSecond} adds per second.`,
-      how: `One process follows a list in ${zones} zones, with an empty handler. The gateways serve ${perSecond} requests/s before and during the first pass. The same process then adds items for ${seconds} s at up to that rate, and for ${seconds} s with ${inFlight} adds in flight.`,
+      how: `One process follows a list in ${zones} zones, with an empty handler. The gateways serve ${perSecond} requests/s before and during the first pass. The same process then adds items for ${seconds} s at up to that rate, and for ${seconds} s with ${inFlight} adds in flight, first directly and then through the gateways.`,
       goals: [
         { what: 'p99 of the time from a change to its delivery', value: steadyMs, atMost: 1_000, unit: 'ms' },
-        { what: 'the same at the highest write rate', value: peakMs, atMost: 1_000, unit: 'ms' },
+        { what: 'the same at the highest write rate', value: Math.max(peakMs, gatewaysMs), atMost: 1_000, unit: 'ms' },
         { what: "p99 during a follower's first pass, relative to a calm cluster", value: slowdown, atMost: 2, unit: '' },
       ],
       failures: [...calm.failures, ...disturbed.failures],
       table: [
-        ['period', 'p99 of requests, ms'],
-        ['calm', p99(calm)],
-        ['first pass', p99(disturbed)],
+        ['measurement', 'result'],
+        ['p99 of requests when calm, ms', p99(calm)],
+        ['p99 of requests during the first pass, ms', p99(disturbed)],
+        ['first pass, s', passSeconds],
+        ['direct adds/s', peakPerSecond],
+        ['p99 of their delay, ms', peakMs],
+        ['adds/s through the gateways', sent / seconds],
+        ['p99 of their delay, ms', gatewaysMs],
       ],
     };
   } finally {
     await lastValueFrom(list.follower.stop(), { defaultValue: null });
+    agent.destroy();
     connection.close();
     await server.stop();
   }

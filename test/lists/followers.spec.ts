@@ -2,6 +2,9 @@ import { type DynamicModule, Injectable, Scope } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import {
   defineList,
+  FavoritesService,
+  FilmsService,
+  RatingsService,
   GatewayModule,
   type ListEntry,
   type ListFollower,
@@ -23,6 +26,7 @@ class WithPromise implements ListFollower<number> {
 
 class WithObservable implements ListFollower<number> {
   readonly sizes: Record<string, number> = {};
+  knownOwners = () => [];
   reconcile = (owner: string, items: readonly ListEntry<number>[]) =>
     of(items.length).pipe(tap((size) => (this.sizes[owner] = size)));
 }
@@ -47,12 +51,33 @@ it('followers in a test gateway get decoded values within the limits, and forget
   await expect.poll(mirrors, { timeout: 10_000 }).toEqual([{ ann: [], gone: [] }, { ann: 0 }]);
 });
 
+it('the built-in lists can be followed', async () => {
+  class Stars extends WithPromise {}
+  const imports = [
+    GatewayModule.forRoot(),
+    ListsModule.follow(FavoritesService, { name: 'sql', follower: WithPromise }),
+    ListsModule.follow(RatingsService, { name: 'sql', follower: Stars }),
+  ];
+  const app = await createTestGateway(Test.createTestingModule({ imports }));
+  onTestFinished(() => app.close());
+  await app.inject({ method: 'PUT', url: '/v1/users/ann/favorites/alien' });
+  await app.inject({ method: 'PUT', url: '/v1/users/ann/ratings/alien', payload: { stars: 4 } });
+  await expect
+    .poll(() => [app.get(WithPromise).carts, app.get(Stars).carts], { timeout: 10_000 })
+    .toMatchObject([{ ann: [{ device: null }] }, { ann: [4] }]);
+});
+
 it('a follower that could not work is rejected at startup', async () => {
   @Injectable({ scope: Scope.REQUEST })
   class PerRequest extends WithPromise {}
   const named = (name: string, follower = WithPromise) => ListsModule.follow(cart, { name, follower });
   for (const name of ['', 'a.b', 'x'.repeat(41), undefined as never])
     expect(() => named(name)).toThrow('must be 1 to 40 characters');
+  expect(() => ListsModule.follow(FilmsService, { name: 'sql', follower: WithPromise })).toThrow('can be followed');
+  class Forgetful {
+    reconcile(): void {}
+  }
+  await expect(gatewayWith(named('sql', Forgetful as never))).rejects.toThrow('needs the method knownOwners');
   await expect(gatewayWith(named('sql'), named('sql'))).rejects.toThrow('two followers named sql');
   await expect(gatewayWith(named('sql', PerRequest))).rejects.toThrow('must not be request-scoped');
 });

@@ -3,7 +3,7 @@
  * and stop, in addition to the cluster's faults. In the end, the mirror must equal the store. Each owner is written only for a
  * short time, because a later write would hide a missed one.
  */
-import { map, type Observable } from 'rxjs';
+import { EMPTY, map, type Observable } from 'rxjs';
 import { pause } from '@app/circuit';
 import type { ConsistencyLevel, RowKey } from '@app/contracts';
 import { Follower } from '@app/followers';
@@ -95,6 +95,8 @@ export class Mirrors {
       source: () => ({ store: gateway.store, feed: gateway.store.changes }),
       read: (owner) => this.#read(region, gateway, owner, 'QUORUM'),
       handle: (owner, items) => pause(clock, between(random, HANDLER_MS)).pipe(map(() => handle(owner, items))),
+      // Known owners would hide a missed change.
+      knownOwners: () => EMPTY,
       onFailure() {},
       clock,
       random,
@@ -106,7 +108,7 @@ export class Mirrors {
       const harm = random.pick(['pause', 'crash', 'stop']);
       region.count(`followers: ${harm}`);
       if (harm === 'pause') {
-        // It does not crash afterwards, because only it can correct its late deliveries.
+        // It does not crash afterwards, because only the next day's resync would then correct its late deliveries.
         clock.stop();
         return region.after(between(random, PAUSE_MS), () => clock.goOn());
       }

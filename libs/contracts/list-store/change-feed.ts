@@ -20,6 +20,8 @@ export interface FeedPage<Position> {
   /** Rows that may have changed while the feed could not tell. They are less urgent. */
   readonly scanned: readonly string[];
   readonly position: Position;
+  /** Whether the requested position was of no use. The store may then lack rows that it has reported before. */
+  readonly startsOver: boolean;
   /** Whether the feed has more to report at once. */
   readonly more: boolean;
   /** If set, the feed has now reported every write that a quorum had at this monotonic time. */

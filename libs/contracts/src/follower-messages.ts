@@ -9,9 +9,11 @@ export const PART_LEAVES = 65_536 / FOLLOWER_PARTS;
 
 export interface FollowedList {
   readonly table: string;
-  /** What follows the owner's id in the names of the list's rows: `:LIST` or `@LIST`. */
+  /** What follows the owner's id in the names of the list's rows: `:LIST`, `@LIST`, or nothing for a built-in list. */
   readonly suffix: string;
 }
+
+export const followedName = ({ table, suffix }: FollowedList): string => suffix.slice(1) || table;
 
 export interface JournalCursor {
   /** The journal's random id. */

@@ -1,6 +1,6 @@
 /**
- * A follower's work queue, after that of a Kubernetes controller. An owner waits in it at most once, is never delivered twice at the
- * same time, and is retried with its own backoff. Changes have their own lane, so that scans and retries do not delay them.
+ * A follower's work queue, after that of a Kubernetes controller. An owner waits in it at most once, has one delivery at a time,
+ * and is retried with its own backoff. Changes, scans and retries have separate lanes, so that none delays another.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { concatMap, defer, EMPTY, finalize, type Observable, Subscription } from 'rxjs';
@@ -14,19 +14,25 @@ export interface DeliveryPorts<State> {
   readonly onFailure: (error: unknown) => void;
   readonly clock: Clock;
   readonly random: Random;
+  /** The number of failing owners that are kept in memory. */
+  readonly failingMax?: number;
 }
 
 /** A reason to deliver some owners. */
 export interface Batch {
   /** The number of its owners that have not been delivered since they were added. */
   pending: number;
-  /** The batches of one source are added in order, and an owner holds back only the earliest. */
-  readonly source: {
-    /** False once this process is no longer responsible for the owners. */
-    readonly isHeld: boolean;
-    /** Whether no other process delivers these owners. */
-    readonly isExclusive: boolean;
-  };
+  readonly source: BatchSource;
+}
+
+/** The batches of one source are added in order, and an owner holds back only the earliest. */
+export interface BatchSource {
+  /** False once this process is no longer responsible for the owners. */
+  readonly isHeld: () => boolean;
+  /** Whether no other process delivers the owners until then. */
+  readonly isExclusive: boolean;
+  /** Makes the source add all its owners again later, so that the queue can drop one. */
+  readonly findAgain?: () => void;
 }
 
 interface Lane {
@@ -39,6 +45,8 @@ interface Lane {
 interface Entry<State> {
   batches: Batch[];
   failures: number;
+  /** A delivery that takes longer counts as failed. It doubles each time, so that a slow handler succeeds in the end. */
+  timeoutMs: number;
   /** True during a delivery and its backoff. */
   isBusy: boolean;
   /** Set if the last call may have overwritten the newer delivery of another process. It has no state if it failed. */
@@ -49,6 +57,14 @@ const RETRY_FIRST_MS = 500;
 const RETRY_LONGEST_MS = 60_000;
 /** A delivery that takes longer gives up its place in the lane. It is not cancelled, because its effect could still arrive. */
 const STUCK_MS = 10_000;
+const TIMEOUT_MS = 60_000;
+/** A delivery is unsubscribed this long after its timeout. */
+const FORGET_MS = 3_600_000;
+const FAILING_MAX = 50_000;
+const CHANGES_MAX = 10_000;
+const SCANNED_MAX = 128;
+/** For a call that has ended after its timeout, and may have overwritten its retry. */
+const LATE_CALLS: BatchSource = { isHeld: () => true, isExclusive: false };
 
 export class Deliveries<State> {
   /** The number of deliveries in progress. */
@@ -56,23 +72,37 @@ export class Deliveries<State> {
   readonly #entries = new Map<string, Entry<State>>();
   readonly #urgent: Lane = { waiting: new Set(), restMs: 0, free: 32 };
   readonly #paced: Lane = { waiting: new Set(), restMs: 8, free: 4 };
-  readonly #work = new Subscription();
+  readonly #retries: Lane = { waiting: new Set(), restMs: 8, free: 4 };
+  readonly #failing = new Set<string>();
+  /** Not a Subscription, which takes linear time to remove a child. */
+  readonly #work = new Set<Subscription>();
+  #isStopped = false;
   #isStarting = false;
   #isDraining = false;
 
   constructor(private readonly ports: DeliveryPorts<State>) {}
 
-  get pacedCount(): number {
-    return this.#paced.waiting.size;
+  get wantsChanges(): boolean {
+    return this.#urgent.waiting.size < CHANGES_MAX;
+  }
+
+  get wantsScans(): boolean {
+    return this.#paced.waiting.size < SCANNED_MAX;
   }
 
   add(owners: readonly string[], batch: Batch, isUrgent: boolean): void {
     for (const owner of owners) {
-      const entry = this.#entries.get(owner) ?? { batches: [], failures: 0, isBusy: false, unverified: null };
+      const entry = this.#entries.get(owner) ?? {
+        batches: [],
+        failures: 0,
+        timeoutMs: TIMEOUT_MS,
+        isBusy: false,
+        unverified: null,
+      };
       this.#entries.set(owner, entry);
       batch.pending++;
       holdBack(entry, batch);
-      if (entry.isBusy || this.#urgent.waiting.has(owner)) continue;
+      if (entry.isBusy || entry.failures > 0 || this.#urgent.waiting.has(owner)) continue;
       if (isUrgent) this.#paced.waiting.delete(owner);
       (isUrgent ? this.#urgent : this.#paced).waiting.add(owner);
     }
@@ -85,65 +115,98 @@ export class Deliveries<State> {
   }
 
   stop(): void {
-    this.#work.unsubscribe();
+    this.#isStopped = true;
+    for (const work of this.#work) work.unsubscribe();
   }
 
   #startWaiting(): void {
     // A synchronous store and handler would otherwise recurse once for each owner.
-    if (this.#isStarting || this.#work.closed) return;
+    if (this.#isStarting || this.#isStopped) return;
     this.#isStarting = true;
-    for (const lane of [this.#urgent, this.#paced])
+    for (const lane of [this.#urgent, this.#paced, this.#retries])
       for (const owner of lane.waiting) {
         if (lane.free === 0) break;
         lane.waiting.delete(owner);
         const entry = this.#entries.get(owner)!;
-        entry.batches = entry.batches.filter(({ source }) => source.isHeld);
+        entry.batches = entry.batches.filter(({ source }) => source.isHeld());
         if (entry.unverified !== null || (entry.batches.length > 0 && !this.#isDraining)) this.#deliver(owner, entry, lane);
-        else this.#entries.delete(owner);
+        else this.#forget(owner);
       }
     this.#isStarting = false;
   }
 
   #deliver(owner: string, entry: Entry<State>, lane: Lane): void {
-    const { read, handle, onFailure, random } = this.ports;
+    const { read, handle, onFailure } = this.ports;
     const batches = entry.batches.splice(0);
-    const isExclusive = (): boolean => batches.some(({ source }) => source.isExclusive);
+    const isExclusive = (): boolean => batches.some(({ source }) => source.isExclusive && source.isHeld());
     let called: { readonly state: State } | null = null;
+    let isLate = false;
+    const repeat = (): void => this.add([owner], { pending: 0, source: LATE_CALLS }, true);
     const delivery$ = defer(() => read(owner)).pipe(
       concatMap((state) => {
         const isOwed = entry.unverified !== null && !isDeepStrictEqual(entry.unverified, { state });
-        if (!isOwed && !batches.some(({ source }) => source.isHeld)) return EMPTY;
+        if (!isOwed && !batches.some(({ source }) => source.isHeld())) return EMPTY;
         called = { state };
         return handle(owner, state);
       }),
     );
     const complete = (): void => {
+      if (isLate) return repeat();
       // Without a call, the batches are no longer held, and their progress must not advance.
       if (called !== null) for (const batch of batches) batch.pending--;
       entry.unverified = isExclusive() ? null : called;
       entry.failures = 0;
+      this.#failing.delete(owner);
       this.#requeue(owner, entry, this.#urgent);
     };
     const error = (cause: unknown): void => {
+      if (isLate) return repeat();
       if (called !== null && (entry.unverified !== null || !isExclusive())) entry.unverified = {};
       for (const batch of [...batches, ...entry.batches.splice(0)]) holdBack(entry, batch);
-      const delayMs = backoffMs(++entry.failures, RETRY_FIRST_MS, RETRY_LONGEST_MS, random.fraction());
-      this.#after(delayMs, () => this.#requeue(owner, entry, this.#paced));
+      this.#retry(owner, entry);
       onFailure(cause);
     };
+    const timeOut = (): void => {
+      error(new Error(`the handler has not completed within ${entry.timeoutMs / 1_000} s`));
+      isLate = true;
+      entry.timeoutMs = Math.min(2 * entry.timeoutMs, FORGET_MS);
+      delivery.add(this.#after(FORGET_MS, () => delivery.unsubscribe()));
+    };
     entry.isBusy = true;
-    this.#work.add(delivery$.pipe(finalize(this.#occupy(lane))).subscribe({ complete, error }));
+    const leave = this.#occupy(lane, () => delivery.add(this.#after(entry.timeoutMs - STUCK_MS, timeOut)));
+    const delivery: Subscription = this.#track(delivery$.pipe(finalize(leave)).subscribe({ complete, error }));
+  }
+
+  #retry(owner: string, entry: Entry<State>): void {
+    const { failingMax = FAILING_MAX, random } = this.ports;
+    if (this.#failing.add(owner).size > failingMax && entry.batches.every(({ source }) => source.findAgain)) {
+      for (const batch of entry.batches) {
+        batch.source.findAgain!();
+        batch.pending--;
+      }
+      return this.#forget(owner);
+    }
+    const delayMs = backoffMs(++entry.failures, RETRY_FIRST_MS, RETRY_LONGEST_MS, random.fraction());
+    this.#after(delayMs, () => this.#requeue(owner, entry, this.#retries));
+  }
+
+  #forget(owner: string): void {
+    this.#entries.delete(owner);
+    this.#failing.delete(owner);
   }
 
   /** Returns the function to call at the end of the delivery. */
-  #occupy(lane: Lane): () => void {
+  #occupy(lane: Lane, onStuck: () => void): () => void {
     const free = (): void => {
       lane.free++;
       this.#startWaiting();
     };
     lane.free--;
     this.running++;
-    const stuck = this.#after(STUCK_MS, free);
+    const stuck = this.#after(STUCK_MS, () => {
+      onStuck();
+      free();
+    });
     return () => {
       this.running--;
       if (stuck.closed) return;
@@ -155,7 +218,7 @@ export class Deliveries<State> {
 
   #requeue(owner: string, entry: Entry<State>, lane: Lane): void {
     entry.isBusy = false;
-    if (entry.batches.length === 0 && entry.unverified === null) return void this.#entries.delete(owner);
+    if (entry.batches.length === 0 && entry.unverified === null) return this.#forget(owner);
     lane.waiting.add(owner);
     this.#startWaiting();
   }
@@ -167,8 +230,13 @@ export class Deliveries<State> {
         task();
       }),
     );
-    this.#work.add(timer);
-    return timer;
+    return this.#track(timer);
+  }
+
+  #track(work: Subscription): Subscription {
+    this.#work.add(work);
+    work.add(() => this.#work.delete(work));
+    return work;
   }
 }
 

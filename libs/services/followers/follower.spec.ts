@@ -2,11 +2,14 @@
 import { map, NEVER, type Observable, of, Subject, tap, throwError } from 'rxjs';
 import { expect, it, vi } from 'vitest';
 import { FILM_TABLES, PATTERNS, TriptychError } from '@app/contracts';
-import { readList } from '@app/list-store';
+import { readList, type TableScan } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { ProcessClock, testCluster } from '@app/store/testing';
 import { clientOf } from '@app/store-client/testing';
-import { SeededRandom } from '@app/time';
+import { SeededRandom, SimClock } from '@app/time';
+import { pause } from '@app/circuit';
+import { CassandraListStore, MemoryCells } from '@app/cassandra-store/testing';
+import { context as background, SimulatedMigration } from '../../engines/migration/testing/simulated-migration.js';
 import { Follower, type FollowerSource } from './follower.js';
 import { ScanFeed } from './scan-feed.js';
 
@@ -25,6 +28,8 @@ class Scene {
   source: FollowerSource = { store: this.client.store, feed: this.client.store.changes };
   /** The nodes whose journals cannot be read. */
   unread: readonly string[] = [];
+  /** Added to the followers' wall clocks. */
+  laterMs = 0;
 
   constructor() {
     const { transport } = this.client;
@@ -42,7 +47,7 @@ class Scene {
 
   /** @param gate emits when a call takes effect */
   follow(gate: (owner: string) => Observable<unknown> = () => of(null)) {
-    const clock = new ProcessClock(this.cluster.clock);
+    const clock = new ProcessClock(this.cluster.clock.at(() => this.laterMs));
     const follower = new Follower<string>({
       name: 'mirror',
       application: null,
@@ -200,6 +205,88 @@ it('[F47] in a restored cluster, it ignores the old progress and clears the owne
   expect(scene.mirror.get('later-than-the-backup')).toBe('');
 });
 
+it('[F47] does so too if the restored cluster has the same id, even after a crash in between', () => {
+  const { scene, cluster, first } = following((owner) => (owner === 'later' ? NEVER : of(null)));
+  scene.mirror.set('later', 'a');
+  scene.unread = cluster.nodes;
+  for (const node of cluster.nodes) cluster.restart(node);
+  scene.unread = [];
+  scene.after(8_000);
+  first.clock.stop();
+  scene.follow();
+  scene.after(20_000);
+  expect(scene.mirror.get('later')).toBe('');
+});
+
+it('[F48] corrects the late delivery of a dead process within a day, however often its successors restart', () => {
+  const { scene, first } = following();
+  scene.mirror.set('user-7', 'outdated');
+  first.follower.stop().subscribe();
+  scene.laterMs = 23 * 3_600_000;
+  scene.follow();
+  expect(scene.after(3_000)).toEqual([]);
+  scene.laterMs += 3_600_000;
+  expect(scene.after(125_000)).toEqual(OWNERS.toSorted());
+  expect(scene.mirror.get('user-7')).toBe('a');
+});
+
+it('retries a call that does not end, and corrects it if it ends after all', () => {
+  const late$ = new Subject<null>();
+  const gates = [late$];
+  const { scene } = following((owner) => (owner === 'ann' && gates.pop()) || of(null));
+  scene.add('ann', 'a');
+  scene.after(500);
+  scene.add('ann', 'b');
+  scene.after(62_000);
+  expect(scene.mirror.get('ann')).toBe('ab');
+  expect(scene.lagMs).toBeLessThan(1_000);
+  late$.next(null);
+  late$.complete();
+  expect([scene.after(500), scene.mirror.get('ann')]).toEqual([['ann'], 'ab']);
+});
+
+/** Follows a table whose owners are all in the first part, in pages of 500. */
+function followingMany(count: number, handle: (owner: number, clock: SimClock) => Observable<unknown>) {
+  const clock = new SimClock();
+  const scan: TableScan['scan'] = ({ part, after = '0' }) => {
+    const length = part === 0 ? Math.min(500, count - Number(after)) : 0;
+    const rows = Array.from({ length }, (_, at) => ({ row: `${Number(after) + at}:wishes`, version: '1' }));
+    return of({ rows, next: length < 500 ? null : `${Number(after) + length}` });
+  };
+  const source = { store: new MemoryListStore(clock), feed: new ScanFeed({ scan }, clock, 3_600_000) };
+  const delivered: number[] = [];
+  new Follower({
+    name: 'mirror',
+    application: null,
+    list: { table: 'user-sets', suffix: ':wishes' },
+    source: () => source,
+    read: (owner) => of(Number(owner)),
+    handle: (_, owner) => handle(owner, clock).pipe(tap(() => delivered.push(owner))),
+    knownOwners: () => of([]),
+    onFailure() {},
+    clock,
+    random: new SeededRandom(1),
+    failingMax: 100,
+  }).start();
+  return { clock, delivered };
+}
+
+it('a handler that always takes longer than the timeout succeeds, and is then left alone', () => {
+  const { clock, delivered } = followingMany(1, (_, time) => pause(time, 70_000));
+  clock.advance(600_000);
+  expect(delivered).toHaveLength(3);
+});
+
+it('[F48] no number of failing owners blocks another, and all are delivered once they succeed', () => {
+  let failing = 11_000;
+  const { clock, delivered } = followingMany(failing + 1, (owner) => (owner < failing ? throwError(() => 'down') : of(null)));
+  clock.runUntil(() => delivered.length > 0, 200_000);
+  expect(delivered).toEqual([failing]);
+  failing = 0;
+  clock.advance(400_000);
+  expect(new Set(delivered).size).toBe(11_001);
+});
+
 it('after a cutover to a store without journals, it scans for changes', () => {
   const { scene, cluster, first } = following();
   expect(first.follower.unreportedLag()).toBeNull();
@@ -226,4 +313,52 @@ it('scans a part in pages, at a limited rate, while changes go first', () => {
   expect(new Set(OWNERS.map((owner) => scene.mirror.get(owner)))).toEqual(new Set(['ab']));
   scene.after(8_000);
   expect(scene.mirror.size).toBe(1_240);
+});
+
+it('on Cassandra, a process that starts after an erasure finds the empty row', () => {
+  const scene = new Scene();
+  const { cluster } = scene;
+  const { clock } = cluster;
+  const store = new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1) });
+  scene.source = { store, feed: new ScanFeed(store, clock, 1_000) };
+  scene.add('ann', 'a');
+  cluster.run(store.clear(keyOf('ann'), cluster.context()));
+  scene.follow();
+  expect([scene.after(2_000), scene.mirror.get('ann')]).toEqual([['ann'], '']);
+});
+
+it('follows a migration through its cutover and its rollback', () => {
+  const migration = new SimulatedMigration(1);
+  const { clock, random } = migration;
+  const { migrating } = migration.gateways[0]!;
+  const mirror: Record<string, number> = {};
+  new Follower<number>({
+    name: 'mirror',
+    application: null,
+    list: { table: 'favorites', suffix: '' },
+    source() {
+      const { store } = migration.sides[migrating.plan.serving];
+      return { store, feed: new ScanFeed(store, clock, 1_000) };
+    },
+    read: (row) => readList(migrating.store, { table: 'favorites', row }, background).pipe(map(({ length }) => length)),
+    handle: (owner, count) => of((mirror[owner] = count)),
+    knownOwners: () => of(Object.keys(mirror)),
+    onFailure() {},
+    clock,
+    random,
+  }).start();
+  const add = (row: string): void => {
+    migration.run(migrating.store.write({ table: 'favorites', row, item: 'a', operation: ADD }, background()));
+    clock.advance(20_000);
+  };
+  add('before');
+  migration.copy('old');
+  migration.serve('new');
+  migration.run(migration.steps().apply({ writesBoth: false }));
+  add('between');
+  expect(mirror).toEqual({ before: 1, between: 1 });
+  migration.run(migrating.store.clear({ table: 'favorites', row: 'before' }, background()));
+  migration.serve('old');
+  add('after');
+  expect(mirror).toEqual({ before: 0, between: 1, after: 1 });
 });

@@ -1,26 +1,30 @@
-/** Runs one process's share of a follower. One loop renews its lease and saves its progress, and another reads the feed. */
+/** Runs one process's share of a follower. Separate loops renew its lease, read the feed, and start resyncs. */
 import { createHash } from 'node:crypto';
 import {
   catchError,
   concat,
+  concatMap,
   defer,
   EMPTY,
   finalize,
+  from,
   ignoreElements,
+  map,
   merge,
+  mergeAll,
   type Observable,
   repeat,
-  retry,
   Subscription,
   takeWhile,
   tap,
 } from 'rxjs';
 import { pause } from '@app/circuit';
-import { type CallContext, type FollowedList, type FollowerLag, ID_PATTERN, progressRow, serviceContext } from '@app/contracts';
-import type { ChangeFeed, ListStore } from '@app/list-store';
-import { type Batch, Deliveries, type DeliveryPorts } from './deliveries.js';
+import { type CallContext, type FollowedList, followedName, type FollowerLag, progressRow, serviceContext } from '@app/contracts';
+import type { ChangeFeed, FeedPage, FeedRequest, ListStore } from '@app/list-store';
+import { Deliveries, type DeliveryPorts } from './deliveries.js';
 import { HeldPart } from './held-part.js';
 import { Lease } from './lease.js';
+import { type PassPorts, recall, resync } from './passes.js';
 
 /** The store that serves the list, and that keeps the follower's progress. */
 export interface FollowerSource {
@@ -34,8 +38,8 @@ export interface FollowerPorts<State> extends DeliveryPorts<State> {
   readonly list: FollowedList;
   /** Returns another store after a cutover. */
   readonly source: () => FollowerSource;
-  /** Emits the owners that the handler has data for. They are delivered once for each store, which may never have had them (F47). */
-  readonly knownOwners?: (() => Observable<readonly string[]>) | undefined;
+  /** Emits the owners that the handler has data for, and that the store may never have had (F47). */
+  readonly knownOwners: () => Observable<readonly string[]>;
 }
 
 /** The time under one lease. */
@@ -43,7 +47,6 @@ interface Term extends FollowerSource {
   readonly storeId: string;
   readonly lease: Lease;
   parts: HeldPart[];
-  recall?: Batch;
 }
 
 const RENEW_MS = 2_000;
@@ -52,19 +55,18 @@ const POLL_MS = 200;
 const CATCH_UP_POLL_MS = 20;
 const CALL_TIMEOUT_MS = 3_000;
 const DRAIN_MS = 5_000;
-/** A part with this many undelivered owners is not read further. */
-const BACKLOG_MAX = 10_000;
-const SCAN_BELOW = 128;
-const RECALLED = 'recalled';
+const RESYNC_CHECK_MS = 60_000;
 
 export class Follower<State> {
   readonly #deliveries: Deliveries<State>;
+  readonly #passes: PassPorts;
   readonly #loops = new Subscription();
   #term: Term | null = null;
   #isCatchingUp = false;
 
   constructor(private readonly ports: FollowerPorts<State>) {
     this.#deliveries = new Deliveries(ports);
+    this.#passes = { ...ports, deliveries: this.#deliveries };
   }
 
   start(): void {
@@ -75,6 +77,10 @@ export class Follower<State> {
     this.#loop(
       () => this.#poll(),
       () => (this.#isCatchingUp ? CATCH_UP_POLL_MS : POLL_MS),
+    );
+    this.#loop(
+      () => this.#resync(),
+      () => RESYNC_CHECK_MS,
     );
   }
 
@@ -105,7 +111,7 @@ export class Follower<State> {
     const { name: follower, application, list, clock } = this.ports;
     if (this.#term === null || this.#term.feed.isResumable || this.#term.parts.length === 0) return null;
     const currentAtMs = Math.min(...this.#term.parts.map(({ delivered, takenAtMs }) => delivered.currentAtMs ?? takenAtMs));
-    return { list: list.suffix.slice(1), follower, application, lagMs: Math.round(clock.monotonicMs() - currentAtMs) };
+    return { list: followedName(list), follower, application, lagMs: Math.round(clock.monotonicMs() - currentAtMs) };
   }
 
   readonly #context = (): CallContext => serviceContext('followers', this.ports.clock.monotonicMs() + CALL_TIMEOUT_MS);
@@ -132,9 +138,9 @@ export class Follower<State> {
 
   #newTerm(source: FollowerSource, storeId: string): Term {
     const { name, application, list, clock, random, onFailure } = this.ports;
-    // The row is also in backups and in linked regions, whose clusters have other ids.
+    // Linked regions share the row.
     const scope = createHash('sha256').update(`${list.table}${list.suffix}/${storeId}`).digest('hex').slice(0, 12);
-    const row = progressRow(list.suffix.slice(1), application);
+    const row = progressRow(followedName(list), application);
     const lease = new Lease({
       store: source.store,
       row,
@@ -147,76 +153,64 @@ export class Follower<State> {
     return { ...source, storeId, lease, parts: [] };
   }
 
-  #save({ feed, lease, parts, recall }: Term): Observable<never> {
-    if (!feed.isResumable || !lease.isValid) return EMPTY;
-    return merge(
-      ...parts.map(({ part, delivered: { position } }) =>
-        position === undefined ? EMPTY : lease.save(`part.${part}`, position),
-      ),
-      recall?.pending === 0 ? lease.save(RECALLED, true) : EMPTY,
-    );
+  #save({ feed, lease, parts }: Term): Observable<never> {
+    return feed.isResumable && lease.isValid ? merge(...parts.map((part) => part.save())) : EMPTY;
   }
 
   #takeParts(term: Term): void {
     const { lease, parts } = term;
     for (const held of parts) held.isGivenUp = !lease.held.includes(held.part);
     term.parts = lease.held.map(
-      (part) =>
-        parts.find((held) => held.part === part) ??
-        new HeldPart(part, lease, lease.saved(`part.${part}`), this.ports.clock.monotonicMs()),
+      (part) => parts.find((held) => held.part === part) ?? new HeldPart(part, lease, this.ports.clock),
     );
-    const [first] = term.parts;
-    if (first?.part === 0 && first !== parts[0] && lease.saved(RECALLED) === undefined) this.#recall(term, first);
-  }
-
-  /** The holder of the first part delivers the known owners of all parts. */
-  #recall(term: Term, first: HeldPart): void {
-    const { knownOwners, clock, onFailure } = this.ports;
-    if (knownOwners === undefined) return;
-    const source = {
-      get isHeld(): boolean {
-        return first.isHeld;
-      },
-      isExclusive: false,
-    };
-    // The listing itself is pending until it completes.
-    const batch: Batch = (term.recall = { pending: 1, source });
-    const listed$ = defer(knownOwners).pipe(
-      tap((owners) =>
-        this.#deliveries.add(
-          owners.map(String).filter((owner) => ID_PATTERN.test(owner)),
-          batch,
-          false,
-        ),
-      ),
-      tap({ complete: () => batch.pending--, error: onFailure }),
-      retry({ delay: () => (first.isHeld ? pause(clock, RENEW_MS) : EMPTY) }),
-    );
-    this.#loops.add(listed$.subscribe());
   }
 
   #poll(): Observable<unknown> {
-    const { name, list, clock } = this.ports;
-    const held = this.#term?.parts.filter(({ isHeld, backlog }) => isHeld && backlog < BACKLOG_MAX) ?? [];
+    const { clock, knownOwners } = this.ports;
+    const held = this.#term?.parts.filter(({ isHeld }) => isHeld) ?? [];
     this.#isCatchingUp = false;
-    if (held.length === 0) return EMPTY;
+    if (held.length === 0 || !this.#deliveries.wantsChanges) return EMPTY;
     const nowMs = clock.monotonicMs();
     const parts = held.map(({ part, read, delivered: { currentAtMs } }) => ({
       part,
       position: read.position,
       lagMs: currentAtMs === undefined ? undefined : Math.round(nowMs - currentAtMs),
     }));
-    const mayScan = this.#deliveries.pacedCount < SCAN_BELOW;
-    const ownersOf = (rows: readonly string[]): string[] => rows.map((row) => row.slice(0, -list.suffix.length));
-    return this.#term!.feed.read({ ...list, follower: name, parts, mayScan }, this.#context()).pipe(
+    const mayScan = this.#deliveries.wantsScans;
+    return this.#read(this.#term!, parts, mayScan).pipe(
       tap((pages) => {
         for (const [at, page] of pages.entries()) {
-          const batch = held[at]!.advance(page);
-          this.#deliveries.add(ownersOf(page.changed), batch, true);
-          this.#deliveries.add(ownersOf(page.scanned), batch, false);
+          const part = held[at]!;
+          if (page.startsOver && part.part === 0) this.#loops.add(recall(part, knownOwners, this.#passes).subscribe());
+          const batch = part.advance(page);
+          this.#deliveries.add(page.changed, batch, true);
+          this.#deliveries.add(page.scanned, batch, false);
         }
         this.#isCatchingUp = mayScan && pages.some(({ more }) => more);
       }),
     );
+  }
+
+  #resync(): Observable<unknown> {
+    const term = this.#term;
+    if (term === null) return EMPTY;
+    const pagesOf =
+      ({ part }: HeldPart) =>
+      (position: unknown) =>
+        this.#read(term, [{ part, position, lagMs: undefined }], true).pipe(mergeAll());
+    return from(term.parts).pipe(concatMap((part) => (part.needsResync ? resync(part, pagesOf(part), this.#passes) : EMPTY)));
+  }
+
+  /** Emits pages with owners in place of rows. */
+  #read({ feed }: Term, parts: FeedRequest<unknown>['parts'], mayScan: boolean): Observable<FeedPage<unknown>[]> {
+    const { name, list } = this.ports;
+    const ownerOf = (row: string): string => row.slice(0, row.length - list.suffix.length);
+    return feed
+      .read({ ...list, follower: name, parts, mayScan }, this.#context())
+      .pipe(
+        map((pages) =>
+          pages.map((page) => ({ ...page, changed: page.changed.map(ownerOf), scanned: page.scanned.map(ownerOf) })),
+        ),
+      );
   }
 }

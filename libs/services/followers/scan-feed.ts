@@ -39,11 +39,18 @@ export class ScanFeed implements ChangeFeed<Position> {
               context,
             ),
       );
-      return forkJoin(scans).pipe(map((replies) => replies.map((reply, at) => this.#pageOf(positions[at]!, reply, suffix))));
+      return forkJoin(scans).pipe(
+        map((replies) =>
+          replies.map((reply, at) => ({
+            ...this.#pageOf(positions[at]!, reply, suffix),
+            startsOver: parts[at]!.position === undefined,
+          })),
+        ),
+      );
     });
   }
 
-  #pageOf(position: Position, reply: TableScanReply | null, suffix: string): FeedPage<Position> {
+  #pageOf(position: Position, reply: TableScanReply | null, suffix: string): Omit<FeedPage<Position>, 'startsOver'> {
     if (reply === null) return { changed: [], scanned: [], position, more: false };
     const { known, found } = position;
     const { next } = reply;

@@ -43,7 +43,8 @@ export { fieldsSchema } from './lists/list-fields.js';
 export { describeList } from './lists/list-description.js';
 export { encodeValue, storedJson } from './lists/list-value.js';
 export { requireLossless } from './lists/lossless-value.js';
-export { storedList, wholeListReader } from './lists/stored-list.js';
+export { storedList } from './lists/stored-list.js';
+export { followableList } from './stored/followable-list.js';
 export { readInPages } from './read-in-pages.js';
 export type { FilmRow, RowFilmsRequest, RowsRequest, RowsService } from './rows-service.js';
 export {

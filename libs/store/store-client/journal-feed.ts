@@ -119,12 +119,17 @@ function pageOf(
     position[node] = { cursor, scannedTo: scannedTo < scanFrom ? scannedTo : Math.max(scannedTo, upTo) };
   const current = new Set(replies.flatMap(({ node, more }) => (more || position[node]!.scannedTo < PART_LEAVES ? [] : node)));
   const quorum = ring.replicasNeeded('QUORUM');
+  const hasQuorums = (among: readonly NodeId[]): boolean => {
+    const counted = new Set(among);
+    return ring.sets.sets.every(({ nodes }) => nodes.filter((node) => counted.has(node)).length >= quorum);
+  };
   return {
     changed: [...new Set(replies.flatMap(({ changed }) => changed))],
     scanned: hasScan ? unreportedRows(ring, table, replies, upTo) : [],
     position,
+    startsOver: replies.some(({ hasGap }) => hasGap) && !hasQuorums(replies.flatMap(({ node, hasGap }) => (hasGap ? [] : node))),
     more: current.size < replies.length,
-    isCurrent: ring.sets.sets.every(({ nodes }) => nodes.filter((node) => current.has(node)).length >= quorum),
+    isCurrent: hasQuorums([...current]),
   };
 }
 

@@ -4,7 +4,7 @@ import { concatMap, from, isObservable, lastValueFrom, type Observable, of } fro
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { applicationOfReplica, assert, type FollowerLag, LIST_NAME_PATTERN, serviceContext } from '@app/contracts';
 import { Follower, type FollowerSource, ScanFeed } from '@app/followers';
-import { isListDeclaration, type ListDeclaration, type ListEntry, listRow, wholeListReader } from '@app/services';
+import { followableList, type ListEntry } from '@app/services';
 import { type Clock, systemRandom } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
@@ -12,17 +12,17 @@ import { CLOCK, LOG, type Log } from '../tokens.js';
 /** Keeps something outside the store, such as a table or a search index, in step with a list. See `ListsModule.follow`. */
 export interface ListFollower<Value = unknown> {
   /**
-   * Receives an owner's whole current list: at first for every owner, and then at least once after each change. The call has
-   * succeeded when its result completes, and is retried if it fails. It must be safe to repeat.
+   * Receives an owner's whole current list: at first for every owner, and then after each change and once a day. The call has
+   * succeeded when its result completes, and is retried if it fails or takes a minute. It must be safe to repeat.
    * @param owner the id of a user, or of a group for a shared list
    * @param items in list order; empty if the list was cleared or its owner was erased
    */
   reconcile(owner: string, items: readonly ListEntry<Value>[]): Observable<unknown> | PromiseLike<unknown> | void;
   /**
    * Returns the owners for which you hold data, in one or more arrays. After a restore of the whole cluster or a migration, each is
-   * reconciled, even if the store no longer knows it.
+   * reconciled, even if the store no longer knows it. Return an empty array if you hold none.
    */
-  knownOwners?(): Observable<readonly string[]> | PromiseLike<readonly string[]>;
+  knownOwners(): Observable<readonly string[]> | PromiseLike<readonly string[]> | readonly string[];
 }
 
 export interface FollowOptions {
@@ -44,13 +44,15 @@ const registered = new WeakMap<object, Map<string, Pick<Follower<unknown>, 'unre
 export const followerLagsOf = (connection: object): FollowerLag[] =>
   [...(registered.get(connection)?.values() ?? [])].flatMap((follower) => follower.unreportedLag() ?? []);
 
-export function followerProviders(declaration: ListDeclaration, { name, follower, imports }: FollowOptions): Provider[] {
-  assert(isListDeclaration(declaration), 'only a list that was declared with defineList can be followed');
+export function followerProviders(
+  declaration: { readonly name: string },
+  { name, follower, imports }: FollowOptions,
+): Provider[] {
+  const { table, suffix, readerOf } = followableList(declaration);
   assert(
     typeof name === 'string' && LIST_NAME_PATTERN.test(name),
     `the follower name ${JSON.stringify(name)} must be 1 to 40 characters of a-z 0-9 -, starting with a letter`,
   );
-  const { table, row: suffix } = listRow(declaration, '');
   const id = `${name}/${table}${suffix}`;
   const runner: Provider = {
     provide: Symbol(`the follower ${name}`),
@@ -64,8 +66,10 @@ export function followerProviders(declaration: ListDeclaration, { name, follower
     ): OnApplicationBootstrap & OnModuleDestroy {
       const followers = registered.get(connection) ?? new Map();
       assert(!followers.has(id), `the list ${declaration.name} has two followers named ${name}`);
+      for (const method of ['reconcile', 'knownOwners'] as const)
+        assert(typeof handler[method] === 'function', `the follower ${name} needs the method ${method}`);
       const context = () => serviceContext('followers', clock.monotonicMs() + READ_TIMEOUT_MS);
-      const read = wholeListReader(declaration, connection.store, clock, connection.usesCassandra === true);
+      const read = readerOf(connection.store, clock, connection.usesCassandra === true);
       let warnedAtMs = -Infinity;
       const running = new Follower<readonly ListEntry<unknown>[]>({
         name,
@@ -75,7 +79,7 @@ export function followerProviders(declaration: ListDeclaration, { name, follower
         read: (owner) => read(owner, context),
         // The follower may compare the items later, so a handler that modifies them gets a copy.
         handle: (owner, items) => outcomeOf(handler.reconcile(owner, structuredClone(items))),
-        knownOwners: handler.knownOwners && (() => from(handler.knownOwners!())),
+        knownOwners: () => outcomeOf(handler.knownOwners()) as Observable<readonly string[]>,
         onFailure(err) {
           if (clock.monotonicMs() - warnedAtMs < WARN_EVERY_MS) return;
           warnedAtMs = clock.monotonicMs();

@@ -1,6 +1,6 @@
 import { type DynamicModule, Module, type ModuleMetadata, type Provider, type Type } from '@nestjs/common';
 import { assert } from '@app/contracts';
-import { clientOf, isListDeclaration, type ListDeclaration, storedList } from '@app/services';
+import { clientOf, isListDeclaration, type ListDeclaration, type ServiceDeclaration, storedList } from '@app/services';
 import type { Clock } from '@app/time';
 import { AccessControl, isOpen } from '../access/access-control.js';
 import { forKnownCallers, SERVES_SHARED_LIST, type SharedListPolicy } from '../access/shared-lists.js';
@@ -119,9 +119,13 @@ export class ListsModule {
   /**
    * Runs a follower of a list while the application runs. The application's processes share its work, and need only the right to
    * read the list. Startup fails if the name is malformed or used twice for the list, or if the follower is request-scoped.
+   * @param list a declared or built-in list, as its client class or its declaration
    */
-  static follow(list: ListFeature['service'], options: FollowOptions): DynamicModule {
-    const providers = followerProviders(isListDeclaration(list) ? list : list.declaration, options);
+  static follow(
+    list: ServiceDeclaration<unknown> | { readonly declaration: ServiceDeclaration<unknown> },
+    options: FollowOptions,
+  ): DynamicModule {
+    const providers = followerProviders('declaration' in list ? list.declaration : list, options);
     return {
       module: ListFollowerModule,
       imports: options.imports ?? [],

@@ -1,10 +1,9 @@
 /** The format of a declared list, and the wait for its table. */
-import { catchError, concatMap, defer, map, type Observable } from 'rxjs';
+import { catchError, concatMap, defer, type Observable } from 'rxjs';
 import { pause } from '@app/circuit';
-import { type CallContext, ID_PATTERN, type Item, TriptychError } from '@app/contracts';
+import { type CallContext, ID_PATTERN, TriptychError } from '@app/contracts';
 import { limitedStore, limitsIn } from '@app/retention';
 import type { Clock } from '@app/time';
-import { readList } from '@app/list-store';
 import { isoOf } from '../stored/written-at.js';
 import { listCalls, type ListFormat, type RowStore } from './list-calls.js';
 import { type ListDeclaration, listRow } from './list-declaration.js';
@@ -27,7 +26,11 @@ export function storedList<S>(declaration: ListDeclaration<S>, store: RowStore, 
     checkItem: (item) => checkId('item', item),
     encode: ({ value }) => encodeValue(declaration, value),
     encodeUpdate: ({ fields, upsert }) => encodeUpdate(declaration.name, declaration.list.value!, fields, upsert),
-    entryOf: entryReader(declaration, onUnreadable),
+    entryOf: ({ item, value, writtenAtMs }): ListEntry<unknown> => ({
+      item,
+      value: decodeValue(declaration, value, onUnreadable),
+      writtenAt: isoOf(writtenAtMs),
+    }),
   };
   const limits = limitsIn(declaration.list);
   const calls = listCalls(format, limits === null ? store : limitedStore(store, limits, clock));
@@ -42,35 +45,6 @@ export function storedList<S>(declaration: ListDeclaration<S>, store: RowStore, 
   ]);
   return Object.fromEntries(methods) as S;
 }
-
-/**
- * Returns a function that reads an owner's whole list at QUORUM.
- * @param bypassesCache whether to bypass the cache in front of Cassandra
- */
-export function wholeListReader(
-  declaration: ListDeclaration,
-  store: RowStore,
-  clock: Clock,
-  bypassesCache: boolean,
-): (owner: string, context: () => CallContext) => Observable<ListEntry<unknown>[]> {
-  const limits = limitsIn(declaration.list);
-  const rows = limits === null ? store : limitedStore(store, limits, clock);
-  const list: RowStore['list'] = (request, context) =>
-    rows.list(bypassesCache ? { ...request, forLimits: true } : request, context);
-  return (owner, context) =>
-    readList({ list }, listRow(declaration, owner), context).pipe(
-      // An item that is moved during the read can be on two pages.
-      map((items) => [...new Map(items.map((one) => [one.item, one])).values()].map(entryReader(declaration))),
-    );
-}
-
-const entryReader =
-  (declaration: ListDeclaration, onUnreadable?: () => void) =>
-  ({ item, value, writtenAtMs }: Item): ListEntry<unknown> => ({
-    item,
-    value: decodeValue(declaration, value, onUnreadable),
-    writtenAt: isoOf(writtenAtMs),
-  });
 
 /** Retries a request while the tables are inactive and the deadline allows. This is safe: a rejected request has no effect. */
 function onceActive<T>(call$: Observable<T>, clock: Clock, context: CallContext, retries = ACTIVATION.retries): Observable<T> {

@@ -14,6 +14,7 @@ it("lets a reader follow only its lists, and use only its own followers' progres
   const follow = (suffix: string) => send('store.journal', { table: 'user-sets', suffix, follower: 'sql', parts: [] });
   const progress = (row: string) => send('store.get', { table: 'catalog', row: `followers.${row}` });
   for (const allowed of [follow(':wishes'), follow('@wishes'), progress('wishes.shop')]) expect(allowed).not.toThrow();
+  expect(send('store.journal', { table: 'favorites', suffix: '', follower: 'sql', parts: [] })).toThrow('does not allow');
   expect(follow(':notes')).toThrow('does not allow');
   for (const suffix of ['', 'wishes', ':notes:wishes']) expect(follow(suffix)).toThrow('must name a list');
   for (const row of ['wishes', 'wishes.other', 'notes.shop']) expect(progress(row)).toThrow('may not read');

@@ -8,10 +8,10 @@ import {
   type CallContext,
   type CommitAllRequest,
   type CountRequest,
-  DECLARED_LIST_TABLES,
   type FieldChange,
   FOLLOWER_PARTS,
   type GetRequest,
+  isBuiltInList,
   ITEMS_AT_ONCE_MAX,
   type JournalPartRequest,
   type JournalRequest,
@@ -24,6 +24,7 @@ import {
   type PrepareRequest,
   type RowRequest,
   type ScanRequest,
+  USER_TABLES,
 } from '@app/contracts';
 import { MAX_PHYSICAL_MS } from '../../core/causality/hybrid-logical-clock.js';
 import { SLOT_COUNT } from '../../core/ring/token-allocator.js';
@@ -162,9 +163,10 @@ export function checkJournal(request: JournalRequest): void {
     (asked.cursor === undefined || (isId(asked.cursor?.journal) && isInteger(asked.cursor.offset))) &&
     (asked.lagMs === undefined || isInteger(asked.lagMs)) &&
     (asked.scanFrom === undefined || isInteger(asked.scanFrom, 0, PART_LEAVES - 1));
-  check(Object.values<string>(DECLARED_LIST_TABLES).includes(request?.table), 'only declared lists have journals');
-  const { suffix, follower, parts } = request;
-  check(typeof suffix === 'string' && /^[:@]/.test(suffix) && isName(suffix.slice(1)), 'a request must name a list');
+  check((USER_TABLES as readonly string[]).includes(request?.table), 'only lists have journals');
+  const { table, suffix, follower, parts } = request;
+  const isDeclared = typeof suffix === 'string' && /^[:@]/.test(suffix) && isName(suffix.slice(1));
+  check(isBuiltInList(table) ? suffix === '' : isDeclared, 'a request must name a list');
   check(isName(follower), 'a request must name a follower');
   check(isList(parts, FOLLOWER_PARTS, isPart), `a request must name up to ${FOLLOWER_PARTS} valid parts`);
   check(parts.filter(({ scanFrom }) => scanFrom !== undefined).length <= 1, 'a request may scan only one part');

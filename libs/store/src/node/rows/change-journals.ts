@@ -3,6 +3,7 @@
  * amount of memory, so no follower can slow a write or fill a disk. A follower that finds a gap scans the node's rows instead.
  */
 import {
+  followedName,
   FOLLOWER_PARTS,
   type FollowerLag,
   type JournalPartReply,
@@ -65,7 +66,7 @@ export class ChangeJournals {
   /** Call this once a change is durable, whatever wrote it. */
   changed({ table, row }: RowKey): void {
     const ownerEnd = Math.max(row.lastIndexOf(':'), row.lastIndexOf('@'));
-    const journal = ownerEnd < 0 ? undefined : this.#journals.get(table + row.slice(ownerEnd));
+    const journal = this.#journals.get(table) ?? (ownerEnd < 0 ? undefined : this.#journals.get(table + row.slice(ownerEnd)));
     if (journal === undefined) return;
     const part = journal.parts[Math.floor(leafOf(tokenOf(table, row)) / PART_LEAVES)]!;
     part.rows.push(row);
@@ -115,13 +116,13 @@ export class ChangeJournals {
     return journal;
   }
 
-  #noteLag(journal: Journal, { suffix, follower, parts }: JournalRequest, application: string | null): void {
+  #noteLag(journal: Journal, { follower, parts, ...list }: JournalRequest, application: string | null): void {
     const nowMs = (journal.askedAtMs = this.clock.monotonicMs());
     const id = `${follower}/${application ?? ''}`;
     if (!journal.readers.has(id)) {
       if (countOf(journal.readers, application) >= FOLLOWERS_PER_LIST_MAX) return;
       const currentAtMs = journal.parts.map(() => nowMs);
-      journal.readers.set(id, { list: suffix.slice(1), follower, application, currentAtMs, askedAtMs: nowMs });
+      journal.readers.set(id, { list: followedName(list), follower, application, currentAtMs, askedAtMs: nowMs });
     }
     const reader = journal.readers.get(id)!;
     reader.askedAtMs = nowMs;

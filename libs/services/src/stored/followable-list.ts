@@ -1,0 +1,57 @@
+/** Presents declared and built-in lists to followers in the same way. */
+import { map, type Observable } from 'rxjs';
+import { assert, type CallContext, type FollowedList, type Item } from '@app/contracts';
+import { readList } from '@app/list-store';
+import { limitedStore, limitsIn } from '@app/retention';
+import type { Clock } from '@app/time';
+import type { RowStore } from '../lists/list-calls.js';
+import { isListDeclaration, listRow } from '../lists/list-declaration.js';
+import type { ListEntry } from '../lists/list-service.js';
+import { decodeValue } from '../lists/list-value.js';
+import { decodeAddedFrom } from './favorite-value.js';
+import { BOOKMARKS, decodeMark, RATINGS } from './stored-marks.js';
+import { isoOf } from './written-at.js';
+
+type ReadOwner = (owner: string, context: () => CallContext) => Observable<ListEntry<unknown>[]>;
+
+export interface FollowableList extends FollowedList {
+  /**
+   * Returns a function that reads an owner's whole list at QUORUM.
+   * @param bypassesCache whether to bypass the cache in front of Cassandra
+   */
+  readonly readerOf: (store: RowStore, clock: Clock, bypassesCache: boolean) => ReadOwner;
+}
+
+const BUILT_IN_VALUES = new Map<string, (bytes: Uint8Array) => unknown>([
+  ['favorites', decodeAddedFrom],
+  [BOOKMARKS.table, (bytes) => decodeMark(BOOKMARKS, bytes)],
+  [RATINGS.table, (bytes) => decodeMark(RATINGS, bytes)],
+]);
+
+/** @throws InvariantViolation if the service is not a list */
+export function followableList(declaration: { readonly name: string }): FollowableList {
+  const declared = isListDeclaration(declaration) ? declaration : null;
+  const decode = declared ? (bytes: Uint8Array) => decodeValue(declared, bytes) : BUILT_IN_VALUES.get(declaration?.name);
+  assert(decode !== undefined, 'only declared lists, favorites, bookmarks and ratings can be followed');
+  const { table, row: suffix } = declared ? listRow(declared, '') : { table: declaration.name, row: '' };
+  const limits = declared && limitsIn(declared.list);
+  const entryOf = ({ item, value, writtenAtMs }: Item): ListEntry<unknown> => ({
+    item,
+    value: decode(value),
+    writtenAt: isoOf(writtenAtMs),
+  });
+  return {
+    table,
+    suffix,
+    readerOf(store, clock, bypassesCache) {
+      const rows = limits === null ? store : limitedStore(store, limits, clock);
+      const list: RowStore['list'] = (request, context) =>
+        rows.list(bypassesCache ? { ...request, forLimits: true } : request, context);
+      return (owner, context) =>
+        readList({ list }, { table, row: owner + suffix }, context).pipe(
+          // An item that is moved during the read can be on two pages.
+          map((items) => [...new Map(items.map((one) => [one.item, one])).values()].map(entryOf)),
+        );
+    },
+  };
+}
