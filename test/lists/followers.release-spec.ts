@@ -11,7 +11,7 @@ import { lacks } from '../support/capability.js';
 import { compileAsUser, installPackage } from '../support/installed-package.js';
 import { patientFetch } from '../support/patient-requests.js';
 
-const POLL = { timeout: 120_000, interval: 2_000 };
+const POLL = { timeout: 180_000, interval: 2_000 };
 const PACKAGES = [
   'pg',
   '@types/pg',
@@ -21,18 +21,29 @@ const PACKAGES = [
   '@nestjs/swagger',
   'reflect-metadata',
 ];
+const INVITE_MIRROR = 'invite --application mirror --read wishes,recent,favorites';
 const WRITE_EVERY_MS = 200;
 
+const RECENT = `defineList('recent', { kind: 'set', expireAfterMs: 20000 })`;
+
 const SHOP = `
-  import { runGateway } from '@triptych-queue/triptych/nest';
+  import { Module } from '@nestjs/common';
+  import { defineList, ListsModule, runGateway } from '@triptych-queue/triptych/nest';
   import { AppModule } from './app.module.js';
-  await runGateway(AppModule);`;
+  class Shop {}
+  Module({ imports: [AppModule, ListsModule.forFeature(${RECENT})] })(Shop);
+  await runGateway(Shop);`;
 
 const MIRROR = `
   import { NestFactory } from '@nestjs/core';
-  import { TriptychModule } from '@triptych-queue/triptych/nest';
+  import { defineList, FavoritesService, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
   import { WishMirror, wishMirror } from './wish-mirror.js';
   const imports = [TriptychModule.forRoot({ connectTimeoutMs: 60000 }), wishMirror];
+  class Printer {
+    knownOwners = () => [];
+    reconcile = (owner, items) => console.log(owner + ' has [' + items.map(({ item }) => item) + ']');
+  }
+  for (const list of [${RECENT}, FavoritesService]) imports.push(ListsModule.follow(list, { name: 'log', follower: Printer }));
   const app = await NestFactory.createApplicationContext({ module: class Mirror {}, imports }, { logger: ['error', 'warn'] });
   app.enableShutdownHooks();
   process.stdin.on('data', async (book) => console.log('wanted by ' + (await app.get(WishMirror).whoWants(String(book))) + '.'));`;
@@ -43,7 +54,7 @@ async function kill({ child, ended }: Started, signal: NodeJS.Signals = 'SIGKILL
 }
 
 it.skipIf(lacks('postgres', whyNoPostgres()))(
-  'the mirror equals the store after faults and erasures',
+  'the mirror equals the store after faults, erasures, imports and restores',
   { timeout: 900_000 },
   async () => {
     const installed = await installPackage();
@@ -72,7 +83,8 @@ it.skipIf(lacks('postgres', whyNoPostgres()))(
     );
     const database = { PGHOST: '127.0.0.1', PGPORT: `${postgres.port}`, PGUSER: 'postgres' };
 
-    const hosts = new LoopbackHosts(path.join(installed.project, 'node_modules/@triptych-queue/triptych'));
+    const root = path.join(installed.project, 'node_modules/@triptych-queue/triptych');
+    let hosts = new LoopbackHosts(root);
     onTestFinished(() => hosts.remove());
     const [, hostB, hostC] = await hosts.create();
     const start = (file: string, TRIPTYCH_CREDENTIAL: string, more: object): Started =>
@@ -80,7 +92,7 @@ it.skipIf(lacks('postgres', whyNoPostgres()))(
     const port = hosts.portOf(4);
     await untilReady(
       port,
-      start('shop.js', await hosts.operate('invite --application shop --write wishes,shelf,members,cart'), {
+      start('shop.js', await hosts.operate('invite --application shop --write wishes,shelf,members,cart,recent'), {
         TRIPTYCH_PORT_HTTP: `${port}`,
       }),
     );
@@ -94,7 +106,7 @@ it.skipIf(lacks('postgres', whyNoPostgres()))(
       Object.fromEntries((await sql.query('SELECT * FROM wishes')).rows.map(({ reader, books }) => [reader, books]));
 
     for (const reader of ['ann', 'bob', 'cat']) await wish(reader);
-    const readOnly = await hosts.operate('invite --application mirror --read wishes');
+    const readOnly = await hosts.operate(INVITE_MIRROR);
     const replicas = [0, 1].map(() => start('mirror.js', readOnly, database));
     const untilMirrored = (reader: string): Promise<void> =>
       vi.waitFor(
@@ -102,6 +114,10 @@ it.skipIf(lacks('postgres', whyNoPostgres()))(
         POLL,
       );
     for (const reader of readers) await untilMirrored(reader);
+
+    const untilPrinted = (line: string) => expect.poll(() => replicas.map(({ output }) => output()).join(), POLL).toContain(line);
+    await patientFetch(`http://127.0.0.1:${hosts.portOf(0)}/v1/users/fay/favorites/alien`, { method: 'PUT' });
+    await untilPrinted('fay has [alien]');
 
     const done = new AbortController();
     onTestFinished(() => done.abort());
@@ -152,5 +168,35 @@ it.skipIf(lacks('postgres', whyNoPostgres()))(
     await expect
       .poll(() => hosts.operate('status').catch(String), POLL)
       .toMatch(/^follower postgres of list wishes in mirror: 0\.\d s behind$/m);
+    await expect
+      .poll(async () => (await fetch(`http://127.0.0.1:${hosts.portOf(0) + 4}/metrics`)).text(), POLL)
+      .toMatch(/^triptych_follower_lag_seconds\{.*application="mirror",list="wishes",follower="postgres".*\} 0\.\d+$/m);
+
+    await patientFetch(`http://127.0.0.1:${port}/v1/users/gus/recent/emma`, { method: 'PUT' });
+    await untilPrinted('gus has [emma]');
+    const [file, backup] = ['wishes.csv', 'backup'].map((name) => path.join(installed.project, name));
+    installed.write('wishes.csv', 'user,item\neve,ulysses\n');
+    await hosts.operate(`import ${file} --list wishes`);
+    await untilMirrored('eve');
+    const backedUp = await mirrored();
+    await hosts.operate(`backup --to ${backup}`);
+    await patientFetch(`${urlOf('eve')}/ulysses`, { method: 'DELETE' });
+    await expect.poll(mirrored, POLL).not.toHaveProperty('eve');
+    await hosts.operate(`restore --from ${backup} --user eve`);
+    await expect.poll(mirrored, POLL).toEqual(backedUp);
+    await hosts.operate('lists drop wishes --yes');
+    await expect.poll(mirrored, POLL).toEqual({});
+    await wish('after-the-backup');
+    await untilMirrored('after-the-backup');
+    // No request touches this list, so only the sweep can expire its item.
+    await untilPrinted('gus has []');
+
+    // The new cluster has the same name, and gets the follower's progress from the backup.
+    await hosts.remove();
+    hosts = new LoopbackHosts(root);
+    await hosts.create();
+    await hosts.operate(`restore --from ${backup}`);
+    start('mirror.js', await hosts.operate(INVITE_MIRROR), database);
+    await expect.poll(mirrored, POLL).toEqual(backedUp);
   },
 );
