@@ -11,7 +11,8 @@ export const FOLLOWER_MUTANTS: readonly Mutant[] = [
     file: 'libs/store/store-client/journal-feed.ts',
     find: 'page.hasGap ? 0 : position[node]!.scannedTo',
     replace: 'position[node]?.scannedTo ?? 0',
-    foundBy: SEEDS,
+    foundBy: SPEC,
+    test: '[F42]',
   },
   {
     name: 'follower-misses-removals',

@@ -132,6 +132,8 @@ it('[F43] delivers a write that only one replica has reported, before a quorum h
   scene.add('ann', 'a');
   expect([scene.after(1_000), scene.mirror.get('ann')]).toEqual([['ann'], '']);
   missing.mockRestore();
+  // As a known owner, she would be delivered without the scan.
+  scene.mirror.delete('ann');
   for (const node of scene.unread) cluster.restart(node);
   scene.after(2_000);
   expect(scene.lagMs).toBeGreaterThan(2_000);
