@@ -38,7 +38,7 @@ export async function untilNone(what: string, withinMs: number, count: () => Pro
   }
 }
 
-export type StoreState = Current<StoreNodeState> & { readonly store: Pick<StoreNodeStats, 'engine' | 'summary'> };
+export type StoreState = Current<StoreNodeState> & { readonly store: Pick<StoreNodeStats, 'engine' | 'summary' | 'slotSync'> };
 
 /** Returns whether a node takes part in reads of all its rows. */
 export const votes = ({ store }: StoreState): boolean =>

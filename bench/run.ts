@@ -28,6 +28,7 @@ import { largeCatalog } from './large-catalog.js';
 import { largeNode } from './large-node/large-node.js';
 import { noisyUser } from './noisy-user.js';
 import { withAllResults, withSomeResults } from './performance-page.js';
+import { rebuildLatency, rebuildTime } from './rebuilds.js';
 import { regions } from './regions.js';
 import { type BenchReport, brokenClaims, type Finding, findingText, goalTable, summaryText } from './report.js';
 import { requestCosts } from './request-costs.js';
@@ -65,7 +66,7 @@ const PARTS: Parts = {
   'cached-lists': cachedLists,
 };
 /** These parts run only if `--only` names them. */
-const ON_REQUEST: Parts = { duet, soak, workers };
+const ON_REQUEST: Parts = { duet, 'rebuild-time': rebuildTime, 'rebuild-latency': rebuildLatency, soak, workers };
 
 // This file is dist/apps/bench/run.js.
 const programs = path.dirname(path.dirname(fileURLToPath(import.meta.url)));

@@ -78,7 +78,10 @@ async function untilQuiet(cpuUs: () => number[]): Promise<void> {
 export const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value) / values.length;
 
 /** Returns the ratio of the mean costs, and twice its standard error. A mean of ratios would overrate a round with a checkpoint. */
-export function ratioOf(ours: Costs, theirs: Costs): { readonly ratio: number; readonly error: number } {
+export function ratioOf(
+  ours: Pick<Costs, 'rounds'>,
+  theirs: Pick<Costs, 'rounds'>,
+): { readonly ratio: number; readonly error: number } {
   const ratio = mean(ours.rounds) / mean(theirs.rounds);
   const squares = ours.rounds.map((us, round) => (us - ratio * theirs.rounds[round]!) ** 2);
   return { ratio, error: (2 * Math.sqrt(mean(squares) / (squares.length - 1))) / mean(theirs.rounds) };

@@ -39,14 +39,14 @@ export async function housekeeping(bench: Bench): Promise<Finding> {
   };
 }
 
-async function measure(bench: Bench, programs: string, name: string): Promise<readonly Period[]> {
+export async function measure(bench: Bench, programs: string, name: string, kinds = KINDS_OF_WORK): Promise<readonly Period[]> {
   const workload = new Workload(bench.size.comparedUsers);
   const hosts = await startFilledHosts({ programs, directory: bench.directory }, name, workload);
   const load = new SteadyLoad(bench, hosts, workload, (period) =>
     bench.log(`${rowOf(period).join(' | ')} ${period.failures.length > 0 ? failuresText(period.failures) : ''}`),
   );
   try {
-    for (const work of KINDS_OF_WORK) {
+    for (const work of kinds) {
       hosts.keepInMemory?.(true);
       await work({ bench, hosts, workload, load });
     }

@@ -17,6 +17,8 @@ import { type SteadyLoad, until } from './steady-load.js';
 
 export const CALM = 'Calm';
 export const CHECKPOINT = 'Checkpoint';
+export const REBUILD = 'Rebuild';
+export const RESTART = 'Restart';
 /** A checkpoint and a backup end by reading their files back, so they get this many times the usual limit. */
 export const CHECKPOINT_LENGTHS = 6;
 export const COLD_READS_PER_SECOND = 100;
@@ -46,13 +48,13 @@ const untilCalm = (hosts: Hosts): Promise<void> =>
   until(() => !hasFiles(hosts, 'checkpoint-', 3) && !hasFiles(hosts, 'copy.', 1));
 
 /** A node verifies its stored summary a minute after a clean start. That minute is the warm-up. */
-async function summaryScan({ bench: { size }, hosts, workload, load }: Scene): Promise<void> {
+async function summaryScan(scene: Scene): Promise<void> {
+  const { hosts, load } = scene;
   // This prepares `checkpointAndPurge`.
   const history = { sinceMs: Date.now() - DAY_MS, rounds: [] };
   await untilCalm(hosts);
   await Promise.all(hosts.urls.map((_, index) => hosts.restart(index, () => writePurges(storeOf(hosts, index), history))));
-  const users = { first: 0, count: workload.userCount };
-  await runLoad({ inFlight: 8, seconds: size.warmSeconds / 2, next: workload.mixed(hosts.urls, users, users) });
+  await warmUp(scene);
   await untilCalm(hosts);
   await load.sendDuring(until(async () => (await statesOf(hosts)).some(({ store }) => store.summary.rowsScanned > 0)));
   await load.measure(
@@ -139,13 +141,24 @@ async function antiEntropy({ bench, hosts, workload, load }: Scene): Promise<voi
   await until(hasAgreed);
 }
 
+/** Shows how much of the latency during a rebuild is due to a new process, whose code is not compiled yet. */
+async function restart({ bench: { size }, hosts, load }: Scene): Promise<void> {
+  await load.sendDuring(hosts.restart(LAST), otherHosts(hosts));
+  await load.measure(RESTART, delay(1_000 * size.housekeepingSeconds));
+}
+
+async function warmUp({ bench: { size }, hosts, workload }: Scene): Promise<void> {
+  const users = { first: 0, count: workload.userCount };
+  await runLoad({ inFlight: 8, seconds: size.warmSeconds / 2, next: workload.mixed(hosts.urls, users, users) });
+}
+
 async function rebuild({ hosts, load }: Scene): Promise<void> {
   await load.sendDuring(
     hosts.restart(LAST, () => rmSync(storeOf(hosts, LAST), { recursive: true })),
     otherHosts(hosts),
   );
   await load.measure(
-    'Rebuild',
+    REBUILD,
     until(async () => votes(await hosts.state(LAST))),
   );
   await untilNoHints(hosts);
@@ -169,6 +182,8 @@ async function coldRows({ bench: { size }, hosts, workload, load }: Scene): Prom
     group.remove();
   }
 }
+
+export const REBUILD_ROUND: typeof KINDS_OF_WORK = [warmUp, calm, restart, rebuild];
 
 export const KINDS_OF_WORK: readonly ((scene: Scene) => Promise<void>)[] = [
   summaryScan,

@@ -12,7 +12,16 @@ import { anonymousBytes } from '../system-counters.js';
 import { add, SHORT_LIST, startTriptych, type TriptychServer } from '../targets.js';
 import { timedCommand } from '../timed-command.js';
 import { writeImportFile } from './import-file.js';
-import { isComplete, loseDisk, NODE, type Return, timedCheckpointLoad, timedReturn } from './restarts.js';
+import {
+  isComplete,
+  loseDisk,
+  NODE,
+  type Rebuild,
+  type Return,
+  timedCheckpointLoad,
+  timedRebuild,
+  timedReturn,
+} from './restarts.js';
 
 /** The results of adds during a background task, and in the period before the task. */
 export interface Disturbance {
@@ -27,7 +36,7 @@ export interface NodeFigures {
   readonly checkpointLoad: number;
   readonly cleanStart: Return;
   readonly afterKill: Return;
-  readonly emptyDisk: Return;
+  readonly emptyDisk: Rebuild;
   readonly addsPerSecond: number;
   readonly rebuild: Disturbance;
   readonly backup: Disturbance;
@@ -101,7 +110,7 @@ async function measureRunning(
   await timedReturn(cluster);
   const cleanStart = await restarts('clean start', () => cluster.stop(NODE));
   const afterKill = await restarts('start after a kill', () => cluster.kill(NODE));
-  const emptyDisk = await step('empty disk', () => loseDisk(cluster).then(() => timedReturn(cluster)), returnText);
+  const emptyDisk = await step('empty disk', () => timedRebuild(cluster), returnText);
 
   await runLoad({ inFlight, seconds: size.warmSeconds / 3, next });
   const peak = await runLoad({ inFlight, seconds, next });
@@ -146,7 +155,7 @@ async function measureRunning(
   };
 }
 
-const untilSettled = ({ cluster }: TriptychServer): Promise<void> =>
+export const untilSettled = ({ cluster }: TriptychServer): Promise<void> =>
   untilNone('store nodes are not ready', LONGEST_STEP_MS, async () => {
     const states = await askStores<StoreState>(cluster, 'state');
     return states.filter((state) => !isComplete(state)).length;

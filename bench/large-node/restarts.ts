@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import type { ClusterHandle } from '../../libs/local-cluster/src/local-cluster.js';
 import { ask, type StoreState, votes } from '../cluster-state.js';
 import { endWithBench } from '../end-with-bench.js';
+import { sumOfCpu } from '../system-counters.js';
 
 export const NODE = 'b1';
 const RETURN_WITHIN_MS = 60 * 60_000;
@@ -27,10 +28,11 @@ export const isComplete = (state: StoreState): boolean =>
 export interface ReturnEvents {
   readonly onListening?: () => void;
   readonly onVote?: () => void;
+  readonly onState?: (state: StoreState) => void;
 }
 
 /** Starts the node, which must not be running. */
-export async function timedReturn(cluster: ClusterHandle, { onListening, onVote }: ReturnEvents = {}): Promise<Return> {
+export async function timedReturn(cluster: ClusterHandle, { onListening, onVote, onState }: ReturnEvents = {}): Promise<Return> {
   const beganMs = performance.now();
   await cluster.start(NODE);
   onListening?.();
@@ -42,9 +44,50 @@ export async function timedReturn(cluster: ClusterHandle, { onListening, onVote 
     }
     return (performance.now() - beganMs) / 1_000;
   };
-  const voted = await secondsUntil(votes);
+  const voted = await secondsUntil((state) => (onState?.(state), votes(state)));
   onVote?.();
   return { votes: voted, complete: await secondsUntil(isComplete) };
+}
+
+/** The seconds that a rebuild takes. */
+export interface Rebuild extends Return {
+  /** From when the node listens until it votes, without the time in which it only waits for writes in flight. */
+  readonly working: number;
+  /** The CPU time of the node, and of all its peers, until it votes. */
+  readonly receiverCpu: number;
+  readonly sourceCpu: number;
+}
+
+/** Deletes the node's data and starts it again. The cluster must have no load. */
+export async function timedRebuild(cluster: ClusterHandle): Promise<Rebuild> {
+  await loseDisk(cluster);
+  const cpuOf = (isReceiver: boolean): number =>
+    sumOfCpu(
+      cluster.processes.flatMap(({ name, role, pid }) => (role === 'store' && (name === NODE) === isReceiver ? pid! : [])),
+    ) / 1e6;
+  const read = (): { seconds: number; receiverCpu: number; sourceCpu: number } => ({
+    seconds: performance.now() / 1_000,
+    receiverCpu: cpuOf(true),
+    sourceCpu: cpuOf(false),
+  });
+  const readings: ReturnType<typeof read>[] = [];
+  let [lastBytes, lastMs, waitedMs] = [0, 0, 0];
+  const returned = await timedReturn(cluster, {
+    onListening: () => readings.push(read()),
+    onVote: () => readings.push(read()),
+    onState: ({ store: { slotSync } }) => {
+      if (slotSync.syncedSlots > 0) return;
+      if (slotSync.bytes > lastBytes) [lastBytes, lastMs] = [slotSync.bytes, performance.now()];
+      if (lastBytes > 0) waitedMs = performance.now() - lastMs;
+    },
+  });
+  const spent = (what: keyof ReturnType<typeof read>): number => readings[1]![what] - readings[0]![what];
+  return {
+    ...returned,
+    working: spent('seconds') - waitedMs / 1_000,
+    receiverCpu: spent('receiverCpu'),
+    sourceCpu: spent('sourceCpu'),
+  };
 }
 
 /** Kills the node and deletes its data. */
