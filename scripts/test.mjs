@@ -182,6 +182,7 @@ const SLOW_UNIT_TESTS = [
   'libs/local-cluster/',
   'libs/store/src/node/membership/cluster-members.spec.ts',
   'libs/store/src/node/repair/slot-stream.spec.ts',
+  'libs/store/src/node/repair/sorted-copy.spec.ts',
   'libs/store/store-client/sessions-across-regions.spec.ts',
   'test/deploy/members.spec.ts',
   'test/extreme-input/',

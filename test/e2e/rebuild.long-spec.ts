@@ -29,6 +29,8 @@ const LISTS = [...Array.from({ length: 30 }, () => 5), 100, 500].map((length, in
   row: `user-${index}`,
   items: Array.from({ length }, (_, film) => ({ item: `film-${film}`, value: randomBytes(length === 500 ? 600 : 8) })),
 }));
+/** Enough further lists for a copy in key order. */
+const SMALL_LISTS = 1_000;
 
 /** Waits until `check` resolves to a truthy value. An error counts as false, and the last one is reported on a timeout. */
 async function until(what: string, check: () => Promise<unknown>): Promise<void> {
@@ -104,6 +106,17 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))('a store process that h
             const batch = { table, row, items: items.slice(from, from + 50), level: 'ALL' } as const;
             await until(`${row} is written`, () => firstValueFrom(connection.store.addAll(batch, context())));
           }
+        for (let from = 0; receiver === sources && from < SMALL_LISTS; from += 50) {
+          const batches = Array.from(
+            { length: 50 },
+            (_, i) => ({ ...LISTS[0]!, row: `small-${from + i}`, level: 'ALL' }) as const,
+          );
+          await Promise.all(
+            batches.map((batch) =>
+              until(`${batch.row} is written`, () => firstValueFrom(connection.store.addAll(batch, context()))),
+            ),
+          );
+        }
       } finally {
         connection.close();
       }
@@ -122,9 +135,9 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))('a store process that h
         const { digest } = await call<{ digest: string }>(source, `rows/${table}/${row}`);
         expect(await call(rebuilt, `rows/${table}/${row}`)).toMatchObject({ vote: true, digest, itemCount: items.length });
       }
-      const { rowsPulled, rowsStreamed } = await syncOf(rebuilt);
+      const { rowsPulled, rowsStreamed, rowsSorted } = await syncOf(rebuilt);
       // A write that was slow to reach a1 leaves a hint, which can deliver its list before the sync does.
-      if (receiver === sources) expect(rowsStreamed).toBeGreaterThan(LISTS.length / 2);
+      if (receiver === sources) expect(rowsSorted).toBeGreaterThan(LISTS.length / 2);
       else expect(rowsStreamed).toBe(receiver === 'today' ? 0 : undefined);
       expect(rowsPulled).toBeGreaterThan(LISTS.length / 2);
     },

@@ -2,6 +2,7 @@
 import { ROWS_SPEC, SEEDS, type Mutant } from './mutant.js';
 
 const STREAM_SPEC = 'libs/store/src/node/repair/slot-stream.spec.ts';
+const COPY_SPEC = 'libs/store/src/node/repair/sorted-copy.spec.ts';
 
 export const STREAM_MUTANTS: readonly Mutant[] = [
   {
@@ -115,5 +116,69 @@ export const STREAM_MUTANTS: readonly Mutant[] = [
     find: 'if (this.#drafts.get(key) !== undefined || !isEmpty(',
     replace: 'if (!isEmpty(',
     foundBy: ROWS_SPEC,
+  },
+  {
+    name: 'a-sorted-copy-counts',
+    breaks: 'W14: a copy in key order does not count as a sync',
+    file: 'libs/store/src/node/repair/slot-pull.ts',
+    find: 'if (isDone) this.#sources.unshift(source);',
+    replace: 'if (isDone) this.#sourceTaken(session);',
+    foundBy: COPY_SPEC,
+  },
+  {
+    name: 'a-sorted-copy-starts-over',
+    breaks: 'W14: another source continues an interrupted copy',
+    file: 'libs/store/src/node/repair/slot-stream.ts',
+    find: 'after: copy.after,',
+    replace: 'after: null,',
+    foundBy: COPY_SPEC,
+  },
+  {
+    name: 'a-failing-copy-is-repeated',
+    breaks: 'W14: a copy that makes no progress is given up',
+    file: 'libs/store/src/node/repair/sorted-copy.ts',
+    find: 'if (this.#beganAfter.get(source) === after) return null;',
+    replace: '',
+    foundBy: COPY_SPEC,
+  },
+  {
+    name: 'a-copy-for-a-few-rows',
+    breaks: 'W14: only a node that lacks most rows copies them',
+    file: 'libs/store/src/node/repair/sorted-copy.ts',
+    find: 'Math.max(this.leavesMin, leafCount / 2)',
+    replace: '0',
+    foundBy: COPY_SPEC,
+  },
+  {
+    name: 'a-copy-from-an-earlier-release',
+    breaks: 'W14: only a source that offers key order is asked for it',
+    file: 'libs/store/src/node/repair/slot-pull.ts',
+    find: '{ leaves, slotCount } = reply',
+    replace: '{ leaves, slotCount = 0 } = reply',
+    foundBy: COPY_SPEC,
+  },
+  {
+    name: 'a-copy-has-foreign-rows',
+    breaks: 'W14: a copy has only the rows of the requested slots',
+    file: 'libs/store/src/node/repair/sorted-page.ts',
+    find: 'if (hasLeaf(ranges, names.leaf))',
+    replace: 'if (true)',
+    foundBy: COPY_SPEC,
+  },
+  {
+    name: 'a-copy-has-a-damaged-row',
+    breaks: 'W13: a damage mark applies to a copy before it is durable',
+    file: 'libs/store/src/node/rows/row-store.ts',
+    find: 'this.#headers.get(row.key.id)?.isDamaged === true',
+    replace: 'false',
+    foundBy: COPY_SPEC,
+  },
+  {
+    name: 'postponed-counts-never-return',
+    breaks: 'W14: the items are counted after a copy',
+    file: 'libs/store/src/node/summary/row-summary.ts',
+    find: 'if (this.#scan === null && !this.#isReady) this.#beginScan();',
+    replace: '',
+    foundBy: COPY_SPEC,
   },
 ];

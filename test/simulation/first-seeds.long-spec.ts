@@ -73,12 +73,22 @@ const ERASURE_RUNS = firstSeeds(4, ERASURES);
 const REGION_RUNS = [1, 2, 18, 37].map((seed) => ({ seed, options: REGIONS }));
 /** Few plain seeds take backups. */
 const BACKUP_RUNS = firstSeeds(4, { hasBackups: true });
+const SORTED_RUNS = [2_002, 2_003, 2_005, 2_006].map((seed) => ({ seed, options: {} }));
 
 const reports = new Map<SeedRun, SeedReport>();
 beforeAll(async () => {
   await requireCurrentBuild('sim');
   await runSeeds({
-    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BATCH_RUNS, ...ABANDONED_RUNS, ...ERASURE_RUNS, ...BACKUP_RUNS, ...REGION_RUNS],
+    runs: [
+      ...PLAIN_RUNS,
+      ...MANY_ADDS_RUNS,
+      ...BATCH_RUNS,
+      ...ABANDONED_RUNS,
+      ...ERASURE_RUNS,
+      ...BACKUP_RUNS,
+      ...REGION_RUNS,
+      ...SORTED_RUNS,
+    ],
     workerCount: 1,
     script: new URL('../../dist/apps/sim/run.js', import.meta.url),
     onSeed: (report, run) => reports.set(run, report),
@@ -104,6 +114,10 @@ describe('simulated clusters', () => {
     const coverage = expectClean(PLAIN_RUNS);
     const expected = [...FAULTS.map(({ name }) => `fault: ${name}`), ...MECHANISMS];
     expect(expected.filter((name) => !(coverage[name]! > 0))).toEqual([]);
+  });
+
+  it('keep their guarantees when empty nodes copy rows in key order', () => {
+    expect(expectClean(SORTED_RUNS)['slotSync.rowsSorted']).toBeGreaterThan(0);
   });
 
   it('run the same way for the same seed, and differently for another', () => {

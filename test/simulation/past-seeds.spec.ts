@@ -8,7 +8,11 @@ import { ORDINARY } from './habits.js';
 import { PAST_SEEDS } from './past-seeds.js';
 import { runSeeds, type SeedReport, type SeedRun } from './seed-pool.js';
 
-const RUNS = PAST_SEEDS.map(({ seed, found, isErratic }) => ({ seed, found, options: isErratic ? {} : { habits: ORDINARY } }));
+const RUNS = PAST_SEEDS.map(({ seed, found, isErratic, copiesSorted = false }) => ({
+  seed,
+  found,
+  options: { copiesSorted, ...(!isErratic && { habits: ORDINARY }) },
+}));
 
 const reports = new Map<SeedRun, SeedReport>();
 beforeAll(async () => {

@@ -29,6 +29,8 @@ export interface SeedProfile {
   readonly inlineRowBytes: number;
   /** Page size of slot streams. With the smallest, a page holds one row, and split rows are too large to be streamed. */
   readonly pageBytes: number;
+  /** Whether a syncing node copies even a few rows in key order, as it does in production with many. */
+  readonly copiesSorted?: boolean;
   /** An add overwrites the value (bookmarks). Otherwise an existing item keeps its value (favorites). */
   readonly isSet: boolean;
   /** Number of replicas per row, each in its own zone. */

@@ -20,7 +20,7 @@ export function tablesIn({ isSloppy, isSet, isPeriodic, editingUsers, households
 }
 
 export function clusterOptions(
-  { copies, nodesPerZone, witnesses, inlineRowBytes, pageBytes, repair, engine, isPeriodic }: SeedProfile,
+  { copies, nodesPerZone, witnesses, inlineRowBytes, pageBytes, copiesSorted, repair, engine, isPeriodic }: SeedProfile,
   releases: ReleaseChanges,
 ): TestClusterOptions {
   return {
@@ -30,7 +30,13 @@ export function clusterOptions(
     replicationFactor: copies,
     nodesPerZone,
     witnesses,
-    settings: { scrub: SCRUB, summary: SUMMARY, inlineRowBytes, slotSync: { pageBytes }, ...REPAIR[repair] },
+    settings: {
+      scrub: SCRUB,
+      summary: SUMMARY,
+      inlineRowBytes,
+      slotSync: { pageBytes, ...(copiesSorted && { copyFromLeaves: 1 }) },
+      ...REPAIR[repair],
+    },
     engine: { ...engine, ...(isPeriodic && { cutsTail: true }) },
   };
 }

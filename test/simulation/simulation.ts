@@ -41,6 +41,7 @@ export type SimulationOptions = Partial<
   Pick<
     SeedProfile,
     | 'addsMany'
+    | 'copiesSorted'
     | 'writesBatches'
     | 'hasBackups'
     | 'habits'
@@ -127,10 +128,13 @@ function optionsOf(seed: number, given: SimulationOptions): SimulationOptions {
 
 /** @param given overrides for the seed's profile */
 export function simulate(seed: number, given: SimulationOptions = {}): SimulationResult {
-  const options = optionsOf(seed, given);
+  // Planted bugs rely on the schedules of the first seeds.
+  const { copiesSorted = seed > 1_000 && seed % 3 !== 0 } = given;
+  const options = { ...optionsOf(seed, given), copiesSorted };
   const retries = options.households && { ...RETRIES, isSet: options.isSet ?? seed % 2 === 1 };
   if (options.hasRegions === true)
     return simulateRegions(seed, {
+      copiesSorted,
       ...(options.plainUsers && ONE_FAULTY_ZONE),
       ...(options.hasLimits && LIMITS),
       ...(options.editingUsers && { ...FIELDS, editingUsers: options.editingUsers }),

@@ -76,7 +76,12 @@ export interface StoreNodeState extends CommonState {
       readonly agreedAgoMs: Readonly<Record<string, number | null>>;
     };
     readonly summary?: { readonly isTreeReady: boolean; readonly areCountsReady: boolean };
-    readonly slotSync: { readonly waitingSlots: number; readonly syncedSlots?: number; readonly rowsCompared?: number };
+    readonly slotSync: {
+      readonly waitingSlots: number;
+      readonly syncedSlots?: number;
+      readonly rowsCompared?: number;
+      readonly rowsPulled?: number;
+    };
     readonly witness?: { readonly standing: string };
     readonly membership: ReportedMembership;
     readonly watches?: { readonly watches: number };

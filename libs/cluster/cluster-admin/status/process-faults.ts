@@ -14,8 +14,11 @@ export function storeFault(name: string, report: StoreReport | undefined): Fault
   const { storage, store } = report;
   if (storage === undefined || store === undefined) return notReady(name, report.notReadyReason ?? 'it has not started');
   if (storage.state !== 'open') return { kind: 'storage', detail: `the storage of ${name} is ${storage.state}` };
-  const { waitingSlots } = store.slotSync;
-  if (waitingSlots > 0) return { kind: 'syncing', detail: `${name} still has to fetch ${waitingSlots} slots of the ring` };
+  const { waitingSlots, rowsPulled = 0 } = store.slotSync;
+  // An empty node completes no slot until it has copied most rows.
+  const progress = rowsPulled > 0 ? ` (${rowsPulled} rows fetched)` : '';
+  if (waitingSlots > 0)
+    return { kind: 'syncing', detail: `${name} still has to fetch ${waitingSlots} slots of the ring${progress}` };
   const example = store.firstDamagedRow === undefined ? '' : `, such as ${encodeURI(store.firstDamagedRow)}`;
   if (store.damagedRows > 0) return { kind: 'damage', detail: `${name} has ${store.damagedRows} damaged rows${example}` };
   return readinessFault(name, report, store.membership.epoch === 0 ? 'it has not joined the cluster' : null);

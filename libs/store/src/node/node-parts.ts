@@ -244,6 +244,10 @@ export class NodeParts {
         engine,
         compressor: options.compressor,
         askSlots: send,
+        onSortedPage: () => {
+          // A node that only gains slots still reports the counts of its others.
+          if (this.slotSync.isAmnesic) this.summary.postponeCounts();
+        },
         isDown,
         // If no table is periodic now, assume that any table may have been periodic in the previous run.
         wasPeriodic: (table) => !hasPeriodic || tables.get(table)?.durability === 'periodic',

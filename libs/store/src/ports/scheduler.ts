@@ -9,6 +9,7 @@ export type WorkKind =
   | 'anti-entropy'
   | 'hints'
   | 'rebuild'
+  | 'copy'
   | 'release'
   | 'regions'
   | 'backup'

@@ -91,6 +91,8 @@ export type StreamRequestBody = {
   readonly ranges: Uint8Array;
   readonly held: Uint8Array;
   readonly after: RowKey | null;
+  /** Asks for key order (sorted-copy.ts). `held` is then ignored, and the page may omit rows. @internal */
+  readonly isSorted?: boolean;
 };
 /** Reports the sender's data directory and log position (witness.ts). The receiver replies once it has stored them durably. */
 export type WitnessRequestBody = {
@@ -167,7 +169,14 @@ export type PeerReplyBody =
       readonly more: boolean;
     }
   /** `leaves` is encoded by leaf-ranges.ts. It is null if the node has no usable tree, so that any leaf may differ. */
-  | { readonly kind: 'hashes'; readonly vote: boolean; readonly isKept: boolean; readonly leaves: Uint8Array | null }
+  | {
+      readonly kind: 'hashes';
+      readonly vote: boolean;
+      readonly isKept: boolean;
+      readonly leaves: Uint8Array | null;
+      /** The number of slots that the node holds. Releases that cannot stream in key order omit it. @internal */
+      readonly slotCount?: number;
+    }
   /**
    * `records` holds whole rows (stream-page.ts). `rows` lists the rows that must be pulled instead (leaf-rows.ts). `last` is the
    * row to resume after, or null if the ranges are complete.

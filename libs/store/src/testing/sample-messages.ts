@@ -118,6 +118,7 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
       ranges: encoded([{ start: leaf, end: leaf + 1 }], encodeRanges),
       held: encoded([{ key, digest: hash }], encodeLeafRows),
       after,
+      isSorted: random.below(2) === 0,
     },
     // A false claim in the name of a member would rightly make that member rebuild.
     witness: { from: 'd1', isAsking: false, claim: { generation: 1, id: '1'.repeat(16), lsn: 1 } },

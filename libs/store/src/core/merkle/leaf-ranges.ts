@@ -61,6 +61,20 @@ export function differingRanges(slots: readonly number[], theirs: Uint8Array | n
   return ranges;
 }
 
+/**
+ * Counts the source's non-empty leaves, and those among them that are empty in `ours`.
+ * @param theirs hashes that `differingRanges` has accepted
+ */
+export function countLacked(theirs: Uint8Array | null, ours: SharedTree | null): { leafCount: number; lackedCount: number } {
+  const counts = { leafCount: 0, lackedCount: 0 };
+  if (theirs === null || ours === null) return counts;
+  for (const reader = new ByteReader(theirs); reader.remaining > 0; reader.skip(HASH_BYTES)) {
+    counts.leafCount++;
+    if (sameBytes(ours.hash(LEAF_LEVEL, reader.varint()), EMPTY_HASH)) counts.lackedCount++;
+  }
+  return counts;
+}
+
 /** @param slots in ascending order */
 export function rangesOfSlots(slots: readonly number[]): LeafRange[] {
   const ranges: { start: number; end: number }[] = [];

@@ -28,6 +28,8 @@ const POLICIES: Readonly<Record<WorkKind, Policy>> = {
   hints: { share: 0.1 },
   // Rows have one copy too few until a rebuild ends.
   rebuild: { share: 0.15 },
+  // Writing a page to the table takes as long again, outside the slice.
+  copy: { share: 0.1 },
   release: { share: 0.05 },
   regions: { share: 0.25 },
   backup: { share: 0.05 },

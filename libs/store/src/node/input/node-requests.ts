@@ -84,7 +84,8 @@ const PEER: Checks<PeerRequest> = {
     isId(from) && Number.isFinite(lag) && lag <= 1 && isCursor(after) && areIndexes(leaves, decodeLeaves, LEAF_COUNT),
   slots: ({ slots, after, hash }) =>
     isCursor(after) && (hash === undefined || isBytes(hash)) && areIndexes(slots, decodeSlots, SLOT_COUNT),
-  stream: ({ ranges, held, after }) => isCursor(after) && decodes(ranges, decodeRanges) && decodes(held, decodeLeafRows),
+  stream: ({ ranges, held, after, isSorted = false }) =>
+    typeof isSorted === 'boolean' && isCursor(after) && decodes(ranges, decodeRanges) && decodes(held, decodeLeafRows),
   witness: ({ from, claim }) => isId(from) && isInteger(claim?.generation) && isHex(claim.id) && isInteger(claim.lsn),
   ping: ({ from, confirmed, isAtReserve = false }) =>
     typeof isAtReserve === 'boolean' && (from === undefined || isId(from)) && (confirmed === undefined || areSerials(confirmed)),

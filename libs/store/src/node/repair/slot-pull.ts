@@ -4,7 +4,8 @@
  *
  * Every source is read in the same way. If the Merkle hashes of the slots match, a single message is enough. Otherwise the source
  * sends its leaf hashes, and the leaves that differ are streamed (slot-stream.ts). The first source therefore sends nearly all of
- * the data, and a step that was interrupted skips what has already arrived.
+ * the data, and a step that was interrupted skips what has already arrived. A node that lacks most rows first copies them in key
+ * order (sorted-copy.ts), and then starts over with the same source.
  *
  * A source that runs an earlier release ignores `canStream` and lists its row digests. Its rows are pulled one by one.
  *
@@ -12,12 +13,14 @@
  * therefore completes without that row, and marks only the row as damaged.
  */
 import { assert, type NodeId, type RowKey } from '@app/contracts';
-import { differingRanges } from '../../core/merkle/leaf-ranges.js';
+import { countLacked, differingRanges, rangesOfSlots } from '../../core/merkle/leaf-ranges.js';
 import { encodeSlots, slotMap } from '../../core/sync/unsynced-slots.js';
+import type { Compressor } from '../../ports/compressor.js';
 import type { Pace } from './pace.js';
 import { RowPulls } from './row-pulls.js';
 import type { SlotSourcePorts } from './slot-source.js';
 import { SlotStream, type SlotStreamPorts } from './slot-stream.js';
+import type { SortedCopies, SortedCopy } from './sorted-copy.js';
 import { SourceSession, type SourceSessionPorts, type SyncCounts } from './source-session.js';
 import { rowId } from '../rows/row-records.js';
 import { failureOf } from '../store-error.js';
@@ -33,6 +36,7 @@ export interface SlotBatch {
   readonly needed: number;
   /** True for a row that needs no sync. After an unclean stop, only the rows of periodic tables do. */
   readonly hasVote: (key: RowKey) => boolean;
+  readonly copies: Pick<SortedCopies, 'next'>;
 }
 
 export class SlotPull {
@@ -110,7 +114,12 @@ export class SlotPull {
         if (reply?.kind === 'hashes' && compressor !== undefined) {
           this.canStream.set(session.source, true);
           session.received(reply.leaves?.length ?? 0);
-          const ranges = differingRanges(slots, reply.leaves, ports.treeOver(slotMap(slots)));
+          const { leaves, slotCount } = reply;
+          const tree = ports.treeOver(slotMap(slots));
+          const ranges = differingRanges(slots, leaves, tree);
+          const copy =
+            slotCount === undefined ? null : this.batch.copies.next(session.source, { slotCount, ...countLacked(leaves, tree) });
+          if (copy !== null) return this.#copyFirst(session.source, copy, compressor);
           return new SlotStream(ports, compressor, session, ranges).start();
         }
         if (reply?.kind !== 'slots') return session.end(false);
@@ -123,6 +132,18 @@ export class SlotPull {
         pulls.start();
       },
     );
+  }
+
+  /** The copy replaces the current session, so that nothing it has seen or skipped counts. */
+  #copyFirst(source: NodeId, copy: SortedCopy, compressor: Compressor): void {
+    this.stop();
+    const session = new SourceSession(this.ports, source, this.pace, this.counts, (isDone) => {
+      copy.isDone = isDone;
+      if (isDone) this.#sources.unshift(source);
+      this.#nextSource();
+    });
+    this.#session = session;
+    session.attempt(() => new SlotStream(this.ports, compressor, session, rangesOfSlots(copy.slots)).startSorted(copy));
   }
 
   #sourceTaken({ source, hasVoted, hasKept }: SourceSession): void {

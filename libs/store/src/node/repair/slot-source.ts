@@ -10,15 +10,19 @@ import { sameBytes } from '../../core/row/row-header.js';
 import { decodeSlots, slotMap } from '../../core/sync/unsynced-slots.js';
 import type { Compressor } from '../../ports/compressor.js';
 import type { PeerReplyBody, SlotsRequestBody, StreamRequestBody } from '../../ports/transport.js';
+import type { RecordReader } from '../rows/row-records.js';
 import type { RowStore } from '../rows/row-store.js';
 import type { StoredRow } from '../rows/stored-row.js';
 import type { LeafPage, RowTree } from './row-tree.js';
 import { rowsInRanges } from './rows-in-ranges.js';
+import { readSortedPage } from './sorted-page.js';
 import { encodePage } from './stream-page.js';
 import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface SlotSourcePorts {
   readonly rows: RowStore;
+  readonly engine: RecordReader;
+  readonly view: { readonly ownSlots: Uint8Array };
   readonly scheduler: Scheduler;
   readonly tree: Pick<RowTree, 'isComplete'>;
   readonly compressor: Compressor | undefined;
@@ -42,6 +46,8 @@ const ROWS_PER_ANSWER = 256;
 const PAGES_PER_ROW = 4;
 /** While clients are using the node, a page has this fraction of its full size. */
 const SERVING_SHARE = 1 / 4;
+/** The size of a page in key order, relative to a full page. Its rows are cheaper, whereas its message and its disk sync are not. */
+const SORTED_SHARES = { serving: 1 / 2, idle: 3 };
 
 export class SlotSource {
   /** @param pageBytes the total size of records at which a page is full, before compression */
@@ -62,7 +68,7 @@ export class SlotSource {
     if (request.kind === 'slots') return this.#compare(request);
     const { compressor } = this.ports;
     if (compressor === undefined) throw new TriptychError('REQUEST_INVALID', 'this node cannot stream slots');
-    return this.#page(request, compressor);
+    return request.isSorted === true ? this.#sortedPage(request, compressor) : this.#page(request, compressor);
   }
 
   #compare(request: SlotsRequestBody): PeerReplyBody {
@@ -72,7 +78,7 @@ export class SlotSource {
     if (tree !== null && request.hash !== undefined && sameBytes(tree.hash(0, 0), request.hash))
       return { kind: 'slots', ...standing, rows: encodeLeafRows([]), more: false };
     if (request.canStream === true && this.ports.compressor !== undefined)
-      return { kind: 'hashes', ...standing, leaves: tree && encodeLeafHashes(tree, slots) };
+      return { kind: 'hashes', ...standing, leaves: tree && encodeLeafHashes(tree, slots), slotCount: this.#slotCount };
     // The peer runs an earlier release, and pulls each row that differs.
     const listed: LeafRow[] = [];
     let more = false;
@@ -114,6 +120,18 @@ export class SlotSource {
     this.#checkComplete(ranges, request.after, { rows: examined, more: last !== null });
     const standing = this.standingIn(slotsOfRanges(ranges));
     return { kind: 'page', ...standing, records: encodePage(whole, compressor), rows: encodeLeafRows(listed), last };
+  }
+
+  #sortedPage({ ranges, after }: StreamRequestBody, compressor: Compressor): PeerReplyBody {
+    const { rows, last } = readSortedPage(this.ports, decodeRanges(ranges), after, {
+      pageBytes: this.pageBytes * SORTED_SHARES[this.ports.scheduler.isServing ? 'serving' : 'idle'],
+      rowBytes: PAGES_PER_ROW * this.pageBytes,
+    });
+    return { kind: 'page', vote: false, isKept: true, records: encodePage(rows, compressor), rows: encodeLeafRows([]), last };
+  }
+
+  get #slotCount(): number {
+    return this.ports.view.ownSlots.reduce((sum, isOwn) => sum + isOwn, 0);
   }
 
   /** The peer would regain its vote without a row that is missing from the token index. It retries after the index is repaired. */

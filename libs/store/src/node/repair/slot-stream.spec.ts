@@ -25,7 +25,9 @@ const NO_REPAIR = {
 };
 
 function filled({ settings, ...options }: TestClusterOptions = {}, users = USERS): TestCluster {
-  const cluster = testCluster({ ...options, settings: { ...NO_REPAIR, slotSync: { pageBytes: 400 }, ...settings } });
+  // sorted-copy.spec.ts tests the copy that would otherwise precede the stream.
+  const slotSync = { pageBytes: 400, copyFromLeaves: Infinity, ...settings?.slotSync };
+  const cluster = testCluster({ ...options, settings: { ...NO_REPAIR, ...settings, slotSync } });
   for (const user of users) cluster.add(user, 'x');
   cluster.advance(3_000);
   return cluster;

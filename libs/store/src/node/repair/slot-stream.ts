@@ -15,6 +15,7 @@ import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { PeerReply, StreamRequestBody } from '../../ports/transport.js';
 import { RowPulls, type RowPullsPorts } from './row-pulls.js';
 import { rowsInRanges } from './rows-in-ranges.js';
+import type { SortedCopy } from './sorted-copy.js';
 import type { SourceSession } from './source-session.js';
 import { decodePage } from './stream-page.js';
 import type { Scheduler } from '../../ports/scheduler.js';
@@ -22,6 +23,8 @@ import type { Scheduler } from '../../ports/scheduler.js';
 export interface SlotStreamPorts extends RowPullsPorts {
   readonly scheduler: Scheduler;
   readonly engine: Pick<StorageEngine, 'deferCheckpoint'>;
+  /** Called before each page of a copy in key order is written. */
+  readonly onSortedPage: () => void;
 }
 
 const RANGES_PER_WINDOW = 64;
@@ -37,6 +40,7 @@ export class SlotStream {
   #ranges: readonly LeafRange[];
   /** The request for the next page, or null at the end of a window. */
   #request: StreamRequestBody | null = null;
+  #copy: SortedCopy | null = null;
   #unwrittenPages = 0;
   #isWaitingForDisk = false;
 
@@ -54,6 +58,15 @@ export class SlotStream {
     this.#next();
   }
 
+  /** Like `start`, but fetches the ranges in key order, in one window. Records its progress in `copy`. */
+  startSorted(copy: SortedCopy): void {
+    this.#copy = copy;
+    const ranges = encodeRanges(this.#ranges);
+    this.#request = { kind: 'stream', ranges, held: encodeLeafRows([]), after: copy.after, isSorted: true };
+    this.#ranges = [];
+    this.#next();
+  }
+
   #next(): void {
     const { session } = this;
     const isAtEnd = this.#request === null && this.#ranges.length === 0;
@@ -66,7 +79,12 @@ export class SlotStream {
     session.askSlots(request, (reply) => {
       if (reply?.kind !== 'page') return session.end(false);
       this.#request = reply.last === null ? null : { ...request, after: reply.last };
-      session.inSlice(() => this.#take(reply));
+      assert(this.#unwrittenPages < PAGES_IN_FLIGHT, 'a stream waits for the disk before it asks for more');
+      this.#unwrittenPages++;
+      if (this.#copy === null) return session.inSlice(() => this.#take(reply));
+      // A copy lists no rows to pull, so the source can read its next page while this one is decoded.
+      session.queue(() => this.#take(reply));
+      this.#next();
     });
   }
 
@@ -81,14 +99,14 @@ export class SlotStream {
     session.received(byteCount);
     // Twice the size leaves room for the index entries, and for the ordinary writes that arrive meanwhile.
     ports.engine.deferCheckpoint(2 * byteCount);
-    assert(this.#unwrittenPages < PAGES_IN_FLIGHT, 'a stream waits for the disk before it asks for more');
-    this.#unwrittenPages++;
+    if (this.#copy !== null) ports.onSortedPage();
     // If this node lacks a table, that table cannot be active yet, so the slot is complete without it.
     const known = rows.filter(({ key }) => ports.hasTable(key.table));
     const written = (error?: Error): void => {
       if (error !== undefined) return session.end(false);
       assert(this.#unwrittenPages > 0, 'each page of a stream is written once');
       this.#unwrittenPages--;
+      if (this.#copy !== null && page.last !== null) this.#copy.after = page.last;
       if (!this.#isWaitingForDisk) return;
       this.#isWaitingForDisk = false;
       session.after(0, () => this.#next());
@@ -96,7 +114,8 @@ export class SlotStream {
     const takenCount = ports.rows.takeStored(known, written, skip);
     session.counts.rowsPulled += takenCount;
     session.counts.rowsStreamed += takenCount;
-    session.attempt(() => new RowPulls(ports, session, page.rows, () => this.#next()).start());
+    if (this.#copy !== null) session.counts.rowsSorted += takenCount;
+    else session.attempt(() => new RowPulls(ports, session, page.rows, () => this.#next()).start());
   }
 
   #nextWindow(): StreamRequestBody {

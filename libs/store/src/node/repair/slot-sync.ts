@@ -45,6 +45,7 @@ import { PossibleLoss, type LossReport } from './possible-loss.js';
 import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { SlotPull, type SlotPullPorts } from './slot-pull.js';
 import { SlotSource, type SlotSourcePorts } from './slot-source.js';
+import { SortedCopies } from './sorted-copy.js';
 import type { SyncCounts } from './source-session.js';
 import { rethrowViolation } from '../store-error.js';
 
@@ -53,9 +54,15 @@ export interface SlotSyncSettings {
   readonly bytesPerSecond: number;
   /** The size of the pages that this node sends, before compression; at most 256 KiB. Reading a page blocks other requests. */
   readonly pageBytes: number;
+  /** A copy in key order begins if a batch lacks this many whole Merkle leaves. The default is about 500 rows in the ring. @internal */
+  readonly copyFromLeaves: number;
 }
 
-export const SLOT_SYNC_SETTINGS: SlotSyncSettings = { bytesPerSecond: REBUILD_BYTES_PER_SECOND_MAX, pageBytes: 64 * 1024 };
+export const SLOT_SYNC_SETTINGS: SlotSyncSettings = {
+  bytesPerSecond: REBUILD_BYTES_PER_SECOND_MAX,
+  pageBytes: 64 * 1024,
+  copyFromLeaves: 32,
+};
 
 export interface SlotSyncPorts extends SlotPullPorts, SlotSourcePorts {
   readonly engine: StorageEngine;
@@ -108,8 +115,9 @@ export class SlotSync {
   /** The slots that were copied, or could not be copied, during the wait for writes in flight. */
   readonly #copied = new Set<number>();
   readonly #canStream = new Map<NodeId, boolean>();
+  readonly #copies: SortedCopies;
   readonly #pace: Pace;
-  readonly #counts = { syncedSlots: 0, rowsCompared: 0, rowsPulled: 0, rowsStreamed: 0, bytes: 0, failures: 0 };
+  readonly #counts = { syncedSlots: 0, rowsCompared: 0, rowsPulled: 0, rowsStreamed: 0, rowsSorted: 0, bytes: 0, failures: 0 };
   #pull: SlotPull | null = null;
   #cancelTimer: Cancel = () => {};
   #isStopped = false;
@@ -119,7 +127,8 @@ export class SlotSync {
     private readonly ports: SlotSyncPorts,
     settings: Partial<SlotSyncSettings> = {},
   ) {
-    const { bytesPerSecond, pageBytes } = { ...SLOT_SYNC_SETTINGS, ...settings };
+    const { bytesPerSecond, pageBytes, copyFromLeaves } = { ...SLOT_SYNC_SETTINGS, ...settings };
+    this.#copies = new SortedCopies((source) => this.#wantedFrom(source), copyFromLeaves);
     this.#pace = new Pace(bytesPerSecond);
     this.source = new SlotSource(
       ports,
@@ -199,6 +208,7 @@ export class SlotSync {
     }
     assert(this.#unsyncedCount <= SLOT_COUNT, 'each unsynced slot is counted once');
     this.#copied.clear();
+    this.#copies.clear();
     if (isWorse(reason, this.#reason)) this.#reason = reason;
     this.ports.renewActor();
     this.ports.onUnsynced?.();
@@ -270,7 +280,7 @@ export class SlotSync {
     const needed = replicationFactor - replicasRequired('QUORUM', replicationFactor) + 1;
     const pull = new SlotPull(
       this.ports,
-      { slots, sources, needed: isEarly ? 1 : needed, hasVote: (key) => this.hasVote(key) },
+      { slots, sources, needed: isEarly ? 1 : needed, hasVote: (key) => this.hasVote(key), copies: this.#copies },
       this.#pace,
       this.#counts,
       (outcome) => {
@@ -308,6 +318,10 @@ export class SlotSync {
       if (sources.length === theirs.length && theirs.every((node) => sources!.includes(node))) slots.push(slot);
     }
     return sources === null ? null : { slots: slots.sort((a, b) => a - b), sources };
+  }
+
+  #wantedFrom(source: NodeId): number[] {
+    return [...allSlots()].filter((slot) => this.#slots[slot] === UNSYNCED && this.ports.view.sourcesOf(slot)?.includes(source));
   }
 
   /** Returns whether this node may have lost durable writes in any of the slots. Newly gained slots do not count. */

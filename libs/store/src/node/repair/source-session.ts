@@ -21,6 +21,8 @@ export interface SyncCounts {
   rowsPulled: number;
   /** The part of `rowsPulled` that arrived as stored records. */
   rowsStreamed: number;
+  /** The part of `rowsStreamed` that arrived in key order. @internal */
+  rowsSorted: number;
   /** Bytes received, after decompression. */
   bytes: number;
 }
@@ -80,6 +82,15 @@ export class SourceSession {
   after(delayMs: number, step: () => void): void {
     this.#cancelTimer();
     if (!this.#calls.closed) this.#cancelTimer = this.ports.scheduler.after('rebuild', delayMs, () => this.attempt(step));
+  }
+
+  /** Runs a step of a copy in a later event loop turn, after the steps that were queued before it. */
+  queue(step: () => void): void {
+    const cancel = this.ports.scheduler.after('copy', 0, () => {
+      this.#calls.remove(cancel);
+      this.attempt(step);
+    });
+    this.#calls.add(cancel);
   }
 
   /** Runs a step as soon as the scheduler allows, which may be at once. */

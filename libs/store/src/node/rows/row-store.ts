@@ -43,7 +43,7 @@ import { RowDifferences } from './row-differences.js';
 import { FirstPageCache } from './first-page-cache.js';
 import { HeaderCache } from './header-cache.js';
 import { isCorruption, rowDamaged, rowId, RowRecords, unlessCorrupt, type Page, type Place } from './row-records.js';
-import { StoredRow } from './stored-row.js';
+import { type StoredRecord, StoredRow } from './stored-row.js';
 import { Containment, isContained, rowQuarantined } from '../containment.js';
 import { changeByDeltas, changeBySnapshot, type RowChange } from './row-change.js';
 import { damageMarkOf, deletionOf, orderIndexRepair } from './row-repairs.js';
@@ -286,11 +286,12 @@ export class RowStore {
   /**
    * Returns the row's records, for a replica that may lack the whole row. Returns null if the row is split and exceeds `maxBytes`, or
    * may be damaged. The replica must then ask for a `difference`, which spans messages and handles damage.
+   * @param header see StoredRow.read
    */
-  storedRow(key: RowKey, maxBytes: number): StoredRow | null {
+  storedRow(key: RowKey, maxBytes: number, header?: StoredRecord): StoredRow | null {
     if (this.isQuarantined(key)) return null;
     try {
-      const row = StoredRow.read(this.engine, key, maxBytes);
+      const row = StoredRow.read(this.engine, key, maxBytes, header);
       // A damage mark takes effect before it is on disk.
       return row === null || this.#headers.get(row.key.id)?.isDamaged === true ? null : row;
     } catch (error) {

@@ -49,13 +49,14 @@ export class StoredRow {
 
   /**
    * Reads a row from one state of the table (C7).
+   * @param header the row's first record, if the caller has just read it
    * @returns null if the row is split and larger than `maxBytes`
    * @throws STORE_RECORD_CORRUPT if the row is missing, incomplete or damaged
    */
-  static read(reader: RecordReader, { table, row }: RowKey, maxBytes: number): StoredRow | null {
-    const names = new RowNames(table, row);
-    const key = names.keys.header();
-    const value = reader.get(key);
+  static read(reader: RecordReader, row: RowKey, maxBytes: number, header?: StoredRecord): StoredRow | null {
+    const names = row instanceof RowNames ? row : new RowNames(row.table, row.row);
+    const key = header?.key ?? names.keys.header();
+    const value = header?.value ?? reader.get(key);
     if (value === undefined) throw notWhole('has no header');
     if (inlineOf(value) !== null) return new StoredRow(names, [{ key, value }]);
     const records: StoredRecord[] = [];

@@ -68,6 +68,8 @@ const FIRST_SCAN_LAG = 0.6;
 const RETRY_MS = 1_000;
 /** By this time, a damaged row has usually been rebuilt, and any related damage has been found. */
 const RECOUNT_AFTER_MS = 60_000;
+/** Long enough for the comparison that follows a copy. */
+const POSTPONED_MS = 5_000;
 
 export class RowSummary {
   readonly tree: RowTree;
@@ -80,6 +82,7 @@ export class RowSummary {
   #scan: SummaryScan | null = null;
   #cancelStep: Cancel = () => {};
   #cancelRescan: Cancel | null = null;
+  #cancelPostponed: Cancel = () => {};
   #isStopped = false;
   readonly #stats = { loads: 0, scans: 0, rowsScanned: 0, leavesCorrected: 0, countsCorrected: 0 };
 
@@ -113,6 +116,7 @@ export class RowSummary {
     this.#isStopped = true;
     this.#cancelStep();
     this.#cancelRescan?.();
+    this.#cancelPostponed();
   }
 
   /** Must be called for every durable change. */
@@ -133,6 +137,18 @@ export class RowSummary {
       this.#cancelRescan = null;
       // A running scan is not restarted, because frequent damage would prevent it from finishing.
       if (this.#scan === null) this.#beginScan();
+    });
+  }
+
+  /**
+   * Drops the item counts, and scans for them a few seconds after the last call. Counting would take a quarter of the time in which
+   * an empty node copies its rows, and a node without a vote reports no counts.
+   */
+  postponeCounts(): void {
+    this.#counts = null;
+    this.#cancelPostponed();
+    this.#cancelPostponed = this.ports.clock.after(POSTPONED_MS, () => {
+      if (this.#scan === null && !this.#isReady) this.#beginScan();
     });
   }
 
