@@ -44,8 +44,8 @@ export type BatchEntry<K, V> = { readonly key: K; readonly value: V } | { readon
  */
 export type BatchCall<K, V> = (keys: readonly K[], context: CallContext) => Observable<BatchEntry<K, V>>;
 
-/** A batch call may also emit many entries at once, which is much cheaper. */
-type Entries<K, V> = BatchEntry<K, V> | BatchEntry<K, V>[];
+/** A batch call may also emit many entries at once, or one value for all keys. A batch then costs almost nothing per key. */
+type Entries<K, V> = BatchEntry<K, V> | BatchEntry<K, V>[] | { readonly forAllKeys: V };
 type BulkCall<K, V> = (keys: readonly K[], context: CallContext) => Observable<Entries<K, V>>;
 
 /** Cumulative counts. `callers / batches` is the factor by which batching reduces the calls. */
@@ -83,7 +83,7 @@ export class Collapser<K extends string | number, V> {
   /** Emits the values of all keys in order, or fails with the first error. Much cheaper than one `load` per key. */
   loadAll(keys: readonly K[], context: CallContext): Observable<readonly V[]> {
     return new Observable<readonly V[]>((subscriber) => {
-      const lookup = new Lookup<K, V>(subscriber, context, keys.length);
+      const lookup = new Lookup<K, V>(subscriber, context, [...keys]);
       if (keys.length === 0) return lookup.finish();
       this.#counts.callers += keys.length;
       const lateMs = this.clock.monotonicMs() - context.deadlineMs;
@@ -91,14 +91,10 @@ export class Collapser<K extends string | number, V> {
       if (!(lateMs < 0)) throw deadlineError(lateMs);
       const group = this.groupOf(context);
       subscriber.add(lookup);
-      for (let at = 0, batch: Batch<K, V> | undefined; at < keys.length && !subscriber.closed; at++) {
-        batch ??= this.#gathering.get(group) ?? this.#open(group);
-        const caller = { key: keys[at]!, at, lookup, batch };
-        lookup.callers.push(caller);
-        batch.add(caller);
-        if (batch.keyCount < this.policy.keysMax) continue;
-        batch.send();
-        batch = undefined;
+      for (let from = 0; from < keys.length && !subscriber.closed;) {
+        const batch = this.#gathering.get(group) ?? this.#open(group);
+        from = batch.add(lookup, from, this.policy.keysMax);
+        if (batch.keyCount >= this.policy.keysMax) batch.send();
       }
     }).pipe(inCallerContext);
   }
@@ -125,29 +121,32 @@ export class Collapser<K extends string | number, V> {
   }
 }
 
-/** One key of a lookup. */
-interface Caller<K, V> {
-  readonly key: K;
-  readonly at: number;
+/** The keys of a lookup that are in one batch: those at `from` and up to, but not including, `to`. */
+interface Slice<K, V> {
   readonly lookup: Lookup<K, V>;
   readonly batch: Batch<K, V>;
+  readonly from: number;
+  readonly to: number;
 }
 
 class Lookup<K, V> {
-  readonly callers: Caller<K, V>[] = [];
+  readonly slices: Slice<K, V>[] = [];
   readonly #values: V[];
+  #awaited: number;
 
   constructor(
     readonly subscriber: Subscriber<readonly V[]>,
     readonly context: CallContext,
-    private awaited: number,
+    readonly keys: readonly K[],
   ) {
-    this.#values = new Array<V>(awaited);
+    this.#awaited = keys.length;
+    this.#values = new Array<V>(keys.length);
   }
 
-  receive(at: number, value: V): void {
-    this.#values[at] = value;
-    if (--this.awaited === 0) this.finish();
+  receive({ from, to }: Slice<K, V>, value: V): void {
+    this.#values.fill(value, from, to);
+    this.#awaited -= to - from;
+    if (this.#awaited === 0) this.finish();
   }
 
   finish(): void {
@@ -156,12 +155,16 @@ class Lookup<K, V> {
   }
 
   unsubscribe(): void {
-    if (this.awaited > 0) for (const caller of this.callers) caller.batch.leave(caller);
+    if (this.#awaited > 0) for (const slice of this.slices) slice.batch.leave(slice);
   }
 }
 
 class Batch<K, V> implements AttemptListener<Entries<K, V>> {
-  readonly #waiting = new Map<K, Caller<K, V>[]>();
+  #waiting = new Set<Slice<K, V>>();
+  /** How often the waiting slices contain each key. It is not needed once the batch has been sent. */
+  readonly #keys = new Map<K, number>();
+  /** Undefined until the batch call emits the entry of a single key. */
+  #slicesOfKey: Map<K, Slice<K, V>[]> | undefined;
   readonly #call = new Subscription();
   #cancelWindow: Cancel | null = null;
   #cancelDeadline: Cancel | null = null;
@@ -175,15 +178,17 @@ class Batch<K, V> implements AttemptListener<Entries<K, V>> {
   ) {}
 
   get keyCount(): number {
-    return this.#waiting.size;
+    return this.#keys.size;
   }
 
-  add(caller: Caller<K, V>): void {
-    const { key, lookup } = caller;
-    const callers = this.#waiting.get(key);
-    if (callers === undefined) this.#waiting.set(key, [caller]);
-    else callers.push(caller);
-    this.#watchDeadline(lookup.context.deadlineMs);
+  /** Adds the lookup's keys from `from` on, until the batch is full. Returns the index of the first key that was not added. */
+  add(lookup: Lookup<K, V>, from: number, keysMax: number): number {
+    const { keys, context } = lookup;
+    let to = from;
+    for (; to < keys.length && this.#keys.size < keysMax; to++) this.#keys.set(keys[to]!, (this.#keys.get(keys[to]!) ?? 0) + 1);
+    this.#wait({ lookup, batch: this, from, to });
+    this.#watchDeadline(context.deadlineMs);
+    return to;
   }
 
   sendAfter(windowMs: number): void {
@@ -193,7 +198,7 @@ class Batch<K, V> implements AttemptListener<Entries<K, V>> {
   send(): void {
     this.#stopWindow();
     this.closed();
-    const keys = [...this.#waiting.keys()];
+    const keys = [...this.#keys.keys()];
     const context = contextOf(this.#lookups().map((lookup) => lookup.context));
     const entries$ = defer(() => this.batchCall(keys, context));
     emptyAsyncContext().runInAsyncScope(() => new Attempt(this).begin(entries$, this.#call));
@@ -201,44 +206,63 @@ class Batch<K, V> implements AttemptListener<Entries<K, V>> {
 
   onValue(entry: Entries<K, V>): void {
     if (Array.isArray(entry)) return entry.forEach((one) => this.onValue(one));
-    for (const { lookup, at } of this.#take(entry.key)) {
-      if ('error' in entry) lookup.subscriber.error(entry.error);
-      else lookup.receive(at, entry.value);
+    if (!('key' in entry)) {
+      for (const slice of this.#take(this.#waiting)) slice.lookup.receive(slice, entry.forAllKeys);
+      return;
+    }
+    for (const slice of this.#take((this.#slicesOfKey ??= this.#splitByKey()).get(entry.key) ?? [])) {
+      if ('error' in entry) slice.lookup.subscriber.error(entry.error);
+      else slice.lookup.receive(slice, entry.value);
     }
   }
 
   onError(error: unknown): void {
-    for (const key of [...this.#waiting.keys()]) this.onValue({ key, error });
+    for (const { lookup } of this.#take(this.#waiting)) lookup.subscriber.error(error);
   }
 
   onComplete(): void {
-    for (const key of [...this.#waiting.keys()]) {
-      this.onValue({
-        key,
-        error: new TriptychError('INTERNAL', 'a batch completed without an entry for one of its keys', { key: String(key) }),
-      });
+    for (const { lookup, from } of this.#take(this.#waiting)) {
+      const key = String(lookup.keys[from]);
+      lookup.subscriber.error(new TriptychError('INTERNAL', 'a batch completed without an entry for one of its keys', { key }));
     }
   }
 
-  /**
-   * Removes and returns the callers of `key`. If no other callers remain, the batch call is torn down before these callers are
-   * notified.
-   */
-  #take(key: K): readonly Caller<K, V>[] {
-    const callers = this.#waiting.get(key) ?? [];
-    this.#waiting.delete(key);
+  leave(slice: Slice<K, V>): void {
+    if (!this.#waiting.delete(slice)) return;
+    for (const key of slice.lookup.keys.slice(slice.from, slice.to)) {
+      const count = this.#keys.get(key)! - 1;
+      if (count === 0) this.#keys.delete(key);
+      else this.#keys.set(key, count);
+    }
     this.#endWhenEmpty();
-    return callers;
   }
 
-  leave(caller: Caller<K, V>): void {
-    const callers = this.#waiting.get(caller.key);
-    const at = callers?.indexOf(caller) ?? -1;
-    if (at < 0) return;
-    callers!.splice(at, 1);
-    if (callers!.length > 0) return;
-    this.#waiting.delete(caller.key);
+  #wait(slice: Slice<K, V>): void {
+    this.#waiting.add(slice);
+    slice.lookup.slices.push(slice);
+  }
+
+  /** Replaces the waiting slices with slices of one key each. */
+  #splitByKey(): Map<K, Slice<K, V>[]> {
+    const whole = this.#waiting;
+    this.#waiting = new Set();
+    const slicesOfKey = new Map<K, Slice<K, V>[]>();
+    for (const { lookup, from, to } of whole)
+      for (let at = from; at < to; at++) {
+        const slice = { lookup, batch: this, from: at, to: at + 1 };
+        const key = lookup.keys[at]!;
+        if (!slicesOfKey.has(key)) slicesOfKey.set(key, []);
+        slicesOfKey.get(key)!.push(slice);
+        this.#wait(slice);
+      }
+    return slicesOfKey;
+  }
+
+  /** Removes and returns those of `slices` that are waiting. If no others remain, the batch call is torn down first. */
+  #take(slices: Iterable<Slice<K, V>>): readonly Slice<K, V>[] {
+    const taken = [...slices].filter((slice) => this.#waiting.delete(slice));
     this.#endWhenEmpty();
+    return taken;
   }
 
   #endWhenEmpty(): void {
@@ -271,7 +295,7 @@ class Batch<K, V> implements AttemptListener<Entries<K, V>> {
 
   #lookups(): Lookup<K, V>[] {
     const lookups = new Set<Lookup<K, V>>();
-    for (const callers of this.#waiting.values()) for (const { lookup } of callers) lookups.add(lookup);
+    for (const { lookup } of this.#waiting) lookups.add(lookup);
     return [...lookups];
   }
 

@@ -23,11 +23,17 @@ interface BatchContext extends ScopedContext {
   readonly asyncContext: AsyncContext | undefined;
 }
 
+/** The reply to a batch, which all of its keys share. */
+interface BatchReply {
+  readonly reply: Fields;
+  readonly valueOfKey: ReadonlyMap<string, unknown>;
+}
+
 const REQUEST_NUMBER = {};
 let requests = 0;
 
 export class BatchedMethod {
-  readonly #collapser: Collapser<string, { readonly reply: Fields; readonly value: unknown }>;
+  readonly #collapser: Collapser<string, BatchReply>;
   readonly #batch: NonNullable<MethodDeclaration['batch']>;
 
   constructor(
@@ -41,7 +47,11 @@ export class BatchedMethod {
       const principal = method.public ? ({ kind: 'service', name } as const) : merged.principal;
       const reply$ = defer(() => next({ ...others, [field]: keys }, { ...unscoped(merged, priority), principal, scope }));
       return (asyncContext === undefined ? reply$ : runningIn(asyncContext, reply$)).pipe(
-        map((reply: Fields) => keys.map((key, at) => ({ key, value: { reply, value: reply[values][at] } }))),
+        map((reply: Fields) => {
+          const valueOfKey = new Map<string, unknown>();
+          for (let at = 0; at < keys.length; at++) valueOfKey.set(keys[at]!, reply[values][at]);
+          return { forAllKeys: { reply, valueOfKey } };
+        }),
       );
     };
     this.#collapser = new Collapser({ ...pageLookups, keysMax }, clock, send, (context) => (context as BatchContext).group);
@@ -49,8 +59,10 @@ export class BatchedMethod {
 
   call(request: Fields, context: ScopedContext): Observable<Fields> {
     const { keys: field, values } = this.#batch;
-    const { [field]: keys, ...others } = request;
-    if (!Array.isArray(keys)) return throwError(() => new TriptychError('REQUEST_INVALID', `${field} must be an array`));
+    const { [field]: given, ...others } = request;
+    if (!Array.isArray(given)) return throwError(() => new TriptychError('REQUEST_INVALID', `${field} must be an array`));
+    // The caller may reuse its array before the reply arrives.
+    const keys = [...given];
     // A page may have nothing to look up, for example after a fallback. The store would reject that request.
     if (keys.length === 0 && this.method.row !== undefined)
       return of({ [values]: [], achieved: { level: others['level'] ?? 'QUORUM', fallback: false }, seen: new Uint8Array(0) });
@@ -62,7 +74,11 @@ export class BatchedMethod {
     const joined: BatchContext = { deadlineMs, traceId, span, priority, principal, scope, group, others, asyncContext };
     return deferMap(
       () => this.#collapser.loadAll(keys, joined),
-      (found) => ({ ...found[0]!.reply, [values]: found.map(({ value }) => value) }),
+      (replies) => {
+        const found: unknown[] = [];
+        for (let at = 0; at < replies.length; at++) found.push(replies[at]!.valueOfKey.get(keys[at]));
+        return { ...replies[0]!.reply, [values]: found };
+      },
     );
   }
 
