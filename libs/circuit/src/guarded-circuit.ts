@@ -6,6 +6,7 @@
  * `ProtectedCall` is both an Observer and a Subscription. RxJS passes such an object to the source without wrapping it, so the
  * call can be cancelled even before `subscribe` returns. There is no other way to stop a synchronous, endless source.
  */
+import { ContextObservable } from '@app/caller-context';
 import { TriptychError } from '@app/contracts';
 import { type Clock, emptyAsyncContext } from '@app/time';
 import { Observable, Subject, type Observer, type Subscriber } from 'rxjs';
@@ -50,7 +51,9 @@ export class GuardedCircuit implements Circuit {
   }
 
   protect<T>(call$: Observable<T>): Observable<T> {
-    return new Observable<T>((subscriber) => this.#admit(call$, subscriber));
+    // A timeout is reported in the caller's context, so the circuit keeps that property of its source.
+    const Protected = call$ instanceof ContextObservable ? ContextObservable : Observable;
+    return new Protected<T>((subscriber) => this.#admit(call$, subscriber));
   }
 
   get state(): CircuitState {

@@ -5,12 +5,23 @@
 import { type AsyncContext, captureAsyncContext, outsideCallers } from '@app/time';
 import { Observable, type Observer, Subscription } from 'rxjs';
 
+/**
+ * An Observable that already does what `inCallerContext` adds. A stack of such operators switches the context once, at its source,
+ * instead of once per operator. The result of a standard operator is a plain Observable again.
+ */
+export class ContextObservable<T> extends Observable<T> {}
+
 /** Notifies the subscriber, and tears down the source, in the subscriber's context. */
 export const inCallerContext = <T>(source$: Observable<T>): Observable<T> =>
-  new Observable((subscriber) => subscribeInContext(source$, subscriber));
+  source$ instanceof ContextObservable ? source$ : new ContextObservable((subscriber) => subscribeInContext(source$, subscriber));
+
+/** Equivalent to `inCallerContext(defer(call))`. */
+export const deferInContext = <T>(call: () => Observable<T>): Observable<T> =>
+  new ContextObservable((subscriber) => subscribeInContext(call(), subscriber));
 
 /** Like `inCallerContext(source$).subscribe(observer)`, without the Observable. */
 export function subscribeInContext<T>(source$: Observable<T>, observer: Observer<T> & Subscription): void {
+  if (source$ instanceof ContextObservable) return void source$.subscribe(observer);
   const caller = captureAsyncContext();
   source$.subscribe(new ContextObserver(observer, caller, caller));
 }

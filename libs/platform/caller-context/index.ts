@@ -1,1 +1,9 @@
-export { detached, detachMethods, inCallerContext, runningIn, subscribeInContext } from './caller-context.js';
+export {
+  ContextObservable,
+  deferInContext,
+  detached,
+  detachMethods,
+  inCallerContext,
+  runningIn,
+  subscribeInContext,
+} from './caller-context.js';

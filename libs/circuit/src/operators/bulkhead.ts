@@ -2,10 +2,10 @@
  * Limits concurrent calls. A short FIFO queue absorbs bursts that last a few milliseconds, such as the lookups of one page. A
  * finished call is torn down before the next one begins, so the number of live calls never exceeds the number of slots.
  */
-import { subscribeInContext } from '@app/caller-context';
+import { ContextObservable, subscribeInContext } from '@app/caller-context';
 import { TriptychError, assert } from '@app/contracts';
 import type { Clock } from '@app/time';
-import { Observable, Subscription, type MonoTypeOperatorFunction, type Observer, type Subscriber } from 'rxjs';
+import { type Observable, Subscription, type MonoTypeOperatorFunction, type Observer, type Subscriber } from 'rxjs';
 import { assertCounts, assertDurations, isCount } from '../circuit-policy.js';
 import { TimeoutQueue, type TimedCall } from '../timeout-queue.js';
 
@@ -54,7 +54,7 @@ export class Bulkhead {
    * CIRCUIT_SATURATED {circuit, capacity, waiting}, without subscribing to `call$`, if no slot is free in time.
    */
   protect<T>(call$: Observable<T>): Observable<T> {
-    return new Observable<T>((subscriber) => this.#enter(new QueuedCall(subscriber, this, call$)));
+    return new ContextObservable<T>((subscriber) => this.#enter(new QueuedCall(subscriber, this, call$)));
   }
 
   statistics(): BulkheadStatistics {

@@ -6,9 +6,10 @@
  * value, the call runs to completion, because `first` and `firstValueFrom` unsubscribe at that point and later callers still need
  * the result.
  */
+import { ContextObservable } from '@app/caller-context';
 import { InvariantViolation } from '@app/contracts';
 import { type AsyncContext, captureAsyncContext } from '@app/time';
-import { from, Observable, type Observer, type Subscriber, Subscription } from 'rxjs';
+import { from, type Observable, type Observer, type Subscriber, Subscription } from 'rxjs';
 import { assertCounts } from '../circuit-policy.js';
 
 /** Limits the keys, and the values per key, that a `RequestCache` holds during one request. */
@@ -37,7 +38,7 @@ export class RequestCache<K> {
    * InvariantViolation if it emits more than `valuesMax` values.
    */
   get<T>(key: K, call: () => Observable<T>): Observable<T> {
-    return new Observable<T>((subscriber) => {
+    return new ContextObservable<T>((subscriber) => {
       this.#counts.asked++;
       const context = captureAsyncContext();
       const known = this.#calls.get(key);
@@ -49,6 +50,11 @@ export class RequestCache<K> {
       shared.join(subscriber, context);
       shared.begin(call);
     });
+  }
+
+  /** @internal Whether a subscriber of `key` would join an earlier call. */
+  has(key: K): boolean {
+    return this.#calls.has(key);
   }
 
   /** Invalidates a key, for example after a write. Current subscribers still receive the result of the old call. */

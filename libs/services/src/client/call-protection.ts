@@ -1,5 +1,11 @@
 /** Decides what protects a service call. docs/reference/services.md lists the results in a table, which a test verifies. */
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
+import type { ConsistencyOptions } from '../service.js';
+
+const EVERY_ZONE: ReadonlySet<ConsistencyOptions['level']> = new Set(['ALL', 'LINEARIZABLE', 'EACH_QUORUM'] as const);
+
+export const waitsForEveryZone = ({ level, fallback }: ConsistencyOptions): boolean =>
+  EVERY_ZONE.has(level) || EVERY_ZONE.has(fallback);
 
 export interface CallFacts {
   /** `direct-route` if the call is the only one in its route (`CallScope.isDirect`), and `job` if it belongs to no request. */

@@ -1,5 +1,5 @@
 /** The steps of a protected call. Each wraps the next step, and client-method.ts puts them in order. */
-import { catchError, defer, finalize, map, type Observable, of, tap } from 'rxjs';
+import { catchError, defer, finalize, identity, map, type Observable, of, tap } from 'rxjs';
 import type { z } from 'zod';
 import { deferMap, isHttpClientError, isUnavailable, LastAnswers, RequestCache, type Served, withDeadline } from '@app/circuit';
 import { type CallContext, type RowKey, type Tracing, TriptychError } from '@app/contracts';
@@ -27,8 +27,10 @@ export function keyOf(request: unknown): string {
 
 function needsReplacer(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return typeof value === 'bigint';
-  if (Array.isArray(value)) return value.some(needsReplacer);
-  return value instanceof Map || value instanceof Set || Object.values(value).some(needsReplacer);
+  if (value instanceof Map || value instanceof Set) return true;
+  for (const member of Array.isArray(value) ? value : Object.values(value))
+    if (typeof member !== 'string' && needsReplacer(member)) return true;
+  return false;
 }
 
 function replacer(_key: string, value: unknown): unknown {
@@ -97,21 +99,19 @@ export function sharing(name: string, clock: Clock, next: Step): Step {
   return (request, context) => {
     const { scope, deadlineMs } = context;
     if (scope === undefined) return next(request, context);
-    let isOwnCall = false;
-    const call = (): Observable<unknown> => {
-      isOwnCall = true;
-      return next(request, context);
-    };
-    return sharedReadsOf(scope)
-      .get(`${name} ${callerOf(context)} ${keyOf(request)}`, call)
-      .pipe(
-        catchError((error: unknown) => {
-          // The shared call had the deadline of its first caller, and this caller may still have time.
-          if (isOwnCall || !isLate(error) || clock.monotonicMs() >= deadlineMs) throw error;
-          return call();
-        }),
-        withDeadline(clock, deadlineMs),
-      );
+    const reads = sharedReadsOf(scope);
+    const key = `${name} ${callerOf(context)} ${keyOf(request)}`;
+    const reply$ = reads.get(key, () => next(request, context));
+    // The inner steps enforce the deadline of the first caller.
+    if (!reads.has(key) && clock.monotonicMs() < deadlineMs) return reply$;
+    return reply$.pipe(
+      catchError((error: unknown) => {
+        // This caller may have more time than the first.
+        if (!isLate(error) || clock.monotonicMs() >= deadlineMs) throw error;
+        return next(request, context);
+      }),
+      withDeadline(clock, deadlineMs),
+    );
   };
 }
 
@@ -158,12 +158,13 @@ export function fallingBack(method: MethodDeclaration, clock: Clock, state: Fall
 /** Logs unexpected errors, because a fallback or a partial response would otherwise hide them. */
 export function logging(name: string, log: ClientEnvironment['log'], next: Step): Step {
   return (request, context) =>
-    next(request, context).pipe(
-      tap({
-        error: (err: unknown) => {
-          if (isUnexpected(err)) log.error({ traceId: context.traceId, err }, `a call to ${name} failed unexpectedly`);
-        },
-      }),
+    deferMap(
+      () => next(request, context),
+      identity,
+      (err) => {
+        if (isUnexpected(err)) log.error({ traceId: context.traceId, err }, `a call to ${name} failed unexpectedly`);
+        return err;
+      },
     );
 }
 

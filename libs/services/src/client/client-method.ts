@@ -4,8 +4,8 @@
  * protect.ts in libs/circuit explains the order, and call-protection.ts decides which protection a call gets.
  */
 import { catchError, concatMap, defer, map, type Observable, take, throwError, throwIfEmpty } from 'rxjs';
-import { inCallerContext } from '@app/caller-context';
-import { type CollapseStatistics, observableOf, withDeadline } from '@app/circuit';
+import { ContextObservable, deferInContext, inCallerContext } from '@app/caller-context';
+import { type CollapseStatistics, deferMap, observableOf, withDeadline } from '@app/circuit';
 import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
 import type { ConsistencyOptions } from '../service.js';
@@ -13,7 +13,7 @@ import { isUnhandled } from '../transports/service-errors.js';
 import { BatchedMethod } from './batched-method.js';
 import { CachedMethod } from './cached-method.js';
 import { indirect, processContext, unscoped } from './call-contexts.js';
-import { type CallFacts, type CallProtection, protectionOf } from './call-protection.js';
+import { type CallFacts, type CallProtection, protectionOf, waitsForEveryZone } from './call-protection.js';
 import type { CallScope, ScopedContext } from './call-scope.js';
 import {
   type FallbackState,
@@ -35,9 +35,6 @@ import type { ServiceProtection } from './service-protection.js';
  * counts the call as a timeout, because its threshold is 0.95.
  */
 const WRITE_TIME_SHARE = 0.97;
-
-const waitsForEveryZone = ({ level, fallback }: ConsistencyOptions): boolean =>
-  [level, fallback].some((asked) => asked === 'ALL' || asked === 'LINEARIZABLE' || asked === 'EACH_QUORUM');
 
 export interface ProtectedService {
   readonly name: string;
@@ -109,7 +106,7 @@ export class ClientMethod {
     const { method, environment } = this;
     if (given?.scope?.isDirect === true && this.#protectionOf('direct-route', false).guard === 'direct')
       return this.#callDirectly(request, given, given.scope);
-    return defer(() => {
+    return deferInContext(() => {
       if (method.kind === 'write') given?.scope?.checkWrite?.();
       const context = given === undefined ? processContext(environment, this.#defaultTimeoutMs()) : indirect(given);
       const valid = method.request
@@ -117,7 +114,7 @@ export class ClientMethod {
         : request;
       if (this.#rowOf !== undefined) this.#allowedRow(valid, context);
       return this.#steps(valid, context);
-    }).pipe(inCallerContext);
+    });
   }
 
   /**
@@ -164,7 +161,10 @@ export class ClientMethod {
       scope?.isPage,
     );
     const terms = { deadlineMs, idempotent: this.method.idempotent };
-    const attempt$ = defer(() => this.#attempt(request, context, this.#deadlineOf(deadline, deadlineMs), guard));
+    // `#invoke` restores the async context.
+    const attempt$ = new ContextObservable((subscriber) => {
+      this.#attempt(request, context, this.#deadlineOf(deadline, deadlineMs), guard).subscribe(subscriber);
+    });
     switch (guard) {
       case 'direct':
       case 'none':
@@ -191,14 +191,17 @@ export class ClientMethod {
     const send = (sent: unknown): Observable<any> =>
       guard === 'none'
         ? this.#invokeUnguarded(sent, passed)
-        : this.#invoke(sent, scope && !this.#rowOf ? { ...passed, scope } : passed);
+        : this.#invoke(sent, scope && (!this.#rowOf || method.needsScope) ? { ...passed, scope } : passed);
     let reply$: Observable<any> = scope && row ? inSession(method, () => row(request), scope, request, send) : send(request);
     if (kind !== 'stream' && this.#rowOf === undefined) {
       const missing = (): Error => new TriptychError('SERVICE_REPLY_INVALID', `${this.#pattern} completed without a reply`);
       reply$ = reply$.pipe(take(1), throwIfEmpty(missing));
     }
     if (!reply && !batch) return reply$;
-    return reply$.pipe(map((value) => this.#validReply(request, value)));
+    return deferMap(
+      () => reply$,
+      (value) => this.#validReply(request, value),
+    );
   }
 
   #validReply(request: any, value: unknown): unknown {

@@ -74,6 +74,8 @@ export const bookmarksDeclaration: ServiceDeclaration<BookmarksService> = marksD
 /** Declares the built-in `ratings` service, so that you can call or host it. Its default timeout is 120 ms. */
 export const ratingsDeclaration: ServiceDeclaration<RatingsService> = marksDeclaration(RATINGS.table);
 
+const anyArray = <T>(): z.ZodType<T[]> => z.custom<T[]>(Array.isArray, 'expected an array');
+
 /**
  * The rows are derived from the user's favorites, so reading them requires access to the favorites. The schemas check only for
  * lists, because a page skips invalid entries and shows the rest.
@@ -81,11 +83,11 @@ export const ratingsDeclaration: ServiceDeclaration<RatingsService> = marksDecla
 export const rowsDeclaration = defineService<RowsService>(
   'rows',
   {
-    rows: read({
-      access: favoritesOf,
-      reply: z.object({ rows: z.array(z.custom<FilmRow>()), missing: z.array(z.custom<string>()) }),
-    }),
-    films: read({ access: favoritesOf, reply: z.object({ films: z.array(z.custom<string>()) }) }),
+    rows: {
+      ...read({ access: favoritesOf, reply: z.object({ rows: anyArray<FilmRow>(), missing: anyArray<string>() }) }),
+      needsScope: true,
+    },
+    films: read({ access: favoritesOf, reply: z.object({ films: anyArray<string>() }) }),
   },
   ROW_CALLS,
 );
