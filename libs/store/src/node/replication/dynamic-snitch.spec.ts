@@ -3,8 +3,10 @@
  * same measurements. The comments next to the assertions show the measured values.
  */
 import { describe, expect, it } from 'vitest';
+import { nodeId } from '@app/contracts';
 import { favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
+import { DynamicSnitch, type DynamicSnitchPorts } from './dynamic-snitch.js';
 
 const USERS = Array.from({ length: 40 }, (_, i) => `user-${i}`);
 const HEDGES_PER_READ = 0.05;
@@ -164,4 +166,17 @@ describe('[D5] hedges', () => {
     cluster.advance(100);
     expect(cluster.page('user-0', { via: 'a1' }).achieved.hedged).toBe(false);
   });
+});
+
+it('asks the same peer about consecutive lists of one user, if it is their replica and is not down', () => {
+  const down = new Set<string>();
+  const ports = { latencies: { latencyMs: () => 1 }, isDown: (node: string) => down.has(node), isSuspect: () => false };
+  const snitch = new DynamicSnitch(ports as unknown as DynamicSnitchPorts);
+  const order = (table: string, row: string, ...replicas: string[]) => snitch.order({ table, row }, replicas.map(nodeId)).join();
+  expect(order('favorites', 'ann', 'b1', 'c1')).toBe('b1,c1');
+  expect(order('ratings', 'ann', 'c1', 'b1')).toBe('b1,c1');
+  expect(order('bookmarks', 'ann', 'c1', 'b2')).toBe('c1,b2');
+  expect(order('ratings', 'bob', 'c1', 'b1')).toBe('c1,b1');
+  down.add('c1');
+  expect(order('favorites', 'bob', 'b1', 'c1')).toBe('b1,c1');
 });

@@ -23,10 +23,13 @@ const PROBE_TIMEOUT_MS = 1_000;
 
 export class DynamicSnitch {
   readonly #passedOver = new Map<NodeId, RowKey>();
+  #previous: (RowKey & { readonly replicas: readonly NodeId[] }) | undefined;
 
   constructor(private readonly ports: DynamicSnitchPorts) {}
 
-  order(key: RowKey, nearestFirst: readonly NodeId[]): readonly NodeId[] {
+  /** @param replicas nearest first */
+  order(key: RowKey, replicas: readonly NodeId[]): readonly NodeId[] {
+    const nearestFirst = this.#likePrevious(key, replicas);
     const { latencies, isDown, isSuspect } = this.ports;
     const up = nearestFirst.filter((node) => !isDown(node));
     const ordered = rankByLatency(up, (node) => (isSuspect(node) ? Infinity : latencies.latencyMs(node)));
@@ -37,6 +40,20 @@ export class DynamicSnitch {
     return ordered.length === nearestFirst.length
       ? ordered
       : [...ordered, ...nearestFirst.filter((node) => !ordered.includes(node))];
+  }
+
+  /**
+   * A page reads several lists of one user together. If they have the same replicas, all use the order of the first list, so that
+   * their digest requests share a packet, and the page waits for only one peer.
+   */
+  #likePrevious({ table, row }: RowKey, replicas: readonly NodeId[]): readonly NodeId[] {
+    const previous = this.#previous;
+    if (previous?.row !== row || previous.table === table) {
+      this.#previous = { table, row, replicas };
+      return replicas;
+    }
+    const areSame = previous.replicas.length === replicas.length && replicas.every((node) => previous.replicas.includes(node));
+    return areSame ? previous.replicas : replicas;
   }
 
   /** Probes the demoted replicas to detect their recovery. Called on each heartbeat. */
