@@ -28,6 +28,9 @@ const SIZES = {
   faultSeconds: [3, 2],
   /** The number of lists in `cross-zone`. */
   crossZoneUsers: [10_000, 100],
+  /** The rate of `home`, and the duration of each of its cases. */
+  pagesPerSecond: [100, 20],
+  pageSeconds: [30, 1],
   /** The most drills that `drills` runs. */
   drills: [Infinity, 1],
   nodesPerZone: [2, 1],

@@ -23,7 +23,7 @@ async function smallRun(part: string, { skip }: TestContext): Promise<Finding> {
   return findings[0]!;
 }
 
-it.for(['housekeeping', 'catch-up', 'drills', 'many-nodes', 'noisy-user', 'backup', 'regions', 'large-node', 'soak'])(
+it.for(['home', 'housekeeping', 'catch-up', 'drills', 'many-nodes', 'noisy-user', 'backup', 'regions', 'large-node', 'soak'])(
   'no request fails in the part %s',
   async (part, context) => expect((await smallRun(part, context)).failures).toEqual([]),
 );

@@ -12,6 +12,8 @@ export interface LoadRequest {
   readonly body?: string;
   /** The time after which the client closes the connection. By default, it waits forever. */
   readonly timeoutMs?: number;
+  /** Receives the body of a successful response, which is otherwise discarded. */
+  readonly onBody?: (body: Buffer) => void;
 }
 
 export interface LoadResult {
@@ -83,14 +85,20 @@ export interface LoadAnswer {
 }
 
 /** Sends a request and reads the whole response. Never rejects: a lost connection is returned as a failure. */
-export function send(agent: Agent, { url, method, headers = {}, body: sent, timeoutMs }: LoadRequest): Promise<LoadAnswer> {
+export function send(
+  agent: Agent,
+  { url, method, headers = {}, body: sent, timeoutMs, onBody }: LoadRequest,
+): Promise<LoadAnswer> {
   return new Promise((resolve) => {
     const lost = ({ message }: Error): void => resolve({ failure: message, headers: {} });
     const request = httpRequest(url, { method, agent, headers }, (response) => {
       const { statusCode: status, headers: answered } = response;
       const isOk = status! >= 200 && status! < 300;
       let body = '';
-      if (isOk) response.resume();
+      const chunks: Buffer[] = [];
+      if (isOk && onBody)
+        response.on('data', (chunk: Buffer) => chunks.push(chunk)).on('end', () => onBody(Buffer.concat(chunks)));
+      else if (isOk) response.resume();
       else response.setEncoding('utf8').on('data', (text: string) => (body += text));
       response.on('end', () => resolve({ failure: isOk ? null : `${status} ${codeOf(body)}`, headers: answered }));
       response.on('error', lost);

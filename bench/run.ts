@@ -22,6 +22,7 @@ import { diskPerFavorite } from './disk-per-favorite.js';
 import { drills } from './drills.js';
 import { duet } from './duet/duet.js';
 import { followers } from './followers.js';
+import { homePages } from './home-pages.js';
 import { housekeeping } from './housekeeping/housekeeping.js';
 import { idleHosts, manyNodes } from './idle.js';
 import { largeCatalog } from './large-catalog.js';
@@ -47,6 +48,7 @@ const PARTS: Parts = {
   'cross-zone': crossZone,
   postgres: comparison,
   load: requestCosts,
+  home: homePages,
   housekeeping,
   'catch-up': catchUp,
   drills,

@@ -37,7 +37,7 @@ class FavoritesController {
   }
 }
 
-@Module({ controllers: [FavoritesController, ...(database === 'postgres' ? [homeController(Number(port), readFilms())] : [])] })
+@Module({ controllers: [FavoritesController, ...(database === 'redis' ? [] : [homeController(Number(port), readFilms())])] })
 class PeerModule {}
 
 // During a failover, logging every failed request would take CPU time from the recovery.

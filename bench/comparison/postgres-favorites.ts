@@ -6,7 +6,7 @@ import { INITIAL, type Workload } from './workload.js';
 const FILL_LISTS_AT_ONCE = 2_000;
 export const TABLE = `CREATE TABLE favorites (
   user_id text, film_id text, added_at timestamptz NOT NULL, zone text, device text, genre text, PRIMARY KEY (user_id, film_id))`;
-const MARK_TABLES = `
+export const MARK_TABLES = `
   CREATE TABLE bookmarks (user_id text, film_id text, seconds int, at timestamptz, PRIMARY KEY (user_id, film_id));
   CREATE TABLE ratings (user_id text, film_id text, stars int, at timestamptz, PRIMARY KEY (user_id, film_id))`;
 const ADD = 'INSERT INTO favorites VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING';

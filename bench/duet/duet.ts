@@ -21,11 +21,12 @@ interface Case {
   readonly requests: (workload: Workload, urls: readonly string[]) => LoadOptions['next'];
 }
 
+/** With `--compared-users 0`, only the home pages are measured. */
 function casesOf({ users, comparedUsers }: Bench['size']): Case[] {
   const [writers, readers] = [0, users].map((first) => ({ first: LONG.count + first, count: users }));
   const many = { first: LONG.count + 2 * users, count: comparedUsers };
   const ofMany: Case['requests'] = (workload, urls) => workload.mixed(urls, many, many);
-  return [
+  const mixed: Case[] = [
     { name: prose`Mixed, ${comparedUsers} users`, pace: SATURATED, requests: ofMany },
     { name: 'The same at 100 per second', pace: LOW_RATE, requests: ofMany },
     {
@@ -33,6 +34,9 @@ function casesOf({ users, comparedUsers }: Bench['size']): Case[] {
       pace: SATURATED,
       requests: (workload, urls) => workload.mixed(urls, writers!, readers!),
     },
+  ];
+  return [
+    ...(comparedUsers === 0 ? [] : mixed),
     {
       name: `Home page, ${LIST_LENGTH} favorites`,
       pace: PAGES,

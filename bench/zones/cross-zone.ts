@@ -14,6 +14,8 @@ import type { Zone } from './zone.js';
 
 const ROUND_TRIP_MS = 1;
 const WARM_IN_FLIGHT = 16;
+/** With more pages at once, some would be degraded and could open a circuit. */
+const WARM_PAGES_IN_FLIGHT = 3;
 /** The delayed cables cost CPU time, so a higher rate would measure the wait for a core instead of the network. */
 const LATENCY_PER_SECOND = 40;
 const TRAFFIC_ROUNDS = 3;
@@ -27,6 +29,7 @@ interface Figures {
   readonly idleBytesPerSecond: number;
   readonly lightAdds: Round;
   readonly lightReads: Round;
+  readonly pages: Round;
   readonly adds: readonly Round[];
   readonly reads: readonly Round[];
   /** Null for a system that has no such phase. */
@@ -46,6 +49,7 @@ export async function crossZone(bench: Bench): Promise<Finding | null> {
     row('p99 of adds, ms', ({ lightAdds }) => ms(lightAdds, 99)),
     row('Median latency of a read, ms', ({ lightReads }) => ms(lightReads, 50)),
     row('p99 of reads, ms', ({ lightReads }) => ms(lightReads, 99)),
+    row('Median latency of a home page, ms', ({ pages }) => ms(pages, 50)),
     row('Bytes between zones per add', ({ adds }) => bytes(adds)),
     row(
       'Bytes between zones per add, just after a checkpoint',
@@ -58,18 +62,25 @@ export async function crossZone(bench: Bench): Promise<Finding | null> {
     name: 'Between zones',
     summary: prose`The same two systems hold ${crossZoneUsers} lists of 20 films. The round trip is ${ROUND_TRIP_MS} ms between zones, and
       ${ROUND_TRIP_MS / 2} ms from a device to a zone, plus the time that the processes which delay the packets need. Latency is measured at
-      ${LATENCY_PER_SECOND} requests per second, for ${seconds * rounds} s of adds and half as long of reads. Traffic is measured at
+      ${LATENCY_PER_SECOND} requests per second, for ${seconds * rounds} s of adds and half as long of reads and of pages. Traffic is measured at
       ${comparedPerSecond} per second, and includes IP headers but not the traffic without requests.`,
     summaryTable: table,
     how: 'Each zone is a network namespace, whose cable is a process that delays every frame. The systems run one after the other.',
-    goals: [],
+    goals: [
+      {
+        what: "median latency of a home page, relative to PostgreSQL's",
+        value: ms(columns[0].pages, 50) / ms(columns[1].pages, 50),
+        atMost: 1,
+        unit: '',
+      },
+    ],
     failures: failuresOf(columns[0]),
     table: [...table, row('Failed requests', (figures) => failuresText(failuresOf(figures)))],
   };
 }
 
-const failuresOf = ({ lightAdds, lightReads, adds, reads, afterCheckpoint }: Figures): string[] =>
-  [lightAdds, lightReads, ...adds, ...reads, afterCheckpoint].flatMap((round) => round?.failures ?? []);
+const failuresOf = ({ lightAdds, lightReads, pages, adds, reads, afterCheckpoint }: Figures): string[] =>
+  [lightAdds, lightReads, pages, ...adds, ...reads, afterCheckpoint].flatMap((round) => round?.failures ?? []);
 
 function measure(bench: Bench, system: System): Promise<Figures> {
   const { crossZoneUsers: count, comparedPerSecond, seconds, rounds, warmSeconds, settleSeconds } = bench.size;
@@ -113,7 +124,10 @@ function measure(bench: Bench, system: System): Promise<Figures> {
     const lightAdds = await round(add, LATENCY_PER_SECOND, seconds * rounds);
     const lightReads = await round(read, LATENCY_PER_SECOND, (seconds * rounds) / 2);
     const afterCheckpoint = (await deployment.checkpoint?.().then(() => round(add))) ?? null;
-    return { idleBytesPerSecond, lightAdds, lightReads, adds, reads, afterCheckpoint };
+    const page = () => workload.home(urls, users);
+    await runLoad({ inFlight: WARM_PAGES_IN_FLIGHT, seconds: warmSeconds / 2, next: page, agent });
+    const pages = await round(page, LATENCY_PER_SECOND, (seconds * rounds) / 2);
+    return { idleBytesPerSecond, lightAdds, lightReads, pages, adds, reads, afterCheckpoint };
   });
 }
 

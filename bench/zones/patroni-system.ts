@@ -11,7 +11,7 @@ import { newCredential } from '@app/certificates';
 import { retried } from '@app/runtime';
 import { lacks } from '../../test/support/capability.js';
 import { whyNoNamespaces } from '../../test/support/hosts/host-network.js';
-import { TABLE } from '../comparison/postgres-favorites.js';
+import { MARK_TABLES, TABLE } from '../comparison/postgres-favorites.js';
 import { NOBODY, programOf, whyNoPostgres } from '../comparison/postgres-group.js';
 import { send } from '../load.js';
 import { HEALTHY, type System } from './region.js';
@@ -160,6 +160,7 @@ export const PATRONI: System = {
       async fill(workload) {
         writeFileSync(path.join(first.host.directory, 'lists.csv'), workload.csv());
         await sql('\\copy favorites (user_id, film_id, added_at, device) FROM lists.csv CSV HEADER');
+        await sql(MARK_TABLES);
         await sql('VACUUM ANALYZE favorites');
       },
       checkpoint: async () => void (await sql('CHECKPOINT')),
