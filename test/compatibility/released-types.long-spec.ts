@@ -16,6 +16,9 @@ const INTERNAL: readonly string[] = [
   '.scope.retried: is gone',
   '.terms.retries: is gone',
   '(argument 2).retried: is gone',
+  // The classes behind `requestServices` in a test had these helpers and caches, which are not part of `RequestServices`.
+  ...['call', 'lookUp', 'lookUpOne', 'orLastAnswer'].map((name) => `requestServices().${name}: is gone`),
+  ...['lastFilms', 'lastFilmLists', 'lastRows', 'lastRowFilms'].map((name) => `.${name}: is gone`),
 ];
 
 let today: string;

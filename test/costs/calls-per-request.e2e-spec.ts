@@ -1,14 +1,20 @@
 /** What a request costs in calls of functions, with default settings. A change that makes requests dearer by a tenth fails here. */
-import { readFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { readFilms } from '@app/films';
+import type { HomePage } from '../../apps/gateway/src/home/home-view.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { bytesAllocatedBy, callsPerRequest, debuggersOf } from './calls-per-request.js';
 
 const USERS = 100;
+const VIEWERS = 10;
 const FILMS = 20;
 const AT_ONCE = 20;
 /** At most a tenth above what they cost on a quiet machine. */
-const MOST = { list: 3_850, add: 7_800, batch: 115_000, mixedBytes: 192_000 };
+const MOST = { list: 3_850, add: 7_800, batch: 115_000, page: 14_000, mixedBytes: 192_000 };
 /** A young cluster compares its replicas and takes checkpoints beside the requests. It has this long to come to rest, ms. */
 const RESTS_WITHIN_MS = 360_000;
 const TIMEOUT_MS = 600_000;
@@ -100,6 +106,50 @@ it('a mixed request allocates no more bytes than before', { timeout: TIMEOUT_MS 
   expect(least).toBeLessThanOrEqual(MOST.mixedBytes);
   expect(least).toBeGreaterThan(10_000);
 });
+
+const triptych = (...args: string[]) =>
+  promisify(execFile)(process.execPath, ['dist/apps/cli/main.js', ...args, `--data=${cluster.dataDirectory}`]);
+
+/** Repeated until the page is complete, because a degraded page may be cheaper. */
+function homePage(user: string): Promise<void> {
+  return eventually(
+    async () => {
+      const { rows, degraded } = (await (
+        await fetch(`${cluster.gateway('a')}/v1/users/${user}/home`)
+      ).json()) as Partial<HomePage>;
+      return degraded?.length === 0 && rows!.flatMap(({ cells }) => cells).length === 150;
+    },
+    60_000,
+    'the page is complete',
+  );
+}
+
+it(
+  'a home page of 150 cells, for a user with 20 favorites, stays within its budget of calls',
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const films = readFilms().slice(0, 600);
+    const file = path.join(cluster.dataDirectory, 'films.json');
+    writeFileSync(file, JSON.stringify(films));
+    await triptych('catalog', 'import', file);
+    // On a busy machine, the default timeouts would cause retries.
+    await triptych('settings', 'page-time=500%');
+    const dramas = films.filter(({ genre }) => genre === 'Drama').map(({ id }) => id);
+    for (let user = 0; user < VIEWERS; user++) {
+      await request('POST', `viewer-${user}`, '', JSON.stringify({ add: dramas.slice(user, user + FILMS) }));
+      await homePage(`viewer-${user}`);
+    }
+    const debuggers = await debuggersOf(cluster);
+    let least = Infinity;
+    const deadlineMs = performance.now() + RESTS_WITHIN_MS;
+    while (least > MOST.page && performance.now() < deadlineMs) {
+      least = Math.min(least, await callsPerRequest(debuggers, 5 * VIEWERS, (at) => homePage(`viewer-${at % VIEWERS}`)));
+      console.log({ page: least });
+    }
+    expect(least).toBeLessThanOrEqual(MOST.page);
+    expect(least).toBeGreaterThan(3_000);
+  },
+);
 
 it.each(['server', 'gateway', 'favorites-service'])(
   'the modules of %s share one scope, so no call passes a getter',

@@ -1,6 +1,6 @@
 import { ConfigurableModuleBuilder, type DynamicModule, Global, Module, type Type } from '@nestjs/common';
 import { CLUSTER_AGENT } from '@app/cluster-agent';
-import { WarmUpRoutes } from '@app/film-platform/process/warm-up';
+import { WarmUpPage, WarmUpRoutes } from '@app/film-platform/process/warm-up';
 import { CONFIGURATION_PROVIDERS, TRIPTYCH_OPTIONS_FACTORY } from '@app/nest/configuration/configuration-providers';
 import {
   CONFIGURATION,
@@ -16,7 +16,7 @@ import { triptychOfGateway } from '@app/film-platform/triptych.module';
 import { BookmarksModule } from './bookmarks/bookmarks.module.js';
 import { FavoritesModule } from './favorites/favorites.module.js';
 import { FilmsModule } from './films/films.module.js';
-import { home } from './home/home.js';
+import { HomeController } from './home/home.controller.js';
 import { HomeModule } from './home/home.module.js';
 import { RatingsModule } from './ratings/ratings.module.js';
 
@@ -48,8 +48,12 @@ const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<GatewayModuleO
 @Global()
 @Module({
   imports: [triptychOfGateway(TRIPTYCH_OPTIONS_FACTORY), HttpLayerModule, HealthModule],
-  providers: [...CONFIGURATION_PROVIDERS, { provide: WarmUpRoutes, useValue: { favorites: FavoritesModule, home } }],
-  exports: [WarmUpRoutes, GATEWAY_OPTIONS, CONFIGURATION, LOGGER, SECRETS, CLUSTER_AGENT.gateway],
+  providers: [
+    ...CONFIGURATION_PROVIDERS,
+    { provide: WarmUpRoutes, useValue: { favorites: FavoritesModule } },
+    { provide: WarmUpPage, useClass: HomeController },
+  ],
+  exports: [WarmUpRoutes, WarmUpPage, GATEWAY_OPTIONS, CONFIGURATION, LOGGER, SECRETS, CLUSTER_AGENT.gateway],
 })
 export class GatewayModule extends ConfigurableModuleClass {
   static override forRoot(options: GatewayModuleOptions & GatewayFeatures = {}): DynamicModule {

@@ -74,7 +74,7 @@ export {
   storedMarks,
   storedRatings,
 } from './stored/stored-marks.js';
-export { BECAUSE_ROWS_MAX, FAVORITES_LOOKED_AT, storedRows, type StoredRowsOptions } from './stored/stored-rows.js';
+export { BECAUSE_ROWS_MAX, FAVORITES_LOOKED_AT, filmsOfRow, storedRows, type StoredRowsOptions } from './stored/stored-rows.js';
 export { remoteService } from './remote/remote-service.js';
 export { type HandlerHost, serveService } from './remote/serve-service.js';
 export {
@@ -108,6 +108,7 @@ export {
 export type { ServicePolicy } from './declaration/service-policy.js';
 export { type ClientClass, clientOf } from './client/client-class.js';
 export type { ClientEnvironment } from './client/client-environment.js';
+export { waitsForEveryZone } from './client/call-protection.js';
 export { optional } from './client/optional.js';
 export { isProvidedService, type ProvidedService, provideService } from './client/provided-service.js';
 export { type RegistryStatistics, ServiceRegistry, type ServiceStatistics } from './client/service-registry.js';

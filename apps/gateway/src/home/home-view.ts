@@ -2,11 +2,19 @@ import { z } from 'zod';
 import { Id } from '@app/nest/http/schemas';
 import { Film } from '../films/film-view.js';
 
+export const HomePath = z.strictObject({ userId: Id });
+export type HomePath = z.output<typeof HomePath>;
+
+export const HomeQuery = z.strictObject({
+  rows: z.coerce.number().int().min(1).max(12).default(6).describe('Maximum number of rows.'),
+  columns: z.coerce.number().int().min(1).max(50).default(25).describe('Maximum number of films in a row.'),
+});
+export type HomeQuery = z.output<typeof HomeQuery>;
+
 const PARTS = ['rows', 'row', 'film', 'bookmark', 'rating', 'isFavorite'] as const;
 export type HomePart = (typeof PARTS)[number];
 
-const CELL_PARTS = ['film', 'bookmark', 'rating', 'isFavorite'] as const satisfies readonly HomePart[];
-export type CellPart = (typeof CELL_PARTS)[number];
+export const CELL_PARTS = ['film', 'bookmark', 'rating', 'isFavorite'] as const satisfies readonly HomePart[];
 
 export const HomeCell = z
   .strictObject({

@@ -1,7 +1,8 @@
 import { Module } from '@nestjs/common';
 import { EndpointsModule } from '@app/film-platform/endpoints/endpoints.module';
 import { ENDPOINTS } from '../endpoints/endpoints.js';
+import { HomeController } from './home.controller.js';
 
 /** The home page and the other built-in endpoints, which are composed of several services. */
-@Module({ imports: [EndpointsModule.forFeature(...ENDPOINTS)] })
+@Module({ imports: [EndpointsModule.forFeature(...ENDPOINTS)], controllers: [HomeController] })
 export class HomeModule {}

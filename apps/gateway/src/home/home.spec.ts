@@ -5,8 +5,8 @@ import type { Clock } from '@app/time';
 import { map } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { ServiceLayer } from '@app/film-platform/services/service-layer';
-import { requestServices, serviceLayerOver, type TestCall } from '@app/film-platform/testing/request-services';
-import { home } from './home.js';
+import { requestContext, serviceLayerOver, type TestCall } from '@app/film-platform/testing/request-services';
+import { homeOver } from '../testing/home-over.js';
 import { type HomeCell, HomePage } from './home-view.js';
 
 /** Genres in the order of the rows, which start with the largest. */
@@ -30,7 +30,7 @@ beforeEach(() => {
 });
 
 const page$ = (call: TestCall = {}, rows = 6, columns = 25) =>
-  home.respond(requestServices(fakes, layer, call), { path: { userId: 'ada' }, query: { rows, columns } });
+  homeOver(layer).getHome(requestContext(fakes.clock, call), { userId: 'ada' }, { rows, columns });
 
 /** Requests a page in virtual time. Checks its schema, and that nothing is left behind. */
 function ask(call: TestCall = {}, rows = 6, columns = 25) {
@@ -113,10 +113,10 @@ describe('the home page', () => {
     expect(82 / 80).toBeLessThan(1.1);
   });
 
-  it('does not delay a row because of a slower one', () => {
+  it('looks up the films of all rows together, even if one row is slower', () => {
     fakes.slow('rows.films', 10).slow('rows.films', 40, { key: 'genre.comedy' }).slow('films.lookup', 45);
     expect(ask().tookMs).toBe(40 + 2 + 45);
-    expect(fakes.calls('films.lookup')).toMatchObject({ made: 2, inFlightMost: 2 });
+    expect(fakes.calls('films.lookup')).toMatchObject({ made: 1, inFlightMost: 1 });
   });
 });
 
@@ -303,10 +303,11 @@ describe('the timing of a home page', () => {
   const expectDrawn = (script: (fakes: FakeServices<Clock>) => void, picture: string, summary: string) =>
     marbles(({ fakes: of, expectObservable }) => {
       script(of.catalog(aFilm('heat')));
-      const page = home.respond(requestServices(of, undefined, { timeoutMs: 100 }), {
-        path: { userId: 'ada' },
-        query: { rows: 1, columns: 1 },
-      });
+      const page = homeOver(serviceLayerOver(of)).getHome(
+        requestContext(of.clock, { timeoutMs: 100 }),
+        { userId: 'ada' },
+        { rows: 1, columns: 1 },
+      );
       const summary$ = page.pipe(
         map(
           ({ rows: [row], degraded }) =>
@@ -356,8 +357,8 @@ describe('many pages at once', () => {
     fakes.rate('ada', 'best-0', 5).rate('bob', 'best-0', 1);
     const pages: HomePage[] = [];
     for (const user of ['ada', 'bob']) {
-      home
-        .respond(requestServices(fakes, layer), { path: { userId: user }, query: { rows: 1, columns: 3 } })
+      homeOver(layer)
+        .getHome(requestContext(fakes.clock, {}), { userId: user }, { rows: 1, columns: 3 })
         .subscribe((page) => pages.push(page));
     }
     fakes.clock.advance(10);

@@ -16,7 +16,7 @@ import { CLOCK, LOCAL_NODE } from '@app/nest/tokens';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import { ServiceLayer } from '../services/service-layer.js';
 import { rehearse, ROUNDS } from './rehearsal.js';
-import { WarmUp, WarmUpRoutes } from './warm-up.js';
+import { WarmUp, WarmUpPage, WarmUpRoutes } from './warm-up.js';
 
 /** Warms up the gateway, keeps the search index current, sweeps erasures and limits, and measures the event loop's lag. */
 @Injectable()
@@ -28,6 +28,7 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
     @Inject(CLOCK) private readonly clock: Clock,
     @Inject(LOGGER) private readonly log: Logger,
     private readonly routes: WarmUpRoutes,
+    private readonly home: WarmUpPage,
     private readonly connection: StoreConnection,
     private readonly layer: ServiceLayer,
     private readonly catalog: CatalogReader,
@@ -42,7 +43,7 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
     const rights = this.agent?.replica?.rights;
     const warmUp = new WarmUp(this.layer, {
       clock,
-      home: this.routes.home,
+      home: this.home,
       sessionMemory: connection.sessionMemory,
       obstacle: () => readiness.obstacle(),
       skipsPages: rights && !BUILT_IN_LIST_TABLES.every((list) => mayUseList(rights, 'read', list)),

@@ -6,11 +6,11 @@ import { NEVER } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Readiness } from '@app/nest/health/readiness';
 import { StoreConnection } from '@app/nest/store/store-connection';
-import { home } from '../../../../apps/gateway/src/home/home.js';
+import { homeOver } from '../../../../apps/gateway/src/testing/home-over.js';
 import { ServiceLayer } from '../services/service-layer.js';
 import { serviceLayerOver } from '../testing/request-services.js';
 import { testGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
-import { WarmUp } from './warm-up.js';
+import { WarmUp, WarmUpPage } from './warm-up.js';
 
 let fakes: FakeServices;
 let obstacle: TriptychError | null;
@@ -19,8 +19,9 @@ beforeEach(() => {
   fakes = new FakeServices();
   fakes.catalog(...readFilms().slice(0, 60));
   obstacle = null;
-  warmUp = new WarmUp(serviceLayerOver(fakes), {
-    home,
+  const layer = serviceLayerOver(fakes);
+  warmUp = new WarmUp(layer, {
+    home: homeOver(layer),
     clock: fakes.clock,
     sessionMemory: countingSessionMemory,
     obstacle: () => obstacle,
@@ -86,7 +87,7 @@ it('a gateway is not ready before', async () => {
   gateway.store.delayMs = 1;
   const ofGateway = new WarmUp(gateway.app.get(ServiceLayer), {
     ...gateway.app.get(StoreConnection),
-    home,
+    home: gateway.app.get(WarmUpPage),
     clock: gateway.clock,
   });
   gateway.app.get(Readiness).waitFor(ofGateway);

@@ -22,7 +22,6 @@ import {
   of,
   take,
 } from 'rxjs';
-import type { z } from 'zod';
 import { pause, withDeadline } from '@app/circuit';
 import { type CallContext, serviceContext, type TriptychError } from '@app/contracts';
 import { type SessionMemory, SessionToken } from '@app/list-store';
@@ -31,13 +30,12 @@ import { DEFAULT_SETTINGS } from '@app/settings';
 import type { Clock } from '@app/time';
 import { RequestContext } from '@app/nest/request/request-context';
 import { RequestScope } from '@app/nest/request/request-scope';
-import type { Endpoint } from '../endpoints/endpoint.js';
-import { servicesFor } from '../services/bound-services.js';
 import type { ServiceLayer } from '../services/service-layer.js';
 
 const REHEARSAL_MAX_MS = 3_000;
 const PAGES_MAX_MS = 5_000;
 const RETRY_MS = 100;
+const PAGE_TIMEOUT_MS = 300;
 const LIST_TIMEOUT_MS = 2_000;
 /** Requests the maximum number of rows. */
 const PAGE = { rows: 12, columns: 25 };
@@ -48,10 +46,19 @@ const USER = 'warm-up';
 export abstract class WarmUpRoutes {
   /** The module that serves the favorites. */
   abstract readonly favorites: Type;
-  abstract readonly home: Endpoint<{ path: z.ZodObject; query: z.ZodObject }>;
 }
 
-export interface WarmUpPorts extends Pick<WarmUpRoutes, 'home'> {
+/** The controller of the home page. */
+export abstract class WarmUpPage {
+  abstract getHome(
+    context: RequestContext,
+    path: { userId: string },
+    size: typeof PAGE,
+  ): Observable<{ readonly degraded: readonly unknown[] }>;
+}
+
+export interface WarmUpPorts {
+  readonly home: WarmUpPage;
   readonly clock: Clock;
   readonly sessionMemory: SessionMemory;
   readonly obstacle: () => TriptychError | null;
@@ -107,12 +114,9 @@ export class WarmUp {
     return this.#repeatedly(() => {
       const session = SessionToken.begin(this.ports.sessionMemory);
       const scope = new RequestScope({ levels: {}, session, settings: DEFAULT_SETTINGS });
-      const services = servicesFor(
-        this.layer,
-        new RequestContext(this.#context(this.ports.home.deadlineMs), scope, this.ports.clock.monotonicMs()),
-      );
-      return this.ports.home.respond(services, { path: { userId: USER }, query: PAGE }).pipe(
-        map((page) => (page as { readonly degraded: readonly unknown[] }).degraded.length === 0),
+      const context = new RequestContext(this.#context(PAGE_TIMEOUT_MS), scope, this.ports.clock.monotonicMs());
+      return this.ports.home.getHome(context, { userId: USER }, PAGE).pipe(
+        map(({ degraded }) => degraded.length === 0),
         catchError(() => of(false)),
       );
     });

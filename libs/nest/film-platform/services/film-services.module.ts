@@ -3,7 +3,7 @@ import { Global, Module, type Provider } from '@nestjs/common';
 import { ModuleRef } from '@nestjs/core';
 import type { CircuitStatistics } from '@app/circuit';
 import type { AccessPolicy, Tracing } from '@app/contracts';
-import { type GenreOf, type ServiceDeclaration, ServiceRegistry } from '@app/services';
+import { type GenreOf, type ServiceDeclaration, serviceDeclarations, ServiceRegistry, type Services } from '@app/services';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
 import { StoreConnection } from '@app/nest/store/store-connection';
@@ -20,15 +20,18 @@ import {
 } from '@app/nest/tokens';
 import { ProtectedServices } from '@app/nest/services/protected-services';
 import { implementationOf, ServicesModule } from '@app/nest/services/services.module';
+import { CatalogFilms } from '../catalog/catalog-films.js';
 import { catalogRoutes } from '../catalog/catalog-routes.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import { BUILT_IN_SERVICES } from './built-in-services.js';
+import { ReadAhead } from './read-ahead.js';
+import { KnownRows } from './known-rows.js';
 import { ServiceLayer } from './service-layer.js';
 import { storedServices } from './stored-services.js';
 
 /** An optional `GenreOf` that replaces the catalog as the source of a new favorite's genre. */
 export const GENRE_OF = Symbol.for('triptych.genre-of');
-const DEFAULT_IMPLEMENTATIONS = Symbol('default implementations');
+const STORED_SERVICES = Symbol('stored services');
 
 const layerProvider: Provider = {
   provide: ServiceLayer,
@@ -42,6 +45,7 @@ const layerProvider: Provider = {
     TRACING,
     ACCESS_POLICY,
     CIRCUIT_MACHINE,
+    STORED_SERVICES,
     ...BUILT_IN_SERVICES.map(implementationOf),
   ],
   useFactory(
@@ -54,19 +58,21 @@ const layerProvider: Provider = {
     tracing: Tracing | null,
     accessPolicy: AccessPolicy,
     circuitMachine: CircuitStatistics['machine'],
+    stored: Services,
     ...[films, favorites, bookmarks, ratings, rows]: [object, object, object, object, object]
   ): ServiceLayer {
     const process = { name, zone, wire, settings, clock, random, log, tracing, accessPolicy, circuitMachine };
     const services = { films, favorites, bookmarks, ratings, rows };
-    return new ServiceLayer({ ...process, services, sessionMemory, cache });
+    return new ServiceLayer({ ...process, services, sessionMemory, cache, hasBuiltInRows: rows === stored.rows });
   },
 };
 
 const builtInProviders: Provider[] = BUILT_IN_SERVICES.flatMap((service) => [
   {
     provide: implementationOf(service),
-    inject: [DEFAULT_IMPLEMENTATIONS],
-    useFactory: (defaults: Readonly<Record<string, object>>) => defaults[service.declaration.name],
+    inject: [STORED_SERVICES, StoreConnection],
+    useFactory: (stored: Services, { replacements }: StoreConnection) =>
+      ({ ...stored, ...replacements })[service.declaration.name as keyof Services],
   },
   {
     provide: service,
@@ -76,26 +82,31 @@ const builtInProviders: Provider[] = BUILT_IN_SERVICES.flatMap((service) => [
   },
 ]);
 
+const readAheadProvider: Provider = {
+  provide: ReadAhead,
+  inject: [StoreConnection, ServiceRegistry, STORED_SERVICES],
+  useFactory(connection: StoreConnection, registry: ServiceRegistry, stored: Services): ReadAhead {
+    // A list is recognized by its method, so that a client that an application has overridden is not.
+    const tables = new Map<unknown, string>();
+    for (const name of ['favorites', 'bookmarks', 'ratings'] as const) {
+      const declaration = serviceDeclarations[name];
+      if (registry.unprotected<unknown>(declaration) === stored[name]) tables.set(registry.client(declaration).lookup, name);
+    }
+    return new ReadAhead(({ lookup }) => (connection.usesCassandra ? undefined : tables.get(lookup)));
+  },
+};
+
 @Global()
 @Module({
   imports: [ServicesModule],
   providers: [
     {
-      provide: DEFAULT_IMPLEMENTATIONS,
+      provide: STORED_SERVICES,
       inject: [StoreConnection, ProcessName, CLOCK, ModuleRef, { token: GENRE_OF, optional: true }],
-      useFactory: (
-        { store, replacements }: StoreConnection,
-        { zone }: ProcessName,
-        clock: Clock,
-        module: ModuleRef,
-        genreOf?: GenreOf,
-      ) => {
+      useFactory: ({ store }: StoreConnection, { zone }: ProcessName, clock: Clock, module: ModuleRef, genreOf?: GenreOf) => {
         // The reader follows the films service, which may be one of these implementations, so it cannot be injected.
         let reader: CatalogReader | undefined;
-        return {
-          ...storedServices(store, zone, clock, genreOf, () => (reader ??= module.get<CatalogReader>(CatalogReader))),
-          ...replacements,
-        };
+        return storedServices(store, zone, clock, genreOf, () => (reader ??= module.get<CatalogReader>(CatalogReader)));
       },
     },
     layerProvider,
@@ -110,8 +121,21 @@ const builtInProviders: Provider[] = BUILT_IN_SERVICES.flatMap((service) => [
     },
     { provide: ServiceRegistry, inject: [ServiceLayer], useFactory: ({ registry }: ServiceLayer) => registry },
     { provide: CatalogReader, inject: [ServiceLayer], useFactory: ({ catalog }: ServiceLayer) => catalog },
+    { provide: CatalogFilms, inject: [ServiceLayer], useFactory: ({ films }: ServiceLayer) => films },
+    { provide: KnownRows, inject: [ServiceLayer], useFactory: ({ knownRows }: ServiceLayer) => knownRows },
+    readAheadProvider,
     ...builtInProviders,
   ],
-  exports: [FEATURE_ADMIN_ROUTES, ProtectedServices, ServiceRegistry, ServiceLayer, CatalogReader, ...BUILT_IN_SERVICES],
+  exports: [
+    FEATURE_ADMIN_ROUTES,
+    ProtectedServices,
+    ServiceRegistry,
+    ServiceLayer,
+    CatalogReader,
+    CatalogFilms,
+    KnownRows,
+    ReadAhead,
+    ...BUILT_IN_SERVICES,
+  ],
 })
 export class FilmServicesModule {}

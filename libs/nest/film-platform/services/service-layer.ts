@@ -1,30 +1,26 @@
-/**
- * The parts of the service layer that all requests share: the protected clients, and the last good results of the catalog and the
- * rows, which are served while those services are down. bound-services.ts binds the layer to a request.
- */
-import { LastAnswers } from '@app/circuit';
-import type { Film } from '@app/films';
+/** The parts of the service layer that all requests share: the protected clients, the catalog, and their fallbacks. */
 import type { SessionMemory } from '@app/list-store';
 import { catalogOf, type RegistryStatistics, serviceDeclarations, type Services, type ServiceStatistics } from '@app/services';
 import { ProtectedServices, type ProtectionPorts } from '@app/nest/services/protected-services';
+import { CatalogFilms } from '../catalog/catalog-films.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
-import type { FilmRows } from './request-services.js';
+import { KnownRows } from './known-rows.js';
 
 export interface ServiceLayerPorts extends ProtectionPorts {
   /** The implementations of the built-in services, each an object or a `Transport`. */
   readonly services: Readonly<Record<keyof Services, object>>;
+  /** @internal Whether `services.rows` derives the rows from the layer's catalog. Default: false. */
+  readonly hasBuiltInRows?: boolean;
   readonly sessionMemory?: SessionMemory;
 }
-
-const HOUR_MS = 3_600_000;
 
 export class ServiceLayer extends ProtectedServices {
   /** The films in memory, and the search index. */
   readonly catalog: CatalogReader;
-  readonly lastFilms: LastAnswers<string, Film | null>;
-  readonly lastFilmLists: LastAnswers<string, readonly Film[]>;
-  readonly lastRows: LastAnswers<string, FilmRows>;
-  readonly lastRowFilms: LastAnswers<string, readonly string[]>;
+  /** @internal */
+  readonly films: CatalogFilms;
+  /** @internal */
+  readonly knownRows: KnownRows;
 
   constructor(override readonly ports: ServiceLayerPorts) {
     super(ports);
@@ -33,11 +29,8 @@ export class ServiceLayer extends ProtectedServices {
       this.registry.register(declaration, services[declaration.name as keyof Services]);
     const films = this.registry.unprotected(serviceDeclarations.films);
     this.catalog = new CatalogReader(catalogOf(films, clock, ports.sessionMemory), clock);
-    this.lastFilms = new LastAnswers({ entriesMax: 10_000, ageMaxMs: HOUR_MS }, clock);
-    this.lastFilmLists = new LastAnswers({ entriesMax: 100, ageMaxMs: HOUR_MS }, clock);
-    this.lastRows = new LastAnswers({ entriesMax: 5_000, ageMaxMs: HOUR_MS }, clock);
-    // A page shows six rows.
-    this.lastRowFilms = new LastAnswers({ entriesMax: 6 * 5_000, ageMaxMs: HOUR_MS }, clock);
+    this.films = new CatalogFilms(this, this.catalog);
+    this.knownRows = new KnownRows(this, ports.hasBuiltInRows ? this.catalog.source : null);
   }
 
   override statistics(): RegistryStatistics & { readonly filmLookups: ServiceStatistics['batches'][string] } {

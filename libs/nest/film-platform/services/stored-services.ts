@@ -4,6 +4,8 @@ import { genreKeyOf } from '@app/films';
 import type { ListStore } from '@app/list-store';
 import {
   catalogOf,
+  favoritesRow,
+  type FavoritesService,
   genreLookup,
   type GenreOf,
   knownGenresFirst,
@@ -16,6 +18,7 @@ import {
 } from '@app/services';
 import type { Clock } from '@app/time';
 import type { CatalogReader } from '../catalog/catalog-reader.js';
+import { pageReadAhead } from './read-ahead.js';
 
 /**
  * @param genreOf replaces the catalog as the source of a new favorite's genre
@@ -39,11 +42,20 @@ export function storedServices(
   const favorites = storedFavorites(listStore, { zone, genreOf: genreOf ?? genreInCatalog });
   // A hosted service may support only lookups. The rows then come from the store's catalog.
   const followed = () => (reader === undefined || reader().isUnreadable ? stored : reader().source);
+  const sharedPage: FavoritesService['page'] = (request, context) => {
+    const own$ = favorites.page(request, context);
+    return request.fromEnd ? own$ : pageReadAhead(favoritesRow(request.user), context, own$);
+  };
   return {
     films,
     favorites,
     bookmarks: storedBookmarks(listStore),
     ratings: storedRatings(listStore),
-    rows: storedRows({ films, favorites, clock, catalog: { current: (context) => followed().current(context) } }),
+    rows: storedRows({
+      films,
+      favorites: { page: sharedPage },
+      clock,
+      catalog: { current: (context) => followed().current(context) },
+    }),
   };
 }

@@ -33,6 +33,7 @@ describe('the OpenAPI description', () => {
       '/v1/users/{userId}/bookmarks/{filmId}': ['delete', 'get', 'put'],
       '/v1/users/{userId}/ratings': ['get'],
       '/v1/users/{userId}/ratings/{filmId}': ['delete', 'get', 'put'],
+      '/v1/users/{userId}/home': ['get'],
       '/v1/films': ['get'],
       '/v1/films/{filmId}': ['get'],
       '/v1/films/{filmId}/favorites-count': ['get'],

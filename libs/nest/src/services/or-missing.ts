@@ -1,7 +1,7 @@
 /**
  * Makes a part of a page optional. If the part fails, `missing` is emitted instead, marked as degraded and with the cause. Client
  * errors (4xx) still fail the page. So does any error that is not a TriptychError, because it indicates a bug in the page. A bug
- * in a service arrives as INTERNAL (bound-services.ts), and therefore only degrades the part.
+ * in a service arrives as INTERNAL (served.ts), and therefore only degrades the part.
  */
 import { catchError, of, type OperatorFunction } from 'rxjs';
 import { PROBLEMS } from '@app/http';

@@ -7,7 +7,7 @@
  * a reply without them still arrives in time.
  */
 import { catchError, concatMap, defer, forkJoin, map, type Observable, of } from 'rxjs';
-import { isUnavailable, withDeadline } from '@app/circuit';
+import { deferMap, isUnavailable, withDeadline } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
 import { type CatalogEntry, type Film, type FilmCollection, type FollowedCatalog, genreIdOf } from '@app/films';
 import type { Clock } from '@app/time';
@@ -44,24 +44,15 @@ export function storedRows({ films, favorites, clock, catalog = catalogOf(films,
   /** Reads both ends of a list, which is where new films usually are. */
   const endsOfList = (user: string, context: CallContext): Observable<readonly Favorite[]> =>
     favorites.page({ user, limit: FAVORITES_LOOKED_AT }, context).pipe(
-      concatMap(({ items: first, next }) => {
-        if (next === null) return of(first);
+      concatMap(({ items, next }) => {
+        if (next === null) return of(items);
+        // A page that is shared with other readers may be longer.
+        const first = items.slice(0, FAVORITES_LOOKED_AT);
         const inFirst = new Set(first.map(({ film }) => film));
         return favorites
           .page({ user, limit: FAVORITES_LOOKED_AT, fromEnd: true }, context)
           .pipe(map(({ items: last }) => [...first, ...last.filter(({ film }) => !inFirst.has(film))]));
       }),
-    );
-
-  /** Emits the user's most recently added films, newest first. */
-  const latestFavorites = (user: string, context: CallContext): Observable<readonly string[]> =>
-    endsOfList(user, context).pipe(
-      map((items) =>
-        items
-          .toSorted(latestFirst)
-          .slice(0, BECAUSE_ROWS_MAX)
-          .map(({ film }) => film),
-      ),
     );
 
   return {
@@ -72,8 +63,9 @@ export function storedRows({ films, favorites, clock, catalog = catalogOf(films,
         const brief = { ...context, deadlineMs: nowMs + (context.deadlineMs - nowMs) * TIME_SHARE };
         const orNull = <T>(call$: Observable<T>): Observable<T | null> =>
           call$.pipe(withDeadline(clock, brief.deadlineMs), nullIfUnavailable());
-        return forkJoin([orNull(latestFavorites(user, brief)), orNull(catalog.current(brief))]).pipe(
-          map(([latest, known]) => {
+        return forkJoin([orNull(endsOfList(user, brief)), orNull(catalog.current(brief))]).pipe(
+          map(([ends, known]) => {
+            const latest = ends && latestFilms(ends);
             const missing = latest === null ? [BECAUSE] : [];
             if (known === null)
               return {
@@ -86,10 +78,17 @@ export function storedRows({ films, favorites, clock, catalog = catalogOf(films,
         );
       }).pipe(withDeadline(clock, context.deadlineMs)),
     films: ({ row, limit }, context) =>
-      defer(() => {
-        checkLimit(limit, FILMS_MAX);
-        return catalog.current(context).pipe(map((known) => ({ films: filmsOf(row, limit, known).map(({ id }) => id) })));
-      }).pipe(withDeadline(clock, context.deadlineMs)),
+      deferMap(
+        () => {
+          checkLimit(limit, FILMS_MAX);
+          return catalog.current(context);
+        },
+        (known) => {
+          const ids = filmsOfRow(row, limit, known);
+          if (ids === null) throw new TriptychError('ITEM_NOT_FOUND', 'no such row', { row });
+          return { films: ids };
+        },
+      ).pipe(withDeadline(clock, context.deadlineMs)),
   };
 }
 
@@ -100,26 +99,32 @@ function genreRows(catalog: FilmCollection, limit: number): FilmRow[] {
   return genres.map(({ id, name }) => ({ id: [GENRE, id].join('.'), title: name }));
 }
 
-function filmsOf(row: string, limit: number, catalog: FilmCollection): readonly Pick<Film, 'id'>[] {
+/** Returns the first `limit` film ids of a built-in row, or null if there is no such row. */
+export function filmsOfRow(row: string, limit: number, catalog: FilmCollection): string[] | null {
+  return filmsOf(row, limit, catalog)?.map(({ id }) => id) ?? null;
+}
+
+function filmsOf(row: string, limit: number, catalog: FilmCollection): readonly Pick<Film, 'id'>[] | null {
   if (row === TOP_RATED_ROW.id) return catalog.topRated().slice(0, limit);
   if (row === ALL_FILMS_ROW.id) return catalog.entries().slice(0, limit);
   const kind = row.split('.', 1)[0]!;
   const name = row.slice(kind.length + 1);
   if (kind === GENRE && catalog.entries(name).length > 0) return catalog.entries(name).slice(0, limit);
   const like = kind === BECAUSE ? catalog.film(name) : null;
-  if (like === null) throw new TriptychError('ITEM_NOT_FOUND', 'no such row', { row });
-  return becauseOf(like, limit, catalog);
+  return like && becauseOf(like, limit, catalog);
 }
 
 /** Lists other films of the same main genre, starting with those by the same director. */
 function becauseOf(like: Film, limit: number, catalog: FilmCollection): readonly CatalogEntry[] {
   const [genre] = catalog.genreIdsOf(like);
   if (genre === undefined) return [];
+  const sameDirector = like.director ? catalog.directedBy(like.director) : [];
   const found = new Set<CatalogEntry>();
-  for (const candidates of [like.director ? catalog.directedBy(like.director) : [], catalog.entries(genre)])
+  for (const candidates of [sameDirector, catalog.entries(genre)])
     for (const entry of candidates) {
       if (found.size === limit) break;
-      if (entry.id !== like.id && catalog.genreIdsOf(entry.film).includes(genre)) found.add(entry);
+      if (entry.id !== like.id && (candidates !== sameDirector || catalog.genreIdsOf(entry.film).includes(genre)))
+        found.add(entry);
     }
   return [...found];
 }
@@ -132,10 +137,20 @@ const becauseRow = ({ id, title }: Film): FilmRow => ({
 
 const hasGenre = (film: Film | null): film is Film => film !== null && genreIdOf(film) !== null;
 
-function latestFirst(a: { addedAt: string; film: string }, b: { addedAt: string; film: string }): number {
-  if (a.addedAt !== b.addedAt) return a.addedAt > b.addedAt ? -1 : 1;
-  return a.film < b.film ? -1 : 1;
+/** Returns the most recently added films, newest first. It starts at the end of the list, so that most films need one comparison. */
+function latestFilms(favorites: readonly Favorite[]): string[] {
+  const latest: Favorite[] = [];
+  for (const favorite of favorites.toReversed()) {
+    let at = latest.length;
+    while (at > 0 && isLater(favorite, latest[at - 1]!)) at--;
+    if (at === BECAUSE_ROWS_MAX) continue;
+    latest.splice(at, 0, favorite);
+    if (latest.length > BECAUSE_ROWS_MAX) latest.pop();
+  }
+  return latest.map(({ film }) => film);
 }
+
+const isLater = (a: Favorite, b: Favorite): boolean => (a.addedAt === b.addedAt ? a.film < b.film : a.addedAt > b.addedAt);
 
 /** Other errors are rethrown, so that bugs are not hidden. */
 const nullIfUnavailable = <T>() =>

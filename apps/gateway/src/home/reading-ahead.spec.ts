@@ -1,0 +1,139 @@
+/** The home page over the built-in lists, which it reads ahead. home.spec.ts covers replaced services, which get only lookups. */
+import { afterEach, expect, it, vi } from 'vitest';
+import { NEVER, of, throwError } from 'rxjs';
+import { type AccessPolicy, TriptychError } from '@app/contracts';
+import type { Services } from '@app/services';
+import { aFilm, FakeServices } from '@app/services/testing';
+import { DEFAULT_SETTINGS } from '@app/settings';
+import { ServiceLayer } from '@app/film-platform/services/service-layer';
+import { requestContext, serviceLayerOver, type TestCall } from '@app/film-platform/testing/request-services';
+import { StoreConnection } from '@app/nest/store/store-connection';
+import { homeOver } from '../testing/home-over.js';
+import { testGateway, type TestGateway, type TestGatewayOptions } from '../testing/test-gateway.js';
+import { HomeController } from './home.controller.js';
+
+const FILMS = Array.from({ length: 300 }, (_, at) => aFilm(`film-${at}`, { genre: `Genre ${at % 6}` }));
+const LISTS = ['favorites', 'bookmarks', 'ratings'];
+const PART_OF = { favorites: 'isFavorite', bookmarks: 'bookmark', ratings: 'rating' } as const;
+
+let gateway: TestGateway;
+afterEach(() => gateway.close());
+
+async function setUp(length: number, optionsOf: (services: Services) => TestGatewayOptions = () => ({})) {
+  const fakes = new FakeServices().catalog(...FILMS);
+  const { clock, store } = fakes;
+  for (const { id } of FILMS.slice(0, length))
+    fakes.favorite('ada', id).bookmark('ada', id, 60).rate('ada', id, 3).clock.advance(1);
+  gateway = await testGateway({ clock, store, replacements: {}, circuitMachine: 'own', ...optionsOf(fakes.services) });
+  const layer = gateway.app.get(ServiceLayer);
+  layer.catalog.following$.subscribe();
+  clock.advance(10);
+  const list = store.list.bind(store);
+  const spies = { list: vi.spyOn(store, 'list'), get: vi.spyOn(store, 'get') };
+  const page$ = (call: TestCall = {}, home = gateway.app.get(HomeController)) =>
+    home.getHome(requestContext(clock, call), { userId: 'ada' }, { rows: 12, columns: 50 });
+  return {
+    fakes,
+    layer,
+    page$,
+    ask: (call?: TestCall, home?: HomeController) => fakes.outcome(page$(call, home)),
+    tablesOf: (read: 'list' | 'get') =>
+      spies[read].mock.calls.map(([{ table }]) => table).filter((table) => LISTS.includes(table)),
+    breakReads: (isBroken: (request: Parameters<typeof list>[0]) => boolean, reply$ = NEVER) =>
+      spies.list.mockImplementation((request, context) => (isBroken(request) ? reply$ : list(request, context))),
+  };
+}
+
+it('reads each short list once, all in one round', async () => {
+  const { fakes, ask, tablesOf } = await setUp(20);
+  fakes.store.delayMs = 10;
+  const { value, tookMs } = ask();
+  expect([tookMs, tablesOf('list'), tablesOf('get'), value!.degraded]).toEqual([10, LISTS, [], []]);
+});
+
+it.each([0, 1, 50, 51, 101, 200, 201, 300])('shows the same page as lookups do, with lists of %i films', async (length) => {
+  const { ask, fakes } = await setUp(length);
+  const page = ask().value!;
+  expect(page).toEqual(ask({}, homeOver(serviceLayerOver(fakes))).value);
+  const marked = page.rows.flatMap(({ cells }) => cells).filter((cell) => cell.isFavorite && cell.bookmark && cell.rating);
+  expect(new Set(marked.map(({ filmId }) => filmId)).size).toBe(length);
+  expect(page.rows[1]!.id).toBe(length === 0 ? 'genre.genre-0' : `because.film-${length - 1}`);
+});
+
+it.each(['bookmarks', 'ratings', 'favorites'] as const)('does without hanging %s, whose circuit then opens', async (list) => {
+  const { ask, breakReads } = await setUp(60);
+  breakReads(({ table }) => table === list);
+  const pages = Array.from({ length: 7 }, () => ask());
+  for (const { value, tookMs } of pages) {
+    expect(tookMs).toBeLessThanOrEqual(240);
+    expect(value!.degraded.map(({ part }) => part)).toEqual([...(list === 'favorites' ? ['rows'] : []), PART_OF[list]]);
+  }
+  expect(Array.from({ length: 4 }, () => ask().value!.degraded.at(-1)!.cause)).toContain('CIRCUIT_OPEN');
+});
+
+it('keeps the rows that depend on favorites while the circuit of favorites is held open', async () => {
+  const current = { ...DEFAULT_SETTINGS, services: { favorites: { isForcedOpen: true } } };
+  const { ask } = await setUp(3, () => ({ settings: { current, version: 1 } }));
+  expect(ask().value!.degraded).toMatchObject([{ part: 'isFavorite', cause: 'CIRCUIT_OPEN' }]);
+});
+
+it('keeps those rows if the request waits for a zone that does not respond', async () => {
+  const { ask, breakReads } = await setUp(3);
+  breakReads(({ level }) => level === 'ALL');
+  expect(ask({ level: 'ALL' }).value!.degraded.map(({ part }) => part)).toEqual(['bookmark', 'rating', 'isFavorite']);
+});
+
+it('makes one call per service, and shows the same films while the rows service is down', async () => {
+  const { ask, layer } = await setUp(3);
+  const { rows } = ask().value!;
+  expect(layer.statistics().circuits.map(({ totals }) => totals.success)).toEqual([0, 1, 1, 1, 1]);
+  layer.registry.faults.add({ service: 'rows', share: 1, fail: true, requests: 'all' });
+  const page = ask().value!;
+  expect(page.rows).toEqual(rows.map((row) => ({ ...row, degraded: true })));
+  expect(page.degraded.every(({ earlier }) => earlier)).toBe(true);
+});
+
+it('asks a replaced rows service for the films of rows that have built-in ids', async () => {
+  const { ask } = await setUp(0, ({ rows }) => ({ replacements: { rows: { ...rows, films: () => of({ films: ['film-7'] }) } } }));
+  expect(ask().value!.rows[0]).toMatchObject({ id: 'top-rated', cells: [{ filmId: 'film-7' }] });
+});
+
+it('fails for a client error', async () => {
+  const { ask, breakReads } = await setUp(3);
+  breakReads(
+    ({ table }) => table === 'ratings',
+    throwError(() => new TriptychError('LEVEL_NOT_ALLOWED', 'not this level')),
+  );
+  expect(ask().error?.code).toBe('LEVEL_NOT_ALLOWED');
+});
+
+it('cancels its reads if the device hangs up', async () => {
+  const { page$, layer, breakReads } = await setUp(3);
+  breakReads(() => true);
+  const inFlight = () => layer.statistics().circuits.map((circuit) => circuit.inFlight);
+  const page = page$().subscribe();
+  expect(inFlight()).toEqual([0, 1, 1, 1, 1]);
+  page.unsubscribe();
+  expect(inFlight()).toEqual([0, 0, 0, 0, 0]);
+});
+
+it('only looks films up in a replaced service, and in Cassandra', async () => {
+  const { ask, tablesOf } = await setUp(3, ({ ratings }) => ({ replacements: { ratings } }));
+  ask();
+  expect([tablesOf('list'), new Set(tablesOf('get'))]).toEqual([['favorites', 'bookmarks'], new Set(['ratings'])]);
+  Object.assign(gateway.app.get(StoreConnection), { usesCassandra: true });
+  ask();
+  expect(new Set(tablesOf('get'))).toEqual(new Set(LISTS));
+});
+
+it('shows no earlier rows if the access policy fails', async () => {
+  const mayAccess = vi.fn<AccessPolicy['mayAccess']>(() => true);
+  const { ask } = await setUp(3, () => ({ accessPolicy: { mayAccess } }));
+  expect(ask().value!.degraded).toEqual([]);
+  const failure = new Error('the policy is broken');
+  mayAccess.mockImplementation((_principal, _action, table) => {
+    if (table === 'favorites') throw failure;
+    return true;
+  });
+  expect(ask().error).toBe(failure);
+});

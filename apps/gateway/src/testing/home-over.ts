@@ -1,0 +1,17 @@
+import { BookmarksService, FavoritesService, RatingsService, RowsService } from '@app/film-platform/services/built-in-services';
+import { ReadAhead } from '@app/film-platform/services/read-ahead';
+import type { ServiceLayer } from '@app/film-platform/services/service-layer';
+import { HomeController } from '../home/home.controller.js';
+
+/** Creates the home page's controller without Nest. It treats the layer's services as replacements, and so does not read ahead. */
+export function homeOver({ registry, films, knownRows }: ServiceLayer): HomeController {
+  return new HomeController(
+    registry.client(RowsService.declaration),
+    films,
+    registry.client(FavoritesService.declaration),
+    registry.client(BookmarksService.declaration),
+    registry.client(RatingsService.declaration),
+    new ReadAhead(() => undefined),
+    knownRows,
+  );
+}
