@@ -34,6 +34,9 @@ export function isRowOfList(key: RowKey, list: StoredList): boolean {
   return found !== null && fullNameOf(found.list) === fullNameOf(list);
 }
 
+export const declarationItem = ({ table, name, isShared, declaredAs }: Required<NamedList>): string =>
+  [table, name, isShared ? 'group' : 'user', declaredAs].join('.');
+
 /**
  * Emits once a quorum has the declaration. Fails with the errors of a write.
  * @param lease see published-limits.ts
@@ -47,7 +50,7 @@ export function publishList(
   const whole = JSON.stringify({ schema: list.schema, lease });
   const json = Buffer.byteLength(whole) <= SCHEMA_MAX_BYTES ? whole : JSON.stringify({ lease });
   const operation = { kind: 'add', value: Buffer.from(`\u0001${json}`) } as const;
-  const item = [list.table, list.name, list.isShared ? 'group' : 'user', list.declaredAs].join('.');
+  const item = declarationItem(list);
   return defer(() => store.write({ ...LIST_DECLARATIONS, item, operation, level: 'QUORUM' }, context()));
 }
 

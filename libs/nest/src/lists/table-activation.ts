@@ -72,7 +72,8 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
     const registry = registryOf(this.connection.store);
     const publish = (list: ListDeclaration) => {
       const [described, limits] = [describeList(list), limitsIn(list.list)];
-      return limits === null
+      // No other process shares the store of a test.
+      return limits === null && this.connection.servingEngine === undefined
         ? publishList(this.connection.store, described, context)
         : leaseLimits(this.connection.store, described, limits, clock, context);
     };

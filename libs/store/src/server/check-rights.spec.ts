@@ -8,6 +8,14 @@ it('denies a message that it does not know', () => {
   expect(() => checkRights('store.later', { table: 'favorites', row: 'ann' }, RIGHTS)).toThrow('may not send');
 });
 
+it('lets an application look up only its own declarations', () => {
+  const get = (items: unknown) => () =>
+    checkRights('store.get', { table: 'catalog', row: 'list-declarations', items }, { read: [], write: ['cart'] });
+  const [own, other] = ['user-maps.cart.user.basket', 'user-maps.notes.user.cart'];
+  expect(get([own])).not.toThrow();
+  for (const items of [[other], [own, other], [], [[own]], own, null]) expect(get(items)).toThrow(/may not read|does not allow/);
+});
+
 it("lets a reader follow only its lists, and use only its own followers' progress", () => {
   const send = (pattern: string, payload: object) => () =>
     checkRights(pattern, payload, { read: ['wishes'], write: [] }, 'shop-1a2b');

@@ -8,6 +8,7 @@ import {
   isBuiltInList,
   isProgressRow,
   type JournalRequest,
+  type GetRequest,
   LIST_DECLARATIONS,
   LIST_REGISTRY,
   listOfRow,
@@ -57,6 +58,7 @@ export function checkRights(pattern: string, payload: unknown, rights: ListRight
       return checkRow(rights, 'read', payload);
     case PATTERNS.get: {
       const key = keyOf(payload);
+      if (isListRegistry(key) && key.row === LIST_DECLARATIONS.row) return checkDeclarationRead(rights, payload as GetRequest);
       return key.table === SHARED_TABLE && ERASURE_RECORDS.test(key.row) ? undefined : checkRow(rights, 'read', key, replica);
     }
     case PATTERNS.prepare: {
@@ -97,13 +99,21 @@ function checkRow(rights: ListRights, action: keyof ListRights, request: unknown
 const isOwnProgress = ({ read, write }: ListRights, key: RowKey, replica: string): boolean =>
   isProgressRow(key) && [...read, ...write].some((list) => progressRow(list, applicationOfReplica(replica)).row === key.row);
 
+const declaredList = (item: string): string | undefined => /^[^.]+\.([^.]+)\.(?:user|group)\.[^.]+$/.exec(item)?.[1];
+
+/** A process reads its own declaration before it renews a list's limits. */
+function checkDeclarationRead(rights: ListRights, { items }: GetRequest): void {
+  const list = Array.isArray(items) && items.length === 1 && typeof items[0] === 'string' && declaredList(items[0]);
+  if (!list) throw denied('Applications may not read this row.');
+  requireList(rights, 'read', list);
+}
+
 /** See register-list.ts. */
 function checkRegistration(rights: ListRights, { row, item, operation }: PrepareRequest): void {
   checkItem(item);
   const table = Object.values(DECLARED_LIST_TABLES).find((name) => item.startsWith(`${name}.`));
   const isDeclaration = row === LIST_DECLARATIONS.row;
-  const list =
-    table && (isDeclaration ? /^[^.]+\.([^.]+)\.(?:user|group)\.[^.]+$/.exec(item)?.[1] : item.slice(table.length + 1));
+  const list = table && (isDeclaration ? declaredList(item) : item.slice(table.length + 1));
   if (operation?.kind !== 'add' || !list || isBuiltInList(list)) throw denied('Applications may only register their lists.');
   // A schema decides what an import writes, so a reader may not replace it.
   requireList(rights, isDeclaration ? 'write' : 'read', list);
