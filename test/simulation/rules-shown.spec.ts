@@ -29,22 +29,9 @@ const table = new Map(
 );
 
 describe('the rules of the row model', () => {
-  it('are F1 to F21, F25 to F30 and F32 to F41', () =>
+  it('are F1 to F21 and F25 to F41', () =>
     expect(RULES.toSorted()).toEqual(
-      [
-        ...Array.from({ length: 21 }, (_, i) => `F${i + 1}`),
-        'F25',
-        'F26',
-        'F27',
-        'F28',
-        'F29',
-        'F30',
-        'F32',
-        'F33',
-        'F34',
-        'F35',
-        ...Array.from({ length: 6 }, (_, i) => `F${i + 36}`),
-      ].toSorted(),
+      [...Array.from({ length: 21 }, (_, i) => `F${i + 1}`), ...Array.from({ length: 17 }, (_, i) => `F${i + 25}`)].toSorted(),
     ));
   it.each(RULES)('%s is tested in the files that docs/internals/testing.md lists', (rule) => {
     const files = table.get(rule) ?? [];

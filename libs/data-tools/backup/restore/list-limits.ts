@@ -7,9 +7,10 @@ import { AgreedTime, limitsOfRow, withinLimits } from '@app/retention';
 import type { RestoredRows } from '@app/store/adapters';
 import { counted, type Output } from '@app/terminal';
 import { systemClock } from '@app/time';
-import { callContext } from './list-changes.js';
+import { timeOf } from '../format/restore-point.js';
+import { callContext, readList } from './list-changes.js';
+import { loggedEvictions, type RestoredState, type WasEvicted } from './logged-evictions.js';
 import type { RowToFill } from './put-back.js';
-import { readList } from './list-changes.js';
 
 /** Returns a function that gives the items of a row as a read at the backup's time would have. */
 export function shownInBackup(rows: RestoredRows, atMs: number): (key: RowKey) => readonly Item[] {
@@ -23,30 +24,42 @@ export function shownInBackup(rows: RestoredRows, atMs: number): (key: RowKey) =
 export interface LiveLimits {
   /** Leaves out the items that are beyond the limits. @param rows the backup, if `row` is one of its rows */
   apply(row: RowToFill, rows?: RestoredRows): Promise<RowToFill>;
-  report(output: Output): void;
+  report(): void;
 }
 
 /** Reads the limits of the running cluster. Those in the backup may be the mistake that the restore undoes. */
-export async function liveLimits(store: ListStore): Promise<LiveLimits> {
+export async function liveLimits(store: ListStore, restored: RestoredState, output: Output): Promise<LiveLimits> {
   const time = new AgreedTime(store.retention!, systemClock);
   const lists = await lastValueFrom(limitedLists(store, time, callContext));
   const nowMs = lists.length === 0 ? 0 : await lastValueFrom(time.now());
+  const keepNewestOf = (key: RowKey): number | undefined => limitsOfRow(lists, key)?.keepNewest;
+  let evictions: Promise<WasEvicted> | undefined;
   let leftOut = 0;
+  let mayUndoEvictions = false;
   return {
     async apply(row, rows) {
       const limits = limitsOfRow(lists, row.key);
       if (limits === undefined) return row;
       const then = rows?.itemsForLimits(row.key) ?? row.items;
       const { items: present } = await readList(store, row.key);
-      const missing = then.filter(({ item }) => row.wanted.has(item) && !present.has(item));
+      let missing = then.filter(({ item }) => row.wanted.has(item) && !present.has(item));
+      if (limits.keepNewest !== undefined && missing.length > 0) {
+        const wasEvicted = await (evictions ??= loggedEvictions(restored, keepNewestOf, nowMs, output.warn));
+        missing = missing.filter(({ item }) => !wasEvicted(row.key, item));
+      }
       const kept = new Set(withinLimits([...present.values(), ...missing], limits, nowMs).map(({ item }) => item));
       const items = then.filter(({ item }) => kept.has(item));
       const wanted = new Set(items.map(({ item }) => item).filter((item) => row.wanted.has(item)));
+      // Without `rows`, the removals are from a period that the backup covers.
+      mayUndoEvictions ||= rows !== undefined && limits.keepNewest !== undefined && missing.some(({ item }) => kept.has(item));
       leftOut += row.wanted.size - wanted.size;
       return { ...row, items, wanted };
     },
-    report(output) {
+    report() {
       if (leftOut > 0) output.warn(`left out ${counted(leftOut, 'item')} beyond a list's current keepNewest or expireAfterMs`);
+      const latest = timeOf(restored.backup.points.at(-1)!.mark.sentAtMs);
+      if (mayUndoEvictions)
+        output.warn(`items that keepNewest evicted after ${latest}, the latest restore point, may be included`);
     },
   };
 }

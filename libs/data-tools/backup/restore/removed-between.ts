@@ -9,6 +9,7 @@ import type { BackupErasures } from './backup-erasures.js';
 import type { BackupSource } from './choose-restore-point.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart, type RestorePoint } from '../format/restore-point.js';
 import { pointNumbersOf } from '../format/restore-point-files.js';
+import type { RestoredState } from './logged-evictions.js';
 import type { RowToFill } from './put-back.js';
 import { inTurns, withBackup, type ReadBackup } from './read-backup.js';
 import { readNumbered } from '../format/read-restore-points.js';
@@ -30,6 +31,8 @@ export interface Removals {
    * that period are not found.
    */
   readonly gap: string | null;
+  /** The state at the start of the range. */
+  readonly restored: RestoredState;
   readonly applied: BackupErasures;
   /** The erased users whose items are not put back. Complete once `rows` has been read. */
   readonly leftOut: ReadonlySet<string>;
@@ -57,7 +60,8 @@ export async function withRemovals(
       const { erased } = earlier.applied;
       const { leftOut } = erased;
       const found = { rows: written.rows, items: (key: RowKey) => erased.without(key, written.items(key), later.applied.erased) };
-      await use({ rows: removedBetween(before, after, found, selected), gap, applied: later.applied, leftOut });
+      const restored = { rows: before, backup: earlier, isSelected: selected.has };
+      await use({ rows: removedBetween(before, after, found, selected), gap, restored, applied: later.applied, leftOut });
     });
   });
 }

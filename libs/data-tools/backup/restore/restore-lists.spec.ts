@@ -212,26 +212,30 @@ it.concurrent('[B9] restore --table repeats the adds and removals that the clust
   expect((await cluster.list('ratings')).toSorted()).toEqual(['alien=2', 'brazil=3']);
 });
 
+const HISTORY = { table: 'user-sets', row: 'ann:history' };
+
+/** The application that has published the limit stopped an hour ago. */
+function declare(cluster: WireCluster, keepNewest: number): Promise<void> {
+  const value = Buffer.from(`\u0001${JSON.stringify({ lease: { keepNewest, renewedAtMs: Date.now() - 3_600_000 } })}`);
+  return cluster.write('user-sets.history.user.history', { kind: 'add', value }, LIST_DECLARATIONS);
+}
+
 it.concurrent('exports and restores respect the limit of a list, and undo one that was too short', async ({ cluster }) => {
-  const key = { table: 'user-sets', row: 'ann:history' };
+  const key = HISTORY;
   const list = () => cluster.list(key.table, key.row);
-  const declare = (keepNewest: number) => {
-    const value = Buffer.from(`\u0001${JSON.stringify({ lease: { keepNewest, renewedAtMs: Date.now() } })}`);
-    return cluster.write('user-sets.history.user.history', { kind: 'add', value }, LIST_DECLARATIONS);
-  };
-  await declare(3);
+  await declare(cluster, 3);
   for (const item of 'abcd') await vi.waitFor(() => cluster.write(item, { kind: 'add', value: Buffer.from('1') }, key), WAIT);
   const fromMs = await cluster.backUp();
   const exported = await run(cluster, 'export', 'user-sets', '--from', cluster.in('backup'));
   expect(exported.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line).item)).toEqual(['b', 'c', 'd']);
 
-  await declare(1);
+  await declare(cluster, 1);
   for (const item of 'abc') await cluster.write(item, { kind: 'remove' }, key);
   const undo = ['--list', 'history', '--undo-removals', textOf(fromMs), textOf(await cluster.backUp())];
   expect(await restore(cluster, '--user', 'ann', '--at', textOf(fromMs))).toContain(
     "left out 3 items beyond a list's current keepNewest or expireAfterMs",
   );
-  await declare(3);
+  await declare(cluster, 3);
   await restore(cluster, ...undo);
   expect(await list()).toEqual(['b=1', 'c=1', 'd=1']);
 
@@ -240,4 +244,34 @@ it.concurrent('exports and restores respect the limit of a list, and undo one th
   await cluster.write('b', { kind: 'remove' }, key);
   await restore(cluster, '--user', 'ann', '--at', textOf(fromMs));
   expect(await list()).toEqual(['c=1', 'd=1', 'e=1']);
+});
+
+it.concurrent.for([1, 3_000])('[F31] a restore tells evicted from removed items of %i bytes', async (bytes, { cluster }) => {
+  const value = Buffer.alloc(bytes, '1');
+  const play = async (user: string, steps: string): Promise<void> => {
+    for (const [sign, item] of steps.split(' ')) {
+      const operation = sign === '+' ? ({ kind: 'add', value } as const) : ({ kind: 'remove' } as const);
+      await vi.waitFor(() => cluster.write(item!, operation, { ...HISTORY, row: `${user}:history` }), WAIT);
+    }
+  };
+  const itemsOf = async (user: string): Promise<string> =>
+    (await cluster.list(HISTORY.table, `${user}:history`)).map(([item]) => item).join('');
+  await declare(cluster, 2);
+  for (const user of ['ann', 'bob']) await play(user, '+a +b');
+  const from = textOf(await cluster.backUp());
+  // Both rows end in the same state, but only Ann's first item was evicted.
+  await play('ann', '+c -a');
+  const to = textOf(await cluster.backUp());
+  await play('ann', '-c -b');
+  await play('bob', '-a +c -c -b');
+  await cluster.backUp();
+
+  await restore(cluster, '--undo-removals', from, to);
+  expect(await itemsOf('ann')).toBe('');
+  await restore(cluster, '--list', 'history', '--with-removed', '--at', from);
+  expect([await itemsOf('ann'), await itemsOf('bob')]).toEqual(['b', 'ab']);
+
+  await declare(cluster, 3);
+  expect(await restore(cluster, '--user', 'ann', '--at', from)).toContainEqual(expect.stringContaining('evicted after 20'));
+  expect(await itemsOf('ann')).toBe('ab');
 });

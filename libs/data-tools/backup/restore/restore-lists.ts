@@ -13,6 +13,7 @@ import type { BackupSource } from './choose-restore-point.js';
 import { erasuresOfCluster, unlessErasedSince } from './live-erasures.js';
 import { callContext, ListChanges, type ChangeOptions, type Rows } from './list-changes.js';
 import { type LiveLimits, liveLimits } from './list-limits.js';
+import type { RestoredState } from './logged-evictions.js';
 import { putBack, wholeRow } from './put-back.js';
 import { withBackup } from './read-backup.js';
 import { withRemovals } from './removed-between.js';
@@ -44,10 +45,10 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
   const live = scope.list === undefined ? [] : await listsOfCluster(cluster);
   const select = (rows: RestoredRows): Promise<RowSelection> => selectRows(rows, scope, live);
   if (scope.kind === 'removals') {
-    return withRemovals({ ...source, ...scope, select }, output, async ({ rows, gap, applied, leftOut }) => {
+    return withRemovals({ ...source, ...scope, select }, output, async ({ rows, gap, restored, applied, leftOut }) => {
       const erased = applied.erased.latest;
       let hasRemovals = false;
-      await change({ cluster, isDryRun, output, erased }, rows, async (store, row, options, limits) => {
+      await change({ cluster, isDryRun, output, erased, restored }, rows, async (store, row, options, limits) => {
         hasRemovals = true;
         return putBack(store, await limits.apply(row), { ...options, erased });
       });
@@ -63,10 +64,11 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
       );
     });
   }
-  await withBackup(source, output, async (rows, { atMs, applied }) => {
+  await withBackup(source, output, async (rows, backup) => {
+    const { atMs, applied } = backup;
     const { latest: erased, leftOut } = applied.erased;
-    const target = { cluster, isDryRun, output, erased };
     const selected = await select(rows);
+    const target = { cluster, isDryRun, output, erased, restored: { rows, backup, isSelected: selected.has } };
     for (const line of applied.lines(selected.among(leftOut))) output.print(line);
     const asOf = `as of ${timeOf(atMs)}`;
     if (scope.kind === 'items' && (await selected.count((key) => rows.items(key).length > 0)) === 0) {
@@ -120,6 +122,7 @@ interface Target {
   readonly output: Output;
   /** The time of each user's latest erasure, as far as it has been applied to the backup. */
   readonly erased: ReadonlyMap<string, number>;
+  readonly restored: RestoredState;
   /** The number of lists, if it is known. */
   readonly total?: number;
   /** Printed if the restore completes without any change. */
@@ -127,7 +130,7 @@ interface Target {
 }
 
 async function change<Row extends { readonly key: RowKey }>(
-  { cluster, isDryRun, output, erased, total, ifUnchanged }: Target,
+  { cluster, isDryRun, output, erased, restored: state, total, ifUnchanged }: Target,
   rows: Rows<Row>,
   changeRow: (store: RepairedStore, row: Row, options: ChangeOptions, limits: LiveLimits) => Promise<void>,
 ): Promise<void> {
@@ -138,7 +141,7 @@ async function change<Row extends { readonly key: RowKey }>(
   try {
     await whenReadable(connection);
     const { store } = connection;
-    const limits = await liveLimits(store);
+    const limits = await liveLimits(store, state, output);
     await changes.apply(rows, async (row, options) => {
       progress.update({ done: done++, detail: changes.summary });
       if (isDryRun) return changeRow(store, row, options, limits);
@@ -154,7 +157,7 @@ async function change<Row extends { readonly key: RowKey }>(
         return restored;
       });
     });
-    limits.report(output);
+    limits.report();
     if (changes.isEmpty && changes.omissions === '') {
       // A script may repeat a restore, so this is not a failure.
       if (ifUnchanged === undefined) output.warn('there was nothing to restore, so no list was changed');

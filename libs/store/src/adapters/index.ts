@@ -9,6 +9,7 @@ export { diskSpaceOf, freeBytesIn } from './disk-space.js';
 export { openOrSetAside, setAsideDirectories, type SetAside } from './open-or-set-aside.js';
 export { WirePeerTransport, type WirePeerTransportOptions } from './wire-peer-transport.js';
 export { RemoteNode, type CopiedFiles } from './remote-node.js';
+export { RowReplay } from './row-replay.js';
 export { RemovedItems } from './removed-items.js';
 export { readStoppedNode } from './stopped-node.js';
 export { RestoredRows } from './restored-rows.js';
