@@ -63,8 +63,9 @@ export class LoopbackHosts {
     return this.serve(data);
   }
 
-  serve(data: string): Started {
-    return this.start({}, process.execPath, programOf('server', this.root), '--data', data);
+  /** @param root another release to run */
+  serve(data: string, root = this.root): Started {
+    return this.start({}, process.execPath, programOf('server', root), '--data', data);
   }
 
   /** Runs a command on the first host, and returns its standard output. Rejects with all output if it fails. */
