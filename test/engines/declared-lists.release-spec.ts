@@ -36,6 +36,10 @@ class Offers extends clientOf(defineList('offers', { kind: 'set', expireAfterMs:
 
 const mirror = new Map<string, unknown[]>();
 class Mirror implements ListFollower {
+  async knownOwners(): Promise<string[]> {
+    return [...mirror.keys()];
+  }
+
   async reconcile(owner: string, items: readonly ListEntry<unknown>[]): Promise<void> {
     mirror.set(
       owner,
