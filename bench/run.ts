@@ -1,6 +1,6 @@
 /**
  * `npm run bench` measures the cost and latency of requests. Each part has its own file, and starts the servers that it needs.
- * docs/internals/profiling.md describes the options.
+ * bench/README.md describes the options.
  *
  * A part is skipped if a server that it needs, such as PostgreSQL, is not installed. It fails instead if TRIPTYCH_REQUIRE names the server.
  */

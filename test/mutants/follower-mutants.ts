@@ -1,4 +1,4 @@
-/** Bugs in followers. The rules are those of docs/internals/followers.md. */
+/** Bugs in followers. The rules are those of libs/services/followers/README.md. */
 import type { Mutant } from './mutant.js';
 
 const SPEC = 'libs/services/followers/follower.spec.ts';

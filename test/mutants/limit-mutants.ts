@@ -1,4 +1,4 @@
-/** Bugs in lists with limits. The rules are those of docs/internals/retention.md. */
+/** Bugs in lists with limits. The rules are those of libs/services/retention/README.md. */
 import type { Mutant } from './mutant.js';
 
 const CONTRACT_SPEC = 'libs/store/store-client/list-store-over-cluster.spec.ts';

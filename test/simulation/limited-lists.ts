@@ -1,5 +1,5 @@
 /**
- * Simulates pairs of devices that share lists with limits (docs/internals/retention.md), while every gateway sweeps. They write
+ * Simulates pairs of devices that share lists with limits (libs/services/retention/README.md), while every gateway sweeps. They write
  * mostly the items that are about to be evicted or to expire. The checks use the true time, which the gateways do not know.
  */
 import { type Observable, of, Subscription, tap } from 'rxjs';

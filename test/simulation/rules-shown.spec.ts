@@ -1,13 +1,13 @@
-/** Every rule of docs/internals/row-model.md has a hand-written test, listed in docs/internals/testing.md, and a planted bug that breaks it. */
+/** Every rule of docs/internals/row-model.md has a hand-written test, listed in test/mutants/README.md, and a planted bug that breaks it. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { MUTANTS } from '../mutants/mutants.js';
 
-const MODEL = ['row-model', 'field-updates', 'retention']
-  .map((page) => readFileSync(`docs/internals/${page}.md`, 'utf8'))
-  .join('\n');
-const RULES = [...MODEL.matchAll(/^\*\*(F\d+) /gm)].map(([, rule]) => rule!);
+const rulesIn = (page: string): string[] => readFileSync(page, 'utf8').match(/(?<=^\*\*)F\d+(?= )/gm) ?? [];
+const RULES = ['docs/internals/row-model.md', 'libs/store/src/core/row/README.md', 'libs/services/retention/README.md'].flatMap(
+  rulesIn,
+);
 const specs = ['libs', 'test']
   .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => path.join(folder, file)))
   .filter((file) => file.endsWith('.spec.ts'))
@@ -21,9 +21,9 @@ const specs = ['libs', 'test']
 const shows = (name: string, rule: string): boolean =>
   specs.some((spec) => spec.name === name && spec.titles.some((title) => new RegExp(`\\b${rule}\\b`).test(title)));
 
-/** Spec files by rule, from the table in docs/internals/testing.md: "| F1, F2 | one.spec.ts, other.spec.ts |". */
+/** Spec files by rule, from the table in test/mutants/README.md: "| F1, F2 | one.spec.ts, other.spec.ts |". */
 const table = new Map(
-  [...readFileSync('docs/internals/testing.md', 'utf8').matchAll(/^\| (F\d+(?:, F\d+)*) \| (.*) \|$/gm)].flatMap(
+  [...readFileSync('test/mutants/README.md', 'utf8').matchAll(/^\| (F\d+(?:, F\d+)*) \| (.*) \|$/gm)].flatMap(
     ([, rules, files]) => rules!.split(', ').map((rule) => [rule, files!.split(', ')] as const),
   ),
 );
@@ -33,7 +33,11 @@ describe('the rules of the row model', () => {
     expect(RULES.toSorted()).toEqual(
       [...Array.from({ length: 21 }, (_, i) => `F${i + 1}`), ...Array.from({ length: 17 }, (_, i) => `F${i + 25}`)].toSorted(),
     ));
-  it.each(RULES)('%s is tested in the files that docs/internals/testing.md lists', (rule) => {
+  it('share no number with the rules for abandoned writes and followers', () => {
+    const others = ['docs/internals/abandoned-writes.md', 'libs/services/followers/README.md'].flatMap(rulesIn);
+    expect(others.filter((rule) => RULES.includes(rule))).toEqual([]);
+  });
+  it.each(RULES)('%s is tested in the files that test/mutants/README.md lists', (rule) => {
     const files = table.get(rule) ?? [];
     expect(files.length).toBeGreaterThan(0);
     expect(files.filter((file) => !shows(file, rule))).toEqual([]);

@@ -1,4 +1,4 @@
-/** The message with which a follower reads one node's journal of a list. See docs/internals/followers.md. */
+/** The message with which a follower reads one node's journal of a list. See libs/services/followers/README.md. */
 import { SHARED_TABLE } from './film-tables.js';
 import type { RowKey } from './store-messages.js';
 

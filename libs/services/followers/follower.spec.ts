@@ -1,4 +1,4 @@
-/** Followers on simulated nodes of the built-in engine. The rules are those of docs/internals/followers.md. */
+/** Followers on simulated nodes of the built-in engine. The rules are those of libs/services/followers/README.md. */
 import { map, NEVER, type Observable, of, Subject, tap, throwError } from 'rxjs';
 import { expect, it, vi } from 'vitest';
 import { FILM_TABLES, PATTERNS, TriptychError } from '@app/contracts';

@@ -1,3 +1,3 @@
-/** Followers of lists, on any ListStore. See docs/internals/followers.md. */
+/** Followers of lists, on any ListStore. See libs/services/followers/README.md. */
 export { Follower, type FollowerPorts, type FollowerSource } from './follower.js';
 export { ScanFeed } from './scan-feed.js';

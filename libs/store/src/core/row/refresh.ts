@@ -1,4 +1,4 @@
-/** The dates of items in lists with limits, and the updates that refresh them (docs/internals/retention.md). */
+/** The dates of items in lists with limits, and the updates that refresh them (libs/services/retention/README.md). */
 import type { FieldChange } from '@app/contracts';
 import { distinctDots, isAmong, type Dot } from '../causality/dot.js';
 import { physicalMs, readingAt } from '../causality/hybrid-logical-clock.js';
