@@ -80,7 +80,7 @@ function sharedParts(random: SeededRandom) {
       new library.LastAnswers(kept, clock),
       { remembering: ['a'], recall: ['a'], last: ['a'], recent: ['a', 10], remember: ['a', 1] },
     ],
-    [new library.RequestCache(), { get: ['a', () => call$], forget: ['a'], clear: [], statistics: [] }],
+    [new library.RequestCache(), { get: ['a', () => call$], has: ['a'], forget: ['a'], clear: [], statistics: [] }],
   ];
   const ordinaryCall = () => library.protect(collapser.load('ordinary', context()), protection);
   return { clock, circuit, bulkhead, call$, targets, ordinaryCall };
