@@ -62,7 +62,7 @@ export interface StoreNodeState extends CommonState {
     readonly asked?: { readonly apply: number };
     readonly damagedRows: number;
     /** `table/row` */
-    readonly firstDamagedRow?: string | undefined;
+    readonly firstDamagedRow?: string | null;
     readonly hints: {
       readonly waitingCount: number;
       readonly stored?: number;

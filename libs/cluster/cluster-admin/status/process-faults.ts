@@ -19,7 +19,7 @@ export function storeFault(name: string, report: StoreReport | undefined): Fault
   const progress = rowsPulled > 0 ? ` (${rowsPulled} rows fetched)` : '';
   if (waitingSlots > 0)
     return { kind: 'syncing', detail: `${name} still has to fetch ${waitingSlots} slots of the ring${progress}` };
-  const example = store.firstDamagedRow === undefined ? '' : `, such as ${encodeURI(store.firstDamagedRow)}`;
+  const example = store.firstDamagedRow ? `, such as ${encodeURI(store.firstDamagedRow)}` : '';
   if (store.damagedRows > 0) return { kind: 'damage', detail: `${name} has ${store.damagedRows} damaged rows${example}` };
   return readinessFault(name, report, store.membership.epoch === 0 ? 'it has not joined the cluster' : null);
 }

@@ -21,7 +21,7 @@ export interface StoreNodeStats {
   readonly asked: Readonly<Record<PeerRequestBody['kind'], number>>;
   readonly damagedRows: number;
   /** One of those rows, as `table/row`. */
-  readonly firstDamagedRow?: string | undefined;
+  readonly firstDamagedRow: string | null;
   readonly rebuiltRows: number;
   readonly containment: ContainmentStats;
   readonly hints: HintStats;

@@ -42,9 +42,9 @@ export class RowRebuild {
   }
 
   /** The row that has waited longest for other replicas, as `table/row`. */
-  get firstWaiting(): string | undefined {
+  get firstWaiting(): string | null {
     const key = this.damagedRows.find((one) => !this.isBlocked(one) && this.ports.view.placementOf(one) !== null);
-    return key && `${key.table}/${key.row}`;
+    return key === undefined ? null : `${key.table}/${key.row}`;
   }
 
   /** All rows that are known to be damaged, including those that have moved to other nodes. */
