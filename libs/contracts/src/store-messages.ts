@@ -221,6 +221,8 @@ export interface ListRequest extends RowRequest {
   readonly anchor?: { readonly position: string; readonly item: string };
   /** Guarantees that a ListStore's reply has `total`, even if that takes further reads. */
   readonly withTotal?: true;
+  /** @internal Asks for `hidden` on the first and the last page of a map. Nodes of older releases ignore it. */
+  readonly withHidden?: true;
   /** Also read every linked region, as EACH_QUORUM does. At level ALL, all replicas of every region must respond. */
   readonly everyRegion?: true;
   /** @internal Dates each item by its last write, even if the value of an earlier, concurrent write is shown (F38). */
@@ -244,6 +246,8 @@ export interface ListReply extends RowReply {
   readonly total?: number;
   /** @internal Confirms that the node applied `forLimits`. Nodes of older releases ignore it. */
   readonly knowsLimits?: true;
+  /** @internal The absent items that have an update waiting for a pending write. Absent if there are none. */
+  readonly hidden?: readonly string[];
 }
 
 /** Maximum number of adds and removals in one batch. */

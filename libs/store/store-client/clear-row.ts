@@ -92,8 +92,11 @@ function withAbsentAdds(basis: SeenRow, now: SeenRow): SeenRow {
 /** @param itemCount the number of items in the basis, if it is known */
 function removeAll(run: BatchRun, first: ListReply, basis: SeenRow, itemCount: number | undefined): Observable<ClearReply> {
   let removed = 0;
+  // No page shows the session's adds with unknown outcomes (F14), or the updates that wait for any session's (F28).
+  const unlisted = new Set(listedWrites(basis).map(({ item }) => item));
   const clearPage = (page: ListReply, isUndisturbed: boolean): Observable<ClearedPage> => {
     const { context } = run.seen;
+    for (const item of page.hidden ?? []) unlisted.add(item);
     const items = page.items.map(({ item }) => item);
     return remove(run, items, basis).pipe(
       tap((deltas) => (removed += deltas.filter(({ supersedes }) => supersedes.some((dot) => context.has(dot))).length)),
@@ -110,12 +113,10 @@ function removeAll(run: BatchRun, first: ListReply, basis: SeenRow, itemCount: n
     // A concurrent move may have taken an item to a page that was already read. In that case, repeat the pass.
     return isUndisturbed ? EMPTY : readPage(run, {}).pipe(concatMap((again) => clearPage(again, true)));
   };
-  // The session's adds with unknown outcomes may not appear in any page, and must not take effect after the clear (F14).
-  const unlisted = [...new Set(listedWrites(basis).map(({ item }) => item))];
   return clearPage(first, true).pipe(
     expand(next),
     last(),
-    concatMap(() => from(inParts(unlisted))),
+    concatMap(() => from(inParts([...unlisted]))),
     concatMap((items) => remove(run, items, basis)),
     toArray(),
     map(() => {
@@ -159,7 +160,7 @@ function remove(run: BatchRun, items: readonly string[], basis: SeenRow): Observ
 
 function readPage(run: BatchRun, page: Pick<ListRequest, 'after' | 'withTotal'>): Observable<ListReply> {
   return run.read((terms, until) =>
-    run.calls.list({ ...terms, ...page, level: readLevel(terms.level, page), limit: ITEMS_AT_ONCE_MAX }, until),
+    run.calls.list({ ...terms, ...page, level: readLevel(terms.level, page), limit: ITEMS_AT_ONCE_MAX, withHidden: true }, until),
   );
 }
 

@@ -70,6 +70,22 @@ describe('[L13] upserts', () => {
     expect(read().items).toEqual([]);
   });
 
+  it.each([0, 1_900])('[F28] do not uncover an update that was waiting during a clear (inline bytes: %i)', (inlineRowBytes) => {
+    const { cluster, prepare, commit, write, read, rice, stored } = openCart(testCluster({ settings: { inlineRowBytes } }));
+    const late = prepare(upsert({ a: 1 }));
+    write(setOf({ count: 5 }));
+    const removal = prepare(REMOVE);
+    write(updateOf({ secret: 1 }), 'a1', late.seen);
+    commit(removal);
+    cluster.advance(100);
+    expect([read().items, stored()]).toEqual([[], [1, 1, 1]]);
+    cluster.run(clientOf(cluster).store.clear(CART, cluster.context()));
+    cluster.advance(100);
+    expect(stored()).toEqual([0, 0, 0]);
+    commit(late);
+    expect(rice()).toEqual({ count: 1, a: 1 });
+  });
+
   it('[F35] do not outlive an eviction together with a late set', () => {
     const { cluster, prepare, commit, write, read, rice } = openCart();
     const late = prepare(setOf({ count: 7 }));

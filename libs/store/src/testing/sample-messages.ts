@@ -89,6 +89,7 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
   const pages = [
     { everyRegion: true },
     { forLimits: true },
+    { withHidden: true },
     { after: place },
     { fromEnd: true, before: place },
     { where: { a: 'b' } },

@@ -111,6 +111,7 @@ const list: Case<ListRequest, ListReply> = {
     fromEnd: fc.constant(undefined),
     everyRegion: fc.constant(undefined),
     forLimits: fc.constant(undefined),
+    withHidden: fc.constant(undefined),
   }),
   reply: messageOf<ListReply>({
     ...rowReply,
@@ -120,6 +121,7 @@ const list: Case<ListRequest, ListReply> = {
     lookedTo: absent(place),
     total: fc.constant(undefined),
     knowsLimits: fc.constant(undefined),
+    hidden: fc.constant(undefined),
     fromEnd: fc.constant(undefined),
   }),
 };
@@ -226,4 +228,11 @@ it('a page from the end is asked for and given only where both sides know it', (
 it('sends `everyRegion` even before the protocol version is known', () => {
   const request: ListRequest = { table: 'favorites', row: 'ann', limit: 1, everyRegion: true };
   expect(LIST.decodeRequest(LIST.encodeRequest(request, null)).everyRegion).toBe(true);
+});
+
+it('LIST carries the hidden items of a map, even if it is sent before the version of the peer is known', () => {
+  const request = { table: 'user-maps', row: 'ann:cart', limit: 1, withHidden: true } as const;
+  expect(LIST.decodeRequest(LIST.encodeRequest(request))).toMatchObject(request);
+  const reply = { ...fc.sample(list.reply, { seed: 1, numRuns: 1 })[0]!, hidden: ['rice', 'a.b~c'] };
+  expect(LIST.decodeReply(LIST.encodeReply(reply, Infinity)).hidden).toEqual(reply.hidden);
 });

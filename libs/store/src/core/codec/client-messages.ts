@@ -6,6 +6,7 @@
  * missing level is encoded as the empty string.
  */
 import {
+  DECLARED_LIST_TABLES,
   PATTERNS,
   TriptychError,
   type Achieved,
@@ -61,7 +62,8 @@ export const LATER_FIELDS = {
     .add(1, 'fromEnd', writeTrue, readTrue)
     .add(2, 'before', writePlace, (reader) => readPlace(reader)!)
     .add(3, 'everyRegion', writeTrue, readTrue)
-    .add(4, 'forLimits', writeTrue, readTrue),
+    .add(4, 'forLimits', writeTrue, readTrue)
+    .add(5, 'withHidden', writeTrue, readTrue),
   listReply: new OptionalFields<ListReply>()
     .add(1, 'fromEnd', writeTrue, readTrue)
     .add(
@@ -70,7 +72,13 @@ export const LATER_FIELDS = {
       (writer, count) => writer.varint(count),
       (reader) => reader.varint(),
     )
-    .add(3, 'knowsLimits', writeTrue, readTrue),
+    .add(3, 'knowsLimits', writeTrue, readTrue)
+    .add(
+      4,
+      'hidden',
+      (writer, items) => writer.string(items.join(' ')),
+      (reader) => reader.string().split(' '),
+    ),
 };
 
 /**
@@ -178,7 +186,12 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
       writer.string(text);
     }
     // Dropping `everyRegion` would weaken the read unnoticed. If the peer turns out to be too old for it, the request fails.
-    LATER_FIELDS.listRequest.write(writer, request, version ?? (request.everyRegion || request.forLimits ? Infinity : null));
+    const mayHide = request.withHidden && request.table === DECLARED_LIST_TABLES.map;
+    LATER_FIELDS.listRequest.write(
+      writer,
+      request,
+      version ?? (request.everyRegion || request.forLimits || mayHide ? Infinity : null),
+    );
     return writer.finish();
   },
   decodeRequest: (payload) =>
@@ -198,6 +211,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         fromEnd: undefined,
         everyRegion: undefined,
         forLimits: undefined,
+        withHidden: undefined,
       }),
     ),
   encodeReply: (reply, version = null) => {
@@ -222,6 +236,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         fromEnd: undefined,
         total: undefined,
         knowsLimits: undefined,
+        hidden: undefined,
       }),
     ),
 };

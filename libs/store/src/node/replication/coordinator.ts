@@ -86,14 +86,17 @@ export class Coordinator {
     const key = namesOf(request);
     const readPage = (): Page =>
       request.fromEnd ? rows.lastPage(key, request.limit, request.before) : rows.page(key, request.limit, request.after, wanted);
-    const readValue = request.forLimits ? (): Page => this.#withLastWrites(key, readPage()) : readPage;
+    let readValue: () => Page & Pick<ListReply, 'hidden'> = readPage;
+    if (request.forLimits) readValue = () => this.#withLastWrites(key, readPage());
+    else if (request.withHidden && terms.schema.siblings === 'latest')
+      readValue = () => this.#withHidden(key, readPage(), isNextPage);
     this.#reads.read(call, key, terms, terms.level, context, readValue, (answer) => {
       const { achieved, seen } = replyOf(this.#basisOf(terms, answer));
-      const { items, more, lookedTo, fromEnd } = answer.value;
+      const { items, more, lookedTo, fromEnd, hidden } = answer.value;
       const total = answer.row.itemCount;
       if (request.forLimits) return call.answer({ ...answer.value, total, achieved, seen, knowsLimits: true });
       call.answer(
-        lookedTo === undefined && fromEnd === undefined
+        lookedTo === undefined && fromEnd === undefined && hidden === undefined
           ? { items, more, total, achieved, seen }
           : { ...answer.value, total, achieved, seen },
       );
@@ -203,6 +206,12 @@ export class Coordinator {
       const deltas = deltasOf(batch).map((delta) => encodeDelta(delta));
       call.answer(onlyIfNew ? { achieved, deltas, areNew: true } : { achieved, deltas });
     });
+  }
+
+  /** The last page repeats the search, because a concurrent removal may have hidden an item since the first. */
+  #withHidden(key: RowKey, page: Page, isNextPage: boolean): Page & Pick<ListReply, 'hidden'> {
+    const hidden = isNextPage && page.more ? [] : this.ports.rows.hiddenItems(key);
+    return hidden.length === 0 ? page : { ...page, hidden };
   }
 
   #withLastWrites<Read extends Pick<GetReply, 'items'>>(key: RowKey, read: Read): Read {
