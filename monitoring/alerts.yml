@@ -233,3 +233,13 @@ groups:
           summary: 'The certificate of {{ $labels.instance }} expires within 30 days, or its replacement failed to load'
           description: Run "triptych certificates" and copy the renewed folders. If new files failed to load, tls.failure in /admin/state gives the reason.
           runbook: docs/reference/monitoring.md#tickets
+
+      - alert: TriptychFollowerBehind
+        expr: max by (application, list, follower) (triptych_follower_lag_seconds) > 900
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: 'The follower {{ $labels.follower }} of {{ $labels.list }} is {{ $value | humanizeDuration }} behind'
+          description: Check that the application is running, and search its log for "a follower failed". A first pass over many owners also causes this.
+          runbook: docs/reference/monitoring.md#tickets

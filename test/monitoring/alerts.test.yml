@@ -276,3 +276,15 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="TriptychClockOffset", instance="c1"}', value: 1 }
+
+  - name: a follower that stays behind raises one ticket
+    interval: 1m
+    input_series:
+      - { series: 'triptych_follower_lag_seconds{job="triptych", instance="a1", list="cart", follower="stuck"}', values: '0+60x40' }
+      - { series: 'triptych_follower_lag_seconds{job="triptych", instance="b1", list="cart", follower="stuck"}', values: '0+60x40' }
+      - { series: 'triptych_follower_lag_seconds{job="triptych", instance="a1", list="cart", follower="current"}', values: '1x40' }
+    promql_expr_test:
+      - expr: 'count by (follower) (ALERTS{alertstate="firing", alertname="TriptychFollowerBehind"})'
+        eval_time: 35m
+        exp_samples:
+          - { labels: '{follower="stuck"}', value: 1 }

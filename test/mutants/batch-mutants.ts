@@ -83,14 +83,6 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
     foundBy: CONTRACT,
   },
   {
-    name: 'clear-leaves-a-waiting-update',
-    breaks: 'F28: a clear removes the updates that wait for a pending write',
-    file: CLEAR,
-    find: ', withHidden: true',
-    replace: '',
-    foundBy: 'libs/store/store-client/upserts.spec.ts',
-  },
-  {
     name: 'clear-misses-a-moved-film',
     breaks: 'a clear removes a film that is moved between two of its pages',
     file: CLEAR,

@@ -209,4 +209,12 @@ export const FIELD_MUTANTS: readonly Mutant[] = [
     foundBy: UPSERTS,
     test: 'confirmed the format',
   },
+  {
+    name: 'clear-leaves-a-waiting-update',
+    breaks: 'F28: a clear removes the updates that wait for a pending write',
+    file: 'libs/store/store-client/clear-row.ts',
+    find: ', withHidden: true',
+    replace: '',
+    foundBy: UPSERTS,
+  },
 ];

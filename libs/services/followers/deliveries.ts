@@ -11,7 +11,7 @@ export interface DeliveryPorts<State> {
   readonly read: (owner: string) => Observable<State>;
   /** Has succeeded when it completes. */
   readonly handle: (owner: string, state: State) => Observable<unknown>;
-  readonly onFailure: (error: unknown) => void;
+  readonly onFailure: (error: unknown, owner?: string) => void;
   readonly clock: Clock;
   readonly random: Random;
   /** The number of failing owners that are kept in memory. */
@@ -164,7 +164,7 @@ export class Deliveries<State> {
       if (called !== null && (entry.unverified !== null || !isExclusive())) entry.unverified = {};
       for (const batch of [...batches, ...entry.batches.splice(0)]) holdBack(entry, batch);
       this.#retry(owner, entry);
-      onFailure(cause);
+      onFailure(cause, owner);
     };
     const timeOut = (): void => {
       error(new Error(`the handler has not completed within ${entry.timeoutMs / 1_000} s`));

@@ -24,6 +24,7 @@ class Scene {
   readonly client = clientOf(this.cluster);
   readonly mirror = new Map<string, string>();
   readonly calls: string[] = [];
+  readonly failedOwners = new Set<string | undefined>();
   readonly #random = new SeededRandom(1);
   source: FollowerSource = { store: this.client.store, feed: this.client.store.changes };
   /** The nodes whose journals cannot be read. */
@@ -62,7 +63,7 @@ class Scene {
         return gate(owner).pipe(tap(() => this.mirror.set(owner, items)));
       },
       knownOwners: () => of([...this.mirror.keys()]),
-      onFailure() {},
+      onFailure: (_, owner) => this.failedOwners.add(owner),
       clock,
       random: this.#random,
     });
@@ -277,6 +278,13 @@ it('a handler that always takes longer than the timeout succeeds, and is then le
   const { clock, delivered } = followingMany(1, (_, time) => pause(time, 70_000));
   clock.advance(600_000);
   expect(delivered).toHaveLength(3);
+});
+
+it('reports the owner whose handler fails', () => {
+  const scene = new Scene();
+  scene.follow((owner) => (owner === 'user-7' ? throwError(() => 'down') : of(null)));
+  scene.after(5_000);
+  expect([...scene.failedOwners]).toEqual(['user-7']);
 });
 
 it('[F48] no number of failing owners blocks another, and all are delivered once they succeed', () => {

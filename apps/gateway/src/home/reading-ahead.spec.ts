@@ -87,7 +87,8 @@ it('makes one call per service, and shows the same films while the rows service 
   const { ask, layer } = await setUp(3);
   const { rows } = ask().value!;
   expect(layer.statistics().circuits.map(({ totals }) => totals.success)).toEqual([0, 1, 1, 1, 1]);
-  layer.registry.faults.add({ service: 'rows', share: 1, fail: true, requests: 'all' });
+  const { faults } = layer.registry;
+  faults.add({ service: 'rows', share: 1, fail: true, requests: 'all' });
   const page = ask().value!;
   expect(page.rows).toEqual(rows.map((row) => ({ ...row, degraded: true })));
   expect(page.degraded.every(({ earlier }) => earlier)).toBe(true);

@@ -25,7 +25,7 @@ export interface ListFollower<Value = unknown> {
   knownOwners(): Observable<readonly string[]> | PromiseLike<readonly string[]> | readonly string[];
 }
 
-export interface FollowOptions {
+export interface FollowerOptions {
   /** 1 to 40 characters of a-z, 0-9 and -, starting with a letter. A new name starts again from every owner. */
   readonly name: string;
   /** A singleton provider. */
@@ -46,7 +46,7 @@ export const followerLagsOf = (connection: object): FollowerLag[] =>
 
 export function followerProviders(
   declaration: { readonly name: string },
-  { name, follower, imports }: FollowOptions,
+  { name, follower, imports }: FollowerOptions,
 ): Provider[] {
   const { table, suffix, readerOf } = followableList(declaration);
   assert(
@@ -80,10 +80,10 @@ export function followerProviders(
         // The follower may compare the items later, so a handler that modifies them gets a copy.
         handle: (owner, items) => outcomeOf(handler.reconcile(owner, structuredClone(items))),
         knownOwners: () => outcomeOf(handler.knownOwners()) as Observable<readonly string[]>,
-        onFailure(err) {
+        onFailure(err, owner) {
           if (clock.monotonicMs() - warnedAtMs < WARN_EVERY_MS) return;
           warnedAtMs = clock.monotonicMs();
-          log.warn({ list: declaration.name, follower: name, err }, 'a follower failed; will retry');
+          log.warn({ list: declaration.name, follower: name, owner, err }, 'a follower failed; will retry');
         },
         clock,
         random: systemRandom,

@@ -13,7 +13,7 @@ import { declaredRoutes } from './declared-routes.js';
 import { listController } from './list.controller.js';
 import { yieldToOwnRoutes } from './own-batch-route.js';
 import { TableActivation } from './table-activation.js';
-import { followerProviders, type FollowOptions } from './list-follower.js';
+import { followerProviders, type FollowerOptions } from './list-follower.js';
 
 /** A class that extends `clientOf(list)`. */
 type ListClass = Type & { readonly declaration: ListDeclaration };
@@ -123,7 +123,7 @@ export class ListsModule {
    */
   static follow(
     list: ServiceDeclaration<unknown> | { readonly declaration: ServiceDeclaration<unknown> },
-    options: FollowOptions,
+    options: FollowerOptions,
   ): DynamicModule {
     const providers = followerProviders('declaration' in list ? list.declaration : list, options);
     return {
