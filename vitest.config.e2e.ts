@@ -10,7 +10,7 @@ import { testConfig } from './vitest.config.base.js';
 export default testConfig({
   include: ['{apps,libs,test}/**/*.e2e-spec.ts'],
   exclude: [...defaultExclude, ...skippedFiles()],
-  // The warm-up nearly doubles the cost of starting a process. drain.e2e-spec.ts and test/overload turn it on.
+  // The warm-up nearly doubles the cost of starting a process. drain.e2e-spec.ts and test/system/overload turn it on.
   env: { TRIPTYCH_WARM_UP: 'off' },
   // One worker runs all files, so that they can share a cluster. Its users run last, so that it is never idle.
   fileParallelism: false,

@@ -13,7 +13,7 @@ const SLOW = /\/(drill-all|mutants|later-seeds)\.long-spec/;
 export default testConfig({
   include: ['{apps,libs,test,bench}/**/*.{long,release}-spec.ts'],
   exclude: [...defaultExclude, ...skippedFiles()],
-  // These tests start hundreds of processes. drain.e2e-spec.ts and test/overload cover the warm-up.
+  // These tests start hundreds of processes. drain.e2e-spec.ts and test/system/overload cover the warm-up.
   env: { TRIPTYCH_WARM_UP: 'off' },
   globalSetup: ['test/support/run-directory.ts'],
   setupFiles: ['test/support/watch-requests.ts'],

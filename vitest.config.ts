@@ -2,7 +2,7 @@ import { earlyFilesFirst } from './test/support/file-order.js';
 import { testConfig } from './vitest.config.base.js';
 
 /** Files that are slow although they are small. Started last, they would keep one core busy while the other has nothing to do. */
-const SLOW = /\/test\/simulation\//;
+const SLOW = /\/test\/simulation\/store\//;
 
 /** Unit tests, mostly in virtual time. Part of `npm test`. */
 export default testConfig({

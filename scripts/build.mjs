@@ -19,7 +19,7 @@ const dist = path.join(root, 'dist');
 
 const SOURCE = /\.(ts|mjs|css|html|woff2)$/;
 const SOURCE_FILES = ['package.json', 'package-lock.json', 'tsconfig.json', 'rspack.config.mjs'];
-const SOURCE_FOLDERS = ['apps', 'libs', 'bench', 'examples', 'scripts', 'test/simulation', 'test/support', 'test/costs'];
+const SOURCE_FOLDERS = ['apps', 'libs', 'bench', 'examples', 'scripts', 'test/simulation/store', 'test/support', 'test/costs'];
 /** The files that the page at /docs loads. Users do not install swagger-ui-dist, because it sends install telemetry. */
 const DOCS_PAGES = /^(swagger-ui-(bundle|standalone-preset)\.js(\.LICENSE\.txt)?|swagger-ui\.css|favicon.*|LICENSE|NOTICE)$/;
 

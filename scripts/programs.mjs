@@ -30,7 +30,7 @@ export const PROGRAMS = {
     'drill/undo-guard': 'apps/drill/src/undo-guard.ts',
   },
   client: { client: BROWSER, offline: BROWSER },
-  sim: { 'sim/run': 'test/simulation/run.ts' },
+  sim: { 'sim/run': 'test/simulation/store/run.ts' },
   examples: Object.fromEntries(EXAMPLES.map((file) => [`examples/${file.slice(0, -'.ts'.length)}`, `examples/${file}`])),
   bench: {
     ...Object.fromEntries(

@@ -157,7 +157,7 @@ const LONG = ['--config', 'vitest.config.long.ts'];
 const ROTATION = { TRIPTYCH_ROTATE: IS_RELEASE ? '0' : '1' };
 const excluding = (prefixes) => prefixes.map((prefix) => `--exclude=${prefix}*{,/**}`);
 /** The end-to-end tests of `npm test`: the main use case, and the loss of a zone. */
-const MAIN_JOB = ['test/e2e/favorites.e2e-spec.ts', 'test/e2e/zone-kill.e2e-spec.ts'];
+const MAIN_JOB = ['test/system/http/favorites.e2e-spec.ts', 'test/system/faults/zone-kill.e2e-spec.ts'];
 /**
  * In-process tests that the long suite runs instead of `npm test`: those of the operator's tools, most of which wait for real
  * sockets and disks, and the slowest of the others.
@@ -184,16 +184,16 @@ const SLOW_UNIT_TESTS = [
   'libs/store/src/node/repair/slot-stream.spec.ts',
   'libs/store/src/node/repair/sorted-copy.spec.ts',
   'libs/store/store-client/sessions-across-regions.spec.ts',
-  'test/deploy/members.spec.ts',
-  'test/extreme-input/',
+  'test/system/deploy/members.spec.ts',
+  'test/system/libraries/extreme-input/',
   'test/repository/library-loading.spec.ts',
-  'test/simulation/member-changes.spec.ts',
-  'test/simulation/past-seeds.spec.ts',
+  'test/simulation/store/member-changes.spec.ts',
+  'test/simulation/store/past-seeds.spec.ts',
 ];
 /** The slow ones of PROPERTY_FILES, which only their stage runs. */
 const SLOW_PROPERTIES = ['libs/store/src/node/repair/scrubber.spec.ts', 'libs/store/src/node/storage/log-engine.spec.ts'];
 /** Long tests that are purely computational, so load cannot change their result. */
-const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/growth'];
+const COMPUTING = ['libs/', 'test/simulation/mutants/', 'test/simulation/store/', 'test/costs/growth'];
 
 /** A background lane can be starved for minutes. The stage's timeout still stops a stuck test. */
 const NO_TIMEOUTS = ['--testTimeout=0', '--hookTimeout=0'];
@@ -233,7 +233,7 @@ const SUITES = {
     },
   ],
   load: [{ stages: [tests('speed measurements', ['--config', 'vitest.config.load.ts'])] }],
-  mutants: [{ stages: [tests('every planted bug', [...LONG, 'test/mutants/'])] }],
+  mutants: [{ stages: [tests('every planted bug', [...LONG, 'test/simulation/mutants/'])] }],
 };
 
 const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;

@@ -1,4 +1,4 @@
-/** Describes the public interface of this checkout, in the form in which test/releases records it. */
+/** Describes the public interface of this checkout, in the form in which test/compatibility/releases records it. */
 import { openApiRoute, TOKEN_CALLER } from '@app/admin-api';
 import { plainOutput } from '@app/terminal';
 import ts from 'typescript';
@@ -7,8 +7,8 @@ import { testGateway } from '../../apps/gateway/src/testing/test-gateway.js';
 import { SIZE_OPTIONS } from '../../bench/bench-size.js';
 import manifest from '../../package.json' with { type: 'json' };
 import { LIBRARY_SOURCES } from '../../scripts/library-sources.mjs';
-import { ADMIN_ROUTES } from '../reference/admin-routes.js';
-import { configurationPage, PROGRAMS } from '../reference/configuration-page.js';
+import { ADMIN_ROUTES } from '../repository/reference/admin-routes.js';
+import { configurationPage, PROGRAMS } from '../repository/reference/configuration-page.js';
 import { readEntryPoint } from '../repository/exported-names.js';
 import { parse } from '../repository/import-rules.js';
 import { readSource, type SourceFile, typescriptFiles } from '../repository/source-tree.js';
@@ -45,7 +45,7 @@ export async function currentInterface(): Promise<CurrentInterface> {
 }
 
 function names(): string[] {
-  const sources = typescriptFiles('apps', 'libs', 'bench', 'test/simulation').filter(
+  const sources = typescriptFiles('apps', 'libs', 'bench', 'test/simulation/store').filter(
     (file) => !/spec\.ts$|\/testing\//.test(file.path),
   );
   const settings = configurationPage().split('\n## Runtime settings')[1]!;
@@ -71,7 +71,7 @@ function packageExports(): string[] {
 }
 
 /** The npm script that a file's flags belong to, by the file's folder. */
-const SCRIPTS: Readonly<Record<string, string>> = { 'bench/': 'npm run bench', 'test/simulation/': 'npm run sim' };
+const SCRIPTS: Readonly<Record<string, string>> = { 'bench/': 'npm run bench', 'test/simulation/store/': 'npm run sim' };
 
 /** Returns one line for each environment variable that the files name, and for each flag of an npm script. */
 export function variablesAndFlagsIn(files: readonly SourceFile[]): string[] {

@@ -1,4 +1,4 @@
-/** `npm run record-release` records the interface and the data of the checked-out commit in test/releases/<commit>/. */
+/** `npm run record-release` records the interface and the data of the checked-out commit in test/compatibility/releases/<commit>/. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

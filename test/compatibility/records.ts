@@ -1,9 +1,9 @@
-/** Finds the records of releases in test/releases. */
+/** Finds the records of releases in test/compatibility/releases. */
 import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from '../repository/source-tree.js';
 
-export const RELEASES = 'test/releases';
+export const RELEASES = 'test/compatibility/releases';
 
 const releases = (): string[] => readdirSync(path.join(ROOT, RELEASES));
 

@@ -1,5 +1,5 @@
 /**
- * Programs written against a release keep working. test/releases/<commit>/ records what each release offered. A record is plain
+ * Programs written against a release keep working. test/compatibility/releases/<commit>/ records what each release offered. A record is plain
  * data and not a snapshot, so `--update` cannot change it.
  */
 import { Argument, Command, Option } from '@commander-js/extra-typings';
@@ -19,7 +19,7 @@ beforeAll(async () => {
 
 describe('programs written against a release', () => {
   it.each(recorded('settings-and-calls.txt'))('find every variable, setting, script flag and admin call of %s', (at) => {
-    const offered = new Set([...today.names, ...flagsIn(readSource('test/releases/8aafa1c/commands.txt').text)]);
+    const offered = new Set([...today.names, ...flagsIn(readSource('test/compatibility/releases/8aafa1c/commands.txt').text)]);
     expect(linesOf(at).length).toBeGreaterThan(50);
     // Only the launcher ever set TRIPTYCH_COMMAND, to tell the programs how they had been started.
     expect(linesOf(at).filter((line) => !offered.has(line) && line !== 'variable TRIPTYCH_COMMAND')).toEqual([]);
@@ -62,12 +62,14 @@ describe('the records', () => {
     ['declarations.txt', ['4ea50b27', 'ea14239d']],
     ['hosts/expected.json', ['4ea50b27', 'ea14239d']],
   ])('include %s of %j', (file, releases) =>
-    expect(recorded(file)).toEqual(expect.arrayContaining(releases.map((release) => `test/releases/${release}/${file}`))),
+    expect(recorded(file)).toEqual(
+      expect.arrayContaining(releases.map((release) => `test/compatibility/releases/${release}/${file}`)),
+    ),
   );
 
   it('cannot be written again, however the commit was abbreviated', () => {
     for (const release of ['8aafa1c', '4ea50b27', 'ea14239d'])
-      expect(() => requireUnrecorded(release.padEnd(40, '0'))).toThrow(`test/releases/${release}`);
+      expect(() => requireUnrecorded(release.padEnd(40, '0'))).toThrow(`test/compatibility/releases/${release}`);
     expect(() => requireUnrecorded('0'.repeat(40))).not.toThrow();
   });
 });

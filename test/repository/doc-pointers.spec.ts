@@ -7,7 +7,8 @@ import { filesBelow, readSource, type SourceFile } from './source-tree.js';
 const files = filesBelow();
 const POINTER = /\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/g;
 /** The records of releases never change, and the tests of the docs make up pages. */
-const EXEMPT = /^test\/(releases\/|golden\/|repository\/(doc-links|doc-pointers|packaged-docs|site-contents)\.spec)/;
+const EXEMPT =
+  /^test\/(compatibility\/(releases|golden)\/|repository\/(doc-links|doc-pointers|packaged-docs|site-contents)\.spec)/;
 
 const pointersIn = ({ text }: SourceFile): string[] => text.match(POINTER) ?? [];
 

@@ -24,7 +24,7 @@ describe('the entry point of a library', () => {
     expect(unlisted.filter(({ at }) => !WHOLESALE_ALLOWED.includes(at))).toEqual([]);
   });
 
-  it.each(filesBelow('test/releases').filter((at) => at.endsWith('/exported-names.txt')))(
+  it.each(filesBelow('test/compatibility/releases').filter((at) => at.endsWith('/exported-names.txt')))(
     'still has every name of %s',
     (release) => {
       const today = new Map(entryPoints.map(({ at, names }) => [at, names]));

@@ -1,4 +1,4 @@
-/** How an installed package gets its Node, from registries that the test runs itself. test/e2e/install.long-spec.ts fetches the real one. */
+/** How an installed package gets its Node, from registries that the test runs itself. test/system/applications/install.long-spec.ts fetches the real one. */
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';

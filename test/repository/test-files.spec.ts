@@ -7,7 +7,7 @@ import long from '../../vitest.config.long.js';
 import { filesBelow } from './source-tree.js';
 
 it('every file that looks like a test is run by exactly one configuration', () => {
-  // The tests of the example application run in its own project; see test/e2e/because-you-liked.long-spec.ts.
+  // The tests of the example application run in its own project; see test/system/applications/because-you-liked.long-spec.ts.
   const files = filesBelow().filter((file) => !/^examples\/(new-app|because-you-liked)\//.test(file));
   const tests = files.filter((file) => /([.-]spec|\.test)\.[cm]?[jt]sx?$/.test(file));
   const globs = [unit, endToEnd, long, load].flatMap(({ test }) => test!.include!);

@@ -19,7 +19,7 @@ async function parse(line: string) {
 }
 
 /** Every command and flag of release 0.1.0, with the command that it selects today. */
-const released = readFileSync('test/releases/8aafa1c/commands.txt', 'utf8').trim().split('\n');
+const released = readFileSync('test/compatibility/releases/8aafa1c/commands.txt', 'utf8').trim().split('\n');
 
 it.each(released.map((line) => line.split(' => ')))('accepts `triptych %s` as %s', async (line, name) => {
   expect((await parse(line!)).name.replace(/^drill run$/, 'drill')).toBe(name);

@@ -1,6 +1,6 @@
 /**
  * What the control plane needs from its machine: time, randomness, files, keys and the network. The agent, the changes of workers and
- * the commands take all of them from here, so that test/control-plane can run the same code in virtual time.
+ * the commands take all of them from here, so that test/simulation/control-plane can run the same code in virtual time.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { type CertifiedKey, fingerprintOf, newCredential } from '@app/certificates';

@@ -3,7 +3,7 @@
  * JSON body. The retry repeats the request, so the token holds only a hash of it. The engine's state is compressed, because the
  * items of a batch differ little from each other.
  *
- * Layout: version 1, the request hash, and the state in DEFLATE format (RFC 1951). test/golden/client pins this layout.
+ * Layout: version 1, the request hash, and the state in DEFLATE format (RFC 1951). test/compatibility/golden/client pins this layout.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { TriptychError } from '@app/contracts';

@@ -134,7 +134,7 @@ describe('retry token', () => {
     ['retry-token-v1-remove', REMOVE],
     ['retry-token-v1-basis', { ...REMOVE, basis: Uint8Array.from([1, 0, 9, 200]) }],
   ])('still opens and makes the bytes of %s', (file, pending) => {
-    const golden = readFileSync(new URL(`../../../test/golden/client/${file}.txt`, import.meta.url), 'utf8').trim();
+    const golden = readFileSync(new URL(`../../../test/compatibility/golden/client/${file}.txt`, import.meta.url), 'utf8').trim();
     expect(openRetryToken(golden, 'ann', [NEW])).toEqual(pending);
     expect(sealRetryToken(pending, 'ann', [NEW])).toBe(golden);
   });

@@ -6,7 +6,7 @@
  * A recorded operation is enough to perform a write, so the token is signed for one principal (seal.ts). It is not encrypted,
  * since it contains only what its owner wrote.
  *
- * Layout: version 1, then the fields in `fieldsOf` order, each prefixed with a 2-byte big-endian length. test/golden/client pins
+ * Layout: version 1, then the fields in `fieldsOf` order, each prefixed with a 2-byte big-endian length. test/compatibility/golden/client pins
  * this layout; changing it requires a new version.
  */
 import { type FieldChange, type Item, type Operation, type Placement, TriptychError } from '@app/contracts';

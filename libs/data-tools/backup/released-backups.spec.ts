@@ -1,6 +1,6 @@
 /**
  * Checks that backups written by released versions can be read and restored. Recording a release adds a sample backup under
- * test/releases/<commit>/. Samples are never removed.
+ * test/compatibility/releases/<commit>/. Samples are never removed.
  */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +19,7 @@ import { restoreCluster } from '@app/local-cluster';
 /** The expected items, keyed by restore point and table, such as `first favorites` or `last ratings`. */
 type Expected = Readonly<Record<string, readonly { readonly row: string; readonly item: string }[]>>;
 
-const RELEASES = fileURLToPath(new URL('../../../test/releases/', import.meta.url));
+const RELEASES = fileURLToPath(new URL('../../../test/compatibility/releases/', import.meta.url));
 const releases = fs.readdirSync(RELEASES).filter((release) => fs.existsSync(path.join(RELEASES, release, 'backup')));
 
 const expectedOf = (release: string): Expected =>

@@ -374,7 +374,11 @@ describe('a retry token', () => {
   it('of version 1 still resumes its batch', () => {
     const scene = new Scene();
     const request = { ...adding(['heat-1995', 'alien-1979']), remove: ['up-2009'] };
-    const pending = openBatchToken(readFileSync('test/golden/client/batch-token-v1.txt', 'utf8').trim(), 'ann', SECRETS);
+    const pending = openBatchToken(
+      readFileSync('test/compatibility/golden/client/batch-token-v1.txt', 'utf8').trim(),
+      'ann',
+      SECRETS,
+    );
     const { results } = scene.writeAll({
       ...request,
       add: request.add!.map(({ item }) => ({ item, value: Buffer.from('other') })),

@@ -150,7 +150,10 @@ describe('the session token of the replicated store', () => {
       row('ann'),
       seen(2, { isOnQuorum: false, forgotten: 'on-quorum', pending }),
     );
-    const golden = readFileSync(new URL('../../../test/golden/client/session-token-v1.txt', import.meta.url), 'utf8').trim();
+    const golden = readFileSync(
+      new URL('../../../test/compatibility/golden/client/session-token-v1.txt', import.meta.url),
+      'utf8',
+    ).trim();
     expect(token.seal('ann', [NEW])).toBe(golden);
     expect(decodeSeen(SessionToken.open(golden, 'ann', [NEW], causalSessionMemory).seenOf(row('ann'))!)).toMatchObject({
       isOnQuorum: false,

@@ -22,7 +22,7 @@ import { crc32 } from 'node:zlib';
 import { TriptychError } from '@app/contracts';
 
 /**
- * The latest protocol version. It covers this library's formats (see test/golden/wire) and the store's messages. A connection
+ * The latest protocol version. It covers this library's formats (see test/compatibility/golden/wire) and the store's messages. A connection
  * uses the highest version that both ends support (handshake.ts).
  *
  * - 3: release db38a0a.

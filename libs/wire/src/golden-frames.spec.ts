@@ -1,5 +1,5 @@
 /**
- * Checks the bytes of every kind of frame against test/golden/wire. A golden file is kept for as long as its version is
+ * Checks the bytes of every kind of frame against test/compatibility/golden/wire. A golden file is kept for as long as its version is
  * supported. To change these bytes, add a protocol version instead of replacing the golden file. Version 4 only added keys to the
  * greeting, and changed no frame.
  */
@@ -17,7 +17,7 @@ import { decodeError, encodeError } from './wire-error.js';
 import { zeroCounts } from './wire-calls.js';
 import { DEFAULT_WIRE_LIMITS } from './wire-limits.js';
 
-const folder = new URL('../../../test/golden/wire/', import.meta.url);
+const folder = new URL('../../../test/compatibility/golden/wire/', import.meta.url);
 const identity = { clusterId: 'cluster-1', name: 'a1', role: 'store', schemaHash: '0f1e2d3c' };
 const greeting = { ...greetingOf(identity, 4 * 1024 * 1024), minVersion: 3, maxVersion: 3 };
 const context: CallContext = {

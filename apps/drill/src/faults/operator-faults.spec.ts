@@ -1,4 +1,4 @@
-/** The operator's faults, with real commands. test/e2e/drill.long-spec.ts covers signals and the guard. */
+/** The operator's faults, with real commands. test/system/drill/drill.long-spec.ts covers signals and the guard. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { devNull, tmpdir } from 'node:os';
 import path from 'node:path';

@@ -1,4 +1,4 @@
-/** The waits of `members add` in production, in virtual time. test/deploy/members.spec.ts has the changes that complete. */
+/** The waits of `members add` in production, in virtual time. test/system/deploy/members.spec.ts has the changes that complete. */
 import { expect, it } from 'vitest';
 import { CommandError, type Output } from '@app/terminal';
 import type { ClusterConnection } from '../cluster-connection.js';

@@ -1,4 +1,4 @@
-/** Conditional requests and `Cache-Control`. test/engines/list-reads.spec.ts tests a 304 against a stale replica. */
+/** Conditional requests and `Cache-Control`. test/system/engines/list-reads.spec.ts tests a 304 against a stale replica. */
 import fc from 'fast-check';
 import { of, throwError } from 'rxjs';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';

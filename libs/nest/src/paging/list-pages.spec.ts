@@ -1,4 +1,4 @@
-/** Reads of a user's lists. test/engines/list-reads.spec.ts walks changing lists on each engine. */
+/** Reads of a user's lists. test/system/engines/list-reads.spec.ts walks changing lists on each engine. */
 import { map, throwError } from 'rxjs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { serviceContext, TriptychError } from '@app/contracts';

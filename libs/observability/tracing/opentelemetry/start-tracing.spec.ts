@@ -6,7 +6,7 @@ import { tracingSettingsOf } from '../tracing-variables.js';
 import type { TraceParent, Tracing } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { recordedLog } from '../../logging/testing/recorded-log.js';
-import { TraceCollector } from '../../../../test/monitoring/trace-collector.js';
+import { TraceCollector } from '../../../../test/system/monitoring/trace-collector.js';
 import { startTracing } from './start-tracing.js';
 
 const TRACE = '4bf92f3577b34da6a3ce929d0e0e4736';

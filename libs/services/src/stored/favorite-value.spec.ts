@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeAddedFrom, encodeAddedFrom, favoriteOf } from './favorite-value.js';
 
 /** Bytes held by disks of earlier releases. Changing them requires a new format version. */
-const GOLDEN = new URL('../../../../test/golden/gateway/favorite-v1.hex', import.meta.url);
+const GOLDEN = new URL('../../../../test/compatibility/golden/gateway/favorite-v1.hex', import.meta.url);
 const item = { item: 'alien-1979', position: 'm', writtenAtMs: 1_700_000_000_123 };
 
 describe('the stored value of a favorite', () => {

@@ -17,7 +17,7 @@ const NAME = 'LMDB on a real disk';
 
 describeStorageEngine(NAME, makeBench);
 
-// Some systems cannot identify their page cache, and any system may evict a page. test/power-loss tests the real kernel.
+// Some systems cannot identify their page cache, and any system may evict a page. test/system/faults/power-loss tests the real kernel.
 describe('with a page cache that keeps the table', () => {
   beforeEach(() => {
     const { readFileSync } = fs;

@@ -1,5 +1,5 @@
 /**
- * Tests the on-disk formats. test/golden/storage contains the data directories of killed processes, each with a checkpoint and
+ * Tests the on-disk formats. test/compatibility/golden/storage contains the data directories of killed processes, each with a checkpoint and
  * the log that follows it. The checkpoint has version 1 in v1, and version 2 in the other directories. The directory format is 2
  * in v3, and 3 in v4.
  *
@@ -20,7 +20,7 @@ import { SimDisk } from '../testing/sim-disk.js';
 import { openLmdbEngine } from './lmdb-engine.js';
 import { BackgroundScheduler } from '../node/background/background-scheduler.js';
 
-const GOLDEN = fileURLToPath(new URL('../../../../test/golden/storage', import.meta.url));
+const GOLDEN = fileURLToPath(new URL('../../../../test/compatibility/golden/storage', import.meta.url));
 const NEWEST = join(GOLDEN, 'v4');
 const WALL_MS = 1_700_000_000_000;
 const CHECKPOINT = 'checkpoint-0000000000000003';

@@ -3,10 +3,9 @@ import { FILM_TABLES } from '@app/contracts';
 import { schemaHash, TABLES } from '@app/store';
 import { expect, it } from 'vitest';
 
-const golden = JSON.parse(readFileSync(new URL('../../../../test/golden/store/rows.json', import.meta.url), 'utf8')) as Record<
-  string,
-  string
->;
+const golden = JSON.parse(
+  readFileSync(new URL('../../../../test/compatibility/golden/store/rows.json', import.meta.url), 'utf8'),
+) as Record<string, string>;
 
 it('without arguments, TABLES and schemaHash() still mean the films product, with the hash that its processes have always sent', () => {
   expect(TABLES).toEqual(FILM_TABLES);

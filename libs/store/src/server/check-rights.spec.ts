@@ -1,4 +1,4 @@
-/** test/rights checks every message against real hosts. */
+/** test/system/rights checks every message against real hosts. */
 import { expect, it } from 'vitest';
 import { checkRights } from './check-rights.js';
 

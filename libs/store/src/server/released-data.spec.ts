@@ -1,7 +1,7 @@
 /**
  * Tests that data directories written by earlier releases open without data loss. Each release has one directory from a clean
  * stop, and one from a killed node. A release that changes the format adds its own directories under
- * test/releases/<commit>/data/. Directories are never removed.
+ * test/compatibility/releases/<commit>/data/. Directories are never removed.
  */
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,7 +25,7 @@ interface ReleasedRow {
   }[];
 }
 
-const RELEASES = fileURLToPath(new URL('../../../../test/releases/', import.meta.url));
+const RELEASES = fileURLToPath(new URL('../../../../test/compatibility/releases/', import.meta.url));
 const directories = readdirSync(RELEASES).flatMap((release) => {
   const data = path.join(RELEASES, release, 'data');
   return existsSync(data) ? readdirSync(data).map((run) => ({ release, run })) : [];

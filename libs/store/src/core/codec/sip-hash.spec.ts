@@ -5,7 +5,7 @@ import { sipHash128, sipHash64, sipHashWords } from './sip-hash.js';
 
 const PUBLISHED_KEY = Uint8Array.from({ length: 16 }, (_, i) => i);
 const published = JSON.parse(
-  readFileSync(new URL('../../../../../test/golden/ring/siphash-2-4-128.json', import.meta.url), 'utf8'),
+  readFileSync(new URL('../../../../../test/compatibility/golden/ring/siphash-2-4-128.json', import.meta.url), 'utf8'),
 ) as string[];
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');

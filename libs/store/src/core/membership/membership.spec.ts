@@ -28,7 +28,7 @@ const member = (node: string, weight = 1): RingMember => ({
 const members = (...nodes: string[]): RingMember[] => nodes.map((node) => member(node));
 const names = (list: readonly RingMember[]): string => list.map(({ node }) => node).join(' ');
 const SIX = initialMembership(members('a1', 'a2', 'b1', 'b2', 'c1', 'c2'), 3, 'zone');
-const GOLDEN = new URL('../../../../../test/golden/store/membership.json', import.meta.url);
+const GOLDEN = new URL('../../../../../test/compatibility/golden/store/membership.json', import.meta.url);
 const GOLDEN_VOTE: Vote = {
   promised: { round: 3, attempt: '00112233445566ff' },
   accepted: { ballot: { round: 2, attempt: 'ffeeddccbbaa9988' }, value: new Uint8Array([1, 2, 3]) },

@@ -101,7 +101,7 @@ describe('a ring', () => {
 
   it('[P2] places rows as it always did', () => {
     const golden = JSON.parse(
-      readFileSync(new URL('../../../../../test/golden/ring/placements.json', import.meta.url), 'utf8'),
+      readFileSync(new URL('../../../../../test/compatibility/golden/ring/placements.json', import.meta.url), 'utf8'),
     ) as {
       layout: string;
       members: { node: string; zone: string; weight: number }[];

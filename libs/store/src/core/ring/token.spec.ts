@@ -3,11 +3,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { tokenOf } from './token.js';
 
-const golden = JSON.parse(readFileSync(new URL('../../../../../test/golden/ring/tokens.json', import.meta.url), 'utf8')) as {
-  table: string;
-  row: string;
-  token: string;
-}[];
+const golden = JSON.parse(
+  readFileSync(new URL('../../../../../test/compatibility/golden/ring/tokens.json', import.meta.url), 'utf8'),
+) as { table: string; row: string; token: string }[];
 
 describe('a token', () => {
   it('[P1] is the same for ever, on every node and client', () => {

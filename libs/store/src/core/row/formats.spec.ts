@@ -19,7 +19,7 @@ import { decodeHeader, encodeHeader, RowHasher, type RowHeader } from './row-hea
 import { RowKeys } from './row-keys.js';
 import { schemaHash } from './schema-hash.js';
 
-const GOLDEN = fileURLToPath(new URL('../../../../../test/golden/store/rows.json', import.meta.url));
+const GOLDEN = fileURLToPath(new URL('../../../../../test/compatibility/golden/store/rows.json', import.meta.url));
 const A = '0011223344556677' as ActorId;
 const B = '8899aabbccddeeff' as ActorId;
 const dot = (actor: ActorId, counter: number): Dot => ({ actor, counter });

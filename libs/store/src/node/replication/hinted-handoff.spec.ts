@@ -694,7 +694,7 @@ describe('[H6] a node that receives hints', () => {
 });
 
 describe('[H7] the record of a hint', () => {
-  const GOLDEN = fileURLToPath(new URL('../../../../../test/golden/store/hints.json', import.meta.url));
+  const GOLDEN = fileURLToPath(new URL('../../../../../test/compatibility/golden/store/hints.json', import.meta.url));
   const delta: Delta = {
     item: 'inception-2010',
     dot: { actor: actorIdFrom(Buffer.from('0011223344556677', 'hex')), counter: 300 },

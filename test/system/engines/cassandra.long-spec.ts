@@ -1,0 +1,272 @@
+/**
+ * One node of a real Cassandra: a cluster of gateways that uses it, and the whole contract of a ListStore. The contract runs in virtual time, which stands
+ * still while the server works.
+ */
+import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
+import { contractOverCells, CqlCells, createSchema, PrefixedCells } from '@app/cassandra-store/testing';
+import { connectCassandraStore, type ListTable } from '@app/cassandra-store';
+import { type CallContext, FILM_TABLES, type Operation, serviceContext } from '@app/contracts';
+import { objectIn, setOf, updateOf, upsertOf } from '@app/list-store/testing';
+import { eraseUser } from '@app/privacy';
+import { systemClock, systemRandom } from '@app/time';
+import { defer, firstValueFrom, lastValueFrom, of } from 'rxjs';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { openCqlSession } from '../../../libs/engines/cassandra-driver/driver.js';
+import { cassandraSource } from '../../../libs/data-tools/import/sources/cassandra-source.js';
+import { runOn } from '../../../apps/cli/src/testing/cluster-commands.js';
+import { type BlockingSession, blockingSession } from '../../support/blocking-session.js';
+import { lacks } from '../../support/capability.js';
+import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../../support/cassandra.js';
+import { eventually, localCluster } from '../../support/local-cluster.js';
+
+const KEYSPACE = 'contract';
+/** The oldest version that the docs accept. The tests in test/system/engines run the version of a local cluster. */
+const OLDEST_VERSION = '5.0.0';
+/** Cassandra's default is 100,000, which would take much longer to reach. */
+const TOMBSTONES_MAX = 5_000;
+
+describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () => {
+  let cassandra: RunningCassandra | undefined;
+  let session: BlockingSession | undefined;
+  let cells: CqlCells;
+  beforeAll(async () => {
+    cassandra = await runCassandra({ version: OLDEST_VERSION, settings: { tombstone_failure_threshold: TOMBSTONES_MAX } });
+    const opened = (session = blockingSession({
+      contactPoints: cassandra.contactPoints,
+      datacenter: DATACENTER,
+      rack: 'zone-a',
+    }));
+    await createSchema(
+      { execute: async (...words) => opened.execute(...words) },
+      { keyspace: KEYSPACE, datacenter: DATACENTER, replicationFactor: 1 },
+      FILM_TABLES,
+    );
+    cells = new CqlCells(
+      {
+        execute: (...words) => defer(() => of(opened.execute(...words))),
+        batch: (...words) => defer(() => of(opened.batch(...words))),
+      },
+      KEYSPACE,
+    );
+  }, 300_000);
+  afterAll(async () => {
+    await session?.close();
+    await cassandra?.end();
+  });
+
+  it('gateways serve the lists in it, and say what they know of an answer', async () => {
+    const environment = { ...process.env, TRIPTYCH_CASSANDRA_SCHEMA: 'create', TRIPTYCH_REPLICATION_FACTOR: '1' };
+    const cluster = await localCluster({
+      zones: 2,
+      nodesPerZone: 1,
+      cassandra: { contactPoints: cassandra!.contactPoints, jars: null },
+      environment,
+    });
+    try {
+      expect(cluster.processes.map(({ role }) => role).sort()).toEqual(['gateway', 'gateway', 'round-robin']);
+      // Cassandra and the gateways have just started, and one request below writes 500 films.
+      await runOn(cluster.dataDirectory, ['settings', 'request-timeout=10s']);
+      const film = '/v1/users/ann/favorites/heat-1995';
+      const added = await cluster.at('a').put(film).expect(200).expect('Consistency-Achieved', 'quorum; fallback=no');
+      expect(added.headers['served-by']).toBe('zone=zone-a; gateway=gateway-a; node=127.0.0.1');
+      expect(await cluster.films('b', 'ann')).toEqual(['heat-1995']);
+      expect((await cluster.at('b').get('/v1/films/heat-1995/favorites-count').expect(200)).body).toMatchObject({
+        count: 1,
+        coverage: 1,
+      });
+      const sorted = await cluster.at('a').get('/v1/users/ann/favorites?sort=added&order=desc').expect(200);
+      expect(sorted.body).toEqual({ items: [added.body], nextCursor: null, total: 1 });
+      await cluster.at('b').get('/v1/users/ann/favorites').set('If-None-Match', sorted.headers['etag']!).expect(304);
+      await cluster.at('b').delete(film).expect(204);
+      expect(await cluster.films('a', 'ann', 'one')).toEqual([]);
+      await cluster.at('a').put('/v1/users/cy/ratings/heat-1995').send({ stars: 4 }).expect(200);
+      expect((await cluster.at('b').get('/v1/users/cy/export').expect(200)).body.ratings).toMatchObject([{ stars: 4 }]);
+      const { erasedAt } = (await cluster.at('b').post('/v1/users/cy/erase').expect(200)).body;
+      expect((await cluster.at('a').get('/v1/users/cy/export').expect(200)).body).toMatchObject({ erasedAt, ratings: [] });
+      // This batch exceeds batch_size_fail_threshold (50 KiB), which does not apply to a single partition.
+      const add = ['heat-1995', ...Array.from({ length: 499 }, (_, at) => `film-${999 - at}`.padEnd(128, 'x'))];
+      await cluster
+        .at('a')
+        .post('/v1/users/bob/favorites')
+        .send({ add, device: 'x'.repeat(128) })
+        .expect(200);
+      expect(await cluster.films('b', 'bob')).toEqual(add);
+      expect((await cluster.at('b').get('/v1/users/bob/favorites?limit=1')).body.total).toBe(500);
+      await cluster.at('b').post('/v1/users/bob/favorites').send({ clear: true }).expect(200, { removed: 500 });
+      expect(await cluster.films('a', 'bob')).toEqual([]);
+      expect((await cluster.at('b').get('/v1/films/heat-1995/favorites-count').expect(200)).body.count).toBe(0);
+
+      const printed: string[] = [];
+      await cluster.at('a').put(film).expect(200);
+      await runOn(cluster.dataDirectory, ['export', 'favorites'], (line) => printed.push(line));
+      await runOn(cluster.dataDirectory, ['audit', '--json'], (line) => printed.push(line));
+      expect(printed.map((line) => JSON.parse(line))).toMatchObject([
+        { row: 'ann', item: 'heat-1995' },
+        [{ body: '{"action":"export favorites"}' }],
+      ]);
+
+      const gateway = cluster.processes.find(({ role }) => role === 'gateway')!;
+      const edit = (method: 'PUT' | 'DELETE', id: string, body?: object) =>
+        cluster.connection.admin(gateway, { method, path: `catalog/films/${id}`, body, timeoutMs: 30_000 });
+      for (const title of ['ran', 'heat', 'emma']) await edit('PUT', title, { title });
+      await edit('PUT', 'ran', { title: 'Ran' });
+      await edit('DELETE', 'heat');
+      const { body } = await cluster.at('b').get('/v1/films').expect(200);
+      expect(body).toMatchObject({ items: [{ title: 'Ran' }, { title: 'emma' }], total: 2 });
+    } finally {
+      await cluster.end();
+    }
+  });
+
+  it('lists are read out of a table of one’s own, whatever the type of its users', async () => {
+    const ask = (query: string, ...parameters: unknown[]): void =>
+      void session!.execute({ query, parameters }, { consistency: 'LOCAL_QUORUM', timeoutMs: 30_000 });
+    ask(`CREATE KEYSPACE "Shop" WITH replication = {'class': 'NetworkTopologyStrategy', '${DATACENTER}': 1}`);
+    const [{ host, port }] = cassandra!.contactPoints as [{ host: string; port: number }];
+    const context = {
+      deadlineMs: Infinity,
+      traceId: 't',
+      priority: 'background',
+      principal: { kind: 'service', name: 'test' },
+    } as const;
+    const users = {
+      int: ['7', '-8'],
+      bigint: ['9007199254740993'],
+      text: ['ann'],
+      uuid: ['123e4567-e89b-42d3-a456-426614174000'],
+    };
+    for (const [type, ids] of Object.entries(users)) {
+      ask(
+        `CREATE TABLE "Shop"."Of_${type}" ("Member" ${type}, movie_id text, added_at timestamp, PRIMARY KEY ("Member", movie_id))`,
+      );
+      for (const id of ids) {
+        const literal = type === 'text' ? `'${id}'` : id;
+        ask(
+          `INSERT INTO "Shop"."Of_${type}" ("Member", movie_id, added_at) VALUES (${literal}, 'alien-1979', '2024-03-01T00:00:00Z')`,
+        );
+        ask(
+          `INSERT INTO "Shop"."Of_${type}" ("Member", movie_id, added_at) VALUES (${literal}, 'heat-1995', '2024-01-02T03:04:05Z')`,
+        );
+      }
+      const source = await cassandraSource(
+        `cassandra://${host}:${port}/Shop/Of_${type}?datacenter=${DATACENTER}`,
+        { table: 'favorites', nowMs: Date.parse('2026-12-01') },
+        openCqlSession,
+      );
+      try {
+        const found: string[] = [];
+        for (let part = 0; part < 4; part++)
+          found.push(
+            ...(await firstValueFrom(source.scan({ table: 'favorites', part, parts: 4 }, context))).rows.map(({ row }) => row),
+          );
+        expect(found.sort()).toEqual([...ids].sort());
+        for (const row of ids) {
+          const { items } = await firstValueFrom(source.list({ table: 'favorites', row, limit: 10 }, context));
+          expect(items.map(({ item, writtenAtMs }) => [item, new Date(writtenAtMs).toISOString()])).toEqual([
+            ['heat-1995', '2024-01-02T03:04:05.000Z'],
+            ['alien-1979', '2024-03-01T00:00:00.000Z'],
+          ]);
+        }
+      } finally {
+        source.close();
+      }
+    }
+  });
+
+  it('a keyspace from before declared lists still serves, and gains their tables and then updates without a restart', async () => {
+    const place = { keyspace: 'former', datacenter: DATACENTER, replicationFactor: 1 };
+    const create = (tables: readonly ListTable[]): Promise<void> =>
+      createSchema({ execute: async (...words) => session!.execute(...words) }, place, tables);
+    await create(FILM_TABLES.filter((table) => !('addedLater' in table)));
+    const { contactPoints } = cassandra!;
+    const connection = connectCassandraStore({
+      ...place,
+      contactPoints,
+      rack: 'zone-a',
+      open: openCqlSession,
+      createsSchema: false,
+    });
+    const context = (): CallContext => serviceContext('test', systemClock.monotonicMs() + 20_000);
+    const operation = { kind: 'add', value: Uint8Array.of(1) } as const;
+    const add = (table: string, row: string) =>
+      firstValueFrom(connection.store.write({ table, row, item: 'heat', operation }, context()));
+    const scan = async () =>
+      (await firstValueFrom(connection.store.scan({ table: 'user-sets', part: 0, parts: 1 }, context()))).rows;
+    try {
+      await eventually(async () => connection.ready(), 60_000, 'the store is ready');
+      await add('favorites', 'ann');
+      await expect(add('user-sets', 'ann:hidden')).rejects.toMatchObject({
+        code: 'STORE_TABLE_UNKNOWN',
+        message: expect.stringContaining('TRIPTYCH_CASSANDRA_SCHEMA=create'),
+      });
+      expect(await scan()).toEqual([]);
+      await create(FILM_TABLES.map((table) => ({ ...table, updatable: false })));
+      await add('user-sets', 'ann:hidden');
+      expect(await scan()).toMatchObject([{ row: 'ann:hidden' }]);
+
+      const cart = { table: 'user-maps', row: 'ann:cart' };
+      const write = (item: string, change: Operation) =>
+        firstValueFrom(connection.store.write({ ...cart, item, operation: change }, context()));
+      await write('rice', setOf({ count: 1 }));
+      await expect(write('rice', updateOf({ done: true }))).rejects.toMatchObject({
+        code: 'STORE_TABLE_UNKNOWN',
+        message: expect.stringContaining('TRIPTYCH_CASSANDRA_SCHEMA=create'),
+      });
+      await create(FILM_TABLES);
+      await write('rice', updateOf({ done: true }));
+      await write('tea', upsertOf({ done: true }, { count: 2 }));
+      await write('rice', { kind: 'move', placement: { after: 'tea' } });
+      const { items, seen } = await firstValueFrom(connection.store.list({ ...cart, limit: 9 }, context()));
+      expect(items.map(objectIn)).toEqual([2, 1].map((count) => ({ count, done: true })));
+
+      const retention = connection.store.retention!;
+      expect(await firstValueFrom(retention.clocks(context())[0]!)).toBeGreaterThanOrEqual(items[0]!.writtenAtMs);
+      await firstValueFrom(retention.evict({ ...cart, items, seen }, context()));
+      const query = 'SELECT item FROM former.user_maps';
+      expect(session!.execute({ query, parameters: [] }, { consistency: 'LOCAL_ONE', timeoutMs: 30_000 }).rows).toEqual([
+        { item: '' },
+      ]);
+    } finally {
+      connection.close();
+    }
+  });
+
+  it('a list with too many tombstones says so, and can be cleared or erased', async () => {
+    const connection = connectCassandraStore({
+      keyspace: KEYSPACE,
+      datacenter: DATACENTER,
+      replicationFactor: 1,
+      contactPoints: cassandra!.contactPoints,
+      rack: 'zone-a',
+      open: openCqlSession,
+      createsSchema: false,
+    });
+    onTestFinished(() => connection.close());
+    await eventually(async () => connection.ready(), 60_000, 'the store is ready');
+    const { store } = connection;
+    const context = (): CallContext => serviceContext('test', systemClock.monotonicMs() + 20_000);
+    const add = (row: string, item: string) =>
+      firstValueFrom(
+        store.write({ table: 'favorites', row, item, operation: { kind: 'add', value: Uint8Array.of(1) } }, context()),
+      );
+    const films = async (row: string) =>
+      (await firstValueFrom(store.list({ table: 'favorites', row, limit: 9 }, context()))).items.map(({ item }) => item);
+    for (const row of ['cleared', 'erased']) {
+      await add(row, 'old');
+      for (let batch = 0; batch * 500 <= TOMBSTONES_MAX; batch++) {
+        const remove = Array.from({ length: 500 }, (_, at) => `film-${batch}-${at}`);
+        await firstValueFrom(store.writeAll({ table: 'favorites', row, remove }, context()));
+      }
+      await expect(films(row)).rejects.toThrow(/too many removals.*clear the list/);
+    }
+    expect(await firstValueFrom(store.clear({ table: 'favorites', row: 'cleared' }, context()))).toMatchObject({ removed: 1 });
+    await lastValueFrom(eraseUser({ store, clock: systemClock, random: systemRandom }, 'erased', context));
+    for (const row of ['cleared', 'erased']) {
+      await add(row, 'new');
+      expect(await films(row)).toEqual(['new']);
+    }
+  });
+
+  let tests = 0;
+  contractOverCells('CassandraListStore', () => new PrefixedCells(cells, `test-${++tests}`));
+});

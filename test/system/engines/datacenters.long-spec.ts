@@ -1,0 +1,86 @@
+/** Two real Cassandra nodes, each its own data centre, with one store connection in each. */
+import { firstValueFrom } from 'rxjs';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { openCqlSession } from '@app/cassandra-driver';
+import { type CassandraConnection, connectCassandraStore } from '@app/cassandra-store';
+import { type ConsistencyLevel, FILM_TABLES, type Operation, serviceContext } from '@app/contracts';
+import { systemClock } from '@app/time';
+import { schemaStatements } from '../../../libs/engines/cassandra-store/schema.js';
+import { lacks } from '../../support/capability.js';
+import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../../support/cassandra.js';
+import { eventually } from '../../support/local-cluster.js';
+
+const DATACENTERS = ['us', 'eu'];
+const ROW = { table: 'favorites', row: 'ann' };
+const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };
+const tables = FILM_TABLES.filter(({ name }) => name === ROW.table);
+
+describe.skipIf(lacks('cassandra', NO_CASSANDRA))('Cassandra in two data centres', () => {
+  let cassandra: RunningCassandra;
+  const connections: CassandraConnection[] = [];
+  const context = () => serviceContext('test', systemClock.monotonicMs() + 10_000);
+  const write = (at: number, item: string, operation: Operation, terms: { level?: ConsistencyLevel; seen?: Uint8Array } = {}) =>
+    firstValueFrom(connections[at]!.store.write({ ...ROW, item, operation, ...terms }, context()));
+  const list = async (at: number, terms: { level?: ConsistencyLevel; fallback?: ConsistencyLevel; seen?: Uint8Array } = {}) => {
+    const { items, achieved, seen } = await firstValueFrom(
+      connections[at]!.store.list({ ...ROW, limit: 10, ...terms }, context()),
+    );
+    return { names: items.map(({ item }) => item), achieved, seen };
+  };
+  const isUp = (at: number): Promise<boolean> =>
+    list(at, { level: 'EACH_QUORUM' }).then(
+      () => true,
+      () => false,
+    );
+
+  beforeAll(async () => {
+    // Without hints, only a read can carry a write to a data centre that has missed it.
+    cassandra = await runCassandra({ nodeCount: 2, datacenters: DATACENTERS, settings: { hinted_handoff_enabled: false } });
+    const placeOf = (at: number) => ({
+      contactPoints: [cassandra.contactPoints[at]!],
+      datacenter: DATACENTERS[at]!,
+      rack: 'zone-a',
+    });
+    const session = await openCqlSession(placeOf(0));
+    const [keyspace, ...rest] = schemaStatements({ keyspace: 'films', datacenter: 'us', replicationFactor: 1 }, tables);
+    for (const query of [keyspace!.replace("'us': 1", "'us': 1, 'eu': 1"), ...rest])
+      await session.execute({ query, parameters: [] }, { consistency: 'LOCAL_ONE', timeoutMs: 60_000, changesSchema: true });
+    await session.close();
+    const common = { open: openCqlSession, keyspace: 'films', replicationFactor: 1, createsSchema: false, tables };
+    connections.push(...[0, 1].map((at) => connectCassandraStore({ ...common, ...placeOf(at) })));
+    await eventually(async () => (await isUp(0)) && isUp(1), 60_000, 'both connections read at EACH_QUORUM');
+  }, 400_000);
+
+  afterAll(async () => {
+    for (const connection of connections) connection.close();
+    await cassandra?.end();
+  });
+
+  it('serves a session through the loss and the return of a data centre', { timeout: 400_000 }, async () => {
+    const x = await write(1, 'x', ADD, { level: 'EACH_QUORUM' });
+    expect(x.achieved).toMatchObject({ level: 'EACH_QUORUM', node: cassandra.contactPoints[1]!.host });
+
+    await cassandra.stop(1);
+    const stranded = await list(0, { seen: x.seen });
+    expect(stranded).toMatchObject({ names: ['x'], achieved: { tokenAhead: true, node: cassandra.contactPoints[0]!.host } });
+    await expect(list(0, { level: 'EACH_QUORUM' })).rejects.toMatchObject({ code: expect.stringMatching(/UNAVAILABLE|TIMEOUT/) });
+    expect((await list(0, { level: 'EACH_QUORUM', fallback: 'QUORUM' })).achieved.fallback).toBe(true);
+    const y = await write(0, 'y', ADD, { seen: stranded.seen });
+    expect(y.achieved.tokenAhead).toBeUndefined();
+
+    await cassandra.start(1);
+    await eventually(
+      () =>
+        list(1).then(
+          () => true,
+          () => false,
+        ),
+      60_000,
+      'the connection of eu has recovered',
+    );
+    expect((await list(1)).names).toEqual(['x']);
+    // A node that has just started can exceed the time limit of the first attempts.
+    await eventually(async () => (await list(1, { seen: y.seen })).achieved.tokenAhead !== true, 60_000, 'eu honors the token');
+    expect((await list(1)).names).toEqual(['x', 'y']);
+  });
+});

@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { lacks } from '../../../support/capability.js';
+import { whyNoNamespaces } from '../../../support/hosts/host-network.js';
+import { PATIENCE, smallDisks } from './small-disks.js';
+
+it.skipIf(lacks('namespaces', whyNoNamespaces()))(
+  'when one application fills all disks, the operator gets out without larger ones, and no read fails',
+  async () => {
+    const { a, network, triptych, setUp, send, status, startApplication, expectNoReadFailed } = await smallDisks([1, 2, 1]);
+    expect(await status()).not.toContain('has a problem: its disk');
+    const filler = await startApplication('photos', 'fill');
+    await expect.poll(() => filler.output(), PATIENCE).toContain('stopped by');
+    expect(filler.output()).toContain('stopped by STORE_FULL');
+    await expect.poll(() => send('PUT', 'bob', 'heat-1995'), PATIENCE).toBe('STORE_FULL');
+    // All nodes are ready, or the command would fail.
+    expect(await triptych(a, 'status')).toMatch(/has a problem: its disk has reached the reserve.*except that .*adds may fail/s);
+
+    expect(await send('DELETE', 'bob', 'alien-1979')).toBe('ok');
+    await triptych(a, 'users', 'erase', 'eve', '--yes');
+    await triptych(a, 'settings', 'user-limit=1000');
+    await triptych(a, 'backup', '--to', 'backup');
+    await triptych(a, 'invite', '--application', 'photos', '--revoke', 'all');
+    await filler.stop();
+    await setUp(await network.add('c2.example', a.environment), 1);
+    await expect.poll(status, PATIENCE).toMatch(/^c2 +store .* ready/m);
+    await triptych(a, 'status', '--wait', '2m');
+    await expectNoReadFailed();
+
+    await triptych(a, 'lists', 'drop', 'photos', '--yes');
+    await expect.poll(() => send('PUT', 'bob', 'heat-1995', 'all'), PATIENCE).toBe('ok');
+    await expect.poll(status, PATIENCE).not.toContain('has a problem');
+    await expectNoReadFailed();
+  },
+);
