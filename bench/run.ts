@@ -102,9 +102,9 @@ function optionsOrExit(): BenchOptions {
 async function main(): Promise<void> {
   const { size, isSmall, only, write, json, against, givenOptions } = optionsOrExit();
   // A small run only checks that the benchmark works, so it may use tmpfs.
-  const obstacle = whyNoCounters() ?? (isSmall ? null : whyNoSyncs());
-  if (obstacle !== null) {
-    console.error(`the benchmark cannot run here: ${obstacle}`);
+  const reason = whyNoCounters() ?? (isSmall ? null : whyNoSyncs());
+  if (reason !== null) {
+    console.error(`the benchmark cannot run here: ${reason}`);
     process.exitCode = 1;
     return;
   }

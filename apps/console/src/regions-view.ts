@@ -37,7 +37,7 @@ function regionCard(region: ConsoleRegion, harms: readonly Harm[], actions: Cons
         isOwn ? h('span', { class: 'quiet' }, ' shown below') : page('Console', pages?.console),
         page('TV', pages?.tv),
       ]),
-      h('span', { class: 'standing', 'data-region': name }, [
+      h('span', { class: 'status', 'data-region': name }, [
         h('span', { 'aria-hidden': 'true' }, `${MARKS[status]} `),
         isJoining ? 'joining' : status,
       ]),

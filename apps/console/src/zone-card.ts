@@ -36,7 +36,7 @@ export function zoneCard(state: ConsoleState, { zone, index, samples, nowMs }: Z
     [
       h('header', {}, [
         h('h3', { id: `zone-${index}-title` }, zone),
-        h('span', { class: 'standing', 'data-zone': zone }, [h('span', { 'aria-hidden': 'true' }, `${MARKS[status]} `), status]),
+        h('span', { class: 'status', 'data-zone': zone }, [h('span', { 'aria-hidden': 'true' }, `${MARKS[status]} `), status]),
       ]),
       h('div', { class: 'scale', 'aria-hidden': 'true' }, [
         h('span', {}, `${rate(top)} requests/s`),

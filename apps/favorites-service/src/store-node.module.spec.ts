@@ -190,7 +190,7 @@ describe('the admin port of a store node', () => {
     expect((await node.ask('POST', '/admin/marks', { id: 'a/b', sentAtMs: 1 })).status).toBe(400);
   });
 
-  it('tells a backup its standing, and accepts the news that the backup is complete', async () => {
+  it('tells a backup its state, and accepts the news that the backup is complete', async () => {
     const node = await started();
     await node.add('alien-1979');
     expect((await node.ask('GET', '/admin/backup-standing')).body).toMatchObject({

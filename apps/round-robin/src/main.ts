@@ -48,7 +48,7 @@ try {
   if (metrics !== undefined)
     serveMetrics(metrics, {
       metrics: () => metricsOf({ role: 'round-robin', node: nodeId, clusterId, release: null }),
-      obstacle: () => null,
+      notReadyReason: () => null,
       log,
     });
   process.send?.({ type: 'listening', ports: { http: httpPort } });

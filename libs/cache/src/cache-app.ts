@@ -254,13 +254,13 @@ export class CacheApp<T> {
       defer(() => call(source)),
     );
     const source$ = defer(() => value$.pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs), throwIfEmpty()));
-    const terms = {
+    const readOptions = {
       ...this.#fillOf(key, timeoutMs, (value: T) => (when?.(value) === false ? undefined : value)),
       staleSeconds: this.#staleSeconds,
       quarantineMs: this.#quarantineMs,
       valueOf: (reply: Reply | null) => valueOf(key, reply, this.#codec),
     };
-    const flight = new ReadThrough(this.topology, terms, source$);
+    const flight = new ReadThrough(this.topology, readOptions, source$);
     const land = (): void => void (this.#flights.get(key) === flight && this.#flights.delete(key));
     // This subscription comes first, so that an immediate retry starts a new fetch.
     flight.outcome$.subscribe({ next: land, error: land });

@@ -46,11 +46,11 @@ export class Leases<T> {
   /** Null for a zone that was queried but granted no lease. */
   readonly #held = new Map<CacheZone, Lease | null>();
 
-  constructor(private readonly terms: Fill<T>) {}
+  constructor(private readonly options: Fill<T>) {}
 
   /** @param flags additional flags for `mg`, each preceded by a space */
   take(copy: Copy, flags = ''): Observable<Reply | null> {
-    const { key, leaseSeconds } = this.terms;
+    const { key, leaseSeconds } = this.options;
     const leaseOf = (reply: Reply | null): Lease | null =>
       reply === null || reply.cas === '' ? null : { copy, cas: reply.cas, ownsPlaceholder: reply.hasWon && reply.flags === 0 };
     return ask(copy, `mg ${key} N${leaseSeconds} c f${flags}`, undefined, (reply) => this.#release(leaseOf(reply))).pipe(
@@ -84,7 +84,7 @@ export class Leases<T> {
   }
 
   #store(value: T, leases: readonly (Lease | null)[]): void {
-    const { key, ttlSeconds, entryOf } = this.terms;
+    const { key, ttlSeconds, entryOf } = this.options;
     const entry = entryOf(value);
     if (entry === null) return;
     for (const lease of leases.filter((each) => each !== null)) {
@@ -96,7 +96,7 @@ export class Leases<T> {
   }
 
   #release(lease: Lease | null): void {
-    if (lease?.ownsPlaceholder) lease.copy.connection.send(`md ${this.terms.key} C${lease.cas}`, ignore);
+    if (lease?.ownsPlaceholder) lease.copy.connection.send(`md ${this.options.key} C${lease.cas}`, ignore);
   }
 }
 

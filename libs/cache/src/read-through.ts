@@ -31,7 +31,7 @@ export interface Outcome<T> {
   readonly ttlSeconds?: number;
 }
 
-export interface ReadTerms<T> extends Fill<T> {
+export interface ReadThroughOptions<T> extends Fill<T> {
   /** The last part of `ttlSeconds`, during which the value is stale. */
   readonly staleSeconds: number;
   readonly quarantineMs: number;
@@ -57,16 +57,16 @@ export class ReadThrough<T> {
 
   constructor(
     private readonly topology: Topology,
-    private readonly terms: ReadTerms<T>,
+    private readonly options: ReadThroughOptions<T>,
     private readonly source$: Observable<T>,
   ) {
-    this.#leases = new Leases(terms);
+    this.#leases = new Leases(options);
   }
 
   start(): void {
-    const { topology, terms } = this;
-    const copy = topology.readableCopy(terms.key, terms.quarantineMs);
-    const second = (): Copy | null => copy && topology.readableCopy(terms.key, terms.quarantineMs, copy.zone);
+    const { topology, options } = this;
+    const copy = topology.readableCopy(options.key, options.quarantineMs);
+    const second = (): Copy | null => copy && topology.readableCopy(options.key, options.quarantineMs, copy.zone);
     const direct$ = this.#waits$.pipe(
       mergeMap((waitMs) => pause(topology.ports.clock, waitMs)),
       take(1),
@@ -88,7 +88,7 @@ export class ReadThrough<T> {
     return this.#lookUp(copy).pipe(
       concatMap((reply) => {
         if (reply === null) return this.#read(second(), () => null);
-        const value = this.terms.valueOf(reply);
+        const value = this.options.valueOf(reply);
         copy.zone.count(value !== undefined);
         if (value === undefined) return this.#afterMiss(copy, reply, second());
         if (reply.hasWon) this.#refresh();
@@ -99,16 +99,16 @@ export class ReadThrough<T> {
 
   /** `R` grants the lease of an item whose remaining TTL is below the given seconds. */
   #lookUp(copy: Copy): Observable<Reply | null> {
-    const { staleSeconds } = this.terms;
+    const { staleSeconds } = this.options;
     return this.#leases.take(copy, ` R${staleSeconds === 0 ? 0 : staleSeconds + 1} v t`);
   }
 
   #afterMiss(copy: Copy, miss: Reply, other: Copy | null): Observable<Outcome<T>> {
     this.#failure = 'miss';
-    const reply$ = other === null ? of(null) : ask(other, `mg ${this.terms.key} v f t`);
+    const reply$ = other === null ? of(null) : ask(other, `mg ${this.options.key} v f t`);
     return reply$.pipe(
       concatMap((reply) => {
-        const value = this.terms.valueOf(reply);
+        const value = this.options.valueOf(reply);
         if (value === undefined) return this.#waitOrLoad(copy, miss);
         // The value is not copied to the first zone, which would renew its TTL and could undo a delete.
         const hit = this.#hit(value, other!, reply!);
@@ -124,14 +124,14 @@ export class ReadThrough<T> {
       expand((reply) => (isLeasedToAnother(reply) ? poll$ : EMPTY)),
       last(),
       concatMap((reply): Observable<Outcome<T>> => {
-        const value = this.terms.valueOf(reply);
+        const value = this.options.valueOf(reply);
         return value === undefined ? this.#load(this.#call$) : of({ value, result: 'collapsed' });
       }),
     );
   }
 
   #hit(value: T, { zone }: Copy, reply: Reply): Outcome<T> {
-    const { staleSeconds } = this.terms;
+    const { staleSeconds } = this.options;
     const ttlSeconds = reply.ttlSeconds - staleSeconds;
     if (staleSeconds > 0 && ttlSeconds <= 0) return { value, result: 'stale', ttlSeconds };
     return { value, result: this.topology.isOwn(zone) ? 'hit' : 'fallback', ttlSeconds };
@@ -144,7 +144,7 @@ export class ReadThrough<T> {
   }
 
   #load(source$: Observable<T>): Observable<Outcome<T>> {
-    return this.#loaded(this.#leases.takeAllAndFill(this.topology.copiesOf(this.terms.key), source$));
+    return this.#loaded(this.#leases.takeAllAndFill(this.topology.copiesOf(this.options.key), source$));
   }
 
   #loaded(value$: Observable<T>): Observable<Outcome<T>> {

@@ -302,7 +302,7 @@ it('a list with limits is copied and compared with the date of its last write', 
   const reads = vi.spyOn(store, 'list');
   await finish(command().migration.copy({ once: true }));
   await finish(command().migration.check({ report: path.join(directory, 'report'), repair: false }));
-  const termsFor = ({ row }: typeof KEY) =>
+  const flagsFor = ({ row }: typeof KEY) =>
     new Set(reads.mock.calls.filter(([one]) => one.row === row).map(([one]) => one.forLimits));
-  expect([termsFor(history), termsFor(KEY)]).toEqual([new Set([true]), new Set([undefined])]);
+  expect([flagsFor(history), flagsFor(KEY)]).toEqual([new Set([true]), new Set([undefined])]);
 });

@@ -71,8 +71,8 @@ class Device {
   seen: Uint8Array | undefined;
   isAhead = false;
 
-  list(at: Datacenter, terms: Partial<ListStoreRequest> = {}): string[] {
-    return this.run(at, (context) => at.store.list({ ...ROW, limit: 10, seen: this.seen, ...terms }, context)).items.map(
+  list(at: Datacenter, options: Partial<ListStoreRequest> = {}): string[] {
+    return this.run(at, (context) => at.store.list({ ...ROW, limit: 10, seen: this.seen, ...options }, context)).items.map(
       ({ item }) => item,
     );
   }

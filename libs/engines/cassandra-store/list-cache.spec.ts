@@ -34,18 +34,18 @@ function scene() {
       Object.assign(session, { seen: reply.seen, cache: reply.achieved.cache });
       return reply;
     };
-    const terms = (level: ConsistencyLevel = 'SESSION') => ({ ...ROW, level, seen: session.seen });
+    const common = (level: ConsistencyLevel = 'SESSION') => ({ ...ROW, level, seen: session.seen });
     return {
       session,
       list: (via: Via = 'a', level?: ConsistencyLevel) =>
-        run(stores[via].list({ ...terms(level), limit: 500 }, context)).items.map(({ item }) => item),
-      page: () => run(stores.a.list({ ...terms(), limit: 1 }, context)),
-      has: (item: string, via: Via = 'a') => run(stores[via].get({ ...terms(), items: [item] }, context)).items[0] !== null,
+        run(stores[via].list({ ...common(level), limit: 500 }, context)).items.map(({ item }) => item),
+      page: () => run(stores.a.list({ ...common(), limit: 1 }, context)),
+      has: (item: string, via: Via = 'a') => run(stores[via].get({ ...common(), items: [item] }, context)).items[0] !== null,
       add: (item: string, via: Via = 'a') =>
-        run(stores[via].write({ ...terms(), item, operation: { kind: 'add', value: Buffer.from([0, 200]) } }, context)),
+        run(stores[via].write({ ...common(), item, operation: { kind: 'add', value: Buffer.from([0, 200]) } }, context)),
       remove: (item: string, via: Via = 'a') =>
-        run(stores[via].write({ ...terms(), item, operation: { kind: 'remove' } }, context)),
-      removeAll: (item: string) => run(stores.lossy.writeAll({ ...terms(), remove: [item] }, context)),
+        run(stores[via].write({ ...common(), item, operation: { kind: 'remove' } }, context)),
+      removeAll: (item: string) => run(stores.lossy.writeAll({ ...common(), remove: [item] }, context)),
     };
   };
   const tv = device();

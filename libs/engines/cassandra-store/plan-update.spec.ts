@@ -34,7 +34,7 @@ it('a late update from a clock that is ahead does not apply to a newer value', (
 
 it("a move that overrides its session's lost write keeps a concurrent update", () => {
   right.added('tea');
-  ahead.terms = { seen: ahead.lost('salt', { kind: 'remove' }, false).seen! };
+  ahead.options = { seen: ahead.lost('salt', { kind: 'remove' }, false).seen! };
   const pending = ahead.lose('rice', { kind: 'move', placement: 'last' }, false);
   right.answer(right.write('rice', updateOf({ a: 1 })));
   ahead.answer(ahead.write('rice', pending.operation, pending));
@@ -68,9 +68,9 @@ describe('in a list with limits', () => {
     ahead.answer(ahead.evict(items, seen));
   };
   beforeEach(() => {
-    right.terms.refreshAtMs = right.clock.wallMs() + 1;
+    right.options.refreshAtMs = right.clock.wallMs() + 1;
     right.answer(right.write('rice', updateOf({ b: 1 })));
-    right.terms.refreshAtMs++;
+    right.options.refreshAtMs++;
   });
 
   it('concurrent updates keep their whole item through an eviction, until the next one', () => {
@@ -82,7 +82,7 @@ describe('in a list with limits', () => {
     retryAll();
     expect([rice(), right.found('rice')]).toMatchObject([
       { a: 0, b: 1, c: 1, d: 1 },
-      { position, writtenAtMs: right.terms.refreshAtMs },
+      { position, writtenAtMs: right.options.refreshAtMs },
     ]);
     evictAll();
     retryAll();

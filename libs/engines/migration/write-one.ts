@@ -30,8 +30,14 @@ export function writeOne(side: MigrationSide, request: WriteRequest, context: Ca
 /** Builds the reply to a write from the item's current state. */
 export function readReply(side: MigrationSide, request: WriteRequest, context: CallContext): Observable<WriteReply> {
   const { table, row, item, level, fallback, seen } = request;
-  const terms: ListStoreRequest = { table, row, ...(level && { level }), ...(fallback && { fallback }), ...(seen && { seen }) };
+  const rowRequest: ListStoreRequest = {
+    table,
+    row,
+    ...(level && { level }),
+    ...(fallback && { fallback }),
+    ...(seen && { seen }),
+  };
   return side.store
-    .get({ ...withoutForeignSession(side, terms), items: [item] }, context)
+    .get({ ...withoutForeignSession(side, rowRequest), items: [item] }, context)
     .pipe(map(({ items, ...reply }) => ({ ...reply, item: items[0] ?? null })));
 }

@@ -16,7 +16,7 @@ import {
   type ListStoreState,
 } from '@app/store-client';
 import { systemClock } from '@app/time';
-import { quorumObstacle } from './quorum-obstacle.js';
+import { quorumError } from './quorum-error.js';
 
 export interface ListEngine extends MigrationSide {
   readonly store: ListStore & TableScan;
@@ -47,7 +47,7 @@ export function cassandraEngine(options: CassandraEngineOptions): ListEngine {
   const connection = connectCassandraStore({ ...options, open: openCassandra });
   const obstacle = (): TriptychError | null => {
     const { nodes, replicationFactor } = connection.state();
-    return connection.obstacle() ?? (replicationFactor === null ? null : quorumObstacle(nodes, replicationFactor));
+    return connection.obstacle() ?? (replicationFactor === null ? null : quorumError(nodes, replicationFactor));
   };
   return {
     ...connection,
@@ -71,7 +71,8 @@ export function triptychEngine({
     store: connection.store,
     sessionMemory: causalSessionMemory,
     ...MADE_BY.triptych,
-    obstacle: () => connection.obstacle() ?? quorumObstacle(connection.state().nodes, replicationFactor) ?? firstReads.obstacle(),
+    obstacle: () =>
+      connection.obstacle() ?? quorumError(connection.state().nodes, replicationFactor) ?? firstReads.unavailableReason(),
     state: () => connection.state(),
     begin: () => void (endFirstReads = firstReads.begin()),
     close: () => {

@@ -1,5 +1,5 @@
 export { followerMetrics } from './follower-metrics.js';
-export { firstObstacle, type MetricsPorts, metricsServer, serveMetrics, serveRoleMetrics } from './metrics-server.js';
+export { firstNotReadyReason, type MetricsPorts, metricsServer, serveMetrics, serveRoleMetrics } from './metrics-server.js';
 export { MetricsText, type Sample } from './metrics-text.js';
 export { problemMetrics } from './problem-metrics.js';
 export { processMetrics, type ProcessNames } from './process-metrics.js';

@@ -12,7 +12,7 @@ afterEach(async () => {
 async function started(over: Partial<MetricsPorts> = {}) {
   const errors: string[] = [];
   const log = { error: (_: object, message: string) => void errors.push(message) };
-  const server: Server = metricsServer({ metrics: () => 'one 1\n', obstacle: () => null, log, ...over }).listen(0, HOST);
+  const server: Server = metricsServer({ metrics: () => 'one 1\n', notReadyReason: () => null, log, ...over }).listen(0, HOST);
   await once(server, 'listening');
   ends.push(() => server.close());
   const { port } = server.address() as AddressInfo;
@@ -35,12 +35,12 @@ it('serves metrics to Prometheus, and nothing but reads', async () => {
 });
 
 it('tells probes whether the process lives and whether it serves in full', async () => {
-  let obstacle: string | null = 'the disk is full';
-  const { ask } = await started({ obstacle: () => obstacle });
+  let reason: string | null = 'the disk is full';
+  const { ask } = await started({ notReadyReason: () => reason });
   expect(await ask('/health/live')).toMatchObject({ status: 200, text: '{"status":"live"}' });
   for (const path of ['/health', '/health/ready'])
     expect(await ask(path)).toMatchObject({ status: 503, text: '{"status":"not ready","detail":"the disk is full"}' });
-  obstacle = null;
+  reason = null;
   for (const path of ['/health', '/health/ready'])
     expect(await ask(path)).toMatchObject({ status: 200, text: '{"status":"ready"}' });
 });
@@ -59,7 +59,7 @@ it('answers 500 if the metrics cannot be read, and logs why', async () => {
 it('a process whose metrics port is in use goes on, and logs it', async () => {
   const { port } = await started();
   const log = { error: vi.fn<(details: object, message: string) => void>() };
-  ends.push(serveMetrics({ host: HOST, port }, { metrics: () => '', obstacle: () => null, log }));
+  ends.push(serveMetrics({ host: HOST, port }, { metrics: () => '', notReadyReason: () => null, log }));
   await vi.waitFor(
     () => expect(log.error).toHaveBeenCalledWith(expect.objectContaining({ port }), 'could not open the metrics port'),
     30_000,
@@ -71,7 +71,10 @@ it('listens until it is closed', async () => {
   await once(free, 'listening');
   const { port } = free.address() as AddressInfo;
   await new Promise((resolve) => free.close(resolve));
-  const end = serveMetrics({ host: HOST, port }, { metrics: () => 'one 1\n', obstacle: () => null, log: { error: () => {} } });
+  const end = serveMetrics(
+    { host: HOST, port },
+    { metrics: () => 'one 1\n', notReadyReason: () => null, log: { error: () => {} } },
+  );
   ends.push(end);
   const status = () =>
     fetch(`http://${HOST}:${port}/metrics`).then(
@@ -84,19 +87,19 @@ it('listens until it is closed', async () => {
 });
 
 it('tells the probe of a pod about every role of the process, with the reason', async () => {
-  const obstacles: Record<string, string | null> = { store: 'it is syncing', gateway: null };
+  const reasons: Record<string, string | null> = { store: 'it is syncing', gateway: null };
   let port = 0;
   for (const role of ['store', 'gateway'] as const) {
     const free = createServer().listen(0, HOST);
     await once(free, 'listening');
     ({ port } = free.address() as AddressInfo);
     await once(free.close(), 'close');
-    const ports = { metrics: () => '', obstacle: () => 'no quorum', podObstacle: () => obstacles[role]!, log: console };
+    const ports = { metrics: () => '', notReadyReason: () => 'no quorum', podNotReadyReason: () => reasons[role]!, log: console };
     ends.push(serveRoleMetrics(role, { host: HOST, port }, ports));
   }
   const ready = async (query: string) => (await fetch(`http://${HOST}:${port}/health/ready${query}`)).json();
   expect(await vi.waitFor(() => ready('?scope=pod'), 10_000)).toEqual({ status: 'not ready', detail: 'it is syncing' });
-  obstacles['store'] = null;
+  reasons['store'] = null;
   expect([await ready('?scope=pod'), await ready('')]).toEqual([
     { status: 'ready' },
     { status: 'not ready', detail: 'no quorum' },

@@ -21,9 +21,9 @@ export interface MetricsLog {
 export interface MetricsPorts {
   readonly metrics: () => string | Promise<string>;
   /** Returns why the process is not ready, or null if it is. */
-  readonly obstacle: () => string | null | Promise<string | null>;
-  /** The same for `?scope=pod`. Default: `obstacle`. */
-  readonly podObstacle?: MetricsPorts['obstacle'];
+  readonly notReadyReason: () => string | null | Promise<string | null>;
+  /** The same for `?scope=pod`. Default: `notReadyReason`. */
+  readonly podNotReadyReason?: MetricsPorts['notReadyReason'];
   readonly log: MetricsLog;
 }
 
@@ -74,21 +74,21 @@ export function serveMetrics({ host, port }: MetricsAddress, ports: MetricsPorts
   };
 }
 
-/** Returns the first obstacle that one of the checks finds, or null. */
-export const firstObstacle = async (checks: Iterable<MetricsPorts['obstacle']>): Promise<string | null> =>
+/** Returns the first reason that one of the checks finds, or null. */
+export const firstNotReadyReason = async (checks: Iterable<MetricsPorts['notReadyReason']>): Promise<string | null> =>
   (await Promise.all([...checks].map(async (check) => check()))).find((reason) => reason !== null) ?? null;
 
 /** One for each role that this process runs. */
-const podChecks = new Set<MetricsPorts['obstacle']>();
+const podChecks = new Set<MetricsPorts['notReadyReason']>();
 
 /** Like `serveMetrics`, but a worker responds to its supervisor instead, which serves the metrics of the whole host. */
 export function serveRoleMetrics(role: 'store' | 'gateway', address: MetricsAddress, ports: Required<MetricsPorts>): () => void {
   const channel = workerChannel();
   if (channel === null) {
-    podChecks.add(ports.podObstacle);
-    const close = serveMetrics(address, { ...ports, podObstacle: () => firstObstacle(podChecks) });
+    podChecks.add(ports.podNotReadyReason);
+    const close = serveMetrics(address, { ...ports, podNotReadyReason: () => firstNotReadyReason(podChecks) });
     return () => {
-      podChecks.delete(ports.podObstacle);
+      podChecks.delete(ports.podNotReadyReason);
       close();
     };
   }
@@ -102,15 +102,15 @@ export function serveRoleMetrics(role: 'store' | 'gateway', address: MetricsAddr
   };
   const cancels = [
     respondTo(channel, `${role} metrics`, metrics),
-    respondTo(channel, `${role} obstacle`, ports.obstacle),
-    respondTo(channel, `${role} pod obstacle`, ports.podObstacle),
+    respondTo(channel, `${role} obstacle`, ports.notReadyReason),
+    respondTo(channel, `${role} pod obstacle`, ports.podNotReadyReason),
   ];
   return () => cancels.forEach((cancel) => cancel());
 }
 
 async function answerTo(
   { method, url = '' }: IncomingMessage,
-  { metrics, obstacle, podObstacle = obstacle, log }: MetricsPorts,
+  { metrics, notReadyReason, podNotReadyReason = notReadyReason, log }: MetricsPorts,
 ): Promise<Answer> {
   const [path, query] = url.split('?', 2);
   if (method !== 'GET' && method !== 'HEAD') return plain(405, 'This port is read-only.');
@@ -122,7 +122,7 @@ async function answerTo(
         return health(200, { status: 'live' });
       case '/health':
       case '/health/ready': {
-        const detail = await (new URLSearchParams(query).get('scope') === 'pod' ? podObstacle() : obstacle());
+        const detail = await (new URLSearchParams(query).get('scope') === 'pod' ? podNotReadyReason() : notReadyReason());
         return detail === null ? health(200, { status: 'ready' }) : health(503, { status: 'not ready', detail });
       }
       default:

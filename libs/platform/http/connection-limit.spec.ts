@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { connectionLimits, connectionObstacle, limitConnections } from './connection-limit.js';
+import { connectionLimits, connectionLimitError, limitConnections } from './connection-limit.js';
 
 it.each([
   [1_024, { served: 384, rejected: 128 }],
@@ -29,10 +29,10 @@ it('an excess connection gets a 503 and runs no request, until another connectio
 
   const refused = await fetch(`http://127.0.0.1:${port}/refused`, { method: 'PUT' });
   expect([refused.status, await refused.json()]).toMatchObject([503, { code: 'GATEWAY_OVERLOADED', why: 'connections' }]);
-  expect(connectionObstacle(server)?.code).toBe('GATEWAY_OVERLOADED');
+  expect(connectionLimitError(server)?.code).toBe('GATEWAY_OVERLOADED');
   holder.destroy();
   await once(held, 'close');
-  expect(connectionObstacle(server)).toBeNull();
+  expect(connectionLimitError(server)).toBeNull();
   expect((await fetch(`http://127.0.0.1:${port}/served`)).status).toBe(200);
   expect(handled).toEqual(['/served']);
 });

@@ -43,7 +43,7 @@ export function connectionLimits(
 const fullnessOf = new WeakMap<Server, () => boolean>();
 
 /** Returns why `limitConnections` would reject the server's next connection, or null. */
-export const connectionObstacle = (server: Server): TriptychError | null =>
+export const connectionLimitError = (server: Server): TriptychError | null =>
   fullnessOf.get(server)?.() ? tooManyConnections() : null;
 
 /** The server's listeners never see an excess connection, so none of its requests can run. */

@@ -1,7 +1,7 @@
 export { Cors, EXPOSED_HEADERS } from './cors.js';
 export { readRestBeforeClosing } from './early-response.js';
 export { acceptsEvents, EVENT_STREAM, EVENT_STREAM_HEADERS, unavailableStream } from './event-stream.js';
-export { connectionObstacle } from './connection-limit.js';
+export { connectionLimitError } from './connection-limit.js';
 export { respondAfterHalfClose } from './half-closed-reads.js';
 export { hasHungUp, unlessHungUp } from './hang-up.js';
 export { acceptJsonOnly, jsonBodyOf } from './json-body.js';

@@ -18,5 +18,5 @@ export {
   workerChannel,
   type WorkerMessage,
   type WorkerMessages,
-  type WorkerTerms,
+  type WorkerParameters,
 } from './worker-channel.js';

@@ -2,7 +2,7 @@
 import type { Cancel } from '@app/time';
 
 /** The parameters that a worker receives before it starts. */
-export interface WorkerTerms {
+export interface WorkerParameters {
   /** The number of workers that the host is configured to run. */
   readonly count: number;
   /** Whether the gateway opens the HTTP port only once it is ready, because other workers can serve meanwhile. */
@@ -28,7 +28,7 @@ export interface WorkerMessages {
   readonly readiness: { readonly isReady: boolean };
   /** From the supervisor to a gateway that listens: whether it should leave the HTTP port to the other workers. */
   readonly withdraw: { readonly isWithdrawn: boolean };
-  /** From the supervisor to the first worker, if an operator has cancelled the change to `WorkerTerms.count` workers. */
+  /** From the supervisor to the first worker, if an operator has cancelled the change to `WorkerParameters.count` workers. */
   readonly 'resize-cancelled': object;
   /** From a worker to all the others: its requests since the last message, and its open event streams. */
   readonly usage: {
@@ -43,13 +43,13 @@ export type WorkerMessage = {
   [Type in keyof WorkerMessages]: { readonly type: Type } & WorkerMessages[Type];
 }[keyof WorkerMessages];
 
-export interface WorkerChannel extends WorkerTerms {
+export interface WorkerChannel extends WorkerParameters {
   /** Drops the message if the supervisor has exited. */
   send(message: WorkerMessage): void;
   on<Type extends keyof WorkerMessages>(type: Type, listener: (message: WorkerMessages[Type]) => void): Cancel;
 }
 
-/** Holds the `WorkerTerms` as JSON. A variable also reaches a team's application, which has its own copy of this module. */
+/** Holds the `WorkerParameters` as JSON. A variable also reaches a team's application, which has its own copy of this module. */
 export const WORKER_VARIABLE = 'TRIPTYCH_SUPERVISED';
 
 /** They share one listener of the process, because Node prints a warning for more than ten. */
@@ -58,10 +58,10 @@ const dispatch = (message: WorkerMessage): void => listeners.forEach((listener) 
 
 /** Returns null unless this process is one of several workers of a host. */
 export function workerChannel(): WorkerChannel | null {
-  const terms = process.env[WORKER_VARIABLE];
-  if (terms === undefined || process.send === undefined) return null;
+  const parameters = process.env[WORKER_VARIABLE];
+  if (parameters === undefined || process.send === undefined) return null;
   return {
-    ...(JSON.parse(terms) as WorkerTerms),
+    ...(JSON.parse(parameters) as WorkerParameters),
     send: (message) => void process.send!(message, () => {}),
     on(type, listener) {
       const filtered = (message: WorkerMessage): void => void (message.type === type && listener(message as never));

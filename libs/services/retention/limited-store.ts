@@ -63,15 +63,15 @@ export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clo
   };
 
   /**
-   * Trims the row if the write needs that, and emits the terms of the write.
+   * Trims the row if the write needs that, and emits the fields to override in the write.
    * @param items the items that the write involves, or none if it involves all
    */
   const prepare = (request: ListStoreRequest, items: readonly string[], context: CallContext) => {
     const { table, row, seen } = request;
-    const terms = { table, row, seen, level: readLevelOf(request.level), fallback: readLevelOf(request.fallback) };
+    const rowRequest = { table, row, seen, level: readLevelOf(request.level), fallback: readLevelOf(request.fallback) };
     // The write keeps the session as it was, so that it can report `tokenAhead` itself.
     const seenAfter = (reply: Trimmed): Uint8Array | undefined => (reply.achieved.tokenAhead ? seen : reply.seen);
-    const trimmed$ = trim(ports, terms, context);
+    const trimmed$ = trim(ports, rowRequest, context);
     const required$ = trimmed$.pipe(
       map((reply) => {
         if (reply.failure !== undefined) throw reply.failure;
@@ -79,7 +79,7 @@ export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clo
       }),
     );
     const ifNeeded = (nowMs: number): Observable<Uint8Array | undefined> =>
-      store.get({ ...terms, items: [...new Set(items)], forLimits: true }, context).pipe(
+      store.get({ ...rowRequest, items: [...new Set(items)], forLimits: true }, context).pipe(
         concatMap(({ items: found, total, estimatedTotal = total ?? 0 }) => {
           if (mayBeExcess(found, nowMs, total)) return required$;
           return estimatedTotal + found.filter((one) => one === null).length > trimAbove
@@ -96,12 +96,12 @@ export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clo
     write: (request, context) =>
       prepare(request, itemsOf(request), context).pipe(
         catchError((error: unknown) => failUnsent(request, error)),
-        concatMap((terms) => store.write({ ...request, ...terms }, context)),
+        concatMap((overrides) => store.write({ ...request, ...overrides }, context)),
       ),
     writeAll: (request, context) =>
       prepare(request, [...(request.add ?? []).map(({ item }) => item), ...(request.remove ?? [])], context).pipe(
         catchError((error: unknown) => failUnsent(request, error)),
-        concatMap((terms) => store.writeAll({ ...request, ...terms }, context)),
+        concatMap((overrides) => store.writeAll({ ...request, ...overrides }, context)),
       ),
     clear: (request, context) =>
       prepare(request, [], context).pipe(

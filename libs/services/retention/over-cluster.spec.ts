@@ -92,7 +92,7 @@ it('[F36] a stale replica evicts nothing', () => {
   b!.list.added('tea');
   cluster.advance(1_500);
   for (const node of ['b1', 'c1']) a!.transport.stop(node);
-  a!.list.terms = { level: 'ONE' };
+  a!.list.options = { level: 'ONE' };
   expect(a!.list.answer(a!.list.page({ limit: 9 }))).toMatchObject({ items: [], achieved: { level: 'ONE', fallback: false } });
   expect(a!.transport.log.join()).not.toContain(PATTERNS.prepareBatch);
 });
@@ -102,7 +102,7 @@ it('[F36] evicts an item whose update follows a write that never arrives', () =>
   const { list, stored, store } = gatewayOf(cluster, { keepNewest: 1 }, { table: 'user-maps' });
   list.answer(list.write('tea', setOf({ a: 1 })));
   const lost = { table: list.table, row: list.row, item: 'tea', operation: setOf({ a: 2 }) };
-  list.terms = { ...list.terms, seen: cluster.run(store.prepare(lost, cluster.context())).seen };
+  list.options = { ...list.options, seen: cluster.run(store.prepare(lost, cluster.context())).seen };
   list.answer(list.write('tea', updateOf({ a: 3 })));
   list.added('rice');
   list.answer(list.write('rice', { kind: 'remove' }));

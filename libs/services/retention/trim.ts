@@ -73,7 +73,7 @@ function readPages(
   context: CallContext,
 ): Observable<ListReply[]> {
   const levels = isBelowQuorum(level) ? ({ level: 'QUORUM', fallback: fallback ?? level } as const) : { level, fallback };
-  const terms = { table, row, seen, ...levels, limit: LIST_PAGE_ITEMS, whole: true, forLimits: true } as const;
+  const firstRequest = { table, row, seen, ...levels, limit: LIST_PAGE_ITEMS, whole: true, forLimits: true } as const;
   const next = (page: ListReply): Observable<ListReply> => {
     const last = page.items.at(-1);
     if (!page.more || last === undefined) return EMPTY;
@@ -81,9 +81,9 @@ function readPages(
     // Only a first page can be linearizable.
     const at = page.achieved.level === 'LINEARIZABLE' ? 'QUORUM' : page.achieved.level;
     return store.list(
-      { ...terms, after, seen: page.seen, level: at, ...(at === terms.fallback && { fallback: undefined }) },
+      { ...firstRequest, after, seen: page.seen, level: at, ...(at === firstRequest.fallback && { fallback: undefined }) },
       context,
     );
   };
-  return defer(() => store.list(terms, context)).pipe(expand(next), toArray());
+  return defer(() => store.list(firstRequest, context)).pipe(expand(next), toArray());
 }

@@ -38,7 +38,7 @@ interface Progress {
   pending?: PendingWrite | undefined;
 }
 
-type Step = (terms: { user: string; pending: PendingWrite | undefined; seen?: Uint8Array }) => Observable<ReplyMetadata>;
+type Step = (common: { user: string; pending: PendingWrite | undefined; seen?: Uint8Array }) => Observable<ReplyMetadata>;
 
 /** No engine's state starts with this text. */
 const MARK = 'single writes:';
@@ -66,15 +66,15 @@ export function writeAllSingly(
         const { results } = progress;
         const adds = add.map(
           (film, at): Step =>
-            (terms) =>
-              service.add({ ...terms, level, fallback, film, device }, context).pipe(
+            (common) =>
+              service.add({ ...common, level, fallback, film, device }, context).pipe(
                 tap(({ favorite }) => {
                   results[at] = { film, result: results[at]!.result === 'present' ? 'present' : 'added', favorite };
                 }),
                 catchError((error: unknown) => {
                   if (!(error instanceof TriptychError) || error.code !== 'LIST_FULL') throw error;
                   results[at] = { film, result: 'rejected', error: { code: error.code, detail: error.message } };
-                  return service.lookup({ user, seen: terms.seen, films: [film] }, context);
+                  return service.lookup({ user, seen: common.seen, films: [film] }, context);
                 }),
               ),
         );
@@ -120,7 +120,7 @@ const removals = (
   films: readonly string[],
   { level, fallback }: FavoritesClear,
   context: CallContext,
-): Step[] => films.map((film) => (terms) => service.remove({ ...terms, level, fallback, film }, context));
+): Step[] => films.map((film) => (common) => service.remove({ ...common, level, fallback, film }, context));
 
 function run(steps: readonly Step[], progress: Progress, { user, seen }: FavoritesClear, key: WriteAllRequest) {
   let last: ReplyMetadata;

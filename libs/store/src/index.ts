@@ -51,11 +51,11 @@ export {
   type Membership,
 } from './core/membership/membership.js';
 export type { ChangeStatus } from './core/membership/change-progress.js';
-export type { BackupStanding, MarkAnswer } from './core/backup/backup-messages.js';
-export type { RestoreStanding } from './core/backup/restore-messages.js';
+export type { NodeBackupState, MarkAnswer } from './core/backup/backup-messages.js';
+export type { NodeRestoreState } from './core/backup/restore-messages.js';
 export type { Mark } from './core/backup/mark.js';
 export { missingFor } from './core/backup/mark-coverage.js';
-export { backupStanding, markNode } from './node/backup/backup-standing.js';
+export { backupStateOf, markNode } from './node/backup/backup-state.js';
 export { judgeMark, latestOf } from './node/backup/judge-mark.js';
 export { lastBackupMs } from './node/backup/last-backup.js';
 export { placeMark } from './node/backup/place-mark.js';

@@ -4,7 +4,7 @@
  *
  * 1. Try the best replica first. If it fails, try the next one immediately.
  * 2. Start another attempt in parallel once every pending attempt is late (older than `hedgeAfterMs`) or its node is unreachable
- *   (down or silent, see node-standing.ts). The first success wins. An error never ends the request while another attempt may
+ *   (down or silent, see node-health.ts). The first success wins. An error never ends the request while another attempt may
  *   still succeed (the bug in cassandra-gocql-driver#1707).
  * 3. If the request itself is rejected, stop, because every node would reject it.
  * 4. A coordinator that cannot reach a quorum may itself be partitioned, so try all the other replicas at once. Give up if two

@@ -37,7 +37,7 @@ import {
   type SeenRow,
   seenStillAhead,
 } from '@app/store';
-import type { LevelTerms } from './replica-calls.js';
+import type { LevelOptions } from './replica-calls.js';
 
 type Call<Request, Reply> = (request: Request, context: CallContext) => Observable<Reply>;
 
@@ -56,7 +56,7 @@ export interface BatchCalls {
   ) => Observable<CommitAllReply>;
   /** Tries `ask` at the level, and then at the fallback. */
   readonly atLevels: <T extends { readonly achieved: Achieved }>(
-    terms: LevelTerms,
+    options: LevelOptions,
     context: CallContext,
     ask: (level: ConsistencyLevel | undefined, context: CallContext) => Observable<T>,
   ) => Observable<T>;
@@ -91,8 +91,8 @@ export class BatchRun {
       const { table, row, level, fallback } = this.request;
       const { fellBackTo } = this;
       const seen = encodeSeen(this.seen);
-      const terms = fellBackTo ? { level: fellBackTo, seen } : { level, fallback, seen };
-      return this.calls.atLevels(terms, this.context, (at, until) => ask({ table, row, level: at, seen }, until));
+      const options = fellBackTo ? { level: fellBackTo, seen } : { level, fallback, seen };
+      return this.calls.atLevels(options, this.context, (at, until) => ask({ table, row, level: at, seen }, until));
     }).pipe(
       tap(({ achieved }) => {
         this.#achieved = achieved;

@@ -159,8 +159,11 @@ function remove(run: BatchRun, items: readonly string[], basis: SeenRow): Observ
 }
 
 function readPage(run: BatchRun, page: Pick<ListRequest, 'after' | 'withTotal'>): Observable<ListReply> {
-  return run.read((terms, until) =>
-    run.calls.list({ ...terms, ...page, level: readLevel(terms.level, page), limit: ITEMS_AT_ONCE_MAX, withHidden: true }, until),
+  return run.read((rowRequest, until) =>
+    run.calls.list(
+      { ...rowRequest, ...page, level: readLevel(rowRequest.level, page), limit: ITEMS_AT_ONCE_MAX, withHidden: true },
+      until,
+    ),
   );
 }
 

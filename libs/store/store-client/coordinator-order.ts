@@ -12,9 +12,9 @@ import type { RingMember, ZoneId } from '@app/contracts';
  * `late`: the node recently lost to a hedged request, or is rebuilding. `avoided`: the node is known to be unreachable, or its
  * circuit is open.
  */
-export type Standing = 'good' | 'late' | 'avoided';
+export type NodeStatus = 'good' | 'late' | 'avoided';
 
-const RANK: Record<Standing, number> = { good: 0, late: 1, avoided: 2 };
+const RANK: Record<NodeStatus, number> = { good: 0, late: 1, avoided: 2 };
 
 export interface Place {
   readonly zone: ZoneId;
@@ -29,15 +29,15 @@ export function nearestFirst(members: readonly RingMember[], client: Place): rea
 /** @param nearest the row's replicas, sorted by distance, with ties in preference order */
 export function coordinatorOrder(
   nearest: readonly RingMember[],
-  standingOf: (member: RingMember) => Standing,
+  statusOf: (member: RingMember) => NodeStatus,
 ): readonly RingMember[] {
-  for (const member of nearest) if (standingOf(member) !== 'good') return ranked(nearest, standingOf);
+  for (const member of nearest) if (statusOf(member) !== 'good') return ranked(nearest, statusOf);
   return nearest;
 }
 
-function ranked(nearest: readonly RingMember[], standingOf: (member: RingMember) => Standing): readonly RingMember[] {
+function ranked(nearest: readonly RingMember[], statusOf: (member: RingMember) => NodeStatus): readonly RingMember[] {
   return nearest
-    .map((member) => ({ member, rank: RANK[standingOf(member)] }))
+    .map((member) => ({ member, rank: RANK[statusOf(member)] }))
     .sort((a, b) => a.rank - b.rank)
     .map(({ member }) => member);
 }

@@ -20,7 +20,7 @@ export function listWithTotal<Reply extends ListReply>(
       if ((after ?? before ?? where) === undefined && !reply.more) return of({ ...reply, total: reply.items.length });
       // Only a first page can be linearizable.
       const [level, fallback] = [request.level, request.fallback].map((asked) => (asked === 'LINEARIZABLE' ? 'QUORUM' : asked));
-      const terms = {
+      const firstRequest = {
         table,
         row,
         level,
@@ -28,10 +28,12 @@ export function listWithTotal<Reply extends ListReply>(
         seen: reply.seen,
         limit: PAGE_ITEMS,
       };
-      return list(terms).pipe(
+      return list(firstRequest).pipe(
         expand(({ items, more }) => {
           const last = items.at(-1);
-          return more && last !== undefined ? list({ ...terms, after: { position: last.position, item: last.item } }) : EMPTY;
+          return more && last !== undefined
+            ? list({ ...firstRequest, after: { position: last.position, item: last.item } })
+            : EMPTY;
         }),
         reduce((total, { items }) => total + items.length, 0),
         map((total) => ({ ...reply, total })),

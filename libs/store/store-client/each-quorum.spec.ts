@@ -33,7 +33,7 @@ describe('the store client at EACH_QUORUM', () => {
     const { world, us, store, add } = gatewayInUs();
     world.cut('us', 'eu');
     for (let count = 0; count < 20; count++) expect(codeOf(() => add('x', 'EACH_QUORUM'))).toBe('STORE_QUORUM_UNAVAILABLE');
-    expect(us.ring.members.map(({ node }) => store.standings.circuit('store-read', node).state)).toEqual(Array(3).fill('closed'));
+    expect(us.ring.members.map(({ node }) => store.health.circuit('store-read', node).state)).toEqual(Array(3).fill('closed'));
     expect(add('y', 'QUORUM').level).toBe('QUORUM');
     expect(us.list('ann')).toEqual(['y']);
   });

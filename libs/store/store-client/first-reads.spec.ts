@@ -7,17 +7,17 @@ function begun(cluster = testCluster()) {
   const { store, clock } = clientOf(cluster);
   const reads = new FirstReads({ store, clock, table: 'favorites' });
   const end = reads.begin();
-  return { reads, end, cluster, percent: () => reads.obstacle()?.details.percent ?? 100 };
+  return { reads, end, cluster, percent: () => reads.unavailableReason()?.details.percent ?? 100 };
 }
 
 describe('the first reads of a gateway', () => {
   it('end at once if lists can be read, and an outage changes nothing later', () => {
     const { reads, cluster } = begun();
     cluster.advance(300);
-    expect(reads.obstacle()).toBeNull();
+    expect(reads.unavailableReason()).toBeNull();
     for (const node of cluster.nodes) cluster.isolate(node);
     cluster.advance(5_000);
-    expect(reads.obstacle()).toBeNull();
+    expect(reads.unavailableReason()).toBeNull();
   });
 
   it('[G9] fail while the region is joining, but not because its watermark is old', () => {
@@ -35,7 +35,7 @@ describe('the first reads of a gateway', () => {
     const afterLoss = begun(eu).reads;
     world.advance(500);
     expect(world.status('eu').links[0]!.watermarkMs).not.toBeNull();
-    expect(afterLoss.obstacle()).toBeNull();
+    expect(afterLoss.unavailableReason()).toBeNull();
   });
 
   it('last until the store nodes have compared their rows, if all start from copies', () => {
@@ -48,7 +48,7 @@ describe('the first reads of a gateway', () => {
     const { reads, percent } = begun(cluster);
     cluster.advance(5_000);
     expect(percent()).toBe(0);
-    expect(cluster.clock.runUntil(() => reads.obstacle() === null, 10_000)).toBe(true);
+    expect(cluster.clock.runUntil(() => reads.unavailableReason() === null, 10_000)).toBe(true);
     for (let user = 0; user < 50; user++) expect(cluster.list(`user-${user}`)).toEqual(['heat-1995']);
   });
 
@@ -60,7 +60,7 @@ describe('the first reads of a gateway', () => {
     expect(percent()).toBeGreaterThan(0);
     expect(percent()).toBeLessThan(100);
     cluster.advance(30_000);
-    expect(reads.obstacle()).toBeNull();
+    expect(reads.unavailableReason()).toBeNull();
   });
 
   it('go on while no list can be read', () => {

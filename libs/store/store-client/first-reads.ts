@@ -47,7 +47,7 @@ export class FirstReads {
   }
 
   /** Returns why lists are not readable yet, or null. Once it has returned null, it always does. */
-  obstacle(): TriptychError | null {
+  unavailableReason(): TriptychError | null {
     if (this.#waiting.size === 0) return null;
     const percent = Math.floor((100 * (PARTS - this.#waiting.size)) / PARTS);
     return new TriptychError(

@@ -25,7 +25,7 @@ import {
   type TokenRing,
 } from '@app/store';
 
-export type SessionTerms = Pick<GetRequest, 'seen' | 'isBasis'>;
+export type SessionOptions = Pick<GetRequest, 'seen' | 'isBasis'>;
 
 export class PlacedRing {
   readonly #tokens: TokenRing;
@@ -73,7 +73,7 @@ export class PlacedRing {
   }
 
   /** Returns whether a coordinator may have to fetch the row from another region before it can respond. */
-  mayFetch({ seen, isBasis }: SessionTerms): boolean {
+  mayFetch({ seen, isBasis }: SessionOptions): boolean {
     if (this.reply.isLinked !== true) return false;
     if (isBasis === true) return true;
     try {

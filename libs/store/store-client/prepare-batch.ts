@@ -53,7 +53,7 @@ export function prepareBatch(
   };
   run.seen = { ...run.seen, pending: [...pending, ...overridden] };
   return run
-    .read((terms, until) => run.calls.prepareBatch({ ...terms, ...writes }, until))
+    .read((rowRequest, until) => run.calls.prepareBatch({ ...rowRequest, ...writes }, until))
     .pipe(
       tap(onReply),
       map((reply) => decodeBatch((isRefresh ? requireLimits(reply) : reply).batch, names)),
@@ -72,13 +72,13 @@ function prepareEach(run: BatchRun, { add, remove }: Writes, names: readonly str
   const read = (items: string[]): Observable<unknown> =>
     run
       // Reads have no level ANY, and SESSION may read a single replica.
-      .read(({ level, ...terms }, until) =>
-        run.calls.get({ ...terms, items, level: level === 'ANY' ? 'ONE' : level === 'SESSION' ? 'QUORUM' : level }, until),
+      .read(({ level, ...rowRequest }, until) =>
+        run.calls.get({ ...rowRequest, items, level: level === 'ANY' ? 'ONE' : level === 'SESSION' ? 'QUORUM' : level }, until),
       )
       .pipe(tap((reply) => reply.items.forEach((found) => found && before.set(found.item, found))));
   const prepare = (write: Pick<PrepareRequest, 'item' | 'operation' | 'writtenAtMs'>): Observable<unknown> =>
     run
-      .step((terms, until) => run.calls.prepare({ ...terms, ...write }, until))
+      .step((rowRequest, until) => run.calls.prepare({ ...rowRequest, ...write }, until))
       .pipe(
         map(({ delta, item, seen }): PreparedItem => {
           // The session's clock now follows this write, so the next add sorts after it, on any node.

@@ -74,6 +74,6 @@ describe('[W4] adds through the zone of a node without a vote', () => {
     zone.cluster.advance(5_000);
     expect(codeOf(() => zone.cluster.add('ann', 'x', { via: 'a1' }))).toBe('STORE_NOT_SYNCED');
     zone.add(1);
-    expect(zone.store.standings.late()).toEqual([]);
+    expect(zone.store.health.late()).toEqual([]);
   });
 });

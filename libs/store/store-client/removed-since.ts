@@ -37,12 +37,15 @@ export function removedSince(
   const settled = basis.context.minus(dotsOf(basis.pending));
   const foundBy = (delta: Delta): Delta['supersedes'] => namedBy(delta).filter((dot) => settled.has(dot));
   const expected = basis.context.union(CausalContext.of(deltas.flatMap((delta) => [delta.dot, ...namedBy(delta)])));
-  const terms = { table, row, level: readLevelOf(level), fallback: fallback && readLevelOf(fallback) };
+  const rowRequest = { table, row, level: readLevelOf(level), fallback: fallback && readLevelOf(fallback) };
 
   const check = (adds: readonly Delta[]): Observable<Delta> => {
     // A read leaves only those dots pending that the row has neither applied nor voided.
     const pending = adds.flatMap((add) => [add.dot, ...foundBy(add)].map((dot) => ({ item: add.item, dot })));
-    return get({ ...terms, items: adds.map(({ item }) => item), seen: encodeSeen({ ...NOTHING_SEEN, pending }) }, context).pipe(
+    return get(
+      { ...rowRequest, items: adds.map(({ item }) => item), seen: encodeSeen({ ...NOTHING_SEEN, pending }) },
+      context,
+    ).pipe(
       concatMap(({ items, seen }) => {
         const now = decodeSeen(seen);
         // If nobody else has written, at most the session's own late removal has arrived, which the add overrides (F14).

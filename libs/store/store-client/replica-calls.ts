@@ -38,8 +38,8 @@ import {
 } from './attempt-run.js';
 import { coordinatorOrder, nearestFirst } from './coordinator-order.js';
 import type { ListStorePolicy } from './list-store-policy.js';
-import { NodeStandings, type StoreDependency } from './node-standing.js';
-import type { PlacedRing, SessionTerms } from './placed-ring.js';
+import { NodeHealth, type StoreDependency } from './node-health.js';
+import type { PlacedRing, SessionOptions } from './placed-ring.js';
 import { RingView, type RingViewOptions } from './ring-view.js';
 import { parseLevel } from '@app/store';
 
@@ -65,7 +65,7 @@ export interface AttemptStats {
   readonly begunAnew: number;
 }
 
-export interface LevelTerms extends SessionTerms {
+export interface LevelOptions extends SessionOptions {
   readonly level?: ConsistencyLevel | undefined;
   readonly fallback?: ConsistencyLevel | undefined;
 }
@@ -114,7 +114,7 @@ function phasesOf({ clock, policy }: ReplicatedListStoreOptions) {
 
 export class ReplicaCalls {
   readonly ring: RingView;
-  readonly standings: NodeStandings;
+  readonly health: NodeHealth;
   readonly phases: ReturnType<typeof phasesOf>;
   readonly stats: { -readonly [Count in keyof AttemptStats]: number } = {
     requests: 0,
@@ -131,7 +131,7 @@ export class ReplicaCalls {
 
   constructor(private readonly options: ReplicatedListStoreOptions) {
     const { transport, circuits, clock, policy } = options;
-    this.standings = new NodeStandings({
+    this.health = new NodeHealth({
       transport,
       circuits,
       clock,
@@ -143,7 +143,7 @@ export class ReplicaCalls {
       ...options,
       policy: policy.ring,
       onRing: (ring) => {
-        this.standings.retain(ring.reply.members.map(({ node }) => node));
+        this.health.retain(ring.reply.members.map(({ node }) => node));
         options.onRing?.(ring);
       },
     });
@@ -151,22 +151,22 @@ export class ReplicaCalls {
     const listener: AttemptListener = {
       begun: () => void this.stats.requests++,
       started: (node, why, nowMs) => {
-        this.standings.asked(node, nowMs);
+        this.health.asked(node, nowMs);
         this.stats.attempts++;
         if (why === 'hedge') this.stats.hedges++;
         if (why === 'failover') this.stats.failovers++;
       },
-      answered: (node) => this.standings.heard(node),
+      answered: (node) => this.health.heard(node),
       failed: (node, error) => {
-        this.standings.failed(node, error);
+        this.health.failed(node, error);
         if (error.code === 'STORE_NOT_REPLICA') this.ring.refresh();
       },
       overtaken: (node) => {
         this.stats.overtaken++;
-        this.standings.overtaken(node);
+        this.health.overtaken(node);
       },
     };
-    this.#surroundings = { clock, budget: new TokenBucket(policy.hedgeBudget), reach: this.standings, listener };
+    this.#surroundings = { clock, budget: new TokenBucket(policy.hedgeBudget), reach: this.health, listener };
   }
 
   stop(): void {
@@ -177,16 +177,16 @@ export class ReplicaCalls {
 
   /** Tries `ask` at the level, and then at the fallback. */
   atLevels<T extends { readonly achieved: Achieved }>(
-    terms: LevelTerms,
+    options: LevelOptions,
     context: CallContext,
     ask: (level: ConsistencyLevel | undefined, context: CallContext) => Observable<T>,
   ): Observable<T> {
-    const { level, fallback } = terms;
+    const { level, fallback } = options;
     if (fallback === undefined) return ask(level, context);
     return defer(() => {
       const { clock, policy } = this.options;
       const nowMs = clock.monotonicMs();
-      const regionalMs = policy.fallbackAfterMs + (this.ring.ring?.mayFetch(terms) ? FETCH_TIMEOUT_MS : 0);
+      const regionalMs = policy.fallbackAfterMs + (this.ring.ring?.mayFetch(options) ? FETCH_TIMEOUT_MS : 0);
       // EACH_QUORUM takes several round trips between regions, so it gets half of the remaining time.
       const patienceMs = level === 'EACH_QUORUM' ? (context.deadlineMs - nowMs) / 2 : regionalMs;
       const deadlineMs = Math.min(context.deadlineMs, nowMs + patienceMs);
@@ -241,7 +241,7 @@ export class ReplicaCalls {
       first: first !== undefined && this.ring.ring?.find(first) !== undefined ? first : undefined,
       candidates: () => this.candidates(payload, phase, first),
       attempt: (node, nowMs) => {
-        const circuit = this.standings.circuit(dependency, node);
+        const circuit = this.health.circuit(dependency, node);
         // Cap the coordinator's deadline at the circuit timeout, so that the coordinator sends its reply or partial result before
         // the circuit gives up.
         const deadlineMs = nowMs + Math.min(circuit.policy.timeoutMs, attemptMaxMs);
@@ -279,7 +279,7 @@ export class ReplicaCalls {
       const { zone } = this.options;
       this.#nearest.set(members, (nearest = nearestFirst(members, { zone, region: ring.regionOf(zone) })));
     }
-    return coordinatorOrder(nearest, (member) => this.standings.standingOf(member, needed));
+    return coordinatorOrder(nearest, (member) => this.health.statusOf(member, needed));
   }
 
   /** Returns the error for a call that had no effect. @throws TriptychError LEVEL_UNKNOWN */

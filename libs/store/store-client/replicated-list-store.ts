@@ -53,7 +53,7 @@ import { clearRow } from './clear-row.js';
 import { gatherCount } from './count-gather.js';
 import { listWithTotal } from './count-items.js';
 import { requireLimits } from './knows-limits.js';
-import type { NodeStandings } from './node-standing.js';
+import type { NodeHealth } from './node-health.js';
 import { asItIs, type AttemptStats, type Phase, ReplicaCalls, type ReplicatedListStoreOptions } from './replica-calls.js';
 import { clockProbes, evict } from './retention.js';
 import type { RingView } from './ring-view.js';
@@ -65,7 +65,7 @@ import { JournalFeed } from './journal-feed.js';
 
 export class ReplicatedListStore implements ListStore, TableScan {
   readonly ring: RingView;
-  readonly standings: NodeStandings;
+  readonly health: NodeHealth;
   /** @internal */
   readonly retention: Retention = {
     clocks: (context) => clockProbes(this.ring.ring?.reply.members ?? [], this.options.transport, context),
@@ -79,7 +79,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   constructor(private readonly options: ReplicatedListStoreOptions) {
     const calls = (this.#calls = new ReplicaCalls(options));
     this.ring = calls.ring;
-    this.standings = calls.standings;
+    this.health = calls.health;
     this.changes = new JournalFeed(() => this.ring.ring, options.transport, options.clock);
     this.#batchCalls = {
       list: (request, context) => this.list(request, context),
@@ -152,7 +152,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
       const nodes = this.#calls.order(ring, ring.reply.members, this.#calls.phases.list.needed);
       const zones = [...Map.groupBy(nodes, (member) => member.zone).values()];
       const call = (member: RingMember, asked: CountRequest, until: CallContext): Observable<CountReply> =>
-        this.standings
+        this.health
           .circuit('store-read', member.node)
           .protect(transport.call(member, PATTERNS.count, asked, until) as Observable<CountReply>);
       return gatherCount({ zones, ring: ring.sets, call, clock, nextZoneAfterMs: policy.read.hedgeAfterMs }, request, context);
@@ -180,7 +180,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
       call: (node, asked) =>
         transport.call(this.ring.ring!.member(node), PATTERNS.watch, asked, context) as Observable<WatchEvent>,
       onFailure: (node, error) => {
-        if (error === null) this.standings.overtaken(node);
+        if (error === null) this.health.overtaken(node);
         if (error?.code === 'STORE_NOT_REPLICA') this.ring.refresh();
       },
       deadlineMs: context.deadlineMs,

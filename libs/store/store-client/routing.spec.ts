@@ -75,14 +75,14 @@ describe('routing', () => {
     scene.transport.script = scripted({ a1: { hangs: true } });
     scene.hear(scene.store.list(PAGE, scene.context()));
     scene.clock.advance(100);
-    expect(scene.store.standings.late()).toEqual(['a1']);
+    expect(scene.store.health.late()).toEqual(['a1']);
     scene.transport.script = () => ({});
     scene.transport.ring = ringOf(['a2', 'b1', 'c1'], 2);
     scene.store.start();
     scene.clock.advance(6_000);
     scene.store.stop();
     expect(scene.store.ring.ring!.reply.epoch).toBe(2);
-    expect(scene.store.standings.late()).toEqual([]);
+    expect(scene.store.health.late()).toEqual([]);
     expect(scene.circuits.all().map(({ name }) => name)).not.toContain('store-read/a1');
   });
 
@@ -108,7 +108,7 @@ describe('a node that hangs', () => {
     }
     expect(latencies[0]).toBe(60);
     expect(latencies.slice(1).every((ms) => ms === 0)).toBe(true);
-    expect(scene.store.standings.late()).toEqual(['a1']);
+    expect(scene.store.health.late()).toEqual(['a1']);
   });
 
   it('is tried again after that while', () => {
@@ -120,7 +120,7 @@ describe('a node that hangs', () => {
     scene.transport.log.length = 0;
     scene.hear(scene.store.list(PAGE, scene.context()));
     expect(scene.sent).toEqual(['a1 list answered']);
-    expect(scene.store.standings.late()).toEqual([]);
+    expect(scene.store.health.late()).toEqual([]);
   });
 
   it('does not multiply hedges: when all nodes are slow they stay a share of the requests', () => {

@@ -48,10 +48,10 @@ class Device {
 
   constructor(private readonly row = ROW) {}
 
-  list({ store, cluster }: Region, terms: { level?: ConsistencyLevel; fallback?: ConsistencyLevel } = {}): string[] {
+  list({ store, cluster }: Region, options: { level?: ConsistencyLevel; fallback?: ConsistencyLevel } = {}): string[] {
     const reply = this.run(
       cluster,
-      store.list({ ...this.row, limit: 500, ...terms, seen: this.seen }, cluster.context(TIMEOUT_MS)),
+      store.list({ ...this.row, limit: 500, ...options, seen: this.seen }, cluster.context(TIMEOUT_MS)),
     );
     return reply.items.map(({ item }) => item);
   }

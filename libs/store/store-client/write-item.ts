@@ -65,7 +65,7 @@ export function writeItem(calls: ReplicaCalls, request: WriteRequest, context: C
   let known: KnownWrite | null = isResumed ? { pending, seen, effect: 'sent-write' } : null;
   let isChecked = !isResumed || pending.basis === undefined;
   return calls.atLevels<WriteReply>({ level: asked, fallback, seen, isBasis: !isChecked }, context, (level, until) => {
-    const terms: RowRequest = { table, row, level, seen };
+    const rowRequest: RowRequest = { table, row, level, seen };
     const begin = (): Observable<WriteReply> => {
       const payload: PrepareRequest = {
         table,
@@ -94,25 +94,25 @@ export function writeItem(calls: ReplicaCalls, request: WriteRequest, context: C
             isTokenAhead: achieved.tokenAhead,
             effect: 'write',
           };
-          return commitDelta(calls, known, terms, until);
+          return commitDelta(calls, known, rowRequest, until);
         },
       );
     };
     if (known === null) return begin();
     const earlier = known;
     // Skip the basis check at level ANY, because that level guarantees nothing and there may be no reachable replica to ask.
-    if (isChecked || level === 'ANY') return commitDelta(calls, earlier, terms, until);
+    if (isChecked || level === 'ANY') return commitDelta(calls, earlier, rowRequest, until);
     return deferThen(
       () => readBasis(calls, earlier, until),
       (reply) => {
         const deltas = (): Delta[] => [decoded('REQUEST_INVALID', 'the pending write', () => decodeDelta(earlier.pending.delta))];
         const resume = (): Observable<WriteReply> => {
           isChecked = true;
-          return commitDelta(calls, earlier, terms, until);
+          return commitDelta(calls, earlier, rowRequest, until);
         };
         if (!mustStartOver(reply, deltas))
           return isEncodedSeen(earlier.pending.basis!)
-            ? deferThen(() => rejectIfRemoved(calls, earlier, deltas(), terms, until), resume)
+            ? deferThen(() => rejectIfRemoved(calls, earlier, deltas(), rowRequest, until), resume)
             : resume();
         isChecked = true;
         known = null;
@@ -140,11 +140,11 @@ function rejectIfRemoved(
   calls: ReplicaCalls,
   { pending, seen }: KnownWrite,
   deltas: readonly Delta[],
-  terms: RowRequest,
+  rowRequest: RowRequest,
   context: CallContext,
 ): Observable<void> {
   const get = (request: GetRequest): Observable<GetReply> => calls.ask(calls.phases.get, request, context, asItIs<GetReply>);
-  return removedSince(get, terms, decodeSeen(pending.basis!), deltas, context).pipe(
+  return removedSince(get, rowRequest, decodeSeen(pending.basis!), deltas, context).pipe(
     catchError((cause: unknown) => {
       if (!(cause instanceof TriptychError)) throw cause;
       const code = cause.code === 'STORE_READ_TIMEOUT' ? 'DEADLINE_EXCEEDED' : 'STORE_WRITE_UNCERTAIN';
@@ -156,13 +156,18 @@ function rejectIfRemoved(
   );
 }
 
-function commitDelta(calls: ReplicaCalls, known: KnownWrite, terms: RowRequest, context: CallContext): Observable<WriteReply> {
+function commitDelta(
+  calls: ReplicaCalls,
+  known: KnownWrite,
+  rowRequest: RowRequest,
+  context: CallContext,
+): Observable<WriteReply> {
   const { pending, seen, first, effect, isTokenAhead = false } = known;
   const payload: CommitRequest = {
-    table: terms.table,
-    row: terms.row,
-    level: terms.level,
-    seen: seen ?? terms.seen,
+    table: rowRequest.table,
+    row: rowRequest.row,
+    level: rowRequest.level,
+    seen: seen ?? rowRequest.seen,
     delta: pending.delta,
   };
   const answer = (reply: CommitReply): WriteReply => ({
@@ -171,9 +176,9 @@ function commitDelta(calls: ReplicaCalls, known: KnownWrite, terms: RowRequest, 
     seen: reply.seen,
   });
   const failure = (failed: AttemptsFailed): TriptychError => {
-    if (!failed.uncertain) return calls.plain(failed, terms);
+    if (!failed.uncertain) return calls.plain(failed, rowRequest);
     known.effect = 'sent-write';
-    const kept = isTokenAhead ? encodeSeen(seenStillAhead(decodeSeen(terms.seen!), decodeSeen(seen!))) : seen;
+    const kept = isTokenAhead ? encodeSeen(seenStillAhead(decodeSeen(rowRequest.seen!), decodeSeen(seen!))) : seen;
     return uncertainFailure(failed, pending, kept);
   };
   return calls.run(calls.phases.commit, payload, context, { effect, answer, failure }, first);

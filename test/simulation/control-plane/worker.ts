@@ -10,7 +10,7 @@ import type { Role, RoleVariables } from '@app/host';
 import { sleep } from '@app/runtime';
 import { ProcessClock } from '@app/store/testing';
 import { memberRoutes } from '../../../apps/favorites-service/src/admin/member-routes.js';
-import { ResizeObstacle } from '../../../apps/favorites-service/src/admin/resize-obstacle.js';
+import { ResizeBlocker } from '../../../apps/favorites-service/src/admin/resize-blocker.js';
 import { notReadyReason } from '../../../apps/favorites-service/src/health/store-readiness.js';
 import { SelfJoin } from '../../../apps/favorites-service/src/membership/self-join.js';
 import { rolesIn } from '../../../apps/server/src/workers/worker-layout.js';
@@ -105,7 +105,7 @@ export class Worker {
     store.start((this.#node = name));
     const join = new SelfJoin(agent, REGION, store.founding.members, count);
     join.start();
-    const resize = new ResizeObstacle(store.node(name));
+    const resize = new ResizeBlocker(store.node(name));
     return [
       getter('state', this.#storeReporter(name, join, resize)),
       ...memberRoutes(store.node(name), REGION, resize),
@@ -117,7 +117,7 @@ export class Worker {
     return { draining: this.host.isDraining };
   }
 
-  #storeReporter(name: string, join: SelfJoin, resize: ResizeObstacle): () => StoreReport {
+  #storeReporter(name: string, join: SelfJoin, resize: ResizeBlocker): () => StoreReport {
     const { host } = this;
     const node = host.world.store.node(name);
     let isMembershipConfirmed = false;
@@ -133,9 +133,9 @@ export class Worker {
         notReadyReason: notReadyReason({
           ...{ self: node.id, isDraining: false, storage, certificateProblem: null, isMembershipConfirmed },
           membership: node.members.membership,
-          joinObstacle: join.obstacle,
+          joinFailure: join.failure,
           unavailablePeers: new Map(down.map(([peer]) => [peer as NodeId, 'is unreachable'])),
-          standing: store.witness.standing,
+          directoryStatus: store.witness.standing,
           waitingSlots: store.slotSync.waitingSlots,
         }),
       };

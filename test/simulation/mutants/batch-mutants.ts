@@ -21,7 +21,7 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
     name: 'batch-removal-without-repairing-read',
     breaks: 'F4: a batch removes every add acknowledged before it, even one that its coordinator missed',
     file: COORDINATOR,
-    find: "terms.level === 'SESSION' ? 'QUORUM' : terms.level, context, readVersions",
+    find: "resolved.level === 'SESSION' ? 'QUORUM' : resolved.level, context, readVersions",
     replace: "'ONE', context, readVersions",
     foundBy: COORDINATOR_SPEC,
     test: 'in a batch undo an add',

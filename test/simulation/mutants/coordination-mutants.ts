@@ -28,7 +28,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     file: COORDINATOR,
     find: '    // SESSION allows a read',
     replace:
-      "      if (operation.kind === 'remove') return answer(foundItem(readValue(), this.ports.rows.latestHeader(request), terms.schema), { achieved: achievedBy(this.ports, level, [this.ports.self]), seen });\n    // SESSION allows a read",
+      "      if (operation.kind === 'remove') return answer(foundItem(readValue(), this.ports.rows.latestHeader(request), resolved.schema), { achieved: achievedBy(this.ports, level, [this.ports.self]), seen });\n    // SESSION allows a read",
     foundBy: COORDINATOR_SPEC,
   },
   {
@@ -241,8 +241,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'uncertain-write-said-to-have-failed',
     breaks: 'a write that is reported as not applied never takes effect',
     file: 'libs/store/store-client/write-item.ts',
-    find: 'if (!failed.uncertain) return calls.plain(failed, terms);',
-    replace: 'if (failed.attempts.length > 0) return calls.plain(failed, terms);',
+    find: 'if (!failed.uncertain) return calls.plain(failed, rowRequest);',
+    replace: 'if (failed.attempts.length > 0) return calls.plain(failed, rowRequest);',
     foundBy: 'libs/store/store-client/list-store-over-cluster.spec.ts',
   },
   {

@@ -110,7 +110,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     name: 'add-at-one-trusts-its-replica',
     breaks: 'an add at ONE writes, because its replica may have missed a removal',
     file: 'libs/store/src/node/replication/delta-preparation.ts',
-    find: "terms.level === 'ONE' ||",
+    find: "resolved.level === 'ONE' ||",
     replace: '',
     foundBy: ERASE_SPEC,
   },

@@ -134,8 +134,8 @@ export const PEER_MUTANTS: readonly Mutant[] = [
     name: 'hopeless-add-prepared',
     breaks: 'D: a write that cannot reach its quorum is refused before it has any effect',
     file: 'libs/store/src/node/replication/coordinator.ts',
-    find: 'if (isNew && !readsItemFirst(terms) && this.#seemsReachable(request, terms)) {',
-    replace: 'if (isNew && !readsItemFirst(terms)) {',
+    find: 'if (isNew && !readsItemFirst(resolved) && this.#seemsReachable(request, resolved)) {',
+    replace: 'if (isNew && !readsItemFirst(resolved)) {',
     foundBy: 'libs/store/src/node/membership/failure-detector.spec.ts',
   },
   {

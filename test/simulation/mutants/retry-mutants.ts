@@ -92,9 +92,9 @@ export const RETRY_MUTANTS: readonly Mutant[] = [
     name: 'adds-of-maps-not-recorded',
     breaks: 'G4: a token records the adds to every kind of list',
     file: 'libs/store/src/node/regions/foreign-sessions.ts',
-    find: 'adopted({ seen }: Terms): SeenRow {',
+    find: 'adopted({ seen }: ResolvedRequest): SeenRow {',
     replace:
-      "adopted({ seen, schema }: Terms): SeenRow { if (schema.siblings === 'latest') return { ...seen, region: this.tag };",
+      "adopted({ seen, schema }: ResolvedRequest): SeenRow { if (schema.siblings === 'latest') return { ...seen, region: this.tag };",
     foundBy: SEEDS,
     test: 'removed-came-back',
   },

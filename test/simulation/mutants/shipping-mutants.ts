@@ -11,7 +11,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     name: 'linked-add-writes-nothing',
     breaks: 'G1: in a linked cluster, an add always writes',
     file: PREPARATION,
-    find: '(this.ports.hasRegions() && !terms.isImport)',
+    find: '(this.ports.hasRegions() && !resolved.isImport)',
     replace: 'false',
     foundBy: SHIPPING_SPEC,
     test: 'survives an older removal from another region',

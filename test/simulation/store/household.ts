@@ -29,12 +29,16 @@ interface Member {
 
 /** The retry token of a single write or of a batch, whichever the call takes. */
 type Pending = PendingWrite & PendingBatch;
-type Terms = ReturnType<typeof favorites> & { level: 'QUORUM'; seen: Uint8Array | undefined; pending: Pending | undefined };
+type RowRequest = ReturnType<typeof favorites> & { level: 'QUORUM'; seen: Uint8Array | undefined; pending: Pending | undefined };
 
 interface Write {
   readonly member: Member;
   readonly recorded: readonly WriteOperation[];
-  readonly call: (store: ListStore, terms: Terms, context: CallContext) => Observable<RowReply & { item?: Item | null }>;
+  readonly call: (
+    store: ListStore,
+    rowRequest: RowRequest,
+    context: CallContext,
+  ) => Observable<RowReply & { item?: Item | null }>;
   readonly pending?: Pending;
 }
 
@@ -84,8 +88,8 @@ class Household {
     });
     const single =
       (operation: StoreOperation): Write['call'] =>
-      (store, terms, context) =>
-        store.write({ ...terms, item, operation }, context);
+      (store, rowRequest, context) =>
+        store.write({ ...rowRequest, item, operation }, context);
     const placement = random.pick(['first', 'last'] as const);
     if (kind === 'move') return write(single({ kind, placement }));
     if (kind === 'update') {
@@ -93,17 +97,19 @@ class Household {
       return write(single(updateOf(fields)), { fields });
     }
     if (kind === 'remove') {
-      if (chance < 0.08) return write((store, terms, context) => store.clear(terms, context), {}, this.#items);
+      if (chance < 0.08) return write((store, rowRequest, context) => store.clear(rowRequest, context), {}, this.#items);
       return write(
-        chance < 0.3 ? (store, terms, context) => store.writeAll({ ...terms, remove: [item] }, context) : single({ kind }),
+        chance < 0.3
+          ? (store, rowRequest, context) => store.writeAll({ ...rowRequest, remove: [item] }, context)
+          : single({ kind }),
       );
     }
     const add = setOf({ value }) as StoreOperation & { kind: 'add' };
     const more = profile.isSet ? { value } : {};
     if (chance < 0.2) return write(single({ ...add, placement }), { ...more, hasPlacement: true });
     if (chance < 0.7) return write(single(add), more);
-    const batch: Write['call'] = (store, terms, context) =>
-      store.writeAll({ ...terms, add: [{ item, value: add.value }] }, context).pipe(
+    const batch: Write['call'] = (store, rowRequest, context) =>
+      store.writeAll({ ...rowRequest, add: [{ item, value: add.value }] }, context).pipe(
         map((reply) => {
           if (reply.results[0]!.result === 'rejected') throw reply.results[0]!.error;
           return reply;

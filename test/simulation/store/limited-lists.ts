@@ -124,14 +124,14 @@ export class LimitedLists {
     region.after(between(random, PAUSE_MS), () => {
       if (!region.isHarming) return;
       const store = this.#stores.get(random.pick(region.clients))![LISTS.indexOf(list)]!;
-      const terms = { table: list.table, row: list.row, level: 'QUORUM' } as const;
+      const rowRequest = { table: list.table, row: list.row, level: 'QUORUM' } as const;
       const call = { list, region, beganMs: this.#nowMs, endedMs: Infinity };
       if (retry === undefined && random.fraction() < 0.3)
-        return this.#read(call, device, store.list({ ...terms, limit: 100 }, region.context()));
+        return this.#read(call, device, store.list({ ...rowRequest, limit: 100 }, region.context()));
       const write = retry?.write ?? { ...call, ...this.#choose(list, device), isAcknowledged: false };
       if (retry === undefined) this.#writes.push(write);
       const context = random.fraction() < 0.1 ? region.context(between(random, IMPATIENT_MS)) : region.context();
-      store.write({ ...terms, item: write.item, operation: write.operation, pending: retry?.pending }, context).subscribe({
+      store.write({ ...rowRequest, item: write.item, operation: write.operation, pending: retry?.pending }, context).subscribe({
         next: () => {
           Object.assign(write, { endedMs: this.#nowMs, isAcknowledged: true });
           region.count(`limits: ${write.operation.kind}`);

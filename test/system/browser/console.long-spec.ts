@@ -56,8 +56,8 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     rmSync(directory, { recursive: true, force: true });
   }, 60_000);
 
-  const standing = (zone: string) => page.locator(`[data-zone=${zone}]`);
-  const shows = (zone: string, word: string) => standing(zone).filter({ hasText: word }).waitFor();
+  const badge = (zone: string) => page.locator(`[data-zone=${zone}]`);
+  const shows = (zone: string, word: string) => badge(zone).filter({ hasText: word }).waitFor();
   const replicas = () => page.getByRole('table', { name: /^Favorites of/ });
 
   it('opens with the printed URL, and removes the token from the address bar', async () => {
@@ -174,7 +174,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     await page.emulateMedia({ colorScheme: 'light' });
 
     await page.getByRole('button', { name: 'Heal zone-b' }).press('Enter');
-    await standing('zone-b').filter({ hasText: 'up' }).filter({ hasNotText: 'partly' }).waitFor({ timeout: 120_000 });
+    await badge('zone-b').filter({ hasText: 'up' }).filter({ hasNotText: 'partly' }).waitFor({ timeout: 120_000 });
     // Hints deliver what it missed.
     await replicas()
       .getByRole('row', { name: /^brazil-1985/ })
@@ -188,7 +188,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     await shows('zone-c', 'cut off');
     expect(await page.getByRole('img', { name: /^Ring/ }).getAttribute('aria-label')).toContain('zone-c cut off');
     await page.getByRole('button', { name: 'Heal zone-c' }).click();
-    await standing('zone-c').filter({ hasText: 'up' }).waitFor();
+    await badge('zone-c').filter({ hasText: 'up' }).waitFor();
   });
 
   it('fits on a phone that is 375 pixels wide', async () => {

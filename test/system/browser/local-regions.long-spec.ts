@@ -74,7 +74,7 @@ describe('two local regions', { timeout: TEST_MS }, () => {
           return page;
         };
         const [tv, web] = [await open(printed('TV', 1)), await open(printed('Console', 2))];
-        const standing = (region: string, text: string) => web.locator(`[data-region=${region}]`, { hasText: text }).waitFor();
+        const badge = (region: string, text: string) => web.locator(`[data-region=${region}]`, { hasText: text }).waitFor();
         await tv.getByText(/everything from region-2 up to \d+ s ago is here/).waitFor();
         await web.getByText('has all writes of region-1 before').waitFor();
 
@@ -88,13 +88,13 @@ describe('two local regions', { timeout: TEST_MS }, () => {
         if (pictures) await web.screenshot({ path: path.join(pictures, 'console-regions.png') });
 
         await tv.keyboard.press('4');
-        await standing('region-1', 'dead');
+        await badge('region-1', 'dead');
         await tv.getByText('my list from region-2').waitFor();
         await tv.locator('[data-button=list]').click();
         await tv.getByText(/(added|removed) through region-2/).waitFor();
         await tv.locator('.light.region.dead').waitFor();
         await tv.keyboard.press('4');
-        await standing('region-1', '● up');
+        await badge('region-1', '● up');
         expect(errors).toEqual([]);
       } finally {
         await browser.close();

@@ -21,7 +21,7 @@ async function deployment() {
     ...(role === 'store'
       ? memberRoutes(stores.node(name), 'local')
       : [{ method: 'POST', path: 'drain', description: '', handle: () => drain(name) } as const]),
-    { method: 'GET', path: 'state', description: '', handle: () => ({ notReadyReason: joins.get(name)?.obstacle ?? null }) },
+    { method: 'GET', path: 'state', description: '', handle: () => ({ notReadyReason: joins.get(name)?.failure ?? null }) },
     // A rotation reads the keys first, and ends there because the wire has no TLS.
     { method: 'GET', path: 'keys', description: '', handle: () => (askedForKeys.add(name), { tls: null }) },
   ]);

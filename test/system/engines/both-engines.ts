@@ -54,7 +54,7 @@ export function migrationFrom(from: keyof typeof MADE_BY) {
     /** Returns the list in each store, without its positions. */
     contents: () =>
       [sides.old, sides.new].map((side) =>
-        Object.assign(driverOf(side.store), { table: list.table, terms: list.terms })
+        Object.assign(driverOf(side.store), { table: list.table, options: list.options })
           .itemsInFull()
           .map(({ item, value, writtenAtMs }) => ({ item, value: Buffer.from(value).toString(), writtenAtMs })),
       ),

@@ -19,11 +19,11 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('Cassandra in two data centres
   let cassandra: RunningCassandra;
   const connections: CassandraConnection[] = [];
   const context = () => serviceContext('test', systemClock.monotonicMs() + 10_000);
-  const write = (at: number, item: string, operation: Operation, terms: { level?: ConsistencyLevel; seen?: Uint8Array } = {}) =>
-    firstValueFrom(connections[at]!.store.write({ ...ROW, item, operation, ...terms }, context()));
-  const list = async (at: number, terms: { level?: ConsistencyLevel; fallback?: ConsistencyLevel; seen?: Uint8Array } = {}) => {
+  const write = (at: number, item: string, operation: Operation, options: { level?: ConsistencyLevel; seen?: Uint8Array } = {}) =>
+    firstValueFrom(connections[at]!.store.write({ ...ROW, item, operation, ...options }, context()));
+  const list = async (at: number, options: { level?: ConsistencyLevel; fallback?: ConsistencyLevel; seen?: Uint8Array } = {}) => {
     const { items, achieved, seen } = await firstValueFrom(
-      connections[at]!.store.list({ ...ROW, limit: 10, ...terms }, context()),
+      connections[at]!.store.list({ ...ROW, limit: 10, ...options }, context()),
     );
     return { names: items.map(({ item }) => item), achieved, seen };
   };

@@ -40,19 +40,19 @@ describe.each(['triptych', 'cassandra'] as const)('a migration from %s', (from) 
 
   it('refreshes the items of a set in place', () => {
     list.table = 'user-sets';
-    list.terms.forLimits = true;
+    list.options.forLimits = true;
     list.added('a', 'b', 'c');
-    const later = (ms: number): void => void (list.terms.refreshAtMs = list.clock.wallMs() + ms);
+    const later = (ms: number): void => void (list.options.refreshAtMs = list.clock.wallMs() + ms);
     list.answer(forkJoin([1, 2, 3, 4, 5, 6].map((ms) => (later(ms), list.write('a', list.add())))));
     list.answer(list.writeAll({ add: ['b'] }));
     migration.change({ serving: 'new' });
-    const writtenAtMs = list.terms.refreshAtMs;
+    const writtenAtMs = list.options.refreshAtMs;
     expect(list.itemsInFull()).toMatchObject([{ item: 'a', writtenAtMs }, { item: 'b', writtenAtMs }, { item: 'c' }]);
   });
 
   it.each(['old', 'new'] as const)('evicts what was not refreshed from both stores, while the %s one serves', (serving) => {
     const { items, seen } = list.answer(list.page({ limit: 9 }));
-    list.terms.refreshAtMs = list.clock.wallMs();
+    list.options.refreshAtMs = list.clock.wallMs();
     list.answer(list.write('tea', setOf({ a: 0 })));
     migration.change({ serving });
     list.answer(list.evict(items, seen));

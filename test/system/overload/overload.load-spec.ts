@@ -37,7 +37,7 @@ interface Served {
   readonly perCpuSecond: number;
 }
 
-const missing = obstacle();
+const missing = missingPrerequisite();
 if (missing !== null) console.log(`skipped: overload with real processes: ${missing}`);
 
 describe.skipIf(missing !== null)('a cluster on one core, flooded from another', () => {
@@ -173,7 +173,7 @@ function say(
 
 const percent = (share: number): string => `${(100 * share).toFixed(0)}%`;
 
-function obstacle(): string | null {
+function missingPrerequisite(): string | null {
   if (availableParallelism() < 2) return 'it needs one core for the cluster and one for the load';
   try {
     execFileSync('taskset', ['-c', LOAD_CORE, 'true'], { stdio: 'ignore' });

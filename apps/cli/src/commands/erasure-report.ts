@@ -34,7 +34,7 @@ export function erasureReport(
   const kept = named.filter(({ keptItems }) => keptItems > 0);
   const lines = [
     ...tableOf([['user', 'erased at', 'state', 'on disk'], ...rows]),
-    ...(purge?.obstacles ?? []).map((obstacle) => `No purge can be confirmed: ${obstacle}`),
+    ...(purge?.obstacles ?? []).map((reason) => `No purge can be confirmed: ${reason}`),
     ...kept.map(
       ({ name, keptItems }) =>
         `${name} still has ${counted(keptItems, 'item')} that may predate the erasure, because a replica or a region was ` +

@@ -35,8 +35,11 @@ export function lists(context: Context): Command {
           risk,
           declined: 'nothing was removed',
         });
-      const terms = { reportsAs: `lists-${hostname()}-${process.pid}`, audit: { action: `drop list ${name}`.slice(0, 100) } };
-      return runJob(context, { ...options, ...terms }, async ({ engine }, ports) => {
+      const jobOptions = {
+        reportsAs: `lists-${hostname()}-${process.pid}`,
+        audit: { action: `drop list ${name}`.slice(0, 100) },
+      };
+      return runJob(context, { ...options, ...jobOptions }, async ({ engine }, ports) => {
         const list = await listToDrop(engine, name);
         const count = { items: 0, owners: 0 };
         try {

@@ -70,11 +70,11 @@ export function users(context: Context): Command {
       if (!yes) await confirmErasure(ids, options);
       const noun = nounOf(options);
       const part = options.list === undefined ? '' : `the list ${options.list} of `;
-      const terms = {
+      const jobOptions = {
         reportsAs: `users-${hostname()}-${process.pid}`,
         audit: { action: `erase ${part}${noun}s`.slice(0, 100), count: ids.length },
       };
-      return run({ ...options, ...terms }, async ({ engine }, { output, signal }) => {
+      return run({ ...options, ...jobOptions }, async ({ engine }, { output, signal }) => {
         const subjects = await subjectsOf(engine, ids, options);
         const progress = output.progress({ label: 'erasing', unit: `${noun}s`, total: ids.length });
         const ports = { ...engine, clock: systemClock, random: systemRandom };

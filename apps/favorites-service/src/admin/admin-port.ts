@@ -16,7 +16,7 @@ import { markRoutes } from './mark-route.js';
 import { memberRoutes } from './member-routes.js';
 import { possibleLossRoute } from './possible-loss-route.js';
 import { regionRoutes } from './region-routes.js';
-import { ResizeObstacle } from './resize-obstacle.js';
+import { ResizeBlocker } from './resize-blocker.js';
 import { rowRoutes } from './row-route.js';
 import { reloadKeys } from './store-keys.js';
 
@@ -47,7 +47,7 @@ export class AdminPort implements OnApplicationShutdown {
   async #listen(): Promise<void> {
     const { running, options, agent } = this;
     const { configuration, release, adminToken, log } = options;
-    const resize = new ResizeObstacle(running.node);
+    const resize = new ResizeBlocker(running.node);
     const routes = [
       adminState(configuration, release, running, this.network, this.health, resize),
       ...rowRoutes(running.node),

@@ -8,7 +8,7 @@ import type { CreatedNode } from '@app/store/server';
 import { systemClock } from '@app/time';
 import { storageStateOf } from '../health/storage-watch.js';
 import type { NodeNetwork } from '../node/node-network.js';
-import type { ResizeObstacle } from './resize-obstacle.js';
+import type { ResizeBlocker } from './resize-blocker.js';
 
 export function adminState(
   configuration: StoreConfiguration,
@@ -16,7 +16,7 @@ export function adminState(
   { node, recovery, restorePoint, engine, purges, tenants, server, peerMessages, peerCalls }: CreatedNode,
   { tls, blackHoles }: Pick<NodeNetwork, 'tls' | 'blackHoles'>,
   monitor: Pick<ProcessMonitor, 'status'>,
-  resize: ResizeObstacle,
+  resize: ResizeBlocker,
 ): AdminRoute {
   const { nodeId, zone, region, clusterId, replicationFactor, faults } = configuration;
   const channel = workerChannel();

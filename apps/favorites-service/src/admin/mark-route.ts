@@ -4,7 +4,7 @@
  * identifies a backup, and the log segment that contains it never changes again.
  */
 import type { AdminRoute } from '@app/admin-api';
-import { backupStanding, type Mark } from '@app/store';
+import { backupStateOf, type Mark } from '@app/store';
 import { answerCompleted, answerMark, type MarkedNode } from '@app/store/adapters';
 import { systemClock } from '@app/time';
 import { firstValueFrom, map } from 'rxjs';
@@ -23,7 +23,7 @@ export function markRoutes(running: MarkedNode): AdminRoute[] {
       description:
         "Used by `triptych backup` on a local cluster. Returns whether the node's data is complete, and its view of the " +
         'membership: `{"isComplete": true, "epoch": 2, "phase": "stable", "members": [...]}`.',
-      handle: () => backupStanding(running.node),
+      handle: () => backupStateOf(running.node),
     },
     {
       method: 'POST',
@@ -31,7 +31,7 @@ export function markRoutes(running: MarkedNode): AdminRoute[] {
       isAudited: false,
       description:
         'Used by `triptych backup` on a local cluster. Writes a backup mark to the log. The body is `{"id": "5f1c", ' +
-        '"sentAtMs": 1789000000000}`. Returns the backup standing, plus the `segment` and `directory` that contain the mark.',
+        '"sentAtMs": 1789000000000}`. Returns the backup state, plus the `segment` and `directory` that contain the mark.',
       body: Request,
       handle: (mark: Mark) => firstValueFrom(answerMark(running, mark)),
     },

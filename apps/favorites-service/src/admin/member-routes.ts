@@ -4,7 +4,7 @@ import { type AdminRoute, authorOf } from '@app/admin-api';
 import { ID_PATTERN, nodeId, TriptychError, zoneId } from '@app/contracts';
 import { WORKERS_MAX } from '@app/environment';
 import { imbalancesOf, type ChangeAnswer, type MemberChange, type StoreNode } from '@app/store';
-import type { ResizeObstacle } from './resize-obstacle.js';
+import type { ResizeBlocker } from './resize-blocker.js';
 
 /** How long to wait for a majority of the members to accept a change. */
 export const AGREEMENT_TIMEOUT_MS = 10_000;
@@ -36,7 +36,7 @@ const Request = z.strictObject({
   ifEpoch: z.int().optional(),
 });
 
-export function memberRoutes(node: StoreNode, region: string, resize?: ResizeObstacle): AdminRoute[] {
+export function memberRoutes(node: StoreNode, region: string, resize?: ResizeBlocker): AdminRoute[] {
   const post: AdminRoute<{ change: MemberChange; by: string; ifEpoch?: number | undefined }> = {
     method: 'POST',
     path: 'members',

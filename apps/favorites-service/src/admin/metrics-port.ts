@@ -27,8 +27,8 @@ export class MetricsPort implements OnApplicationShutdown {
     transport.onListening(() => {
       const close = serveRoleMetrics('store', address, {
         metrics: () => this.#metrics(),
-        obstacle: () => health.notReadyReason(),
-        podObstacle: () => health.podObstacle(),
+        notReadyReason: () => health.notReadyReason(),
+        podNotReadyReason: () => health.podNotReadyReason(),
         log,
       });
       const channel = workerChannel();

@@ -12,7 +12,7 @@ import { NodeNetwork } from '../node/node-network.js';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 import { watchStorage } from './storage-watch.js';
 import { type StoreMonitor, storeMonitor } from './store-monitor.js';
-import { podObstacle } from './store-readiness.js';
+import { podNotReadyReason } from './store-readiness.js';
 
 const READ_STATE = { method: 'GET', path: 'state', timeoutMs: 2_000 } as const;
 
@@ -42,8 +42,8 @@ export class HealthService {
     return this.#monitor.notReadyReason();
   }
 
-  podObstacle(): Promise<string | null> {
-    return podObstacle(this.#monitor.condition(), async (peer) => {
+  podNotReadyReason(): Promise<string | null> {
+    return podNotReadyReason(this.#monitor.condition(), async (peer) => {
       const report = await this.agent?.call<StoreReport>(peer, READ_STATE).catch(() => undefined);
       return (report?.storage?.state ?? 'open') !== 'open';
     });
@@ -53,10 +53,10 @@ export class HealthService {
     const { running, options } = this;
     const { configuration, log, die } = options;
     const { tls: network, connections, blackHoles } = this.network;
-    const joinObstacle = (): string | null => this.membership.joinObstacle;
+    const joinFailure = (): string | null => this.membership.joinFailure;
     this.#monitor = storeMonitor({
       running,
-      joinObstacle,
+      joinFailure,
       otherProblems: () => [...this.backups.problems(), ...(this.agent?.problems() ?? []), ...(blackHoles?.problems() ?? [])],
       zone: configuration.zone,
       network,

@@ -13,7 +13,7 @@ import { type NodeCondition, notReadyReason } from './store-readiness.js';
 
 export interface StoreMonitorPorts {
   readonly running: RunningNode;
-  readonly joinObstacle: () => string | null;
+  readonly joinFailure: () => string | null;
   readonly otherProblems: () => ProcessProblem[];
   readonly zone: string;
   /** Null without TLS. */
@@ -27,7 +27,7 @@ export type StoreMonitor = ProcessMonitor & { condition(): NodeCondition };
 
 export function storeMonitor({
   running,
-  joinObstacle,
+  joinFailure,
   otherProblems,
   zone,
   network,
@@ -51,10 +51,10 @@ export function storeMonitor({
       // it.
       certificateProblem: network?.state().mode === 'required' ? ownCertificateProblem() : null,
       membership: node.members.membership,
-      joinObstacle: joinObstacle(),
+      joinFailure: joinFailure(),
       unavailablePeers: unavailablePeers(stats, server.callers(), connections.handshakeFailures()),
       isMembershipConfirmed,
-      standing: stats.witness.standing,
+      directoryStatus: stats.witness.standing,
       waitingSlots: stats.slotSync.waitingSlots,
     };
   };

@@ -1,7 +1,7 @@
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { initialMembership, type Membership } from '@app/store';
 import { describe, expect, it } from 'vitest';
-import { type NodeCondition, notReadyReason, podObstacle } from './store-readiness.js';
+import { type NodeCondition, notReadyReason, podNotReadyReason } from './store-readiness.js';
 
 const member = (name: string): RingMember => ({
   node: nodeId(name),
@@ -21,11 +21,11 @@ const conditionOf = (changes: Partial<NodeCondition>): NodeCondition => ({
   isDraining: false,
   storage: 'open',
   certificateProblem: null,
-  joinObstacle: null,
+  joinFailure: null,
   membership: clusterOf('a1 b1 c1'),
   ...down(),
   isMembershipConfirmed: true,
-  standing: 'healthy',
+  directoryStatus: 'healthy',
   waitingSlots: 0,
   ...changes,
 });
@@ -35,7 +35,7 @@ describe('a store node', () => {
   it.each<[string, Partial<NodeCondition>]>([
     ['all is well', {}],
     ['it is the only member', { membership: clusterOf('a1', 1) }],
-    ['it became a member although its request failed', { joinObstacle: 'timed out' }],
+    ['it became a member although its request failed', { joinFailure: 'timed out' }],
     ['one peer is down', down('b1')],
     ['another zone is down', { membership: SIX, ...down('b1', 'b2') }],
     ['only the rows of other nodes lack a quorum', { membership: SIX, ...down('a2', 'b1') }],
@@ -50,12 +50,12 @@ describe('a store node', () => {
     ['its certificate is wrong', { certificateProblem: 'the certificate expired' }, /certificate expired/],
     ['it knows no members', { membership: null }, /not joined/],
     ['it knows the members and is none of them', { membership: clusterOf('a11 b1 c1') }, /not joined/],
-    ['it cannot add itself', { membership: null, joinObstacle: 'no member responds' }, /cannot join.*: no member responds/],
+    ['it cannot add itself', { membership: null, joinFailure: 'no member responds' }, /cannot join.*: no member responds/],
     ['it was removed', { membership: { ...SIX, members: ['a2', 'b1', 'c1'].map(member) } }, /removed/],
     ['it is cut off', down('b1', 'c1'), /cut off.*b1 is unreachable, c1 is unreachable/],
     ['some of its rows lack a quorum', { membership: SIX, ...down('b1', 'c1') }, /cut off/],
     ['the new replicas of a change lack a quorum', { membership: JOINT, ...down('b1', 'c2') }, /cut off/],
-    ['its directory is not confirmed', { standing: 'unknown', ...down('c1') }, /data directory: c1 is unreachable/],
+    ['its directory is not confirmed', { directoryStatus: 'unknown', ...down('c1') }, /data directory: c1 is unreachable/],
     ['it may have been removed while it was down', { isMembershipConfirmed: false }, /still a member/],
     ['it lacks rows', { waitingSlots: 7 }, /7 slots/],
   ])('is not ready if %s', (_when, changes, reason) => {
@@ -72,6 +72,6 @@ it.each<[string, Partial<NodeCondition>, string[], boolean]>([
   ['its disk is full, and another one too', { storage: 'failed' }, ['b1'], true],
   ['its disk is full, and another zone is down', { storage: 'failed', ...down('c1') }, [], true],
 ])("the readiness of a store node's pod if %s", async (_, changes, readOnly, isReady) => {
-  const obstacle = await podObstacle(conditionOf(changes), async (peer) => readOnly.includes(peer));
-  expect(obstacle).toBe(isReady ? null : reasonOf(changes));
+  const reason = await podNotReadyReason(conditionOf(changes), async (peer) => readOnly.includes(peer));
+  expect(reason).toBe(isReady ? null : reasonOf(changes));
 });

@@ -18,12 +18,12 @@ export interface NodeCondition {
   /** Null until the node has learned the membership. */
   readonly membership: Membership | null;
   /** Why this node could not add itself to the members, or null. */
-  readonly joinObstacle: string | null;
+  readonly joinFailure: string | null;
   /** Peers with which this node cannot work, each with the reason. */
   readonly unavailablePeers: ReadonlyMap<NodeId, string>;
   /** Whether a peer has confirmed the membership since this node started. The node may have been removed while it was down. */
   readonly isMembershipConfirmed: boolean;
-  readonly standing: StoreNodeStats['witness']['standing'];
+  readonly directoryStatus: StoreNodeStats['witness']['standing'];
   readonly waitingSlots: number;
 }
 
@@ -34,7 +34,7 @@ export function notReadyReason(node: NodeCondition): string | null {
   if (node.storage !== 'open') return 'this node cannot accept writes: its disk is full or has failed';
   if (node.certificateProblem !== null) return node.certificateProblem;
   const everyone = new Set([...(membership?.members ?? []), ...(membership?.next ?? [])].map((member) => member.node));
-  if (node.joinObstacle !== null && !everyone.has(self)) return `this node cannot join the cluster yet: ${node.joinObstacle}`;
+  if (node.joinFailure !== null && !everyone.has(self)) return `this node cannot join the cluster yet: ${node.joinFailure}`;
   if (membership === null) return 'this node has not joined the cluster, and has not heard from a member';
   if (!everyone.has(self)) {
     return wasMember(self, membership) ? 'this node was removed from the cluster' : 'this node has not joined the cluster';
@@ -43,7 +43,7 @@ export function notReadyReason(node: NodeCondition): string | null {
   if ((isAlone && membership.replicationFactor > 1) || !hasQuorums(self, membership, unavailablePeers)) {
     return `this node is cut off from a quorum of replicas: ${describe(unavailablePeers)}`;
   }
-  if (node.standing === 'unknown') {
+  if (node.directoryStatus === 'unknown') {
     const absent = unavailablePeers.size > 0 ? `: ${describe(unavailablePeers)}` : '';
     return `this node is waiting for its peers to confirm its data directory${absent}`;
   }
@@ -59,7 +59,10 @@ export function notReadyReason(node: NodeCondition): string | null {
  * other replicas accept writes, a read-only node is not ready, so that an orchestrator stops none of them.
  * @param isReadOnly asks a peer; called only if this node is read-only
  */
-export async function podObstacle(node: NodeCondition, isReadOnly: (peer: NodeId) => Promise<boolean>): Promise<string | null> {
+export async function podNotReadyReason(
+  node: NodeCondition,
+  isReadOnly: (peer: NodeId) => Promise<boolean>,
+): Promise<string | null> {
   const { self, membership, storage } = node;
   const reason = notReadyReason(node);
   if (reason === null || notReadyReason({ ...node, storage: 'open', unavailablePeers: new Map() }) !== null) return reason;

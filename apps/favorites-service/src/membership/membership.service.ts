@@ -30,7 +30,7 @@ export class MembershipService {
   }
 
   /** Why this node could not add itself to the members, or null. */
-  get joinObstacle(): string | null {
-    return this.#join?.obstacle ?? null;
+  get joinFailure(): string | null {
+    return this.#join?.failure ?? null;
   }
 }

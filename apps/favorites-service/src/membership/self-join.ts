@@ -26,7 +26,7 @@ const REQUEST_TIMEOUT_MS = 20_000;
 
 export class SelfJoin {
   /** Why the last attempt failed, or null. */
-  obstacle: string | null = null;
+  failure: string | null = null;
   #isBusy = false;
 
   /** @param initial the cluster's initial members */
@@ -54,10 +54,10 @@ export class SelfJoin {
     this.agent.clock.activity?.note();
     try {
       if (!this.initial.some(({ node }) => node === this.agent.options.name)) await this.#askOnce(join);
-      this.obstacle = null;
+      this.failure = null;
       this.#clearRequest();
     } catch (error) {
-      this.obstacle = (error as Error).message;
+      this.failure = (error as Error).message;
     } finally {
       this.#isBusy = false;
     }

@@ -115,7 +115,7 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
     [TRACING, options.tracing ?? null],
     [ACCESS_POLICY, options.accessPolicy ?? allowEverything],
     ...(options.circuitMachine ? [[CIRCUIT_MACHINE, options.circuitMachine]] : []),
-    [AccessControl, { authenticator, obstacle: () => null }],
+    [AccessControl, { authenticator, unavailableReason: () => null }],
     [LiveSettings, 'versions$' in settings ? settings : Object.assign(settings, { versions$: NEVER })],
     [Admission, admission],
     [Drain, drain],

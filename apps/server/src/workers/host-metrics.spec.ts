@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { MetricsText } from '@app/metrics';
-import { hostMetrics, podObstacleOf } from './host-metrics.js';
+import { hostMetrics, podNotReadyReasonOf } from './host-metrics.js';
 
 const workersThatReply = (...replies: (string | null | undefined)[]) =>
   replies.map((reply, at) => ({
@@ -41,18 +41,18 @@ it.each([
   ['store', [undefined, null], 'worker 1: it does not respond'],
   ['gateway', [undefined, null], null],
   ['gateway', ['it is shutting down', undefined], 'worker 1: it is shutting down'],
-] as const)('a %s whose workers report %j has the obstacle %j', async (role, replies, obstacle) => {
-  expect(await hostMetrics(role, () => workersThatReply(...replies)).obstacle()).toBe(obstacle);
+] as const)('a %s whose workers report %j gives the reason %j', async (role, replies, reason) => {
+  expect(await hostMetrics(role, () => workersThatReply(...replies)).notReadyReason()).toBe(reason);
 });
 
 it.each([
   [['a1-w1'], [null, 'it has not joined', undefined], null],
   [['a1-w1', 'a1-w3'], [null, 'it was removed', 'it is syncing'], 'worker 3: it is syncing'],
   [['b1'], ['it has not joined', null], 'worker 1: it has not joined'],
-])('a store with the members %j ignores its other workers, which report %j', async (members, replies, obstacle) => {
+])('a store with the members %j ignores its other workers, which report %j', async (members, replies, reason) => {
   const [first, ...others] = workersThatReply(...replies);
   const ask = async (question: string) => (question === 'store members' ? JSON.stringify(members) : first!.ask(question));
-  expect(await hostMetrics('store', () => [{ ...first!, ask }, ...others]).obstacle()).toBe(obstacle);
+  expect(await hostMetrics('store', () => [{ ...first!, ask }, ...others]).notReadyReason()).toBe(reason);
 });
 
 it.each([
@@ -60,6 +60,6 @@ it.each([
   [[null, 'it is syncing'], [null, null], 'worker 2: it is syncing'],
   [[null], ['it is warming up'], 'worker 1: it is warming up'],
   [[null], [], null],
-])('a pod whose store nodes report %j and whose gateways report %j has the obstacle %j', async (store, gateway, obstacle) => {
-  expect(await podObstacleOf((role) => workersThatReply(...{ store, gateway }[role]))).toBe(obstacle);
+])('a pod whose store nodes report %j and whose gateways report %j gives the reason %j', async (store, gateway, reason) => {
+  expect(await podNotReadyReasonOf((role) => workersThatReply(...{ store, gateway }[role]))).toBe(reason);
 });

@@ -1,6 +1,6 @@
 /** The metrics ports of a host with several workers. Each serves the metrics and the health of all workers in one role. */
 import type { Role } from '@app/host';
-import { firstObstacle, type MetricsPorts, MetricsText } from '@app/metrics';
+import { firstNotReadyReason, type MetricsPorts, MetricsText } from '@app/metrics';
 import type { WorkerProcess } from './worker-process.js';
 
 type Worker = Pick<WorkerProcess, 'number' | 'start' | 'ask' | 'restartCount'>;
@@ -19,13 +19,15 @@ export function hostMetrics(role: Role, workers: () => readonly Worker[]): Omit<
       );
       return mergedMetrics(texts) + String(own);
     },
-    obstacle: () => obstacleOf(role, workers(), 'obstacle'),
+    notReadyReason: () => notReadyReasonOf(role, workers(), 'obstacle'),
   };
 }
 
 /** Returns why the host fails `/health/ready?scope=pod`, which covers both roles, or null. */
-export const podObstacleOf = (workersIn: (role: Role) => readonly Worker[]): Promise<string | null> =>
-  firstObstacle((['store', 'gateway'] as const).map((role) => () => obstacleOf(role, workersIn(role), 'pod obstacle')));
+export const podNotReadyReasonOf = (workersIn: (role: Role) => readonly Worker[]): Promise<string | null> =>
+  firstNotReadyReason(
+    (['store', 'gateway'] as const).map((role) => () => notReadyReasonOf(role, workersIn(role), 'pod obstacle')),
+  );
 
 const askAll = (
   workers: readonly Worker[],
@@ -34,7 +36,11 @@ const askAll = (
   Promise.all(workers.map(async (worker) => ({ number: worker.number, text: await worker.ask(question) })));
 
 /** Any gateway can serve any request, whereas each store node holds rows that the host's other workers lack. */
-async function obstacleOf(role: Role, workers: readonly Worker[], what: 'obstacle' | 'pod obstacle'): Promise<string | null> {
+async function notReadyReasonOf(
+  role: Role,
+  workers: readonly Worker[],
+  what: 'obstacle' | 'pod obstacle',
+): Promise<string | null> {
   const [all, spares] = await Promise.all([
     askAll(workers, `${role} ${what}`),
     role === 'store' ? sparesAmong(workers) : undefined,

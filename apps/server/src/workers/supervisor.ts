@@ -8,9 +8,9 @@ import type { Role, RoleVariables } from '@app/host';
 import { requireFreePort } from '@app/http';
 import { createLogger } from '@app/logging';
 import { serveMetrics } from '@app/metrics';
-import type { WorkerMessage, WorkerTerms } from '@app/runtime';
+import type { WorkerMessage, WorkerParameters } from '@app/runtime';
 import { UsageError } from '@app/terminal';
-import { hostMetrics, podObstacleOf } from './host-metrics.js';
+import { hostMetrics, podNotReadyReasonOf } from './host-metrics.js';
 import { Registration } from './registration.js';
 import { resize } from './resize.js';
 import { furtherWorkersOf, rolesIn, variablesOf } from './worker-layout.js';
@@ -48,10 +48,10 @@ export async function superviseWorkers(
   const { role, nodeId: node, zone, logLevel } = configurations[0]!;
   const log = createLogger({ role, node, zone }, logLevel);
   const supervisor = new Supervisor(first, variables, count, program, isUpgraded, log);
-  const podObstacle = (): Promise<string | null> => podObstacleOf((one) => supervisor.workersIn(one));
+  const podNotReadyReason = (): Promise<string | null> => podNotReadyReasonOf((one) => supervisor.workersIn(one));
   for (const { role: served, metrics } of configurations)
     if (metrics !== undefined)
-      serveMetrics(metrics, { ...hostMetrics(served, () => supervisor.workersIn(served)), podObstacle, log });
+      serveMetrics(metrics, { ...hostMetrics(served, () => supervisor.workersIn(served)), podNotReadyReason, log });
   process.on('SIGTERM', () => supervisor.stop('SIGTERM'));
   for (const event of ['SIGINT', 'disconnect']) process.on(event, () => supervisor.stop('SIGINT'));
 }
@@ -85,7 +85,7 @@ class Supervisor implements WorkerOwner {
     void Promise.all(stops).then((codes) => process.exit(exitCode || Math.max(...codes)));
   }
 
-  termsFor({ number }: WorkerProcess): WorkerTerms {
+  parametersFor({ number }: WorkerProcess): WorkerParameters {
     // While no gateway is ready, one must still listen, so that it can report the reason.
     const isPortOpen = this.workersIn('gateway').some(({ isListening }) => isListening);
     return { count: this.count, listensWhenReady: number > 1 || isPortOpen };

@@ -29,7 +29,7 @@ function supervised(ticksIfAsleep: () => number | null, mayStart = true, { coreS
   const owner = {
     log: pino({ level: 'silent' }),
     program: 'worker',
-    termsFor: () => ({ count: 2, listensWhenReady: true }),
+    parametersFor: () => ({ count: 2, listensWhenReady: true }),
     mayStart: () => mayStart,
     onListening: () => {},
     onReadiness: () => {},

@@ -2,7 +2,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import type { Logger } from 'pino';
 import type { RoleVariables } from '@app/host';
-import { WORKER_VARIABLE, type WorkerMessage, type WorkerMessages, type WorkerTerms } from '@app/runtime';
+import { WORKER_VARIABLE, type WorkerMessage, type WorkerMessages, type WorkerParameters } from '@app/runtime';
 import { backoffMs, type Cancel, type Clock, repeat, systemClock, systemRandom } from '@app/time';
 import { mainThreadMs, ticksIfAsleep } from './process-state.js';
 
@@ -16,7 +16,7 @@ export interface WorkerOwner {
   readonly log: Logger;
   /** The program that a worker runs. */
   readonly program: string;
-  termsFor(worker: WorkerProcess): WorkerTerms;
+  parametersFor(worker: WorkerProcess): WorkerParameters;
   /** Called just before a worker is restarted. */
   mayStart(): boolean;
   onListening(worker: WorkerProcess): void;
@@ -127,7 +127,7 @@ export class WorkerProcess {
 
   #fork(): void {
     const { owner } = this;
-    const env = { ...process.env, [WORKER_VARIABLE]: JSON.stringify(owner.termsFor(this)) };
+    const env = { ...process.env, [WORKER_VARIABLE]: JSON.stringify(owner.parametersFor(this)) };
     // The structured clone keeps the variables that are undefined, which the worker must delete from its environment.
     const child = (this.#child = this.ports.fork(owner.program, [], { env, serialization: 'advanced' }));
     const startedMs = this.ports.clock.monotonicMs();

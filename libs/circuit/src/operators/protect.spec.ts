@@ -31,7 +31,8 @@ function scene() {
   };
   const protection = { clock, circuit, bulkhead, extraLoad };
   const call = new FakeCall();
-  const begin = (terms: CallTerms = READ, call$: Observable<string> = call.call$) => new Diary(protect(call$, protection, terms));
+  const begin = (options: CallTerms = READ, call$: Observable<string> = call.call$) =>
+    new Diary(protect(call$, protection, options));
   return { clock, circuit, bulkhead, budget, protection, call, begin };
 }
 

@@ -49,9 +49,9 @@ export interface CallTerms {
  * Attempts, notifications and teardown run in the subscriber's async context.
  * Adds the errors DEADLINE_EXCEEDED, CIRCUIT_OPEN, CIRCUIT_SATURATED and CIRCUIT_TIMEOUT.
  */
-export function protect<T>(call$: Observable<T>, protection: Protection, terms: CallTerms = {}): Observable<T> {
+export function protect<T>(call$: Observable<T>, protection: Protection, options: CallTerms = {}): Observable<T> {
   const { clock, circuit, bulkhead, extraLoad } = protection;
-  const { deadlineMs = Infinity, idempotent = false } = terms;
+  const { deadlineMs = Infinity, idempotent = false } = options;
   let protected$ = inCallerContext(call$);
   if (circuit) protected$ = circuit.protect(protected$);
   if (bulkhead) protected$ = protected$.pipe(throughBulkhead(bulkhead));

@@ -25,9 +25,9 @@ function failing(...errors: unknown[]) {
   return { call$, attempts: () => attempts };
 }
 
-function retried(call$: Observable<string>, terms: RetryTerms = ANY_TIME, policy = POLICY, budget = plenty()) {
+function retried(call$: Observable<string>, options: RetryTerms = ANY_TIME, policy = POLICY, budget = plenty()) {
   const clock = new SimClock();
-  const diary = new Diary(call$.pipe(withRetry(policy, terms, { clock, random: longest, budget })));
+  const diary = new Diary(call$.pipe(withRetry(policy, options, { clock, random: longest, budget })));
   clock.advance(1_000);
   return { lines: diary.lines, errors: diary.errors, clock, budget };
 }

@@ -42,10 +42,10 @@ export interface RetryPorts {
  * Each attempt subscribes to the source after the previous one has been torn down. Unsubscribing cancels the current attempt or
  * delay. The last error is reported, unless an earlier attempt may have taken effect and the last one did not.
  */
-export function withRetry<T>(policy: RetryPolicy, terms: RetryTerms, ports: RetryPorts): MonoTypeOperatorFunction<T> {
+export function withRetry<T>(policy: RetryPolicy, options: RetryTerms, ports: RetryPorts): MonoTypeOperatorFunction<T> {
   const isValid = isCount(policy.attemptsMax) && isDuration(policy.backoffMs) && policy.backoffMaxMs >= policy.backoffMs;
   assert(isValid, 'a retry policy needs attemptsMax >= 1 and 0 < backoffMs <= backoffMaxMs');
-  return (source$) => new Observable<T>((subscriber) => new RetriedCall(subscriber, source$, policy, terms, ports).begin());
+  return (source$) => new Observable<T>((subscriber) => new RetriedCall(subscriber, source$, policy, options, ports).begin());
 }
 
 export interface FailedAttempt extends RetryTerms {
@@ -76,7 +76,7 @@ class RetriedCall<T> implements AttemptListener<T> {
     private readonly subscriber: Subscriber<T>,
     private readonly source$: Observable<T>,
     private readonly policy: RetryPolicy,
-    private readonly terms: RetryTerms,
+    private readonly options: RetryTerms,
     private readonly ports: RetryPorts,
   ) {}
 
@@ -106,7 +106,7 @@ class RetriedCall<T> implements AttemptListener<T> {
 
   #waitMs(error: unknown): number | null {
     const { clock, random } = this.ports;
-    const failed = { ...this.terms, attempt: this.#attempts, error, nowMs: clock.monotonicMs() };
+    const failed = { ...this.options, attempt: this.#attempts, error, nowMs: clock.monotonicMs() };
     try {
       return retryWaitMs(failed, this.policy, random.fraction());
     } catch {

@@ -110,15 +110,15 @@ type Protected = Required<Pick<Protection, 'clock' | 'circuit' | 'bulkhead' | 'e
 function operatorCases(callCount: number, protection: Protected): Record<OperatorName, () => void> {
   const { clock, bulkhead, extraLoad } = protection;
   const { budget, random } = extraLoad;
-  const terms = () => ({ idempotent: true, deadlineMs: clock.monotonicMs() + 300 });
+  const options = () => ({ idempotent: true, deadlineMs: clock.monotonicMs() + 300 });
   const measured = (operator: (call$: Observable<number>) => Observable<unknown>) => () => answeredLater(callCount, operator);
   return {
     deadline: measured((call$) => call$.pipe(withDeadline(clock, clock.monotonicMs() + 300))),
     bulkhead: measured((call$) => call$.pipe(throughBulkhead(bulkhead))),
-    retry: measured((call$) => call$.pipe(withRetry(briefRetry, terms(), { clock, random, budget }))),
+    retry: measured((call$) => call$.pipe(withRetry(briefRetry, options(), { clock, random, budget }))),
     hedge: measured((call$) => call$.pipe(withHedge(lateHedge, { clock, budget }))),
     fallback: measured((call$) => call$.pipe(withFallback(() => one$))),
-    protected: measured((call$) => protect(call$, protection, terms())),
+    protected: measured((call$) => protect(call$, protection, options())),
   };
 }
 

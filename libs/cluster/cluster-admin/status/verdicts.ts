@@ -175,7 +175,7 @@ function imminentChange(survey: Survey, stopping: readonly string[]): string | n
   if (members.some(({ node }) => survey.stores.get(node)?.workers === undefined)) return null;
   const changes = pendingChangesOf(survey);
   const isReverting = changes.some(({ process }) => stopping.includes(process));
-  // A host of an earlier release does not report obstacles, so it may be stuck.
+  // A host of an earlier release does not report what blocks it, so it may be stuck.
   const mayBegin = ({ process }: Finding): boolean => !isReverting || survey.stores.get(process)?.resizeObstacle === null;
   return changes.find((change) => !stopping.includes(change.process) && mayBegin(change))?.detail ?? null;
 }

@@ -25,7 +25,7 @@ export function batchContract(clause: Clause, maxItems: number): void {
     const wanted = names(maxItems - 2);
     list.added('first');
     const { seen } = list.answer(list.writeAll({ add: wanted }));
-    list.terms = { ...list.terms, seen };
+    list.options = { ...list.options, seen };
     list.added('last');
     expect(list.items()).toEqual(['first', ...wanted, 'last']);
     expect(Math.max(...list.itemsInFull().map(({ position }) => position.length))).toBeLessThanOrEqual(40);
@@ -33,14 +33,14 @@ export function batchContract(clause: Clause, maxItems: number): void {
 
   clause('writes a batch and a clear at every level, and shows them to the session', (list) => {
     for (const level of list.levels) {
-      list.terms = { level, fallback: 'ONE' };
+      list.options = { level, fallback: 'ONE' };
       const written = list.answer(list.writeAll({ add: ['a', 'b'] }));
       expect(written.achieved).toMatchObject({ level, fallback: false });
-      list.terms = { level, seen: written.seen };
+      list.options = { level, seen: written.seen };
       expect(list.items()).toEqual(['a', 'b']);
       const cleared = list.answer(list.clear());
       expect(cleared).toMatchObject({ removed: 2, achieved: { level, fallback: false } });
-      list.terms = { level, seen: cleared.seen };
+      list.options = { level, seen: cleared.seen };
       expect(list.items()).toEqual([]);
       list.rest();
     }
@@ -215,9 +215,9 @@ function retryContract(clause: Clause, applied: boolean): void {
     (list) => {
       list.added('a', 'b');
       const { pending, seen } = list.lostBatch(list.writeAll(batch), applied);
-      list.terms = { level: 'QUORUM', seen: seen! };
-      list.terms = { level: 'QUORUM', seen: list.answer(list.write('z', REMOVE)).seen };
-      list.terms = { level: 'QUORUM', seen: list.answer(list.write('a', list.add())).seen };
+      list.options = { level: 'QUORUM', seen: seen! };
+      list.options = { level: 'QUORUM', seen: list.answer(list.write('z', REMOVE)).seen };
+      list.options = { level: 'QUORUM', seen: list.answer(list.write('a', list.add())).seen };
       list.answer(list.writeAll(batch, pending));
       expect(list.items().sort()).toEqual(['a', 'b', 'y']);
     },
@@ -230,8 +230,8 @@ function retryContract(clause: Clause, applied: boolean): void {
       for (const override of [() => list.writeAll({ remove: ['a'] }), () => list.clear()]) {
         const add = list.add();
         const { pending, seen } = list.lost('a', add, applied);
-        list.terms = { level: 'QUORUM', seen: seen! };
-        list.terms = { level: 'QUORUM', seen: list.answer<{ seen: Uint8Array }>(override()).seen };
+        list.options = { level: 'QUORUM', seen: seen! };
+        list.options = { level: 'QUORUM', seen: list.answer<{ seen: Uint8Array }>(override()).seen };
         list.answer(list.write('a', add, pending));
         expect(list.items()).toEqual([]);
       }

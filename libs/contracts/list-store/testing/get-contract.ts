@@ -6,7 +6,7 @@ export function getContract(clause: Clause): void {
   clause('reads several items in request order, with null for missing items, at every level', (list) => {
     list.added('a', 'b', 'c');
     for (const level of list.levels) {
-      list.terms = { level };
+      list.options = { level };
       const { items } = list.answer(list.get('c', 'ghost', 'a'));
       expect(items).toEqual([list.found('c'), null, list.found('a')]);
       expect(items.map((item) => item?.item)).toEqual(['c', undefined, 'a']);

@@ -118,7 +118,7 @@ export function listStoreContract(
 
     clause('uses the requested level, or the table’s by default, and reports whether it fell back', (list) => {
       for (const level of list.levels) {
-        list.terms = { level, fallback: 'ONE' };
+        list.options = { level, fallback: 'ONE' };
         const replies = [
           list.answer(list.write(`film-${level}`, list.add())),
           list.answer(list.page({ limit: 1 })),
@@ -129,13 +129,13 @@ export function listStoreContract(
           expect([achieved.tokenAhead ?? false, achieved.sloppy ?? false]).toEqual([false, false]);
         }
       }
-      list.terms = {};
+      list.options = {};
       expect(list.answer(list.page({ limit: 1 })).achieved.level).toBe('QUORUM');
     });
 
     for (const [level, why] of Object.entries(levelsRefused)) {
       clause(`rejects the level ${level} (NOT SUPPORTED: ${why})`, (list) => {
-        list.terms = { level: level as ConsistencyLevel };
+        list.options = { level: level as ConsistencyLevel };
         for (const call$ of [list.write('film-1', list.add()), list.page({ limit: 1 }), list.get('film-1')]) {
           expect(list.endingOf(call$)).toEqual(['LEVEL_NOT_ALLOWED']);
         }
@@ -143,21 +143,21 @@ export function listStoreContract(
     }
 
     clause('returns what a session has seen, and accepts it with any request, at any level', (list) => {
-      list.terms = { level: list.levels.includes('SESSION') ? 'SESSION' : 'QUORUM' };
-      const { level: sessionLevel } = list.terms;
+      list.options = { level: list.levels.includes('SESSION') ? 'SESSION' : 'QUORUM' };
+      const { level: sessionLevel } = list.options;
       let { seen } = list.answer(list.write('film-1', list.add()));
       for (const level of list.levels) {
-        list.terms = { level, seen };
+        list.options = { level, seen };
         const page = list.answer(list.page({ limit: 5 }));
         expect(page.items.map(({ item }) => item)).toEqual(['film-1']);
-        list.terms = { level, seen: page.seen };
+        list.options = { level, seen: page.seen };
         const found = list.answer(list.get('film-1'));
         expect([found.items[0]?.item, found.achieved.tokenAhead ?? false]).toEqual(['film-1', false]);
         seen = found.seen;
       }
-      list.terms = { level: sessionLevel!, seen };
+      list.options = { level: sessionLevel!, seen };
       ({ seen } = list.answer(list.write('film-1', { kind: 'remove' })));
-      list.terms = { level: sessionLevel!, seen };
+      list.options = { level: sessionLevel!, seen };
       expect(list.items()).toEqual([]);
     });
 
@@ -424,9 +424,9 @@ export function listStoreContract(
         (list) => {
           const add = list.add();
           const { pending, seen } = list.lost('a', add, applied);
-          list.terms = { level: 'QUORUM', seen: seen! };
+          list.options = { level: 'QUORUM', seen: seen! };
           const removed = list.answer(list.write('a', { kind: 'remove' }));
-          list.terms = { level: 'QUORUM', seen: removed.seen };
+          list.options = { level: 'QUORUM', seen: removed.seen };
           expect(list.items()).toEqual([]);
           list.answer(list.write('a', add, pending));
           expect(list.items()).toEqual([]);

@@ -98,7 +98,9 @@ export class Watching {
 
 export class ListStoreDriver {
   /** Applied to all subsequent requests. */
-  terms: Pick<ListStoreRequest, 'level' | 'fallback' | 'seen'> & { refreshAtMs?: number; forLimits?: true } = { level: 'QUORUM' };
+  options: Pick<ListStoreRequest, 'level' | 'fallback' | 'seen'> & { refreshAtMs?: number; forLimits?: true } = {
+    level: 'QUORUM',
+  };
   table = 'favorites';
   row = 'user-7';
   readonly #harness: ListStoreHarness;
@@ -131,7 +133,7 @@ export class ListStoreDriver {
       row: this.row,
       item,
       operation,
-      ...this.terms,
+      ...this.options,
       ...(writtenAtMs !== undefined && { writtenAtMs }),
     };
     return this.#harness.store.write(pending === undefined ? request : { ...request, pending }, this.#context());
@@ -153,12 +155,12 @@ export class ListStoreDriver {
     pending?: PendingBatch,
   ): Observable<WriteAllReply> {
     const items = add.map((item) => (typeof item === 'string' ? { item, value: this.add().value } : item));
-    const request = { table: this.table, row: this.row, ...this.terms, add: items, remove, pending };
+    const request = { table: this.table, row: this.row, ...this.options, add: items, remove, pending };
     return this.#harness.store.writeAll(request, this.#context());
   }
 
   clear(pending?: PendingBatch, within?: readonly Uint8Array[]): Observable<ClearReply> {
-    return this.#harness.store.clear({ table: this.table, row: this.row, ...this.terms, pending, within }, this.#context());
+    return this.#harness.store.clear({ table: this.table, row: this.row, ...this.options, pending, within }, this.#context());
   }
 
   page(
@@ -170,11 +172,11 @@ export class ListStoreDriver {
     const { after, ...rest } = request;
     const cursor: Pick<ListRequest, 'after'> =
       after === undefined ? {} : { after: { position: after.position, item: after.item } };
-    return this.#harness.store.list({ table: this.table, row: this.row, ...this.terms, ...rest, ...cursor }, this.#context());
+    return this.#harness.store.list({ table: this.table, row: this.row, ...this.options, ...rest, ...cursor }, this.#context());
   }
 
   get(...items: readonly string[]): ReturnType<ListStore['get']> {
-    return this.#harness.store.get({ table: this.table, row: this.row, items, ...this.terms }, this.#context());
+    return this.#harness.store.get({ table: this.table, row: this.row, items, ...this.options }, this.#context());
   }
 
   evict(items: readonly Item[], seen: Uint8Array): ReturnType<Retention['evict']> {

@@ -233,12 +233,12 @@ export class MemoryRows {
 
   /** Has no effect. Prepares the removals and then the adds, each as if the preceding ones had been applied. */
   prepareBatch({ add = [], remove = [], ...request }: WriteAllRequest): PreparedBatch {
-    const terms = { table: request.table, row: request.row, seen: request.seen, refreshAtMs: request.refreshAtMs };
-    const row = { ...this.#row(terms), items: new Map(this.#row(terms).items) };
+    const rowRequest = { table: request.table, row: request.row, seen: request.seen, refreshAtMs: request.refreshAtMs };
+    const row = { ...this.#row(rowRequest), items: new Map(this.#row(rowRequest).items) };
     const deltas: Delta[] = [];
     const removals = remove.map((item): PreparedResult => {
       const before = row.items.get(item);
-      const { delta } = this.#prepare({ ...terms, item, operation: { kind: 'remove' } }, row);
+      const { delta } = this.#prepare({ ...rowRequest, item, operation: { kind: 'remove' } }, row);
       if (delta !== null) deltas.push({ ...decode(delta), upToStep: row.steps.length });
       row.items.delete(item);
       return before === undefined ? { result: 'absent' } : { result: 'removed', item: before };
@@ -246,7 +246,7 @@ export class MemoryRows {
     const adds = add.map(({ item, value, writtenAtMs }): PreparedResult => {
       try {
         const result = row.items.has(item) ? 'present' : 'added';
-        const prepared = this.#prepare({ ...terms, item, writtenAtMs, operation: { kind: 'add', value } }, row);
+        const prepared = this.#prepare({ ...rowRequest, item, writtenAtMs, operation: { kind: 'add', value } }, row);
         if (prepared.delta !== null) deltas.push(decode(prepared.delta));
         row.items.set(item, prepared.item!);
         return { result, item: prepared.item! };
@@ -255,7 +255,7 @@ export class MemoryRows {
         return { result: 'rejected', error: { code, message, details } };
       }
     });
-    const { count, pending } = decodeSeen(terms.seen);
+    const { count, pending } = decodeSeen(rowRequest.seen);
     const seen = encodeSeen({ count, pending: [...pending, ...deltas.map(({ item, id }) => ({ item, id }))] });
     return { results: [...adds, ...removals], deltas: deltas.map(encode), seen };
   }

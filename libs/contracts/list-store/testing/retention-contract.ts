@@ -18,10 +18,10 @@ export function retentionContract(declare: Clause): void {
     list.added('a', 'b', 'c');
     const [a, b, c] = list.itemsInFull();
     const writtenAtMs = list.clock.wallMs() + DAY_MS;
-    list.terms = { level: 'QUORUM', refreshAtMs: writtenAtMs, forLimits: true };
+    list.options = { level: 'QUORUM', refreshAtMs: writtenAtMs, forLimits: true };
     list.added('a');
     expect(list.answer(list.writeAll({ add: ['b'] })).results).toEqual([{ result: 'present', item: { ...b, writtenAtMs } }]);
-    list.terms.refreshAtMs = writtenAtMs - 5;
+    list.options.refreshAtMs = writtenAtMs - 5;
     list.added('a');
     expect(list.itemsInFull()).toEqual([{ ...a, writtenAtMs }, { ...b, writtenAtMs }, c]);
     const { total, estimatedTotal } = list.answer(list.get('a'));
@@ -31,7 +31,7 @@ export function retentionContract(declare: Clause): void {
   clause('evicts only the named items, and only as they were read', (list) => {
     list.added('a', 'b', 'c');
     const { items, seen } = list.answer(list.page({ limit: 2 }));
-    list.terms.refreshAtMs = list.clock.wallMs() + 1_000;
+    list.options.refreshAtMs = list.clock.wallMs() + 1_000;
     list.added('b');
     list.answer(list.evict(items, seen));
     expect(list.items()).toEqual(['b', 'c']);
@@ -44,7 +44,7 @@ export function retentionContract(declare: Clause): void {
     'does not let the retry of a refreshing update bring back a removed item',
     (list) => {
       list.table = DECLARED_LIST_TABLES.map;
-      list.terms.refreshAtMs = list.clock.wallMs();
+      list.options.refreshAtMs = list.clock.wallMs();
       // An engine may activate the table and then the format on their first use.
       while (list.endingOf(list.write('rice', updateOf({ count: 0 })))[0] === 'STORE_TABLE_UNKNOWN') list.rest();
       list.answer(list.write('rice', setOf({ count: 1 })));

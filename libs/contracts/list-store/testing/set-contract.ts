@@ -39,7 +39,7 @@ export function setContract(clauseOf: Clause): void {
 
   clause('shows the last of several replacements, at every level', (list) => {
     for (const level of list.levels) {
-      list.terms = { level };
+      list.options = { level };
       for (const value of ['1', '2', '3']) {
         list.answer(list.write('a', set(`${level} ${value}`)));
         expect(values(list)).toEqual([`${level} ${value}`]);
@@ -64,7 +64,7 @@ export function setContract(clauseOf: Clause): void {
     const [value] = values(list);
     expect([acknowledged, ['1', '2', '3'].includes(value!)]).toEqual([3, true]);
     for (const level of list.levels) {
-      list.terms = { level };
+      list.options = { level };
       expect(values(list)).toEqual([value]);
     }
   });

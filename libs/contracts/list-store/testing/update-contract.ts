@@ -62,7 +62,7 @@ export function updateContract(declare: Clause): void {
 
   clause("keeps a session's update if its earlier add arrives late", (list, rice) => {
     const { pending, seen } = list.lost('rice', setOf({ count: 7 }), false);
-    list.terms = { level: 'QUORUM', seen: seen! };
+    list.options = { level: 'QUORUM', seen: seen! };
     list.answer(list.write('rice', updateOf({ done: true })));
     list.answer(list.write('rice', pending!.operation, pending));
     expect(rice()).toEqual({ count: 7, done: true });
@@ -70,9 +70,9 @@ export function updateContract(declare: Clause): void {
 
   clause("keeps all fields of another device's later update if that add arrives late", (list, rice) => {
     const { pending, seen } = list.lost('rice', setOf({ a: 'set', b: 'set', c: 'set' }), false);
-    list.terms = { level: 'QUORUM', seen: seen! };
+    list.options = { level: 'QUORUM', seen: seen! };
     list.answer(list.write('rice', updateOf({ a: 'phone' })));
-    list.terms = { level: 'QUORUM' };
+    list.options = { level: 'QUORUM' };
     list.answer(list.write('rice', updateOf({ a: 'tv', b: 'tv' })));
     list.answer(list.write('rice', pending!.operation, pending));
     expect(rice()).toEqual({ a: 'tv', b: 'tv', c: 'set' });

@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import type { RingMember } from '@app/contracts';
 import { waitUntil } from '@app/runtime';
-import { judgeMark, latestOf, type BackupStanding, type Mark, type MarkAnswer } from '@app/store';
+import { judgeMark, latestOf, type NodeBackupState, type Mark, type MarkAnswer } from '@app/store';
 import type { RemoteNode } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
 import type { Responses } from './open-nodes.js';
@@ -64,25 +64,25 @@ function failBetweenEpochs(): never {
 
 /** Returns the nodes to send a mark to; null if the nodes are between two epochs. */
 async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: number): Promise<Responses<RemoteNode> | null> {
-  const standings = new Map<string, BackupStanding | null>();
-  const known = () => new Map([...standings].filter((entry): entry is [string, BackupStanding] => entry[1] !== null));
+  const states = new Map<string, NodeBackupState | null>();
+  const known = () => new Map([...states].filter((entry): entry is [string, NodeBackupState] => entry[1] !== null));
   const absences = [...nodes.absences];
   const ask = (node: string, remote: RemoteNode) =>
-    remote.standing().then(
-      (standing) => ({ node, standing }),
-      (error: unknown) => ({ node, standing: `${node} does not respond (${(error as Error).message})` }),
+    remote.backupState().then(
+      (state) => ({ node, state }),
+      (error: unknown) => ({ node, state: `${node} does not respond (${(error as Error).message})` }),
     );
   const waiting = new Map([...nodes.byNode].map(([node, remote]) => [node, ask(node, remote)]));
   // Wait only for members, because a node that is joining may hang.
   while (waiting.size > 0 && (latestOf(known().values())?.members.some(({ node }) => waiting.has(node)) ?? true)) {
-    const { node, standing } = await Promise.race(waiting.values());
+    const { node, state } = await Promise.race(waiting.values());
     waiting.delete(node);
-    if (typeof standing === 'string') absences.push(standing);
-    else standings.set(node, standing);
+    if (typeof state === 'string') absences.push(state);
+    else states.set(node, state);
   }
-  const ready = [...nodes.byNode].filter(([node]) => standings.has(node));
+  const ready = [...nodes.byNode].filter(([node]) => states.has(node));
   // A node of an earlier release reports its status only in response to the mark, so the check cannot be made in advance.
-  if (known().size < standings.size) return { byNode: new Map(ready), absences };
+  if (known().size < states.size) return { byNode: new Map(ready), absences };
   const verdict = requireComplete({ byNode: known(), absences }, replicationFactor);
   return verdict && { byNode: new Map(ready.filter(([node]) => isAmong(verdict.members, node))), absences };
 }
@@ -111,7 +111,7 @@ async function sendMark(nodes: Responses<RemoteNode>, replicationFactor: number)
  * Returns null if the nodes are between two epochs.
  * @throws CommandError if the nodes may lack acknowledged writes
  */
-function requireComplete({ byNode, absences }: Responses<BackupStanding>, replicationFactor: number) {
+function requireComplete({ byNode, absences }: Responses<NodeBackupState>, replicationFactor: number) {
   if (byNode.size === 0) throw new CommandError(`no store node could be backed up: ${absences.join('; ')}`);
   const verdict = judgeMark(byNode, replicationFactor);
   if (verdict.kind === 'incomplete') throw wouldLackWrites(verdict.missing, absences);

@@ -94,5 +94,5 @@ function serveReport(connection: ClusterConnection, release: string | null, repo
   };
   const error = (details: object, message: string): void =>
     output.warn(`${message}: ${String((details as { err?: unknown }).err)}`);
-  return serveMetrics(address, { metrics, obstacle: () => null, log: { error } });
+  return serveMetrics(address, { metrics, notReadyReason: () => null, log: { error } });
 }

@@ -3,7 +3,7 @@ import { readRing } from '@app/cluster-admin';
 import { FILM_TABLES, SHARED_TABLE, type TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
 import { waitUntil } from '@app/runtime';
-import { ringOf, tokenOf, type RestoreStanding } from '@app/store';
+import { ringOf, tokenOf, type NodeRestoreState } from '@app/store';
 import { RestoreTarget, type RestoredRows } from '@app/store/adapters';
 import { CommandError, type Output } from '@app/terminal';
 import type { WireIdentity, WireNetwork } from '@app/wire';
@@ -46,8 +46,8 @@ export class TargetCluster {
    * @throws CommandError if a node has a row of a user, or the nodes are not ready in time
    */
   async requireEmpty(isBlocked: boolean): Promise<void> {
-    const standings = await this.#untilReady([], isBlocked);
-    const table = standings.flatMap(({ tablesWithRows }) => tablesWithRows).find((name) => name !== SHARED_TABLE);
+    const states = await this.#untilReady([], isBlocked);
+    const table = states.flatMap(({ tablesWithRows }) => tablesWithRows).find((name) => name !== SHARED_TABLE);
     if (table === undefined) return;
     throw new CommandError(
       `the cluster is not empty: users have written to ${table}. Restore into a new cluster, or restore some lists with ` +
@@ -64,9 +64,9 @@ export class TargetCluster {
     const tables = FILM_TABLES.map(({ name }) => name).filter((table) => rows.rowsOf(table).next().done !== true);
     let total = 0;
     for (const table of tables) total += await countRows(rows, table);
-    const standings = await this.#untilReady([...tables, ...(await rows.features())], false);
-    const { ring: current, epochMark } = standings[0]!;
-    const takesRecords = standings.every((one) => one.takesRecords) ? this.storeId : null;
+    const states = await this.#untilReady([...tables, ...(await rows.features())], false);
+    const { ring: current, epochMark } = states[0]!;
+    const takesRecords = states.every((one) => one.takesRecords) ? this.storeId : null;
     const ring = ringOf(current.members, current.replicationFactor);
     const progress = this.output.progress({ label: 'restoring', unit: 'lists', total });
     let done = 0;
@@ -97,7 +97,7 @@ export class TargetCluster {
   }
 
   /** Waits until all nodes can take rows of the tables in `activate`, and agree on the membership. */
-  #untilReady(activate: readonly string[], mustBeIdle: boolean): Promise<RestoreStanding[]> {
+  #untilReady(activate: readonly string[], mustBeIdle: boolean): Promise<NodeRestoreState[]> {
     return waitUntil(() => this.#inspect(activate, mustBeIdle), {
       intervalMs: POLL_MS,
       timeoutMs: this.options.readyTimeoutMs ?? READY_TIMEOUT_MS,
@@ -109,17 +109,17 @@ export class TargetCluster {
   }
 
   /** Connects to the current members. Returns the state of each, or the reason why they are not ready. */
-  async #inspect(activate: readonly string[], mustBeIdle: boolean): Promise<RestoreStanding[] | string> {
+  async #inspect(activate: readonly string[], mustBeIdle: boolean): Promise<NodeRestoreState[] | string> {
     this.close();
     const ring = await readRing(this.options.seeds, this.options).catch((error: unknown) => (error as Error).message);
     if (typeof ring === 'string') return ring;
     if (ring.members.length === 0) return 'the cluster has no members yet';
     for (const member of ring.members) this.#nodes.set(member.node, new RestoreTarget(member, this.options));
-    const inspect = async ([name, node]: [string, RestoreTarget]): Promise<RestoreStanding | string> => {
+    const inspect = async ([name, node]: [string, RestoreTarget]): Promise<NodeRestoreState | string> => {
       try {
-        const standing = await node.inspect(activate);
-        const reason = standing.notReadyReason ?? (mustBeIdle && !standing.isIdle ? 'it is still serving requests' : null);
-        return reason === null ? standing : `${name} is not ready: ${reason}`;
+        const state = await node.inspect(activate);
+        const reason = state.notReadyReason ?? (mustBeIdle && !state.isIdle ? 'it is still serving requests' : null);
+        return reason === null ? state : `${name} is not ready: ${reason}`;
       } catch (error) {
         const { code, message } = error as TriptychError;
         if (code !== 'ROUTE_UNKNOWN' && code !== 'STORE_TABLE_UNKNOWN') return `${name} does not respond: ${message}`;
@@ -129,9 +129,9 @@ export class TargetCluster {
     const outcomes = await Promise.all([...this.#nodes].map(inspect));
     const reason = outcomes.find((outcome) => typeof outcome === 'string');
     if (reason !== undefined) return reason;
-    const standings = outcomes as RestoreStanding[];
-    this.#storeId = standings[0]!.storeId;
-    const isAgreed = standings.every((one) => one.ring.epoch === ring.epoch && one.epochMark === standings[0]!.epochMark);
-    return isAgreed ? standings : 'the store nodes do not agree on the membership yet';
+    const states = outcomes as NodeRestoreState[];
+    this.#storeId = states[0]!.storeId;
+    const isAgreed = states.every((one) => one.ring.epoch === ring.epoch && one.epochMark === states[0]!.epochMark);
+    return isAgreed ? states : 'the store nodes do not agree on the membership yet';
   }
 }

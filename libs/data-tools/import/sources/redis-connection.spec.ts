@@ -79,8 +79,8 @@ describe.skipIf(lacks('redis', NO_REDIS))('an import from Redis', () => {
       namedCertificate(directory, 'DNS:client.test'),
     ];
     const names: unknown[] = [];
-    const terms = { cert: readFileSync(own.cert), key: readFileSync(own.key), ca: readFileSync(client.cert), requestCert: true };
-    const proxy = createServer(terms, (socket) => {
+    const tls = { cert: readFileSync(own.cert), key: readFileSync(own.key), ca: readFileSync(client.cert), requestCert: true };
+    const proxy = createServer(tls, (socket) => {
       names.push(socket.servername);
       socket
         .on('error', () => {})

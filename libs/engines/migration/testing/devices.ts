@@ -42,8 +42,8 @@ export class Devices {
     const again = (now: Uint8Array | undefined): void =>
       void this.clock.after(random.below(PAUSE_MAX_MS), () => this.#next(session, now));
     const common = { session, user: KEY.row, level: 'QUORUM' } as const;
-    const terms = { ...KEY, level: 'QUORUM', ...(seen && { seen }) } as const;
-    if (random.below(5) === 0) return this.#writeMany(gateway, common, terms, again);
+    const rowRequest = { ...KEY, level: 'QUORUM', ...(seen && { seen }) } as const;
+    if (random.below(5) === 0) return this.#writeMany(gateway, common, rowRequest, again);
     const operation =
       random.below(2) === 0
         ? this.#recorder.beginRead(common)
@@ -53,7 +53,7 @@ export class Devices {
       again(undefined);
     };
     if (operation.kind === 'read') {
-      gateway.list({ ...terms, limit: 100 }, this.#context()).subscribe({
+      gateway.list({ ...rowRequest, limit: 100 }, this.#context()).subscribe({
         next: (reply) => {
           operation.films = reply.items.map(({ item }) => item);
           this.#recorder.ended(operation, 'acknowledged');
@@ -65,7 +65,7 @@ export class Devices {
     }
     const asked =
       operation.kind === 'add' ? ({ kind: 'add', value: Buffer.from(operation.id) } as const) : ({ kind: 'remove' } as const);
-    gateway.write({ ...terms, item: operation.film, operation: asked }, this.#context()).subscribe({
+    gateway.write({ ...rowRequest, item: operation.film, operation: asked }, this.#context()).subscribe({
       next: (reply) => {
         this.#recorder.ended(operation, 'acknowledged');
         again(reply.seen);
@@ -78,7 +78,7 @@ export class Devices {
   #writeMany(
     gateway: ListStore,
     common: Pick<Operation, 'session' | 'user' | 'level'>,
-    terms: ListStoreRequest,
+    rowRequest: ListStoreRequest,
     again: (seen: Uint8Array | undefined) => void,
   ): void {
     const { random } = this;
@@ -94,8 +94,8 @@ export class Devices {
       again(seen);
     };
     const reply$: Observable<RowReply> = isClear
-      ? gateway.clear(terms, this.#context())
-      : gateway.writeAll({ ...terms, add, remove }, this.#context());
+      ? gateway.clear(rowRequest, this.#context())
+      : gateway.writeAll({ ...rowRequest, add, remove }, this.#context());
     reply$.subscribe({ next: ({ seen }) => end('acknowledged', seen), error: () => end('unknown') });
   }
 

@@ -32,7 +32,7 @@ export async function serveSupervisorMetrics(options: SupervisorMetricsOptions):
     backupMetrics(text, readReport(dataDirectory), Date.now());
     return text.toString();
   };
-  const server = metricsServer({ metrics, obstacle: () => null, log });
+  const server = metricsServer({ metrics, notReadyReason: () => null, log });
   await once(server.listen({ host: HOST, port: 0 }), 'listening');
   return {
     name: SUPERVISOR,

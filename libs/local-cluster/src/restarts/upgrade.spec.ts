@@ -193,14 +193,14 @@ it('ends at a zone that does not start, which a better build or the one before r
 it.each([
   ['it has all its rows', () => (waitingSlots = { a1: 3 }), 'a1 still has to fetch 3 slots of the ring'],
   ['it has got all hints', () => (hints = { a1: 7 }), 'b1 still has 7 hints for a1'],
-])('waits for a zone until %s', async (_, spoil, obstacle) => {
+])('waits for a zone until %s', async (_, spoil, reason) => {
   const restart = host.restart.bind(host);
   host.restart = (names, release) => {
     if (release === 'v2') spoil();
     return restart(names, release);
   };
   expect((await run('v2')).at(-1)).toContain(
-    `zone-a did not come back within 0.1 s: ${obstacle}. Now zone-a runs v2, zone-b runs v1`,
+    `zone-a did not come back within 0.1 s: ${reason}. Now zone-a runs v2, zone-b runs v1`,
   );
   expect(restarts).toEqual(['gateway-a a1 v2']);
 });

@@ -45,7 +45,7 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
       clock,
       home: this.home,
       sessionMemory: connection.sessionMemory,
-      obstacle: () => readiness.obstacle(),
+      unavailableReason: () => readiness.unavailableReason(),
       skipsPages: rights && !BUILT_IN_LIST_TABLES.every((list) => mayUseList(rights, 'read', list)),
     });
     readiness.waitFor(warmUp);

@@ -13,18 +13,18 @@ import { testGateway } from '../../../../apps/gateway/src/testing/test-gateway.j
 import { WarmUp, WarmUpPage } from './warm-up.js';
 
 let fakes: FakeServices;
-let obstacle: TriptychError | null;
+let unavailable: TriptychError | null;
 let warmUp: WarmUp;
 beforeEach(() => {
   fakes = new FakeServices();
   fakes.catalog(...readFilms().slice(0, 60));
-  obstacle = null;
+  unavailable = null;
   const layer = serviceLayerOver(fakes);
   warmUp = new WarmUp(layer, {
     home: homeOver(layer),
     clock: fakes.clock,
     sessionMemory: countingSessionMemory,
-    obstacle: () => obstacle,
+    unavailableReason: () => unavailable,
   });
 });
 
@@ -53,11 +53,11 @@ describe('the warm-up of a gateway', () => {
   });
 
   it('begins when the store can be reached', () => {
-    obstacle = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few');
+    unavailable = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few');
     warmUp.begin();
     fakes.clock.advance(30_000);
     expect([warmUp.isOver, fakes.calls('rows.rows').made]).toEqual([false, 0]);
-    obstacle = null;
+    unavailable = null;
     expect(tookMs()).toBeLessThan(200);
   });
 
@@ -87,6 +87,7 @@ it('a gateway is not ready before', async () => {
   gateway.store.delayMs = 1;
   const ofGateway = new WarmUp(gateway.app.get(ServiceLayer), {
     ...gateway.app.get(StoreConnection),
+    unavailableReason: () => null,
     home: gateway.app.get(WarmUpPage),
     clock: gateway.clock,
   });

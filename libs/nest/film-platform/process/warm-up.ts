@@ -61,7 +61,7 @@ export interface WarmUpPorts {
   readonly home: WarmUpPage;
   readonly clock: Clock;
   readonly sessionMemory: SessionMemory;
-  readonly obstacle: () => TriptychError | null;
+  readonly unavailableReason: () => TriptychError | null;
   /** Set if the gateway may not read all lists of the home page. */
   readonly skipsPages?: boolean | undefined;
 }
@@ -95,7 +95,7 @@ export class WarmUp {
   }
 
   #untilReachable(): Observable<never> {
-    return this.#repeatedly(() => of(this.ports.obstacle() === null));
+    return this.#repeatedly(() => of(this.ports.unavailableReason() === null));
   }
 
   #readLists(): Observable<never> {

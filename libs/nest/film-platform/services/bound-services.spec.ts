@@ -176,18 +176,18 @@ describe('the services of a request', () => {
 
   it('read the first page of a list as linearizable, and the next ones at least as new', () => {
     for (let number = 0; number < 1_200; number++) fakes.bookmark('ada', `film-${number}`, number);
-    const termsAt = (levels: TestCall): unknown[] => {
+    const levelsSentAt = (levels: TestCall): unknown[] => {
       expect(all(request(levels).user('ada').bookmarks(1_200)).value?.[0]?.value).toHaveLength(1_200);
       return requestsOf('bookmarks.page')
         .slice(-3)
         .map(({ level, fallback, seen }) => [level, fallback, seen !== undefined]);
     };
-    expect(termsAt({ level: 'LINEARIZABLE', fallback: 'ONE' })).toEqual([
+    expect(levelsSentAt({ level: 'LINEARIZABLE', fallback: 'ONE' })).toEqual([
       ['LINEARIZABLE', 'ONE', false],
       ['QUORUM', 'ONE', true],
       ['QUORUM', 'ONE', true],
     ]);
-    expect(termsAt({ level: 'ALL', fallback: 'LINEARIZABLE' })).toEqual([
+    expect(levelsSentAt({ level: 'ALL', fallback: 'LINEARIZABLE' })).toEqual([
       ['ALL', 'LINEARIZABLE', false],
       ['ALL', 'QUORUM', true],
       ['ALL', 'QUORUM', true],

@@ -64,7 +64,7 @@ export function createTestGateway(
 ): Promise<NestFastifyApplication> {
   builder.overrideProvider(SECRETS).useValue(TEST_SECRETS);
   if (accessControl === true) {
-    builder.overrideProvider(AccessControl).useValue({ authenticator: unsignedTokens, obstacle: () => null });
+    builder.overrideProvider(AccessControl).useValue({ authenticator: unsignedTokens, unavailableReason: () => null });
     builder.overrideProvider(ACCESS_POLICY).useValue(ownLists);
   }
   return start(inMemory(builder, connectionTo(fakes), environment), configure);

@@ -15,7 +15,7 @@ export abstract class AccessControl {
   /** True in an existing application, which authenticates its callers itself. */
   declare readonly isExternal?: true;
   /** Returns the reason why tokens cannot be verified at the moment, or null. */
-  abstract obstacle(): TriptychError | null;
+  abstract unavailableReason(): TriptychError | null;
   /** @internal */
   problems?(): ProcessProblem[];
 }
@@ -31,7 +31,7 @@ export async function startAccessControl(
 ): Promise<AccessControl & Partial<OnApplicationShutdown>> {
   if (auth === null) {
     warnOfOpenDoor(host, log);
-    return { authenticator: undefined, obstacle: () => null };
+    return { authenticator: undefined, unavailableReason: () => null };
   }
   const { keys, userClaim, rolesClaim, profilesClaim, ...rules } = auth;
   const keyRing = new KeyRing(keySource(keys, 'TRIPTYCH_AUTH_KEYS', agent?.directory), clock, log);
@@ -42,7 +42,7 @@ export async function startAccessControl(
       { ...rules, user: userClaim, roles: rolesClaim, profiles: profilesClaim },
       clock,
     ),
-    obstacle: () => (keyRing.current === null ? noKeys() : null),
+    unavailableReason: () => (keyRing.current === null ? noKeys() : null),
     problems() {
       const detail = keyRing.problem();
       return detail === null ? [] : [{ kind: 'signing-keys', detail }];

@@ -21,13 +21,13 @@ type Done = (error?: Error) => void;
 export function lock(route: RouteOptions, authenticator: Authenticator, fairUse: FairUse): void {
   const controller = route.config?.operation?.controller;
   const isOfGroup = controller !== undefined && Reflect.hasMetadata(SERVES_SHARED_LIST, controller);
-  const terms = { isOfGroup, allowsAnonymous: route.config?.allowsAnonymous === true };
+  const policy = { isOfGroup, allowsAnonymous: route.config?.allowsAnonymous === true };
   const decide: onRequestHookHandler = (request, reply, done) =>
-    authenticate(authenticator, fairUse, terms, request, reply, done);
+    authenticate(authenticator, fairUse, policy, request, reply, done);
   route.onRequest = [...[route.onRequest ?? []].flat(), decide];
 }
 
-interface AccessTerms {
+interface AccessPolicy {
   /** Whether `userId` names the group of a shared list, whose policy decides instead. */
   readonly isOfGroup: boolean;
   readonly allowsAnonymous: boolean;
@@ -36,7 +36,7 @@ interface AccessTerms {
 function authenticate(
   authenticator: Authenticator,
   fairUse: FairUse,
-  { isOfGroup, allowsAnonymous }: AccessTerms,
+  { isOfGroup, allowsAnonymous }: AccessPolicy,
   request: FastifyRequest,
   reply: FastifyReply,
   done: Done,

@@ -416,7 +416,9 @@ describe('TRIPTYCH_AUTH_KEYS', () => {
       );
     }
     answer = [200, 'x'.repeat(600_000)];
-    expect(((await start(keys)) as { obstacle(): unknown }).obstacle()).toMatchObject({ code: 'GATEWAY_STARTING' });
+    expect(((await start(keys)) as { unavailableReason(): unknown }).unavailableReason()).toMatchObject({
+      code: 'GATEWAY_STARTING',
+    });
     await new Promise((resolve) => server.close(resolve));
   });
 });

@@ -39,7 +39,7 @@ async function scene() {
     access.onApplicationShutdown!();
     const caller = access.authenticator!.identify(`Bearer ${await provider.tokenFor('ann')}`);
     return Promise.resolve(caller).then(
-      () => access.obstacle() === null,
+      () => access.unavailableReason() === null,
       () => false,
     );
   }

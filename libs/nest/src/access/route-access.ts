@@ -4,7 +4,7 @@ import { type CallHandler, type ExecutionContext, type NestInterceptor, SetMetad
 import { catchError, concatMap, defer, type Observable, of, throwError } from 'rxjs';
 import { ID_PATTERN, type RowKey } from '@app/contracts';
 import { exchangeOf } from '../request/exchange.js';
-import { termsOf } from '../request/operation.js';
+import { operationOf } from '../request/operation.js';
 import { contextOf } from '../request/request-contexts.js';
 import type { ProtectedServices } from '../services/protected-services.js';
 import type { StoreConnection } from '../store/store-connection.js';
@@ -44,7 +44,7 @@ export class RouteAccess implements NestInterceptor {
     // No list has such an owner, and the route explains why.
     if (!ID_PATTERN.test(userId)) return of(null);
     const [controller, exchange] = [execution.getClass(), exchangeOf(request)];
-    exchange.terms = termsOf(execution.getHandler());
+    exchange.operation = operationOf(execution.getHandler());
     const context = contextOf(request);
     const action = exchange.isWrite ? 'write' : 'read';
     const rows = (Reflect.getMetadata(ROWS, controller) as RowsOf)(userId);

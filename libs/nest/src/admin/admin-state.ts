@@ -60,7 +60,7 @@ export function adminState({
       draining: drain.announced,
       drained: settings.current.isDrained,
       settingsVersion: settings.version,
-      obstacle: readiness.obstacle()?.code ?? null,
+      obstacle: readiness.unavailableReason()?.code ?? null,
       ...monitor.status(),
       wallMs: systemClock.wallMs(),
       requests: counters.counts(),

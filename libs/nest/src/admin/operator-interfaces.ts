@@ -87,10 +87,10 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       log,
     });
     const metrics = (): string => this.#metrics(monitor);
-    const podObstacle = (): string | null => this.readiness.podObstacle()?.message ?? null;
+    const podNotReadyReason = (): string | null => this.readiness.podNotReadyReason()?.message ?? null;
     const stopMetrics =
       configuration.metrics &&
-      serveRoleMetrics('gateway', configuration.metrics, { metrics, obstacle: notReadyReason, podObstacle, log });
+      serveRoleMetrics('gateway', configuration.metrics, { metrics, notReadyReason, podNotReadyReason, log });
     this.#stop = async () => {
       monitor.stop();
       stopMetrics?.();

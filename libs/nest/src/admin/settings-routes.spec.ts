@@ -123,10 +123,10 @@ it('a gateway is not ready before it has read the settings, but does not wait fo
   const { clock } = gateway;
   const unread = new FirstSettings({ version: null }, clock);
   clock.advance(60_000);
-  expect(unread.obstacle()?.code).toBe('GATEWAY_STARTING');
+  expect(unread.unavailableReason()?.code).toBe('GATEWAY_STARTING');
   clock.advance(5_001);
-  expect(unread.obstacle()).toBeNull();
-  expect(new FirstSettings({ version: 0 }, clock).obstacle()).toBeNull();
+  expect(unread.unavailableReason()).toBeNull();
+  expect(new FirstSettings({ version: 0 }, clock).unavailableReason()).toBeNull();
 });
 
 it('with any extreme value of any setting, a gateway serves and stays ready, and the setting can be undone', async () => {

@@ -134,7 +134,7 @@ export class ApplicationRequests implements RequestHost {
 /** Tells a client that has omitted the global prefix, such as a drill, where the routes are. A catch-all page may respond with 200. */
 function linkToPrefix(exchange: Exchange, prefix: string): void {
   beforeHead(exchange.response, (head) => {
-    if (exchange.terms === undefined && [200, 404].includes(head.statusCode) && head.getHeader('link') === undefined)
+    if (exchange.operation === undefined && [200, 404].includes(head.statusCode) && head.getHeader('link') === undefined)
       head.header('link', `<${encodeURI(prefix)}>; rel="index"`);
   });
 }

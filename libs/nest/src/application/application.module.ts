@@ -50,7 +50,7 @@ import { PLACEMENT, type Placement, placementOf } from './placement.js';
         secretFile === undefined ? [] : currentSecrets(agent, secretFile),
     },
     { provide: CONFIGURATION, inject: [PLACEMENT], useFactory: ({ host }: Placement) => host },
-    { provide: AccessControl, useValue: { authenticator: undefined, isExternal: true, obstacle: () => null } },
+    { provide: AccessControl, useValue: { authenticator: undefined, isExternal: true, unavailableReason: () => null } },
     ApplicationDrain,
     ApplicationRequests,
     LiveConfiguration,

@@ -26,7 +26,7 @@ import { SERVES_LIST } from '../lists/list-routes.js';
 import { usesContext } from '../request/context.decorator.js';
 import { exceptionFor } from '../request/device-errors.filter.js';
 import { type Exchange, exchangeOf, type PlatformRequest } from '../request/exchange.js';
-import { termsOf } from '../request/operation.js';
+import { operationOf } from '../request/operation.js';
 import { contextOf } from '../request/request-contexts.js';
 import { beforeHead, type ReplyHeaders } from '../request/response-head.js';
 import { isUnparsed, parseBody } from './unparsed-body.js';
@@ -49,7 +49,7 @@ export class OperationInterceptor implements NestInterceptor {
       const routes = routesOf(controller);
       this.#patterns.set(controller, new Map(routes.map(({ handler, path }) => [handler, path])));
       for (const { method, path, handler } of routes)
-        if (method === RequestMethod.GET) preconditions.addRead(path, termsOf(handler));
+        if (method === RequestMethod.GET) preconditions.addRead(path, operationOf(handler));
     }
   }
 
@@ -58,7 +58,7 @@ export class OperationInterceptor implements NestInterceptor {
     const [request, reply] = execution.getArgs<[RoutedRequest, PlatformReply]>();
     const [controller, handler] = [execution.getClass(), execution.getHandler()];
     const exchange = exchangeOf(request);
-    const { cache, destructive, events, bodyMaxBytes } = (exchange.terms = termsOf(handler)) ?? {};
+    const { cache, destructive, events, bodyMaxBytes } = (exchange.operation = operationOf(handler)) ?? {};
     const handled$ = defer(() => {
       const accident = destructive && accidentOf(request.routeOptions?.url ?? request.route!.path, exchange.raw, reply);
       if (accident) throw accident;

@@ -166,9 +166,11 @@ export class RowEvents {
     const header = request.headers['last-event-id'];
     const lastId = typeof header === 'string' && header !== '' ? header : feed.lastEventId;
     // Readiness is checked only when the stream starts. The store client then keeps the stream alive through short failures.
-    const obstacle = this.readiness.obstacle();
+    const unavailable = this.readiness.unavailableReason();
     const steps$ =
-      obstacle === null ? this.#stepsOf(feed, this.#lastSeenOf(lastId, feed.row, context), context) : throwError(() => obstacle);
+      unavailable === null
+        ? this.#stepsOf(feed, this.#lastSeenOf(lastId, feed.row, context), context)
+        : throwError(() => unavailable);
     const feed$ = acceptsEvents(request.headers) ? steps$.pipe(endWithUnavailable(traceId!, this.log)) : steps$;
     const [least, most] = CHECKED_AFTER_MS;
     const checkedInMs = isOpen(this.access) ? Infinity : least + random.fraction() * (most - least);

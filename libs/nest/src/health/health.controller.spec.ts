@@ -11,21 +11,24 @@ afterEach(() => gateway.close());
 
 describe('the health of a gateway', () => {
   it('is live while the process runs, and ready if the store is available', async () => {
-    let obstacle: TriptychError | null = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no ring yet', { needed: 2, alive: 0 });
-    gateway = await testGateway({ obstacle: () => obstacle });
+    let unavailable: TriptychError | null = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no ring yet', { needed: 2, alive: 0 });
+    gateway = await testGateway({ obstacle: () => unavailable });
     const live = await gateway.ask('GET', '/health/live');
     expect([live.status, live.body]).toEqual([200, { status: 'live', zone: 'zone-a', gateway: 'gateway-a' }]);
     const notReady = await gateway.ask('GET', '/health/ready');
     expect([notReady.status, notReady.body.code, notReady.body.needed]).toEqual([503, 'STORE_QUORUM_UNAVAILABLE', 2]);
-    obstacle = null;
+    unavailable = null;
     expect((await gateway.ask('GET', '/health/ready')).status).toBe(200);
   });
 
   it('keeps its pod ready after it has lost its quorum, for as long as it can serve reads at one', async () => {
     const reaching = (alive: number) => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few', { needed: 2, alive });
-    let obstacle: TriptychError | null = reaching(1);
-    gateway = await testGateway({ obstacle: () => obstacle });
-    const podWith = (next: TriptychError | null) => ((obstacle = next), gateway.app.get(Readiness).podObstacle()?.message);
+    let unavailable: TriptychError | null = reaching(1);
+    gateway = await testGateway({ obstacle: () => unavailable });
+    const podWith = (next: TriptychError | null) => (
+      (unavailable = next),
+      gateway.app.get(Readiness).podNotReadyReason()?.message
+    );
     expect([reaching(1), null, reaching(1), reaching(0)].map(podWith)).toEqual(['too few', undefined, undefined, 'too few']);
     gateway.drain.announce(5_000, () => {});
     expect(podWith(reaching(1))).toBe('this gateway is shutting down');
@@ -33,9 +36,9 @@ describe('the health of a gateway', () => {
 
   it('is not ready while it rejects new connections', async () => {
     gateway = await testGateway();
-    gateway.app.get(Listener).obstacle = () => new TriptychError('GATEWAY_OVERLOADED', 'too many connections are open');
+    gateway.app.get(Listener).unavailableReason = () => new TriptychError('GATEWAY_OVERLOADED', 'too many connections are open');
     expect(gateway.app.get(Readiness).notReadyReason()?.code).toBe('GATEWAY_OVERLOADED');
-    expect(gateway.app.get(Readiness).podObstacle()).toBeNull();
+    expect(gateway.app.get(Readiness).podNotReadyReason()).toBeNull();
     expect((await gateway.ask('PUT', '/v1/users/ann/favorites/heat-1995')).status).toBe(200);
   });
 

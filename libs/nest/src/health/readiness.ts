@@ -39,8 +39,8 @@ export class Readiness {
   }
 
   /** Returns the reason why requests cannot be served, such as missing signing keys or no reachable quorum, or null. */
-  obstacle(): TriptychError | null {
-    return this.pendingRestore() ?? this.revocation() ?? this.access.obstacle() ?? this.connection.obstacle();
+  unavailableReason(): TriptychError | null {
+    return this.pendingRestore() ?? this.revocation() ?? this.access.unavailableReason() ?? this.connection.obstacle();
   }
 
   /** Delays readiness until the warm-up is over. */
@@ -53,7 +53,7 @@ export class Readiness {
    * stop sending requests.
    */
   notReadyReason(): TriptychError | null {
-    const reason = this.#reasonWith(this.obstacle() ?? this.listener?.obstacle() ?? null);
+    const reason = this.#reasonWith(this.unavailableReason() ?? this.listener?.unavailableReason() ?? null);
     this.#hasBeenReady ||= reason === null;
     return reason;
   }
@@ -62,16 +62,16 @@ export class Readiness {
    * Like `notReadyReason`, but a gateway that has lost its quorum passes while it can serve reads at `one`. So does one at its
    * connection limit, because its clients would fill the other pods until the Service had no endpoint.
    */
-  podObstacle(): TriptychError | null {
+  podNotReadyReason(): TriptychError | null {
     const reason = this.notReadyReason();
     const canRead = this.#hasBeenReady && reason?.code === 'STORE_QUORUM_UNAVAILABLE' && Number(reason.details['alive']) > 0;
     return canRead || reason?.code === 'GATEWAY_OVERLOADED' ? this.#reasonWith(null) : reason;
   }
 
-  #reasonWith(obstacle: TriptychError | null): TriptychError | null {
+  #reasonWith(unavailable: TriptychError | null): TriptychError | null {
     if (this.drain.announced) return new TriptychError('STORE_DRAINING', 'this gateway is shutting down');
     return (
-      obstacle ??
+      unavailable ??
       (this.#warmUp.isOver
         ? (this.checks?.obstacle() ?? null)
         : new TriptychError('GATEWAY_STARTING', 'this gateway is warming up'))

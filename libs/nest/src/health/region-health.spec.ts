@@ -8,13 +8,13 @@ import { testGateway, type TestGateway } from '../../../../apps/gateway/src/test
 import { until } from '../../../../apps/gateway/src/testing/until.js';
 
 let gateway: TestGateway;
-let obstacle: TriptychError | null;
+let unavailable: TriptychError | null;
 let setDrained: (text: 'on' | null) => Promise<void>;
 
 beforeEach(async () => {
   const settings = new LiveSettings();
-  obstacle = null;
-  gateway = await testGateway({ settings, obstacle: () => obstacle });
+  unavailable = null;
+  gateway = await testGateway({ settings, obstacle: () => unavailable });
   const ports = { store: gateway.store, clock: gateway.clock, random: new SeededRandom(1), copies: 3 };
   const following = followSettings(settings, ports).subscribe();
   setDrained = async (drained) => {
@@ -29,7 +29,7 @@ const statusOf = async (path: string): Promise<number> => (await gateway.ask('GE
 
 it('the health of a region fails while the gateway has no quorum', async () => {
   expect(await statusOf('/health/region')).toBe(200);
-  obstacle = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few store nodes can be reached');
+  unavailable = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few store nodes can be reached');
   expect((await gateway.ask('GET', '/health/region')).body).toMatchObject({ status: 503, code: 'STORE_QUORUM_UNAVAILABLE' });
 });
 

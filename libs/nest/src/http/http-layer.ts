@@ -207,13 +207,13 @@ function setClientAddress(request: FastifyRequest, { addressHeader, trustedProxi
   if (isIP(value) !== 0) Object.defineProperty(request, 'ip', { value, configurable: true });
 }
 
-/** Attaches the route's counter and terms to each request. This hook comes first, because the others may reject the request. */
+/** Attaches the route's counter and operation to each request. This hook comes first, because the others may reject the request. */
 function labelRequests(route: RouteOptions, counters: RequestCounters): void {
   const counter = counters.routeOf([route.method].flat().join(','), route.url);
-  const terms = route.config?.operation;
+  const operation = route.config?.operation;
   const label = (request: FastifyRequest, _: FastifyReply, done: () => void): void => {
     request.counted.route = counter;
-    exchangeOf(request).terms = terms;
+    exchangeOf(request).operation = operation;
     done();
   };
   route.onRequest = [label, ...[route.onRequest ?? []].flat()];

@@ -3,7 +3,7 @@ import type { AddressInfo, Server } from 'node:net';
 import { Injectable } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { TriptychError } from '@app/contracts';
-import { connectionObstacle, listenOnSharedPort, PortShare } from '@app/http';
+import { connectionLimitError, listenOnSharedPort, PortShare } from '@app/http';
 import { Drain } from './drain.js';
 
 /** Listens with several sockets on one port, so that the gateway accepts connections quickly under overload. */
@@ -30,8 +30,8 @@ export class Listener {
   }
 
   /** Returns why a new connection would be rejected, or null. */
-  obstacle(): TriptychError | null {
-    return this.#server === undefined ? null : connectionObstacle(this.#server);
+  unavailableReason(): TriptychError | null {
+    return this.#server === undefined ? null : connectionLimitError(this.#server);
   }
 
   /** Leaves the port to the other workers of the host, or returns to it. It does nothing once a drain has been announced. */

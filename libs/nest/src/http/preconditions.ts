@@ -28,11 +28,11 @@ export class Preconditions {
   }
 
   /** Whether a write has a condition to evaluate. A custom route without our tags may evaluate the headers itself. */
-  applyTo({ raw: { headers }, terms }: Exchange, pattern: string, { body }: PlatformRequest): boolean {
+  applyTo({ raw: { headers }, operation }: Exchange, pattern: string, { body }: PlatformRequest): boolean {
     if (!(headers['if-match'] || headers['if-none-match'])) return false;
     // A retry with a token is the same operation. Its first attempt has passed the condition, and may have made it false.
     if (headers['retry-token'] || Object(body).retryToken) return false;
-    return this.#isTagged.get(normalizedPattern(pattern)) ?? terms?.destructive === true;
+    return this.#isTagged.get(normalizedPattern(pattern)) ?? operation?.destructive === true;
   }
 
   /**

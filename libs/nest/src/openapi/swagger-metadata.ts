@@ -7,7 +7,7 @@ import type { OpenAPIObject, SchemaObject } from '@nestjs/swagger';
 import { PROBLEM_JSON } from '@app/http';
 import { servesRows } from '../access/route-access.js';
 import { PATH, routesOf } from '../http/controller-routes.js';
-import { termsOf } from '../request/operation.js';
+import { operationOf } from '../request/operation.js';
 import type { Log } from '../tokens.js';
 import { documentedRoute, templateOf } from './documented-route.js';
 import { describe } from './openapi.js';
@@ -32,7 +32,7 @@ export function describeForSwagger(controllers: readonly Type[], log: Log): void
 function annotate(controller: Type): void {
   const routes = routesOf(controller).flatMap(({ method, handler }) => {
     const url = `/${Reflect.getMetadata(PATH, controller)}/${Reflect.getMetadata(PATH, handler)}`;
-    const route = documentedRoute({ method: RequestMethod[method], url, config: { operation: termsOf(handler) } });
+    const route = documentedRoute({ method: RequestMethod[method], url, config: { operation: operationOf(handler) } });
     return route === null ? [] : [{ ...route, handler }];
   });
   const text = JSON.stringify(describe(routes, { title: '', version: '' }, true, (operation) => operation))

@@ -14,7 +14,7 @@ import { isSafeMethod } from '@app/http';
 import { servesRows } from '../access/route-access.js';
 import { usesContext } from './context.decorator.js';
 import { DeadlineInterceptor } from './deadline.interceptor.js';
-import { termsOf } from './operation.js';
+import { operationOf } from './operation.js';
 
 type Provided = ReturnType<ApplicationConfig['getGlobalRequestInterceptors']>[number];
 
@@ -83,8 +83,8 @@ function confine(interceptor: NestInterceptor | undefined): void {
 
 function mustRun(execution: ExecutionContext): boolean {
   if (execution.getType() !== 'http') return false;
-  const terms = termsOf(execution.getHandler());
-  return terms === undefined ? usesContext(execution.getClass(), execution.getHandler()) : terms.cache !== 'shared';
+  const operation = operationOf(execution.getHandler());
+  return operation === undefined ? usesContext(execution.getClass(), execution.getHandler()) : operation.cache !== 'shared';
 }
 
 /** Replaces a success that the route did not produce. A write is not run for that, because the interceptor may be deduplicating it. */

@@ -23,7 +23,7 @@ export function timeLeftMs(header: string | readonly string[] | undefined, longe
 export type TimeSettings = Pick<Settings, 'requestTimeoutMs' | 'pageTime'>;
 
 /** Returns the timeout of a request, unless its client shortens it. */
-export function timeLimitOf({ terms, isWrite }: Exchange, { requestTimeoutMs, pageTime }: TimeSettings): number {
-  if (terms?.deadlineMs !== undefined) return pageTime * terms.deadlineMs;
+export function timeLimitOf({ operation, isWrite }: Exchange, { requestTimeoutMs, pageTime }: TimeSettings): number {
+  if (operation?.deadlineMs !== undefined) return pageTime * operation.deadlineMs;
   return isWrite ? writeTimeoutMs(requestTimeoutMs) : requestTimeoutMs;
 }

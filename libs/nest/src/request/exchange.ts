@@ -25,7 +25,7 @@ export interface RequestHost {
   admitWrite?(exchange: Exchange, context: RequestContext): Promise<RequestContext>;
 }
 
-export interface RouteTerms {
+export interface RoutePolicy {
   /**
    * Timeout in ms, in (0, 60,000], counted from the arrival of the request's body, after which the response is 504. The `page-time` setting
    * scales it, and a client can shorten it with `Deadline-Ms`. By default, service calls have the general request timeout.
@@ -55,7 +55,7 @@ export class Exchange {
   trace: Required<Pick<CallContext, 'traceId' | 'span'>> | undefined;
   caller: Caller = ANYONE;
   /** Undefined if the route has no `@Operation`. */
-  terms: (RouteTerms & { readonly destructive?: true }) | undefined;
+  operation: (RoutePolicy & { readonly destructive?: true }) | undefined;
   context: RequestContext | undefined;
   /** The result of `RequestHost.admitWrite`. */
   admitted: Promise<RequestContext> | undefined;

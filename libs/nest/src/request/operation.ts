@@ -5,10 +5,10 @@ import type { z } from 'zod';
 import { assert } from '@app/contracts';
 import type { CachePolicy } from '../http/caching.js';
 import { DeadlineInterceptor } from './deadline.interceptor.js';
-import type { RouteTerms } from './exchange.js';
+import type { RoutePolicy } from './exchange.js';
 
 /** The options of `@Operation`: a route's deadline, response, caching, limits and OpenAPI documentation. */
-export interface OperationOptions extends RouteTerms {
+export interface OperationOptions extends RoutePolicy {
   readonly summary?: string;
   readonly description?: string;
   /**
@@ -107,5 +107,5 @@ function forgetSchemaTypes(target: object, key: string | symbol): void {
 }
 
 /** Returns the options of a controller method's `@Operation`, if it has one. */
-export const termsOf = (handler: object): OperationHandler | undefined =>
+export const operationOf = (handler: object): OperationHandler | undefined =>
   (Reflect.getMetadata(ROUTE_CONFIG, handler) as { readonly operation?: OperationHandler } | undefined)?.operation;

@@ -67,16 +67,16 @@ export class RequestContexts {
   ) {}
 
   create(exchange: Exchange, request: PlatformRequest): RequestContext {
-    const { raw, terms, trace, caller, isWrite } = exchange;
+    const { raw, operation, trace, caller, isWrite } = exchange;
     const { headers } = raw;
     const settings = this.settings.current;
     const limitMs = timeLimitOf(exchange, settings);
-    const isPage = terms?.deadlineMs !== undefined;
+    const isPage = operation?.deadlineMs !== undefined;
     const timeoutMs = isPage ? timeLeftMs(headers['deadline-ms'], limitMs) : limitMs;
     const context: CallContext = {
       deadlineMs: Math.min(exchange.arrivedMs + timeoutMs, exchange.expiresMs),
       traceId: exchange.traceId!,
-      priority: isWrite && terms?.destructive ? 'write' : priorityOf(raw),
+      priority: isWrite && operation?.destructive ? 'write' : priorityOf(raw),
       principal: caller.principal,
     };
     const owners = (): Iterable<string> => ownersOf(exchange, request);
@@ -85,12 +85,12 @@ export class RequestContexts {
       levels: levelsOf(headers['consistency']),
       session: this.#sessionOf(sender),
       settings,
-      isDirect: terms?.direct === true,
+      isDirect: operation?.direct === true,
       isPage,
       sender,
       owners,
       isAbandoned: isWrite ? exchange.isAbandoned : undefined,
-      response: terms?.direct ? undefined : new HeldResponse(exchange.response, context.traceId),
+      response: operation?.direct ? undefined : new HeldResponse(exchange.response, context.traceId),
     });
     const created = new RequestContext(trace === undefined ? context : { ...context, ...trace }, scope, this.clock.monotonicMs());
     return exchange.isUploading ? this.#afterUpload(created, exchange, timeoutMs) : created;

@@ -18,7 +18,7 @@ import type { HeldResponse } from './held-response.js';
 import { RetriedWrites, type TokenSender } from './retried-writes.js';
 
 /** The parts of a request that apply to all of its calls. */
-export interface RequestTerms {
+export interface RequestScopeOptions {
   /** The levels that the client requested, if any. */
   readonly levels: RequestedLevels;
   /** The session that the client sent. */
@@ -63,7 +63,7 @@ export class RequestScope implements CallScope {
   #seen: Map<string, Uint8Array> | undefined;
   #values: Map<object, unknown> | undefined;
 
-  constructor(readonly terms: RequestTerms) {
+  constructor(readonly terms: RequestScopeOptions) {
     this.isDirect = terms.isDirect ?? false;
     this.session = terms.session;
   }

@@ -30,7 +30,7 @@ import { servicesFor } from '@app/film-platform/services/bound-services';
 import { ServiceLayer } from '@app/film-platform/services/service-layer';
 import { ownLists } from '../access/policy.js';
 import { RequestContext } from '../request/request-context.js';
-import { RequestScope, type RequestTerms } from '../request/request-scope.js';
+import { RequestScope, type RequestScopeOptions } from '../request/request-scope.js';
 
 const Film = z.object({ film: z.string().min(1) });
 const Films = z.object({ films: z.array(z.string()) });
@@ -82,12 +82,12 @@ beforeEach(() => {
   favorites = layer.registry.client(favoritesDeclaration);
 });
 
-function request(principal = ANN, terms: Partial<RequestTerms> = {}, span?: string): RequestContext {
+function request(principal = ANN, options: Partial<RequestScopeOptions> = {}, span?: string): RequestContext {
   const scope = new RequestScope({
     levels: {},
     session: SessionToken.begin(countingSessionMemory),
     settings: DEFAULT_SETTINGS,
-    ...terms,
+    ...options,
   });
   const { deadlineMs, traceId, priority } = fakes.context();
   return new RequestContext({ deadlineMs, traceId, priority, principal, span }, scope, fakes.clock.monotonicMs());

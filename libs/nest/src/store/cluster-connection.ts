@@ -91,7 +91,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
   }
 
   obstacle(): TriptychError | null {
-    return this.engine.obstacle() ?? this.#firstSettings.obstacle();
+    return this.engine.obstacle() ?? this.#firstSettings.unavailableReason();
   }
 
   /** Returns the state of the nodes and their circuits. */
@@ -132,8 +132,8 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
       takeUntil(timer(connectTimeoutMs)),
     );
     await firstValueFrom(ready$, { defaultValue: null });
-    const obstacle = this.obstacle();
-    if (obstacle !== null) this.log.warn({ reason: obstacle.message }, 'the cluster is not available yet');
+    const unavailable = this.obstacle();
+    if (unavailable !== null) this.log.warn({ reason: unavailable.message }, 'the cluster is not available yet');
   }
 
   /** Runs after the HTTP server has closed, so that no request can write after this process has left a migration. */

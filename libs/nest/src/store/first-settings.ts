@@ -20,7 +20,7 @@ export class FirstSettings {
    * Returns an error while the gateway should still wait for its settings, or null. Call this only when everything else is ready,
    * because the timeout starts with the first call.
    */
-  obstacle(): TriptychError | null {
+  unavailableReason(): TriptychError | null {
     if (this.settings.version !== null) return null;
     const nowMs = this.clock.monotonicMs();
     this.#sinceMs ??= nowMs;

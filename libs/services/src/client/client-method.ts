@@ -160,7 +160,7 @@ export class ClientMethod {
       this.#needsEveryZone(request, scope),
       scope?.isPage,
     );
-    const terms = { deadlineMs, idempotent: this.method.idempotent };
+    const options = { deadlineMs, idempotent: this.method.idempotent };
     // `#invoke` restores the async context.
     const attempt$ = new ContextObservable((subscriber) => {
       this.#attempt(request, context, this.#deadlineOf(deadline, deadlineMs), guard).subscribe(subscriber);
@@ -174,11 +174,11 @@ export class ClientMethod {
       case 'deadline':
         return protection.unlessForcedOpen(attempt$).pipe(withDeadline(this.environment.clock, deadlineMs));
       case 'bulkhead':
-        return protection.limit(attempt$, terms);
+        return protection.limit(attempt$, options);
       case 'circuit':
-        return protection.protect(attempt$, terms, mayHedge);
+        return protection.protect(attempt$, options, mayHedge);
       case 'circuit-per-attempt':
-        return protection.protectEachAttempt(attempt$, terms, mayHedge);
+        return protection.protectEachAttempt(attempt$, options, mayHedge);
     }
   }
 

@@ -79,15 +79,15 @@ export class ServiceProtection {
   }
 
   /** Protects a call. The first timeout ends the call, so that the caller has time to use a fallback. */
-  protect<T>(call$: Observable<T>, terms: CallTerms, mayHedge: boolean): Observable<T> {
+  protect<T>(call$: Observable<T>, options: CallTerms, mayHedge: boolean): Observable<T> {
     const { clock } = this.environment;
     // A timeout is emitted as a value, so that it also cancels the hedged attempt and is not retried.
     const attempt$ = protect(call$, { clock, circuit: this.#circuit, bulkhead: this.#bulkhead }).pipe(
       catchError((error: unknown) => (isTimeout(error) ? of(new TimedOut(error)) : throwError(() => error))),
     );
     // Only idempotent calls are retried. Even an error that had no effect may come from a write whose first step succeeded.
-    const extraLoad = terms.idempotent ? this.#extraLoad(mayHedge) : undefined;
-    return this.unlessForcedOpen(protect(attempt$, { clock, extraLoad }, terms)).pipe(
+    const extraLoad = options.idempotent ? this.#extraLoad(mayHedge) : undefined;
+    return this.unlessForcedOpen(protect(attempt$, { clock, extraLoad }, options)).pipe(
       map((reply) => {
         if (reply instanceof TimedOut) throw reply.error;
         return reply;
@@ -96,10 +96,10 @@ export class ServiceProtection {
   }
 
   /** Protects a read of the store. The timeout applies to each attempt, because another replica may be faster. */
-  protectEachAttempt<T>(call$: Observable<T>, terms: CallTerms, mayHedge: boolean): Observable<T> {
+  protectEachAttempt<T>(call$: Observable<T>, options: CallTerms, mayHedge: boolean): Observable<T> {
     const { clock } = this.environment;
     const protection = { clock, circuit: this.#circuit, bulkhead: this.#bulkhead, extraLoad: this.#extraLoad(mayHedge) };
-    return this.unlessForcedOpen(protect(call$, protection, terms));
+    return this.unlessForcedOpen(protect(call$, protection, options));
   }
 
   /**
@@ -123,8 +123,8 @@ export class ServiceProtection {
   }
 
   /** Applies only the bulkhead and the deadline. */
-  limit<T>(call$: Observable<T>, terms: CallTerms): Observable<T> {
-    return this.unlessForcedOpen(protect(call$, { clock: this.environment.clock, bulkhead: this.#bulkhead }, terms));
+  limit<T>(call$: Observable<T>, options: CallTerms): Observable<T> {
+    return this.unlessForcedOpen(protect(call$, { clock: this.environment.clock, bulkhead: this.#bulkhead }, options));
   }
 
   /** Returns `call$`, or a CIRCUIT_OPEN error if an operator has opened the circuit. */

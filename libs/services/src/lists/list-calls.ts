@@ -65,7 +65,7 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
         context,
       );
     }, entryReply);
-  const termsOf = ({ user, level, fallback, seen, pending }: Named): ClearRequest => ({
+  const rowRequestOf = ({ user, level, fallback, seen, pending }: Named): ClearRequest => ({
     ...rowOf(user),
     level,
     fallback,
@@ -93,7 +93,7 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
         const items: string[] = [...added.map(({ item }) => item), ...remove];
         if (checkItem) items.forEach(checkItem);
         return store
-          .writeAll({ ...termsOf(request), add: added, remove }, context)
+          .writeAll({ ...rowRequestOf(request), add: added, remove }, context)
           .pipe(
             map((reply) => ({
               ...metadataOf(reply),
@@ -103,7 +103,7 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
       }),
     clear: (request, context) =>
       deferMap(
-        () => store.clear(termsOf(request), context),
+        () => store.clear(rowRequestOf(request), context),
         (reply) => ({ ...metadataOf(reply), removed: reply.removed }),
       ),
     watch: ({ user, seen, atLeast }, context) =>

@@ -29,7 +29,7 @@ const store = {
 beforeEach(() => (asked = []));
 
 const context: CallContext = { deadlineMs: 1_000, traceId: 't', priority: 'read', principal: { kind: 'device', name: 'ada' } };
-const terms = { level: 'SESSION', fallback: 'ONE', seen: Uint8Array.of(1) } as const;
+const consistency = { level: 'SESSION', fallback: 'ONE', seen: Uint8Array.of(1) } as const;
 const at = { user: 'ada', film: 'heat-1995' };
 const value = encodeAddedFrom({ zone: 'zone-a', device: 'tv' }, 'action');
 const pending: PendingWrite = {
@@ -49,7 +49,7 @@ const ratings = storedRatings(store);
 
 describe('stored services pass on exactly what affects the answer', () => {
   const row = { table: 'favorites', row: 'ada' };
-  const item = { ...row, item: 'heat-1995', ...terms };
+  const item = { ...row, item: 'heat-1995', ...consistency };
   const stampsRead: [string, object] = [
     'list',
     { table: 'catalog', row: 'film-stamps', level: 'SESSION', fallback: 'ONE', limit: 400 },
@@ -58,8 +58,8 @@ describe('stored services pass on exactly what affects the answer', () => {
   it.each<[string, Observable<unknown>, [string, object]]>([
     [
       'favorites.page',
-      favorites.page({ user: 'ada', limit: 5, after, ...terms }, context),
-      ['list', { ...row, ...terms, limit: 5, after }],
+      favorites.page({ user: 'ada', limit: 5, after, ...consistency }, context),
+      ['list', { ...row, ...consistency, limit: 5, after }],
     ],
     [
       'favorites.page by',
@@ -68,56 +68,56 @@ describe('stored services pass on exactly what affects the answer', () => {
     ],
     [
       'favorites.lookup',
-      favorites.lookup({ user: 'ada', films: ['heat-1995'], ...terms }, context),
-      ['get', { ...row, ...terms, items: ['heat-1995'] }],
+      favorites.lookup({ user: 'ada', films: ['heat-1995'], ...consistency }, context),
+      ['get', { ...row, ...consistency, items: ['heat-1995'] }],
     ],
     [
       'favorites.add',
-      favorites.add({ ...at, device: 'tv', ...terms }, context),
+      favorites.add({ ...at, device: 'tv', ...consistency }, context),
       ['write', { ...item, operation: { kind: 'add', value } }],
     ],
     [
       'favorites.add at',
-      favorites.add({ ...at, device: 'tv', position: 'first', ...terms }, context),
+      favorites.add({ ...at, device: 'tv', position: 'first', ...consistency }, context),
       ['write', { ...item, operation: { kind: 'add', value, placement: 'first' } }],
     ],
     [
       'favorites.move',
-      favorites.move({ ...at, position: { before: 'ran-1985' }, ...terms }, context),
+      favorites.move({ ...at, position: { before: 'ran-1985' }, ...consistency }, context),
       ['write', { ...item, operation: { kind: 'move', placement: { before: 'ran-1985' } } }],
     ],
     [
       'favorites.remove',
-      favorites.remove({ ...at, pending, ...terms }, context),
+      favorites.remove({ ...at, pending, ...consistency }, context),
       ['write', { ...item, operation: { kind: 'remove' }, pending }],
     ],
     ['favorites.count', favorites.count({ film: 'heat-1995' }, context), ['count', { table: 'favorites', item: 'heat-1995' }]],
     [
       'favorites.watch',
-      favorites.watch({ user: 'ada', seen: terms.seen, atLeast: Uint8Array.of(2) }, context),
-      ['watch', { ...row, seen: terms.seen, atLeast: Uint8Array.of(2) }],
+      favorites.watch({ user: 'ada', seen: consistency.seen, atLeast: Uint8Array.of(2) }, context),
+      ['watch', { ...row, seen: consistency.seen, atLeast: Uint8Array.of(2) }],
     ],
-    ['films.page', films.page({ limit: 5, genre: 'Black Comedy', ...terms }, context), stampsRead],
-    ['films.topRated', films.topRated({ limit: 5, after, ...terms }, context), stampsRead],
+    ['films.page', films.page({ limit: 5, genre: 'Black Comedy', ...consistency }, context), stampsRead],
+    ['films.topRated', films.topRated({ limit: 5, after, ...consistency }, context), stampsRead],
     [
       'ratings.set',
-      ratings.set({ ...at, value: 5, pending, ...terms }, context),
+      ratings.set({ ...at, value: 5, pending, ...consistency }, context),
       ['write', { ...item, table: 'ratings', operation: stars, pending }],
     ],
     [
       'ratings.remove',
-      ratings.remove({ ...at, pending, ...terms }, context),
+      ratings.remove({ ...at, pending, ...consistency }, context),
       ['write', { ...item, table: 'ratings', operation: { kind: 'remove' }, pending }],
     ],
     [
       'ratings.lookup',
-      ratings.lookup({ user: 'ada', films: ['heat-1995'], ...terms }, context),
-      ['get', { table: 'ratings', row: 'ada', ...terms, items: ['heat-1995'] }],
+      ratings.lookup({ user: 'ada', films: ['heat-1995'], ...consistency }, context),
+      ['get', { table: 'ratings', row: 'ada', ...consistency, items: ['heat-1995'] }],
     ],
     [
       'bookmarks.page',
-      bookmarks.page({ user: 'ada', limit: 5, after, ...terms }, context),
-      ['list', { table: 'bookmarks', row: 'ada', ...terms, limit: 5, after }],
+      bookmarks.page({ user: 'ada', limit: 5, after, ...consistency }, context),
+      ['list', { table: 'bookmarks', row: 'ada', ...consistency, limit: 5, after }],
     ],
   ])('%s', (_, call$, [method, request]) => {
     call$.subscribe();

@@ -236,16 +236,16 @@ export function servicesContract(name: string, open: OpenServices): void {
           );
           expect(removed.achieved.level).toBe('ALL');
           expect(Object.keys(removed).toSorted()).toEqual(['achieved', 'seen']);
-          const terms = { level: 'ALL', fallback: 'ONE' } as const;
+          const consistency = { level: 'ALL', fallback: 'ONE' } as const;
           const at = { user: 'ada', film: 'heat-1995' };
           for (const call$ of [
-            bookmarks.set({ ...at, value: 1, ...terms }, driver.context()),
-            bookmarks.lookup({ user: 'ada', films: ['heat-1995'], ...terms }, driver.context()),
-            bookmarks.page({ user: 'ada', limit: 5, ...terms }, driver.context()),
-            bookmarks.remove({ ...at, ...terms }, driver.context()),
-            films.lookup({ films: ['heat-1995'], ...terms }, driver.context()),
-            films.page({ limit: 5, genre: 'action', ...terms }, driver.context()),
-            films.topRated({ limit: 5, ...terms }, driver.context()),
+            bookmarks.set({ ...at, value: 1, ...consistency }, driver.context()),
+            bookmarks.lookup({ user: 'ada', films: ['heat-1995'], ...consistency }, driver.context()),
+            bookmarks.page({ user: 'ada', limit: 5, ...consistency }, driver.context()),
+            bookmarks.remove({ ...at, ...consistency }, driver.context()),
+            films.lookup({ films: ['heat-1995'], ...consistency }, driver.context()),
+            films.page({ limit: 5, genre: 'action', ...consistency }, driver.context()),
+            films.topRated({ limit: 5, ...consistency }, driver.context()),
           ]) {
             expect(driver.answer<ReplyMetadata>(call$)).toMatchObject({
               achieved: { level: 'ALL', fallback: false },

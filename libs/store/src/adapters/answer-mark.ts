@@ -3,7 +3,7 @@ import type { Clock } from '@app/time';
 import { Observable } from 'rxjs';
 import type { MarkAnswer } from '../core/backup/backup-messages.js';
 import type { Mark } from '../core/backup/mark.js';
-import { markNode, type MarkedNode } from '../node/backup/backup-standing.js';
+import { markNode, type MarkedNode } from '../node/backup/backup-state.js';
 import { recordLastBackup } from '../node/backup/last-backup.js';
 
 export type { MarkedNode };

@@ -11,7 +11,7 @@ import { firstValueFrom, map } from 'rxjs';
 import {
   PIECE_MAX_BYTES,
   type BackupRequest,
-  type BackupStanding,
+  type NodeBackupState,
   type BegunBackup,
   type MarkAnswer,
   type MarkedLog,
@@ -96,8 +96,8 @@ export class RemoteNode {
    * Returns the state that determines whether this node's copy counts towards a restore point, or null if the node's release is
    * too old to report it. Rejects with a TriptychError.
    */
-  standing(): Promise<BackupStanding | null> {
-    return this.#ask<BackupStanding>({ kind: 'standing', run: this.options.run }).catch(nullIfUnknown);
+  backupState(): Promise<NodeBackupState | null> {
+    return this.#ask<NodeBackupState>({ kind: 'standing', run: this.options.run }).catch(nullIfUnknown);
   }
 
   /** Tells the node that the backup is complete up to `mark`. Older releases ignore this. Rejects with a TriptychError. */

@@ -4,7 +4,7 @@ import { systemClock, systemRandom } from '@app/time';
 import { WireClient, type WireIdentity, type WireNetwork } from '@app/wire';
 import { setTimeout as delay } from 'node:timers/promises';
 import { firstValueFrom } from 'rxjs';
-import { PARTS_MAX_COUNT, type RestoreRequest, type RestoreStanding, type RowPart } from '../core/backup/restore-messages.js';
+import { PARTS_MAX_COUNT, type RestoreRequest, type NodeRestoreState, type RowPart } from '../core/backup/restore-messages.js';
 import { backgroundCall } from '../node/ask-peer.js';
 
 /**
@@ -35,8 +35,8 @@ export class RestoreTarget {
   }
 
   /** Rejects with a TriptychError, whose code is ROUTE_UNKNOWN if the node's release is too old. */
-  async inspect(activate: readonly string[]): Promise<RestoreStanding> {
-    return (await this.#call({ kind: 'inspect', activate }, INSPECT_TIMEOUT_MS)) as RestoreStanding;
+  async inspect(activate: readonly string[]): Promise<NodeRestoreState> {
+    return (await this.#call({ kind: 'inspect', activate }, INSPECT_TIMEOUT_MS)) as NodeRestoreState;
   }
 
   /** Adds a part to the next batch. Waits while that batch is full, and rejects if an earlier batch has failed. */

@@ -7,8 +7,8 @@ import { TriptychError } from '@app/contracts';
 import { freeSentBuffers } from '@app/runtime';
 import type { Cancel, Clock } from '@app/time';
 import { concat, concatMap, defer, map, Observable, of } from 'rxjs';
-import { type BackupRequest, type BackupStanding, type BegunBackup, type MarkedLog } from '../core/backup/backup-messages.js';
-import { backupStanding } from '../node/backup/backup-standing.js';
+import { type BackupRequest, type NodeBackupState, type BegunBackup, type MarkedLog } from '../core/backup/backup-messages.js';
+import { backupStateOf } from '../node/backup/backup-state.js';
 import { isCheckpoint, offeredCheckpoints } from '../node/backup/copy-files.js';
 import { listSegments } from '../node/storage/log-recovery.js';
 import { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
@@ -49,11 +49,11 @@ export class ServedBackups {
    * Validates and handles a BackupRequest.
    * @throws TriptychError REQUEST_INVALID; STORE_FAILED if the run is unknown because it timed out or the node restarted
    */
-  answer(payload: unknown): Observable<BegunBackup | BackupStanding | MarkedLog | Uint8Array | null> {
+  answer(payload: unknown): Observable<BegunBackup | NodeBackupState | MarkedLog | Uint8Array | null> {
     const request = payload as BackupRequest;
     checkBackupRequest(request);
     if (request.kind === 'begin') return this.#begin(request.run);
-    if (request.kind === 'standing') return of(backupStanding(this.ports.node));
+    if (request.kind === 'standing') return of(backupStateOf(this.ports.node));
     if (request.kind === 'completed') return answerCompleted(this.ports, request.mark.sentAtMs, this.ports.clock);
     if (request.kind === 'end') {
       this.#end(request.run);

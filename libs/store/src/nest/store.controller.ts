@@ -16,7 +16,7 @@ import { WireContext, WireExceptionFilter } from '@app/wire/nest';
 import { Controller, UseFilters, UseGuards } from '@nestjs/common';
 import { Ctx, MessagePattern, Payload } from '@nestjs/microservices';
 import { type Observable, of } from 'rxjs';
-import type { RestoreStanding } from '../core/backup/restore-messages.js';
+import type { NodeRestoreState } from '../core/backup/restore-messages.js';
 import { StoreNode } from '../node/store-node.js';
 import { KnownTablePipe } from './known-table.pipe.js';
 import { RoleGuard } from './role.guard.js';
@@ -57,7 +57,7 @@ export class StoreController {
   }
 
   @MessagePattern(PATTERNS.restore)
-  restore(@Payload() request: unknown): Observable<RestoreStanding | null> {
+  restore(@Payload() request: unknown): Observable<NodeRestoreState | null> {
     return this.node.restore(request);
   }
 

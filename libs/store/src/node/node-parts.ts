@@ -492,9 +492,9 @@ export class NodeParts {
 
   #peerStats(): Pick<StoreNodeStats, 'peers' | 'stalls' | 'stalledMs'> {
     const { peers, ...stalls } = this.detector.stats();
-    const health = Object.entries(peers).map(([node, standing]) => [
+    const health = Object.entries(peers).map(([node, status]) => [
       node,
-      { ...standing, ...this.#latencies.latency(node as NodeId) },
+      { ...status, ...this.#latencies.latency(node as NodeId) },
     ]);
     return { peers: Object.fromEntries(health), ...stalls };
   }

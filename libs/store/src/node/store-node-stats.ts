@@ -4,7 +4,7 @@ import type { EngineStats } from '../ports/storage-engine.js';
 import type { PeerRequestBody } from '../ports/transport.js';
 import type { AntiEntropyStats } from './repair/anti-entropy.js';
 import type { MembershipStatus } from './membership/cluster-members.js';
-import type { FailureDetectorStats, PeerStanding } from './membership/failure-detector.js';
+import type { FailureDetectorStats, PeerStatus } from './membership/failure-detector.js';
 import type { HintStats } from './replication/hinted-handoff.js';
 import type { PeerLatency } from './replication/latency-tracker.js';
 import type { RegionsStatus } from './regions/region-parts.js';
@@ -38,7 +38,7 @@ export interface StoreNodeStats {
   readonly watches: RowWatchStats;
   /** @internal */
   readonly followers: readonly FollowerLag[];
-  readonly peers: Readonly<Record<NodeId, PeerStanding & PeerLatency>>;
+  readonly peers: Readonly<Record<NodeId, PeerStatus & PeerLatency>>;
   readonly stalls: FailureDetectorStats['stalls'];
   readonly stalledMs: FailureDetectorStats['stalledMs'];
 }

@@ -34,7 +34,7 @@ import type {
   WatchRequest,
 } from '@app/contracts';
 import type { Cancel } from '@app/time';
-import type { RestoreStanding } from '../core/backup/restore-messages.js';
+import type { NodeRestoreState } from '../core/backup/restore-messages.js';
 import { SLOT_COUNT } from '../core/ring/token-allocator.js';
 import type { UnsyncedReason } from '../core/sync/unsynced-slots.js';
 import type { RegionReply, RegionRequest } from '../ports/region-transport.js';
@@ -54,7 +54,7 @@ import type { ReplicaRoom } from './replication/replica-room.js';
 import type { RowStore } from './rows/row-store.js';
 import { UNLIMITED_DEMAND, type Demand } from './rows/row-watch.js';
 import type { RowSummary } from './summary/row-summary.js';
-import type { Standing } from './membership/witness.js';
+import type { DirectoryStatus } from './membership/witness.js';
 import type { Scheduler, WorkKind } from '../ports/scheduler.js';
 import { beginLater } from './background/begin-later.js';
 import { ColdRows } from './rows/cold-rows.js';
@@ -174,7 +174,7 @@ export class StoreNode {
   }
 
   /** Responds to a request of a restore into the running cluster (answer-restore.ts). */
-  restore = (request: unknown): Observable<RestoreStanding | null> => answerRestore(this.#parts, this.ring, request);
+  restore = (request: unknown): Observable<NodeRestoreState | null> => answerRestore(this.#parts, this.ring, request);
 
   /** Ends all watch streams before a clean stop, so that subscribers resume on other replicas. */
   endWatches(): void {
@@ -263,8 +263,8 @@ export class StoreNode {
   }
 
   /** Whether this node's disk is the one that its peers remember. `unknown` right after startup. */
-  get standing(): Standing {
-    return this.#parts.witness.standing;
+  get standing(): DirectoryStatus {
+    return this.#parts.witness.status;
   }
 
   /** Reports this node's log position to its peers before a clean stop. */
@@ -318,7 +318,7 @@ export class StoreNode {
   }
 
   /**
-   * Adds `waitingSlots` to a rejection if the node is rebuilding. Clients then prefer other coordinators (node-standing.ts). A node
+   * Adds `waitingSlots` to a rejection if the node is rebuilding. Clients then prefer other coordinators (node-health.ts). A node
    * that has only restarted omits the field, so that clients do not avoid it.
    */
   #prepare<T>(key: RowKey, context: CallContext, begin: (call: ClientCall<T>) => void): Observable<T> {

@@ -9,12 +9,12 @@ export function writeForCaller(
   operation: Operation,
   context: CallContext,
 ): Observable<PrepareReply> {
-  const terms = { table, row, level: 'QUORUM' } as const;
-  return node.prepare({ ...terms, item, operation }, context).pipe(
+  const rowRequest = { table, row, level: 'QUORUM' } as const;
+  return node.prepare({ ...rowRequest, item, operation }, context).pipe(
     concatMap((prepared) => {
       if (prepared.delta === null) return of(prepared);
       return node
-        .commit({ ...terms, delta: prepared.delta, seen: prepared.seen }, context)
+        .commit({ ...rowRequest, delta: prepared.delta, seen: prepared.seen }, context)
         .pipe(map(({ achieved, seen }) => ({ achieved, seen, item: prepared.item, delta: null })));
     }),
   );

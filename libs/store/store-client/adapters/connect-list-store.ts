@@ -127,7 +127,7 @@ export function connectListStore(
         zone: member.zone,
         address: `${member.host}:${member.port}`,
         connection: transport.stateOf(member),
-        late: store.standings.late().includes(member.node),
+        late: store.health.late().includes(member.node),
       })),
       ringFailure: store.ring.lastFailure,
       attempts: store.stats(),

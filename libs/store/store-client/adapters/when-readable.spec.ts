@@ -7,12 +7,12 @@ afterEach(() => void vi.restoreAllMocks());
 
 const syncing = (percent: number): TriptychError => new TriptychError('STORE_NOT_SYNCED', 'syncing', { percent });
 
-/** Each check takes a minute, and finds the next obstacle. */
-function waitThrough(...obstacles: TriptychError[]): Promise<void> {
+/** Each check takes a minute, and finds the next error. */
+function waitThrough(...errors: TriptychError[]): Promise<void> {
   let nowMs = 0;
   vi.spyOn(systemClock, 'monotonicMs').mockImplementation(() => nowMs);
   vi.spyOn(systemClock, 'after').mockImplementation((_, task) => (queueMicrotask(task), () => {}));
-  return whenReadable({ obstacle: () => ((nowMs += 60_000), obstacles.shift() ?? null) });
+  return whenReadable({ obstacle: () => ((nowMs += 60_000), errors.shift() ?? null) });
 }
 
 it('waits beyond its timeout while more and more lists become readable', async () => {

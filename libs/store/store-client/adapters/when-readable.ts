@@ -16,12 +16,12 @@ export async function whenReadable(
   let deadlineMs = systemClock.monotonicMs() + timeoutMs;
   let lastPercent = -1;
   const isReady = (): boolean => {
-    const obstacle = connection.obstacle();
-    if (obstacle === null) return true;
+    const unavailable = connection.obstacle();
+    if (unavailable === null) return true;
     const nowMs = systemClock.monotonicMs();
-    const percent = obstacle.code === 'STORE_NOT_SYNCED' ? Number(obstacle.details['percent']) : NaN;
+    const percent = unavailable.code === 'STORE_NOT_SYNCED' ? Number(unavailable.details['percent']) : NaN;
     if (percent > lastPercent) [lastPercent, deadlineMs] = [percent, Math.max(deadlineMs, nowMs + PROGRESS_TIMEOUT_MS)];
-    if (nowMs >= deadlineMs) throw obstacle;
+    if (nowMs >= deadlineMs) throw unavailable;
     return false;
   };
   await waitUntil(isReady, { intervalMs: POLL_MS, signal, onAbort: () => {} });

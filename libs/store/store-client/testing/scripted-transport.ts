@@ -27,7 +27,7 @@ import {
 import { MemoryRows } from '@app/list-store/testing';
 import type { Cancel, SimClock } from '@app/time';
 import { Observable, type Subscriber } from 'rxjs';
-import { SIGN_OF_LIFE } from '../node-standing.js';
+import { SIGN_OF_LIFE } from '../node-health.js';
 import { addressText, type NodeAddress, type StoreTransport } from '../store-transport.js';
 
 /** The scripted outcome of a call. It succeeds unless `error` is set, and never ends on its own if `hangs` is set. */

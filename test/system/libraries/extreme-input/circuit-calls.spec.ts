@@ -36,7 +36,7 @@ function sharedParts(random: SeededRandom) {
     bulkhead,
     extraLoad: { budget, random, retry: library.briefRetry, hedge: library.lateHedge },
   };
-  const [call$, kept, terms] = [later(1), { entriesMax: 2, ageMaxMs: 100 }, { idempotent: true, deadlineMs: 1e9 }];
+  const [call$, kept, options] = [later(1), { entriesMax: 2, ageMaxMs: 100 }, { idempotent: true, deadlineMs: 1e9 }];
   const error = { code: 'CIRCUIT_OPEN', cause: { code: 'ECONNRESET' } };
   const exported: Samples = {
     Bulkhead: ['a', library.shortLine, clock],
@@ -51,14 +51,14 @@ function sharedParts(random: SeededRandom) {
     isUnavailable: [error],
     opossumCircuit: ['a', library.storeWrite],
     ownCircuit: ['a', library.serviceRead, clock],
-    protect: [call$, protection, terms],
+    protect: [call$, protection, options],
     throughBulkhead: [bulkhead],
     throughCircuit: [circuit],
     watchStatistics: [circuit, clock, 100],
     withDeadline: [clock, 1e9],
     withFallback: [() => of(1)],
     withHedge: [library.lateHedge, { clock, budget }],
-    withRetry: [library.briefRetry, terms, { clock, random, budget }],
+    withRetry: [library.briefRetry, options, { clock, random, budget }],
     withTimeout: [clock, 'a', { timeoutMs: 10, until: 'end' }],
   };
   const targets: [object: any, samples: Samples][] = [

@@ -82,7 +82,7 @@ describe('without any setting', () => {
     cluster.advance(20);
     expect(outcomes['TOO_MANY_REQUESTS']).toBeGreaterThan(10);
     expect(slowestMs(noisy, rowOf('ann', 'counters'))).toBeLessThan(50);
-    for (const node of cluster.nodes) expect(noisy.standings.circuit('store-read', nodeId(node)).state).toBe('closed');
+    for (const node of cluster.nodes) expect(noisy.health.circuit('store-read', nodeId(node)).state).toBe('closed');
   });
 });
 

@@ -44,7 +44,7 @@ export interface BegunBackup {
 }
 
 /** The node state that determines whether the node's copy counts towards a restore point. */
-export interface BackupStanding {
+export interface NodeBackupState {
   /**
    * False while the node may lack acknowledged writes, and so cannot vote, on some of its rows. Its rows are those that `members`
    * assigns to it.
@@ -61,7 +61,7 @@ export interface BackupStanding {
 }
 
 /** A node's response to a mark. */
-export interface MarkAnswer extends BackupStanding {
+export interface MarkAnswer extends NodeBackupState {
   /** Set if the cluster has activated field updates. */
   readonly hasUpdates?: true;
   /** Set if it has also activated upserts. */

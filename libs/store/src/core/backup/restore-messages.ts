@@ -34,7 +34,7 @@ export type RestoreRequest =
   /** Fails with STORE_EPOCH_OLD unless `epochMark` is the one that `inspect` currently reports. */
   | { readonly kind: 'merge'; readonly epochMark: number; readonly parts: readonly RowPart[] };
 
-export interface RestoreStanding {
+export interface NodeRestoreState {
   /** Why the node cannot take rows yet, or null if it can. */
   readonly notReadyReason: string | null;
   /** Identifies the membership (KnownEpoch.mark). */

@@ -4,7 +4,7 @@
  */
 import { defer, forkJoin, map, Observable, of } from 'rxjs';
 import { type RingReply } from '@app/contracts';
-import { type RecordPart, type RestoreRequest, type RestoreStanding } from '../../core/backup/restore-messages.js';
+import { type RecordPart, type RestoreRequest, type NodeRestoreState } from '../../core/backup/restore-messages.js';
 import { DELTA_FEATURES } from '../../core/membership/features.js';
 import { RowNames } from '../../core/row/row-names.js';
 import type { NodeParts } from '../node-parts.js';
@@ -29,7 +29,7 @@ type Parts = Pick<
 >;
 
 /** Fails with REQUEST_INVALID, STORE_TABLE_UNKNOWN, STORE_EPOCH_OLD, STORE_NOT_SYNCED or a write error. */
-export function answerRestore(node: Parts, ring: () => RingReply, payload: unknown): Observable<RestoreStanding | null> {
+export function answerRestore(node: Parts, ring: () => RingReply, payload: unknown): Observable<NodeRestoreState | null> {
   return defer(() => {
     const request = payload as RestoreRequest;
     checkRestoreRequest(request);
@@ -65,7 +65,7 @@ function takeRecords(node: Parts, parts: readonly RecordPart[], epochMark: numbe
   });
 }
 
-function inspect(node: Parts, ring: RingReply, activate: readonly string[]): RestoreStanding {
+function inspect(node: Parts, ring: RingReply, activate: readonly string[]): NodeRestoreState {
   const unknown = activate.find((name) => !DELTA_FEATURES.includes(name) && !node.hasTable(name));
   if (unknown !== undefined) throw tableUnknown(unknown);
   const inactive = activate.filter(

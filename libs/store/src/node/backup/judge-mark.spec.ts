@@ -1,6 +1,6 @@
 import { nodeId, zoneId, type RingMember } from '@app/contracts';
 import { expect, it } from 'vitest';
-import type { BackupStanding } from '../../core/backup/backup-messages.js';
+import type { NodeBackupState } from '../../core/backup/backup-messages.js';
 import { judgeMark } from './judge-mark.js';
 
 const membersOf = (...nodes: string[]): RingMember[] =>
@@ -8,14 +8,14 @@ const membersOf = (...nodes: string[]): RingMember[] =>
 const [OLD, NEW] = [membersOf('a1', 'b1', 'c1'), membersOf('a1', 'b1', 'c2')];
 
 /** c2 replaces c1. */
-const before: BackupStanding = { isComplete: true, epoch: 1, phase: 'stable', members: OLD, next: null, mayHaveVoted: false };
-const joint: BackupStanding = { ...before, epoch: 2, phase: 'joint', next: NEW };
-const voted: BackupStanding = { ...joint, mayHaveVoted: true };
-const after: BackupStanding = { ...before, epoch: 3, members: NEW };
-const ofEarlierRelease: BackupStanding = { isComplete: true, epoch: 2, phase: 'joint', members: OLD };
-const stranger: BackupStanding = { isComplete: false, epoch: 0, phase: 'unknown', members: [] };
+const before: NodeBackupState = { isComplete: true, epoch: 1, phase: 'stable', members: OLD, next: null, mayHaveVoted: false };
+const joint: NodeBackupState = { ...before, epoch: 2, phase: 'joint', next: NEW };
+const voted: NodeBackupState = { ...joint, mayHaveVoted: true };
+const after: NodeBackupState = { ...before, epoch: 3, members: NEW };
+const ofEarlierRelease: NodeBackupState = { isComplete: true, epoch: 2, phase: 'joint', members: OLD };
+const stranger: NodeBackupState = { isComplete: false, epoch: 0, phase: 'unknown', members: [] };
 
-const judged = (standings: Record<string, BackupStanding>) => judgeMark(new Map(Object.entries(standings)), 3);
+const judged = (states: Record<string, NodeBackupState>) => judgeMark(new Map(Object.entries(states)), 3);
 
 it('[B8] in a joint epoch, a majority of the old replicas makes a restore point, and the new node does not count', () => {
   expect(judged({ b1: joint, c1: joint })).toMatchObject({ kind: 'complete', epoch: 2, members: OLD });

@@ -12,7 +12,7 @@
  * the old replicas, and they learn of the change from that sync.
  */
 import type { NodeId, RingMember } from '@app/contracts';
-import type { BackupStanding } from '../../core/backup/backup-messages.js';
+import type { NodeBackupState } from '../../core/backup/backup-messages.js';
 import { missingFor } from '../../core/backup/mark-coverage.js';
 import { hostsIn } from '../../core/membership/hosts.js';
 import { latestFirst } from '../../core/membership/latest-first.js';
@@ -36,38 +36,38 @@ export type MarkVerdict =
   /** The nodes are moving to a new epoch, which usually takes less than a second. */
   | { readonly kind: 'between-epochs' };
 
-/** @param standings the state of each node that responded, by node id */
-export function judgeMark(standings: ReadonlyMap<string, BackupStanding>, replicationFactor: number): MarkVerdict {
-  const latest = latestOf(standings.values());
+/** @param states the state of each node that responded, by node id */
+export function judgeMark(states: ReadonlyMap<string, NodeBackupState>, replicationFactor: number): MarkVerdict {
+  const latest = latestOf(states.values());
   if (latest === null) return { kind: 'between-epochs' };
   const { epoch, members } = latest;
-  const isCurrent = (standing: BackupStanding): boolean =>
-    standing.epoch === epoch || (standing.epoch === epoch - 1 && JSON.stringify(standing.members) === JSON.stringify(members));
-  const complete = nodesWhere(standings, (standing) => standing.isComplete && isCurrent(standing));
+  const isCurrent = (state: NodeBackupState): boolean =>
+    state.epoch === epoch || (state.epoch === epoch - 1 && JSON.stringify(state.members) === JSON.stringify(members));
+  const complete = nodesWhere(states, (state) => state.isComplete && isCurrent(state));
   const missing = missingAmong(members, replicationFactor, complete);
   if (missing !== null) {
-    const isLagging = missing.some((node) => standings.has(node) && !isCurrent(standings.get(node)!));
+    const isLagging = missing.some((node) => states.has(node) && !isCurrent(states.get(node)!));
     return isLagging ? { kind: 'between-epochs' } : { kind: 'incomplete', missing };
   }
-  if (latest.phase === 'joint' && mayHaveEnded(latest, standings, complete, replicationFactor)) return { kind: 'between-epochs' };
+  if (latest.phase === 'joint' && mayHaveEnded(latest, states, complete, replicationFactor)) return { kind: 'between-epochs' };
   return { kind: 'complete', epoch, members, complete };
 }
 
-/** Returns the standing with the highest epoch, or null if no node knows its membership yet. */
-export function latestOf(standings: Iterable<BackupStanding>): BackupStanding | null {
-  return latestFirst(standings).find(({ epoch }) => epoch > 0) ?? null;
+/** Returns the state with the highest epoch, or null if no node knows its membership yet. */
+export function latestOf(states: Iterable<NodeBackupState>): NodeBackupState | null {
+  return latestFirst(states).find(({ epoch }) => epoch > 0) ?? null;
 }
 
 /** Returns whether a write may have been acknowledged in the epoch that follows this joint epoch. */
 function mayHaveEnded(
-  { members, next }: BackupStanding,
-  standings: ReadonlyMap<string, BackupStanding>,
+  { members, next }: NodeBackupState,
+  states: ReadonlyMap<string, NodeBackupState>,
   complete: ReadonlySet<string>,
   replicationFactor: number,
 ): boolean {
   // The next epoch needs the votes of a majority of the old hosts.
   const voters = hostsIn(members);
-  const withoutVote = voters.filter(({ node }) => standings.get(node)?.mayHaveVoted === false);
+  const withoutVote = voters.filter(({ node }) => states.get(node)?.mayHaveVoted === false);
   if (2 * withoutVote.length >= voters.length) return false;
   // A write in the next epoch needs a majority of the new replicas.
   if (next) return missingAmong(next, replicationFactor, complete) !== null;
@@ -82,5 +82,5 @@ const missingAmong = (
   nodes: ReadonlySet<string>,
 ): readonly NodeId[] | null => missingFor(replicaSets(ringOf(members, replicationFactor)).sets, nodes);
 
-const nodesWhere = (standings: ReadonlyMap<string, BackupStanding>, holds: (standing: BackupStanding) => boolean): Set<string> =>
-  new Set([...standings].filter(([, standing]) => holds(standing)).map(([node]) => node));
+const nodesWhere = (states: ReadonlyMap<string, NodeBackupState>, holds: (state: NodeBackupState) => boolean): Set<string> =>
+  new Set([...states].filter(([, state]) => holds(state)).map(([node]) => node));

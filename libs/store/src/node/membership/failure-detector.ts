@@ -69,7 +69,7 @@ export interface FailureDetectorPorts {
 
 export type DownReason = 'unconnected' | 'silent';
 
-export interface PeerStanding {
+export interface PeerStatus {
   readonly state: 'up' | 'suspect' | 'down';
   readonly reason: DownReason | null;
   /** Time spent in this state. For a suspect peer, how long its request has been outstanding. */
@@ -77,7 +77,7 @@ export interface PeerStanding {
 }
 
 export interface FailureDetectorStats {
-  readonly peers: Readonly<Record<NodeId, PeerStanding>>;
+  readonly peers: Readonly<Record<NodeId, PeerStatus>>;
   readonly stalls: number;
   readonly stalledMs: number;
 }
@@ -203,7 +203,7 @@ export class FailureDetector {
 
   stats(): FailureDetectorStats {
     const nowMs = this.ports.clock.monotonicMs();
-    const peers: Record<NodeId, PeerStanding> = {};
+    const peers: Record<NodeId, PeerStatus> = {};
     for (const node of this.ports.peers()) {
       const isDown = this.isDown(node);
       const { reason, sinceMs, silence } = this.#peer(node);

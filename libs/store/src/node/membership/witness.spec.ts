@@ -13,19 +13,19 @@ import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 
 /** Long enough for peers to be told. */
 const TOLD_MS = 2_500;
-const standing = (cluster: TestCluster, name: string): string => cluster.node(name).standing;
+const statusOf = (cluster: TestCluster, name: string): string => cluster.node(name).standing;
 const waiting = (cluster: TestCluster, name: string): number => cluster.node(name).stats().slotSync.waitingSlots;
 
 function restart(cluster: TestCluster, name: string, withinMs = 1_000): string {
   cluster.start(name);
-  cluster.clock.runUntil(() => standing(cluster, name) !== 'unknown', withinMs);
-  return standing(cluster, name);
+  cluster.clock.runUntil(() => statusOf(cluster, name) !== 'unknown', withinMs);
+  return statusOf(cluster, name);
 }
 
 describe('[W1] an honest disk keeps its vote', () => {
   it('in the new nodes of a new cluster, which serve at once', () => {
     const cluster = testCluster();
-    expect(cluster.nodes.map((name) => standing(cluster, name))).toEqual(['new', 'new', 'new']);
+    expect(cluster.nodes.map((name) => statusOf(cluster, name))).toEqual(['new', 'new', 'new']);
     expect(cluster.clock.monotonicMs()).toBeLessThan(50);
     cluster.add('ann', 'x', { via: 'a1' });
     expect(cluster.list('ann', { via: 'b1' })).toEqual(['x']);
@@ -63,7 +63,7 @@ describe('[W1] an honest disk keeps its vote', () => {
       for (const name of cluster.nodes) cluster.powerLoss(name);
       for (const name of cluster.nodes) cluster.start(name);
       for (let i = 0; i < 10; i++) expect(cluster.list(`user-${i}`)).toEqual(['x', 'y']);
-      expect(cluster.nodes.map((name) => standing(cluster, name))).toEqual(new Array(6).fill('healthy'));
+      expect(cluster.nodes.map((name) => statusOf(cluster, name))).toEqual(new Array(6).fill('healthy'));
     }
   });
 
@@ -108,7 +108,7 @@ describe('[W2] a lost disk is detected', () => {
     cluster.isolate('a1');
     cluster.start('a1');
     cluster.advance(4_000);
-    expect(standing(cluster, 'a1')).toBe('unknown');
+    expect(statusOf(cluster, 'a1')).toBe('unknown');
     expect(codeOf(() => cluster.list('ann', { via: 'a1', level: 'ONE' }))).toBe('STORE_NOT_SYNCED');
     const commit = cluster.commit('ann', delta.result.delta!, { via: 'a1', level: 'ONE' });
     cluster.advance(100);
@@ -190,7 +190,7 @@ describe('[W3] an old disk is detected', () => {
     cluster.advance(2_000);
     cluster.start('b1');
     cluster.advance(3_000);
-    expect(standing(cluster, 'a1')).toBe('old-disk');
+    expect(statusOf(cluster, 'a1')).toBe('old-disk');
     expect(waiting(cluster, 'a1')).toBe(4096);
   });
 
@@ -226,7 +226,7 @@ describe('[W3] an old disk is detected', () => {
     cluster.restoreDisk('a1', old);
     for (const name of cluster.nodes) cluster.start(name);
     cluster.advance(1_000);
-    expect(cluster.nodes.map((name) => standing(cluster, name))).toEqual(['old-disk', 'healthy', 'healthy']);
+    expect(cluster.nodes.map((name) => statusOf(cluster, name))).toEqual(['old-disk', 'healthy', 'healthy']);
   });
 
   it('when it lied about its syncs', () => {
@@ -324,10 +324,10 @@ describe('[W11] in a cluster with more nodes than witnesses', () => {
     isolateFrom(cluster, witnesses(cluster));
     cluster.start('b1');
     cluster.advance(5_000);
-    expect(standing(cluster, 'b1')).toBe('unknown');
+    expect(statusOf(cluster, 'b1')).toBe('unknown');
     cluster.heal();
     cluster.advance(1_000);
-    expect(standing(cluster, 'b1')).toBe('old-disk');
+    expect(statusOf(cluster, 'b1')).toBe('old-disk');
   });
 
   it('nor can a single peer that became a witness while the node was away', () => {
@@ -342,10 +342,10 @@ describe('[W11] in a cluster with more nodes than witnesses', () => {
     cluster.start('b1');
     cluster.advance(5_000);
     expect(cluster.node('b1').members.membership!.epoch).toBe(3);
-    expect(standing(cluster, 'b1')).toBe('unknown');
+    expect(statusOf(cluster, 'b1')).toBe('unknown');
     cluster.heal();
     cluster.advance(1_000);
-    expect(standing(cluster, 'b1')).toBe('old-disk');
+    expect(statusOf(cluster, 'b1')).toBe('old-disk');
   });
 
   it('a disk is detected that is so old that all the witnesses it knows have left', () => {
@@ -355,7 +355,7 @@ describe('[W11] in a cluster with more nodes than witnesses', () => {
     cluster.restoreDisk('b1', old);
     cluster.start('b1');
     cluster.advance(5_000);
-    expect(standing(cluster, 'b1')).toBe('old-disk');
+    expect(statusOf(cluster, 'b1')).toBe('old-disk');
     expect(waiting(cluster, 'b1')).toBe(Math.floor(4096 / 3));
   });
 
@@ -415,11 +415,11 @@ describe('[W11] in a cluster with more nodes than witnesses', () => {
     cluster.start('b1');
     for (let step = 0; step < 1_000; step++) {
       cluster.advance(5);
-      expect(['unknown', 'old-disk']).toContain(standing(cluster, 'b1'));
+      expect(['unknown', 'old-disk']).toContain(statusOf(cluster, 'b1'));
     }
     cluster.heal();
     cluster.advance(3_000);
-    expect(standing(cluster, 'b1')).toBe('old-disk');
+    expect(statusOf(cluster, 'b1')).toBe('old-disk');
   });
 
   it('a lost disk is detected by peers that are no witnesses, even if each has lost its own disk since it was told', () => {

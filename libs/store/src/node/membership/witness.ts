@@ -2,7 +2,7 @@
  * Detects a lost or old (rolled-back) disk. A node can see that its data directory is empty or is not the one it last opened, but
  * it cannot see a rollback. A snapshot of a running node's directory looks like a crash, and a snapshot of a stopped node's
  * directory looks like a clean stop. Peers therefore durably record each node's directory id and log position. A starting node
- * queries its peers, and has no vote until it knows which of these cases applies. The result is its **standing** (row model,
+ * queries its peers, and has no vote until it knows which of these cases applies. The result is its **status** (row model,
  * F11).
  *
  *     no peer knows another directory for this node       new member: votes immediately
@@ -47,7 +47,7 @@ import type { PeerReplyBody, WitnessRequestBody } from '../../ports/transport.js
 import { backgroundCall, type SendToPeer } from '../ask-peer.js';
 import { readRecord, WitnessedDirectories } from './witnessed-directories.js';
 
-export type Standing = 'unknown' | 'new' | 'healthy' | 'lost-disk' | 'old-disk';
+export type DirectoryStatus = 'unknown' | 'new' | 'healthy' | 'lost-disk' | 'old-disk';
 
 export interface WitnessPorts {
   readonly self: NodeId;
@@ -69,7 +69,7 @@ export interface WitnessPorts {
 }
 
 export interface WitnessStats {
-  readonly standing: Standing;
+  readonly standing: DirectoryStatus;
   readonly directory: { readonly id: string; readonly generation: number };
   /** Number of batches written only to record peers' reports. */
   readonly batches: number;
@@ -91,7 +91,7 @@ const RECORD_KEY = nodeKey('n\0directory');
 
 export class Witness {
   #record: DirectoryRecord;
-  #standing: Standing = 'unknown';
+  #status: DirectoryStatus = 'unknown';
   readonly #answers = new Map<NodeId, { isAmnesic: boolean }>();
   readonly #pending = new Map<NodeId, Subscription>();
   readonly #toldPositions = new Map<NodeId, number>();
@@ -124,12 +124,12 @@ export class Witness {
     else this.#write(this.#record, () => this.#round());
   }
 
-  get standing(): Standing {
-    return this.#standing;
+  get status(): DirectoryStatus {
+    return this.#status;
   }
 
   get isKnown(): boolean {
-    return this.#standing !== 'unknown';
+    return this.#status !== 'unknown';
   }
 
   /**
@@ -140,7 +140,7 @@ export class Witness {
     return this.#record.state !== 'unborn';
   }
 
-  /** Runs the task once the standing is known or HOLD_MS has passed. Runs it synchronously if that is already the case. */
+  /** Runs the task once the status is known or HOLD_MS has passed. Runs it synchronously if that is already the case. */
   whenKnown(task: () => void): Cancel {
     if (!this.isHoldingRequests) {
       task();
@@ -177,7 +177,7 @@ export class Witness {
   stats(): WitnessStats {
     const { id, generation } = this.#record;
     const toldPeers = this.#peers().filter((peer) => this.#isUpToDate(peer)).length;
-    return { standing: this.#standing, directory: { id, generation }, batches: this.#witnessed.batches, toldPeers };
+    return { standing: this.#status, directory: { id, generation }, batches: this.#witnessed.batches, toldPeers };
   }
 
   stop(): void {
@@ -246,29 +246,29 @@ export class Witness {
     const isVouchedFor = counted(peers) >= needed && counted(witnesses) >= halfOf(witnesses);
     if (!isVouchedFor && !peers.every((peer) => this.#answers.has(peer))) return;
     this.#isDeciding = true;
-    this.#write({ ...this.#record, state: 'confirmed' }, () => this.#settleStanding(isNew ? 'new' : 'healthy'));
+    this.#write({ ...this.#record, state: 'confirmed' }, () => this.#settleStatus(isNew ? 'new' : 'healthy'));
   }
 
   /** Switches to a new directory id after a lost or old disk is detected. Any of the node's data may be missing. */
   #replaceDirectory(): void {
     this.#isDeciding = true;
-    const reason = this.#record.state === 'unborn' || this.#standing === 'new' ? 'lost-disk' : 'old-disk';
+    const reason = this.#record.state === 'unborn' || this.#status === 'new' ? 'lost-disk' : 'old-disk';
     this.#record = { generation: this.#highestGeneration + 1, id: this.#newId(), lsn: 0, state: 'confirmed' };
     this.#toldPositions.clear();
     this.#toldLsns.clear();
     for (const call of this.#pending.values()) call.unsubscribe();
     this.#pending.clear();
-    this.#standing = 'unknown';
+    this.#status = 'unknown';
     const { id } = this.#record;
     this.ports.forgetAll(reason, { key: RECORD_KEY, value: encodeDirectory(this.#record) }, (error) => {
-      if (error === undefined && id === this.#record.id) this.#settleStanding(reason);
+      if (error === undefined && id === this.#record.id) this.#settleStatus(reason);
     });
   }
 
-  #settleStanding(standing: Standing): void {
+  #settleStatus(status: DirectoryStatus): void {
     this.#isDeciding = false;
     if (this.#isStopped) return;
-    this.#standing = standing;
+    this.#status = status;
     this.#endHold();
     this.#round();
   }
@@ -281,7 +281,7 @@ export class Witness {
     for (const task of held) task();
   }
 
-  /** Replaces the in-memory record once the new one is durable. If the write fails, the standing remains unknown. */
+  /** Replaces the in-memory record once the new one is durable. If the write fails, the status remains unknown. */
   #write(record: DirectoryRecord, done: () => void): void {
     const { id } = record;
     this.ports.engine.write([{ key: RECORD_KEY, value: encodeDirectory(record) }], (error) => {

@@ -80,7 +80,7 @@ describe('[M31] hosts vote', () => {
 });
 
 describe('[M31] only other hosts vouch for a disk', () => {
-  it.each(['old-disk', 'lost-disk'])('workers do not confirm each other (%s)', (standing) => {
+  it.each(['old-disk', 'lost-disk'])('workers do not confirm each other (%s)', (status) => {
     const cluster = withLargeHost();
     const host = nodesOf(cluster, 'a1');
     const snapshots = host.map((name) => cluster.snapshotDisk(name));
@@ -90,14 +90,14 @@ describe('[M31] only other hosts vouch for a disk', () => {
     expect(host.filter((name) => USERS.every((user) => cluster.locally(name, user).length === 0))).toEqual([]);
     cluster.advance(TOLD_MS);
     cluster.crash('b1');
-    host.forEach((name, at) => (standing === 'old-disk' ? cluster.restoreDisk(name, snapshots[at]!) : cluster.loseDisk(name)));
+    host.forEach((name, at) => (status === 'old-disk' ? cluster.restoreDisk(name, snapshots[at]!) : cluster.loseDisk(name)));
     for (const name of host) cluster.start(name);
     cluster.advance(5_000);
-    const standings = (): string[] => host.map((name) => cluster.node(name).standing);
-    expect(standings()).toEqual(host.map(() => 'unknown'));
+    const statuses = (): string[] => host.map((name) => cluster.node(name).standing);
+    expect(statuses()).toEqual(host.map(() => 'unknown'));
     cluster.start('b1');
     cluster.advance(2_000);
-    expect(standings()).toEqual(host.map(() => standing));
+    expect(statuses()).toEqual(host.map(() => status));
     cluster.start('c1');
     cluster.advance(30_000);
     expectAllCopies(cluster, ['x', 'y']);

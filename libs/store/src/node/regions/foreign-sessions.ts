@@ -16,7 +16,7 @@ import type { Clock } from '@app/time';
 import { isForeign, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
 import type { ClientCall } from '../replication/client-call.js';
 import type { QuorumAnswer } from '../replication/quorum-read.js';
-import type { Terms } from '../replication/request-terms.js';
+import type { ResolvedRequest } from '../replication/resolved-request.js';
 import type { RowStore } from '../rows/row-store.js';
 import type { RegionLinks } from './region-links.js';
 import type { RowFetch } from './row-fetch.js';
@@ -50,14 +50,14 @@ export class ForeignSessions {
     return isForeign(seen, own.tag, isLinked);
   }
 
-  /** Returns whether a read for these terms must use `read`, because it may need another region. */
-  mayFetch(key: RowKey, { seen, isBasis }: Terms): boolean {
+  /** Returns whether a read for this request must use `read`, because it may need another region. */
+  mayFetch(key: RowKey, { seen, isBasis }: ResolvedRequest): boolean {
     const { links, rows } = this.ports;
     return isBasis ? links.isLinked && !rows.header(key).context.covers(seen.context) : this.isForeign(seen);
   }
 
   /** Makes the session belong to this region. Call it only if the session is not foreign, or after `read`. */
-  adopted({ seen }: Terms): SeenRow {
+  adopted({ seen }: ResolvedRequest): SeenRow {
     const region = this.tag;
     // The token of a map from an earlier release names its region, but records no adds (G4).
     const recent = seen.recent ?? (region === undefined ? undefined : []);
@@ -65,15 +65,15 @@ export class ForeignSessions {
   }
 
   /** Returns the session to which a COMMIT adds its write. A foreign session will then span two regions, so it names neither. */
-  beforeCommit(terms: Terms): SeenRow {
-    return this.isForeign(terms.seen) ? { ...terms.seen, region: undefined } : this.adopted(terms);
+  beforeCommit(resolved: ResolvedRequest): SeenRow {
+    return this.isForeign(resolved.seen) ? { ...resolved.seen, region: undefined } : this.adopted(resolved);
   }
 
   /** @param readLocally reads the row in this region for the given session, and fails `call` if it cannot */
   read<T>(
     call: ClientCall<unknown>,
     key: RowKey,
-    { seen, isBasis }: Terms,
+    { seen, isBasis }: ResolvedRequest,
     context: CallContext,
     readLocally: (seen: SeenRow, use: Use<T>) => void,
     use: Use<T>,

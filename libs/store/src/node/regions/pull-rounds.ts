@@ -152,8 +152,8 @@ export class PullRounds {
     const compareWith = (source: NodeId): Observable<string> => {
       const slots = quorums.slotsFor(source);
       if (region.isDown || !slots.includes(1)) return EMPTY;
-      const terms = { region, source, epoch, slots, pace: this.#pace, counts: this.#counts };
-      const comparison = new RegionComparison(ports, { ...terms, onProgress: (share) => onProgress(share * slotCount(slots)) });
+      const options = { region, source, epoch, slots, pace: this.#pace, counts: this.#counts };
+      const comparison = new RegionComparison(ports, { ...options, onProgress: (share) => onProgress(share * slotCount(slots)) });
       return pause(ports.clock, Math.max(0, this.#comparedAtMs + COMPARE_EVERY_MS - ports.clock.monotonicMs())).pipe(
         tap(() => (this.#comparedAtMs = ports.clock.monotonicMs())),
         concatMap(() => comparison.run()),

@@ -88,7 +88,7 @@ export class RegionComparison {
 
   constructor(
     private readonly ports: ComparisonPorts,
-    private readonly terms: Comparison,
+    private readonly options: Comparison,
   ) {}
 
   /**
@@ -96,7 +96,7 @@ export class RegionComparison {
    * omitted, and fails if a call or a write fails. Unsubscribing stops the comparison; pending writes still complete.
    */
   run(): Observable<string | null> {
-    return this.#differingLeaves(firstRanges(this.terms.slots)).pipe(
+    return this.#differingLeaves(firstRanges(this.options.slots)).pipe(
       concatMap((leaves) => this.#pullLeaves(leaves)),
       map(() => this.#problem),
     );
@@ -107,14 +107,14 @@ export class RegionComparison {
     return this.#differing(ranges).pipe(
       concatMap((indexes) => {
         if (indexes.length === 0) return of(indexes);
-        if (depth < LEAF_DEPTH) return this.#differingLeaves(splitRanges({ depth, indexes }, this.terms.slots));
+        if (depth < LEAF_DEPTH) return this.#differingLeaves(splitRanges({ depth, indexes }, this.options.slots));
         return pause(this.ports.clock, ARRIVAL_PAUSE_MS).pipe(concatMap(() => this.#differing({ depth, indexes })));
       }),
     );
   }
 
   #differing({ depth, indexes }: Ranges): Observable<number[]> {
-    const { slots } = this.terms;
+    const { slots } = this.options;
     const bits = packBits(slots);
     const compare = (asked: number[], mask: string | Uint8Array): Observable<number[]> =>
       this.#ask('compared', () => ({
@@ -147,7 +147,7 @@ export class RegionComparison {
           ),
         LISTINGS_AT_ONCE,
       ),
-      tap(() => this.terms.onProgress(++doneCount / listingCount)),
+      tap(() => this.options.onProgress(++doneCount / listingCount)),
       last(null, null),
     );
   }
@@ -171,7 +171,7 @@ export class RegionComparison {
   #isWanted({ key, digest }: LeafRow): boolean {
     const { tables, requestTable, tree, links } = this.ports;
     if (digest === null || links.isRegional(key) || !tables.has(key.table)) return false;
-    if (!requestTable(key.table) || !this.terms.region.crosses(key.table)) {
+    if (!requestTable(key.table) || !this.options.region.crosses(key.table)) {
       this.#problem = `table ${key.table} is not yet in use in both regions, or its definitions differ`;
       return false;
     }
@@ -221,7 +221,7 @@ export class RegionComparison {
     const stored$ = new Observable<null>((subscriber) =>
       rows.applyDifference(key, difference, (error) => {
         if (error !== undefined) return subscriber.error(error);
-        if (!isPartial) this.terms.counts.rowsPulled++;
+        if (!isPartial) this.options.counts.rowsPulled++;
         subscriber.next(null);
         subscriber.complete();
       }),
@@ -244,7 +244,7 @@ export class RegionComparison {
   /** Waits for the rate limit, then builds the request in a new turn, because the tree must not be read in an engine callback. */
   #ask<Kind extends PullReplyBody['kind']>(expected: Kind, request: () => PullRequestBody): Observable<Reply<Kind>> {
     const { clock } = this.ports;
-    const { region, source, epoch, pace } = this.terms;
+    const { region, source, epoch, pace } = this.options;
     const reply$ = new Observable<Reply<Kind>>((subscriber) =>
       region.ask(source, { ...request(), epoch }, ANSWER_TIMEOUT_MS, (reply, error) => {
         if (reply?.kind !== expected) return subscriber.error(error ?? this.#malformed());
@@ -258,12 +258,12 @@ export class RegionComparison {
   }
 
   #received(byteCount: number, extraBytes = 0): void {
-    this.terms.counts.pulledBytes += byteCount;
-    this.terms.pace.sent(byteCount + extraBytes, this.ports.clock.monotonicMs());
+    this.options.counts.pulledBytes += byteCount;
+    this.options.pace.sent(byteCount + extraBytes, this.ports.clock.monotonicMs());
   }
 
   #malformed(): TriptychError {
-    return new TriptychError('STORE_RECORD_CORRUPT', `${this.terms.source} sent a malformed response`);
+    return new TriptychError('STORE_RECORD_CORRUPT', `${this.options.source} sent a malformed response`);
   }
 }
 

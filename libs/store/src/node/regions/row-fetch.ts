@@ -27,7 +27,7 @@ export interface RowFetchPorts {
 type Fetch = Extract<RegionRequestBody, { kind: 'fetch' }>;
 type Fetched = Extract<RegionReplyBody, { kind: 'fetched' }>;
 
-export interface FetchTerms {
+export interface FetchOptions {
   /** A session's state. The region queries more than a quorum if it needs to, as it would for the session itself. */
   readonly seen?: SeenRow;
   readonly level?: 'QUORUM' | 'ALL';
@@ -63,8 +63,8 @@ export class RowFetch {
    * Makes this replica's copy of the row include everything that a quorum of `region` has. Fails if the region is down or the
    * deadline passes. Unsubscribing keeps what has already arrived.
    */
-  fetch(region: LinkedRegion, { table, row }: RowKey, context: CallContext, terms: FetchTerms = {}): Observable<RemoteRow> {
-    const { seen, level, difference } = terms;
+  fetch(region: LinkedRegion, { table, row }: RowKey, context: CallContext, options: FetchOptions = {}): Observable<RemoteRow> {
+    const { seen, level, difference } = options;
     const session = seen && {
       seen: encodeSeen({ ...NOTHING_SEEN, context: seen.context, forgotten: seen.forgotten, region: region.tag }),
     };

@@ -34,7 +34,7 @@ export interface SlotSourcePorts {
   readonly treeOver: (slots: Uint8Array) => SharedTree | null;
 }
 
-export interface Standing {
+export interface SlotStatus {
   readonly vote: boolean;
   readonly isKept: boolean;
 }
@@ -53,7 +53,7 @@ export class SlotSource {
   /** @param pageBytes the total size of records at which a page is full, before compression */
   constructor(
     private readonly ports: SlotSourcePorts,
-    private readonly standingIn: (slots: readonly number[]) => Standing,
+    private readonly statusIn: (slots: readonly number[]) => SlotStatus,
     private readonly pageBytes: number,
   ) {}
 
@@ -73,12 +73,12 @@ export class SlotSource {
 
   #compare(request: SlotsRequestBody): PeerReplyBody {
     const slots = decodeSlots(request.slots).slice(0, SLOTS_PER_ANSWER);
-    const standing = this.standingIn(slots);
+    const status = this.statusIn(slots);
     const tree = this.ports.treeOver(slotMap(slots));
     if (tree !== null && request.hash !== undefined && sameBytes(tree.hash(0, 0), request.hash))
-      return { kind: 'slots', ...standing, rows: encodeLeafRows([]), more: false };
+      return { kind: 'slots', ...status, rows: encodeLeafRows([]), more: false };
     if (request.canStream === true && this.ports.compressor !== undefined)
-      return { kind: 'hashes', ...standing, leaves: tree && encodeLeafHashes(tree, slots), slotCount: this.#slotCount };
+      return { kind: 'hashes', ...status, leaves: tree && encodeLeafHashes(tree, slots), slotCount: this.#slotCount };
     // The peer runs an earlier release, and pulls each row that differs.
     const listed: LeafRow[] = [];
     let more = false;
@@ -89,7 +89,7 @@ export class SlotSource {
       listed.push(this.ports.rows.listed(key));
     }
     this.#checkComplete(ranges, request.after, { rows: listed, more });
-    return { kind: 'slots', ...standing, rows: encodeLeafRows(listed), more };
+    return { kind: 'slots', ...status, rows: encodeLeafRows(listed), more };
   }
 
   #page(request: StreamRequestBody, compressor: Compressor): PeerReplyBody {
@@ -118,8 +118,8 @@ export class SlotSource {
       break;
     }
     this.#checkComplete(ranges, request.after, { rows: examined, more: last !== null });
-    const standing = this.standingIn(slotsOfRanges(ranges));
-    return { kind: 'page', ...standing, records: encodePage(whole, compressor), rows: encodeLeafRows(listed), last };
+    const status = this.statusIn(slotsOfRanges(ranges));
+    return { kind: 'page', ...status, records: encodePage(whole, compressor), rows: encodeLeafRows(listed), last };
   }
 
   #sortedPage({ ranges, after }: StreamRequestBody, compressor: Compressor): PeerReplyBody {

@@ -9,7 +9,7 @@ import type { PreparedItem } from '../../core/row/prepared-batch.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { RowStore } from '../rows/row-store.js';
 import { foundItem, listFull, type DeltaPreparation, type FoundItem } from './delta-preparation.js';
-import { pendingOf, type Terms } from './request-terms.js';
+import { pendingOf, type ResolvedRequest } from './resolved-request.js';
 import { valueRejection } from '../input/client-state.js';
 
 export interface BatchRead {
@@ -28,10 +28,10 @@ export class BatchPreparation {
    * Returns the adds and then the removals, each in request order. The removals count as applied when the adds need room.
    * @param isAllOrNothing whether to throw LIST_FULL if any add does not fit, instead of rejecting that add
    */
-  prepare(request: PrepareBatchRequest, terms: Terms, read: BatchRead, isAllOrNothing: boolean): PreparedItem[] {
+  prepare(request: PrepareBatchRequest, resolved: ResolvedRequest, read: BatchRead, isAllOrNothing: boolean): PreparedItem[] {
     const { rows, single } = this;
     const { table, row, add, remove, refreshAtMs } = request;
-    const { schema, seen } = terms;
+    const { schema, seen } = resolved;
     const key = namesOf(request);
     const names = [...add.map(({ item }) => item), ...remove];
     assert(read.value.length === names.length, 'the read of a batch covers each of its items');
@@ -47,7 +47,7 @@ export class BatchPreparation {
       const at = add.length + index;
       const write: PrepareRequest = { table, row, item, operation: REMOVE };
       const found = foundAt(at);
-      const { delta } = single.prepare(write, terms, pendingOf(write, seen), found, latest[at]);
+      const { delta } = single.prepare(write, resolved, pendingOf(write, seen), found, latest[at]);
       const updates = [...new Set([...found.versions, ...latest[at]!])].filter(hasFields);
       return { outcome: found.item === null ? { result: 'absent' } : { result: 'removed', item: found.item }, delta, updates };
     });
@@ -59,7 +59,7 @@ export class BatchPreparation {
       // Append a new item in batch order, even if a concurrent add of it has arrived since the read.
       const placement = found.item === null ? 'last' : undefined;
       const write: PrepareRequest = { table, row, item, writtenAtMs, refreshAtMs, operation: { kind: 'add', value, placement } };
-      const prepared = single.prepare(write, terms, pendingOf(write, seen), found, latest[at], true);
+      const prepared = single.prepare(write, resolved, pendingOf(write, seen), found, latest[at], true);
       return { outcome: { result: found.item === null ? 'added' : 'present', item: prepared.item! }, delta: prepared.delta };
     });
     return [...adds, ...removals];

@@ -30,7 +30,7 @@ import {
   sparesOf,
 } from './coordinator-ports.js';
 import { QuorumWrite, type WritePlan } from './quorum-write.js';
-import { refuseLevel, writeTermsOf } from './request-terms.js';
+import { refuseLevel, resolveWrite } from './resolved-request.js';
 import { rowId } from '../rows/row-records.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
 import { checkSuperseded, decodeRequestDelta } from '../input/client-state.js';
@@ -43,9 +43,9 @@ export class Commits {
 
   /** Sends a prepared delta to all replicas. Cancelling the call only stops the wait; the write continues. */
   commit(request: CommitRequest, context: CallContext, call: ClientCall<CommitReply>): void {
-    const terms = writeTermsOf(request, this.ports);
-    const { schema, level } = terms;
-    const seen = this.ports.sessions().beforeCommit(terms);
+    const resolved = resolveWrite(request, this.ports);
+    const { schema, level } = resolved;
+    const seen = this.ports.sessions().beforeCommit(resolved);
     const delta = decodeRequestDelta(request.delta, request);
     checkSuperseded([delta], request, this.ports.rows);
     this.ports.checkWritable(request);
@@ -63,7 +63,7 @@ export class Commits {
   }
 
   commitAll(request: CommitAllRequest, context: CallContext, call: ClientCall<CommitAllReply>): void {
-    const { level } = writeTermsOf(request, this.ports);
+    const { level } = resolveWrite(request, this.ports);
     refuseLevel(level === 'ANY', 'ANY is not supported for batch adds');
     const deltas = request.deltas.map((bytes) => decodeRequestDelta(bytes, request));
     checkSuperseded(deltas, request, this.ports.rows);

@@ -52,7 +52,7 @@ import {
 import { Reads } from './reads.js';
 import { DeltaPreparation, foundItem, readsItemFirst, type FoundItem } from './delta-preparation.js';
 import type { QuorumAnswer } from './quorum-read.js';
-import { filterOf, pendingOf, readTermsOf, refuseLevel, writeTermsOf, type Terms } from './request-terms.js';
+import { filterOf, pendingOf, resolveRead, refuseLevel, resolveWrite, type ResolvedRequest } from './resolved-request.js';
 import { notSynced, type Page } from '../rows/row-records.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
 import { prepareUpdate } from './update-preparation.js';
@@ -75,23 +75,23 @@ export class Coordinator {
    * STORE_ROW_DAMAGED.
    */
   list(request: ListRequest, context: CallContext, call: ClientCall<ListReply>): void {
-    const terms = readTermsOf(request, this.ports);
+    const resolved = resolveRead(request, this.ports);
     const isNextPage = request.after !== undefined;
     refuseLevel(
-      terms.level === 'LINEARIZABLE' && (isNextPage || request.before !== undefined),
+      resolved.level === 'LINEARIZABLE' && (isNextPage || request.before !== undefined),
       'only the first page of a list can be LINEARIZABLE, because pages are read at different times',
     );
-    const wanted = filterOf(request, terms.schema);
+    const wanted = filterOf(request, resolved.schema);
     const { rows } = this.ports;
     const key = namesOf(request);
     const readPage = (): Page =>
       request.fromEnd ? rows.lastPage(key, request.limit, request.before) : rows.page(key, request.limit, request.after, wanted);
     let readValue: () => Page & Pick<ListReply, 'hidden'> = readPage;
     if (request.forLimits) readValue = () => this.#withLastWrites(key, readPage());
-    else if (request.withHidden && terms.schema.siblings === 'latest')
+    else if (request.withHidden && resolved.schema.siblings === 'latest')
       readValue = () => this.#withHidden(key, readPage(), isNextPage);
-    this.#reads.read(call, key, terms, terms.level, context, readValue, (answer) => {
-      const { achieved, seen } = replyOf(this.#basisOf(terms, answer));
+    this.#reads.read(call, key, resolved, resolved.level, context, readValue, (answer) => {
+      const { achieved, seen } = replyOf(this.#basisOf(resolved, answer));
       const { items, more, lookedTo, fromEnd, hidden } = answer.value;
       const total = answer.row.itemCount;
       if (request.forLimits) return call.answer({ ...answer.value, total, achieved, seen, knowsLimits: true });
@@ -108,12 +108,12 @@ export class Coordinator {
    * STORE_NOT_REPLICA or STORE_ROW_DAMAGED.
    */
   get(request: GetRequest, context: CallContext, call: ClientCall<GetReply>): void {
-    const terms = { ...readTermsOf(request, this.ports), isBasis: request.isBasis === true };
+    const resolved = { ...resolveRead(request, this.ports), isBasis: request.isBasis === true };
     const key = namesOf(request);
     const readValue = (): (Item | null)[] => this.ports.rows.items(key, request.items);
     const readDated = request.forLimits ? () => this.#withLastWrites(key, { items: readValue() }).items : readValue;
-    this.#reads.read(call, key, terms, terms.level, context, readDated, (answer) => {
-      const reply = { items: answer.value, ...replyOf(this.#basisOf(terms, answer)) };
+    this.#reads.read(call, key, resolved, resolved.level, context, readDated, (answer) => {
+      const reply = { items: answer.value, ...replyOf(this.#basisOf(resolved, answer)) };
       call.answer(request.forLimits ? { ...reply, total: answer.row.itemCount, knowsLimits: true } : reply);
     });
   }
@@ -128,8 +128,8 @@ export class Coordinator {
    * remove, if that remove had an unknown outcome or was acknowledged at ONE. A store with regions never skips an add (G1).
    */
   prepare(request: PrepareRequest, context: CallContext, call: ClientCall<PrepareReply>): void {
-    const terms = writeTermsOf(request, this.ports);
-    const { level, seen } = terms;
+    const resolved = resolveWrite(request, this.ports);
+    const { level, seen } = resolved;
     this.#checkCanMint(request);
     const { operation } = request;
     if (this.ports.room.isShort && operationAddsData(operation)) this.ports.room.checkAdd(request, level);
@@ -142,8 +142,8 @@ export class Coordinator {
     const answer = (found: FoundItem | null, { achieved, seen: before }: ReplyBasis, latest?: readonly LiveDelta[]): void => {
       const { delta, item } =
         operation.kind === 'update'
-          ? prepareUpdate(this.ports, this.#preparation, request, operation, terms, pending, found!)
-          : this.#preparation.prepare(request, terms, pending, found, latest);
+          ? prepareUpdate(this.ports, this.#preparation, request, operation, resolved, pending, found!)
+          : this.#preparation.prepare(request, resolved, pending, found, latest);
       const after = delta === null ? before : seenAfterPrepare(before, delta, found?.item === null);
       const reply = { achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item };
       if (request.refreshAtMs !== undefined) return call.answer({ ...reply, knowsLimits: true });
@@ -155,18 +155,22 @@ export class Coordinator {
     // so that the write is rejected now, before it has had any effect.
     const sessions = this.ports.sessions();
     const latest =
-      operation.kind === 'add' && (operation.placement === undefined || !readsForPlacement(operation.placement, terms))
+      operation.kind === 'add' && (operation.placement === undefined || !readsForPlacement(operation.placement, resolved))
         ? this.ports.rows.latestVersions(namesOf(request), request.item)
         : undefined;
     // A place without a cell counts too. The add would supersede it, and undo a move of an item that other replicas hold (F25).
-    const isNew = latest?.length === 0 && !sessions.isForeign(seen) && !terms.everyRegion;
-    if (isNew && !readsItemFirst(terms) && this.#seemsReachable(request, terms)) {
-      return answer(null, { achieved: achievedBy(this.ports, level, [this.ports.self]), seen: sessions.adopted(terms) }, latest);
+    const isNew = latest?.length === 0 && !sessions.isForeign(seen) && !resolved.everyRegion;
+    if (isNew && !readsItemFirst(resolved) && this.#seemsReachable(request, resolved)) {
+      return answer(
+        null,
+        { achieved: achievedBy(this.ports, level, [this.ports.self]), seen: sessions.adopted(resolved) },
+        latest,
+      );
     }
     const readValue = (): readonly LiveDelta[] => this.ports.rows.versions(request, request.item);
     // SESSION allows a read from a single replica, but the read behind a write needs a quorum.
-    this.#reads.read(call, request, terms, level === 'SESSION' ? 'QUORUM' : level, context, readValue, (read) =>
-      answer(foundItem(read.value, read.row, terms.schema), this.#basisOf(terms, read)),
+    this.#reads.read(call, request, resolved, level === 'SESSION' ? 'QUORUM' : level, context, readValue, (read) =>
+      answer(foundItem(read.value, read.row, resolved.schema), this.#basisOf(resolved, read)),
     );
   }
 
@@ -175,18 +179,18 @@ export class Coordinator {
    * call would be cheaper, but a retry would then be a second operation (row model, "One operation, many attempts").
    */
   prepareBatch(request: PrepareBatchRequest, context: CallContext, call: ClientCall<PrepareBatchReply>): void {
-    const terms = writeTermsOf(request, this.ports);
-    if (this.ports.room.isShort && request.add.length > 0) this.ports.room.checkAdd(request, terms.level);
+    const resolved = resolveWrite(request, this.ports);
+    if (this.ports.room.isShort && request.add.length > 0) this.ports.room.checkAdd(request, resolved.level);
     const names = [...request.add.map(({ item }) => item), ...request.remove];
-    this.#readBatch(call, request, names, terms, context, (read) => {
-      const items = this.#batches.prepare(request, terms, read, false);
+    this.#readBatch(call, request, names, resolved, context, (read) => {
+      const items = this.#batches.prepare(request, resolved, read, false);
       const updates = items
         .flatMap((item) => item.updates ?? [])
         .flatMap((update) => endingWith(update).map((cell) => ({ dot: update.dot, cell })));
       call.answer({
         batch: encodeBatch(items),
         ...(updates.length > 0 && { updates }),
-        ...replyOf(this.#basisOf(terms, read)),
+        ...replyOf(this.#basisOf(resolved, read)),
         ...(request.refreshAtMs !== undefined && { knowsLimits: true }),
       });
     });
@@ -194,15 +198,15 @@ export class Coordinator {
 
   /** Like `prepareBatch`, for adds that are all accepted or all rejected. */
   prepareAll(request: AddAllRequest, context: CallContext, call: ClientCall<PrepareAllReply>): void {
-    const terms = writeTermsOf(request, this.ports);
-    refuseLevel(terms.level === 'ANY', 'ANY is not supported for batch adds');
+    const resolved = resolveWrite(request, this.ports);
+    refuseLevel(resolved.level === 'ANY', 'ANY is not supported for batch adds');
     const { table, row, items, onlyIfNew = false } = request;
-    if (this.ports.room.isShort) this.ports.room.checkAdd(request, terms.level);
+    if (this.ports.room.isShort) this.ports.room.checkAdd(request, resolved.level);
     const names = items.map(({ item }) => item);
-    this.#readBatch(call, request, names, terms, context, (read) => {
-      const { achieved } = this.#basisOf(terms, read);
+    this.#readBatch(call, request, names, resolved, context, (read) => {
+      const { achieved } = this.#basisOf(resolved, read);
       if (onlyIfNew && read.value.some((versions) => versions.some(isCell))) return call.answer({ achieved, deltas: [] });
-      const batch = this.#batches.prepare({ table, row, add: items, remove: [] }, { ...terms, isImport: true }, read, true);
+      const batch = this.#batches.prepare({ table, row, add: items, remove: [] }, { ...resolved, isImport: true }, read, true);
       const deltas = deltasOf(batch).map((delta) => encodeDelta(delta));
       call.answer(onlyIfNew ? { achieved, deltas, areNew: true } : { achieved, deltas });
     });
@@ -225,14 +229,14 @@ export class Coordinator {
     call: ClientCall<unknown>,
     request: RowKey,
     items: readonly string[],
-    terms: Terms,
+    resolved: ResolvedRequest,
     context: CallContext,
     use: (read: QuorumAnswer<BatchRead['value']>) => void,
   ): void {
     const key = namesOf(request);
     this.#checkCanMint(key);
     const readVersions = (): BatchRead['value'] => this.ports.rows.versionsOfAll(key, items);
-    this.#reads.read(call, key, terms, terms.level === 'SESSION' ? 'QUORUM' : terms.level, context, readVersions, use);
+    this.#reads.read(call, key, resolved, resolved.level === 'SESSION' ? 'QUORUM' : resolved.level, context, readVersions, use);
   }
 
   /**
@@ -246,7 +250,7 @@ export class Coordinator {
   }
 
   /** Estimates whether enough replicas or stand-ins are up. Only their responses can confirm it. */
-  #seemsReachable(key: RowKey, { schema, level }: Terms): boolean {
+  #seemsReachable(key: RowKey, { schema, level }: ResolvedRequest): boolean {
     const { self, detector } = this.ports;
     const { sets, others } = placementOf(this.ports, key);
     let alive = Infinity;
@@ -260,11 +264,11 @@ export class Coordinator {
   }
 
   #basisOf(
-    terms: Terms,
+    resolved: ResolvedRequest,
     { row, replicas, votes, versions, repaired, hedged, isSessionAhead }: QuorumAnswer<unknown>,
   ): ReplyBasis {
-    const { level } = terms;
-    const after = seenAfterRead(this.ports.sessions().adopted(terms), row, isQuorum(this.ports, votes), this.ports.hlc.last);
+    const { level } = resolved;
+    const after = seenAfterRead(this.ports.sessions().adopted(resolved), row, isQuorum(this.ports, votes), this.ports.hlc.last);
     return {
       achieved: achievedBy(this.ports, level, replicas, { versions, repaired, hedged, tokenAhead: isSessionAhead }),
       seen: after,
@@ -276,5 +280,5 @@ export class Coordinator {
  * Other replicas may hold an item that this one has missed. A second cell would lose to theirs, and its position would be ignored
  * (F25). A sloppy write must succeed without a quorum, so it reads only to find a neighbour.
  */
-const readsForPlacement = (placement: Placement, { schema, level }: Terms): boolean =>
+const readsForPlacement = (placement: Placement, { schema, level }: ResolvedRequest): boolean =>
   typeof placement === 'object' || !mayBeSloppy(schema, level);

@@ -25,7 +25,7 @@ import type { DotMinter } from '../rows/dot-minter.js';
 import { PromisedAdds } from '../rows/promised-adds.js';
 import { rowDamaged } from '../rows/row-records.js';
 import type { RowStore } from '../rows/row-store.js';
-import type { Terms } from './request-terms.js';
+import type { ResolvedRequest } from './resolved-request.js';
 
 export interface FoundItem {
   readonly item: Item | null;
@@ -89,31 +89,32 @@ export class DeltaPreparation {
    */
   prepare(
     request: PrepareRequest,
-    terms: Terms,
+    resolved: ResolvedRequest,
     uncertain: PendingWrites,
     atQuorum: FoundItem | null,
     latest?: readonly LiveDelta[],
     hasRoom = false,
   ): PreparedWrite {
     const { rows, minter, hlc, clock } = this.ports;
-    const { schema } = terms;
+    const { schema } = resolved;
     const { operation, item } = request;
     assert(operation.kind !== 'update', 'update-preparation.ts prepares updates');
     assert(
-      atQuorum !== null || (operation.kind === 'add' && !readsItemFirst(terms)),
+      atQuorum !== null || (operation.kind === 'add' && !readsItemFirst(resolved)),
       'only a plain add skips the read (F4, F20)',
     );
     // A recent add has no date in the token, so a removal that is limited by date leaves it alone.
     const pending =
       request.writtenBeforeMs === undefined
-        ? withAbsentAdds(uncertain, terms.seen, item, atQuorum?.row ?? rows.latestHeader(request))
+        ? withAbsentAdds(uncertain, resolved.seen, item, atQuorum?.row ?? rows.latestHeader(request))
         : uncertain;
     // An add leaves an existing item unchanged, except in tables where an add overwrites the value.
     const found = schema.siblings === 'latest' ? null : (atQuorum?.item ?? null);
     // If a removal that the session does not list may still delete the item, an add rewrites it unchanged (seen-batch.ts).
     // Another region may always hold such a removal, even one that is unlinked at present (G1).
     // So may another replica, if the item was read from this one alone.
-    const mayBeRemoved = terms.level === 'ONE' || hasUnlistedRemovals(terms.seen) || (this.ports.hasRegions() && !terms.isImport);
+    const mayBeRemoved =
+      resolved.level === 'ONE' || hasUnlistedRemovals(resolved.seen) || (this.ports.hasRegions() && !resolved.isImport);
     const refreshAtMs = operation.kind === 'add' ? request.refreshAtMs : undefined;
     const kept =
       operation.kind === 'add' && pending.dots.length === 0 && (mayBeRemoved || refreshAtMs !== undefined) ? found : null;
@@ -162,8 +163,8 @@ export class DeltaPreparation {
     const asked = hlc.observe(named, clock.wallMs()) ? named : reading;
     // A write's timestamp must also be later than those of the pending writes that it supersedes. Otherwise, a value that had
     // lost to a pending write would win again when this write arrives.
-    const superseded = [...held.map((each) => each.hlc), ...(isPending ? [terms.seen.hlc, pending.delta?.hlc ?? 0] : [])];
-    const date = readsItemFirst(terms)
+    const superseded = [...held.map((each) => each.hlc), ...(isPending ? [resolved.seen.hlc, pending.delta?.hlc ?? 0] : [])];
+    const date = readsItemFirst(resolved)
       ? Math.max(asked, ...superseded.map((earlier) => Math.min(earlier + 1, Number.MAX_SAFE_INTEGER)))
       : asked;
     const stamp = refreshAtMs === undefined ? date : refreshReading(refreshAtMs, held, pending.delta);
@@ -201,7 +202,8 @@ export class DeltaPreparation {
  * timestamp. This applies to LINEARIZABLE writes and to tables where an add overwrites the value. Without the read, an
  * acknowledged write could lose to an earlier write from a node whose clock is ahead (F20).
  */
-export const readsItemFirst = ({ level, schema }: Terms): boolean => level === 'LINEARIZABLE' || schema.siblings === 'latest';
+export const readsItemFirst = ({ level, schema }: ResolvedRequest): boolean =>
+  level === 'LINEARIZABLE' || schema.siblings === 'latest';
 
 export const listFull = ({ maxItemsPerRow: max }: TableSchema): TriptychError =>
   new TriptychError('LIST_FULL', `a list holds at most ${max} items`, { max });

@@ -6,7 +6,7 @@ import type { RowPlacement } from '../membership/cluster-view.js';
 import type { ClientCall } from './client-call.js';
 import { type CoordinatorPorts, placementOf } from './coordinator-ports.js';
 import { QuorumRead, type QuorumAnswer } from './quorum-read.js';
-import type { Terms } from './request-terms.js';
+import type { ResolvedRequest } from './resolved-request.js';
 import { checkStaleCopy } from './stale-copy-check.js';
 
 export class Reads {
@@ -19,24 +19,24 @@ export class Reads {
   read<T>(
     call: ClientCall<unknown>,
     key: RowKey,
-    terms: Terms,
+    resolved: ResolvedRequest,
     level: ConsistencyLevel,
     context: CallContext,
     readValue: () => T,
     use: (answer: QuorumAnswer<T>) => void,
   ): void {
-    if (terms.everyRegion) {
+    if (resolved.everyRegion) {
       placementOf(this.ports, key);
       const readHere = (then: typeof use) =>
-        this.read(call, key, { ...terms, everyRegion: false }, level, context, readValue, then);
+        this.read(call, key, { ...resolved, everyRegion: false }, level, context, readValue, then);
       return this.ports.everyRegion().read(call, key, level === 'ALL' ? 'ALL' : 'QUORUM', context, readHere, use);
     }
     const sessions = this.ports.sessions();
-    if (!sessions.mayFetch(key, terms)) return this.#readInRegion(call, key, terms.seen, level, context, readValue, use);
+    if (!sessions.mayFetch(key, resolved)) return this.#readInRegion(call, key, resolved.seen, level, context, readValue, use);
     sessions.read(
       call,
       key,
-      terms,
+      resolved,
       context,
       (seen, then) => this.#readInRegion(call, key, seen, level, context, readValue, then),
       use,

@@ -9,7 +9,7 @@ import type { PendingWrites } from '../../core/row/superseded-dots.js';
 import { VALUE_MAX_BYTES } from '../../core/row/table-schema.js';
 import { rowDamaged } from '../rows/row-records.js';
 import type { DeltaPreparation, DeltaPreparationPorts, FoundItem, PreparedWrite } from './delta-preparation.js';
-import type { Terms } from './request-terms.js';
+import type { ResolvedRequest } from './resolved-request.js';
 
 /** @throws TriptychError ITEM_NOT_FOUND, LIST_FULL, REQUEST_INVALID, STORE_VALUE_TOO_LARGE, STORE_ROW_DAMAGED */
 export function prepareUpdate(
@@ -17,7 +17,7 @@ export function prepareUpdate(
   room: Pick<DeltaPreparation, 'reserveRoom'>,
   request: PrepareRequest,
   { fields: changes, defaults }: Extract<Operation, { kind: 'update' }>,
-  { schema, seen }: Terms,
+  { schema, seen }: ResolvedRequest,
   uncertain: PendingWrites,
   { versions, row }: FoundItem,
 ): PreparedWrite {

@@ -189,8 +189,8 @@ export class RowWatches {
   /** @returns the number of items read or sent */
   #deliver(watch: Watch): number {
     try {
-      const obstacle = this.ports.refusal(watch.key);
-      if (obstacle !== null) throw obstacle;
+      const refusal = this.ports.refusal(watch.key);
+      if (refusal !== null) throw refusal;
       if (watch.catchingUp !== null) return 0;
       if (watch.demand.credit < 1) {
         watch.demand.whenCredit(() => this.#schedule(watch));

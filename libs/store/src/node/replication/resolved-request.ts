@@ -15,7 +15,7 @@ import { tableWaiting } from '../rows/row-records.js';
 import { decodeRequestDelta, decodeRequestSeen } from '../input/client-state.js';
 import { check } from '../input/fields.js';
 
-export interface Terms {
+export interface ResolvedRequest {
   /** Whether the read involves every linked region (G6). */
   readonly everyRegion: boolean;
   /** An import does not rewrite the items that it finds (G1). */
@@ -27,7 +27,7 @@ export interface Terms {
   readonly isBasis?: boolean;
 }
 
-export interface TermsPorts {
+export interface ResolutionPorts {
   readonly tables: ReadonlyMap<string, TableSchema>;
   /** Returns whether a table is active (features.ts). A request starts the activation of a table that is `activatedByUse`. */
   readonly requestTable: (table: string) => boolean;
@@ -35,24 +35,24 @@ export interface TermsPorts {
   readonly clock: Clock;
 }
 
-export function readTermsOf(request: RowRequest, ports: TermsPorts): Terms {
-  const terms = termsOf(request, ports);
-  refuseLevel(terms.level === 'ANY', 'ANY is only valid for writes');
-  return terms;
+export function resolveRead(request: RowRequest, ports: ResolutionPorts): ResolvedRequest {
+  const resolved = resolve(request, ports);
+  refuseLevel(resolved.level === 'ANY', 'ANY is only valid for writes');
+  return resolved;
 }
 
-export function writeTermsOf(request: RowRequest, ports: TermsPorts): Terms {
-  const terms = termsOf(request, ports);
-  if (terms.level === 'ANY')
-    refuseLevel(terms.schema.sloppy !== true, `ANY needs a table that allows sloppy quorums; ${request.table} does not`);
-  return terms;
+export function resolveWrite(request: RowRequest, ports: ResolutionPorts): ResolvedRequest {
+  const resolved = resolve(request, ports);
+  if (resolved.level === 'ANY')
+    refuseLevel(resolved.schema.sloppy !== true, `ANY needs a table that allows sloppy quorums; ${request.table} does not`);
+  return resolved;
 }
 
 /**
  * Also advances the local clock to the session's clock. The session's next write then gets a later timestamp than anything the
  * session has seen (F16).
  */
-function termsOf(request: RowRequest, { tables, requestTable, hlc, clock }: TermsPorts): Terms {
+function resolve(request: RowRequest, { tables, requestTable, hlc, clock }: ResolutionPorts): ResolvedRequest {
   const schema = tables.get(request.table);
   if (schema === undefined) throw new TriptychError('REQUEST_INVALID', `unknown table ${request.table}`);
   if (!requestTable(request.table)) throw tableWaiting(request.table);

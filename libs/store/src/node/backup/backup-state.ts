@@ -2,7 +2,7 @@
  * Reports this node's state to a backup. The backup uses that state to decide whether a mark, a record that it writes to each
  * node's log, is a complete restore point (judge-mark.ts).
  */
-import type { BackupStanding, MarkAnswer } from '../../core/backup/backup-messages.js';
+import type { NodeBackupState, MarkAnswer } from '../../core/backup/backup-messages.js';
 import type { Mark } from '../../core/backup/mark.js';
 import { UPDATES_FEATURE, UPSERTS_FEATURE } from '../../core/membership/features.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
@@ -15,7 +15,7 @@ export interface MarkedNode {
   readonly engine: Pick<StorageEngine, 'get' | 'write' | 'closeSegment'>;
 }
 
-export function backupStanding(node: MarkedNode['node']): BackupStanding {
+export function backupStateOf(node: MarkedNode['node']): NodeBackupState {
   const {
     witness,
     damagedRows,
@@ -38,10 +38,10 @@ export function markNode({ node, engine }: MarkedNode, mark: Mark, settled: (ans
   if (rejection !== null) return settled(rejection);
   // Also check the state before the write. Rows that are fetched from now on may be logged after the mark, and would then be
   // missing from the backup.
-  const before = backupStanding(node);
+  const before = backupStateOf(node);
   placeMark(engine, mark, (error, segment) => {
     if (error !== null) return settled(error);
-    const after = backupStanding(node);
+    const after = backupStateOf(node);
     const isComplete = before.isComplete && after.isComplete && before.epoch === after.epoch;
     const hasUpdates = node.members.membership?.features?.includes(UPDATES_FEATURE) === true;
     const hasUpserts = node.members.membership?.features?.includes(UPSERTS_FEATURE) === true;

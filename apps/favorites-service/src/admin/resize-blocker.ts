@@ -11,7 +11,7 @@ const BRIEF: ReadonlySet<ReasonCode> = new Set([
   'superseded',
 ]);
 
-export class ResizeObstacle {
+export class ResizeBlocker {
   #last: { readonly reason: string; readonly epoch: number | undefined } | null = null;
 
   constructor(private readonly node: Pick<StoreNode, 'members'>) {}

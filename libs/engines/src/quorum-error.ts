@@ -17,7 +17,7 @@ export interface ReachedNode {
  * Returns an error if no row can have a quorum, and null otherwise.
  * @param members the members of the ring; at least one
  */
-export function quorumObstacle(members: readonly ReachedNode[], replicationFactor: number): TriptychError | null {
+export function quorumError(members: readonly ReachedNode[], replicationFactor: number): TriptychError | null {
   const needed = Math.floor(replicationFactor / 2) + 1;
   const up = members.filter(({ connection }) => connection === 'up' || connection === 'idle');
   // A row's replicas are spread over as many zones as possible.

@@ -17,13 +17,13 @@ import type { Circuit, CircuitRegistry } from '@app/circuit';
 import { backgroundCall, Silence } from '@app/store';
 import type { Clock } from '@app/time';
 import type { Reach } from './attempt-run.js';
-import type { Standing } from './coordinator-order.js';
+import type { NodeStatus } from './coordinator-order.js';
 import type { StoreTransport } from './store-transport.js';
 
 /** Circuit names in the registry. Each node has both circuits, because a node with a full disk fails only writes. */
 export type StoreDependency = 'store-read' | 'store-write';
 
-export interface NodeStandingsOptions {
+export interface NodeHealthOptions {
   readonly transport: StoreTransport;
   readonly circuits: CircuitRegistry;
   readonly clock: Clock;
@@ -43,17 +43,17 @@ interface KnownNode {
   lateUntilMs: number;
 }
 
-export class NodeStandings implements Reach {
+export class NodeHealth implements Reach {
   readonly #nodes = new Map<NodeId, KnownNode>();
 
-  constructor(private readonly options: NodeStandingsOptions) {}
+  constructor(private readonly options: NodeHealthOptions) {}
 
   circuit(dependency: StoreDependency, node: NodeId): Circuit {
     return (this.#known(node).circuits[dependency] ??= this.options.circuits.circuit(dependency, node));
   }
 
   /** @param needed the circuits that must not be open. A write also needs the read circuit. */
-  standingOf(member: RingMember, needed: readonly StoreDependency[]): Standing {
+  statusOf(member: RingMember, needed: readonly StoreDependency[]): NodeStatus {
     const { node } = member;
     if (this.options.transport.isDown(member)) return 'avoided';
     const { circuits, silence, lateUntilMs } = this.#known(node);
