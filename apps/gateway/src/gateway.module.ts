@@ -1,6 +1,7 @@
 import { ConfigurableModuleBuilder, type DynamicModule, Global, Module, type Type } from '@nestjs/common';
 import { CLUSTER_AGENT } from '@app/cluster-agent';
 import { WarmUpPage, WarmUpRoutes } from '@app/film-platform/process/warm-up';
+import { BUILT_IN_POLICIES } from '@app/film-platform/services/film-services.module';
 import { CONFIGURATION_PROVIDERS, TRIPTYCH_OPTIONS_FACTORY } from '@app/nest/configuration/configuration-providers';
 import {
   CONFIGURATION,
@@ -16,7 +17,7 @@ import { triptychOfGateway } from '@app/film-platform/triptych.module';
 import { BookmarksModule } from './bookmarks/bookmarks.module.js';
 import { FavoritesModule } from './favorites/favorites.module.js';
 import { FilmsModule } from './films/films.module.js';
-import { HomeController } from './home/home.controller.js';
+import { CIRCUITS, HomeController } from './home/home.controller.js';
 import { HomeModule } from './home/home.module.js';
 import { RatingsModule } from './ratings/ratings.module.js';
 
@@ -52,8 +53,9 @@ const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<GatewayModuleO
     ...CONFIGURATION_PROVIDERS,
     { provide: WarmUpRoutes, useValue: { favorites: FavoritesModule } },
     { provide: WarmUpPage, useClass: HomeController },
+    { provide: BUILT_IN_POLICIES, useValue: CIRCUITS },
   ],
-  exports: [WarmUpRoutes, WarmUpPage, GATEWAY_OPTIONS, CONFIGURATION, LOGGER, SECRETS, CLUSTER_AGENT.gateway],
+  exports: [WarmUpRoutes, WarmUpPage, BUILT_IN_POLICIES, GATEWAY_OPTIONS, CONFIGURATION, LOGGER, SECRETS, CLUSTER_AGENT.gateway],
 })
 export class GatewayModule extends ConfigurableModuleClass {
   static override forRoot(options: GatewayModuleOptions & GatewayFeatures = {}): DynamicModule {

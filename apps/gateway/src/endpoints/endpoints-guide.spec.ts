@@ -29,9 +29,8 @@ describe('docs/extend/endpoints.md', () => {
   it('gives the deadlines and timeouts of the home page', () => {
     const source = textOf('apps/gateway/src/home/home.controller.ts');
     expect(source).toContain('{ rows: 0.25, films: 0.45, cells: 0.8 }');
-    const policies = textOf('libs/services/src/declaration/built-in-declarations.ts');
     for (const deadline of ['75 ms', '135 ms', '240 ms']) expect(guide).toContain(`| ${deadline} |`);
-    for (const timeout of [120, 70]) expect(policies).toContain(`timeoutMs: ${timeout}`);
+    for (const timeout of [120, 70]) expect(source).toContain(`timeoutMs: ${timeout}`);
     expect(guide).toContain('(70 ms for rows, 120 ms for lookups)');
   });
 });

@@ -1,60 +1,55 @@
-/** Assembles the home page from the replies of its services. A reply covers all cells, and is split by cell only if it is degraded. */
+/** Assembles the home page from the replies of its services. A reply covers many cells, and is split by cell only if it is degraded. */
 import type { Served } from '@app/circuit';
 import type { Film } from '@app/films';
 import type { Bookmark, Favorite, Rating } from '@app/services';
+import type { RowOfFilms } from '@app/film-platform/services/known-rows';
 import type { FilmRows } from '@app/film-platform/services/request-services';
 import { causeOf } from '@app/nest/services/or-missing';
 import { CELL_PARTS, type DegradedPart, type HomeCell, type HomePage, type HomePart, type HomeRow } from './home-view.js';
 
-export interface Grid {
-  readonly listed: Served<FilmRows | null>;
-  /** In the order of the listed rows. */
-  readonly filmsOfRows: readonly Served<readonly string[] | null>[];
-  /** The film of each cell, row by row. */
-  readonly films: readonly string[];
+/** Returns the film of each cell, row by row. */
+export function filmsIn(rows: readonly RowOfFilms[]): string[] {
+  const all: string[] = [];
+  for (const { films } of rows) for (const film of films.value ?? []) all.push(film);
+  return all;
 }
 
-export function gridOf(listed: Grid['listed'], filmsOfRows: Grid['filmsOfRows']): Grid {
-  const films: string[] = [];
-  for (const { value } of filmsOfRows) for (const film of value ?? []) films.push(film);
-  return { listed, filmsOfRows, films };
-}
-
-interface PageParts {
-  readonly grid: Grid;
-  /** In the order of `grid.films`. */
+/** Consecutive rows whose cells were looked up together. */
+export interface Section {
+  readonly rows: readonly RowOfFilms[];
+  /** In the order of `filmsIn(rows)`. */
   readonly films: readonly Served<Film | null>[];
   readonly favorites: Served<ReadonlyMap<string, Favorite> | null>;
   readonly bookmarks: Served<ReadonlyMap<string, Bookmark> | null>;
   readonly ratings: Served<ReadonlyMap<string, Rating> | null>;
 }
 
-export function pageOf(parts: PageParts): HomePage {
-  const { listed, filmsOfRows } = parts.grid;
+export function pageOf(listed: Served<FilmRows | null>, sections: readonly Section[]): HomePage {
   const degraded = new DegradedParts();
   degraded.note('rows', listed);
   for (const name of listed.value?.missing ?? []) degraded.add('rows', null, false, name);
   const rows: HomeRow[] = [];
-  let cell = 0;
-  for (const [at, films] of filmsOfRows.entries()) {
-    const { id, title } = listed.value!.rows[at]!;
-    degraded.note('row', films, id);
-    const cells: HomeCell[] = [];
-    while (cells.length < (films.value?.length ?? 0)) cells.push(cellOf(parts, cell++, id, degraded));
-    // Empty rows are omitted, unless they are empty because of a failure.
-    if (films.degraded || cells.length > 0) rows.push({ id, title, degraded: films.degraded, cells });
+  for (const section of sections) {
+    let at = 0;
+    for (const { row, films } of section.rows) {
+      const { id, title } = row;
+      degraded.note('row', films, id);
+      const cells: HomeCell[] = [];
+      for (const filmId of films.value ?? []) cells.push(cellOf(filmId, section.films[at++]!, section, id, degraded));
+      // Empty rows are omitted, unless they are empty because of a failure.
+      if (films.degraded || cells.length > 0) rows.push({ id, title, degraded: films.degraded, cells });
+    }
   }
   return { rows, degraded: degraded.all() };
 }
 
 function cellOf(
-  { grid, films, favorites, bookmarks, ratings }: PageParts,
-  at: number,
+  filmId: string,
+  film: Served<Film | null>,
+  { favorites, bookmarks, ratings }: Section,
   row: string,
   degraded: DegradedParts,
 ): HomeCell {
-  const filmId = grid.films[at]!;
-  const film = films[at]!;
   const bookmark = bookmarks.value?.get(filmId);
   const rating = ratings.value?.get(filmId);
   const cell: HomeCell = {

@@ -1,41 +1,50 @@
 /**
- * The home page: rows of films, with all the data that each cell shows. Five services supply it, and each call of an injected client
- * passes through that service's circuit breaker, whose policy is in built-in-declarations.ts.
- *
- *     part                  circuit     timeout   fallback
- *     the rows              rows         70 ms    the user's last rows, or none
- *     the films of a row    rows         70 ms    the row's last films, or none
- *     film                  films       120 ms    the last known film, or null
- *     isFavorite            favorites   120 ms    null, because an earlier value would appear to undo the user's last action
- *     bookmark              bookmarks   120 ms    null
- *     rating                ratings     120 ms    null
- *
- * The user's three lists are read while the rows are being chosen, so a page normally waits for the store only once.
+ * The home page: rows of films, with all the data that each cell shows. Five services supply it, in three stages: the rows, the films
+ * of each row, and the cells. Every call of an injected client passes through that service's circuit breaker, and is followed here by
+ * its fallback. The user's lists are read during the first stage, so a page normally waits for the store only once.
  */
 import { Controller, Get, Param, Query } from '@nestjs/common';
-import { catchError, connect, defaultIfEmpty, forkJoin, map, type Observable, of, switchMap } from 'rxjs';
+import { catchError, defaultIfEmpty, defer, finalize, forkJoin, map, type Observable, of, switchMap } from 'rxjs';
 import type { Served } from '@app/circuit';
 import { TriptychError } from '@app/contracts';
-import { FAVORITES_LOOKED_AT, type RowFilmsRequest } from '@app/services';
+import type { Bookmark, Favorite, FilmRow, Rating, RowsRequest } from '@app/services';
 import { CatalogFilms } from '@app/film-platform/catalog/catalog-films';
 import { BookmarksService, FavoritesService, RatingsService, RowsService } from '@app/film-platform/services/built-in-services';
-import { ReadAhead } from '@app/film-platform/services/read-ahead';
-import { KnownRows, viewerOf } from '@app/film-platform/services/known-rows';
+import { KnownRows, type RowOfFilms, viewerOf } from '@app/film-platform/services/known-rows';
+import type { FilmRows } from '@app/film-platform/services/request-services';
+import type { BuiltInPolicies } from '@app/film-platform/services/service-layer';
+import { type FilmList, StoredLists } from '@app/film-platform/services/stored-lists';
 import { Context } from '@app/nest/request/context.decorator';
 import { Operation } from '@app/nest/request/operation';
 import type { RequestContext } from '@app/nest/request/request-context';
 import { eachOrMissing, orMissing } from '@app/nest/services/or-missing';
 import { fresh, served } from '@app/nest/services/served';
-import { type Grid, gridOf, pageOf } from './home-page.js';
+import { filmsIn, pageOf, type Section } from './home-page.js';
 import { HomePage, HomePath, HomeQuery } from './home-view.js';
+import { ListReader } from './list-reader.js';
 
 /**
  * The deadline of each stage, as a fraction of the page's time from its start. A fast stage leaves more time for the next one, and a
  * slow stage cannot use up the time of the others. The remainder is for building and sending the page.
  */
 const STAGE_ENDS = { rows: 0.25, films: 0.45, cells: 0.8 } as const;
-/** How much of each list is read ahead. The rows service shares the read of the favorites, of which it needs both ends. */
-const READ_AHEAD = { favorites: 2 * FAVORITES_LOOKED_AT, marks: 50 } as const;
+
+/**
+ * The circuit breaker of each service, which the gateway's other pages share. A circuit opens if half of its recent calls fail or are
+ * slow. A call must time out before its stage ends, or the failure would not count. Hedging is left to the store's client.
+ */
+export const CIRCUITS: BuiltInPolicies = {
+  rows: { timeoutMs: 70, slowMs: 60, hedge: false },
+  films: { timeoutMs: 120, slowMs: 100, hedge: false },
+  favorites: { timeoutMs: 120, slowMs: 100, hedge: false },
+  bookmarks: { timeoutMs: 120, slowMs: 100, hedge: false },
+  ratings: { timeoutMs: 120, slowMs: 100, hedge: false },
+};
+
+/** How much of each list is read ahead. The rows service shares a read of 200 favorites. */
+const READ_AHEAD = { favorites: 200, bookmarks: 50, ratings: 50 } as const;
+
+type UserLists = Readonly<{ favorites: ListReader<Favorite>; bookmarks: ListReader<Bookmark>; ratings: ListReader<Rating> }>;
 
 @Controller('v1/users/:userId/home')
 export class HomeController {
@@ -45,7 +54,7 @@ export class HomeController {
     private readonly favorites: FavoritesService,
     private readonly bookmarks: BookmarksService,
     private readonly ratings: RatingsService,
-    private readonly ahead: ReadAhead,
+    private readonly stored: StoredLists,
     private readonly known: KnownRows,
   ) {}
 
@@ -62,52 +71,73 @@ export class HomeController {
   getHome(
     @Context() context: RequestContext,
     @Param({ schema: HomePath }) { userId: user }: HomePath,
-    @Query({ schema: HomeQuery }) size: HomeQuery,
+    @Query({ schema: HomeQuery }) { rows, columns }: HomeQuery,
   ): Observable<HomePage> {
-    const cells = context.by(STAGE_ENDS.cells);
-    const favorites = { user, limit: READ_AHEAD.favorites };
-    const marks = { user, limit: READ_AHEAD.marks };
-    return this.grid(user, size, context).pipe(
-      // `connect` starts the calls below together with the grid, which they share.
-      connect((grid$) => {
-        const films$ = grid$.pipe(map(({ films }) => films));
-        return forkJoin({
-          grid: grid$,
-          films: films$.pipe(switchMap((films) => this.catalog.films(films, cells).pipe(eachOrMissing(films.length, null)))),
-          favorites: this.ahead.lookUp(this.favorites, favorites, films$, cells).pipe(served, orMissing(null)),
-          bookmarks: this.ahead.lookUp(this.bookmarks, marks, films$, cells).pipe(served, orMissing(null)),
-          ratings: this.ahead.lookUp(this.ratings, marks, films$, cells).pipe(served, orMissing(null)),
-        });
-      }),
-      map(pageOf),
-    );
-  }
-
-  /** Lists the user's rows, and then the films of each. Unless they are in memory, that takes one call per row, in parallel. */
-  private grid(user: string, { rows, columns }: HomeQuery, context: RequestContext): Observable<Grid> {
     const viewer = viewerOf(user, context);
-    const request = { ...viewer, limit: rows };
-    return this.rows.rows(request, context.by(STAGE_ENDS.rows)).pipe(
-      this.known.orLastRows(request, context),
-      orMissing(null),
-      switchMap((listed) => {
-        const inMemory = this.known.filmsOf(listed, columns);
-        if (inMemory !== null) return of(gridOf(listed, inMemory));
-        const calls = (listed.value?.rows ?? []).map(({ id }) =>
-          this.filmsOfRow({ ...viewer, row: id, limit: columns }, context),
-        );
-        return forkJoin(calls).pipe(
-          defaultIfEmpty([]),
-          map((filmsOfRows) => gridOf(listed, filmsOfRows)),
-        );
-      }),
-    );
+    return defer(() => {
+      const lists: UserLists = {
+        favorites: this.reader(this.favorites, user, READ_AHEAD.favorites, context),
+        bookmarks: this.reader(this.bookmarks, user, READ_AHEAD.bookmarks, context),
+        ratings: this.reader(this.ratings, user, READ_AHEAD.ratings, context),
+      };
+      return this.listRows({ ...viewer, limit: rows }, context).pipe(
+        switchMap((listed) => {
+          // The rows that are in memory form one section. Otherwise each row is a section, so that a slow row delays no other.
+          const inMemory = this.known.withFilms(listed, columns);
+          const sections = inMemory
+            ? [this.cells(inMemory, lists, context)]
+            : (listed.value?.rows ?? []).map((row) =>
+                this.listFilms(row, { ...viewer, limit: columns }, context).pipe(
+                  switchMap((films) => this.cells([{ row, films }], lists, context)),
+                ),
+              );
+          return forkJoin(sections).pipe(
+            defaultIfEmpty([]),
+            map((filled) => pageOf(listed, filled)),
+          );
+        }),
+        finalize(() => Object.values(lists).forEach((list) => list.cancel())),
+      );
+    });
   }
 
-  private filmsOfRow(request: RowFilmsRequest, context: RequestContext): Observable<Served<readonly string[] | null>> {
+  /** Falls back to the user's last rows, and then to an empty page. */
+  private listRows(request: RowsRequest, context: RequestContext): Observable<Served<FilmRows | null>> {
+    return this.rows.rows(request, context.by(STAGE_ENDS.rows)).pipe(this.known.orLastRows(request, context), orMissing(null));
+  }
+
+  /** Falls back to the row's last films, and then to an empty row. */
+  private listFilms({ id }: FilmRow, ofUser: RowsRequest, context: RequestContext): Observable<RowOfFilms['films']> {
+    const request = { ...ofUser, row: id };
     return this.rows
       .films(request, context.by(STAGE_ENDS.films))
       .pipe(this.known.orLastFilms(request, context), catchError(emptyIfRowIsGone), orMissing(null));
+  }
+
+  /**
+   * Makes one call per service for all cells of these rows. The catalog falls back to the last known films. The user's lists fall back
+   * to null, because an earlier value would appear to undo the user's last action.
+   */
+  private cells(rows: readonly RowOfFilms[], lists: UserLists, context: RequestContext): Observable<Section> {
+    const films = filmsIn(rows);
+    return forkJoin({
+      rows: of(rows),
+      films: this.catalog.films(films, context.by(STAGE_ENDS.cells)).pipe(eachOrMissing(films.length, null)),
+      favorites: lists.favorites.lookUp(films).pipe(served, orMissing(null)),
+      bookmarks: lists.bookmarks.lookUp(films).pipe(served, orMissing(null)),
+      ratings: lists.ratings.lookUp(films).pipe(served, orMissing(null)),
+    });
+  }
+
+  private reader<Entry extends { readonly film: string }>(
+    list: FilmList<Entry>,
+    user: string,
+    limit: number,
+    context: RequestContext,
+  ): ListReader<Entry> {
+    const reader = new ListReader(list, user, context.by(STAGE_ENDS.cells));
+    if (this.stored.isQuickToRead(list, user, context)) reader.readAhead(limit);
+    return reader;
   }
 }
 

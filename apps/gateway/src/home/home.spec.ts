@@ -113,10 +113,15 @@ describe('the home page', () => {
     expect(82 / 80).toBeLessThan(1.1);
   });
 
-  it('looks up the films of all rows together, even if one row is slower', () => {
+  it('does not delay a row because of a slower one', () => {
     fakes.slow('rows.films', 10).slow('rows.films', 40, { key: 'genre.comedy' }).slow('films.lookup', 45);
     expect(ask().tookMs).toBe(40 + 2 + 45);
-    expect(fakes.calls('films.lookup')).toMatchObject({ made: 1, inFlightMost: 1 });
+    expect(fakes.calls('films.lookup')).toMatchObject({ made: 2, inFlightMost: 2 });
+  });
+
+  it('does not let a hanging row use up the time of the cells in other rows', () => {
+    fakes.hanging('rows.films', { key: 'genre.comedy' }).slow('ratings', 50);
+    expect(ask({ timeoutMs: 100 }).page.degraded).toMatchObject([{ part: 'row', where: ['genre.comedy'] }]);
   });
 });
 

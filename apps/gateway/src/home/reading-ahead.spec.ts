@@ -1,16 +1,17 @@
 /** The home page over the built-in lists, which it reads ahead. home.spec.ts covers replaced services, which get only lookups. */
 import { afterEach, expect, it, vi } from 'vitest';
-import { NEVER, of, throwError } from 'rxjs';
+import { forkJoin, NEVER, of, throwError } from 'rxjs';
 import { type AccessPolicy, TriptychError } from '@app/contracts';
-import type { Services } from '@app/services';
+import { serviceDeclarations, type Services } from '@app/services';
 import { aFilm, FakeServices } from '@app/services/testing';
 import { DEFAULT_SETTINGS } from '@app/settings';
+import { FavoritesService, RowsService } from '@app/film-platform/services/built-in-services';
 import { ServiceLayer } from '@app/film-platform/services/service-layer';
 import { requestContext, serviceLayerOver, type TestCall } from '@app/film-platform/testing/request-services';
 import { StoreConnection } from '@app/nest/store/store-connection';
 import { homeOver } from '../testing/home-over.js';
 import { testGateway, type TestGateway, type TestGatewayOptions } from '../testing/test-gateway.js';
-import { HomeController } from './home.controller.js';
+import { CIRCUITS, HomeController } from './home.controller.js';
 
 const FILMS = Array.from({ length: 300 }, (_, at) => aFilm(`film-${at}`, { genre: `Genre ${at % 6}` }));
 const LISTS = ['favorites', 'bookmarks', 'ratings'];
@@ -78,9 +79,12 @@ it('keeps the rows that depend on favorites while the circuit of favorites is he
 });
 
 it('keeps those rows if the request waits for a zone that does not respond', async () => {
-  const { ask, breakReads } = await setUp(3);
+  const { fakes, breakReads } = await setUp(3);
   breakReads(({ level }) => level === 'ALL');
-  expect(ask({ level: 'ALL' }).value!.degraded.map(({ part }) => part)).toEqual(['bookmark', 'rating', 'isFavorite']);
+  const context = requestContext(fakes.clock, { level: 'ALL' });
+  const reading = gateway.app.get(FavoritesService).page({ user: 'ada', limit: 200 }, context).subscribe();
+  expect(fakes.outcome(gateway.app.get(RowsService).rows({ user: 'ada', limit: 2 }, context)).value!.missing).toEqual([]);
+  reading.unsubscribe();
 });
 
 it('makes one call per service, and shows the same films while the rows service is down', async () => {
@@ -137,4 +141,53 @@ it('shows no earlier rows if the access policy fails', async () => {
     return true;
   });
   expect(ask().error).toBe(failure);
+});
+
+it('keeps the rows that depend on favorites while a drill delays the favorites service', async () => {
+  const { ask, layer } = await setUp(3);
+  layer.registry.faults.add({ service: 'favorites', share: 1, delayMs: 80, requests: 'all' });
+  expect(ask().value!.degraded).toEqual([]);
+});
+
+it('waits for a slow zone only once, even for long lists', async () => {
+  const { ask, fakes } = await setUp(300);
+  fakes.store.delayMs = 150;
+  expect(ask({ level: 'ALL' }).value!.degraded.map(({ part }) => part)).toEqual(['rows']);
+});
+
+it('does not wait for the lists if the page has no films', async () => {
+  const { ask, layer, breakReads } = await setUp(3, ({ rows }) => ({
+    replacements: { rows: { ...rows, rows: () => of({ rows: [], missing: [] }) } },
+  }));
+  breakReads(() => true);
+  expect(ask().tookMs).toBe(0);
+  expect(layer.statistics().circuits.map(({ inFlight }) => inFlight)).toEqual([0, 0, 0, 0, 0]);
+});
+
+it("keeps the request's session and headers from a replaced rows service", async () => {
+  const listRows = vi.fn<Services['rows']['rows']>(() => of({ rows: [], missing: [] }));
+  const { ask } = await setUp(0, ({ rows }) => ({ replacements: { rows: { ...rows, rows: listRows } } }));
+  ask();
+  expect(Object.keys(listRows.mock.lastCall![1])).toEqual(['deadlineMs', 'traceId', 'priority', 'principal']);
+});
+
+it("shares a team's own read of the favorites with the rows service, but only for the same user and until a write", async () => {
+  const { fakes, tablesOf } = await setUp(3);
+  const favorites = gateway.app.get(FavoritesService);
+  const context = requestContext(fakes.clock, {});
+  const rows$ = (user: string) => gateway.app.get(RowsService).rows({ user, limit: 2 }, context);
+  fakes.outcome(forkJoin([favorites.page({ user: 'ada', limit: 200 }, context), rows$('ada')]));
+  expect(tablesOf('list')).toEqual(['favorites']);
+  expect(fakes.outcome(rows$('bob')).value!.rows[1]!.id).toBe('genre.genre-0');
+  fakes.outcome(favorites.add({ user: 'ada', film: 'film-9' }, context));
+  expect(fakes.outcome(rows$('ada')).value!.rows[1]!.id).toBe('because.film-9');
+});
+
+it("gives the gateway the controller's circuits, which teams also get in their tests", async () => {
+  for (const [name, { policy }] of Object.entries(serviceDeclarations)) expect(CIRCUITS).toHaveProperty(name, policy);
+  const { ratings } = CIRCUITS;
+  Object.assign(CIRCUITS, { ratings: { ...ratings, timeoutMs: 110, retry: false } });
+  const { ask, breakReads } = await setUp(3).finally(() => Object.assign(CIRCUITS, { ratings }));
+  breakReads(({ table }) => table === 'ratings');
+  expect(ask().tookMs).toBe(110);
 });

@@ -1,5 +1,5 @@
 import { BookmarksService, FavoritesService, RatingsService, RowsService } from '@app/film-platform/services/built-in-services';
-import { ReadAhead } from '@app/film-platform/services/read-ahead';
+import { StoredLists } from '@app/film-platform/services/stored-lists';
 import type { ServiceLayer } from '@app/film-platform/services/service-layer';
 import { HomeController } from '../home/home.controller.js';
 
@@ -11,7 +11,7 @@ export function homeOver({ registry, films, knownRows }: ServiceLayer): HomeCont
     registry.client(FavoritesService.declaration),
     registry.client(BookmarksService.declaration),
     registry.client(RatingsService.declaration),
-    new ReadAhead(() => undefined),
+    new StoredLists(() => undefined),
     knownRows,
   );
 }

@@ -26,7 +26,7 @@ import { RequestContext } from '@app/nest/request/request-context';
 import { RequestScope } from '@app/nest/request/request-scope';
 import { fresh, mapReply, served } from '@app/nest/services/served';
 import type { Log } from '@app/nest/tokens';
-import type { FilmList } from './read-ahead.js';
+import type { FilmList } from './stored-lists.js';
 import type { BoundClient, LatestBookmarks, RequestServices, UserServices } from './request-services.js';
 import { viewerOf } from './known-rows.js';
 import type { ServiceLayer } from './service-layer.js';

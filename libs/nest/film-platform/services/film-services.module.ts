@@ -24,13 +24,15 @@ import { CatalogFilms } from '../catalog/catalog-films.js';
 import { catalogRoutes } from '../catalog/catalog-routes.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import { BUILT_IN_SERVICES } from './built-in-services.js';
-import { ReadAhead } from './read-ahead.js';
+import { StoredLists } from './stored-lists.js';
 import { KnownRows } from './known-rows.js';
-import { ServiceLayer } from './service-layer.js';
+import { type BuiltInPolicies, ServiceLayer } from './service-layer.js';
 import { storedServices } from './stored-services.js';
 
 /** An optional `GenreOf` that replaces the catalog as the source of a new favorite's genre. */
 export const GENRE_OF = Symbol.for('triptych.genre-of');
+/** Optional `BuiltInPolicies` that replace those of the declarations. */
+export const BUILT_IN_POLICIES = Symbol.for('triptych.built-in-policies');
 const STORED_SERVICES = Symbol('stored services');
 
 const layerProvider: Provider = {
@@ -46,6 +48,7 @@ const layerProvider: Provider = {
     ACCESS_POLICY,
     CIRCUIT_MACHINE,
     STORED_SERVICES,
+    { token: BUILT_IN_POLICIES, optional: true },
     ...BUILT_IN_SERVICES.map(implementationOf),
   ],
   useFactory(
@@ -59,11 +62,12 @@ const layerProvider: Provider = {
     accessPolicy: AccessPolicy,
     circuitMachine: CircuitStatistics['machine'],
     stored: Services,
+    policies: BuiltInPolicies | undefined,
     ...[films, favorites, bookmarks, ratings, rows]: [object, object, object, object, object]
   ): ServiceLayer {
     const process = { name, zone, wire, settings, clock, random, log, tracing, accessPolicy, circuitMachine };
     const services = { films, favorites, bookmarks, ratings, rows };
-    return new ServiceLayer({ ...process, services, sessionMemory, cache, hasBuiltInRows: rows === stored.rows });
+    return new ServiceLayer({ ...process, services, policies, sessionMemory, cache, hasBuiltInRows: rows === stored.rows });
   },
 };
 
@@ -82,17 +86,17 @@ const builtInProviders: Provider[] = BUILT_IN_SERVICES.flatMap((service) => [
   },
 ]);
 
-const readAheadProvider: Provider = {
-  provide: ReadAhead,
+const storedListsProvider: Provider = {
+  provide: StoredLists,
   inject: [StoreConnection, ServiceRegistry, STORED_SERVICES],
-  useFactory(connection: StoreConnection, registry: ServiceRegistry, stored: Services): ReadAhead {
+  useFactory(connection: StoreConnection, registry: ServiceRegistry, stored: Services): StoredLists {
     // A list is recognized by its method, so that a client that an application has overridden is not.
     const tables = new Map<unknown, string>();
     for (const name of ['favorites', 'bookmarks', 'ratings'] as const) {
       const declaration = serviceDeclarations[name];
       if (registry.unprotected<unknown>(declaration) === stored[name]) tables.set(registry.client(declaration).lookup, name);
     }
-    return new ReadAhead(({ lookup }) => (connection.usesCassandra ? undefined : tables.get(lookup)));
+    return new StoredLists(({ lookup }) => (connection.usesCassandra ? undefined : tables.get(lookup)));
   },
 };
 
@@ -104,9 +108,9 @@ const readAheadProvider: Provider = {
       provide: STORED_SERVICES,
       inject: [StoreConnection, ProcessName, CLOCK, ModuleRef, { token: GENRE_OF, optional: true }],
       useFactory: ({ store }: StoreConnection, { zone }: ProcessName, clock: Clock, module: ModuleRef, genreOf?: GenreOf) => {
-        // The reader follows the films service, which may be one of these implementations, so it cannot be injected.
-        let reader: CatalogReader | undefined;
-        return storedServices(store, zone, clock, genreOf, () => (reader ??= module.get<CatalogReader>(CatalogReader)));
+        // The layer is built on these implementations, so it cannot be injected.
+        let layer: ServiceLayer | undefined;
+        return storedServices(store, zone, clock, genreOf, () => (layer ??= module.get<ServiceLayer>(ServiceLayer)));
       },
     },
     layerProvider,
@@ -123,7 +127,7 @@ const readAheadProvider: Provider = {
     { provide: CatalogReader, inject: [ServiceLayer], useFactory: ({ catalog }: ServiceLayer) => catalog },
     { provide: CatalogFilms, inject: [ServiceLayer], useFactory: ({ films }: ServiceLayer) => films },
     { provide: KnownRows, inject: [ServiceLayer], useFactory: ({ knownRows }: ServiceLayer) => knownRows },
-    readAheadProvider,
+    storedListsProvider,
     ...builtInProviders,
   ],
   exports: [
@@ -134,7 +138,7 @@ const readAheadProvider: Provider = {
     CatalogReader,
     CatalogFilms,
     KnownRows,
-    ReadAhead,
+    StoredLists,
     ...BUILT_IN_SERVICES,
   ],
 })

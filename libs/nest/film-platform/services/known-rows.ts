@@ -6,7 +6,7 @@ import { type OperatorFunction, pipe } from 'rxjs';
 import { LastAnswers, type Served } from '@app/circuit';
 import { ID_PATTERN } from '@app/contracts';
 import type { FollowedCatalog } from '@app/films';
-import { favoritesRow, filmsOfRow, type RowFilmsRequest, type RowsRequest } from '@app/services';
+import { favoritesRow, type FilmRow, filmsOfRow, type RowFilmsRequest, type RowsRequest } from '@app/services';
 import { experimentsOf } from '@app/settings';
 import type { RequestContext } from '@app/nest/request/request-context';
 import type { ProtectedServices } from '@app/nest/services/protected-services';
@@ -26,6 +26,12 @@ export function viewerOf(user: string, { scope }: RequestContext): Viewer {
   return experiments.length === 0 ? { user } : { user, experiments };
 }
 
+export interface RowOfFilms {
+  readonly row: FilmRow;
+  /** The film ids, or null if they are unavailable. */
+  readonly films: Served<readonly string[] | null>;
+}
+
 export class KnownRows {
   readonly #rows: LastAnswers<string, FilmRows>;
   readonly #films: LastAnswers<string, readonly string[]>;
@@ -40,10 +46,16 @@ export class KnownRows {
     this.#films = new LastAnswers({ entriesMax: ROWS_PER_PAGE * USERS_MAX, ageMaxMs: AGE_MAX_MS }, clock);
   }
 
-  /** Returns the films of all rows that the service has just listed, or null if the service must be asked for them. */
-  filmsOf(listed: Served<FilmRows | null>, limit: number): readonly Served<readonly string[]>[] | null {
-    const films = listed.degraded ? null : listed.value?.rows.map(({ id }) => this.#inCatalog(id, limit));
-    return films?.every((ofRow) => ofRow !== null) ? films : null;
+  /** Adds the films to the rows that the service has just listed. Returns null if the service must be asked for them. */
+  withFilms(listed: Served<FilmRows | null>, limit: number): RowOfFilms[] | null {
+    if (listed.degraded || listed.value === null) return null;
+    const rows: RowOfFilms[] = [];
+    for (const row of listed.value.rows) {
+      const films = this.#inCatalog(row.id, limit);
+      if (films === null) return null;
+      rows.push({ row, films });
+    }
+    return rows;
   }
 
   /** For a call of `rows`. A reply with missing rows never replaces an earlier reply. */

@@ -1,16 +1,27 @@
 /** The parts of the service layer that all requests share: the protected clients, the catalog, and their fallbacks. */
 import type { SessionMemory } from '@app/list-store';
-import { catalogOf, type RegistryStatistics, serviceDeclarations, type Services, type ServiceStatistics } from '@app/services';
+import {
+  catalogOf,
+  type RegistryStatistics,
+  serviceDeclarations,
+  type ServicePolicy,
+  type Services,
+  type ServiceStatistics,
+} from '@app/services';
 import { ProtectedServices, type ProtectionPorts } from '@app/nest/services/protected-services';
 import { CatalogFilms } from '../catalog/catalog-films.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import { KnownRows } from './known-rows.js';
+
+export type BuiltInPolicies = Readonly<Record<keyof Services, ServicePolicy>>;
 
 export interface ServiceLayerPorts extends ProtectionPorts {
   /** The implementations of the built-in services, each an object or a `Transport`. */
   readonly services: Readonly<Record<keyof Services, object>>;
   /** @internal Whether `services.rows` derives the rows from the layer's catalog. Default: false. */
   readonly hasBuiltInRows?: boolean;
+  /** @internal Default: those of the declarations. */
+  readonly policies?: BuiltInPolicies | undefined;
   readonly sessionMemory?: SessionMemory;
 }
 
@@ -24,13 +35,16 @@ export class ServiceLayer extends ProtectedServices {
 
   constructor(override readonly ports: ServiceLayerPorts) {
     super(ports);
-    const { clock, services } = ports;
-    for (const declaration of Object.values(serviceDeclarations))
-      this.registry.register(declaration, services[declaration.name as keyof Services]);
+    const { clock, services, policies, hasBuiltInRows } = ports;
+    for (const declaration of Object.values(serviceDeclarations)) {
+      const name = declaration.name as keyof Services;
+      const policy = policies?.[name] ?? declaration.policy;
+      this.registry.register({ ...declaration, policy, needsScope: name === 'rows' && hasBuiltInRows }, services[name]);
+    }
     const films = this.registry.unprotected(serviceDeclarations.films);
     this.catalog = new CatalogReader(catalogOf(films, clock, ports.sessionMemory), clock);
     this.films = new CatalogFilms(this, this.catalog);
-    this.knownRows = new KnownRows(this, ports.hasBuiltInRows ? this.catalog.source : null);
+    this.knownRows = new KnownRows(this, hasBuiltInRows ? this.catalog.source : null);
   }
 
   override statistics(): RegistryStatistics & { readonly filmLookups: ServiceStatistics['batches'][string] } {

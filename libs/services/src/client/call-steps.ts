@@ -1,5 +1,5 @@
 /** The steps of a protected call. Each wraps the next step, and client-method.ts puts them in order. */
-import { catchError, defer, finalize, identity, map, type Observable, of, tap } from 'rxjs';
+import { catchError, defer, EMPTY, finalize, identity, map, type Observable, of, tap } from 'rxjs';
 import type { z } from 'zod';
 import { deferMap, isHttpClientError, isUnavailable, LastAnswers, RequestCache, type Served, withDeadline } from '@app/circuit';
 import { type CallContext, type RowKey, type Tracing, TriptychError } from '@app/contracts';
@@ -94,13 +94,23 @@ export function inSession(
   );
 }
 
+const readKeyOf = (name: string, request: unknown, context: CallContext): string =>
+  `${name} ${callerOf(context)} ${keyOf(request)}`;
+
+/** Returns the call that `sharing` has started for this read, if any. Subscribe at once, because a write discards the call. */
+export function sharedRead(name: string, request: unknown, context: ScopedContext): Observable<unknown> | undefined {
+  const reads = context.scope && sharedReadsOf(context.scope);
+  const key = readKeyOf(name, request, context);
+  return reads?.has(key) ? reads.get(key, () => EMPTY) : undefined;
+}
+
 /** Makes equal reads in one request share a single call. Each caller keeps its own deadline. */
 export function sharing(name: string, clock: Clock, next: Step): Step {
   return (request, context) => {
     const { scope, deadlineMs } = context;
     if (scope === undefined) return next(request, context);
     const reads = sharedReadsOf(scope);
-    const key = `${name} ${callerOf(context)} ${keyOf(request)}`;
+    const key = readKeyOf(name, request, context);
     const reply$ = reads.get(key, () => next(request, context));
     // The inner steps enforce the deadline of the first caller.
     if (!reads.has(key) && clock.monotonicMs() < deadlineMs) return reply$;

@@ -22,6 +22,7 @@ import {
   invalidating,
   logging,
   parsed,
+  sharedRead,
   sharing,
   type Step,
   traced,
@@ -43,6 +44,7 @@ export interface ProtectedService {
   /** The name of the transport, or `local`. */
   readonly transport: string;
   readonly accessCheck?: AccessCheck | undefined;
+  readonly needsScope?: boolean | undefined;
 }
 
 export class ClientMethod {
@@ -89,6 +91,12 @@ export class ClientMethod {
     return accessCheck === undefined || given === undefined
       ? this.#call(request, given)
       : this.#callChecked(accessCheck, request, given);
+  }
+
+  /** See `ServiceRegistry.sharedRead`. */
+  sharedRead(request: any, context: ScopedContext): Observable<unknown> | undefined {
+    if (this.divert?.(context.traceId) !== undefined || this.#needsEveryZone(request, context.scope)) return undefined;
+    return sharedRead(this.#pattern, request, context);
   }
 
   /** The check comes first, so that a write that is abandoned during a slow check is not sent. */
@@ -191,7 +199,7 @@ export class ClientMethod {
     const send = (sent: unknown): Observable<any> =>
       guard === 'none'
         ? this.#invokeUnguarded(sent, passed)
-        : this.#invoke(sent, scope && (!this.#rowOf || method.needsScope) ? { ...passed, scope } : passed);
+        : this.#invoke(sent, scope && (!this.#rowOf || this.service.needsScope) ? { ...passed, scope } : passed);
     let reply$: Observable<any> = scope && row ? inSession(method, () => row(request), scope, request, send) : send(request);
     if (kind !== 'stream' && this.#rowOf === undefined) {
       const missing = (): Error => new TriptychError('SERVICE_REPLY_INVALID', `${this.#pattern} completed without a reply`);

@@ -2,6 +2,7 @@
  * Turns declarations and implementations into protected clients. All services share one budget for retries and hedges. Services
  * are identified by name, because an endpoint file has its own copy of each declaration.
  */
+import type { Observable } from 'rxjs';
 import {
   type BulkheadStatistics,
   type CircuitStatistics,
@@ -60,13 +61,14 @@ export class ServiceRegistry {
    * @throws InvariantViolation if the name is taken, a method is missing, or the policy is invalid
    */
   register<D extends ServiceDeclaration<unknown>>(declaration: D, source: object): Client<D> {
-    const { name, policy = {} } = declaration;
+    const { name, policy = {}, needsScope } = declaration;
     assert(!this.#services.has(name), `two services are named ${JSON.stringify(name)}; register each once, under its own name`);
     assert(typeof source === 'object' && source !== null, `the service ${name} has no implementation`);
     const implementation = this.#connect(declaration, source) as ProtectedService['implementation'];
     const protection = new ServiceProtection(name, policy, this.#budget, this.environment);
     const transport = isTransport(source) ? source.transport : 'local';
-    const service = { name, implementation, protection, transport, accessCheck: this.environment.accessCheckOf?.(declaration) };
+    const accessCheck = this.environment.accessCheckOf?.(declaration);
+    const service = { name, implementation, protection, transport, accessCheck, needsScope };
     const methods = methodsOf(declaration).map(([key, method]) => {
       const isImplemented = typeof implementation[key] === 'function' || method.substitute !== undefined;
       assert(isImplemented, `the implementation of the service ${name} lacks the method ${key}`);
@@ -94,6 +96,15 @@ export class ServiceRegistry {
    */
   unprotected<S>({ name }: ServiceDeclaration<S>): S {
     return this.#registered(name).implementation as S;
+  }
+
+  /**
+   * @internal Returns a read that the request has already started, so that another service can use its reply. Subscribe at once.
+   * Returns undefined if there is no such read, or if an injected fault or the slowest zone could delay it.
+   */
+  sharedRead<Reply>(service: string, method: string, request: unknown, context: CallContext): Observable<Reply> | undefined {
+    const [, found] = this.#registered(service).methods.find(([name]) => name === method)!;
+    return found.sharedRead(request, context) as Observable<Reply> | undefined;
   }
 
   /** @internal Counts a value of a list that did not fit its schema, and returns the new count. */

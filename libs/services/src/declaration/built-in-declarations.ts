@@ -1,10 +1,8 @@
 /**
  * The declarations of the five built-in services.
  *
- * The timeouts are chosen for a 300 ms page that makes its calls in three consecutive stages (docs/extend/endpoints.md). A
- * hanging call must time out before the page abandons it, or the circuit would never count the failure. Each timeout is therefore
- * shorter than the minimum time that the page allows for that stage. Hedging is left to the store client, which can choose
- * another replica.
+ * The policies are the defaults for existing applications and tests, and suit a page of 300 ms. A gateway declares its policies in
+ * home.controller.ts.
  */
 import { z } from 'zod';
 import { ID_PATTERN, type RowKey } from '@app/contracts';
@@ -83,10 +81,7 @@ const anyArray = <T>(): z.ZodType<T[]> => z.custom<T[]>(Array.isArray, 'expected
 export const rowsDeclaration = defineService<RowsService>(
   'rows',
   {
-    rows: {
-      ...read({ access: favoritesOf, reply: z.object({ rows: anyArray<FilmRow>(), missing: anyArray<string>() }) }),
-      needsScope: true,
-    },
+    rows: read({ access: favoritesOf, reply: z.object({ rows: anyArray<FilmRow>(), missing: anyArray<string>() }) }),
     films: read({ access: favoritesOf, reply: z.object({ films: anyArray<string>() }) }),
   },
   ROW_CALLS,

@@ -101,8 +101,6 @@ export interface MethodDeclaration<Request = any, Reply = any, RequestInput = Re
   readonly kind: MethodKind;
   /** @internal Marks a read of a list, which has no timeout of its own by default. See `ClientMethod`. */
   readonly followsDeadline?: true;
-  /** @internal Passes the request's scope to the implementation, which a method with `row` or `access` otherwise does not get. */
-  readonly needsScope?: true;
   /** @internal Marks a batch or a clear of `row`, and returns the items that identify its retry token. */
   readonly itemsOf?: (request: any) => BatchItems;
 }

@@ -15,6 +15,8 @@ export interface ServiceDeclaration<S, C = unknown> {
   /** The methods that were declared with `read`, `write` or `stream`. Use `methodsOf` to get all methods. */
   readonly details?: Readonly<Record<string, MethodDeclaration>>;
   readonly policy?: ServicePolicy;
+  /** @internal Passes the request's scope to the implementation, which a method with `row` or `access` otherwise does not get. */
+  readonly needsScope?: boolean | undefined;
   /** Exists only for type inference. */
   readonly types?: { readonly service: S; readonly client: C };
 }
