@@ -41,9 +41,16 @@ describe('the cache of first pages', () => {
   it('keeps pages of different lengths apart', () => {
     const counted = new Counted();
     const under = header();
-    counted.first('ann', under, 20);
-    counted.first('ann', under, 50);
-    expect(counted.taken).toBe(2);
+    counted.pages.get('ann', under, 20, () => ({ ...pageOf(20), more: true }));
+    expect(counted.first('ann', under, 50, 30).items).toHaveLength(30);
+    expect(counted.first('ann', under, 29, 29).items).toHaveLength(29);
+  });
+
+  it('uses a whole list for every limit that it fits', () => {
+    const counted = new Counted();
+    const under = header();
+    for (const limit of [200, 50, 3]) counted.first('ann', under, limit);
+    expect(counted.taken).toBe(1);
   });
 
   it('reads again after the records changed under the same header', () => {

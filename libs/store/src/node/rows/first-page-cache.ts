@@ -25,6 +25,9 @@ interface CachedPage {
   isUsed: boolean;
 }
 
+/** Routes read one list with different limits, and would otherwise keep replacing each other's page. */
+const isWholeWithin = ({ items, more }: Page, limit: number): boolean => !more && items.length <= limit;
+
 export class FirstPageCache {
   readonly #pages = new Map<string, CachedPage>();
   #items = 0;
@@ -32,7 +35,7 @@ export class FirstPageCache {
 
   get(id: string, header: RowHeader, limit: number, take: () => Page): Page {
     const kept = this.#pages.get(id);
-    if (kept !== undefined && kept.header === header && kept.limit === limit) {
+    if (kept !== undefined && kept.header === header && (kept.limit === limit || isWholeWithin(kept.page, limit))) {
       kept.isUsed = true;
       return kept.page;
     }
