@@ -28,6 +28,7 @@ export const byOrder = (a: Placed, b: Placed): number => a.order - b.order || (a
 
 const ONLY = [''];
 const GENRE_IDS_MAX = 10_000;
+const SELECTIONS_MAX = 10_000;
 
 export class FilmCollection {
   readonly #byId = new Map<string, CatalogEntry>();
@@ -36,6 +37,7 @@ export class FilmCollection {
   readonly #byDirector = new SortedLists<CatalogEntry>(({ film }) => (film.director ? [film.director] : []), byOrder);
   readonly #genreIds = new Map<string, readonly string[]>();
   readonly #filmLists = new WeakMap<readonly CatalogEntry[], readonly Film[]>();
+  #selections = new Map<string, readonly string[]>();
   #genreNames: ReadonlySet<string> | null = null;
   #genres: readonly KnownGenre[] | null = null;
   #topRated: readonly Film[] | null = null;
@@ -92,6 +94,22 @@ export class FilmCollection {
     return this.#genres;
   }
 
+  /** @internal Returns the film ids that `select` chooses, and keeps them under `key` until the catalog changes. Null is not kept. */
+  selection(key: string, select: () => readonly string[] | null): readonly string[] | null {
+    const known = this.#selections.get(key);
+    if (known !== undefined) return known;
+    const ids = select();
+    if (ids === null) return null;
+    if (this.#selections.size === SELECTIONS_MAX) this.#selections = new Map();
+    this.#selections.set(key, ids);
+    return ids;
+  }
+
+  /** @internal Like `genreIdOf(film) !== null`, without computing the id again. */
+  hasMainGenre({ genre }: Film): boolean {
+    return typeof genre === 'string' && this.#idOf(genre).length > 0;
+  }
+
   /** Returns whether a film has a genre with exactly this name. */
   hasGenreNamed(name: string): boolean {
     this.#genreNames ??= new Set([...this.#byId.values()].flatMap(({ film }) => genresOf(film)));
@@ -122,6 +140,7 @@ export class FilmCollection {
     added.sort(byOrder);
     for (const lists of [this.#all, this.#byGenre, this.#byDirector]) lists.update(removed, added);
     this.#genres = this.#genreNames = this.#topRated = null;
+    this.#selections = new Map();
   }
 
   /** Returns the id in an array, which is empty if the name has no id. */

@@ -145,7 +145,7 @@ it('shows no earlier rows if the access policy fails', async () => {
 
 it('keeps the rows that depend on favorites while a drill delays the favorites service', async () => {
   const { ask, layer } = await setUp(3);
-  layer.registry.faults.add({ service: 'favorites', share: 1, delayMs: 80, requests: 'all' });
+  layer.registry.faults.add({ service: 'favorites', share: 1, delayMs: 80, fail: false, requests: 'all' });
   expect(ask().value!.degraded).toEqual([]);
 });
 
@@ -190,4 +190,18 @@ it("gives the gateway the controller's circuits, which teams also get in their t
   const { ask, breakReads } = await setUp(3).finally(() => Object.assign(CIRCUITS, { ratings }));
   breakReads(({ table }) => table === 'ratings');
   expect(ask().tookMs).toBe(110);
+});
+
+it('shows rows of the requested length, and follows changes of the catalog', async () => {
+  const { fakes } = await setUp(0);
+  const topRated = (columns: number) => {
+    const page$ = gateway.app
+      .get(HomeController)
+      .getHome(requestContext(fakes.clock, {}), { userId: 'ada' }, { rows: 1, columns });
+    return fakes.outcome(page$).value!.rows[0]!.cells.map(({ filmId }) => filmId);
+  };
+  const [first] = topRated(1);
+  expect(topRated(2)).toEqual([first, expect.any(String)]);
+  fakes.catalog(aFilm('best', { imdbRating: 10 })).clock.advance(5_000);
+  expect(topRated(2)).toEqual(['best', first]);
 });

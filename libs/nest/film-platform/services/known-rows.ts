@@ -86,10 +86,14 @@ export class KnownRows {
     );
   }
 
+  /** A built-in row has the same films for every user. */
   #inCatalog(row: string, limit: number): Served<readonly string[]> | null {
     const catalog = this.catalog?.latest;
-    const films = catalog && filmsOfRow(row, limit, catalog);
-    return films ? fresh(validIds(films)) : null;
+    const films = catalog?.selection(`${limit}/${row}`, () => {
+      const ids = filmsOfRow(row, limit, catalog);
+      return ids && validIds(ids);
+    });
+    return films ? fresh(films) : null;
   }
 
   /** Checks access again, because the call may have failed in the access policy. */

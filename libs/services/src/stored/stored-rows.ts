@@ -9,7 +9,7 @@
 import { catchError, concatMap, defer, forkJoin, map, type Observable, of } from 'rxjs';
 import { deferMap, isUnavailable, withDeadline } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
-import { type CatalogEntry, type Film, type FilmCollection, type FollowedCatalog, genreIdOf } from '@app/films';
+import { type CatalogEntry, type Film, type FilmCollection, type FollowedCatalog } from '@app/films';
 import type { Clock } from '@app/time';
 import type { Favorite, FavoritesService } from '../favorites-service.js';
 import type { FilmsService } from '../films-service.js';
@@ -72,7 +72,9 @@ export function storedRows({ films, favorites, clock, catalog = catalogOf(films,
                 rows: [TOP_RATED_ROW],
                 missing: [...missing, ...(latest ?? []).map((film) => `${BECAUSE}.${film}`), GENRE],
               };
-            const because = (latest ?? []).map((film) => known.film(film)).filter(hasGenre);
+            const because = (latest ?? [])
+              .map((film) => known.film(film))
+              .filter((film): film is Film => film !== null && known.hasMainGenre(film));
             return { rows: [TOP_RATED_ROW, ...because.map(becauseRow), ...genreRows(known, limit)].slice(0, limit), missing };
           }),
         );
@@ -134,8 +136,6 @@ const becauseRow = ({ id, title }: Film): FilmRow => ({
   id: [BECAUSE, id].join('.'),
   title: ['Because you added', title].join(' '),
 });
-
-const hasGenre = (film: Film | null): film is Film => film !== null && genreIdOf(film) !== null;
 
 /** Returns the most recently added films, newest first. It starts at the end of the list, so that most films need one comparison. */
 function latestFilms(favorites: readonly Favorite[]): string[] {
