@@ -3,8 +3,9 @@
  * run is interrupted, the next run skips the files that were already copied.
  */
 import { createHash } from 'node:crypto';
-import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { PATTERNS, TriptychError, type RingMember } from '@app/contracts';
+import { retried } from '@app/runtime';
 import { repeat, systemClock, systemRandom, type Cancel, type Clock } from '@app/time';
 import { WireClient, type WireIdentity, type WireNetwork } from '@app/wire';
 import { firstValueFrom, map } from 'rxjs';
@@ -227,13 +228,12 @@ export class RemoteNode {
     readonly known?: Uint8Array;
   }): Promise<Uint8Array | null> {
     await this.#pace(PIECE_MAX_BYTES);
-    for (const untilMs = performance.now() + LOST_TIMEOUT_MS; ; await delay(RETRY_MS)) {
-      try {
-        return await this.#ask({ kind: 'read', run: this.options.run, length: PIECE_MAX_BYTES, ...piece }, copyOfBytes);
-      } catch (error) {
-        if (!isLost(error) || performance.now() > untilMs) throw error;
-      }
-    }
+    const request: BackupRequest = { kind: 'read', run: this.options.run, length: PIECE_MAX_BYTES, ...piece };
+    return retried(() => this.#ask(request, copyOfBytes), {
+      intervalMs: RETRY_MS,
+      timeoutMs: LOST_TIMEOUT_MS,
+      isTemporary: isLost,
+    });
   }
 
   /** @param take converts the response before its buffer is reused */

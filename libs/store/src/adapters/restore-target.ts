@@ -1,8 +1,8 @@
 /** Sends restored rows to one node of a running cluster, in batches of a bounded size (restore-messages.ts). */
 import { PATTERNS, TriptychError, type RingMember } from '@app/contracts';
+import { retried } from '@app/runtime';
 import { systemClock, systemRandom } from '@app/time';
 import { WireClient, type WireIdentity, type WireNetwork } from '@app/wire';
-import { setTimeout as delay } from 'node:timers/promises';
 import { firstValueFrom } from 'rxjs';
 import { PARTS_MAX_COUNT, type RestoreRequest, type NodeRestoreState, type RowPart } from '../core/backup/restore-messages.js';
 import { backgroundCall } from '../node/ask-peer.js';
@@ -16,6 +16,9 @@ const MERGE_TIMEOUT_MS = 30_000;
 /** How long a batch waits for a node that is unreachable or restarting. */
 const LOST_TIMEOUT_MS = 30_000;
 const RETRY_MS = 500;
+
+const isTransient = ({ code }: TriptychError): boolean =>
+  code.startsWith('WIRE_') || code === 'STORE_DRAINING' || code === 'STORE_NOT_SYNCED';
 
 export class RestoreTarget {
   readonly #client: WireClient;
@@ -67,16 +70,15 @@ export class RestoreTarget {
   }
 
   async #merge(request: RestoreRequest): Promise<void> {
-    for (const untilMs = performance.now() + LOST_TIMEOUT_MS; ; await delay(RETRY_MS)) {
-      try {
-        await this.#call(request, MERGE_TIMEOUT_MS);
-        return;
-      } catch (error) {
-        const { code, message } = error as TriptychError;
-        const isTransient = code.startsWith('WIRE_') || code === 'STORE_DRAINING' || code === 'STORE_NOT_SYNCED';
-        if (!isTransient || this.#isClosed || performance.now() > untilMs)
-          throw new TriptychError(code, `${this.member.node}: ${message}`, {}, { cause: error });
-      }
+    try {
+      await retried(() => this.#call(request, MERGE_TIMEOUT_MS), {
+        intervalMs: RETRY_MS,
+        timeoutMs: LOST_TIMEOUT_MS,
+        isTemporary: (error) => isTransient(error as TriptychError) && !this.#isClosed,
+      });
+    } catch (error) {
+      const { code, message } = error as TriptychError;
+      throw new TriptychError(code, `${this.member.node}: ${message}`, {}, { cause: error });
     }
   }
 
