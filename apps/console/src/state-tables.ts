@@ -1,6 +1,6 @@
 /** The tables of store nodes and circuits, and the list of events. */
 import { h, type JSX } from './preact.js';
-import type { ConsoleCircuit, ConsoleNode, ConsoleState } from '@app/contracts';
+import type { ConsoleCircuit, ConsoleNode, ConsoleProcess, ConsoleState } from '@app/contracts';
 import { percent, timeOfDay } from './quantities.js';
 
 export function nodeTable({ nodes, processes }: ConsoleState): JSX.Element {
@@ -42,7 +42,7 @@ export function nodeTable({ nodes, processes }: ConsoleState): JSX.Element {
   ]);
 }
 
-function nodeLine({ node, zone, share, told }: ConsoleNode, state: string): JSX.Element {
+function nodeLine({ node, zone, share, told }: ConsoleNode, state: ConsoleProcess['state']): JSX.Element {
   const figure = (name: string, value: number | string | undefined, isBad = false) =>
     h('td', { key: name, class: isBad ? 'bad' : '' }, value ?? '–');
   const names = (all: readonly string[] | undefined) =>

@@ -6,7 +6,7 @@
 import { type CircuitState, type ManualCircuit, manualCircuit } from '@app/circuit';
 import { addressOfCacheNode, type CacheNodeAddress } from '@app/contracts';
 import { backoffMs, type Cancel, type Random } from '@app/time';
-import { CAS_DISABLED, Connection, type ConnectionPorts } from './connection.js';
+import { Connection, type ConnectionPorts, type Failure } from './connection.js';
 
 /** The circuit state and the failures of one memcached node, as this process sees them. */
 export interface CacheNodeState {
@@ -37,7 +37,7 @@ export class CacheNode {
   readonly #circuit: ManualCircuit;
   #attempts = 0;
   #failures = 0;
-  #lastFailure: string | null = null;
+  #lastFailure: Failure | null = null;
   #cancelTimer: Cancel = () => {};
   #isStopped = false;
   /** Whether any earlier connection received a reply. */
@@ -59,8 +59,8 @@ export class CacheNode {
     const address = addressOfCacheNode(this.address);
     // A server that expects another protocol does not say so.
     const isMute = !this.#hasReplied && !this.connection.hasReplied;
-    const isSilence = /^no reply|closed the connection|ECONNRESET/.test(this.#lastFailure ?? '');
-    const lastFailure = isMute && isSilence ? `${this.#lastFailure}; ${NEVER_REPLIED}` : this.#lastFailure;
+    const { kind, message = null } = this.#lastFailure ?? {};
+    const lastFailure = isMute && kind === 'no-reply' ? `${message}; ${NEVER_REPLIED}` : message;
     return { address, circuit: this.circuit, failures: this.#failures, lastFailure };
   }
 
@@ -68,7 +68,7 @@ export class CacheNode {
     this.#isStopped = true;
     this.#circuit.stop();
     this.#cancelTimer();
-    this.connection.close('the node was removed');
+    this.connection.close({ kind: 'other', message: 'the node was removed' });
   }
 
   #connect(): Connection {
@@ -77,26 +77,28 @@ export class CacheNode {
         this.#cancelTimer();
         if (this.circuit === 'half-open') this.#probe(connection);
       },
-      failed: (reason) => {
+      failed: (failure) => {
         this.#failures++;
-        this.#lastFailure = reason;
+        this.#lastFailure = failure;
       },
-      closed: (reason, wasIdle) => {
+      closed: (failure, wasIdle) => {
         this.#hasReplied ||= connection.hasReplied;
-        if (!wasIdle || this.circuit !== 'closed') return this.#open(reason);
+        if (!wasIdle || this.circuit !== 'closed') return this.#open(failure);
         this.#cancelTimer();
         this.connection = this.#connect();
       },
     });
-    this.#cancelTimer = this.ports.clock.after(CONNECT_TIMEOUT_MS, () => connection.close('connecting timed out'));
+    this.#cancelTimer = this.ports.clock.after(CONNECT_TIMEOUT_MS, () =>
+      connection.close({ kind: 'other', message: 'connecting timed out' }),
+    );
     return connection;
   }
 
-  #open(reason: string): void {
+  #open(failure: Failure): void {
     const { clock, random, onCircuit } = this.ports;
     const wasClosed = this.circuit === 'closed';
     if (wasClosed && clock.monotonicMs() >= this.recoveredAtMs + STABLE_AFTER_MS) this.#attempts = 0;
-    this.#lastFailure = reason;
+    this.#lastFailure = failure;
     this.#cancelTimer();
     if (this.#isStopped) return;
     this.#circuit.open(backoffMs(++this.#attempts, RETRY_FIRST_MS, RETRY_LONGEST_MS, random.fraction()));
@@ -105,7 +107,7 @@ export class CacheNode {
 
   #probe(connection: Connection): void {
     // Only a lease shows whether CAS is enabled. A cache that takes no leases works without it.
-    connection.send(this.#lastFailure === CAS_DISABLED ? 'mg probe N1 c' : 'mg probe', (reply) => {
+    connection.send(this.#lastFailure?.kind === 'cas-disabled' ? 'mg probe N1 c' : 'mg probe', (reply) => {
       if (reply === null) return connection.close(this.#lastFailure!);
       this.#circuit.close();
       this.recoveredAtMs = this.ports.clock.monotonicMs();

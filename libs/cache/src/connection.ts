@@ -18,12 +18,19 @@ export interface ConnectionPorts {
   readonly timeoutMs: () => number;
 }
 
+/** Why a command failed, or a connection closed. */
+export interface Failure {
+  /** `no-reply`: the server let a command time out, or ended the connection. */
+  readonly kind: 'no-reply' | 'cas-disabled' | 'other';
+  readonly message: string;
+}
+
 export interface ConnectionEvents {
   opened(): void;
   /** Called for each command that has no usable reply, before its callback. */
-  failed(reason: string): void;
+  failed(failure: Failure): void;
   /** Called once, before the remaining commands fail. `wasIdle` is true if the server ended a connection that was not in use. */
-  closed(reason: string, wasIdle: boolean): void;
+  closed(failure: Failure, wasIdle: boolean): void;
 }
 
 /** Receives null if the command failed. A failed write may still take effect. */
@@ -48,7 +55,17 @@ const STALL_TIMEOUTS = 4;
 /** The shortest `idle_timeout` of memcached. */
 const IDLE_MIN_MS = 1_000;
 
-export const CAS_DISABLED = 'the server has CAS disabled, so fetched values cannot be stored; start memcached without -C';
+const CAS_DISABLED: Failure = {
+  kind: 'cas-disabled',
+  message: 'the server has CAS disabled, so fetched values cannot be stored; start memcached without -C',
+};
+const QUEUE_FULL: Failure = { kind: 'other', message: 'too many commands are queued' };
+const SERVER_ERROR: Failure = { kind: 'other', message: 'the server reported an error, such as a lack of memory' };
+
+function socketFailure(error: Error | undefined): Failure {
+  if (error === undefined) return { kind: 'no-reply', message: 'the server closed the connection' };
+  return { kind: error.message.includes('ECONNRESET') ? 'no-reply' : 'other', message: error.message };
+}
 
 const isReplyTo = ({ opaque, isGet }: Command, reply: Reply): boolean =>
   reply.opaque === opaque || reply.status === 'error' || (isGet && reply.status === 'absent' && reply.opaque === -1);
@@ -83,14 +100,14 @@ export class Connection {
       opened: () => events.opened(),
       closed: (error) => {
         const isUnused = this.#count === 0 && ports.clock.monotonicMs() - this.#usedAtMs >= IDLE_MIN_MS;
-        this.close(error?.message ?? 'the server closed the connection', error === undefined && isUnused);
+        this.close(socketFailure(error), error === undefined && isUnused);
       },
       received: (bytes) => {
         try {
           if (!this.isClosed) parser.push(Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes));
         } catch (error) {
           if (!(error instanceof ProtocolError)) throw error;
-          this.close(error.message);
+          this.close({ kind: 'other', message: error.message });
         }
       },
     });
@@ -106,7 +123,7 @@ export class Connection {
     if (this.isClosed) return done(null);
     const isFull = value !== undefined && this.#partsBytes + this.#channel.unsentBytes > UNSENT_MAX_BYTES;
     const asyncContext = captureAsyncContext();
-    if (isFull || this.#count >= COMMANDS_MAX) return this.#fail({ done, asyncContext }, 'too many commands are queued');
+    if (isFull || this.#count >= COMMANDS_MAX) return this.#fail({ done, asyncContext }, QUEUE_FULL);
     if (this.#batch === null) {
       this.#batch = { dueMs: Infinity };
       outsideCallers.runInAsyncScope(() => this.ports.network.defer(this.#flush));
@@ -126,13 +143,13 @@ export class Connection {
   }
 
   /** Fails the remaining commands. Idempotent. */
-  close(reason: string, wasIdle = false): void {
+  close(failure: Failure, wasIdle = false): void {
     if (this.isClosed) return;
     this.isClosed = true;
     this.#cancelTimer?.();
     this.#channel.destroy();
-    this.events.closed(reason, wasIdle);
-    this.#failWhile(() => true, reason);
+    this.events.closed(failure, wasIdle);
+    this.#failWhile(() => true, failure);
   }
 
   readonly #flush = (): void => {
@@ -152,14 +169,14 @@ export class Connection {
     if (this.isClosed) return;
     const command = this.#first;
     if (command === null || !isReplyTo(command, reply)) throw new ProtocolError('a reply does not match its command');
-    if (reply.cas === '0') throw new ProtocolError(CAS_DISABLED);
+    if (reply.cas === '0') return this.close(CAS_DISABLED);
     this.hasReplied = true;
     this.#first = command.next;
     this.#count--;
     if (command !== this.#awaited) return command.late?.(reply);
     this.#awaited = command.next;
     this.#stalledSinceMs = Infinity;
-    if (reply.status === 'error') this.#fail(command, 'the server reported an error, such as a lack of memory');
+    if (reply.status === 'error') this.#fail(command, SERVER_ERROR);
     else command.asyncContext.runInAsyncScope(command.done, null, reply);
   }
 
@@ -177,23 +194,23 @@ export class Connection {
     const isDue = ({ batch }: Command): boolean => batch.dueMs <= dueMs;
     this.#cancelTimer = null;
     if (this.#awaited !== null && isDue(this.#awaited)) {
-      const reason = `no reply within ${timeoutMs()} ms`;
+      const failure: Failure = { kind: 'no-reply', message: `no reply within ${timeoutMs()} ms` };
       this.#stalledSinceMs = Math.min(this.#stalledSinceMs, dueMs);
-      if (dueMs - this.#stalledSinceMs >= STALL_TIMEOUTS * timeoutMs()) return this.close(reason);
-      this.#failWhile(isDue, reason);
+      if (dueMs - this.#stalledSinceMs >= STALL_TIMEOUTS * timeoutMs()) return this.close(failure);
+      this.#failWhile(isDue, failure);
     }
     this.#watch(clock.monotonicMs());
   }
 
-  #failWhile(isAffected: (command: Command) => boolean, reason: string): void {
+  #failWhile(isAffected: (command: Command) => boolean, failure: Failure): void {
     for (let command = this.#awaited; command !== null && isAffected(command); command = this.#awaited) {
       this.#awaited = command.next;
-      this.#fail(command, reason);
+      this.#fail(command, failure);
     }
   }
 
-  #fail({ done, asyncContext }: Pick<Command, 'done' | 'asyncContext'>, reason: string): void {
-    this.events.failed(reason);
+  #fail({ done, asyncContext }: Pick<Command, 'done' | 'asyncContext'>, failure: Failure): void {
+    this.events.failed(failure);
     asyncContext.runInAsyncScope(done, null, null);
   }
 }

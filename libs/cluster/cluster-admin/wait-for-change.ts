@@ -3,7 +3,9 @@ import { waitUntil } from '@app/runtime';
 import { CommandError, durationText, type Progress } from '@app/terminal';
 import { type Clock, systemClock } from '@app/time';
 
-export const NO_RESPONSE = 'no store node responds';
+/** The result of a check that reached no store node. */
+export const NO_RESPONSE = Symbol('no response');
+export type NoResponse = typeof NO_RESPONSE;
 export const POLL_MS = 200;
 /** Long enough for all nodes to restart. */
 const NO_RESPONSE_TIMEOUT_MS = 120_000;
@@ -19,22 +21,23 @@ export interface ChangeWait {
 }
 
 /**
- * Repeats `check` while it returns false or a reason for waiting, which is NO_RESPONSE if it reached no store node.
+ * Repeats `check` while it returns false, NO_RESPONSE or a reason for waiting.
  * @param check returns false, or calls `moved`, if the change may be progressing although the reason stays the same
  * @throws CommandError once the reason has been the same for too long
  */
 export function waitForChange<Checked>(
-  check: (moved: () => void) => Promise<Checked>,
+  check: (moved: () => void) => Promise<Checked | NoResponse>,
   { clock = systemClock, ...options }: ChangeWait,
 ): Promise<Exclude<Checked, string | false>> {
   let last: unknown;
   let sinceMs = 0;
   const moved = (): void => void (sinceMs = clock.monotonicMs());
-  const checkInTime = async (): Promise<Checked> => {
-    const reason = await check(moved);
+  const checkInTime = async (): Promise<Checked | string> => {
+    const checked = await check(moved);
+    const reason = checked === NO_RESPONSE ? 'no store node responds' : checked;
     if (reason !== last) moved();
     last = reason;
-    const timeoutMs = reason === NO_RESPONSE ? NO_RESPONSE_TIMEOUT_MS : STALL_TIMEOUT_MS;
+    const timeoutMs = checked === NO_RESPONSE ? NO_RESPONSE_TIMEOUT_MS : STALL_TIMEOUT_MS;
     if (typeof reason !== 'string' || clock.monotonicMs() - sinceMs < timeoutMs) return reason;
     throw new CommandError(
       `stopped waiting after ${durationText(timeoutMs)} without progress: ${reason}. The change may still complete; see triptych status`,

@@ -84,7 +84,7 @@ export const restore = (context: Context) =>
       const target = scope ? 'running' : await targetOf(options, context);
       if (typeof target === 'string' && (options.zones ?? options.nodesPerZone) !== undefined)
         throw new UsageError('--zones and --nodes-per-zone apply only to the restore of a whole local cluster');
-      if (target === 'store node') return restoreStore(source, storeConfiguration(environment), output);
+      if (target === 'store-node') return restoreStore(source, storeConfiguration(environment), output);
       if (target === 'running') {
         const connection = await clusterOf(options, context, { wire: true });
         if (scope) return restoreLists(connection, { ...source, scope, isDryRun: dryRun, overwrites }, output);
@@ -106,12 +106,12 @@ export const restore = (context: Context) =>
 async function targetOf(
   choice: ClusterChoice,
   { environment }: Context,
-): Promise<'running' | 'store node' | { readonly dataDirectory: string }> {
+): Promise<'running' | 'store-node' | { readonly dataDirectory: string }> {
   const { TRIPTYCH_CONTEXT, TRIPTYCH_CLUSTER_DIR, TRIPTYCH_DATA_DIR } = environment;
   if (choice.data === undefined && choice.context === undefined && !TRIPTYCH_CONTEXT && TRIPTYCH_DATA_DIR)
-    return TRIPTYCH_CLUSTER_DIR && existsSync(path.join(TRIPTYCH_DATA_DIR, IDENTITY_FILE)) ? 'running' : 'store node';
+    return TRIPTYCH_CLUSTER_DIR && existsSync(path.join(TRIPTYCH_DATA_DIR, IDENTITY_FILE)) ? 'running' : 'store-node';
   const cluster = await openCluster(choice, environment);
-  if (!cluster.hasCredential) return 'store node';
+  if (!cluster.hasCredential) return 'store-node';
   const dataDirectory = await cluster.stoppedDirectory();
   return dataDirectory === null ? 'running' : { dataDirectory };
 }

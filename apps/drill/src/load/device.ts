@@ -62,8 +62,6 @@ export interface DeviceProfile extends Sender {
   readonly home: number;
 }
 
-const NOT_SENT = 'not sent';
-
 export class Device {
   /** The session token. Null until the first one arrives, and in a session that does not use tokens. */
   token: string | null = null;
@@ -146,7 +144,7 @@ class OperationRun {
     runCall(this.#call, http, clock, {
       request: () => this.#nextRequest(),
       answered: (attempt, result, verdict) => {
-        this.#recordAttempt(attempt, describeResult(result));
+        this.#recordAttempt(attempt, result);
         this.#handleResult(result, verdict, attempt);
       },
       late: (attempt) => {
@@ -249,9 +247,10 @@ class OperationRun {
     });
   }
 
-  #recordAttempt({ gateway, sentMs }: SentAttempt, said: string | null): void {
+  #recordAttempt({ gateway, sentMs }: SentAttempt, result: HttpResult | null): void {
     const region = this.device.environment.regions?.[gateway];
-    if (region !== undefined && this.#record !== null && said !== NOT_SENT) this.#recorder.sentTo(this.#record, region);
+    if (region !== undefined && this.#record !== null && result?.kind !== 'not-sent') this.#recorder.sentTo(this.#record, region);
+    const said = result && describeResult(result);
     this.#trail.push({ gateway, sentMs, said, endMs: this.device.environment.clock.monotonicMs() });
   }
 
@@ -279,7 +278,7 @@ function inRegion(region: string | undefined, header: string): string {
 }
 
 function describeResult(result: HttpResult): string {
-  if (result.kind === 'not-sent') return NOT_SENT;
+  if (result.kind === 'not-sent') return 'not sent';
   if (result.kind === 'lost') return 'connection lost';
   const { status, body } = result;
   return status < 400 ? String(status) : `${status} ${codeIn(body) ?? ''}`.trim();

@@ -12,7 +12,7 @@ import {
 import type { StoreNodeStats } from '@app/store';
 import type { CreatedNode, RunningNode } from '@app/store/server';
 import type { TlsState } from '@app/wire';
-import { storageStateOf } from '../health/storage-watch.js';
+import { type StorageState, storageStateOf } from '../health/storage-watch.js';
 import { lastBackupMetrics } from './last-backup-metrics.js';
 import { regionMetrics } from './region-metrics.js';
 import { usageMetrics } from './usage-metrics.js';
@@ -96,7 +96,7 @@ function calls(text: MetricsText, server: StoreFigures['running']['server']): vo
     );
 }
 
-function storage(text: MetricsText, { engine, scrub, summary }: StoreNodeStats, state: string, freeBytes: number): void {
+function storage(text: MetricsText, { engine, scrub, summary }: StoreNodeStats, state: StorageState, freeBytes: number): void {
   text
     .gauge(
       'triptych_storage_open',

@@ -8,7 +8,7 @@ import type { ClusterConnection } from '../cluster-connection.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses } from '../poll-processes.js';
 import { reasonCodeOf } from '../reason-code.js';
-import { type ChangeWait, NO_RESPONSE, POLL_MS, waitForChange } from '../wait-for-change.js';
+import { type ChangeWait, NO_RESPONSE, type NoResponse, POLL_MS, waitForChange } from '../wait-for-change.js';
 import { includes, type MembersPoll, type MembersState, pollMembers } from './read-members.js';
 
 export interface StepPorts {
@@ -113,7 +113,7 @@ export function waitUntilApplied(
 ): Promise<MembersPoll> {
   const progress = output.progress({ label: 'moving rows', unit: 'slots' });
   let total = 0;
-  const check = async (moved: () => void): Promise<MembersPoll | string> => {
+  const check = async (moved: () => void): Promise<MembersPoll | NoResponse | string> => {
     const poll = await pollMembers(cluster).catch(() => null);
     if (poll?.latest === undefined) return NO_RESPONSE;
     const { phase, members, adopted, slotsLeft, change } = poll.latest;

@@ -14,7 +14,7 @@ import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
 import { rotateAuthority } from '../rotation/rotate-keys.js';
 import type { MemberCommand } from '../supervisor-protocol.js';
-import { type ChangeWait, NO_RESPONSE, POLL_MS, waitForChange } from '../wait-for-change.js';
+import { type ChangeWait, NO_RESPONSE, type NoResponse, POLL_MS, waitForChange } from '../wait-for-change.js';
 import { changeMembers, type NodeLifecycle } from './change-members.js';
 import { beginJoin, deleteProcess, type NewNode, RESPONSE_TIMEOUT_MS } from './change-steps.js';
 import { drainGateways } from './drain-gateways.js';
@@ -168,7 +168,7 @@ class HostNodes implements NodeLifecycle {
     output.print('  triptych serve --data DIR');
     const findJoined = async (): Promise<NamedProcess | string> => {
       const processes = await this.#processes();
-      if (processes === null) return NO_RESPONSE;
+      if (processes === null) return 'no store node responds';
       return (
         processes.find((process) => process.role === 'store' && !process.workerOf && isWanted(process)) ?? 'no host has joined'
       );
@@ -188,7 +188,7 @@ class HostNodes implements NodeLifecycle {
   async #untilBegun(name: string): Promise<void> {
     const { cluster, output } = this;
     let shown = '';
-    const hasBegun = async (): Promise<true | string> => {
+    const hasBegun = async (): Promise<true | NoResponse | string> => {
       const poll = await pollMembers(cluster).catch(() => null);
       if (poll?.latest !== undefined && isInHistory(poll.latest.history, name)) return true;
       const processes = await this.#processes();

@@ -4,7 +4,7 @@ import { retried } from '@app/runtime';
 import { CommandError, type Output, type Progress } from '@app/terminal';
 import type { ClusterConnection } from '../cluster-connection.js';
 import { callAnyMember, isTemporaryRejection } from '../membership/change-steps.js';
-import { NO_RESPONSE, waitForChange } from '../wait-for-change.js';
+import { NO_RESPONSE, type NoResponse, waitForChange } from '../wait-for-change.js';
 import { readRegions, type RegionsView } from './read-regions.js';
 
 export type RegionConnection = Pick<ClusterConnection, 'status' | 'admin' | 'call' | 'needsTlsBetweenRegions'>;
@@ -45,7 +45,7 @@ export function waitForRegion(
   isDone: (view: RegionsView, progress: Progress) => boolean,
 ): Promise<RegionsView> {
   const progress = output.progress({ label });
-  const check = async (): Promise<RegionsView | string | false> => {
+  const check = async (): Promise<RegionsView | NoResponse | false> => {
     const view = await readRegions(cluster).catch(() => null);
     return view === null ? NO_RESPONSE : isDone(view, progress) && view;
   };

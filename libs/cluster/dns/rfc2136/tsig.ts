@@ -17,8 +17,9 @@ export interface SignedRequest {
 const FUDGE_S = 300;
 const NAME_LENGTH_MAX = 253;
 const ADDITIONAL_COUNT_OFFSET = 10;
+export const BADSIG = 16;
 const ERRORS: Readonly<Record<number, string>> = {
-  16: "BADSIG: the key's secret or algorithm differs from the server's",
+  [BADSIG]: "BADSIG: the key's secret or algorithm differs from the server's",
   17: 'BADKEY: the server does not know the key, or does not allow it to do this',
   18: 'BADTIME: the clocks of this machine and the server differ by more than five minutes',
 };
@@ -39,6 +40,12 @@ export function signRequest(message: Buffer, key: TsigKey, nowMs: number): Signe
   return { bytes: Buffer.concat([withAdditionals(message, 1), encodeRecord(key.name, TYPE.TSIG, CLASS.ANY, 0, data)]), mac };
 }
 
+export interface SignatureProblem {
+  readonly message: string;
+  /** The TSIG error code, if the server reported one. */
+  readonly code?: number;
+}
+
 /**
  * Returns why a response to `request` is invalid, or null. The signature covers the request's MAC, so an old response cannot
  * be replayed.
@@ -49,18 +56,20 @@ export function signatureProblem(
   { additionals }: DnsResponse,
   request: SignedRequest,
   key: TsigKey,
-): string | null {
+): SignatureProblem | null {
   const record = additionals.at(-1);
-  if (record?.type !== TYPE.TSIG) return 'the response is not signed';
+  if (record?.type !== TYPE.TSIG) return { message: 'the response is not signed' };
   const { data, offset } = record;
   const timeAt = skipName(data, 0);
   const macEnd = timeAt + 10 + data.readUInt16BE(timeAt + 8);
   const error = data.readUInt16BE(macEnd + 2);
-  if (error !== 0) return ERRORS[error] ?? `TSIG error ${error}`;
+  if (error !== 0) return { code: error, message: ERRORS[error] ?? `TSIG error ${error}` };
   const signed = Buffer.concat([sized(request.mac), withAdditionals(bytes.subarray(0, offset), additionals.length - 1)]);
   const expected = macOf(key, signed, data.subarray(timeAt, timeAt + 8), data.subarray(macEnd + 2));
   const mac = data.subarray(timeAt + 10, macEnd);
-  return mac.length === expected.length && timingSafeEqual(mac, expected) ? null : 'the response has a wrong signature';
+  return mac.length === expected.length && timingSafeEqual(mac, expected)
+    ? null
+    : { message: 'the response has a wrong signature' };
 }
 
 const macOf = ({ algorithm, name, secret }: TsigKey, message: Buffer, time: Buffer, error: Buffer): Buffer =>

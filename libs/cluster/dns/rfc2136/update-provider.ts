@@ -30,7 +30,7 @@ import {
   uint,
 } from './dns-message.js';
 import { exchange } from './exchange.js';
-import { signatureProblem, signRequest, type TsigKey } from './tsig.js';
+import { BADSIG, type SignatureProblem, signatureProblem, signRequest, type TsigKey } from './tsig.js';
 
 export interface UpdateOptions {
   readonly type: 'rfc2136' | 'powerdns';
@@ -132,7 +132,7 @@ export class UpdateProvider implements DnsProvider {
     const { server, key, timeoutMs = TIMEOUT_MS } = this.options;
     const request = signRequest(message, key, this.clock.wallMs());
     let response: DnsResponse;
-    let problem: string | null;
+    let problem: SignatureProblem | null;
     try {
       const bytes = await exchange(server, request.bytes, timeoutMs);
       response = parseResponse(bytes);
@@ -141,11 +141,11 @@ export class UpdateProvider implements DnsProvider {
       throw new DnsError('uncertain', causeOf(error as Error));
     }
     if (problem === null) return response;
-    if (response.rcode === 'NOERROR') throw new DnsError('uncertain', problem);
+    if (response.rcode === 'NOERROR') throw new DnsError('uncertain', problem.message);
     // Only BADSIG identifies the cause. A wrong secret or algorithm can also result in BADKEY or an unsigned response.
     const compare = `compare the secret and algorithm in the key file with those of the server's key ${key.name}`;
-    const advice = problem.startsWith('BADSIG') ? compare : `${compare}; also ${this.#advice}`;
-    throw new DnsError('rejected', `the server rejected the request (${response.rcode}; ${problem}): ${advice}`);
+    const advice = problem.code === BADSIG ? compare : `${compare}; also ${this.#advice}`;
+    throw new DnsError('rejected', `the server rejected the request (${response.rcode}; ${problem.message}): ${advice}`);
   }
 
   get #advice(): string {
