@@ -1,6 +1,8 @@
 /** The steps of a live migration: backfill, check, shadow traffic, dual writes and cutover. See docs/operate/migrate.md. */
+import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import type { ConfiguredEngine } from '@app/engines';
+import type { ListStore } from '@app/list-store';
 import {
   CUTOVER_MARK,
   type GatewayReport,
@@ -11,11 +13,13 @@ import {
   PlanChanges,
   readReports,
   type Side,
+  STORE_ROW,
   withLastWrites,
 } from '@app/migration';
 import { publishedWithLimits } from '@app/privacy';
 import { unlessAborted } from '@app/runtime';
 import { CommandError, commandTo } from '@app/terminal';
+import type { Clock } from '@app/time';
 import { catchError, firstValueFrom, forkJoin, lastValueFrom, map, type Observable, of } from 'rxjs';
 import { checkLists, type CheckOptions, type CheckResult } from './check-lists.js';
 import { CheckpointFiles } from './checkpoints.js';
@@ -25,7 +29,6 @@ import { copyRounds } from './copy-rounds.js';
 import { callContext, type JobPorts, type ListTarget, MIGRATED_PARTS } from './job.js';
 import { requireDualWrites, requireSameRouting } from './safety-rules.js';
 import { laggingGateways, type MigrationStatus } from './status.js';
-import { storeId } from './store-id.js';
 
 const ROUND_PAUSE_MS = 1_000;
 /** Timeout for reading reports from the standby (the store that is not serving), which may have failed. */
@@ -239,4 +242,20 @@ export class Migration {
     const [from, to] = await Promise.all([this.#serving, this.#standby].map(({ store }) => storeId(store, this.ports.clock)));
     return new CheckpointFiles(path.join(this.connection.directory, 'migration', `${from}-to-${to}`));
   }
+}
+
+/**
+ * Returns the store's random id, which is created on first use and kept in the store itself. Checkpoints are tied to the ids of
+ * the source and the target, so a recreated store gets a full backfill. If two commands create ids concurrently, both use
+ * whichever id comes first in the row.
+ */
+async function storeId(store: Pick<ListStore, 'list' | 'write'>, clock: Clock): Promise<string> {
+  const row = { ...STORE_ROW, level: 'QUORUM' } as const;
+  const read = async (): Promise<string | undefined> =>
+    (await firstValueFrom(store.list({ ...row, limit: 1 }, callContext(clock)))).items[0]?.item;
+  const known = await read();
+  if (known !== undefined) return known;
+  const operation = { kind: 'add', value: new Uint8Array(0) } as const;
+  await firstValueFrom(store.write({ ...row, item: randomUUID(), operation }, callContext(clock)));
+  return (await read())!;
 }

@@ -5,7 +5,9 @@
 import { FILM_TABLES, type NodeId, nodeId, TriptychError, type ZoneId, zoneId } from '@app/contracts';
 import type { ListStore, TableScan } from '@app/list-store';
 import { type Cancel, type Clock, type Random, systemClock, systemRandom } from '@app/time';
+import { defer, throwError } from 'rxjs';
 import { CassandraListStore } from './cassandra-list-store.js';
+import type { Cells } from './cells.js';
 import { type CellCounts, CqlCells, NO_CALLS } from './cql-cells.js';
 import type { CqlSession, CqlSessionOptions, OpenCqlSession } from './cql-session.js';
 import { datacenterTagOf } from './datacenter-sessions.js';
@@ -16,7 +18,6 @@ import { nodeClocks } from './node-clocks.js';
 import { createSchema, readColumns, readDurability, readRemovalsKeptMs, readReplication } from './prepare-keyspace.js';
 import { copiesElsewhere, copiesIn, copiesMissing, loginsAtRisk, racksIgnored } from './replication.js';
 import { absentTables, schemaProblem, tablesWithFields } from './schema.js';
-import { whenConnected } from './when-connected.js';
 
 export interface CassandraConnectionOptions extends CqlSessionOptions {
   readonly open: OpenCqlSession;
@@ -196,5 +197,25 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
       cancelRetry();
       void session?.close();
     },
+  };
+}
+
+/** Delegates to `cells()`, and fails with `failure()` while that returns null. */
+function whenConnected(cells: () => Cells | null, failure: () => TriptychError): Cells {
+  const orFail = <K extends keyof Cells>(name: K): Cells[K] =>
+    ((...call: unknown[]) =>
+      defer(() => {
+        const connected = cells();
+        return connected === null
+          ? throwError(failure)
+          : (connected[name] as (...given: unknown[]) => ReturnType<Cells[K]>)(...call);
+      })) as Cells[K];
+  return {
+    readItems: orFail('readItems'),
+    readRow: orFail('readRow'),
+    readPlaces: orFail('readPlaces'),
+    readTable: orFail('readTable'),
+    write: orFail('write'),
+    count: orFail('count'),
   };
 }

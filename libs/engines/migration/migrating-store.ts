@@ -8,12 +8,11 @@
  * report was stored, and all later steps wait for the gateway.
  */
 import type { ListStore } from '@app/list-store';
-import { changeSettings, type LiveSettings, placeOf, readSettings } from '@app/settings';
+import { changeSettings, type LiveSettings, type MigrationSettings, migrationTexts, placeOf, readSettings } from '@app/settings';
 import type { Cancel, Clock, Random } from '@app/time';
 import { BehaviorSubject, defer, EMPTY, map, type Observable, type Subscription } from 'rxjs';
 import { GatewayReporter } from './gateway-reports.js';
 import { type MigrationPlan, type MigrationPorts, NOT_MIGRATING } from './migration-plan.js';
-import { planFrom, planTexts } from './plan-settings.js';
 import { ShadowCalls } from './shadow-calls.js';
 import { TwoStores } from './two-stores.js';
 
@@ -179,3 +178,15 @@ export class MigratingStore {
 
 const isSamePlan = (a: MigrationPlan, b: MigrationPlan): boolean =>
   (Object.keys(a) as (keyof MigrationPlan)[]).every((name) => a[name] === b[name]);
+
+type Sides = MigrationPorts['sides'];
+
+/** The settings name a store by its engine, not as "old" or "new", because they remain in effect during the next migration. */
+const planFrom = ({ serving, ...plan }: MigrationSettings, sides: Sides): MigrationPlan => ({
+  ...plan,
+  serving: serving === sides.new.engine ? 'new' : 'old',
+});
+
+/** Converts a change of the plan into the corresponding setting values. */
+const planTexts = ({ serving, ...change }: Partial<MigrationPlan>, sides: Sides): ReturnType<typeof migrationTexts> =>
+  migrationTexts({ ...change, ...(serving !== undefined && { serving: sides[serving].engine }) });

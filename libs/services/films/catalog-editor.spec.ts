@@ -4,12 +4,18 @@ import { type RowKey, serviceContext, TriptychError } from '@app/contracts';
 import type { WriteAllRequest } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
-import { type CatalogEdit, declineSampleFilms, editCatalog, offerSampleFilms, readCatalog } from './catalog-editor.js';
+import {
+  type CatalogEdit,
+  declineSampleFilms,
+  editCatalog,
+  offerSampleFilms,
+  readCatalog,
+  SAMPLES_EDITION,
+} from './catalog-editor.js';
 import { ALL_FILMS, CATALOG_LOADED, catalogRows, encodeFilm, FILM_STAMPS, genreRow, shardOf, TOP_RATED } from './catalog-rows.js';
 import { FilmCollection } from './film-collection.js';
 import { checkFilm, type Film } from './film.js';
 import { CATALOG_BYTES_MAX, CATALOG_FILMS_MAX, checkEdit, planEdit } from './plan-edit.js';
-import { SAMPLES_EDITION } from './sample-markers.js';
 import { SETTLE_MS, StoredCatalog, SWEEP_MS } from './stored-catalog.js';
 import { topRated } from './top-rated.js';
 

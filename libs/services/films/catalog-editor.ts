@@ -10,8 +10,21 @@ import { ALL_FILMS, CATALOG_LOADED, FILM_STAMPS, newStamp, SHARDS } from './cata
 import { readFilms } from './film-catalog.js';
 import type { Film } from './film.js';
 import { type CatalogChanges, checkEdit, type EditPlan, planEdit, type RowWrite } from './plan-edit.js';
-import { NO_SAMPLES, SAMPLES_EDITION, SAMPLES_SETTLED } from './sample-markers.js';
 import { StoredCatalog } from './stored-catalog.js';
+
+// These items of the row `loaded` decide whether `triptych start` loads the sample films.
+
+/** Change this when the sample films change, so that clusters whose catalog nobody has edited load them again. */
+export const SAMPLES_EDITION = 'samples-3';
+
+/** Set by the first edit, or by a start without samples. It applies to every edition. */
+const DECLINED = 'no-samples';
+
+/** Any of these means that there is nothing to load. An earlier release loaded the same films as `movies-3`. */
+const SAMPLES_SETTLED = [SAMPLES_EDITION, 'movies-3', DECLINED];
+
+/** Includes the editions of earlier releases, which would otherwise load their samples after a rollback. */
+const NO_SAMPLES = [DECLINED, 'movies-2', 'movies-3'];
 
 const BATCH_FILMS = 200;
 const ROWS_AT_ONCE = 8;

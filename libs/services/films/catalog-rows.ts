@@ -23,7 +23,7 @@ export const ALL_FILMS = rowNamed('films');
 
 export const TOP_RATED = rowNamed('top-rated');
 
-/** Holds the markers that decide whether the sample films are loaded (sample-markers.ts). */
+/** Holds the markers that decide whether the sample films are loaded (catalog-editor.ts). */
 export const CATALOG_LOADED = rowNamed('loaded');
 
 /** Each item is named after a row of films. */

@@ -9,13 +9,11 @@ import {
   type Sample,
   tlsMetrics,
 } from '@app/metrics';
-import type { StoreNodeStats } from '@app/store';
+import { lastBackupMs, type StoreNodeStats, type StoreUsage } from '@app/store';
 import type { CreatedNode, RunningNode } from '@app/store/server';
 import type { TlsState } from '@app/wire';
 import { type StorageState, storageStateOf } from '../health/storage-watch.js';
-import { lastBackupMetrics } from './last-backup-metrics.js';
 import { regionMetrics } from './region-metrics.js';
-import { usageMetrics } from './usage-metrics.js';
 
 export interface StoreFigures {
   readonly names: ProcessNames;
@@ -160,4 +158,41 @@ function replicas(text: MetricsText, { hints, antiEntropy, slotSync, damagedRows
       damagedRows,
     )
     .counter('triptych_rebuilt_rows_total', 'Damaged rows that were rebuilt from other replicas.', rebuiltRows);
+}
+
+/** The alerts TriptychBackupOld and TriptychNoBackup use this metric. */
+function lastBackupMetrics(text: MetricsText, engine: Pick<RunningNode['engine'], 'get'>): void {
+  text.gauge(
+    'triptych_last_backup_timestamp_seconds',
+    'Restore point of the last complete backup that included this node, or 0 if there is none. Use the maximum over all nodes.',
+    (lastBackupMs(engine) ?? 0) / 1_000,
+  );
+}
+
+function usageMetrics(text: MetricsText, { calls, listBytes, ringShare, applications }: StoreUsage): void {
+  const byCaller = (field: 'calls' | 'delayed' | 'rejected' | 'watches'): Sample[] =>
+    calls.map((one) => [{ application: one.application ?? '', list: one.list }, one[field]]);
+  const measured = listBytes === null ? [] : applications;
+  text
+    .counter('triptych_list_calls_total', 'Reads, writes and watches that this node was asked to coordinate.', byCaller('calls'))
+    .counter('triptych_list_calls_delayed_total', 'Calls that had to wait for their turn.', byCaller('delayed'))
+    .counter('triptych_list_calls_rejected_total', 'Calls that waited too long or exceeded a limit.', byCaller('rejected'))
+    .gauge('triptych_list_watches', 'Open watches.', byCaller('watches'))
+    .gauge(
+      'triptych_list_bytes',
+      "Size of the list's items on this node.",
+      Object.entries(listBytes ?? {}).map(([list, bytes]) => [{ list }, bytes]),
+    )
+    .gauge(
+      'triptych_application_bytes',
+      'Size of the lists that the application may write, on this node.',
+      measured.map(({ name, bytes }) => [{ application: name }, bytes]),
+    )
+    .gauge(
+      'triptych_application_limit_bytes',
+      "This node's part of the application's storage limit.",
+      measured.flatMap(({ name, maxBytes }): Sample[] =>
+        maxBytes === null ? [] : [[{ application: name }, maxBytes * ringShare]],
+      ),
+    );
 }

@@ -1,4 +1,5 @@
 /** Schemas of favorites in the REST API. */
+import { batchArray, batchBody, batchResponse, resultFields } from '@app/nest/lists/batch-schemas';
 import { z } from 'zod';
 import type { Favorite as StoredFavorite } from '@app/services';
 import { Id, positionOf } from '@app/nest/http/schemas';
@@ -59,3 +60,36 @@ export type FavoritesPage = z.output<typeof FavoritesPage>;
 export function viewOf({ film, addedAt, addedFrom }: StoredFavorite): Favorite {
   return { filmId: film, addedAt, addedFrom };
 }
+
+const Films = batchArray(Id, 'film');
+
+export const FavoritesBatch = batchBody<string>(
+  'ChangeFavorites',
+  'film',
+  {
+    add: Films.describe('Films to append, in this order. A film that is already in the list stays in place.'),
+    remove: Films.describe('Films to remove. They are removed before the others are added.'),
+    device: Device.nullish(),
+  },
+  (film) => film,
+);
+
+const FilmResult = z
+  .strictObject({ filmId: Id, ...resultFields('film', 'favorite', Favorite) })
+  .meta({ id: 'FavoriteResult', description: 'The outcome of a batch for one film.' });
+
+export const FavoritesChanged = batchResponse('FavoritesChanged', 'film', FilmResult);
+
+const PlacedFavorite = Favorite.extend({
+  position: z.string().describe('Sort the list by `position`, then `filmId`, both as plain ASCII.'),
+}).meta({ id: 'PlacedFavorite' });
+
+const ChangedFavorite = PlacedFavorite.extend({ degraded: FilmsDegraded }).meta({ id: 'ChangedFavorite' });
+
+/** The data schema of each event, keyed by event name. The data of `unavailable` is the Problem schema. */
+export const FAVORITES_EVENTS = {
+  list: z.strictObject({ items: z.array(PlacedFavorite), degraded: FilmsDegraded }).meta({ id: 'WholeList' }),
+  added: ChangedFavorite,
+  moved: ChangedFavorite,
+  removed: z.strictObject({ filmId: Id }).meta({ id: 'RemovedFavorite' }),
+};

@@ -4,9 +4,19 @@ import { LastEventId } from '@app/nest/events/row-events';
 import { listController } from '@app/nest/lists/list.controller';
 import { FavoritesService } from '@app/film-platform/services/built-in-services';
 import { FilmItems, Include } from '../films/film-details.js';
-import { FavoritesBatch, FavoritesChanged } from './batch-view.js';
-import { FAVORITES_EVENTS } from './event-views.js';
-import { AddBody, Favorite, FavoriteQuery, FavoritesPage, FoundFavorite, ListQuery, MoveBody, viewOf } from './favorite-view.js';
+import {
+  AddBody,
+  Favorite,
+  FavoriteQuery,
+  FAVORITES_EVENTS,
+  FavoritesBatch,
+  FavoritesChanged,
+  FavoritesPage,
+  FoundFavorite,
+  ListQuery,
+  MoveBody,
+  viewOf,
+} from './favorite-view.js';
 
 export const FavoritesController = listController({
   service: FavoritesService,

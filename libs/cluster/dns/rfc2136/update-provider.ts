@@ -3,6 +3,7 @@
  * written as a LUA record that picks one by weight. Its HTTP API is not used, because it has no conditional write.
  */
 import { randomInt } from 'node:crypto';
+import { connect } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { type Address, textOfAddresses } from '@app/environment';
 import type { Clock } from '@app/time';
@@ -26,10 +27,10 @@ import {
   encodeStrings,
   OPCODE,
   parseResponse,
+  sized,
   TYPE,
   uint,
 } from './dns-message.js';
-import { exchange } from './exchange.js';
 import { BADSIG, type SignatureProblem, signatureProblem, signRequest, type TsigKey } from './tsig.js';
 
 export interface UpdateOptions {
@@ -173,3 +174,25 @@ const weightedRecords = (name: string, routing: Routing): Buffer[] =>
     const code = `pickwrandom({${targets.map(({ weight, address }) => `{${weight},'${address}'}`).join()}})`;
     return encodeRecord(name, TYPE.LUA, CLASS.IN, routing.ttlS, Buffer.concat([uint(TYPE[type], 2), encodeStrings([code])]));
   });
+
+/**
+ * Sends one DNS message over TCP, which needs neither retransmission nor a fallback for long responses.
+ * @throws Error if there is no complete response within `timeoutMs`
+ */
+async function exchange({ host, port }: Address, request: Buffer, timeoutMs: number): Promise<Buffer> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  const socket = connect({ host, port, signal });
+  socket.write(sized(request));
+  let received = Buffer.alloc(0);
+  try {
+    for await (const chunk of socket as AsyncIterable<Buffer>) {
+      received = Buffer.concat([received, chunk]);
+      const end = received.length < 2 ? Infinity : 2 + received.readUInt16BE(0);
+      if (received.length >= end) return received.subarray(2, end);
+    }
+  } catch (error) {
+    const { message, code } = error as NodeJS.ErrnoException;
+    throw new Error(signal.aborted ? `no response within ${timeoutMs / 1_000} s` : message || code, { cause: error });
+  }
+  throw new Error('the server closed the connection');
+}

@@ -7,14 +7,16 @@
  * for warm-up requests. The temporary loopback port requires no token, but gives access to no data (see `rehearsalStore`).
  */
 import type { AddressInfo } from 'node:net';
+import { type Item, type RowKey, TriptychError } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
 import { type DynamicModule, Module, type Type, type ValueProvider } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { pino } from 'pino';
-import { Observable } from 'rxjs';
+import { map, Observable, throwError } from 'rxjs';
 import type { GatewayConfiguration } from '@app/environment';
 import { sendWarmUpRequests } from '@app/http';
 import { LiveSettings } from '@app/settings';
-import { systemClock, systemRandom } from '@app/time';
+import { type Clock, systemClock, systemRandom } from '@app/time';
 import { allowEverything } from '@app/nest/access/policy';
 import { CONFIGURATION, LOGGER, SECRETS } from '@app/nest/configuration/gateway-options';
 import { HttpLayerModule } from '@app/nest/http/http-layer.module';
@@ -22,9 +24,9 @@ import { StoreConnection } from '@app/nest/store/store-connection';
 import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '@app/nest/tokens';
 import { applicationOf } from '@app/nest/process/create-gateway';
 import { FilmServicesModule, GENRE_OF } from '../services/film-services.module.js';
-import { rehearsalStore } from './rehearsal-store.js';
 
 export const ROUNDS = 400;
+const PAGE_LENGTH = 5;
 
 /**
  * Returns a cold observable that logs the result and completes, even after a failure. Unsubscribe to end the warm-up early.
@@ -85,3 +87,37 @@ class RehearsalModule {
     return { module: RehearsalModule, global: true, providers, exports: providers };
   }
 }
+
+/**
+ * The store used during warm-up. Every call makes a real round trip to the store nodes, but only to read a row whose name is not
+ * a valid id. No user can write such a row, so the warm-up never reads or changes user data, whichever engine is in use. The
+ * store nodes warm up their own write path.
+ */
+function rehearsalStore(store: Pick<ListStore, 'list' | 'get'>, clock: Pick<Clock, 'wallMs'>): ListStore {
+  const unwritten = ({ row }: RowKey): RowKey => ({ table: 'favorites', row: `warm-up:${row}` });
+  /** The most recently added items. Every `list` call returns them, so that responses have items to encode. */
+  let items: readonly Item[] = [];
+  return {
+    write: (request, context) =>
+      store.get({ ...unwritten(request), items: [request.item] }, context).pipe(
+        map(({ achieved, seen }) => {
+          const { operation } = request;
+          if (operation.kind !== 'add') throw notRehearsed();
+          const item: Item = { item: request.item, position: 'N', value: operation.value, writtenAtMs: clock.wallMs() };
+          items = [...items.slice(1 - PAGE_LENGTH), item];
+          return { item, achieved, seen };
+        }),
+      ),
+    list: (request, context) =>
+      store.list({ ...unwritten(request), limit: request.limit }, context).pipe(map((page) => ({ ...page, items }))),
+    get: fail,
+    writeAll: fail,
+    clear: fail,
+    addAll: fail,
+    count: fail,
+    watch: fail,
+  };
+}
+
+const notRehearsed = (): TriptychError => new TriptychError('REQUEST_INVALID', 'the warm-up only adds and lists');
+const fail = (): Observable<never> => throwError(notRehearsed);

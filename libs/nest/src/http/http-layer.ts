@@ -2,8 +2,17 @@
  * Binds the request layer to a gateway's Fastify, and adds what only a gateway has: tracing, rate limits, authentication and admission
  * control. It uses hooks instead of Nest guards, so that a rejection is cheap and no controller can opt out.
  */
+import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import { Inject, Injectable, MethodNotAllowedException, type OnModuleInit, Optional } from '@nestjs/common';
+import {
+  BadRequestException,
+  HttpException,
+  Inject,
+  Injectable,
+  MethodNotAllowedException,
+  type OnModuleInit,
+  Optional,
+} from '@nestjs/common';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
 import type { Logger } from 'pino';
 import { from } from 'rxjs';
@@ -43,8 +52,6 @@ import { Listener } from './listener.js';
 import { Preconditions } from './preconditions.js';
 import { ProblemFilter } from './problem.filter.js';
 import { preparedProblem, refusalOf, sendRefusal } from './refusal.js';
-import { faultOf } from './request-fault.js';
-import { logRequest } from './request-log.js';
 import { traceRequest } from './request-trace.js';
 import { isPublic } from './routed-path.js';
 
@@ -217,4 +224,26 @@ function labelRequests(route: RouteOptions, counters: RequestCounters): void {
     done();
   };
   route.onRequest = [label, ...[route.onRequest ?? []].flat()];
+}
+
+/**
+ * Detects invalid requests that Node accepts: a missing `Host` header, or an unsupported `Expect` header.
+ * Returns null if the request is valid.
+ */
+function faultOf({ httpVersion, headers: { host, expect } }: IncomingMessage): HttpException | null {
+  if (host === undefined && httpVersion === '1.1') return new BadRequestException('an HTTP/1.1 request must have a Host header');
+  if (expect !== undefined && expect.toLowerCase() !== '100-continue') {
+    return new HttpException('the only supported Expect header is 100-continue', 417);
+  }
+  return null;
+}
+
+/** Logs one line per request if the log level is debug. */
+function logRequest({ id, method, url }: FastifyRequest, reply: FastifyReply, clock: Clock, log: Logger): void {
+  if (!log.isLevelEnabled('debug')) return;
+  const beganMs = clock.monotonicMs();
+  reply.raw.once('close', () => {
+    const status = reply.raw.writableFinished ? reply.statusCode : null;
+    log.debug({ traceId: id, method, url, status, durationMs: clock.monotonicMs() - beganMs }, 'request');
+  });
 }

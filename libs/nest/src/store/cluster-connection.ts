@@ -19,9 +19,16 @@ import { followSettings, LiveSettings } from '@app/settings';
 import { processIdentity } from '@app/store';
 import type { LocalNode } from '@app/store-client';
 import { systemClock, systemRandom } from '@app/time';
-import { LinkFaults, tcpNetwork, tlsNetwork, type TlsNetwork, type TlsState, withLocalSockets } from '@app/wire';
+import {
+  LinkFaults,
+  tcpNetwork,
+  tlsNetwork,
+  type TlsNetwork,
+  type TlsState,
+  type WireNetwork,
+  withLocalSockets,
+} from '@app/wire';
 import { LOCAL_NODE, LOG, type Log, ProcessName, TRACING } from '../tokens.js';
-import { afterFirstCertificate } from './first-certificate.js';
 import { FirstSettings } from './first-settings.js';
 import { cacheConfigurationOf, gatewayCache } from './gateway-cache.js';
 import type { StoreConnection } from './store-connection.js';
@@ -162,4 +169,22 @@ function seedsOf({ seeds }: TriptychModuleOptions): Address[] {
   throw new ConfigurationError(
     `the seeds option of TriptychModule is ${JSON.stringify(seeds)}: expected host:port addresses, separated by commas`,
   );
+}
+
+/**
+ * Keeps a gateway from connecting until it has its first certificate. A gateway starts with a placeholder certificate. Every
+ * peer would reject the placeholder, and both ends would report the failed handshake as a problem. If the first certificate
+ * takes too long to arrive, the cluster agent reports a problem.
+ * Until the certificate arrives, each connection fails as if the peer were unreachable, so the client retries as usual.
+ */
+function afterFirstCertificate(network: WireNetwork, agent: Pick<ClusterAgent, 'awaitsCertificate'>): WireNetwork {
+  return {
+    listen: (...args) => network.listen(...args),
+    defer: (task) => network.defer(task),
+    connect(address, events) {
+      if (!agent.awaitsCertificate) return network.connect(address, events);
+      network.defer(() => events.closed(new Error('this process is waiting for its first certificate')));
+      return { unsentBytes: 0, send() {}, end() {}, destroy() {} };
+    },
+  };
 }

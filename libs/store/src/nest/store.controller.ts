@@ -13,13 +13,23 @@ import {
   type WatchRequest,
 } from '@app/contracts';
 import { WireContext, WireExceptionFilter } from '@app/wire/nest';
-import { Controller, UseFilters, UseGuards } from '@nestjs/common';
+import { Controller, Injectable, type PipeTransform, UseFilters, UseGuards } from '@nestjs/common';
 import { Ctx, MessagePattern, Payload } from '@nestjs/microservices';
 import { type Observable, of } from 'rxjs';
 import type { NodeRestoreState } from '../core/backup/restore-messages.js';
 import { StoreNode } from '../node/store-node.js';
-import { KnownTablePipe } from './known-table.pipe.js';
+import { ofKnownTable } from '../server/requested-table.js';
 import { RoleGuard } from './role.guard.js';
+
+/** Rejects a request with STORE_TABLE_UNKNOWN if this node lacks its table. */
+@Injectable()
+class KnownTablePipe implements PipeTransform {
+  constructor(private readonly node: StoreNode) {}
+
+  transform(request: unknown): unknown {
+    return ofKnownTable(this.node, request);
+  }
+}
 
 /**
  * Handles the client messages that are not on the hot path (see ../server/node-messages.ts). The node validates requests.

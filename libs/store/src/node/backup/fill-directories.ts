@@ -22,7 +22,6 @@ import {
 } from '../storage/data-directory.js';
 import { DEFAULT_SETTINGS } from '../storage/log-engine.js';
 import type { SealedRecord } from './archived-records.js';
-import { WritesInFlight, type Waiting } from './writes-in-flight.js';
 
 /** All restored rows count as the node's first batch. */
 const LSN = 1;
@@ -139,5 +138,28 @@ class DirectoryWriter {
 
   #append(pieces: readonly Uint8Array[]): void {
     if (pieces.length > 0) this.#disk.append(CHECKPOINT, Buffer.concat(pieces), this.writes.begin());
+  }
+}
+
+/** The value that a generator yields while it waits for pending writes. */
+type Waiting = 'waiting';
+
+/** Lets a generator wait for the writes that it has started. A wait throws the first write error. */
+class WritesInFlight {
+  #count = 0;
+  #failure: Error | null = null;
+
+  /** Counts a write, and returns the callback that ends it. */
+  begin(): (error?: Error) => void {
+    this.#count++;
+    return (error) => {
+      this.#count--;
+      this.#failure ??= error ?? null;
+    };
+  }
+
+  *untilAtMost(count: number): Generator<Waiting> {
+    while (this.#count > count && this.#failure === null) yield 'waiting';
+    if (this.#failure !== null) throw this.#failure;
   }
 }
