@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { disableFastApiCalls } from '@app/runtime';
+import { disableFastApiCalls, tuneV8 } from '@app/runtime';
 import { streamOutput } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { lowerPriority } from './lower-priority.js';
@@ -10,6 +10,9 @@ disableFastApiCalls();
 // Ignore write errors, because the reader of a pipe may have exited, as with `| head`. A command that must not lose output, such
 // as `export`, adds its own listener.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
+
+// A drill shares the cores with its cluster.
+if (process.argv[2] === 'drill') tuneV8();
 
 // If the launcher is killed, a drill must not continue its fault unattended. The channel must not keep the command running.
 if (process.argv[2] === 'drill') {

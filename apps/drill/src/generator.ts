@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { HistoryRecorder, type Level, type Operation } from '@app/history';
-import { concurrently, disableFastApiCalls, waitUntil } from '@app/runtime';
+import { concurrently, tuneV8, waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { SeededRandom } from '@app/time';
 import { PAGE } from './load/action.js';
@@ -239,7 +239,7 @@ try {
   writeFileSync('/proc/self/autogroup', String(PRIORITY));
 } catch {}
 
-disableFastApiCalls();
+tuneV8();
 const generator = new Generator();
 process.on('message', ({ call, name, argument }: ToGenerator) => {
   (generator[name] as (argument: unknown) => Promise<unknown>)(argument).then(

@@ -71,3 +71,21 @@ it('buffers cause no full collection while the heap has room for them', () => {
     outputOf(`${beginning}; ${program}`, ['--expose-gc', '--trace-incremental-marking']).includes('external memory');
   expect([collects(''), collects(TUNED)]).toEqual([true, false]);
 });
+
+it('a function whose code was invalidated is not compiled again at its next calls', () => {
+  const program = `
+    const connection = { isClosed: false };
+    function isClosed() { return connection.isClosed; }
+    function callsUntilOptimized() {
+      let calls = 0;
+      for (; !%ActiveTierIsMaglev(isClosed) && !%ActiveTierIsTurbofan(isClosed); calls++) { isClosed(); %FinalizeOptimization(); }
+      return calls;
+    }
+    %NeverOptimizeFunction(callsUntilOptimized);
+    callsUntilOptimized();
+    connection.isClosed = true;
+    console.log(callsUntilOptimized());`;
+  const callsOf = (beginning: string): number => Number(outputOf(`${beginning}; ${program}`, ['--allow-natives-syntax']));
+  expect(callsOf('')).toBeLessThan(10);
+  expect(callsOf(TUNED)).toBeGreaterThan(100);
+});

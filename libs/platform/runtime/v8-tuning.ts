@@ -27,9 +27,16 @@ const BUFFER_LIMIT = '--external-memory-accounted-in-global-limit';
  */
 const POLYMORPHISM = '--max-valid-polymorphic-map-count=10';
 
+/**
+ * The first lost connection writes to fields that V8 took for constants, which invalidates much of the optimized code. By default,
+ * V8 compiles all of it again at once, just when the requests of a lost zone fail over. This makes each function wait until it is
+ * hot again, which spreads the work over seconds.
+ */
+const REOPTIMIZATION = '--no-reopt-after-lazy-deopts';
+
 /** Call this after startup: once a flag has changed, V8 no longer uses the precompiled code of Node's built-in modules. */
 export function tuneV8(): void {
-  for (const flag of [...INLINING, HEAP_GROWTH, BUFFER_LIMIT, POLYMORPHISM]) setFlagsFromString(flag);
+  for (const flag of [...INLINING, HEAP_GROWTH, BUFFER_LIMIT, POLYMORPHISM, REOPTIMIZATION]) setFlagsFromString(flag);
   disableFastApiCalls();
 }
 

@@ -13,7 +13,10 @@ export interface ListCopies {
   readonly digests: ReadonlyMap<string, string | null>;
 }
 
-const AT_ONCE = 16;
+/** Each read leaves an idle connection to every node. When a zone is killed, closing them competes with its failover. */
+const AT_ONCE = 2;
+/** A production deployment has its own cores, and is further away. */
+const PACED_AT_ONCE = 16;
 const REPLICAS = 3;
 
 /** Returns why the copies of the store nodes cannot be read, or null if they can. */
@@ -69,7 +72,7 @@ export async function copiesOf(
 ): Promise<ListCopies[]> {
   const copies: ListCopies[] = [];
   const next = pace(perS && perS / Math.min(REPLICAS, stores.length));
-  await concurrently(users, AT_ONCE, async (user) => {
+  await concurrently(users, perS === undefined ? AT_ONCE : PACED_AT_ONCE, async (user) => {
     await next();
     const rows = await Promise.all(stores.map((store) => tryAdmin<HeldRow>(cluster, store, pathOf(user))));
     const digests = rows.flatMap((row, index) =>
