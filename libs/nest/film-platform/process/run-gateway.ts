@@ -2,6 +2,7 @@
 import type { DynamicModule, Type } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { Logger } from 'pino';
+import { lastValueFrom } from 'rxjs';
 import { CLUSTER_AGENT, exitWhenExpelled } from '@app/cluster-agent';
 import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
 import {
@@ -24,6 +25,7 @@ import { createGateway } from '@app/nest/process/create-gateway';
 import { shareWhileReady } from '@app/nest/process/share-while-ready';
 import { stopOnSignals } from '@app/nest/process/stop-on-signals';
 import { ProcessModule } from './process.module.js';
+import { untilWarm } from './warm-up.js';
 
 /**
  * Starts the application of a module that imports `GatewayModule`, and drains it on SIGTERM or SIGINT. If the start fails, it
@@ -59,17 +61,18 @@ export async function runGateway(
  */
 export async function startGateway(app: NestFastifyApplication, finish?: () => Promise<void>): Promise<void> {
   await app.init();
-  const { host, httpPort, adminPort, drainNoticeMs } = app.get<GatewayConfiguration>(CONFIGURATION);
+  tuneV8();
+  disablePretenuring();
+  const { host, httpPort, adminPort, drainNoticeMs, warmsUp } = app.get<GatewayConfiguration>(CONFIGURATION);
   const channel = workerChannel();
   if (channel?.listensWhenReady) await untilReady(app.get(Readiness));
+  else if (warmsUp) await lastValueFrom(untilWarm(app.get(Readiness), systemClock));
   const ports = {
     http: await app.get(Listener).listen(app, { host, port: httpPort, isShared: channel !== null }),
     admin: adminPort,
   };
   const log = app.get<Logger>(LOGGER);
   stopOnSignals(app, app.get(Drain), drainNoticeMs, log, finish);
-  tuneV8();
-  disablePretenuring();
   log.info({ host, ...ports, release: app.get(ProcessName).release }, 'listening');
   process.send?.({ type: 'listening', ports });
   if (channel !== null) shareWhileReady(channel, app.get(Readiness), app.get(Listener));

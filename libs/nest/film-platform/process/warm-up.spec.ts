@@ -10,7 +10,7 @@ import { homeOver } from '../../../../apps/gateway/src/testing/home-over.js';
 import { ServiceLayer } from '../services/service-layer.js';
 import { serviceLayerOver } from '../testing/request-services.js';
 import { testGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
-import { WarmUp, WarmUpPage } from './warm-up.js';
+import { untilWarm, WarmUp, WarmUpPage } from './warm-up.js';
 
 let fakes: FakeServices;
 let unavailable: TriptychError | null;
@@ -98,4 +98,25 @@ it('a gateway is not ready before', async () => {
   for (let ms = 0; ms < 300 && !ofGateway.isOver; ms++) gateway.clock.advance(1);
   expect((await gateway.ask('GET', '/health/ready')).status).toBe(200);
   await gateway.close();
+});
+
+describe('the port of a starting gateway', () => {
+  it.each([
+    { when: 'after the warm-up', connectedMs: 500, warmMs: 4_000, openMs: 4_000 },
+    { when: 'after a short warm-up', connectedMs: 100, warmMs: 600, openMs: 600 },
+    { when: 'without a store', connectedMs: Infinity, warmMs: Infinity, openMs: 2_000 },
+  ])('opens $when', ({ connectedMs, warmMs, openMs }) => {
+    const startMs = fakes.clock.monotonicMs();
+    const elapsedMs = () => fakes.clock.monotonicMs() - startMs;
+    const readiness = {
+      get isWarm() {
+        return elapsedMs() >= warmMs;
+      },
+      unavailableReason: () => (elapsedMs() >= connectedMs ? null : new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no store')),
+    };
+    const opened: number[] = [];
+    untilWarm(readiness, fakes.clock).subscribe(() => opened.push(elapsedMs()));
+    fakes.clock.advance(10_000);
+    expect(opened).toEqual([openMs]);
+  });
 });

@@ -20,6 +20,7 @@ import {
   map,
   type Observable,
   of,
+  repeat,
   take,
 } from 'rxjs';
 import { pause, withDeadline } from '@app/circuit';
@@ -28,12 +29,15 @@ import { type SessionMemory, SessionToken } from '@app/list-store';
 import { rowsDeclaration } from '@app/services';
 import { DEFAULT_SETTINGS } from '@app/settings';
 import type { Clock } from '@app/time';
+import type { Readiness } from '@app/nest/health/readiness';
 import { RequestContext } from '@app/nest/request/request-context';
 import { RequestScope } from '@app/nest/request/request-scope';
 import type { ServiceLayer } from '../services/service-layer.js';
 
 const REHEARSAL_MAX_MS = 3_000;
 const PAGES_MAX_MS = 5_000;
+const CONNECT_MAX_MS = 2_000;
+const PORT_POLL_MS = 20;
 const RETRY_MS = 100;
 const PAGE_TIMEOUT_MS = 300;
 const LIST_TIMEOUT_MS = 2_000;
@@ -64,6 +68,17 @@ export interface WarmUpPorts {
   readonly unavailableReason: () => TriptychError | null;
   /** Set if the gateway may not read all lists of the home page. */
   readonly skipsPages?: boolean | undefined;
+}
+
+/**
+ * Emits once the gateway should open its port. Devices do not check readiness: a closed port sends them to the next zone at once,
+ * whereas a gateway that is warming up would keep them waiting. A gateway that cannot serve opens its port, to tell them why.
+ */
+export function untilWarm(readiness: Pick<Readiness, 'isWarm' | 'unavailableReason'>, clock: Clock): Observable<unknown> {
+  const connectByMs = clock.monotonicMs() + CONNECT_MAX_MS;
+  const mayListen = (): boolean =>
+    readiness.isWarm || (clock.monotonicMs() >= connectByMs && readiness.unavailableReason() !== null);
+  return pause(clock, PORT_POLL_MS).pipe(repeat(), filter(mayListen), take(1));
 }
 
 export class WarmUp {

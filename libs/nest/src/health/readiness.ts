@@ -43,6 +43,10 @@ export class Readiness {
     return this.pendingRestore() ?? this.revocation() ?? this.access.unavailableReason() ?? this.connection.obstacle();
   }
 
+  get isWarm(): boolean {
+    return this.#warmUp.isOver;
+  }
+
   /** Delays readiness until the warm-up is over. */
   waitFor(warmUp: { readonly isOver: boolean }): void {
     this.#warmUp = warmUp;
@@ -72,9 +76,7 @@ export class Readiness {
     if (this.drain.announced) return new TriptychError('STORE_DRAINING', 'this gateway is shutting down');
     return (
       unavailable ??
-      (this.#warmUp.isOver
-        ? (this.checks?.obstacle() ?? null)
-        : new TriptychError('GATEWAY_STARTING', 'this gateway is warming up'))
+      (this.isWarm ? (this.checks?.obstacle() ?? null) : new TriptychError('GATEWAY_STARTING', 'this gateway is warming up'))
     );
   }
 }
