@@ -38,7 +38,16 @@ export type {
   SetService,
   UpdatableMapService,
 } from './lists/list-service.js';
-export { LIST_NAMES, type ListCalls, type ListNames, type Named } from './lists/list-methods.js';
+export {
+  LIST_NAMES,
+  type EventOf,
+  type ListCalls,
+  type ListNames,
+  type PlaceholderNames,
+  type ReplyOf,
+  type ResultOf,
+  type WithItem,
+} from './lists/list-methods.js';
 export { fieldsSchema } from './lists/list-fields.js';
 export { describeList } from './lists/list-description.js';
 export { encodeValue, storedJson } from './lists/list-value.js';

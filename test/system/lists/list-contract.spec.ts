@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { firstValueFrom } from 'rxjs';
 import supertest from 'supertest';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import type { ListCalls } from '@app/services';
+import type { LIST_NAMES, ListCalls } from '@app/services';
 import { EventListener } from '../../../apps/gateway/src/testing/event-listener.js';
 import { until } from '../../../apps/gateway/src/testing/until.js';
 import { expelled, HOSTS, type ListHost, startHost } from './list-hosts.js';
@@ -183,7 +183,9 @@ describe.each(HOSTS)('on %s', (kind) => {
     it("a removed member's stream ends without the next event", async () => {
       const listener = await listen();
       expelled.add(user);
-      await firstValueFrom(host.app.get<ListCalls>(service).add({ user: `family-of-${user}`, item: 'a' }, undefined!));
+      await firstValueFrom(
+        host.app.get<ListCalls<object, typeof LIST_NAMES>>(service).add({ user: `family-of-${user}`, item: 'a' }, undefined!),
+      );
       await until(() => listener.ending !== null);
       expect(listener.events.map(({ event }) => event)).toEqual(['list']);
     });

@@ -18,7 +18,7 @@ import {
 } from '@nestjs/common';
 import { Context, Operation, RequestContext } from '@triptych-queue/triptych/nest';
 import { firstValueFrom, map } from 'rxjs';
-import type { ListCalls } from '@app/services';
+import type { ListCalls, ServiceCall } from '@app/services';
 import type { TestedList } from './tested-lists.js';
 
 export function ownController({ name, service, item, write, valueIn }: TestedList): Type {
@@ -26,7 +26,7 @@ export function ownController({ name, service, item, write, valueIn }: TestedLis
 
   @Controller(`own/:owner/${name}`)
   class OwnController {
-    constructor(@Inject(service) private readonly list: ListCalls) {}
+    constructor(@Inject(service) private readonly list: Record<keyof ListCalls, ServiceCall<object, any>>) {}
 
     @Get()
     page(@Param('owner') user: string, @Context() context: RequestContext) {

@@ -7,7 +7,6 @@ import { identity, map, type MonoTypeOperatorFunction, type Observable, switchMa
 import { z } from 'zod';
 import { TriptychError } from '@app/contracts';
 import { ALL_FILMS } from '@app/films';
-import type { Named } from '@app/services';
 import type { ItemDetails } from '@app/nest/lists/list-routes';
 import { ItemListQuery } from '@app/nest/paging/list-query';
 import type { RowPage } from '@app/nest/request/pages';
@@ -86,10 +85,10 @@ export class FilmItems implements ItemDetails {
     details: FilmDetails,
     private readonly layer: ServiceLayer,
   ) {
-    this.of = (views, context) => details.of(views, context);
+    this.of = (views: readonly WithFilm[], context) => details.of(views, context);
   }
 
-  filterOf({ device, genre }: Named): object | undefined {
+  filterOf({ device, genre }: FilmListQuery & { readonly device?: string; readonly genre?: string }): object | undefined {
     return (device ?? genre) === undefined ? undefined : { device, genre: genre && this.layer.catalog.genreKeyOf(genre) };
   }
 

@@ -32,7 +32,7 @@ export function marksController<Mark extends { readonly film: string; readonly a
     notFound: `this film has no ${noun}`,
     viewOf,
     dateOf: ({ at }) => at,
-    writeOf: ({ [field]: value }) => ({ value }),
+    writeOf: ({ [field]: value }: Record<Field, number>) => ({ value }),
     operations: {
       page: {
         operationId: `list${title}s`,

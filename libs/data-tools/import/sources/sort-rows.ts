@@ -9,6 +9,7 @@ import type { GroupedScratch } from './grouped-scratch.js';
 import { ErrorCollector } from './error-collector.js';
 import { quoted } from './source-error.js';
 import { rejectUnclearTable } from './table-choice.js';
+import type { TextFile } from './text-file.js';
 import { timeZoneOf } from './time-zone.js';
 
 const MEANINGS: Readonly<Record<DayOrder, string>> = {
@@ -23,10 +24,13 @@ const MEANINGS: Readonly<Record<DayOrder, string>> = {
  */
 const stemOf = (user: string): string => (user.at(-1)! <= '9' && user.at(-1)! >= '0' ? user.slice(0, -1) : user);
 
-type Named = { readonly name: string };
-
 /** @throws SourceError that lists the first few errors */
-export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScratch, options: FileOptions): Promise<RowParser> {
+export async function sortRows(
+  file: Pick<TextFile, 'name'>,
+  rows: FieldRows,
+  scratch: GroupedScratch,
+  options: FileOptions,
+): Promise<RowParser> {
   const errors = new ErrorCollector();
   const parser = new RowParser(file, rows, options);
   try {
@@ -56,7 +60,7 @@ export class RowParser {
   #meaning: string | undefined;
 
   constructor(
-    private readonly file: Named,
+    private readonly file: Pick<TextFile, 'name'>,
     private readonly rows: FieldRows,
     private readonly options: FileOptions,
   ) {

@@ -1,7 +1,7 @@
 /** The routes of a declared list, derived from its value schema. */
 import type { Type } from '@nestjs/common';
 import { z } from 'zod';
-import { BATCH_ITEMS_MAX, LIST_VALUE_MAX_BYTES } from '@app/contracts';
+import { BATCH_ITEMS_MAX, LIST_VALUE_MAX_BYTES, type Placement } from '@app/contracts';
 import { fieldsSchema, LIST_NAMES, type ListDeclaration, type ListEntry, requireLossless } from '@app/services';
 import { LastEventId } from '../events/row-events.js';
 import { Id, positionOf } from '../http/schemas.js';
@@ -34,7 +34,21 @@ interface NewEntry {
   readonly value?: unknown;
 }
 
-export function declaredRoutes(service: Type & { readonly declaration: ListDeclaration }): ListRoutes {
+interface PutBody {
+  readonly value?: unknown;
+  readonly position?: Placement | null;
+}
+
+/** The fields in which the body of any write can have values. */
+interface BodyValues {
+  readonly value?: unknown;
+  readonly fields?: unknown;
+  readonly add?: readonly NewEntry[] | null;
+}
+
+export function declaredRoutes(
+  service: Type & { readonly declaration: ListDeclaration },
+): ListRoutes<ListEntry<unknown>, typeof LIST_NAMES, PutBody, NewEntry> {
   const { name, list } = service.declaration;
   const { value } = list;
   const isSet = list.kind === 'set';
@@ -55,12 +69,11 @@ export function declaredRoutes(service: Type & { readonly declaration: ListDecla
     title: `${title}List`,
     names: LIST_NAMES,
     notFound: 'this item is not in the list',
-    viewOf: ({ item: itemId, value, writtenAt }: ListEntry<unknown>) =>
-      list.value ? { itemId, value, writtenAt } : { itemId, writtenAt },
+    viewOf: ({ item: itemId, value, writtenAt }) => (list.value ? { itemId, value, writtenAt } : { itemId, writtenAt }),
     dateOf: ({ writtenAt }) => writtenAt,
     checkBody: value && losslessBody(value),
     writeOf: ({ value, position }) => ({ value, position: position ?? undefined }),
-    batchOf: ({ add }) => ({ add: add.map(({ itemId: item, value }: NewEntry) => ({ item, value })) }),
+    batchOf: ({ add }) => ({ add: add.map(({ itemId: item, value }) => ({ item, value })) }),
     operations: {
       page: {
         operationId: `list${title}Entries`,
@@ -88,12 +101,11 @@ export function declaredRoutes(service: Type & { readonly declaration: ListDecla
 
 /** The list's service makes the same check, but gets values that the route has already parsed. */
 function losslessBody(value: z.ZodType): ListRoutes['checkBody'] {
-  return (sent, parsed) => {
+  return (...bodies) => {
+    const [sent, parsed] = bodies as [BodyValues, BodyValues];
     requireLossless(value, sent.value, parsed.value, 'value');
     requireLossless(value, sent.fields, parsed.fields, 'fields');
-    parsed.add?.forEach((entry: NewEntry, at: number) =>
-      requireLossless(value, sent.add[at].value, entry.value, `add.${at}.value`),
-    );
+    parsed.add?.forEach((entry, at) => requireLossless(value, sent.add![at]!.value, entry.value, `add.${at}.value`));
   };
 }
 

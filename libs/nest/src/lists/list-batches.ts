@@ -2,16 +2,19 @@
 import { map, type Observable, of } from 'rxjs';
 import { BATCH_ITEMS_MAX } from '@app/contracts';
 import { BATCH_TOKEN_MAX_LENGTH } from '@app/list-store';
-import type { ListCalls, Named } from '@app/services';
+import type { ListCalls, PlaceholderNames, ResultOf, WithItem } from '@app/services';
 import { CONSISTENCY_HEADER, SESSION_TOKEN_HEADER } from '../openapi/documented-headers.js';
 import type { RequestContext } from '../request/request-context.js';
 import type { BatchBody } from './batch-schemas.js';
-import { idFieldOf, type ListRoutes } from './list-routes.js';
+import { idFieldOf, type ListRoutes, type WithId } from './list-routes.js';
 
 /** Room for the longest retry token, and for 500 of the longest ids in indented JSON. */
 export const BATCH_BODY_MAX_BYTES = BATCH_TOKEN_MAX_LENGTH + 96 * 1024;
 /** The number of items that count as one request in the rate limits, because they cost about as much. */
 const ITEMS_PER_REQUEST = 10;
+
+/** The fields of every kind of result. */
+type FlatResult = Pick<ResultOf<WithItem>, 'result'> & Partial<Record<PlaceholderNames['entry'], WithItem> & { error: object }>;
 
 /** The fields of `@Operation` that all batch routes share. */
 export const BATCH_OPERATION = {
@@ -27,9 +30,9 @@ export const BATCH_OPERATION = {
 /** Cold. Errors: RETRY_TOKEN_INVALID, and those of the list. */
 export function writeBatch(
   routes: ListRoutes,
-  list: ListCalls,
+  list: ListCalls<WithItem>,
   user: string,
-  body: BatchBody<Named | string>,
+  body: BatchBody<WithId | string>,
   context: RequestContext,
 ): Observable<object> {
   if (body.clear)
@@ -39,7 +42,7 @@ export function writeBatch(
         return { removed };
       }),
     );
-  const idOf = (add: Named | string): string => (typeof add === 'string' ? add : add[idFieldOf(routes)]);
+  const idOf = (add: WithId | string): string => (typeof add === 'string' ? add : add[idFieldOf(routes)]);
   const ids = [...(body.add ?? []).map(idOf), ...(body.remove ?? [])];
   // Every successful response has a session token, even if the request has nothing to do.
   context.scope.isSessionNeeded ||= ids.length === 0;
@@ -54,7 +57,7 @@ export function writeBatch(
  * Returns one result for each of `ids`. A repeated item gets the result that a second request would get.
  * @param results one for each distinct item
  */
-function resultsOf(routes: ListRoutes, ids: readonly string[], results: readonly Named[]): object[] {
+function resultsOf(routes: ListRoutes, ids: readonly string[], results: readonly FlatResult[]): object[] {
   const { names, viewOf } = routes;
   const repeats = new Map<string, object>();
   return ids.map((id) => {

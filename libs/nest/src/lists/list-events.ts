@@ -1,7 +1,7 @@
 /** Converts an event of a list's service into server-sent events. */
 import { concatMap, from, map, type Observable, of, toArray } from 'rxjs';
 import { chunksOf } from '@app/list-store';
-import { LOOKUP_MAX, type Named } from '@app/services';
+import { type EventOf, LOOKUP_MAX, type WithItem } from '@app/services';
 import type { ClientEvents } from '../events/row-events.js';
 import type { RequestContext } from '../request/request-context.js';
 import { idFieldOf, type ItemDetails, type ListRoutes } from './list-routes.js';
@@ -9,21 +9,23 @@ import { idFieldOf, type ItemDetails, type ListRoutes } from './list-routes.js';
 /** @param details adds its data one batch at a time, so that a long list does not delay other clients */
 export function clientEventsOf(
   routes: ListRoutes,
-  event: Named,
+  event: EventOf<WithItem>,
   details: ItemDetails | undefined,
   context: RequestContext,
 ): Observable<ClientEvents> {
   const { names, viewOf } = routes;
-  const changes: readonly Named[] | undefined = event['changes'];
-  const entries: readonly Named[] = changes?.flatMap((change) => change[names.entry] ?? []) ?? event[names.entries];
-  const views = entries.map((entry) => ({ ...viewOf(entry), position: entry['position'] }));
+  const entries =
+    event.kind === 'list'
+      ? event[names.entries]
+      : event.changes.flatMap((change) => (change.kind === 'removed' ? [] : change[names.entry]));
+  const views = entries.map((entry) => ({ ...viewOf(entry), position: entry.position }));
 
   const eventsWith = (items: readonly object[], more?: object): ClientEvents['events'] => {
-    if (changes === undefined) return [{ event: 'list', data: { items, ...more } }];
+    if (event.kind === 'list') return [{ event: 'list', data: { items, ...more } }];
     const remaining = items.values();
-    return changes.map(({ kind, [names.item]: item }) => ({
-      event: kind,
-      data: kind === 'removed' ? { [idFieldOf(routes)]: item } : { ...remaining.next().value, ...more },
+    return event.changes.map((change) => ({
+      event: change.kind,
+      data: change.kind === 'removed' ? { [idFieldOf(routes)]: change[names.item] } : { ...remaining.next().value, ...more },
     }));
   };
 

@@ -1,11 +1,16 @@
-/** Creates the controller of any list. It is an ordinary controller, so guards, interceptors, pipes and filters apply. */
+/**
+ * The controller of every list. `ListController` has the handlers, and `routeTable` says how they are reached over HTTP.
+ *
+ * The handlers have no decorators, because each list has its own path, schemas and subset of the routes, and Nest stores those on the
+ * class and its methods. Instead, `listController` derives a subclass for each list, and decorates the routes that the list has. Nest
+ * sees an ordinary controller, so guards, interceptors, pipes and filters apply.
+ */
 import {
   applyDecorators,
   Body,
   Delete,
+  Dependencies,
   Get,
-  Inject,
-  Optional,
   Param,
   Patch,
   Post,
@@ -16,9 +21,10 @@ import {
   type Type,
 } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
-import { map, type Observable, switchMap } from 'rxjs';
+import { map, type Observable, type OperatorFunction, switchMap } from 'rxjs';
 import { z } from 'zod';
-import type { ListCalls, Named } from '@app/services';
+import type { Placement, RowKey } from '@app/contracts';
+import type { EventOf, ListCalls, ListNames, ReplyOf, WithItem } from '@app/services';
 import { ServesRows } from '../access/route-access.js';
 import { EVENTS_OPERATION, RowEvents, type RowFeed } from '../events/row-events.js';
 import type { ListQuery } from '../paging/list-query.js';
@@ -35,139 +41,200 @@ import type { BatchBody } from './batch-schemas.js';
 import { BATCH_OPERATION, writeBatch } from './list-batches.js';
 import { withErasure } from './list-erasure.js';
 import { clientEventsOf } from './list-events.js';
-import { idFieldOf, type ItemDetails, type ListOperation, type ListRoutes, SERVES_LIST } from './list-routes.js';
+import {
+  idFieldOf,
+  type ItemDetails,
+  type ListOperation,
+  type ListRoutes,
+  type RouteName,
+  SERVES_LIST,
+  type WithId,
+} from './list-routes.js';
 
-const NO_DETAILS = Symbol('no details');
-const omitted = (): void => {};
+type ListPath = z.output<typeof UserPath>;
+type ItemPath = ListPath & WithId;
 
-/** The pipe is explicit, because an existing application has no global pipe for schemas, and Nest 11 has no `schema` option. */
-const valid = (
-  input: (pipe: SchemaPipe) => ParameterDecorator,
-  schema: z.ZodType | undefined,
-  check?: ListRoutes['checkBody'],
-): ParameterDecorator => (schema === undefined ? omitted : input(new SchemaPipe(schema, check)));
-
-export function listController(routes: ListRoutes): Type {
-  const { service, names, operations, viewOf, dateOf, checkBody } = routes;
-  const { name, methods, details: declared } = service.declaration;
-  const rowOf = declared!['page']!.row!;
-  const idField = idFieldOf(routes);
-  const idOf = (entry: Named): string => entry[names.item];
-  const entryView = map((reply: Named) => viewOf(reply[names.entry]));
-  const put = 'add' in methods ? 'add' : 'set';
-
-  const ListParam = valid(Param, UserPath);
-  const ItemParam = valid(Param, z.strictObject({ userId: Id, [idField]: Id }));
-  const Route = (method: MethodDecorator, own: ListOperation | undefined, usual: OperationOptions): MethodDecorator =>
-    own === undefined ? omitted : applyDecorators(Operation({ tag: name, direct: true, ...usual, ...own }), method);
-
-  @ProtocolController(`v1/users/:userId/${name}`)
-  @SetMetadata(SERVES_LIST, true)
-  @ServesRows((user) => [rowOf({ user })])
-  class ListController {
-    constructor(
-      @Inject(service) private readonly list: ListCalls,
-      private readonly pages: ListPages,
-      private readonly events: RowEvents,
-      @Inject(StoreConnection) private readonly connection: StoreConnection,
-      @Optional() @Inject(routes.details ?? NO_DETAILS) private readonly details?: ItemDetails,
-    ) {}
-
-    @Route(Get(), operations.page, { cache: 'private' })
-    page(
-      @ListParam { userId: user }: Named,
-      @valid(Query, operations.page?.query) query: Named<ListQuery>,
-      @Context() context: RequestContext,
-    ): Observable<object> {
-      const { list, details } = this;
-      const filter = details?.filterOf(query);
-      const source: ListSource<Named, object> = {
-        row: rowOf({ user }),
-        isFiltered: filter !== undefined,
-        page: (request) => list.page({ user, ...filter, ...request }, context),
-        lookup: (items) => list.lookup({ user, [names.items]: items }, context),
-        idOf,
-        dateOf,
-        viewOf,
-        details,
-      };
-      const read$ = this.pages.read(source, query, context);
-      const page$ = query.erasure ? read$.pipe(withErasure(this.connection.store, source.row, context)) : read$;
-      if (query['include'] === undefined) return page$;
-      return page$.pipe(
-        switchMap((page) => details!.of(page.items, context).pipe(map((included) => ({ ...page, ...included })))),
-      );
-    }
-
-    @Route(Post(), operations.change, BATCH_OPERATION)
-    change(
-      @ListParam { userId: user }: Named,
-      @valid(Body, operations.change?.body, checkBody) body: BatchBody<Named | string>,
-      @Context() context: RequestContext,
-    ): Observable<object> {
-      return writeBatch(routes, this.list, user, body, context);
-    }
-
-    @Route(Get('events'), operations.watch, EVENTS_OPERATION)
-    watch(
-      @ListParam { userId: user }: Named,
-      @valid(Query, operations.watch?.query) { lastEventId, include }: Named,
-      @Context() context: RequestContext,
-      @Res() reply: FastifyReply,
-    ): Observable<null> {
-      const feed: RowFeed<Named<{ readonly seen: Uint8Array }>> = {
-        row: rowOf({ user }),
-        lastEventId,
-        watch: (from, endless) => this.list.watch({ user, ...from }, endless),
-        lengthOf: (event) => event[names.entries]?.length ?? 0,
-        eventsOf: (event, renewed) => clientEventsOf(routes, event, include && this.details, renewed),
-      };
-      return this.events.serve(feed, context, reply);
-    }
-
-    @Route(Get(`:${idField}`), operations.get, { refusals: [404], cache: 'private' })
-    get(
-      @ItemParam { userId: user, [idField]: item }: Named,
-      @valid(Query, operations.get?.query) query: Named | undefined,
-      @Context() context: RequestContext,
-    ): Observable<object> {
-      const view$ = this.list
-        .lookup({ user, [names.items]: [item] }, context)
-        .pipe(foundItem(routes.notFound, { [idField]: item }), map(viewOf));
-      if (query?.['include'] === undefined) return view$;
-      return view$.pipe(
-        switchMap((view) => this.details!.of([view], context)),
-        map(({ items, degraded }) => ({ ...items[0], degraded })),
-      );
-    }
-
-    @Route(Put(`:${idField}`), operations.put, { refusals: [409] })
-    put(
-      @ItemParam { userId: user, [idField]: item }: Named,
-      @valid(Body, operations.put?.body, checkBody) body: Named,
-      @Context() context: RequestContext,
-      @valid(Query, operations.put?.query) _query?: Named,
-    ): Observable<object> {
-      return this.list[put]({ user, [names.item]: item, ...routes.writeOf(body) }, context).pipe(entryView);
-    }
-
-    @Route(Delete(`:${idField}`), operations.remove, { output: null })
-    remove(@ItemParam { userId: user, [idField]: item }: Named, @Context() context: RequestContext): Observable<void> {
-      return this.list.remove({ user, [names.item]: item }, context).pipe(map(() => {}));
-    }
-
-    @Route(Patch(`:${idField}`), operations.patch, { refusals: [404, 409] })
-    patch(
-      @ItemParam { userId: user, [idField]: item }: Named,
-      @valid(Body, operations.patch?.body, checkBody) { position, fields, upsert }: Named,
-      @Context() context: RequestContext,
-      @valid(Query, operations.patch?.query) _query?: Named,
-    ): Observable<object> {
-      if (fields)
-        return this.list.update({ user, [names.item]: item, fields, ...(upsert && { upsert }) }, context).pipe(entryView);
-      return this.list.move({ user, [names.item]: item, position }, context).pipe(entryView);
-    }
-  }
-  // Nest identifies a controller by its name in logs and in the metadata cache.
-  return Object.defineProperty(ListController, 'name', { value: `${routes.title}Controller` });
+interface IncludeQuery {
+  /** Only the schemas of a list with `details` accept it. */
+  readonly include?: string;
 }
+
+/** It has either `position` or `fields`. */
+interface PatchBody {
+  readonly position?: Placement | null;
+  readonly fields?: object | null;
+  readonly upsert?: boolean | null;
+}
+
+class ListController {
+  private readonly idField: keyof WithId;
+  private readonly putMethod: 'add' | 'set';
+  private readonly rowOf: (request: { readonly user: string }) => RowKey;
+  private readonly entryView: OperatorFunction<ReplyOf<WithItem>, object>;
+
+  constructor(
+    private readonly routes: ListRoutes,
+    private readonly list: ListCalls<WithItem>,
+    private readonly pages: ListPages,
+    private readonly events: RowEvents,
+    private readonly connection: StoreConnection,
+    private readonly details?: ItemDetails,
+  ) {
+    const { service, names, viewOf } = routes;
+    this.idField = idFieldOf(routes);
+    this.putMethod = 'add' in service.declaration.methods ? 'add' : 'set';
+    this.rowOf = rowLocator(routes);
+    this.entryView = map((reply) => viewOf(reply[names.entry]));
+  }
+
+  page({ userId: user }: ListPath, query: ListQuery & IncludeQuery, context: RequestContext): Observable<object> {
+    const { list, details } = this;
+    const { names, dateOf, viewOf } = this.routes;
+    const filter = details?.filterOf(query);
+    const source: ListSource<WithItem, object> = {
+      row: this.rowOf({ user }),
+      isFiltered: filter !== undefined,
+      page: (request) => list.page({ user, ...filter, ...request }, context),
+      lookup: (items) => list.lookup({ user, [names.items]: items }, context),
+      idOf: (entry) => entry[names.item],
+      dateOf,
+      viewOf,
+      details,
+    };
+    const read$ = this.pages.read(source, query, context);
+    const page$ = query.erasure ? read$.pipe(withErasure(this.connection.store, source.row, context)) : read$;
+    if (query.include === undefined) return page$;
+    return page$.pipe(switchMap((page) => details!.of(page.items, context).pipe(map((included) => ({ ...page, ...included })))));
+  }
+
+  change({ userId: user }: ListPath, body: BatchBody<WithId | string>, context: RequestContext): Observable<object> {
+    return writeBatch(this.routes, this.list, user, body, context);
+  }
+
+  watch(
+    { userId: user }: ListPath,
+    { lastEventId, include }: IncludeQuery & { readonly lastEventId?: string },
+    context: RequestContext,
+    reply: FastifyReply,
+  ): Observable<null> {
+    const { routes } = this;
+    const feed: RowFeed<EventOf<WithItem>> = {
+      row: this.rowOf({ user }),
+      lastEventId,
+      watch: (from, endless) => this.list.watch({ user, ...from }, endless),
+      lengthOf: (event) => (event.kind === 'list' ? event[routes.names.entries].length : 0),
+      eventsOf: (event, renewed) => clientEventsOf(routes, event, include ? this.details : undefined, renewed),
+    };
+    return this.events.serve(feed, context, reply);
+  }
+
+  get(path: ItemPath, query: IncludeQuery | undefined, context: RequestContext): Observable<object> {
+    const { names, notFound, viewOf } = this.routes;
+    const item = path[this.idField];
+    const view$ = this.list
+      .lookup({ user: path.userId, [names.items]: [item] }, context)
+      .pipe(foundItem(notFound, { [this.idField]: item }), map(viewOf));
+    if (query?.include === undefined) return view$;
+    return view$.pipe(
+      switchMap((view) => this.details!.of([view], context)),
+      map(({ items, degraded }) => ({ ...items[0], degraded })),
+    );
+  }
+
+  put(path: ItemPath, body: object, context: RequestContext): Observable<object> {
+    const request = { user: path.userId, [this.routes.names.item]: path[this.idField], ...this.routes.writeOf(body) };
+    return this.list[this.putMethod](request, context).pipe(this.entryView);
+  }
+
+  remove(path: ItemPath, context: RequestContext): Observable<void> {
+    return this.list.remove({ user: path.userId, [this.routes.names.item]: path[this.idField] }, context).pipe(map(() => {}));
+  }
+
+  patch(path: ItemPath, { position, fields, upsert }: PatchBody, context: RequestContext): Observable<object> {
+    const target = { user: path.userId, [this.routes.names.item]: path[this.idField] };
+    if (fields) return this.list.update({ ...target, fields, ...(upsert && { upsert }) }, context).pipe(this.entryView);
+    return this.list.move({ ...target, position: position! }, context).pipe(this.entryView);
+  }
+}
+
+const rowLocator = ({ service }: ListRoutes): ListController['rowOf'] => service.declaration.details!['page']!.row!;
+
+type Input = 'listPath' | 'itemPath' | 'query' | 'body' | 'context' | 'reply';
+
+interface Route {
+  readonly name: RouteName;
+  readonly http: MethodDecorator;
+  /** The arguments of the handler. An input that the handler ignores is still validated. */
+  readonly inputs: readonly Input[];
+  /** The defaults of the list's `ListOperation`. */
+  readonly options: OperationOptions;
+}
+
+/** Express tries the routes in this order, so `events` must precede the item. */
+const routeTable = (item: string): readonly Route[] => [
+  { name: 'page', http: Get(), inputs: ['listPath', 'query', 'context'], options: { cache: 'private' } },
+  { name: 'change', http: Post(), inputs: ['listPath', 'body', 'context'], options: BATCH_OPERATION },
+  { name: 'watch', http: Get('events'), inputs: ['listPath', 'query', 'context', 'reply'], options: EVENTS_OPERATION },
+  { name: 'get', http: Get(item), inputs: ['itemPath', 'query', 'context'], options: { refusals: [404], cache: 'private' } },
+  { name: 'put', http: Put(item), inputs: ['itemPath', 'body', 'context', 'query'], options: { refusals: [409] } },
+  { name: 'remove', http: Delete(item), inputs: ['itemPath', 'context'], options: { output: null } },
+  { name: 'patch', http: Patch(item), inputs: ['itemPath', 'body', 'context', 'query'], options: { refusals: [404, 409] } },
+];
+
+/** Returns the controller of one list. */
+export function listController<Entry extends WithItem<Names>, Names extends ListNames, Put, Add>(
+  routes: ListRoutes<Entry, Names, Put, Add>,
+): Type;
+export function listController(routes: ListRoutes): Type {
+  const { service, details, title, operations } = routes;
+  const controller = class extends ListController {
+    constructor(...injected: [ListCalls<WithItem>, ListPages, RowEvents, StoreConnection, ItemDetails?]) {
+      super(routes, ...injected);
+    }
+  };
+  // Nest identifies a controller by its name in logs and in the metadata cache.
+  Object.defineProperty(controller, 'name', { value: `${title}Controller` });
+  applyDecorators(
+    Dependencies(service, ListPages, RowEvents, StoreConnection, details ?? []),
+    ProtocolController(`v1/users/:userId/${service.declaration.name}`),
+    SetMetadata(SERVES_LIST, true),
+    ServesRows((user) => [rowLocator(routes)({ user })]),
+  )(controller);
+  for (const route of routeTable(`:${idFieldOf(routes)}`)) if (operations[route.name]) addRoute(controller, route, routes);
+  return controller;
+}
+
+/** Overrides a handler, and decorates the override as the compiler would: the parameters from last to first, and then the method. */
+function addRoute({ prototype }: Type, { name, http, inputs, options }: Route, routes: ListRoutes): void {
+  const operation = routes.operations[name]!;
+  const inherited = ListController.prototype[name];
+  prototype[name] = function (this: ListController, ...args: unknown[]): unknown {
+    return Reflect.apply(inherited, this, args);
+  };
+  // Guards and tracers identify a route by the name of its handler.
+  Object.defineProperty(prototype[name], 'name', { value: name });
+  const types = inputs.map(() => Object);
+  Reflect.defineMetadata('design:paramtypes', types, prototype, name);
+  const decorators = inputDecorators(routes, operation);
+  for (let at = inputs.length - 1; at >= 0; at--) decorators[inputs[at]!]?.(prototype, name, at);
+  const described = Operation({ tag: routes.service.declaration.name, direct: true, ...options, ...operation });
+  applyDecorators(described, http)(prototype, name, Object.getOwnPropertyDescriptor(prototype, name));
+}
+
+/** Undoes `addRoute`. Call it before the application is initialized. */
+export function removeRoute({ prototype }: Type, name: RouteName): void {
+  delete prototype[name];
+}
+
+/**
+ * A query or a body without a schema is not read. The pipes are explicit, because an existing application has no global pipe for schemas,
+ * and Nest 11 has no `schema` option.
+ */
+const inputDecorators = (routes: ListRoutes, { query, body }: ListOperation): Partial<Record<Input, ParameterDecorator>> => ({
+  listPath: Param(new SchemaPipe(UserPath)),
+  itemPath: Param(new SchemaPipe(z.strictObject({ userId: Id, [idFieldOf(routes)]: Id }))),
+  query: query && Query(new SchemaPipe(query)),
+  body: body && Body(new SchemaPipe(body, routes.checkBody)),
+  context: Context(),
+  reply: Res(),
+});

@@ -18,7 +18,7 @@ export class SchemaPipe implements PipeTransform {
    */
   constructor(
     readonly schema?: Schema,
-    private readonly check?: (input: any, output: any) => void,
+    private readonly check?: (input: unknown, output: unknown) => void,
   ) {}
 
   transform(value: unknown, { schema = this.schema, data: name, type }: ArgumentMetadata): unknown {

@@ -12,12 +12,22 @@ import {
   TriptychError,
 } from '@app/contracts';
 import type { ClearRequest, ItemResult, ListStore, RowEvent, WriteReply } from '@app/list-store';
-import type { ReplyMetadata } from '../service.js';
 import { metadataOf, storedLookup, storedPage } from '../stored/stored-page.js';
-import type { ListCalls, ListNames, Named } from './list-methods.js';
+import type {
+  EventOf,
+  FieldsUpdate,
+  ItemWrite,
+  ListCalls,
+  ListNames,
+  PlaceholderNames,
+  ReplyOf,
+  ResultOf,
+} from './list-methods.js';
+import type { ListClear } from './list-service.js';
 
-export interface ListFormat {
-  readonly names: ListNames;
+/** The type parameters are those of `ListCalls`. */
+export interface ListFormat<Entry = object, Names extends ListNames = PlaceholderNames, Content = object, Filter = object> {
+  readonly names: Names;
   /** @throws REQUEST_INVALID if the id is malformed */
   readonly rowOf: (user: string) => RowKey;
   /** @throws REQUEST_INVALID if the id is malformed */
@@ -26,13 +36,13 @@ export interface ListFormat {
    * Returns the value to store for a write, or for an element of a batch's `add`.
    * @throws REQUEST_INVALID, STORE_VALUE_TOO_LARGE
    */
-  readonly encode: (write: Named) => Uint8Array;
+  readonly encode: (write: Content) => Uint8Array;
   /** Required for `update`. @throws REQUEST_INVALID */
-  readonly encodeUpdate?: (request: Named) => Operation;
+  readonly encodeUpdate?: (request: FieldsUpdate) => Operation;
   /** Returns null to leave an unreadable item out of pages and lookups. */
-  readonly entryOf: (item: Item) => object | null;
+  readonly entryOf: (item: Item) => Entry | null;
   /** Returns the filter of a page request, if it has one. */
-  readonly whereOf?: (request: Named) => ListRequest['where'];
+  readonly whereOf?: (request: Filter) => ListRequest['where'];
   /** Chooses the operation to send with a pending write, if the encoding of one request can differ between gateways. */
   readonly operationToSend?: (asked: Operation, pending: Operation) => Operation;
 }
@@ -40,10 +50,14 @@ export interface ListFormat {
 export type RowStore = Pick<ListStore, 'write' | 'writeAll' | 'clear' | 'list' | 'get' | 'watch'>;
 
 /** list-service.ts describes the methods and their errors. */
+export function listCalls<Entry, Names extends ListNames, Content, Filter>(
+  format: ListFormat<Entry, Names, Content, Filter>,
+  store: RowStore,
+): ListCalls<Entry, Names, Content, Filter>;
 export function listCalls(format: ListFormat, store: RowStore): ListCalls {
   const { names, rowOf, checkItem, encode, entryOf, whereOf, operationToSend } = format;
 
-  const write = (request: Named, asked: Operation, context: CallContext): Observable<WriteReply> => {
+  const write = (request: ItemWrite, asked: Operation, context: CallContext): Observable<WriteReply> => {
     const { user, [names.item]: item, level, fallback, seen, pending } = request;
     const { table, row } = rowOf(user);
     checkItem?.(item);
@@ -52,11 +66,11 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
     if (!pending) return store.write(first, context);
     return store.write({ ...first, operation: operationToSend?.(asked, pending.operation) ?? asked, pending }, context);
   };
-  const entryReply = ({ achieved, seen, item }: WriteReply): Named<ReplyMetadata> => {
+  const entryReply = ({ achieved, seen, item }: WriteReply): ReplyOf<object> => {
     assert(item !== null, 'the store replies to every write but a removal with the item');
-    return { achieved, seen, [names.entry]: entryOf(item) };
+    return { achieved, seen, [names.entry]: entryOf(item)! };
   };
-  const add = (request: Named, placement: Placement | undefined, context: CallContext): Observable<unknown> =>
+  const add = (request: ItemWrite, placement: Placement | undefined, context: CallContext): Observable<ReplyOf<object>> =>
     deferMap(() => {
       const value = encode(request);
       return write(
@@ -65,7 +79,7 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
         context,
       );
     }, entryReply);
-  const rowRequestOf = ({ user, level, fallback, seen, pending }: Named): ClearRequest => ({
+  const rowRequestOf = ({ user, level, fallback, seen, pending }: ListClear): ClearRequest => ({
     ...rowOf(user),
     level,
     fallback,
@@ -76,7 +90,7 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
   return {
     page: (request, context) => storedPage(store, rowOf(request.user), request, entryOf, context, () => whereOf?.(request)),
     lookup(request, context) {
-      const items: readonly string[] = request[names.items];
+      const items = request[names.items];
       if (checkItem) items.forEach(checkItem);
       return storedLookup(store, rowOf(request.user), request, items, entryOf, context);
     },
@@ -86,11 +100,11 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
     move: (request, context) =>
       deferMap(() => write(request, { kind: 'move', placement: withoutUnset(request.position) }, context), entryReply),
     remove: (request, context) => deferMap(() => write(request, { kind: 'remove' }, context), metadataOf),
-    writeAll: (request: Named<{ readonly add?: readonly Named[] }>, context) =>
+    writeAll: (request, context) =>
       defer(() => {
         const { remove = [] } = request;
         const added = (request.add ?? []).map((one) => ({ item: one[names.item], value: encode(one) }));
-        const items: string[] = [...added.map(({ item }) => item), ...remove];
+        const items = [...added.map(({ item }) => item), ...remove];
         if (checkItem) items.forEach(checkItem);
         return store
           .writeAll({ ...rowRequestOf(request), add: added, remove }, context)
@@ -111,16 +125,16 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
   };
 }
 
-function resultOf({ names, entryOf }: ListFormat, item: string, one: ItemResult): object {
-  const result = { [names.item]: item, result: one.result };
-  if (one.result === 'absent') return result;
-  if (one.result === 'rejected') return { ...result, error: { code: one.error.code, detail: one.error.message } };
-  return { ...result, [names.entry]: entryOf(one.item) };
+function resultOf({ names, entryOf }: ListFormat, item: string, one: ItemResult): ResultOf<object> {
+  const id = { [names.item]: item };
+  if (one.result === 'absent') return { ...id, result: one.result };
+  if (one.result === 'rejected') return { ...id, result: one.result, error: { code: one.error.code, detail: one.error.message } };
+  return { ...id, result: one.result, [names.entry]: entryOf(one.item)! };
 }
 
-function eventOf({ names, entryOf }: ListFormat, event: RowEvent): object {
+function eventOf({ names, entryOf }: ListFormat, event: RowEvent): EventOf<object> {
   const { seen } = event;
-  const placed = (item: Item): object => ({ ...entryOf(item), position: item.position });
+  const placed = (item: Item): { readonly position: string } => ({ ...entryOf(item), position: item.position });
   if (event.kind === 'full') return { kind: 'list', [names.entries]: event.items.map(placed), seen };
   const changes = event.changes.map((change) =>
     change.kind === 'removed'

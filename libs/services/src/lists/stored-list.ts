@@ -20,13 +20,13 @@ const ACTIVATION = { retries: 6, pauseMs: 200 };
  * @param onUnreadable called whenever a stored value does not fit the schema
  */
 export function storedList<S>(declaration: ListDeclaration<S>, store: RowStore, clock: Clock, onUnreadable?: () => void): S {
-  const format: ListFormat = {
+  const format: ListFormat<ListEntry<unknown>, typeof LIST_NAMES, { readonly value?: unknown }> = {
     names: LIST_NAMES,
     rowOf: (user) => listRow(declaration, checkId('user', user)),
     checkItem: (item) => checkId('item', item),
     encode: ({ value }) => encodeValue(declaration, value),
     encodeUpdate: ({ fields, upsert }) => encodeUpdate(declaration.name, declaration.list.value!, fields, upsert),
-    entryOf: ({ item, value, writtenAtMs }): ListEntry<unknown> => ({
+    entryOf: ({ item, value, writtenAtMs }) => ({
       item,
       value: decodeValue(declaration, value, onUnreadable),
       writtenAt: isoOf(writtenAtMs),
@@ -36,9 +36,9 @@ export function storedList<S>(declaration: ListDeclaration<S>, store: RowStore, 
   const calls = listCalls(format, limits === null ? store : limitedStore(store, limits, clock));
   const methods = (Object.keys(declaration.methods) as ListMethod[]).map((method) => [
     method,
-    (request: unknown, context: CallContext) =>
+    (request: never, context: CallContext) =>
       onceActive(
-        defer(() => calls[method](request, context)),
+        defer((): Observable<unknown> => calls[method](request, context)),
         clock,
         context,
       ),

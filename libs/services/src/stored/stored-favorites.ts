@@ -8,7 +8,6 @@ import { genreKey } from '@app/films';
 import { concatMap, defer, isObservable, type Observable } from 'rxjs';
 import type { FavoriteReply, FavoritesPageRequest, FavoritesService } from '../favorites-service.js';
 import { listCalls } from '../lists/list-calls.js';
-import type { ListNames, Named } from '../lists/list-methods.js';
 import { decodeAddedFrom, encodeAddedFrom, favoriteOf } from './favorite-value.js';
 import { type GenreOf, genresOf } from './genre-lookup.js';
 
@@ -22,14 +21,19 @@ const TABLE = 'favorites';
 
 export const favoritesRow = (user: string): RowKey => ({ table: TABLE, row: user });
 
-export const FAVORITE_NAMES: ListNames = { item: 'film', items: 'films', entry: 'favorite', entries: 'favorites' };
+export const FAVORITE_NAMES = { item: 'film', items: 'films', entry: 'favorite', entries: 'favorites' } as const;
+
+interface FavoriteContent {
+  readonly device?: string | null;
+  readonly genre?: string | null;
+}
 
 /** Adds REQUEST_INVALID to the store's errors, if a film is placed next to itself or a genre name is malformed. */
 export function storedFavorites(
   listStore: Pick<ListStore, 'write' | 'writeAll' | 'clear' | 'list' | 'get' | 'count' | 'watch'>,
   { zone, genreOf }: StoredFavoritesOptions,
 ): Required<FavoritesService> {
-  const encode = ({ device = null, genre }: Named): Uint8Array => encodeAddedFrom({ zone, device }, genre);
+  const encode = ({ device = null, genre }: FavoriteContent): Uint8Array => encodeAddedFrom({ zone, device }, genre);
   const format = { names: FAVORITE_NAMES, rowOf: favoritesRow, encode, entryOf: favoriteOf, whereOf, operationToSend };
   const { set: _, update: __, ...list } = listCalls(format, listStore);
   return {

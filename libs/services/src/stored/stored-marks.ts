@@ -13,7 +13,6 @@ import { type RowKey, TriptychError } from '@app/contracts';
 import type { ListReply, ListStore } from '@app/list-store';
 import type { Bookmark, BookmarksService, FilmMarks, Rating, RatingsService } from '../film-marks.js';
 import { listCalls, type ListFormat, type RowStore } from '../lists/list-calls.js';
-import type { ListNames } from '../lists/list-methods.js';
 import { isoOf } from './written-at.js';
 
 export interface MarkKind<Mark> {
@@ -45,7 +44,7 @@ export const RATINGS: MarkKind<Rating> = {
   markOf: (film, stars, at) => ({ film, stars, at }),
 };
 
-export const MARK_NAMES: ListNames = { item: 'film', items: 'films', entry: 'mark', entries: 'marks' };
+export const MARK_NAMES = { item: 'film', items: 'films', entry: 'mark', entries: 'marks' } as const;
 
 type MarkStore = Pick<ListStore, 'write' | 'list' | 'get'>;
 
@@ -54,13 +53,13 @@ export const storedRatings = (listStore: MarkStore): RatingsService => storedMar
 
 /** Adds REQUEST_INVALID to the store's errors, if a value is not an integer in the kind's range. */
 export function storedMarks<Mark>(listStore: MarkStore, kind: MarkKind<Mark>): FilmMarks<Mark, number> {
-  const format: ListFormat = {
+  const format: ListFormat<Mark, typeof MARK_NAMES, { readonly value: number }> = {
     names: MARK_NAMES,
     rowOf: (user) => marksRow(kind, user),
     encode: ({ value }) => encodeMark(kind, inRange(kind, value)),
     entryOf({ item, value, writtenAtMs }) {
       const read = decodeMark(kind, value);
-      return read === null ? null : (kind.markOf(item, read, isoOf(writtenAtMs)) as object);
+      return read === null ? null : kind.markOf(item, read, isoOf(writtenAtMs));
     },
   };
   const { add, set, remove, lookup, page } = listCalls(format, listStore as RowStore);
