@@ -91,7 +91,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'dot-minted-again-after-a-restore',
     breaks: 'B4: a restored node mints no dot that the lost one had minted after the moment',
-    file: 'libs/store/src/node/node-parts.ts',
+    file: 'libs/store/src/node/node-layers.ts',
     find: 'const minter = new DotMinter(random);',
     replace:
       'const minter = new DotMinter({ fraction: () => random.fraction(), bytes: (count) => Buffer.from(view.self.padEnd(count)) });',

@@ -113,7 +113,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
   {
     name: 'a-round-time-survives-a-sync',
     breaks: 'G7: a node drops its round time when it loses data or gains slots',
-    file: PARTS,
+    file: 'libs/store/src/node/node-layers.ts',
     find: 'onUnsynced: () => roundTimes.drop(),',
     replace: '',
     foundBy: WATERMARKS_SPEC,
@@ -123,7 +123,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     name: 'a-round-time-survives-damage',
     breaks: 'G7: a node drops its round time when it finds damage',
     file: PARTS,
-    find: '      roundTimes.drop();\n',
+    find: '      rows.roundTimes.drop();\n',
     replace: '',
     foundBy: WATERMARKS_SPEC,
     test: 'does not count a node that',

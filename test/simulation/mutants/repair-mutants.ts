@@ -167,8 +167,8 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     name: 'given-up-hint-owes-nothing',
     breaks: 'a replica whose hints were dropped is compared as soon as possible, not at its next turn',
-    file: 'libs/store/src/node/node-parts.ts',
-    find: 'onDropped: (target) => this.#antiEntropy.compareSoon(target),',
+    file: 'libs/store/src/node/node-layers.ts',
+    find: 'onDropped: upcalls.onHintDropped,',
     replace: 'onDropped: () => {},',
     foundBy: 'test/simulation/store/scenarios.spec.ts',
   },

@@ -109,9 +109,9 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
   {
     name: 'unlinked-add-writes-nothing',
     breaks: 'G1: a region that is linked again brings its old removals',
-    file: 'libs/store/src/node/node-parts.ts',
+    file: 'libs/store/src/node/node-layers.ts',
     find: 'hasRegions: () => view.membership?.regions !== undefined',
-    replace: 'hasRegions: () => this.regions.links.isLinked',
+    replace: 'hasRegions: () => upcalls.shipping().ports.links.isLinked',
     foundBy: SHIPPING_SPEC,
     test: 'unlinked at the time',
   },

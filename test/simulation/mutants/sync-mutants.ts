@@ -229,7 +229,7 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
   {
     name: 'votes-for-a-periodic-table-after-a-crash',
     breaks: 'S13: after a crash a node has no vote for periodic tables until it has synced',
-    file: 'libs/store/src/node/node-parts.ts',
+    file: 'libs/store/src/node/node-layers.ts',
     find: 'else if ((hasPeriodic || wasPeriodic) && !isNew && !cleanStop)',
     replace: 'else if ((hasPeriodic || wasPeriodic) && isNew && cleanStop)',
     foundBy: 'libs/store/src/node/storage/durability.spec.ts',
@@ -237,7 +237,7 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
   {
     name: 'votes-for-a-table-that-was-periodic',
     breaks: 'W8: after a crash a node has no vote for tables that used to be periodic until it has synced',
-    file: 'libs/store/src/node/node-parts.ts',
+    file: 'libs/store/src/node/node-layers.ts',
     find: 'wasPeriodic: (table) => !hasPeriodic ||',
     replace: 'wasPeriodic: (table) =>',
     foundBy: 'libs/store/src/node/storage/durability.spec.ts',
@@ -277,8 +277,8 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
   {
     name: 'read-only-node-takes-commits',
     breaks: 'S: a read-only node refuses COMMIT',
-    file: 'libs/store/src/node/node-parts.ts',
-    find: "        if (engine.state !== 'open' || engine.isFull === true) throw readOnly(view.self);\n",
+    file: 'libs/store/src/node/node-layers.ts',
+    find: "      if (engine.state !== 'open' || engine.isFull === true) throw readOnly(view.self);\n",
     replace: '',
     foundBy: 'libs/store/src/node/storage/disk-trouble.spec.ts',
   },

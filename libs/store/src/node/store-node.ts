@@ -41,7 +41,8 @@ import type { RegionReply, RegionRequest } from '../ports/region-transport.js';
 import type { PeerReply, PeerRequest } from '../ports/transport.js';
 import { answerRestore } from './backup/answer-restore.js';
 import { TABLES } from './default-tables.js';
-import { NodeParts } from './node-parts.js';
+import { journalsOf, type NodeParts, startParts, statsOf, stopParts } from './node-parts.js';
+import { isObsoleteHint } from './replication/hinted-handoff.js';
 import type { StoreNodeOptions } from './store-node-options.js';
 import type { StoreNodeStats } from './store-node-stats.js';
 import type { ClusterMembers } from './membership/cluster-members.js';
@@ -90,7 +91,7 @@ export class StoreNode {
 
   constructor(private readonly options: StoreNodeOptions) {
     this.#coldRows = new ColdRows(options.engine.prefetcher);
-    this.#parts = new NodeParts(options, this.list);
+    this.#parts = startParts(options, this.list);
   }
 
   /** @internal */
@@ -224,7 +225,7 @@ export class StoreNode {
   /** Reads this node's journal of a list (change-journals.ts). @internal */
   journal = (request: JournalRequest, application: string | null = null): JournalPartReply[] => {
     checkJournal(request);
-    return this.#parts.containment.attempt(() => this.#parts.journals.read(request, application));
+    return this.#parts.containment.attempt(() => journalsOf(this.#parts).read(request, application));
   };
 
   /** Returns this replica's durable copy of a row, for diagnostics. A long row is truncated to its first items. */
@@ -292,7 +293,7 @@ export class StoreNode {
 
   /** Discards the hints that name a removed item. Calls `done` unless the storage fails. */
   discardObsoleteHints(done: () => void): void {
-    this.#parts.discardObsoleteHints(done);
+    this.#parts.handoff.discard((key, delta) => isObsoleteHint(this.#parts.rows, key, delta), done);
   }
 
   onSynced(listener: () => void): Cancel {
@@ -300,12 +301,12 @@ export class StoreNode {
   }
 
   stats(): StoreNodeStats {
-    return this.#parts.stats();
+    return statsOf(this.#parts);
   }
 
   /** Stops all background work. The caller closes the engine. */
   stop(): void {
-    this.#parts.stop();
+    stopParts(this.#parts);
   }
 
   #rejectionError(key: RowKey, isRead: boolean): TriptychError | null {

@@ -7,29 +7,14 @@ import { type RingReply } from '@app/contracts';
 import { type RecordPart, type RestoreRequest, type NodeRestoreState } from '../../core/backup/restore-messages.js';
 import { DELTA_FEATURES } from '../../core/membership/features.js';
 import { RowNames } from '../../core/row/row-names.js';
-import type { NodeParts } from '../node-parts.js';
+import { hasRows, type NodeParts } from '../node-parts.js';
 import { notSynced, tableUnknown } from '../rows/row-records.js';
 import { StoredRow } from '../rows/stored-row.js';
 import { decoded } from '../input/fields.js';
 import { checkRestoreRequest } from '../input/node-requests.js';
 
-type Parts = Pick<
-  NodeParts,
-  | 'answers'
-  | 'hasTable'
-  | 'members'
-  | 'observe'
-  | 'operations'
-  | 'regions'
-  | 'rows'
-  | 'requestTable'
-  | 'requestUpdates'
-  | 'tablesWithRows'
-  | 'witness'
->;
-
 /** Fails with REQUEST_INVALID, STORE_TABLE_UNKNOWN, STORE_EPOCH_OLD, STORE_NOT_SYNCED or a write error. */
-export function answerRestore(node: Parts, ring: () => RingReply, payload: unknown): Observable<NodeRestoreState | null> {
+export function answerRestore(node: NodeParts, ring: () => RingReply, payload: unknown): Observable<NodeRestoreState | null> {
   return defer(() => {
     const request = payload as RestoreRequest;
     checkRestoreRequest(request);
@@ -44,14 +29,15 @@ export function answerRestore(node: Parts, ring: () => RingReply, payload: unkno
 }
 
 /** Like a push, this checks the epoch both before and after the write (peer-answers.ts). */
-function takeRecords(node: Parts, parts: readonly RecordPart[], epochMark: number): Observable<null> {
+function takeRecords(node: NodeParts, parts: readonly RecordPart[], epochMark: number): Observable<null> {
   return new Observable((subscriber) => {
     const mismatch = node.members.epochMismatch(epochMark);
     if (mismatch !== null) throw mismatch;
     const rows = parts.map((part) => {
       if (!node.hasTable(part.table)) throw tableUnknown(part.table);
       if (!node.witness.mayAcknowledge) throw notSynced(part);
-      node.observe(part.hlc);
+      // Later writes must be dated after the restored version.
+      node.hlc.observe(part.hlc, node.options.clock.wallMs());
       const key = new RowNames(part.table, part.row);
       // Copy the record, because the request is a view of a buffer that will be reused.
       return decoded('a row', Buffer.from(part.record), (value) => new StoredRow(key, [{ key: key.keys.header(), value }]));
@@ -65,7 +51,7 @@ function takeRecords(node: Parts, parts: readonly RecordPart[], epochMark: numbe
   });
 }
 
-function inspect(node: Parts, ring: RingReply, activate: readonly string[]): NodeRestoreState {
+function inspect(node: NodeParts, ring: RingReply, activate: readonly string[]): NodeRestoreState {
   const unknown = activate.find((name) => !DELTA_FEATURES.includes(name) && !node.hasTable(name));
   if (unknown !== undefined) throw tableUnknown(unknown);
   const inactive = activate.filter(
@@ -75,14 +61,14 @@ function inspect(node: Parts, ring: RingReply, activate: readonly string[]): Nod
     notReadyReason: notReadyReason(node, inactive),
     epochMark: node.members.mark,
     ring,
-    tablesWithRows: node.tablesWithRows(),
+    tablesWithRows: [...node.tables.keys()].filter((table) => hasRows(node, table)),
     isIdle: node.operations.isIdle,
     takesRecords: true,
     storeId: node.regions.links.own.storeId,
   };
 }
 
-function notReadyReason({ members, witness }: Parts, inactive: readonly string[]): string | null {
+function notReadyReason({ members, witness }: NodeParts, inactive: readonly string[]): string | null {
   const { phase } = members.status();
   if (phase === 'unknown' || !witness.isKnown || !witness.mayAcknowledge) return 'it is waiting for the other store nodes';
   if (phase === 'joint') return 'a membership change is in progress';

@@ -53,7 +53,7 @@ export interface ComparisonPorts extends RowPeerPorts {
   readonly links: RegionLinks;
   readonly hlc: HybridLogicalClock;
   readonly tables: ReadonlyMap<string, unknown>;
-  /** See NodeParts. */
+  /** See `MembershipLayer` in node-layers.ts. */
   readonly requestTable: (table: string) => boolean;
   readonly isDown: (node: NodeId) => boolean;
 }

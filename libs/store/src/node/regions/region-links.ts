@@ -17,7 +17,7 @@ export interface RegionLinksPorts {
   readonly random: Random;
   readonly transport: RegionTransport;
   readonly tables: ReadonlyMap<string, TableSchema>;
-  /** See NodeParts. */
+  /** See `MembershipLayer` in node-layers.ts. */
   readonly requestTable: (table: string) => boolean;
   readonly requestUpdates: (feature: string) => boolean;
 }

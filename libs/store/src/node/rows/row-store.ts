@@ -54,6 +54,8 @@ const WRITES_MAX = 8_192;
 /** What readers see of a quarantined row. Like a damaged row, it has no vote and is not in the Merkle tree. */
 const QUARANTINED: RowHeader = { ...EMPTY_HEADER, isDamaged: true };
 
+export type RowListener = (key: RowKey, before: RowHeader, after: RowHeader, gains: ItemGains) => void;
+
 export class RowStore {
   /** Called once a change is durable. @internal */
   onGrowth: ((key: RowKey, growth: readonly RecordGrowth[]) => void) | undefined;
@@ -77,7 +79,7 @@ export class RowStore {
     private readonly hasher: RowHasher,
     private readonly siblingRuleOf: (table: string) => SiblingRule,
     private readonly onDamage: (key: RowKey, isNew: boolean) => void,
-    onChange: (key: RowKey, before: RowHeader, after: RowHeader, gains: ItemGains) => void = () => {},
+    onChange: RowListener = () => {},
     durabilityOf: (table: string) => Durability = () => 'commit',
     inlineRowBytes = INLINE_ROW_BYTES,
     private readonly containment = new Containment(),
