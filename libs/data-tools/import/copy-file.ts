@@ -21,7 +21,7 @@ import {
 import type { Clock } from '@app/time';
 import { asapScheduler, catchError, concatMap, from, mergeMap, type Observable, of, reduce, subscribeOn, tap } from 'rxjs';
 import type { FileList, FileSource } from './sources/file-options.js';
-import { pageOf } from './sources/film-list.js';
+import { pageOf } from './sources/item-list.js';
 
 export interface FileCopyPorts extends Pick<CopyPorts, 'target' | 'context' | 'turn' | 'concurrency'> {
   readonly clock: Clock;

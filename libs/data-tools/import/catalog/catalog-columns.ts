@@ -72,7 +72,7 @@ export function catalogFile(unmapped: readonly string[]): FilmFileRule<CatalogFi
         (has) => (has('title') || has('id') || isImdb) && (Object.keys(named) as CatalogField[]).every(has),
       );
     },
-    isFilm: describesFilm,
+    isData: describesFilm,
     isOwn: (names) => OWN_COLUMNS.every((name) => names.includes(name)),
   };
 }

@@ -3,7 +3,7 @@ import { checkFilm, type Film, type FilmProblem, type Json } from '@app/films';
 import { ID_SYSTEMS, splitYear, usualId } from '../records/film-identity.js';
 import { cellText, type NamedRecord } from '../records/named-record.js';
 import { releaseYearIn, yearIn } from '../records/year-text.js';
-import { idOf } from '../sources/film-record.js';
+import { idOf } from '../sources/item-record.js';
 import { JsonNumber, type JsonObject } from '../sources/json-records.js';
 import { isNested } from '../sources/json-reader.js';
 import { textIn } from '../sources/json-rows.js';

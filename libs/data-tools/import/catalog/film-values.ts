@@ -1,6 +1,6 @@
 /** Parses the values of a film in the formats that catalogs commonly use. `checkFilm` validates ranges and lengths. */
 import type { Json } from '@app/films';
-import { bare, isPlaceholder, numberIn } from '../sources/film-record.js';
+import { bare, isPlaceholder, numberIn } from '../sources/item-record.js';
 import { JsonNumber, objectIn } from '../sources/json-records.js';
 import { isNested } from '../sources/json-reader.js';
 import { type DecimalSign, numberOf } from '../sources/number-text.js';

@@ -3,7 +3,7 @@ import { CATALOG_FILMS_MAX } from '@app/films';
 import { type FilmFileOptions, type FilmFileRule, openFilmFile } from '../records/film-file.js';
 import { NoHeader } from '../sources/csv-header.js';
 import { within } from '../sources/field-rows.js';
-import { idOf } from '../sources/film-record.js';
+import { idOf } from '../sources/item-record.js';
 import { SourceError } from '../sources/source-error.js';
 import { Vocabulary } from '../sources/vocabulary.js';
 
@@ -13,7 +13,7 @@ const ID_FILE: FilmFileRule<'id'> = {
   needed: ['id'],
   examples: { column: '{"id": "heat-1995"}', header: 'id' },
   columnsOf: (cells, named) => VOCABULARY.columnsOf(cells, named, (has) => has('id')),
-  isFilm: (cells, { id }) => ID_PATTERN.test(cells[id!]!.trim()) && /\d/.test(cells[id!]!),
+  isData: (cells, { id }) => ID_PATTERN.test(cells[id!]!.trim()) && /\d/.test(cells[id!]!),
   isOwn: () => true,
 };
 

@@ -1,11 +1,14 @@
-/** Reads the entries of a declared list from a CSV or JSON table, or from Triptych's own export. */
+/**
+ * Reads the entries of a declared list from a file. A row of a CSV or JSON table is mapped to the list's schema by its columns
+ * (list-layout.ts). A record of Triptych's own export already has the stored form, and is taken as it is.
+ */
 import { ID_PATTERN } from '@app/contracts';
 import { isRowOfList, partsOfRow, qualifiedNameOf } from '@app/privacy';
 import { openCsv, withoutTextMarks } from '../sources/csv-reader.js';
 import type { Cell } from '../sources/csv-records.js';
 import { type FieldRow, type FieldRows, SKIPPED, within } from '../sources/field-rows.js';
 import type { DeclaredTarget, FileOptions } from '../sources/file-options.js';
-import { bare } from '../sources/film-record.js';
+import { bare } from '../sources/item-record.js';
 import { isJson, JsonReader } from '../sources/json-reader.js';
 import { type JsonObject } from '../sources/json-records.js';
 import { textIn } from '../sources/json-rows.js';
@@ -17,6 +20,12 @@ import type { TextFile } from '../sources/text-file.js';
 import { type Columns, limited, ListLayout } from './list-layout.js';
 
 const NOTES_MAX = 20;
+
+/** The entries that one record of an export has for the list. */
+interface Exported {
+  readonly owner: string;
+  readonly entries: readonly JsonObject[];
+}
 
 export class DeclaredRows implements FieldRows {
   readonly names: Record<string, string> = {};
@@ -51,54 +60,73 @@ export class DeclaredRows implements FieldRows {
         return columns && Object.keys(named).every((field) => field in columns) ? columns : null;
       },
       meaningOf: (cell, field) => this.#layout.meaningOf(cell, field!),
-      isFilm: (cells, columns) => needed.every((field) => ID_PATTERN.test(cells[columns[field]!]!.trim())),
+      isData: (cells, columns) => needed.every((field) => ID_PATTERN.test(cells[columns[field]!]!.trim())),
     });
     const { cells: names, columns } = table;
     for (const note of table.notes) this.#note(note);
     this.#describe(names, columns);
     // Spaces are part of a text, unless the header shows that one follows every separator.
     const isSpaced = table.line > 0 && names.slice(1).every((name) => name.startsWith(' '));
-    const unspaced = (cell: Cell): Cell => cell && (cell === ' \\N' ? null : cell.replace(/^ /, '') || undefined);
-    yield* table.batches((cells, line) => this.#rowOf(names, isSpaced ? cells.map(unspaced) : cells, columns, line)[0] ?? null);
+    yield* table.batches((cells, line) =>
+      this.#tableRow(names, isSpaced ? cells.map(withoutLeadingSpace) : cells, columns, line),
+    );
   }
 
   async *#json(): AsyncGenerator<Iterable<FieldRow>> {
-    const { file, target } = this;
-    const reader = new JsonReader(target.columns, (keys) => {
-      const columns = this.#layout.columnsOf(keys, target.columns);
-      if (columns === null)
-        throw new SourceError(
-          `no ${this.#layout.needed.join(' and ')} among ${keys.slice(0, 10).map(quoted).join(', ')}: name the keys, for example --column item=id`,
-        );
-      this.#describe(keys, columns);
-      return { columns };
-    });
-    for await (const { object, line } of reader.records(file, this.options)) {
-      yield within(file, line, () => {
-        if (isExportedLine(object) || isOwnersExport(object)) return this.#exported(object, line);
-        const flat = reader.withNamedPaths(object);
-        return this.#rowOf(Object.keys(flat), Object.values(flat), reader.layoutOf(Object.keys(flat)).columns, line);
-      });
-    }
+    const reader = new JsonReader(this.target.columns, (keys) => ({ columns: this.#columnsOfKeys(keys) }));
+    const rowsOf = (object: JsonObject, line: number): FieldRow[] => {
+      if (isOwnersExport(object)) return this.#exportedRows(this.#inOwnersExport(object), line);
+      if (isExportedLine(object)) return this.#exportedRows(this.#inExportedLine(object), line);
+      const flat = reader.withNamedPaths(object);
+      const keys = Object.keys(flat);
+      const row = this.#tableRow(keys, Object.values(flat), reader.layoutOf(keys).columns, line);
+      return row === null ? [] : [row];
+    };
+    for await (const { object, line } of reader.records(this.file, this.options))
+      yield within(this.file, line, () => rowsOf(object, line));
+  }
+
+  /** @throws SourceError if a required field has no key */
+  #columnsOfKeys(keys: readonly string[]): Columns {
+    const columns = this.#layout.columnsOf(keys, this.target.columns);
+    if (columns === null)
+      throw new SourceError(
+        `no ${this.#layout.needed.join(' and ')} among ${keys.slice(0, 10).map(quoted).join(', ')}: name the keys, for example --column item=id`,
+      );
+    this.#describe(keys, columns);
+    return columns;
+  }
+
+  /** Reads the export of all lists of a user or a group. Returns null if the list has the other kind of owner. */
+  #inOwnersExport(object: JsonObject): Exported | null {
+    const { list } = this.target;
+    const owner = object[`${this.#layout.ownerField}Id`];
+    if (typeof owner !== 'string') return null;
+    const lists = object['lists'] as JsonObject;
+    return { owner, entries: entriesIn(lists[qualifiedNameOf(list)] ?? lists[list.name]) };
+  }
+
+  /** Reads a line of `triptych export`, which has one item. Returns null if the item belongs to another list. */
+  #inExportedLine(object: JsonObject): Exported | null {
+    const { list } = this.target;
+    const key = { table: list.table, row: textIn(object['row'], 'row', 'id') };
+    return isRowOfList(key, list) ? { owner: partsOfRow(key)!.owner.id, entries: [object] } : null;
   }
 
   /** Values are taken as they were stored, because they may have been written with an earlier or a later schema. */
-  #exported(object: JsonObject, line: number): FieldRow[] {
-    const { list } = this.target;
+  #exportedRows(exported: Exported | null, line: number): FieldRow[] {
     this.isOrdered = true;
-    const key = { table: list.table, row: textIn(object['row'], 'row', 'id') };
-    const lists = object['lists'] as JsonObject;
-    const [owner, entries] = isOwnersExport(object)
-      ? [object[`${this.#layout.ownerField}Id`], entriesIn(lists[qualifiedNameOf(list)] ?? lists[list.name])]
-      : [isRowOfList(key, list) ? partsOfRow(key)!.owner.id : undefined, [object]];
-    if (typeof owner !== 'string') this.#note('the items of other lists are skipped');
-    if (typeof owner !== 'string' || !this.#isWanted(owner)) return [];
-    return entries.map((entry) => ({
+    if (exported === null) {
+      this.#note('the items of other lists are skipped');
+      return [];
+    }
+    if (!this.#isWanted(exported.owner)) return [];
+    return exported.entries.map((entry) => ({
       line,
       isExact: true,
       texts: {
-        user: owner,
-        film: textIn(entry['item'] ?? entry['itemId'], 'item', 'id'),
+        user: exported.owner,
+        item: textIn(entry['item'] ?? entry['itemId'], 'item', 'id'),
         date: textIn(entry['writtenAt'], 'writtenAt', 'date'),
       },
       // Concurrent updates of fields can make a value larger than any single write.
@@ -106,24 +134,19 @@ export class DeclaredRows implements FieldRows {
     }));
   }
 
-  #rowOf(names: readonly string[], cells: readonly unknown[], columns: Columns, line: number): FieldRow[] {
-    const { exactIds } = this.options;
+  /** Returns null if the row's owner is not imported. */
+  #tableRow(names: readonly string[], cells: readonly unknown[], columns: Columns, line: number): FieldRow | null {
     const textAt = (field: string, kind: string): string | undefined => {
       const at = columns[field];
-      const text = at === undefined ? undefined : bare(textIn(cells[at], names[at]!, kind));
-      return text === undefined || exactIds ? text : withoutTextMarks(text);
+      if (at === undefined) return undefined;
+      const text = bare(textIn(cells[at], names[at]!, kind));
+      return this.options.exactIds ? text : withoutTextMarks(text);
     };
     const user = textAt(this.#layout.ownerField, 'id') ?? this.target.owner!;
-    if (!this.#isWanted(user)) return [];
-    if (!isImported(names, cells, columns, this.options)) return [SKIPPED];
-    const date = textAt('date', 'date');
-    const texts = {
-      user,
-      film: textAt('item', 'id')!,
-      order: textAt('order', 'order') ?? '',
-      ...(date !== undefined && { date }),
-    };
-    return [{ line, texts, value: (options) => this.#layout.valueOf(cells, columns, options, isJson(this.file)) }];
+    if (!this.#isWanted(user)) return null;
+    if (!isImported(names, cells, columns, this.options)) return SKIPPED;
+    const texts = { user, date: textAt('date', 'date'), item: textAt('item', 'id'), order: textAt('order', 'order') };
+    return { line, texts, value: (options) => this.#layout.valueOf(cells, columns, options, isJson(this.file)) };
   }
 
   #isWanted(id: string): boolean {
@@ -132,6 +155,7 @@ export class DeclaredRows implements FieldRows {
     return owner === id;
   }
 
+  /** Records how the columns are read, for the report to the user. */
   #describe(names: readonly string[], columns: Columns): void {
     for (const [field, at] of Object.entries(columns)) this.names[field] = names[at!]!;
     const ignored = names.filter((name, at) => name.trim() !== '' && !Object.values(columns).includes(at));
@@ -144,4 +168,12 @@ export class DeclaredRows implements FieldRows {
   #note(note: string): void {
     if (this.#notes.size < NOTES_MAX) this.#notes.add(note);
   }
+}
+
+/** Without its space, a cell may turn out to be a database's null, or empty. */
+function withoutLeadingSpace(cell: Cell): Cell {
+  if (!cell) return cell;
+  if (cell === ' \\N') return null;
+  if (cell === ' ') return undefined;
+  return cell.replace(/^ /, '');
 }

@@ -6,7 +6,7 @@ import { describeList, encodeValue, type ListDeclaration } from '@app/services';
 import { LIST_NAMES } from '../sources/columns.js';
 import type { Cell } from '../sources/csv-records.js';
 import type { DeclaredTarget } from '../sources/file-options.js';
-import { isMissing, type RecordOptions } from '../sources/film-record.js';
+import { isMissing, type RecordOptions } from '../sources/item-record.js';
 import { located, quoted, SourceError } from '../sources/source-error.js';
 import { type ColumnsOf, type NamesOf, placesOf, plainName, unclear, Vocabulary } from '../sources/vocabulary.js';
 import { fieldsOf, textMeaning, typedValue, type ValueField } from './typed-value.js';

@@ -2,7 +2,7 @@
 import { LIST_VALUE_MAX_BYTES } from '@app/contracts';
 import { withoutTextMarks } from '../sources/csv-reader.js';
 import { readDate } from '../sources/date-order.js';
-import { bare, booleanOf, isMissing, numberIn, type RecordOptions } from '../sources/film-record.js';
+import { bare, booleanOf, isMissing, numberIn, type RecordOptions } from '../sources/item-record.js';
 import { isNested } from '../sources/json-reader.js';
 import { JsonNumber, keepDigits } from '../sources/json-records.js';
 import { textIn, WRAPPER } from '../sources/json-rows.js';

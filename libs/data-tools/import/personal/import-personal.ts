@@ -8,8 +8,8 @@ import { patientStore } from '../patient-store.js';
 import { haveOtherIds } from '../records/film-identity.js';
 import { writeText } from '../records/write-text.js';
 import { resultOf } from '../result-of.js';
-import { itemsOf } from '../sources/film-list.js';
-import { maxFilmsOf } from '../sources/film-record.js';
+import { itemsOf } from '../sources/item-list.js';
+import { maxItemsOf } from '../sources/item-record.js';
 import { checkSource, kindOf, type SourceOptions } from '../sources/open-source.js';
 import { additionsOf, addToList } from './add-to-list.js';
 import { FilmFinder } from './film-finder.js';
@@ -76,9 +76,9 @@ export async function importPersonal(
   ).map((one) => (table === 'ratings' ? { ...one, before: null } : one));
   const changes =
     table === 'ratings' ? wanted.filter(({ item, isDated }) => isDated && replaces(item, stored.get(item.item))) : [];
-  if (stored.size + additions.length > maxFilmsOf(table)) {
+  if (stored.size + additions.length > maxItemsOf(table)) {
     throw new CommandError(
-      `the ${table} of ${user} would have ${stored.size + additions.length} films, but the maximum is ${maxFilmsOf(table)}`,
+      `the ${table} of ${user} would have ${stored.size + additions.length} films, but the maximum is ${maxItemsOf(table)}`,
     );
   }
   if (report !== undefined) await writeText(report, [reportOf(table, matches)]);
@@ -136,7 +136,7 @@ function wantedItems(
   }
   const records = [...entries].map(([film, { atMs, stars, line }]) => ({
     user: '',
-    film,
+    item: film,
     atMs,
     order: null,
     value: stars,

@@ -139,7 +139,7 @@ export const PERSONAL_FILE: FilmFileRule<PersonalField> = {
     );
   },
   isPreamble: (cells) => cells.some((cell) => plainName(cell).startsWith(LETTERBOXD_TITLE)),
-  isFilm: describesFilm,
+  isData: describesFilm,
   isOwn: (names) => serviceOf(names)?.name === 'Triptych',
   flatten,
 };

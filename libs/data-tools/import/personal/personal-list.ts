@@ -16,8 +16,8 @@ import { releaseYearIn, yearIn } from '../records/year-text.js';
 import { looksLikeDate } from '../sources/date-order.js';
 import { ErrorCollector } from '../sources/error-collector.js';
 import { type FieldRow, within } from '../sources/field-rows.js';
-import { inOrder, orderWithoutEffect } from '../sources/film-list.js';
-import type { FilmRecord } from '../sources/film-record.js';
+import { inOrder, orderWithoutEffect } from '../sources/item-list.js';
+import type { ItemRecord } from '../sources/item-record.js';
 import { readUndated, type SourceOptions } from '../sources/open-source.js';
 import { RowParser } from '../sources/sort-rows.js';
 import { unknownDates } from '../sources/other-columns.js';
@@ -129,14 +129,14 @@ export async function readPersonalList(
   };
   const scale = options.scale ?? service?.scale ?? (plainName(rows[0]!.nameOf('stars')) === 'rating10' ? 10 : undefined);
   const parser = new RowParser(file, fieldRows, { ...options, table, nowMs, scale });
-  const records: (FilmRecord & { readonly description: Description })[] = [];
+  const records: (ItemRecord & { readonly description: Description })[] = [];
   for (const row of described) {
     if (parser.observe(row)) await parser.learnDates(row);
     errors.collect(() => records.push({ ...parser.recordOf(row), user: options.user, description: row.description }));
   }
   errors.raise();
   if (options.order !== undefined && records.every(({ order }) => order !== null)) throw orderWithoutEffect();
-  const place = ({ line }: FilmRecord): string => `${file.name}, line ${line}`;
+  const place = ({ line }: ItemRecord): string => `${file.name}, line ${line}`;
   const ordered = inOrder(records, { table, order: options.order ?? 'rows', undatedMs, place });
   const undated = records.filter(({ atMs }) => atMs === null).length;
   return {

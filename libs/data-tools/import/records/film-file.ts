@@ -3,7 +3,7 @@ import type { HeaderRule } from '../sources/csv-header.js';
 import { openCsv } from '../sources/csv-reader.js';
 import type { CsvOptions } from '../sources/dialects.js';
 import { within } from '../sources/field-rows.js';
-import { bare, isMissing } from '../sources/film-record.js';
+import { bare, isMissing } from '../sources/item-record.js';
 import { withHome } from '../sources/home-path.js';
 import { type JsonObject } from '../sources/json-records.js';
 import { isJson, isNested, JsonReader } from '../sources/json-reader.js';

@@ -1,6 +1,6 @@
 /** Compares two descriptions of a film by title, kind and external ids. */
 import type { Film } from '@app/films';
-import { bare, isPlaceholder } from '../sources/film-record.js';
+import { bare, isPlaceholder } from '../sources/item-record.js';
 import { plainName } from '../sources/vocabulary.js';
 import { TYPE_NAMES } from './film-names.js';
 

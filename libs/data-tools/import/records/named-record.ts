@@ -1,5 +1,5 @@
 /** One row of a CSV file or one JSON object, with access to its values by field. */
-import { bare, isPlaceholder } from '../sources/film-record.js';
+import { bare, isPlaceholder } from '../sources/item-record.js';
 import { textIn } from '../sources/json-rows.js';
 import { quoted } from '../sources/source-error.js';
 import type { ColumnsOf } from '../sources/vocabulary.js';

@@ -3,7 +3,7 @@
  * `9/11` into a number and a date. A leading apostrophe prevents this. Reading removes an apostrophe only where writing would have
  * added one, so the titles `'71` and `'Round Midnight` keep theirs.
  */
-import { bare, isPlaceholder } from '../sources/film-record.js';
+import { bare, isPlaceholder } from '../sources/item-record.js';
 
 const FORMULA = /^[=+\-@\t\r＝＋－＠]/;
 /** A spreadsheet shows these numbers as they are written. */

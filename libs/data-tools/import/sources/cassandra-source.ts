@@ -7,8 +7,8 @@ import type { Item } from '@app/contracts';
 import { chunksOf } from '@app/list-store';
 import { CassandraTable } from './cassandra-table.js';
 import type { LiveOptions } from './file-options.js';
-import { orderWithoutEffect } from './film-list.js';
-import { type FilmRecord, recordOf } from './film-record.js';
+import { orderWithoutEffect } from './item-list.js';
+import { type ItemRecord, recordOf } from './item-record.js';
 import { liveItemsOf, type LiveLists, liveSource, type LiveSource } from './live-source.js';
 import { located, quoted, SourceError } from './source-error.js';
 import { malformedUrl, readUrl, tlsOf, type UrlForm } from './source-url.js';
@@ -71,7 +71,7 @@ function listsOf(session: CqlSession, content: CassandraTable, name: string, opt
   const recordOptions = { ...options, table, timeZone: timeZoneOf(options.timeZone) };
   async function readList(user: string): Promise<Item[]> {
     const texts = await content.filmsOf(user, options);
-    const records = (): FilmRecord[] => texts.map((each, at) => recordOf(each, at + 1, recordOptions));
+    const records = (): ItemRecord[] => texts.map((each, at) => recordOf(each, at + 1, recordOptions));
     const location = (): string => `the list of ${quoted(user)}`;
     return located(location, () => liveItemsOf(records(), { ...options, order }, 'row'));
   }

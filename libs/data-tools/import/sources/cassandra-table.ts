@@ -2,7 +2,7 @@
 import { type CqlRows, type CqlSession, type CqlStatement, tokensOf } from '@app/cassandra-store';
 import { TriptychError } from '@app/contracts';
 import { columnsOf, FIELDS, type Field, type NamedColumns } from './columns.js';
-import type { FieldTexts, RecordOptions } from './film-record.js';
+import type { FieldTexts, RecordOptions } from './item-record.js';
 import { unambiguous } from './number-text.js';
 import { DELETION_MARK, isImported } from './other-columns.js';
 import { LIST_MAX_ENTRIES } from './record-limits.js';

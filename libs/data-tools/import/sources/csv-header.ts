@@ -30,7 +30,7 @@ export interface HeaderRule<F extends string> {
   /** Returns whether a row is the title of a preamble, in which another header and one row of values follow. */
   isPreamble?(cells: readonly string[]): boolean;
   /** Returns whether a row above the header holds data, as opposed to a title or a remark. */
-  isFilm(cells: readonly string[], columns: ColumnsOf<F>): boolean;
+  isData(cells: readonly string[], columns: ColumnsOf<F>): boolean;
 }
 
 /** No row near the start of the file has the required columns. */
@@ -115,7 +115,7 @@ function headerIn<F extends string>(
   if (header === null) return null;
   const { cells, columns, line } = header;
   const lost = records.find(
-    (above) => above.line < line && above.cells.length === cells.length && rule.isFilm(above.cells, columns),
+    (above) => above.line < line && above.cells.length === cells.length && rule.isData(above.cells, columns),
   );
   if (lost === undefined) return header;
   const text = quoted(lost.cells.join(separator));

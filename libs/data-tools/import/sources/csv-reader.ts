@@ -4,7 +4,7 @@ import { type Cell, type CsvRecord, CsvScanner } from './csv-records.js';
 import { detectDialect } from './detect-dialect.js';
 import { type CsvOptions, dialectsFor } from './dialects.js';
 import { within } from './field-rows.js';
-import { bare } from './film-record.js';
+import { bare } from './item-record.js';
 import { quoted, SourceError } from './source-error.js';
 import { nameOf, type TextFile, textOf } from './text-file.js';
 import type { NamesOf } from './vocabulary.js';

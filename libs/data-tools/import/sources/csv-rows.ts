@@ -7,7 +7,7 @@ import { type CsvRule, openCsv, withoutTextMarks } from './csv-reader.js';
 import { looksLikeDate } from './date-order.js';
 import { type FieldRows, SKIPPED } from './field-rows.js';
 import type { FileOptions } from './file-options.js';
-import { bare, isMissing, isPlaceholder } from './film-record.js';
+import { bare, isMissing, isPlaceholder } from './item-record.js';
 import { isImported } from './other-columns.js';
 import { quoted } from './source-error.js';
 import type { TextFile } from './text-file.js';
@@ -18,7 +18,7 @@ const LISTS: CsvRule<Field> = {
   advice: "For one person's list from IMDb, Letterboxd or Netflix, add --user NAME.",
   columnsOf,
   meaningOf: (cell) => (isMissing(cell) ? null : cell),
-  isFilm: (cells, { user, film, date }) =>
+  isData: (cells, { user, film, date }) =>
     [user!, film!].every((at) => ID_PATTERN.test(cells[at]!.trim())) && (date === undefined || looksLikeDate(cells[date]!)),
 };
 

@@ -1,6 +1,6 @@
 /** The interface that the CSV and JSON readers share. */
 import type { Field } from './columns.js';
-import type { FieldTexts, RecordOptions } from './film-record.js';
+import type { FieldTexts, RecordOptions } from './item-record.js';
 import { located } from './source-error.js';
 
 export interface FieldRow {

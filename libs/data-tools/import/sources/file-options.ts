@@ -3,10 +3,10 @@ import type { NamedList } from '@app/privacy';
 import type { ListDeclaration } from '@app/services';
 import type { NamedColumns } from './columns.js';
 import type { CsvOptions } from './dialects.js';
-import type { ListOptions } from './film-list.js';
-import type { ListTable, RecordOptions } from './film-record.js';
+import type { ListOptions } from './item-list.js';
+import type { ListTable, RecordOptions } from './item-record.js';
 
-/** The declared list that receives a file. Its records are read like favorites: `user` is the owner, and `film` the item. */
+/** The declared list that receives a file. Its records are read like favorites, with the owner as their `user`. */
 export interface DeclaredTarget {
   readonly list: NamedList;
   readonly declaration?: ListDeclaration | undefined;

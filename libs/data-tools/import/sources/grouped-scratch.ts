@@ -5,7 +5,7 @@
 import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import type { FilmRecord } from './film-record.js';
+import type { ItemRecord } from './item-record.js';
 import { maxBytesOf, readRecords, writeRecord } from './scratch-record.js';
 import { SourceError } from './source-error.js';
 
@@ -37,7 +37,7 @@ export class GroupedScratch {
   }
 
   /** @throws SourceError if the disk or the group is full */
-  add(groupIndex: number, record: FilmRecord): void {
+  add(groupIndex: number, record: ItemRecord): void {
     const group = this.#groups[groupIndex]!;
     if (group.blocks.length === GROUP_MAX_BLOCKS) {
       throw new SourceError(
@@ -49,7 +49,7 @@ export class GroupedScratch {
   }
 
   /** Visits a group's records in the order in which they were added. */
-  forEach(groupIndex: number, visit: (record: FilmRecord) => void): void {
+  forEach(groupIndex: number, visit: (record: ItemRecord) => void): void {
     const { blocks, buffer, usedBytes } = this.#groups[groupIndex]!;
     const block = Buffer.allocUnsafe(BLOCK_BYTES);
     for (const { at, bytes } of blocks) {

@@ -4,7 +4,7 @@ import { partsOfRow } from '@app/privacy';
 import { type Columns, columnsOf, type Field, type NamedColumns } from './columns.js';
 import { type FieldRows, SKIPPED, within } from './field-rows.js';
 import type { FileOptions } from './file-options.js';
-import type { FieldTexts } from './film-record.js';
+import type { FieldTexts } from './item-record.js';
 import { JsonReader } from './json-reader.js';
 import { JsonNumber, type JsonObject } from './json-records.js';
 import { unambiguous } from './number-text.js';

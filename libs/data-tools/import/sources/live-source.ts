@@ -19,8 +19,8 @@ import {
 import { ListsGone } from '@app/migration-control';
 import { defer, from, map, type Observable, of } from 'rxjs';
 import type { LiveOptions } from './file-options.js';
-import { filmsOf, groupOf, itemsOf, type ListOptions, pageOf, versionOf } from './film-list.js';
-import type { FilmRecord, ListTable } from './film-record.js';
+import { listOf, groupOf, itemsOf, type ListOptions, pageOf, versionOf } from './item-list.js';
+import type { ItemRecord, ListTable } from './item-record.js';
 import { quoted, SourceError } from './source-error.js';
 
 export interface LiveLists {
@@ -49,13 +49,13 @@ export interface LiveSource extends Pick<ListStore, 'list'>, TableScan {
 }
 
 /** Builds one list. `noun` is the source's word for a record. @throws SourceError */
-export function liveItemsOf(records: readonly FilmRecord[], given: LiveOptions, noun: string): Item[] {
+export function liveItemsOf(records: readonly ItemRecord[], given: LiveOptions, noun: string): Item[] {
   const undated = records.find(({ atMs }) => atMs === null);
   const help = 'set a date for such films, for example --undated 2024-12-31';
-  if (undated && given.undatedMs === undefined) throw new SourceError(`the film ${quoted(undated.film)} has no date: ${help}`);
+  if (undated && given.undatedMs === undefined) throw new SourceError(`the film ${quoted(undated.item)} has no date: ${help}`);
   const { table = 'favorites', undatedMs = 0 } = given;
   const options: ListOptions = { ...given, table, undatedMs, place: ({ line }) => `${noun} ${line}` };
-  return itemsOf(filmsOf(records, options), options);
+  return itemsOf(listOf(records, options), options);
 }
 
 const PAGE_LISTS = 200;

@@ -8,7 +8,7 @@ import type { NamedColumns } from './columns.js';
 import { dateOf } from './date-text.js';
 import type { FileOptions, FileSource } from './file-options.js';
 import { fileSource } from './file-source.js';
-import { AHEAD_MAX_MS, nounOf } from './film-record.js';
+import { AHEAD_MAX_MS, nounOf } from './item-record.js';
 import { withHome } from './home-path.js';
 import type { LiveSource } from './live-source.js';
 import { redisSource } from './redis-source.js';

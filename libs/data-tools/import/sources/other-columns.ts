@@ -1,7 +1,7 @@
 /** Finds what must not be ignored in the columns and keys that a list does not use: dates, and marks of deleted rows. */
 import { looksLikeDate } from './date-order.js';
 import type { FileOptions } from './file-options.js';
-import { bare, booleanOf, isMissing } from './film-record.js';
+import { bare, booleanOf, isMissing } from './item-record.js';
 import { isNested } from './json-reader.js';
 import { JsonNumber } from './json-records.js';
 import { quoted, SourceError } from './source-error.js';

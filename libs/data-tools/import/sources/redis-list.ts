@@ -1,7 +1,7 @@
 /** Converts the value of a Redis key (a list, set, sorted set or hash) into a list of items. */
 import type { Item } from '@app/contracts';
 import type { LiveOptions } from './file-options.js';
-import { type FieldTexts, recordOf, type RecordOptions } from './film-record.js';
+import { type FieldTexts, recordOf, type RecordOptions } from './item-record.js';
 import { objectIn } from './json-records.js';
 import { ObjectShapes } from './json-rows.js';
 import { liveItemsOf } from './live-source.js';
@@ -63,7 +63,7 @@ export class RedisLists {
     // Redis returns sets and hashes in arbitrary order. Sort by film first, so that films with equal dates always get the same
     // order.
     const isUnordered = type === 'set' || type === 'hash';
-    if (isUnordered) records.sort((a, b) => (a.film < b.film ? -1 : 1));
+    if (isUnordered) records.sort((a, b) => (a.item < b.item ? -1 : 1));
     return liveItemsOf(records, { ...this.options, order: isUnordered ? 'dates' : 'rows' }, 'entry');
   }
 

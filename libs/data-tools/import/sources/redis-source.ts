@@ -5,7 +5,7 @@
 import { type Item, ID_PATTERN, TriptychError } from '@app/contracts';
 import type { Redis } from 'ioredis';
 import { counted } from '@app/terminal';
-import type { ListTable } from './film-record.js';
+import type { ListTable } from './item-record.js';
 import { type LiveLists, liveSource, type LiveSource } from './live-source.js';
 import { LIST_MAX_ENTRIES } from './record-limits.js';
 import { KeyPattern } from './redis-key.js';

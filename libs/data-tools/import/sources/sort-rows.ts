@@ -3,8 +3,8 @@ import { dependsOnOrder, isDotted, ordersOf } from './date-order.js';
 import { DAY_ORDERS, type DayOrder } from './date-text.js';
 import { type FieldRow, type FieldRows, SKIPPED, within } from './field-rows.js';
 import type { FileOptions } from './file-options.js';
-import { groupOf } from './film-list.js';
-import { bare, type FilmRecord, type ListTable, recordOf, type RecordOptions } from './film-record.js';
+import { groupOf } from './item-list.js';
+import { bare, type ItemRecord, type ListTable, recordOf, type RecordOptions } from './item-record.js';
 import type { GroupedScratch } from './grouped-scratch.js';
 import { ErrorCollector } from './error-collector.js';
 import { quoted } from './source-error.js';
@@ -84,7 +84,7 @@ export class RowParser {
   }
 
   /** @throws SourceError with the file name and line number */
-  recordOf({ texts, line, isExact, value }: FieldRow): FilmRecord {
+  recordOf({ texts, line, isExact, value }: FieldRow): ItemRecord {
     const options = isExact ? { ...this.#recordOptions, exactIds: true } : this.#recordOptions;
     return within(this.file, line, () => {
       const record = recordOf(texts, line, options);

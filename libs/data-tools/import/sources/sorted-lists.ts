@@ -3,8 +3,8 @@ import { setImmediate } from 'node:timers/promises';
 import { declaredRow } from '@app/privacy';
 import { counted } from '@app/terminal';
 import type { FileOptions, FileSource } from './file-options.js';
-import { filmsOf, inOrder, itemsOf, type ListOptions, orderWithoutEffect } from './film-list.js';
-import { type FilmRecord, nounOf } from './film-record.js';
+import { listOf, inOrder, itemsOf, type ListOptions, orderWithoutEffect } from './item-list.js';
+import { type ItemRecord, nounOf } from './item-record.js';
 import type { GroupedScratch } from './grouped-scratch.js';
 import { ErrorCollector } from './error-collector.js';
 import { SourceError } from './source-error.js';
@@ -30,7 +30,7 @@ export async function sortedLists(
     await setImmediate();
     given.signal?.throwIfAborted();
     for (const records of recordsIn(scratch, group).values()) {
-      const list = errors.collect(() => filmsOf(records, options)) ?? records;
+      const list = errors.collect(() => listOf(records, options)) ?? records;
       if (list.length < records.length) withRepeats.add(group);
       lists++;
       films += list.length;
@@ -49,15 +49,15 @@ export async function sortedLists(
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([owner, records]) => ({
         row: declared ? declaredRow(declared.list, owner).row : owner,
-        items: () => itemsOf((withRepeats.has(group) ? filmsOf : inOrder)(records, options), options),
+        items: () => itemsOf((withRepeats.has(group) ? listOf : inOrder)(records, options), options),
       }));
   const table = declared?.list.table ?? options.table;
   return { table, lists, films, reading, groupCount: scratch.groupCount, listsIn, close: () => scratch.close() };
 }
 
-function recordsIn(scratch: GroupedScratch, group: number): Map<string, FilmRecord[]> {
-  const lists = new Map<string, FilmRecord[]>();
-  let list: FilmRecord[] = [];
+function recordsIn(scratch: GroupedScratch, group: number): Map<string, ItemRecord[]> {
+  const lists = new Map<string, ItemRecord[]>();
+  let list: ItemRecord[] = [];
   scratch.forEach(group, (record) => {
     // In most files, each user's records are consecutive.
     if (list[0]?.user !== record.user) {

@@ -1,6 +1,6 @@
 /** Decides whether a source has favorites, bookmarks or ratings, and rejects options that the table would not use. */
 import type { Field, NamedColumns } from './columns.js';
-import type { ListTable } from './film-record.js';
+import type { ListTable } from './item-record.js';
 import { SourceError } from './source-error.js';
 
 const FIELDS_OF: Readonly<Record<ListTable, readonly Field[]>> = {

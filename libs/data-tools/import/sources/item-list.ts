@@ -1,53 +1,53 @@
-/** Builds a user's list from film records, in the format in which the services store it. */
+/** Builds a user's list from item records, in the format in which the services store it. */
 import { hash } from 'node:crypto';
 import type { Item, ListRequest } from '@app/contracts';
 import type { ListReply } from '@app/list-store';
 import { encodeAddedFrom, encodeMark, storedJson } from '@app/services';
 import { placeOf } from '@app/settings';
-import { type FilmRecord, type ListTable, MARKS, maxFilmsOf, nounOf, type RecordOptions } from './film-record.js';
+import { type ItemRecord, type ListTable, MARKS, maxItemsOf, nounOf, type RecordOptions } from './item-record.js';
 import { quoted, SourceError } from './source-error.js';
 
 export interface ListOptions extends Pick<RecordOptions, 'declared'> {
   readonly table: ListTable;
   /**
-   * How to order films that have no position. By default, the films keep the source order, and the list is rejected if their
+   * How to order items that have no position. By default, the items keep the source order, and the list is rejected if their
    * dates contradict that order.
    */
   readonly order?: 'rows' | 'dates' | undefined;
-  /** Whether to keep the later of two records for the same film. By default, conflicting records are rejected. */
+  /** Whether to keep the later of two records for the same item. By default, conflicting records are rejected. */
   readonly takesLatest?: boolean | undefined;
-  /** The date for films that have none, in ms since 1970. */
+  /** The date for items that have none, in ms since 1970. */
   readonly undatedMs: number;
   /** Describes a record's location, for messages. */
-  readonly place: (record: FilmRecord) => string;
+  readonly place: (record: ItemRecord) => string;
   /** Returns the genre slug that is stored with a favorite. */
   readonly genreOf?: ((film: string) => string | null) | undefined;
 }
 
 /**
- * Removes duplicates, and sorts the films into list order.
+ * Removes duplicates, and sorts the items into list order.
  * @param records one user's records, in source order
  * @throws SourceError
  */
-export function filmsOf(records: readonly FilmRecord[], options: ListOptions): FilmRecord[] {
-  const films = inOrder(eachOnce(records, options), options);
-  const max = maxFilmsOf(options.table);
-  if (films.length > max)
+export function listOf(records: readonly ItemRecord[], options: ListOptions): ItemRecord[] {
+  const items = inOrder(eachOnce(records, options), options);
+  const max = maxItemsOf(options.table);
+  if (items.length > max)
     throw new SourceError(
-      `the list of ${quoted(films[0]!.user)} has ${films.length} ${nounOf(options)}s, but the maximum is ${max}`,
+      `the list of ${quoted(items[0]!.user)} has ${items.length} ${nounOf(options)}s, but the maximum is ${max}`,
     );
-  return films;
+  return items;
 }
 
-export function itemsOf(films: readonly FilmRecord[], { table, genreOf, undatedMs }: Omit<ListOptions, 'place'>): Item[] {
+export function itemsOf(records: readonly ItemRecord[], { table, genreOf, undatedMs }: Omit<ListOptions, 'place'>): Item[] {
   const kind = MARKS[table];
-  return films.map(({ film, atMs, value, isJson }, at) => ({
-    item: film,
+  return records.map(({ item, atMs, value, isJson }, at) => ({
+    item,
     position: String(at).padStart(5, '0'),
     value: isJson
       ? storedJson(value as string)
       : kind === null
-        ? addedFrom(value as string | null, genreOf?.(film) ?? null)
+        ? addedFrom(value as string | null, genreOf?.(item) ?? null)
         : encodeMark(kind, value as number),
     writtenAtMs: atMs ?? undatedMs,
   }));
@@ -65,42 +65,42 @@ function addedFrom(device: string | null, genre: string | null): Uint8Array {
   return value;
 }
 
-function eachOnce(records: readonly FilmRecord[], { takesLatest, declared, place }: ListOptions): FilmRecord[] {
-  const films = new Map<string, FilmRecord>();
+function eachOnce(records: readonly ItemRecord[], { takesLatest, declared, place }: ListOptions): ItemRecord[] {
+  const items = new Map<string, ItemRecord>();
   for (const record of records) {
-    const other = films.get(record.film);
-    if (other === undefined) films.set(record.film, record);
+    const other = items.get(record.item);
+    if (other === undefined) items.set(record.item, record);
     else if (takesLatest) {
       if ((record.atMs ?? Infinity) < (other.atMs ?? Infinity)) continue;
-      // Delete first, so that the film takes the position of the later record.
-      films.delete(record.film);
-      films.set(record.film, record);
+      // Delete first, so that the item takes the position of the later record.
+      items.delete(record.item);
+      items.set(record.item, record);
     } else if (record.atMs !== other.atMs || record.order !== other.order || record.value !== other.value) {
       throw new SourceError(
-        `${place(other)} and ${place(record)} have the ${nounOf({ declared })} ${quoted(record.film)} of ${quoted(record.user)} with different data: correct one of them, or keep the later one with --duplicates latest`,
+        `${place(other)} and ${place(record)} have the ${nounOf({ declared })} ${quoted(record.item)} of ${quoted(record.user)} with different data: correct one of them, or keep the later one with --duplicates latest`,
       );
     }
   }
-  return [...films.values()];
+  return [...items.values()];
 }
 
 /**
- * Sorts films into list order.
+ * Sorts items into list order.
  * @throws SourceError
  */
-export function inOrder<T extends FilmRecord>(films: T[], { table, order, undatedMs, declared, place }: ListOptions): T[] {
-  const byDate = (): T[] => films.toSorted((a, b) => (a.atMs ?? undatedMs) - (b.atMs ?? undatedMs));
+export function inOrder<T extends ItemRecord>(items: T[], { table, order, undatedMs, declared, place }: ListOptions): T[] {
+  const byDate = (): T[] => items.toSorted((a, b) => (a.atMs ?? undatedMs) - (b.atMs ?? undatedMs));
   if (table !== 'favorites') return byDate();
-  const unplaced = films.find((film) => film.order === null);
-  if (unplaced === undefined) return films.toSorted((a, b) => a.order! - b.order!);
-  if (films.some((film) => film.order !== null))
+  const unplaced = items.find((item) => item.order === null);
+  if (unplaced === undefined) return items.toSorted((a, b) => a.order! - b.order!);
+  if (items.some((item) => item.order !== null))
     throw new SourceError(
       `${place(unplaced)} has no position, but other ${nounOf({ declared })}s of ${quoted(unplaced.user)} do`,
     );
-  if (order !== undefined) return order === 'dates' ? byDate() : films;
-  const dated = films.filter(({ atMs }) => atMs !== null);
+  if (order !== undefined) return order === 'dates' ? byDate() : items;
+  const dated = items.filter(({ atMs }) => atMs !== null);
   const at = dated.findIndex(({ atMs }, index) => index > 0 && atMs! < dated[index - 1]!.atMs!);
-  if (at === -1) return films;
+  if (at === -1) return items;
   throw new SourceError(
     `the ${nounOf({ declared })}s of ${quoted(dated[at]!.user)} are not in date order (${place(dated[at - 1]!)} and ${place(dated[at]!)}): choose the list order with --order dates (oldest first) or --order rows (as in the source)`,
   );

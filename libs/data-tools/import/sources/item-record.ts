@@ -11,12 +11,12 @@ import type { TimeZone } from './time-zone.js';
 
 export type ListTable = 'favorites' | 'bookmarks' | 'ratings';
 
-export interface FilmRecord {
+export interface ItemRecord {
   readonly user: string;
-  readonly film: string;
+  readonly item: string;
   /** The date in ms since 1970, or null if the record has none. */
   readonly atMs: number | null;
-  /** The film's position in the list, or null if the record has none. Positions may start at any number. */
+  /** The item's position in the list, or null if the record has none. Positions may start at any number. */
   readonly order: number | null;
   /** The device of a favorite, the seconds of a bookmark, the stars of a rating, or JSON. */
   readonly value: string | number | null;
@@ -26,7 +26,8 @@ export interface FilmRecord {
   readonly line: number;
 }
 
-export type FieldTexts = Readonly<Partial<Record<Field, string>>>;
+/** The keys are those of `--column`, so a declared list has `item` in place of `film`. */
+export type FieldTexts = Readonly<Partial<Record<Field | 'item', string>>>;
 
 export interface RecordOptions extends OrderOptions, StarOptions {
   readonly table: ListTable;
@@ -53,7 +54,7 @@ export const MARKS: Readonly<Record<ListTable, MarkKind<unknown> | null>> = {
   bookmarks: BOOKMARKS,
   ratings: RATINGS,
 };
-export const maxFilmsOf = (table: ListTable): number => FILM_TABLES.find(({ name }) => name === table)!.maxItemsPerRow;
+export const maxItemsOf = (table: ListTable): number => FILM_TABLES.find(({ name }) => name === table)!.maxItemsPerRow;
 
 export const nounOf = ({ declared }: Pick<RecordOptions, 'declared'>): 'item' | 'film' => (declared ? 'item' : 'film');
 
@@ -92,10 +93,11 @@ const FALSE = /^(?:f|false|n|no|off|0|falsch|faux|falso|onwaar|falskt?|usann|epÃ
 export const booleanOf = (text: string): boolean | null => TRUE.test(text) || (FALSE.test(text) ? false : null);
 
 /** @throws SourceError that quotes the value; the caller adds the location */
-export function recordOf(texts: FieldTexts, line: number, options: RecordOptions): FilmRecord {
+export function recordOf(texts: FieldTexts, line: number, options: RecordOptions): ItemRecord {
+  const noun = nounOf(options);
   return {
     user: idOf(options.declared?.list.isShared ? 'group' : 'user', texts.user, options),
-    film: idOf(nounOf(options), texts.film, options),
+    item: idOf(noun, texts[noun], options),
     atMs: dateMsOf(given(texts.date), options),
     order: placeOf(given(texts.order), options),
     value: valueOf(texts, options),
