@@ -10,7 +10,7 @@ import { turns } from './turns.js';
  * Resolves with the parsed response body, or undefined if there is none. Rejects with a ClientError.
  * @param retryToken the token of the earlier write that this call resumes
  */
-export type Ask = (asked: Asked, options?: AskOptions, retryToken?: string | null) => Promise<any>;
+export type Ask = <Body>(asked: Asked, options?: AskOptions, retryToken?: string | null) => Promise<Body>;
 
 /** A call waits this much past its deadline for a request that is about to end, because the request has a more precise error. */
 const GRACE_MS = 100;
@@ -43,8 +43,8 @@ export function makeAsk(
     };
   };
 
-  const ask: Ask = (asked, options = {}, retryToken = null) =>
-    new Promise((resolve, reject) => {
+  const ask: Ask = <Body>(asked: Asked, options: AskOptions = {}, retryToken: string | null = null) =>
+    new Promise<Body>((resolve, reject) => {
       const { deadlineMs = environment.deadlineMs, signal } = options;
       if (!(deadlineMs > 0)) throw mistake(`deadlineMs must be a positive number of milliseconds, not ${deadlineMs}`);
       const untilMs = clock.monotonicMs() + deadlineMs;
@@ -62,7 +62,7 @@ export function makeAsk(
         dequeue();
         const sent = flight ? flight.asked : asked;
         if (outcome.code === null && sent.isBatch && item) outcome = outcomeOfItem(outcome.value, item);
-        if (outcome.code === null) return resolve(outcome.value);
+        if (outcome.code === null) return resolve(outcome.value as Body);
         const isUnknown = ticket.mayHaveApplied || mayHaveApplied;
         const token = isUnknown && (flight ? flight.machine : ticket).retryToken;
         const resume = token ? () => ask({ ...sent, item }, { ...options, signal: undefined }, token) : null;

@@ -1,4 +1,5 @@
 /** Maps the client's methods to the routes of the API. */
+import type { Film, Genre } from './api-types.js';
 import { type Ask, makeAsk } from './calls.js';
 import { checkBody, checkGateways, checkHeaders, checkId, checkPath, checkToken } from './check.js';
 import { mistake } from './client-error.js';
@@ -10,7 +11,7 @@ import type { Client, ClientOptions, Query } from './interfaces.js';
 import { listKey, shapeOf, splitKey } from './list-shape.js';
 import { type OpenList, openList } from './open-list.js';
 import type { ClientPorts } from './ports.js';
-import { type Read, readMany, readOne, withQuery } from './reads.js';
+import { type Items, type Read, readMany, readOne, withQuery } from './reads.js';
 import { openSession } from './session.js';
 import { openStatusBoard } from './status-board.js';
 
@@ -62,18 +63,21 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
     return listKey(name, group === user ? undefined : group);
   };
 
+  /** The gateway decides what the entries of a list are, and `Client` declares it. */
+  const methodsOf = <Typed>(key: string): Typed => listOf(key).methods as Typed;
+
   const client: Client = {
-    favorites: listOf('favorites').methods,
-    bookmarks: listOf('bookmarks').methods,
-    ratings: listOf('ratings').methods,
-    list: (name, options) => listOf(keyOf(name, options)).methods,
+    favorites: methodsOf('favorites'),
+    bookmarks: methodsOf('bookmarks'),
+    ratings: methodsOf('ratings'),
+    list: (name, options) => methodsOf(keyOf(name, options)),
     films: {
       get: readOne(read, '/v1/films'),
       getMany: readMany(read, '/v1/films'),
       list: (options) => read('/v1/films', options, 'limit cursor genre'),
       search: async (search, options) =>
-        search ? (await read('/v1/films', { ...options, search }, 'search limit genre')).items : [],
-      genres: async (options) => (await read('/v1/genres', options)).items,
+        search ? (await read<Items<Film>>('/v1/films', { ...options, search }, 'search limit genre')).items : [],
+      genres: async (options) => (await read<Items<Genre>>('/v1/genres', options)).items,
       similar: async (film, options) => read(`/v1/films/${checkId(film, 'film')}/similar`, options, 'limit'),
       favoritesCount: async (film, options) => read(`/v1/films/${checkId(film, 'film')}/favorites-count`, options),
     },

@@ -46,11 +46,11 @@ export interface StepOptions extends FollowOptions {
 }
 
 interface Follower extends StepOptions {
-  readonly listener: (update: any) => void;
+  readonly listener: (update: Update) => void;
 }
 
 export interface Following {
-  readonly follow: (listener: (update: any) => void, options?: StepOptions) => Cancel;
+  readonly follow: (listener: (update: Update) => void, options?: StepOptions) => Cancel;
   /** Reports an acknowledged write. `isThere` is whether the item is in the list after the write. */
   readonly written: (item: string, isThere: boolean) => void;
 }

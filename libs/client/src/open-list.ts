@@ -8,22 +8,33 @@ import { type Following, makeFollow } from './follow.js';
 import type { AllOptions, ListOptions } from './interfaces.js';
 import type { ListShape, NewItem } from './list-shape.js';
 import { batchOf, listWrites } from './list-writes.js';
+import type { BatchResponse, BatchResult } from './outcome.js';
 import { type Read, readMany, readOne } from './reads.js';
+
+export interface Page {
+  readonly items: readonly Listed[];
+  readonly nextCursor: string | null;
+  readonly total: number | null;
+  readonly degraded?: boolean;
+}
 
 /** The methods that `Favorites`, `Marks` and `List` describe, for any kind of entry. */
 export interface ListMethods {
-  add(item: string, options?: AddOptions & { readonly value?: unknown }): Promise<any>;
-  set(item: string, value: unknown, options?: AddOptions): Promise<any>;
-  update(item: string, fields: unknown, options?: CallOptions): Promise<any>;
+  add(item: string, options?: AddOptions & { readonly value?: unknown }): Promise<Listed>;
+  set(item: string, value: unknown, options?: AddOptions): Promise<Listed>;
+  update(item: string, fields: unknown, options?: CallOptions): Promise<Listed>;
   remove(item: string, options?: CallOptions): Promise<void>;
-  move(item: string, position: AddOptions['position'], options?: CallOptions): Promise<any>;
-  batch(changes: { readonly add?: readonly any[]; readonly remove?: readonly string[] }, options?: CallOptions): Promise<any>;
+  move(item: string, position: AddOptions['position'], options?: CallOptions): Promise<Listed>;
+  batch(
+    changes: { readonly add?: readonly (string | NewItem)[]; readonly remove?: readonly string[] },
+    options?: CallOptions,
+  ): Promise<readonly BatchResult[]>;
   clear(options?: CallOptions): Promise<number>;
   has(item: string, options?: CallOptions): Promise<boolean>;
-  get(item: string, options?: AllOptions): Promise<any>;
-  getMany(items: readonly string[], options?: AllOptions): Promise<readonly any[]>;
-  list(options?: ListOptions): Promise<any>;
-  all(options?: AllOptions): Promise<readonly any[]>;
+  get(item: string, options?: AllOptions): Promise<Listed | null>;
+  getMany(items: readonly string[], options?: AllOptions): Promise<readonly Listed[]>;
+  list(options?: ListOptions): Promise<Page>;
+  all(options?: AllOptions): Promise<readonly Listed[]>;
   follow: Following['follow'];
 }
 
@@ -48,8 +59,8 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
     let cursor: string | null = null;
     let pageCount = 0;
     do {
-      const page: any = await read(path, { ...options, limit: PAGE_MAX, cursor }, 'limit cursor include');
-      page.items.forEach((item: Listed) => {
+      const page: Page = await read(path, { ...options, limit: PAGE_MAX, cursor }, 'limit cursor include');
+      page.items.forEach((item) => {
         items.delete(idOf(item));
         items.set(idOf(item), item);
       });
@@ -74,32 +85,34 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
     method: Asked['method'],
     item: string,
     options?: CallOptions,
-    body?: any,
+    body?: { readonly position?: unknown; readonly fields?: unknown },
     query?: string,
-  ): Promise<any> => {
+  ): Promise<Listed> => {
     // A batch cannot hold a position or an update.
-    const result = await ask(
+    const result = await ask<Listed>(
       { method, path: `${path}/${checked(item)}`, query, body, item: body && (body.position || body.fields) ? undefined : item },
       options,
     );
     written(item, !!body);
     return result;
   };
-  const writeAll = async (asked: Asked, options?: CallOptions): Promise<any> => {
-    const result = await ask(asked, options);
+  const writeAll = async <Body>(asked: Asked, options?: CallOptions): Promise<Body> => {
+    const result = await ask<Body>(asked, options);
     // No item is awaited on the stream, but a poll that is in progress is now out of date.
     written('', false);
     return result;
   };
-  const newItem = (given: any): NewItem =>
-    noun === 'film' ? { itemId: checked(given) } : { itemId: checked(Object(given).itemId), value: checkValue(given.value) };
-  const getMany = readMany(read, path, noun);
+  const newItem = (given: string | NewItem): NewItem =>
+    noun === 'film'
+      ? { itemId: checked(given) }
+      : { itemId: checked(Object(given).itemId), value: checkValue((given as NewItem).value) };
+  const getMany = readMany<Listed>(read, path, noun);
   // `?ids=` also finds an item named `events`, whose own path is the event stream.
   const get: ListMethods['get'] = isItemwise
-    ? readOne(read, path)
+    ? readOne<Listed>(read, path)
     : async (item, options) => (await getMany([item], options))[0] || null;
 
-  const put = async (item: string, value: unknown, options: AddOptions = {}, query?: string): Promise<any> => {
+  const put = async (item: string, value: unknown, options: AddOptions = {}, query?: string): Promise<Listed> => {
     const { position } = options;
     if (position !== undefined) checkPosition(position, noun);
     return write('PUT', item, options, shape.addBody(position, checkValue(value), device), query);
@@ -115,8 +128,9 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
       return write('PATCH', item, options, { position });
     },
     batch: async ({ add = [], remove = [] }, options) =>
-      (await writeAll(batchOf(path, shape.batchBody(add.map(newItem), remove.map(checked), device)), options)).results,
-    clear: async (options) => (await writeAll(batchOf(path, { clear: true }), options)).removed,
+      (await writeAll<BatchResponse>(batchOf(path, shape.batchBody(add.map(newItem), remove.map(checked), device)), options))
+        .results,
+    clear: async (options) => (await writeAll<{ removed: number }>(batchOf(path, { clear: true }), options)).removed,
     has: async (item, options) => !!(await get(item, options)),
     get,
     getMany,

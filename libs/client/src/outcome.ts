@@ -1,6 +1,7 @@
 /** Converts a finished call to its value or its error. */
+import type { FavoriteResult } from './api-types.js';
 import type { ClientErrorCode } from './client-error.js';
-import { idOf, type Listed } from './core/followed-list.js';
+import { idOf, type Listed, type WithId } from './core/followed-list.js';
 import { type Call, payloadOf } from './core/index.js';
 
 export type Outcome =
@@ -43,9 +44,10 @@ export function outcomeOf(
     if (/^text\//.test(headers['content-type']!)) return { code: null, value: body };
     if (value !== undefined || body === '') return { code: null, value };
   }
-  const code = !answer && failure!.verdict.code;
+  const code = !answer && (failure!.verdict.code as ClientErrorCode | null);
   // Nest's default error body has a `message`, which is an array after a failed validation.
-  if (code) return problemOf({ detail: [].concat(Object(value).message || status).join('; '), ...value, code }, status);
+  if (code)
+    return problemOf({ detail: [].concat(Object(value).message || status).join('; '), ...(value as object), code }, status);
   const message = `no gateway responded to ${request}: another server returned ${status}`;
   if (status >= 500) return { code: 'UNREACHABLE', message, status };
   return { code: 'NOT_A_GATEWAY', message: `${message}; check the URLs, and whether the network requires a login`, status };
@@ -57,8 +59,18 @@ export function outcomeOfItem(batch: unknown, item: string): Outcome {
   return result.error ? problemOf(result.error, 409) : { code: null, value: entryIn(result) };
 }
 
+/** The result of a batch for one item of any list. */
+export interface BatchResult extends WithId, Partial<Pick<FavoriteResult, 'result' | 'error'>> {
+  readonly favorite?: Listed;
+  readonly entry?: Listed;
+}
+
+export interface BatchResponse {
+  readonly results: readonly BatchResult[];
+}
+
 /** Returns the entry in one result of a batch. */
-export const entryIn = (result: any): Listed | undefined => result.favorite || result.entry;
+export const entryIn = (result: BatchResult): Listed | undefined => result.favorite || result.entry;
 
 const problemOf = (details: { readonly code: ClientErrorCode; readonly detail: string }, status: number): Outcome => ({
   code: details.code,
@@ -68,7 +80,7 @@ const problemOf = (details: { readonly code: ClientErrorCode; readonly detail: s
 });
 
 /** Returns undefined if the body is not valid JSON. */
-export function parsed(body: string): any {
+export function parsed(body: string): unknown {
   try {
     return JSON.parse(body);
   } catch {

@@ -4,27 +4,31 @@ import type { ClientError } from './client-error.js';
 import type { AllOptions, Query } from './interfaces.js';
 
 /** @param names the options that are query parameters, separated by spaces */
-export type Read = (path: string, options?: object, names?: string) => Promise<any>;
+export type Read = <Body>(path: string, options?: object, names?: string) => Promise<Body>;
+
+export interface Items<Entry> {
+  readonly items: readonly Entry[];
+}
 
 /** Maximum number of ids in one URL. Some proxies reject URLs longer than 8 kB. */
 const IDS_MAX = 50;
 
 /** Reads one film's entry at its own path. Resolves with null if there is none. */
 export const readOne =
-  (read: Read, path: string) =>
-  async (film: string, options?: AllOptions): Promise<any> =>
-    read(`${path}/${checkId(film, 'film')}`, options, 'include').catch((error: ClientError) => {
+  <Entry>(read: Read, path: string) =>
+  async (film: string, options?: AllOptions): Promise<Entry | null> =>
+    read<Entry>(`${path}/${checkId(film, 'film')}`, options, 'include').catch((error: ClientError) => {
       if (error.code !== 'ITEM_NOT_FOUND') throw error;
       return null;
     });
 
 export const readMany =
-  (read: Read, path: string, noun = 'film') =>
-  async (items: readonly string[], options?: AllOptions): Promise<any[]> => {
+  <Entry>(read: Read, path: string, noun = 'film') =>
+  async (items: readonly string[], options?: AllOptions): Promise<Entry[]> => {
     const ids = items.map((item) => checkId(item, noun));
-    const found: unknown[] = [];
+    const found: Entry[] = [];
     while (ids.length > 0)
-      found.push(...(await read(path, { ...options, ids: ids.splice(0, IDS_MAX).join() }, 'ids include')).items);
+      found.push(...(await read<Items<Entry>>(path, { ...options, ids: ids.splice(0, IDS_MAX).join() }, 'ids include')).items);
     return found;
   };
 

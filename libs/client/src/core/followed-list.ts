@@ -26,9 +26,9 @@ export interface Listed extends Partial<Favorite & Bookmark & Rating> {
   readonly value?: unknown;
 }
 
-export type Named = Pick<Listed, 'filmId' | 'itemId'>;
+export type WithId = Pick<Listed, 'filmId' | 'itemId'>;
 
-export const idOf = (item: Named): string => item.filmId || item.itemId!;
+export const idOf = (item: WithId): string => item.filmId || item.itemId!;
 
 export const valueOf = (item: Listed): unknown => (item.at ? item.stars || item.secondsWatched : item.value);
 
@@ -39,7 +39,7 @@ export const writeOf = (item: Listed): string =>
 /** A `ListUpdate` of any list. */
 export interface Update {
   readonly items: readonly Listed[];
-  readonly changes: readonly (Named & Pick<Change, 'type'>)[] | null;
+  readonly changes: readonly (WithId & Pick<Change, 'type'>)[] | null;
 }
 
 interface Placed extends Listed {
@@ -57,7 +57,7 @@ export class FollowedList {
   version: string | undefined;
   /** The entries by id, with their positions. */
   placed = new Map<string, Placed>();
-  private changes: (Named & Pick<Change, 'type'>)[] | null = null;
+  private changes: (WithId & Pick<Change, 'type'>)[] | null = null;
 
   /**
    * @returns true if the last step is known to be complete; otherwise any remaining events follow immediately

@@ -63,7 +63,8 @@ export const stampOf = (item: Placed | null | undefined): Stamp | null =>
   item ? { written: writeOf(item), position: item.position } : null;
 
 /** Returns the fields of the value that a stamp describes. */
-const fieldsIn = (stamp: Stamp | null): any => Object(stamp && Object(parsed(stamp.written.replace(/^[^[]*/, '')))[0]);
+const fieldsIn = (stamp: Stamp | null): Record<string, unknown> =>
+  Object(stamp && Object(parsed(stamp.written.replace(/^[^[]*/, '')))[0]);
 
 /** Returns the entry that the user has seen after their own update. `item` may also have other devices' fields. */
 export function stampAfterUpdate({ base, fields }: Entry, item: Placed): Stamp | null {
@@ -145,7 +146,7 @@ export function decide(
   const isSame = !!base && base.written === now.written;
   if (fields) {
     // In an array, a missing field becomes null.
-    const differsFrom = (other: any) => (name: string) =>
+    const differsFrom = (other: Readonly<Record<string, unknown>>) => (name: string) =>
       JSON.stringify([Object(theirs.value)[name]]) !== JSON.stringify([other[name]]);
     const left = Object.keys(fields).filter(differsFrom(fields));
     if (left.length === 0) return 'done';

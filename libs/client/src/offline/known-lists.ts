@@ -1,6 +1,6 @@
 /** What this device last saw of one list. It serves reads while offline, and is the base of new changes. */
 import type { Cancel, ClientClock } from '../core/index.js';
-import { idOf, isSameList, type Listed, type Named, writeOf } from '../core/followed-list.js';
+import { idOf, isSameList, type Listed, type WithId, writeOf } from '../core/followed-list.js';
 import type { GatewayTimes } from '../gateway-times.js';
 import { parsed } from '../outcome.js';
 import { isPartial } from './change.js';
@@ -9,7 +9,7 @@ import type { QueueStorage } from './interfaces.js';
 import { type ShownChange, shows, withChanges } from './overlay.js';
 
 /** Number of items whose entry is remembered individually. */
-const GLIMPSED_MAX = 2_000;
+const SINGLES_MAX = 2_000;
 /** A long list is expensive to store, so changes in quick succession are stored together. */
 const SAVE_AFTER_MS = 200;
 
@@ -18,9 +18,18 @@ const withoutFilm = ({ film: _film, ...rest }: Listed): Listed => rest;
 /** The entries in a response: either the whole list, or entries by id, where null means that the item is absent. */
 export type Reading = readonly Listed[] | Map<string, Listed | null>;
 
+/** The keys are those of earlier releases. */
+interface StoredCopy {
+  /** The whole list, whichever list it is. */
+  readonly favorites?: ListState | null;
+  /** `KnownLists.singles`. */
+  readonly glimpsed?: readonly [id: string, entry: Listed | null][];
+  readonly onlineMs?: number;
+}
+
 export class KnownLists {
   /** Entries that were seen individually, least recent first; null means absent. Empty once the whole list is known. */
-  readonly glimpsed = new Map<string, Listed | null>();
+  readonly singles = new Map<string, Listed | null>();
   /** Incremented by every update that makes a read in progress stale. */
   revision = 0;
   /** The `onlineMs` for changes that are made after a restart, until a gateway responds. */
@@ -59,15 +68,15 @@ export class KnownLists {
     return this.withAcknowledged(this.ahead) || this.followed;
   }
 
-  /** The entries in `glimpsed` that exist. */
+  /** The entries in `singles` that exist. */
   get partial(): ListState {
-    return { items: [...this.glimpsed.values()].filter(Boolean) as Listed[], version: null };
+    return { items: [...this.singles.values()].filter(Boolean) as Listed[], version: null };
   }
 
   /** Returns null if the film is known to be absent, and undefined if nothing is known about it. */
   entryOf(film: string): Placed | null | undefined {
     const list = this.latest;
-    return list ? list.items.find((item) => idOf(item) === film) || null : this.glimpsed.get(film);
+    return list ? list.items.find((item) => idOf(item) === film) || null : this.singles.get(film);
   }
 
   /** Damaged contents are ignored, because the server has the same data. */
@@ -75,13 +84,17 @@ export class KnownLists {
     return this.inTurn(async () => {
       try {
         const text = await this.storage.getItem(this.key);
-        const { favorites, glimpsed = [], onlineMs } = text ? parsed(text) : { glimpsed: earlier && (await earlier()) };
+        const {
+          favorites,
+          glimpsed: singles = [],
+          onlineMs = 0,
+        } = (text ? parsed(text) : { glimpsed: earlier && (await earlier()) }) as StoredCopy;
         this.onlineMs = +onlineMs || 0;
-        const isIntact = (item: any): boolean =>
+        const isIntact = (item: Listed): boolean =>
           typeof idOf(item) === 'string' && typeof ((item.addedFrom && item.addedAt) || item.writtenAt || item.at) === 'string';
         if (!this.served && favorites && favorites.items.every(isIntact)) this.served = favorites;
-        for (const [id, item] of this.served ? [] : glimpsed) if (item === null || isIntact(item)) this.glimpsed.set(id, item);
-        if (!text && this.glimpsed.size > 0) this.saveSoon();
+        for (const [id, item] of this.served ? [] : singles) if (item === null || isIntact(item)) this.singles.set(id, item);
+        if (!text && this.singles.size > 0) this.saveSoon();
       } catch {
         // Nothing is stored.
       }
@@ -89,11 +102,11 @@ export class KnownLists {
   }
 
   /** @param changes the events that led to this state, if it came from the stream */
-  sawList(list: ListState, changes: readonly Named[] | null = null): void {
+  sawList(list: ListState, changes: readonly WithId[] | null = null): void {
     const heard = new Set((changes || []).map(idOf));
     this.served = list;
     this.ahead = null;
-    this.glimpsed.clear();
+    this.singles.clear();
     this.revision++;
     this.keep(
       this.acknowledged.filter((change) => !shows(list.items, change) && !(change.type === 'move' && heard.has(idOf(change)))),
@@ -148,10 +161,10 @@ export class KnownLists {
 
   /** Records one entry of a list that is not known as a whole. */
   remember(id: string, item: Listed | null): void {
-    const { glimpsed } = this;
-    glimpsed.delete(id);
-    glimpsed.set(id, item && withoutFilm(item));
-    if (glimpsed.size > GLIMPSED_MAX) glimpsed.delete(glimpsed.keys().next().value!);
+    const { singles } = this;
+    singles.delete(id);
+    singles.set(id, item && withoutFilm(item));
+    if (singles.size > SINGLES_MAX) singles.delete(singles.keys().next().value!);
     this.saveSoon();
   }
 
@@ -160,7 +173,7 @@ export class KnownLists {
     this.keep([]);
     this.revision++;
     this.ahead = null;
-    this.glimpsed.clear();
+    this.singles.clear();
     await this.unsave();
   }
 
@@ -179,10 +192,9 @@ export class KnownLists {
     this.cancelSave = null;
     this.isStored = true;
     await this.inTurn(async () => {
-      // The key `favorites` is kept for compatibility with earlier releases.
       await this.storage.setItem(
         this.key,
-        JSON.stringify({ favorites: this.latest, glimpsed: [...this.glimpsed], onlineMs: this.times.lastMs || this.onlineMs }),
+        JSON.stringify({ favorites: this.latest, glimpsed: [...this.singles], onlineMs: this.times.lastMs || this.onlineMs }),
       );
     }).catch(() => (this.isStored = false));
   }

@@ -16,7 +16,7 @@ const SHOWN_MS: Readonly<Record<string, number>> = { live: 5_000, polling: 20_00
 export interface ListCopy {
   readonly known: KnownLists;
   /** Sends a request, and stores the entries that `readingOf` extracts from the result. */
-  readonly learn: <Result>(call: () => Promise<Result>, readingOf: (result: Result) => Reading) => Promise<Result>;
+  readonly callAndStore: <Result>(call: () => Promise<Result>, readingOf: (result: Result) => Reading) => Promise<Result>;
   /** Shows an acknowledged change until the followed list does. */
   readonly acknowledge: (change: ShownChange) => void;
 }
@@ -55,7 +55,7 @@ export function openListCopy(
 
   return {
     known,
-    async learn(call, readingOf) {
+    async callAndStore(call, readingOf) {
       const { revision } = known;
       const result = await call();
       const reading = readingOf(result);

@@ -39,8 +39,8 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
   };
 
   const lists = new Map<string, ListMethods>();
-  const listOf = (key: string): ListMethods =>
-    lists.get(key) || lists.set(key, offlineList(parts, queueParts, read, key)).get(key)!;
+  const listOf = <Typed>(key: string): Typed =>
+    (lists.get(key) || lists.set(key, offlineList(parts, queueParts, read, key)).get(key)) as Typed;
 
   const withQueued = (changes: readonly AnyChange[]): ((cell: HomeCell) => HomeCell) => {
     const favorites = queuedEntries('favorites', changes);
@@ -49,7 +49,7 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
       const { filmId, degraded } = cell;
       for (const part of ['bookmark', 'rating'] as const) {
         const { known } = copyOf(`${part}s`);
-        if (cell[part] || (known.glimpsed.has(filmId) && !degraded.includes(part)))
+        if (cell[part] || (known.singles.has(filmId) && !degraded.includes(part)))
           known.remember(filmId, cell[part] && { filmId, ...cell[part] });
       }
       return {
@@ -69,7 +69,7 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
     queue,
     // An application that never uses the favorites must not request them.
     get favorites() {
-      return listOf('favorites');
+      return listOf<OfflineClient['favorites']>('favorites');
     },
     bookmarks: listOf('bookmarks'),
     ratings: listOf('ratings'),

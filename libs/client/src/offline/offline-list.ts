@@ -1,26 +1,27 @@
-/** The methods of any list, with the offline queue. */
+/**
+ * The methods of any list, with the offline queue. What the user sees is always a base with the queued changes on top (overlay.ts). The
+ * base comes from a gateway, or from the device's copy if none responds. Writing a queued change into the copy would be simpler, but a change
+ * that is later rejected could not be taken out again.
+ */
 import type { CallOptions } from '../call-options.js';
 import { checkUpdate, checkId, checkNumber, checkPosition } from '../check.js';
 import type { ClientParts } from '../client.js';
 import { ClientError, mistake } from '../client-error.js';
-import { idOf, isSameList, type Listed } from '../core/followed-list.js';
+import { idOf, isSameList, type Listed, type Update } from '../core/followed-list.js';
+import type { Cancel } from '../core/index.js';
+import type { FollowOptions } from '../follow.js';
 import type { ListOptions } from '../interfaces.js';
-import { shapeOf } from '../list-shape.js';
-import type { ListMethods } from '../open-list.js';
+import { type ListShape, shapeOf } from '../list-shape.js';
+import type { ListMethods, Page } from '../open-list.js';
 import { entryIn } from '../outcome.js';
 import type { AnyChange } from './change.js';
-import type { Reading } from './known-lists.js';
+import type { KnownLists, Reading } from './known-lists.js';
+import type { ListCopy } from './list-copy.js';
 import type { QueueParts } from './offline-queue.js';
 import { entryOf, queuedEntries, withChanges } from './overlay.js';
 
 /** Marks the cursor of a page that the device served itself. No cursor of a gateway starts with it. */
 const LOCAL = 'local:';
-
-interface Page {
-  readonly items: readonly Listed[];
-  readonly nextCursor: string | null;
-  readonly total: number | null;
-}
 
 /**
  * Reads from a gateway, or from the device if none responds.
@@ -33,160 +34,83 @@ export type QueuedRead = <Result, Options extends CallOptions>(
   local?: () => Result | undefined,
 ) => Promise<readonly [Result, readonly AnyChange[]]>;
 
-/** @param asked the requested items; those that are missing from `items` are recorded as absent */
-const entriesOf = (items: readonly Listed[], asked: readonly string[] = []): Reading =>
-  new Map<string, Listed | null>([
-    ...asked.map((id) => [id, null] as const),
-    ...items.map((item) => [idOf(item), item] as const),
-  ]);
-
-const dateOf = ({ addedAt, writtenAt }: Listed): string => addedAt || writtenAt!;
-
-export function offlineList(
-  parts: ClientParts,
-  { queue, copyOf, onChange, ...queued }: QueueParts,
-  readQueued: QueuedRead,
-  name: string,
-): ListMethods {
-  const { noun, isItemwise, checkValue } = shapeOf(name);
-  const { device } = parts;
-  const remote = parts.listOf(name).methods;
-  const { known, learn } = copyOf(name);
-  const own = (changes: readonly AnyChange[] = queued.changes()): AnyChange[] => changes.filter(({ list }) => list === name);
-  const read: QueuedRead = async (given, fromGateway, local) => {
-    await known.loading;
-    const [result, changes] = await readQueued(given, fromGateway, local);
-    return [result, own(changes)];
+export function offlineList(parts: ClientParts, queued: QueueParts, readQueued: QueuedRead, name: string): ListMethods {
+  const list = new DeviceList(parts, queued, readQueued, name);
+  return {
+    ...queuedWrites(list),
+    ...directWrites(list),
+    ...lookups(list),
+    list: pagedRead(list),
+    all: (given) => readAll(list, given),
+    follow: (listener, given) => follow(list, listener, given),
   };
+}
 
-  const knownItems = (state = known.latest): readonly Listed[] | undefined =>
-    state ? state.items.map(({ position: _position, ...item }) => item) : undefined;
-  const isQueued = (): boolean => own().length > 0;
-  const glimpsed = (): readonly Listed[] => known.partial.items;
-  /** A device that has never seen the whole list shows the items that it has seen, and its own changes. */
-  const localItems = (state = known.latest): readonly Listed[] | undefined =>
-    knownItems(state) || (!isItemwise && isQueued() && queue.status.isDelayed ? glimpsed() : undefined);
+/** The three sources of a list's contents: the gateways, the device's copy and the queue. */
+class DeviceList {
+  readonly shape: ListShape;
+  readonly remote: ListMethods;
+  readonly copy: ListCopy;
 
-  const all: ListMethods['all'] = async (given) =>
-    withChanges(
-      ...(await read(
-        given,
-        (each) =>
-          learn(
-            () => remote.all(each),
-            (items) => items.slice(),
-          ),
-        localItems,
-      )),
-      device,
-    );
+  constructor(
+    readonly parts: ClientParts,
+    readonly queued: QueueParts,
+    private readonly readQueued: QueuedRead,
+    readonly name: string,
+  ) {
+    this.shape = shapeOf(name);
+    this.remote = parts.listOf(name).methods;
+    this.copy = queued.copyOf(name);
+  }
 
-  const lookUp = async (
-    ids: readonly string[],
-    given: CallOptions | undefined,
-    ask: (options: CallOptions) => Promise<readonly Listed[]>,
-  ): Promise<Listed[]> => {
-    const [items, changes] = await read(
+  /** Returns the queued changes to this list. */
+  changes(ofAllLists: readonly AnyChange[] = this.queued.changes()): AnyChange[] {
+    return ofAllLists.filter(({ list }) => list === this.name);
+  }
+
+  hasChanges(): boolean {
+    return this.changes().length > 0;
+  }
+
+  /** Returns undefined if the device has never seen the whole list. */
+  wholeCopy(state = this.copy.known.latest): readonly Listed[] | undefined {
+    return state ? state.items.map(({ position: _position, ...item }) => item) : undefined;
+  }
+
+  /** Returns the entries that the device has seen individually. */
+  partialCopy(): readonly Listed[] {
+    return this.copy.known.partial.items;
+  }
+
+  /** Returns what may stand in for the whole list. A partial copy may if changes are delayed, which the user would otherwise not see. */
+  offlineBase(state?: KnownLists['latest']): readonly Listed[] | undefined {
+    const isDelayed = !this.shape.isItemwise && this.hasChanges() && this.queued.queue.status.isDelayed;
+    return this.wholeCopy(state) || (isDelayed ? this.partialCopy() : undefined);
+  }
+
+  /**
+   * A `QueuedRead` that returns only this list's changes.
+   * @param readingOf extracts what the copy should store from a gateway's result
+   */
+  async read<Result, Options extends CallOptions>(
+    given: Options | undefined,
+    remote: (options: Options) => Promise<Result>,
+    readingOf: (result: Result) => Reading,
+    local: () => Result | undefined,
+  ): Promise<readonly [Result, readonly AnyChange[]]> {
+    await this.copy.known.loading;
+    const [result, changes] = await this.readQueued(
       given,
-      (each) =>
-        learn(
-          () => ask(each),
-          (found) => entriesOf(found, ids),
-        ),
-      () =>
-        localItems() ||
-        (ids.every((id) => known.glimpsed.has(id) || queuedEntries(name, own()).has(id)) ? glimpsed() : undefined),
+      (options) => this.copy.callAndStore(() => remote(options), readingOf),
+      local,
     );
-    const byId = new Map(withChanges(items, changes, device).map((item) => [idOf(item), item]));
-    return ids.map((id) => byId.get(id)!).filter(Boolean);
-  };
-  const getMany: ListMethods['getMany'] = (ids, given) => lookUp(ids, given, (each) => remote.getMany(ids, each));
-  const get: ListMethods['get'] = async (id, given) =>
-    (await lookUp([id], given, async (each) => [await remote.get(id, each)].filter(Boolean)))[0] || null;
+    return [result, this.changes(changes)];
+  }
+}
 
-  const pageOf = (items: readonly Listed[], { cursor, limit = 50, device: from, sort, order }: ListOptions): Page => {
-    const found = items.filter(({ addedFrom }) => !from || Object(addedFrom).device === from);
-    if (sort === 'added') found.sort((a, b) => (dateOf(a) + idOf(a) < dateOf(b) + idOf(b) ? -1 : 1));
-    if (order === 'desc') found.reverse();
-    const start = cursor ? Number(cursor.slice(LOCAL.length)) : 0;
-    const end = start + limit;
-    return { items: found.slice(start, end), nextCursor: end < found.length ? LOCAL + end : null, total: found.length };
-  };
-
-  /** The pages that have been read in sequence from the start of the list. */
-  let paged: Page | null = null;
-  const readingOf = (page: Page, { cursor, genre, device: from, sort, order }: ListOptions): Reading => {
-    const earlier = !cursor ? [] : paged && paged.nextCursor === cursor && paged.items;
-    if (isItemwise || !earlier || genre || from || sort === 'added' || sort === 'title' || order === 'desc')
-      return entriesOf(page.items);
-    const ids = new Set(page.items.map(idOf));
-    const items = [...earlier.filter((item) => !ids.has(idOf(item))), ...page.items];
-    paged = page.nextCursor ? { ...page, items } : null;
-    // The earlier pages may be stale, so they must not replace a known list.
-    return paged || (cursor && known.followed) ? entriesOf(page.items) : items;
-  };
-
-  const list: ListMethods['list'] = async (given = {}) => {
-    const { cursor, genre, sort, limit } = given;
-    if (limit !== undefined) checkNumber(limit, 'limit', 1, 500);
-    // Genres and titles need the catalog, and only a gateway can read its own cursors.
-    const isLocal = !isItemwise && !genre && sort !== 'title' && (!cursor || cursor.startsWith(LOCAL));
-    await queued.loaded;
-    if (isLocal && (cursor || isQueued())) return pageOf(await all(given), given);
-    const [page, changes] = await read<Page, ListOptions>(
-      given,
-      (each) =>
-        learn(
-          () => remote.list(each),
-          (found) => readingOf(found, given),
-        ),
-      () => {
-        if (isItemwise && !cursor && (isQueued() || glimpsed().length > 0))
-          return { items: glimpsed(), nextCursor: null, total: null, degraded: true };
-        const items = isLocal ? knownItems() : undefined;
-        return items && pageOf(items, given);
-      },
-    );
-    // In an itemwise list, queued values come first, and are omitted from the pages that would otherwise contain them.
-    const entries = queuedEntries(
-      name,
-      changes.filter(({ type }) => isItemwise || type === 'remove'),
-    );
-    const first = cursor ? [] : [...entries.values()].filter(Boolean);
-    return { ...page, items: [...first, ...page.items.filter((item) => !entries.has(idOf(item)))] };
-  };
-
-  const follow: ListMethods['follow'] = (listener, given = {}) => {
-    if (typeof listener !== 'function') throw mistake('the listener must be a function');
-    let last: readonly Listed[] | null = null;
-    const update = (): void => {
-      // Until the queue has been read, the list would lack the changes from before a restart.
-      const base = queued.isLoaded() && localItems(known.followed);
-      const items = base && withChanges(base, own(), device);
-      if (!items || (last && isSameList(last, items))) return;
-      last = items;
-      listener({ items, changes: null });
-    };
-    const stops = [onChange(update), remote.follow(() => {}, given), parts.ports.clock.after(0, update)];
-    const stop = (): void => {
-      parts.running.delete(stop);
-      if (given.signal) given.signal.removeEventListener('abort', stop);
-      stops.forEach((each) => each());
-    };
-    parts.running.add(stop);
-    if (given.signal) given.signal.addEventListener('abort', stop);
-    if (given.signal && given.signal.aborted) stop();
-    return stop;
-  };
-
-  /** A write that cannot be queued must not overtake the queue. */
-  const afterQueue = async <Result>(call: () => Promise<Result>): Promise<Result> => {
-    await queue.flush().catch(({ code, message, status, details }: ClientError) => {
-      throw new ClientError(code, message, { status, details });
-    });
-    return call();
-  };
-
+/** A write of one item resolves once it is queued, with the entry that the user is going to see. */
+function queuedWrites(list: DeviceList): Pick<ListMethods, AnyChange['type']> {
+  const { noun, checkValue } = list.shape;
   const write = async (
     type: AnyChange['type'],
     item: string,
@@ -197,36 +121,168 @@ export function offlineList(
     if (fields.position !== undefined || type === 'move') checkPosition(fields.position, noun);
     const value = 'value' in fields ? checkValue(fields.value) : undefined;
     if (given && given.signal && given.signal.aborted) throw new ClientError('ABORTED', 'the change was cancelled');
-    const change = await queued.enqueue({ list: name, type, itemId: item, ...fields, value });
-    if (type === 'update')
-      return (
-        withChanges(knownItems() || glimpsed(), own()).find((each) => idOf(each) === item) || entryOf({ ...change, value: null })
-      );
-    return (type !== 'set' && (knownItems() || glimpsed()).find((each) => idOf(each) === item)) || entryOf(change, device);
+    const change = await list.queued.enqueue({ list: list.name, type, itemId: item, ...fields, value });
+    if (type === 'set') return entryOf(change, list.parts.device);
+    const base = list.wholeCopy() || list.partialCopy();
+    const isItem = (entry: Listed): boolean => idOf(entry) === item;
+    if (type === 'update') return withChanges(base, list.changes()).find(isItem) || entryOf({ ...change, value: null });
+    return base.find(isItem) || entryOf(change, list.parts.device);
   };
-
   return {
     add: (item, given = {}) => write('add', item, { position: given.position, value: given.value }, given),
     move: (item, position, given) => write('move', item, { position }, given),
     set: (item, value, given) => write('set', item, { value, position: given && given.position }, given),
     update: async (item, fields, given) => write('update', item, checkUpdate(fields, given), given),
     remove: async (item, given) => void (await write('remove', item, {}, given)),
+  };
+}
+
+/** Batches and clears cannot be queued. They wait for the queue, which they must not overtake. */
+function directWrites({ queued, remote, copy }: DeviceList): Pick<ListMethods, 'batch' | 'clear'> {
+  const afterQueue: ListCopy['callAndStore'] = async (call, readingOf) => {
+    await queued.queue.flush().catch(({ code, message, status, details }: ClientError) => {
+      throw new ClientError(code, message, { status, details });
+    });
+    return copy.callAndStore(call, readingOf);
+  };
+  return {
     batch: (changes, given) =>
-      afterQueue(() =>
-        learn(
-          () => remote.batch(changes, given),
-          (results: readonly any[]) =>
-            new Map(results.map((one) => [idOf(one), (one.result !== 'removed' && entryIn(one)) || null])),
-        ),
+      afterQueue(
+        () => remote.batch(changes, given),
+        (results) => new Map(results.map((one) => [idOf(one), (one.result !== 'removed' && entryIn(one)) || null])),
       ),
     clear: (given) =>
-      afterQueue(() =>
-        learn(
-          () => remote.clear(given),
-          () => [],
-        ),
+      afterQueue(
+        () => remote.clear(given),
+        () => [],
       ),
-    has: async (id, given) => !!(await get(id, given)),
-    ...{ get, getMany, list, all, follow },
   };
+}
+
+async function readAll(list: DeviceList, given?: CallOptions): Promise<Listed[]> {
+  const [base, changes] = await list.read(
+    given,
+    (options) => list.remote.all(options),
+    (items) => items.slice(),
+    () => list.offlineBase(),
+  );
+  return withChanges(base, changes, list.parts.device);
+}
+
+/** @param asked the requested items; those that are missing from `items` are recorded as absent */
+const entriesOf = (items: readonly Listed[], asked: readonly string[] = []): Reading =>
+  new Map<string, Listed | null>([
+    ...asked.map((id) => [id, null] as const),
+    ...items.map((item) => [idOf(item), item] as const),
+  ]);
+
+function lookups(list: DeviceList): Pick<ListMethods, 'get' | 'getMany' | 'has'> {
+  const isKnown = (id: string): boolean => list.copy.known.singles.has(id) || queuedEntries(list.name, list.changes()).has(id);
+  const lookUp = async (
+    ids: readonly string[],
+    given: CallOptions | undefined,
+    ask: (options: CallOptions) => Promise<readonly Listed[]>,
+  ): Promise<Listed[]> => {
+    const [base, changes] = await list.read(
+      given,
+      ask,
+      (found) => entriesOf(found, ids),
+      () => list.offlineBase() || (ids.every(isKnown) ? list.partialCopy() : undefined),
+    );
+    const byId = new Map(withChanges(base, changes, list.parts.device).map((item) => [idOf(item), item]));
+    return ids.map((id) => byId.get(id)!).filter(Boolean);
+  };
+  const get: ListMethods['get'] = async (id, given) =>
+    (await lookUp([id], given, async (options) => [(await list.remote.get(id, options))!].filter(Boolean)))[0] || null;
+  return {
+    get,
+    getMany: (ids, given) => lookUp(ids, given, (options) => list.remote.getMany(ids, options)),
+    has: async (id, given) => !!(await get(id, given)),
+  };
+}
+
+/** A queued change can belong on any page, so while there is one, the device cuts the pages from the whole list if it can. */
+function pagedRead(list: DeviceList): ListMethods['list'] {
+  const { isItemwise } = list.shape;
+  const readingOf = pageCollector(list);
+  return async (given = {}) => {
+    const { cursor, genre, sort, limit } = given;
+    if (limit !== undefined) checkNumber(limit, 'limit', 1, 500);
+    // Genres and titles need the catalog, and only a gateway can read its own cursors.
+    const isLocal = !isItemwise && !genre && sort !== 'title' && (!cursor || cursor.startsWith(LOCAL));
+    await list.queued.loaded;
+    if (isLocal && (cursor || list.hasChanges())) return pageOf(await readAll(list, given), given);
+    const offlinePage = (): Page | undefined => {
+      if (isItemwise && !cursor && (list.hasChanges() || list.partialCopy().length > 0))
+        return { items: list.partialCopy(), nextCursor: null, total: null, degraded: true };
+      const items = isLocal ? list.wholeCopy() : undefined;
+      return items && pageOf(items, given);
+    };
+    const [page, changes] = await list.read(
+      given,
+      (options) => list.remote.list(options),
+      (found) => readingOf(found, given),
+      offlinePage,
+    );
+    // In an itemwise list, queued values come first, and are omitted from the pages that would otherwise contain them.
+    const entries = queuedEntries(
+      list.name,
+      changes.filter(({ type }) => isItemwise || type === 'remove'),
+    );
+    const first = cursor ? [] : ([...entries.values()].filter(Boolean) as Listed[]);
+    return { ...page, items: [...first, ...page.items.filter((item) => !entries.has(idOf(item)))] };
+  };
+}
+
+const dateOf = ({ addedAt, writtenAt }: Listed): string => addedAt || writtenAt!;
+
+/** Filters, sorts and cuts a list as a gateway would. */
+function pageOf(items: readonly Listed[], { cursor, limit = 50, device: from, sort, order }: ListOptions): Page {
+  const found = items.filter(({ addedFrom }) => !from || Object(addedFrom).device === from);
+  if (sort === 'added') found.sort((a, b) => (dateOf(a) + idOf(a) < dateOf(b) + idOf(b) ? -1 : 1));
+  if (order === 'desc') found.reverse();
+  const start = cursor ? Number(cursor.slice(LOCAL.length)) : 0;
+  const end = start + limit;
+  return { items: found.slice(start, end), nextCursor: end < found.length ? LOCAL + end : null, total: found.length };
+}
+
+/** Returns a function that tells what a page adds to the copy: its entries, or the whole list once all pages have been read in order. */
+function pageCollector({ shape, copy }: DeviceList): (page: Page, options: ListOptions) => Reading {
+  /** The pages that have been read in sequence from the start of the list. */
+  let collected: Page | null = null;
+  return (page, { cursor, genre, device, sort, order }) => {
+    const isFilteredOrSorted = genre || device || sort === 'added' || sort === 'title' || order === 'desc';
+    const earlier = !cursor ? [] : collected && collected.nextCursor === cursor && collected.items;
+    if (shape.isItemwise || isFilteredOrSorted || !earlier) return entriesOf(page.items);
+    const ids = new Set(page.items.map(idOf));
+    const items = [...earlier.filter((item) => !ids.has(idOf(item))), ...page.items];
+    collected = page.nextCursor ? { ...page, items } : null;
+    // The earlier pages may be stale, so they must not replace a known list.
+    return collected || (cursor && copy.known.followed) ? entriesOf(page.items) : items;
+  };
+}
+
+/** Calls the listener whenever the copy or the queue changes what the user sees. */
+function follow(list: DeviceList, listener: (update: Update) => void, given: FollowOptions = {}): Cancel {
+  const { parts, queued, remote, copy } = list;
+  if (typeof listener !== 'function') throw mistake('the listener must be a function');
+  let last: readonly Listed[] | null = null;
+  const update = (): void => {
+    // Until the queue has been read, the list would lack the changes from before a restart.
+    const base = queued.isLoaded() && list.offlineBase(copy.known.followed);
+    const items = base && withChanges(base, list.changes(), parts.device);
+    if (!items || (last && isSameList(last, items))) return;
+    last = items;
+    listener({ items, changes: null });
+  };
+  const stops = [queued.onChange(update), remote.follow(() => {}, given), parts.ports.clock.after(0, update)];
+  const stop = (): void => {
+    parts.running.delete(stop);
+    if (given.signal) given.signal.removeEventListener('abort', stop);
+    stops.forEach((each) => each());
+  };
+  parts.running.add(stop);
+  if (given.signal) given.signal.addEventListener('abort', stop);
+  if (given.signal && given.signal.aborted) stop();
+  return stop;
 }

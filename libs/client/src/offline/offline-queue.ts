@@ -99,7 +99,8 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   const knownOf = (list: string): KnownLists => {
     const { storage } = offline;
     // Releases before 0.4.0 stored the bookmarks and ratings with the favorites.
-    const earlier = async (): Promise<unknown> => parsed((await storage.getItem(copyKey('favorites')))!).marks[list];
+    const earlier = async (): Promise<unknown> =>
+      (parsed((await storage.getItem(copyKey('favorites')))!) as { marks: Record<string, unknown> }).marks[list];
     if (!knowns.has(list))
       knowns.set(list, new KnownLists(storage, copyKey(list), clock, parts.times, isItemwise({ list }) ? earlier : undefined));
     return knowns.get(list)!;

@@ -23,7 +23,7 @@ interface Windows {
   /** Added in Chromium 69, and present only in secure contexts. */
   readonly navigator?: {
     readonly locks?: {
-      request(name: string, options: { readonly ifAvailable?: boolean }, task: (lock: unknown) => unknown): Promise<any>;
+      request<T>(name: string, options: { readonly ifAvailable?: boolean }, task: (lock: unknown) => T | Promise<T>): Promise<T>;
     };
   };
   readonly addEventListener?: (type: 'storage', listener: StorageListener) => void;
@@ -37,7 +37,7 @@ export function platformOfflinePorts(ports: ClientPorts, { queueStorage }: Offli
   const windows = platform as unknown as Windows;
   let locks = platform.location && windows.navigator && windows.navigator.locks;
   /** A sandboxed frame, or a page whose site data is blocked, is denied every lock. It then works like a page without locks. */
-  const request = async (name: string, ifAvailable: boolean, task: (lock: unknown) => unknown): Promise<any> => {
+  const request = async <T>(name: string, ifAvailable: boolean, task: (lock: unknown) => T | Promise<T>): Promise<T> => {
     let isGranted = false;
     try {
       if (locks) return await locks.request(name, { ifAvailable }, (lock) => ((isGranted = true), task(lock)));

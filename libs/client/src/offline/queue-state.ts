@@ -56,8 +56,8 @@ export function readQueue(text: string | null | undefined): { readonly state: Qu
   if (stored.format !== FORMAT || !Array.isArray(stored.changes) || !Array.isArray(stored.conflicts)) {
     return { state: EMPTY, isDamaged: true };
   }
-  const changes = (stored.changes as any[]).filter((entry) => isChange(entry) && [0, 1, 2].includes(entry.doubt));
-  const conflicts = (stored.conflicts as any[]).filter((conflict) => isChange(Object(conflict).change));
+  const changes = (stored.changes as QueueState['changes']).filter((entry) => isChange(entry) && [0, 1, 2].includes(entry.doubt));
+  const conflicts = (stored.conflicts as QueueState['conflicts']).filter((conflict) => isChange(Object(conflict).change));
   const { ids, retryToken } = Object(stored.resumable);
   const canResume =
     typeof retryToken === 'string' &&

@@ -24,8 +24,8 @@ export async function readListState(parts: ClientParts, name: string, options: A
   const { methods, path } = parts.listOf(name);
   const atQuorum = { ...options, consistency: 'quorum' } as const;
   // A stream may start from one stale replica, but never from a state older than its session.
-  const { items, erasedAt }: any = await parts
-    .ask({ method: 'GET', path: `${path}?limit=1&erasure=latest` }, atQuorum)
+  const { items, erasedAt }: Omit<ListState, 'version'> = await parts
+    .ask<Omit<ListState, 'version'>>({ method: 'GET', path: `${path}?limit=1&erasure=latest` }, atQuorum)
     .catch((error: ClientError) => {
       // A gateway of an earlier release rejects the parameter.
       if (error.status !== 400) throw error;

@@ -2,15 +2,14 @@
  * Sends the queue in order, until it is empty or a request fails. A change that is sent without delay is an ordinary write. A
  * delayed change is first checked against the server's state (conflict-rule.ts).
  */
-import type { FavoriteResult } from '../api-types.js';
 import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
 import type { ClientError } from '../client-error.js';
-import { idOf, type Named } from '../core/followed-list.js';
+import { idOf, type Listed } from '../core/followed-list.js';
 import type { Asked } from '../flight.js';
 import { FILM_LISTS, shapeOf, splitKey } from '../list-shape.js';
 import { batchOf } from '../list-writes.js';
-import { entryIn } from '../outcome.js';
+import { type BatchResponse, type BatchResult, entryIn } from '../outcome.js';
 import type { AbortSignalLike } from '../platform.js';
 import { isItemwise } from './change.js';
 import {
@@ -267,7 +266,7 @@ export class SendRun {
 
     const onToken = (retryToken: string): void =>
       void step((before) => ({ ...before, resumable: { ...request, retryToken } })).catch(() => {});
-    let response: any;
+    let response: BatchResponse | Listed;
     try {
       response = await parts.ask(this.requestOf(group, request), { ...this.options, onToken }, request.retryToken || null);
     } catch (thrown) {
@@ -287,8 +286,10 @@ export class SendRun {
     const endings = group.map((entry): Ending => {
       const { type, base } = entry;
       const id = idOf(entry);
-      const one = request.isBatch ? response.results.find((each: Named) => idOf(each) === id) : { entry: response };
-      const { result, error } = one as Partial<FavoriteResult>;
+      const one: BatchResult = request.isBatch
+        ? (response as BatchResponse).results.find((each) => idOf(each) === id)!
+        : { entry: response as Listed };
+      const { result, error } = one;
       const found = entryIn(one) || null;
       if (error) return { entry, conflict: { ...conflictOf('rejected', false, null), code: error.code as ClientError['code'] } };
       const item = type === 'remove' ? null : found;
