@@ -1,4 +1,12 @@
-/** Applies `@Operation` in an existing application. It is an interceptor, because only the application's guards know the caller. */
+/**
+ * Applies `@Operation` in an existing application. A gateway does this work below Nest. Here it is an interceptor, because only the
+ * application's guards know the caller. A request passes these steps, each of which applies only to some routes:
+ *
+ * 1. A body that the application has left unparsed is parsed.
+ * 2. A destructive request that looks like an accident is rejected.
+ * 3. A write waits for its preconditions and its admission, and the response to a read gets its `ETag`.
+ * 4. The error of a list gets the fields that a gateway would send.
+ */
 import type { IncomingMessage } from 'node:http';
 import {
   type CallHandler,
@@ -26,7 +34,7 @@ import { SERVES_LIST } from '../lists/list-routes.js';
 import { usesContext } from '../request/context.decorator.js';
 import { exceptionFor } from '../request/device-errors.filter.js';
 import { type Exchange, exchangeOf, type PlatformRequest } from '../request/exchange.js';
-import { operationOf } from '../request/operation.js';
+import { operationOf, type OperationOptions } from '../request/operation.js';
 import { contextOf } from '../request/request-contexts.js';
 import { beforeHead, type ReplyHeaders } from '../request/response-head.js';
 import { isUnparsed, parseBody } from './unparsed-body.js';
@@ -38,7 +46,20 @@ type PlatformReply = ReplyHeaders & { readonly statusCode: number; status(code: 
 type RoutedRequest = IncomingMessage &
   PlatformRequest & { readonly routeOptions?: { url: string }; readonly route?: { path: string } };
 
+/** A request on its way to its handler. */
+interface RouteCall {
+  readonly request: RoutedRequest;
+  readonly reply: PlatformReply;
+  readonly exchange: Exchange;
+  readonly controller: Type;
+  readonly handler: object;
+  /** Undefined for a route without `@Operation`. */
+  readonly operation: OperationOptions | undefined;
+  readonly next: CallHandler;
+}
+
 export class OperationInterceptor implements NestInterceptor {
+  /** The path of each route, by controller and then by handler. */
   readonly #patterns = new Map<object, Map<object, string>>();
 
   constructor(
@@ -58,39 +79,51 @@ export class OperationInterceptor implements NestInterceptor {
     const [request, reply] = execution.getArgs<[RoutedRequest, PlatformReply]>();
     const [controller, handler] = [execution.getClass(), execution.getHandler()];
     const exchange = exchangeOf(request);
-    const { cache, destructive, events, bodyMaxBytes } = (exchange.operation = operationOf(handler)) ?? {};
-    const handled$ = defer(() => {
-      const accident = destructive && accidentOf(request.routeOptions?.url ?? request.route!.path, exchange.raw, reply);
-      if (accident) throw accident;
-      if (!exchange.isWrite)
-        return cache ? next.handle().pipe(map((body) => tagged(cache, exchange, body, reply))) : next.handle();
-      const hasCondition = this.preconditions.applyTo(exchange, this.#patterns.get(controller)?.get(handler) ?? '', request);
-      const hasContext = usesContext(controller, handler);
-      const admit = async (): Promise<void> => {
-        const failure = hasCondition && (await this.preconditions.evaluate(exchange));
-        if (failure) throw exceptionOf(failure);
-        // An upload is admitted later, by `@Context()`.
-        if (hasContext && !exchange.isUploading)
-          await (exchange.admitted = exchange.host.admitWrite!(exchange, contextOf(request)));
-      };
-      return hasCondition || hasContext ? from(admit()).pipe(concatMap(() => next.handle())) : next.handle();
+    const operation = (exchange.operation = operationOf(handler));
+    const call: RouteCall = { request, reply, exchange, controller, handler, operation, next };
+    const result$ = afterParsing(call, () => {
+      if (operation?.destructive) rejectAccident(call);
+      return exchange.isWrite ? this.#write(call) : read(call);
     });
-    const result$ =
-      exchange.isWrite && servesRows(controller) && isUnparsed(exchange.raw, request.body)
-        ? defer(() => parseBody(exchange.raw, request, bodyMaxBytes)).pipe(concatMap(() => handled$))
-        : handled$;
-    if (!Reflect.hasMetadata(SERVES_LIST, controller)) return result$;
-    // Express ignores letter case, so the stream's route also matches an item such as `Events`, and must pass it on.
-    if (events && request.route && !/\/events\/?$/.test(routedPath(request.url!))) {
-      execution.switchToHttp().getNext<() => void>()();
-      return fromEvent(exchange.response, 'close').pipe(take(1));
-    }
-    // Express tags every body, but no condition would match its tag.
-    if (exchange.isWrite) beforeHead(exchange.response, () => exchange.response.removeHeader('etag'));
-    return result$.pipe(catchError((error: unknown) => throwError(() => withProblem(error, execution))));
+    return Reflect.hasMetadata(SERVES_LIST, controller) ? likeGateway(call, execution, result$) : result$;
+  }
+
+  #write({ request, exchange, controller, handler, next }: RouteCall): Observable<unknown> {
+    const hasCondition = this.preconditions.applyTo(exchange, this.#patterns.get(controller)?.get(handler) ?? '', request);
+    const hasContext = usesContext(controller, handler);
+    if (!hasCondition && !hasContext) return next.handle();
+    const admit = async (): Promise<void> => {
+      const failure = hasCondition && (await this.preconditions.evaluate(exchange));
+      if (failure) throw exceptionOf(failure);
+      // An upload is admitted later, by `@Context()`.
+      if (hasContext && !exchange.isUploading)
+        await (exchange.admitted = exchange.host.admitWrite!(exchange, contextOf(request)));
+    };
+    return from(admit()).pipe(concatMap(() => next.handle()));
   }
 }
 
+/** Cold. Only the bodies of the built-in routes are parsed. */
+function afterParsing(
+  { request, exchange, controller, operation }: RouteCall,
+  handle: () => Observable<unknown>,
+): Observable<unknown> {
+  const needsParsing = exchange.isWrite && servesRows(controller) && isUnparsed(exchange.raw, request.body);
+  if (!needsParsing) return defer(handle);
+  return defer(() => parseBody(exchange.raw, request, operation?.bodyMaxBytes)).pipe(concatMap(handle));
+}
+
+function rejectAccident({ request, reply, exchange }: RouteCall): void {
+  const accident = accidentOf(request.routeOptions?.url ?? request.route!.path, exchange.raw, reply);
+  if (accident) throw accident;
+}
+
+function read({ reply, exchange, operation, next }: RouteCall): Observable<unknown> {
+  const policy = operation?.cache;
+  return policy ? next.handle().pipe(map((body) => tagged(policy, exchange, body, reply))) : next.handle();
+}
+
+/** Adds the caching headers, and returns the body to send. */
 function tagged(policy: CachePolicy, exchange: Exchange, body: unknown, reply: PlatformReply): unknown {
   if (reply.statusCode !== 200 || typeof body !== 'object' || body instanceof StreamableFile) return body;
   const status = validate(policy, exchange, body, JSON.stringify(body), reply);
@@ -101,6 +134,25 @@ function tagged(policy: CachePolicy, exchange: Exchange, body: unknown, reply: P
 
 const exceptionOf = ({ status, headers, bodyFor }: Refusal): HttpException =>
   new HttpException(String(headers['content-type']).includes('json') ? JSON.parse(bodyFor('')) : bodyFor(''), status);
+
+/** Makes the route of a list respond as it does on a gateway, where Express and Nest would differ. */
+function likeGateway(call: RouteCall, execution: ExecutionContext, result$: Observable<unknown>): Observable<unknown> {
+  const { response, isWrite } = call.exchange;
+  if (isItemMistakenForStream(call)) return passToNextRoute(execution, response);
+  // Express tags every body, but no condition would match its tag.
+  if (isWrite) beforeHead(response, () => response.removeHeader('etag'));
+  return result$.pipe(catchError((error: unknown) => throwError(() => withProblem(error, execution))));
+}
+
+/** Express ignores letter case, so the stream's route also matches an item such as `Events`. */
+const isItemMistakenForStream = ({ request, operation }: RouteCall): boolean =>
+  operation?.events !== undefined && request.route !== undefined && !/\/events\/?$/.test(routedPath(request.url!));
+
+/** Emits once the next route of Express has responded. */
+function passToNextRoute(execution: ExecutionContext, response: Exchange['response']): Observable<unknown> {
+  execution.switchToHttp().getNext<() => void>()();
+  return fromEvent(response, 'close').pipe(take(1));
+}
 
 /** Adds the fields of a gateway's error to Nest's, so that a device can use a list's routes on either. */
 export function withProblem(thrown: unknown, execution: ExecutionContext): unknown {
