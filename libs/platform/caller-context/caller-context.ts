@@ -37,13 +37,13 @@ export const runningIn = <T>(context: AsyncContext, source$: Observable<T>): Obs
 export const detached = <T>(source$: Observable<T>): Observable<T> => runningIn(outsideCallers, source$);
 
 /** Applies `detached` to the results of these methods. Modifies and returns `target`, so that it keeps its identity. */
-export function detachMethods<Name extends string, T extends Record<Name, (...args: any[]) => Observable<unknown>>>(
+export function detachMethods<Name extends string, T extends Record<Name, (...args: never[]) => Observable<unknown>>>(
   target: T,
   names: readonly Name[],
 ): T {
   for (const name of names) {
     const method = target[name];
-    Object.assign(target, { [name]: (...args: unknown[]) => detached(method.apply(target, args)) });
+    Object.assign(target, { [name]: (...args: never[]) => detached(method.apply(target, args)) });
   }
   return target;
 }

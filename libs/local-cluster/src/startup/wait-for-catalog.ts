@@ -17,12 +17,12 @@ export async function waitForCatalog(
 ): Promise<void> {
   const signal = AbortSignal.any([interrupt, AbortSignal.timeout(TIMEOUT_MS)]);
   const headers: Record<string, string> = token === null ? {} : { authorization: `Bearer ${token}` };
-  const get = async (url: string): Promise<any> => (await fetch(url, { signal, headers })).json();
+  const get = async <Body>(url: string): Promise<Body> => (await fetch(url, { signal, headers })).json() as Promise<Body>;
   for (const url of urls) {
     const isComplete = async (): Promise<boolean> => {
-      const { items = [] } = await get(`${url}/v1/genres`);
-      const known = (items as { readonly count: number }[]).reduce((sum, { count }) => sum + count, 0);
-      const { degraded } = await get(`${url}/v1/users/warm-up/home?rows=12`);
+      const { items = [] } = await get<{ items?: { count: number }[] }>(`${url}/v1/genres`);
+      const known = items.reduce((sum, { count }) => sum + count, 0);
+      const { degraded } = await get<{ degraded?: unknown[] }>(`${url}/v1/users/warm-up/home?rows=12`);
       return known >= filmsWithGenre && degraded?.length === 0;
     };
     await waitUntil(() => isComplete().catch(() => false), { intervalMs: POLL_MS, signal, onAbort: () => {} });

@@ -23,6 +23,9 @@ import {
 import type { Caller } from '../access/caller.js';
 import { openFor, ownerOf } from '../access/owners.js';
 
+/** The part of a body that a batch's token depends on. */
+type BatchFields = { readonly retryToken?: string; readonly device?: unknown } | null | undefined;
+
 /** By default, nginx accepts 4 KiB of response headers. */
 export const BATCH_HEADER_MAX_LENGTH = 2 * 1024;
 
@@ -31,7 +34,7 @@ export interface TokenSender {
   readonly headers: IncomingHttpHeaders;
   readonly owners: () => Iterable<string>;
   /** The body is read late, because a hook can create the context before the body has been parsed. */
-  readonly request: { readonly body?: any };
+  readonly request: { readonly body?: unknown };
   readonly secrets: readonly SealSecret[];
 }
 
@@ -84,7 +87,8 @@ export class RetriedWrites {
 
   /** See `CallScope.resumeBatch`. */
   resumeBatch<T>(batch: RowKey & BatchItems, write: (pending: PendingBatch | undefined) => Observable<T>): Observable<T> {
-    if (!this.#hasReadBody) for (const token of tokensIn(this.sender?.request.body?.retryToken)) this.#openBatch(token);
+    if (!this.#hasReadBody)
+      for (const token of tokensIn((this.sender?.request.body as BatchFields)?.retryToken)) this.#openBatch(token);
     this.#hasReadBody = true;
     const key = requestHashOf(batch).join();
     const entry = this.#batches.get(key);
@@ -144,7 +148,7 @@ export class RetriedWrites {
 
   /** A batch's token is bound to the `device` of the body as well as to the caller. */
   #holder(owner: string): string {
-    return JSON.stringify([owner, this.sender!.request.body?.device ?? null]);
+    return JSON.stringify([owner, (this.sender!.request.body as BatchFields)?.device ?? null]);
   }
 }
 

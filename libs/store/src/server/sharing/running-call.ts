@@ -19,8 +19,8 @@ export class DirectObservable<T> extends Observable<T> {
     super(start);
   }
 
-  override subscribe(...args: any[]): Subscription {
-    if (!(args[0] instanceof Subscription)) return super.subscribe(...args);
+  override subscribe(...args: unknown[]): Subscription {
+    if (!(args[0] instanceof Subscription)) return super.subscribe(...(args as Parameters<Observable<T>['subscribe']>));
     this.start(args[0] as Subscriber<T>);
     return args[0];
   }
