@@ -1,11 +1,10 @@
 /** Measures how long it takes to back up a cluster, and how a backup affects the latency of adds. `large-node` measures restores. */
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
+import { failuresText, type OpenLoopResult, p99, runClosedLoop, runOpenLoop } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
 import { untilUpToDate } from './cluster-state.js';
 import { fillCluster } from './filled-stores.js';
-import { failuresText, runLoad } from './load.js';
-import { type OpenLoopResult, p99, runOpenLoop } from './open-loop.js';
 import { type Finding, median, prose } from './report.js';
 import { add, SHORT_LIST, startTriptych } from './targets.js';
 import { timedCommand } from './timed-command.js';
@@ -28,8 +27,8 @@ export async function backupCost(bench: Bench): Promise<Finding> {
   try {
     await fillCluster(bench, server, Math.ceil(favorites / SHORT_LIST), SHORT_LIST, 'any');
     const next = add(server, users);
-    await runLoad({ inFlight, seconds: warmSeconds, next });
-    const peak = await runLoad({ inFlight, seconds, next });
+    await runClosedLoop({ inFlight, seconds: warmSeconds, next });
+    const peak = await runClosedLoop({ inFlight, seconds, next });
     perSecond = Math.min(addsPerSecond, Math.ceil((peak.requests / peak.seconds) * SHARE_OF_PEAK));
     for (let round = 1; round <= rounds; round++) {
       await untilUpToDate(server.cluster);

@@ -1,7 +1,7 @@
 /** Measures the CPU of one batch of adds as a multiple of the CPU of one single add, on gateways and store nodes together. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { failuresText, type LoadRequest, runClosedLoop } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
-import { failuresText, type LoadRequest, runLoad } from './load.js';
 import { pairedRounds, ratiosByRound } from './paired-rounds.js';
 import { type Finding, median, prose } from './report.js';
 import { cpuByRole, eachOf } from './system-counters.js';
@@ -29,7 +29,7 @@ export async function batchCost({ programs, directory, log, size }: Bench): Prom
   const batchesInFlight = Math.ceil(inFlight / 4);
   try {
     const workloads = [singleAdds(server, inFlight), batchesOfAdds(server, batchesInFlight)] as const;
-    for (const workload of workloads) await runLoad({ ...workload, seconds: warmSeconds / 2 });
+    for (const workload of workloads) await runClosedLoop({ ...workload, seconds: warmSeconds / 2 });
     [singles, batches] = await pairedRounds(workloads, rounds, (workload) => costOf(server, workload, seconds));
   } finally {
     await server.stop();
@@ -86,7 +86,7 @@ function batchesOfAdds({ urls }: TriptychServer, inFlight: number): Workload {
 
 async function costOf(server: TriptychServer, workload: Workload, seconds: number): Promise<Cost> {
   const before = cpuByRole(server.pids());
-  const { requests, failures } = await runLoad({ ...workload, seconds });
+  const { requests, failures } = await runClosedLoop({ ...workload, seconds });
   await delay(SETTLE_MS);
   if (failures.length > FAILED_MAX * requests)
     throw new Error(`too many of ${requests} requests failed: ${failuresText(failures)}`);

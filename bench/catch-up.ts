@@ -1,10 +1,9 @@
 /** Measures how long a replica takes to receive all its hints after an outage, and the latency of adds in the meantime. */
 import type { HeldRow } from '@app/contracts';
 import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
+import { failuresText, type OpenLoopResult, runClosedLoop, runOpenLoop } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
 import { askStores, type StoreState, untilNone } from './cluster-state.js';
-import { failuresText, runLoad } from './load.js';
-import { type OpenLoopResult, runOpenLoop } from './open-loop.js';
 import { type Finding, prose } from './report.js';
 import { add, startTriptych, type TriptychServer } from './targets.js';
 
@@ -30,8 +29,8 @@ async function measure(bench: Bench, server: TriptychServer): Promise<Finding> {
   const { awaySeconds, addsPerSecond: wanted, inFlight, seconds, users, warmSeconds } = bench.size;
   const { cluster } = server;
   const next = add(server, users);
-  await runLoad({ inFlight, seconds: warmSeconds, next });
-  const peak = await runLoad({ inFlight, seconds, next });
+  await runClosedLoop({ inFlight, seconds: warmSeconds, next });
+  const peak = await runClosedLoop({ inFlight, seconds, next });
   const peakPerSecond = (peak.requests - peak.failures.length) / peak.seconds;
   const perSecond = Math.min(wanted, Math.floor(peakPerSecond * SHARE_OF_PEAK));
   const load = (what: string, forSeconds: number, goesOn = (): boolean => true): Promise<OpenLoopResult> => {

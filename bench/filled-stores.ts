@@ -4,14 +4,14 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { ringMembersOf } from '../libs/local-cluster/src/plan/cluster-plan.js';
+import { endWithParent } from '../test/support/child-processes.js';
 import type { Bench } from './bench.js';
-import { endWithBench } from './end-with-bench.js';
 import type { StoreFilled, StoreFilling } from './fill-store.js';
 import type { TriptychServer } from './targets.js';
 
 export async function fillStore({ programs, log }: Pick<Bench, 'programs' | 'log'>, filling: StoreFilling): Promise<number> {
   const filled = promisify(execFile)(process.execPath, [path.join(programs, 'bench', 'fill-store.js'), JSON.stringify(filling)]);
-  endWithBench(filled.child);
+  endWithParent(filled.child);
   createInterface(filled.child.stderr!).on('line', log);
   return (JSON.parse((await filled).stdout) as StoreFilled).favorites;
 }

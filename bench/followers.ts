@@ -11,9 +11,8 @@ import { type ListStore, readList, type TableScan } from '@app/list-store';
 import { concurrently, retried } from '@app/runtime';
 import { connectListStore, whenReady } from '@app/store-client';
 import { systemClock, systemRandom } from '@app/time';
+import { type OpenLoopResult, p99, runOpenLoop, send } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
-import { send } from './load.js';
-import { type OpenLoopResult, p99, runOpenLoop } from './open-loop.js';
 import { type Finding, prose } from './report.js';
 import { startTriptych } from './targets.js';
 

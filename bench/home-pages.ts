@@ -1,9 +1,8 @@
 /** Requests home pages at a fixed rate: from three healthy hosts, and from two of them while the third is killed. */
+import { type OpenLoopResult, runClosedLoop, runOpenLoop } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
 import { startFilledHosts } from './comparison/systems.js';
 import { Workload } from './comparison/workload.js';
-import { runLoad } from './load.js';
-import { type OpenLoopResult, runOpenLoop } from './open-loop.js';
 import { type Finding, prose } from './report.js';
 
 const DEADLINE_MS = 300;
@@ -40,7 +39,7 @@ export async function homePages(bench: Bench): Promise<Finding> {
 
   const phases: Phase[] = [];
   try {
-    await runLoad({ inFlight: 2, seconds: warmSeconds / 2, next: () => workload.home(hosts.urls, users) });
+    await runClosedLoop({ inFlight: 2, seconds: warmSeconds / 2, next: () => workload.home(hosts.urls, users) });
     phases.push(await measure('Healthy', hosts.urls));
     phases.push(
       await measure('A zone is killed', hosts.urls.slice(1), () => process.kill(hosts.pids()['hosts']![0]!, 'SIGKILL')),

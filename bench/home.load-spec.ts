@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { plainOutput } from '@app/terminal';
 import { fillCatalog } from '../libs/cluster/cluster-admin/catalog-loader.js';
 import { concurrently, eventually, localCluster, type LocalCluster } from '../test/support/local-cluster.js';
-import { runOpenLoop } from './open-loop.js';
+import { runOpenLoop } from '../test/support/load/timed-load.js';
 
 const PER_SECOND = 100;
 const SECONDS = Number(process.env.TRIPTYCH_HOME_SECONDS ?? 30);

@@ -1,6 +1,5 @@
 /** Measures the CPU time and the latency of a server under load. */
-import { failuresText, type LoadResult, runLoad } from './load.js';
-import { runOpenLoop } from './open-loop.js';
+import { failuresText, type LoadResult, runClosedLoop, runOpenLoop } from '../test/support/load/timed-load.js';
 import type { Measurement } from './report.js';
 import { cpuByRole, eachOf } from './system-counters.js';
 import type { Load } from './targets.js';
@@ -10,7 +9,7 @@ const FAILED_MAX = 0.01;
 
 /** Saturates the server. */
 export const measureLoad = ({ server, next }: Load, inFlight: number, seconds: number): Promise<Measurement> =>
-  measured(server, () => runLoad({ inFlight, seconds, next }));
+  measured(server, () => runClosedLoop({ inFlight, seconds, next }));
 
 export const measureAtRate = ({ server, next }: Load, perSecond: number, seconds: number): Promise<Measurement> =>
   measured(server, async () => ({ ...(await runOpenLoop({ perSecond, seconds, next })), seconds }));

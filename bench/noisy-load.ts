@@ -5,7 +5,7 @@
  */
 import { Agent } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type LoadRequest, send } from './load.js';
+import { type LoadRequest, send } from '../test/support/load/timed-load.js';
 
 export interface NoisyPlan {
   readonly urls: readonly string[];

@@ -7,11 +7,10 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { build, type Histogram } from 'hdr-histogram-js';
+import { ended, endWithParent } from '../test/support/child-processes.js';
+import { failuresText, type LoadRequest, runOpenLoop } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
-import { ended, endWithBench } from './end-with-bench.js';
-import { failuresText, type LoadRequest } from './load.js';
 import type { NoisyPlan, NoisyResult } from './noisy-load.js';
-import { runOpenLoop } from './open-loop.js';
 import { type Finding, median, prose } from './report.js';
 import { measureLoad } from './measure-load.js';
 import { startHello, startTriptych, type Server } from './targets.js';
@@ -169,7 +168,7 @@ function startNoisyLoad(programs: string): {
   stop(): Promise<void>;
 } {
   const child = fork(path.join(programs, 'bench', 'noisy-load.js'));
-  endWithBench(child);
+  endWithParent(child);
   const lost = new AbortController();
   child.once('exit', () => lost.abort(new Error("the noisy user's load generator has exited")));
   const answerTo = async (message: NoisyPlan | 'end'): Promise<unknown> => {

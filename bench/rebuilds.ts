@@ -1,4 +1,5 @@
 /** Repeats only the rebuilds of `large-node` and of `housekeeping`, so that their ratios have errors and two builds can be compared. */
+import { p99 } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
 import { mean, ratioOf } from './duet/lockstep.js';
 import { fillCluster } from './filled-stores.js';
@@ -6,7 +7,6 @@ import { measure } from './housekeeping/housekeeping.js';
 import { CALM, REBUILD, REBUILD_ROUND, RESTART } from './housekeeping/kinds-of-work.js';
 import { untilSettled } from './large-node/measure.js';
 import { type Rebuild, timedCheckpointLoad, timedRebuild, timedReturn } from './large-node/restarts.js';
-import { p99 } from './open-loop.js';
 import { type Finding, prose } from './report.js';
 import { SHORT_LIST, startTriptych } from './targets.js';
 

@@ -15,9 +15,8 @@ import { readingAt } from '../libs/store/src/core/causality/hybrid-logical-clock
 import { encodeHint } from '../libs/store/src/core/hints/hint-record.js';
 import { encodeDelta } from '../libs/store/src/core/row/delta.js';
 import { lastPosition } from '../libs/store/src/core/row/position.js';
+import { failuresText, type LoadRequest, type OpenLoopResult, runOpenLoop, send } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
-import { failuresText, type LoadRequest, send } from './load.js';
-import { type OpenLoopResult, runOpenLoop } from './open-loop.js';
 import { pairedRounds } from './paired-rounds.js';
 import { type Finding, prose } from './report.js';
 import { startTriptych } from './targets.js';

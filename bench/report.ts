@@ -1,5 +1,5 @@
 /** The results of a benchmark run: in full for the terminal and as JSON, and summarized for docs/reference/benchmarks.md. */
-import { failuresText } from './load.js';
+import { failuresText } from '../test/support/load/timed-load.js';
 
 const FAILED = 'Failed requests to Triptych';
 

@@ -1,7 +1,7 @@
 /** Measures what each kind of request costs three hosts, in interleaved rounds. */
+import { failuresText } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
 import { startHosts } from './hosts.js';
-import { failuresText } from './load.js';
 import { measureLoad, requireFewFailures } from './measure-load.js';
 import { type Finding, type GoalFigure, type Measurement, median, prose } from './report.js';
 import { add, fillLong, fillShort, list, type Load, LONG_LIST, longList, SHORT_LIST } from './targets.js';

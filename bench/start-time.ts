@@ -5,8 +5,8 @@
 import { spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
+import { endWithParent } from '../test/support/child-processes.js';
 import type { Bench } from './bench.js';
-import { endWithBench } from './end-with-bench.js';
 import { type Finding, median, prose } from './report.js';
 
 const READY_WITHIN_MS = 120_000;
@@ -53,7 +53,7 @@ export function timedStart(
   const beganMs = performance.now();
   const [program, ...args] = command;
   const child = spawn(program, [...args, '--port', '0', ...options], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
-  endWithBench(child);
+  endWithParent(child);
   let output = '';
   let readyMs: number | null = null;
   const onOutput = (chunk: Buffer): void => {

@@ -9,8 +9,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { TlsMode } from '@app/environment';
 import { startCluster, type ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 import { entriesIn } from '../libs/local-cluster/src/supervisor/entries.js';
-import { ended } from './end-with-bench.js';
-import { inParallel, send, type LoadRequest } from './load.js';
+import { ended } from '../test/support/child-processes.js';
+import { inParallel, send, type LoadRequest } from '../test/support/load/timed-load.js';
 import type { PidsByRole } from './system-counters.js';
 
 export const SHORT_LIST = 20;

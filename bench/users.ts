@@ -1,10 +1,10 @@
 /** Compares the cost of a request with few users and with a million, in interleaved rounds. Then measures the memory of idle processes. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { SeededRandom } from '@app/time';
+import { failuresText, type LoadRequest } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
 import { askStores, type StoreState, untilNone } from './cluster-state.js';
 import { fillCluster } from './filled-stores.js';
-import { failuresText, type LoadRequest } from './load.js';
 import { type Finding, median, prose } from './report.js';
 import { measureLoad } from './measure-load.js';
 import { anonymousBytes, eachOf } from './system-counters.js';

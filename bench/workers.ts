@@ -3,9 +3,9 @@
  * small CPU quota instead.
  */
 import { availableParallelism } from 'node:os';
+import { failuresText } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
 import { ControlGroup } from './control-group.js';
-import { failuresText } from './load.js';
 import { pairedRounds } from './paired-rounds.js';
 import { type Finding, type Measurement, median, prose } from './report.js';
 import { startHosts } from './hosts.js';

@@ -3,8 +3,8 @@
  * take turns, and each ratio is the median over the rounds, so drift in the machine's speed cancels out.
  */
 import { lacks } from '../../test/support/capability.js';
+import { failuresText, type LoadOptions } from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
-import { failuresText, type LoadOptions } from '../load.js';
 import { measureAtRate, measureLoad, requireFewFailures } from '../measure-load.js';
 import { interquartileRange } from '../paired-rounds.js';
 import { type Finding, type Measurement, median, prose } from '../report.js';

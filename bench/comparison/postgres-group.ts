@@ -11,7 +11,7 @@ import pg from 'pg';
 import { newCredential } from '@app/certificates';
 import { retried } from '@app/runtime';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
-import { ended, endWithBench } from '../end-with-bench.js';
+import { ended, endWithParent } from '../../test/support/child-processes.js';
 import { descendantsOf } from '../system-counters.js';
 import { postgresOptions } from './postgres-favorites.js';
 
@@ -67,7 +67,7 @@ export async function startPostgresGroup(): Promise<PostgresGroup> {
     servers.push(
       spawn(programOf('postgres'), ['-D', data, '-p', String(port + servers.length)], { ...options, stdio: 'ignore' }),
     );
-    endWithBench(servers.at(-1)!, 'SIGQUIT');
+    endWithParent(servers.at(-1)!, 'SIGQUIT');
   };
   const stop = async (): Promise<void> => {
     await Promise.all(servers.map((server) => ended(server, () => server.kill('SIGQUIT'))));

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
-import { ended, endWithBench } from '../end-with-bench.js';
+import { ended, endWithParent } from '../../test/support/child-processes.js';
 
 const HOST = '127.0.0.1';
 const READY_WITHIN_MS = 20_000;
@@ -57,7 +57,7 @@ function start(directory: string, port: number, master: number | null): ChildPro
   const replica = master === null ? [] : ['--replicaof', `${HOST} ${master}`];
   // Start the first snapshot without waiting for more replicas. All other settings are Debian's defaults.
   const server = spawn('redis-server', [...settings, ...replica, '--repl-diskless-sync-delay', '0'], { stdio: 'ignore' });
-  endWithBench(server);
+  endWithParent(server);
   return server;
 }
 

@@ -27,9 +27,9 @@ export async function startFilledHosts(
   try {
     const [catalog, lists] = ['films.json', 'lists.csv'].map((file) => path.join(place.directory, name, file));
     writeFileSync(catalog!, JSON.stringify(workload.films));
-    await hosts.run('catalog', 'import', catalog!);
+    await hosts.triptych('catalog', 'import', catalog!);
     writeFileSync(lists!, workload.csv());
-    await hosts.run('import', lists!);
+    await hosts.triptych('import', lists!);
     const locked = new LockedFiles();
     const tables = globSync(path.join(place.directory, name, '**', LIVE_FILE));
     const keepInMemory = (isKept: boolean): void => locked.lock(isKept ? [process.execPath, ...tables] : []);

@@ -1,7 +1,7 @@
 /** The lists that every compared system holds, and the requests that it receives. All films are in the catalog. */
 import { readFilms } from '@app/films';
 import { SeededRandom } from '@app/time';
-import type { LoadRequest } from '../load.js';
+import type { LoadRequest } from '../../test/support/load/timed-load.js';
 
 export const LIST_LENGTH = 20;
 /** The fields that every favorite of the initial lists has. */

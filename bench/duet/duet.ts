@@ -1,10 +1,10 @@
 /** Compares the CPU per request of this build with that of PostgreSQL and of `--against`, precisely enough to see a few percent. */
 import { lacks } from '../../test/support/capability.js';
+import { failuresText, inParallel, type LoadOptions, send } from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
 import { whyNoPostgres } from '../comparison/postgres-group.js';
 import { type FilledServer, startFilledHosts, startPostgres } from '../comparison/systems.js';
 import { LIST_LENGTH, Workload } from '../comparison/workload.js';
-import { failuresText, inParallel, type LoadOptions, send } from '../load.js';
 import { type Finding, prose } from '../report.js';
 import { type Costs, inLockstep, mean, type Pace, ratioOf } from './lockstep.js';
 

@@ -6,7 +6,7 @@
  */
 import { Agent } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type LoadOptions, send } from '../load.js';
+import { type LoadOptions, send } from '../../test/support/load/timed-load.js';
 import { descendantsOf, sumOfCpu } from '../system-counters.js';
 import type { Server } from '../targets.js';
 

@@ -1,12 +1,11 @@
 /** Measures the latency of requests during each kind of background work, beside the calm latency of the same cluster. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { lacks } from '../../test/support/capability.js';
+import { failuresText, p99, runClosedLoop } from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
 import { whyNoPostgres } from '../comparison/postgres-group.js';
 import { startFilledHosts, startPostgres } from '../comparison/systems.js';
 import { LIST_LENGTH, Workload } from '../comparison/workload.js';
-import { failuresText, runLoad } from '../load.js';
-import { p99 } from '../open-loop.js';
 import { type Finding, type GoalFigure, prose } from '../report.js';
 import { CALM, CHECKPOINT, CHECKPOINT_LENGTHS, COLD_READS_PER_SECOND, KINDS_OF_WORK } from './kinds-of-work.js';
 import { type Period, SteadyLoad } from './steady-load.js';
@@ -62,7 +61,7 @@ async function measurePostgres(bench: Bench): Promise<readonly Period[]> {
   const server = await startPostgres(bench, workload);
   try {
     const users = { first: 0, count: comparedUsers };
-    await runLoad({ inFlight: 8, seconds: warmSeconds / 2, next: workload.mixed(server.urls, users, users) });
+    await runClosedLoop({ inFlight: 8, seconds: warmSeconds / 2, next: workload.mixed(server.urls, users, users) });
     const load = new SteadyLoad(bench, server, workload, () => {});
     await load.measure('PostgreSQL, calm', delay(1_000 * housekeepingSeconds));
     return load.periods;

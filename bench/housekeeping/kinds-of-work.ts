@@ -4,6 +4,7 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { IDENTITY_FILE } from '@app/store';
 import { writePurges } from '../../libs/store/src/adapters/purge-file.js';
+import { runClosedLoop } from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
 import { type StoreState, votes } from '../cluster-state.js';
 import type { FilledServer } from '../comparison/systems.js';
@@ -12,7 +13,6 @@ import { ControlGroup, dropFromCache } from '../control-group.js';
 import { fillStore } from '../filled-stores.js';
 import type { Hosts } from '../hosts.js';
 import { writeImportFile } from '../large-node/import-file.js';
-import { runLoad } from '../load.js';
 import { type SteadyLoad, until } from './steady-load.js';
 
 export const CALM = 'Calm';
@@ -83,7 +83,7 @@ async function checkpointAndPurge({ hosts, load }: Scene): Promise<void> {
   const isWriting = (): boolean => namesOf() !== names;
   const hasEnded = async (): Promise<boolean[]> => (await countsOf()).map((count, index) => count > before[index]!);
   await load.sendDuring(
-    hosts.run('settings', 'purge-within=2d').then(() => until(async () => isWriting() || (await hasEnded()).includes(true))),
+    hosts.triptych('settings', 'purge-within=2d').then(() => until(async () => isWriting() || (await hasEnded()).includes(true))),
   );
   await load.measure(
     CHECKPOINT,
@@ -97,12 +97,12 @@ async function checkpointAndPurge({ hosts, load }: Scene): Promise<void> {
 const fullBackup =
   (name: string, folder: string) =>
   ({ bench, hosts, load }: Scene): Promise<void> =>
-    load.measure(name, hosts.run('backup', '--to', path.join(bench.directory, hosts.name, folder)), {}, CHECKPOINT_LENGTHS);
+    load.measure(name, hosts.triptych('backup', '--to', path.join(bench.directory, hosts.name, folder)), {}, CHECKPOINT_LENGTHS);
 
 async function importLists({ bench, hosts, workload, load }: Scene): Promise<void> {
   const file = path.join(bench.directory, hosts.name, 'import.csv');
   await writeImportFile(file, Math.ceil(workload.userCount / 10), LIST_LENGTH);
-  await load.measure('Import', hosts.run('import', file));
+  await load.measure('Import', hosts.triptych('import', file));
   await untilCalm(hosts);
 }
 
@@ -111,7 +111,7 @@ async function hints({ bench: { size }, hosts, workload, load }: Scene): Promise
   const pid = hosts.pids()['hosts']![LAST]!;
   const next = () => workload.add(otherHosts(hosts).urls, { first: 0, count: workload.userCount });
   process.kill(pid, 'SIGSTOP');
-  await runLoad({ inFlight: 16, seconds: 2 * size.seconds, next }).finally(() => process.kill(pid, 'SIGCONT'));
+  await runClosedLoop({ inFlight: 16, seconds: 2 * size.seconds, next }).finally(() => process.kill(pid, 'SIGCONT'));
   const isReplaying = async (): Promise<boolean> => (await hosts.state(0)).store.hints.replayed > replayed;
   const { replayed } = (await hosts.state(0)).store.hints;
   await load.sendDuring(Promise.race([until(isReplaying), untilNoHints(hosts)]), otherHosts(hosts));
@@ -149,7 +149,7 @@ async function restart({ bench: { size }, hosts, load }: Scene): Promise<void> {
 
 async function warmUp({ bench: { size }, hosts, workload }: Scene): Promise<void> {
   const users = { first: 0, count: workload.userCount };
-  await runLoad({ inFlight: 8, seconds: size.warmSeconds / 2, next: workload.mixed(hosts.urls, users, users) });
+  await runClosedLoop({ inFlight: 8, seconds: size.warmSeconds / 2, next: workload.mixed(hosts.urls, users, users) });
 }
 
 async function rebuild({ hosts, load }: Scene): Promise<void> {
@@ -174,7 +174,7 @@ async function coldRows({ bench: { size }, hosts, workload, load }: Scene): Prom
   const group = ControlGroup.withReads(hosts.name, storeOf(hosts, 0), COLD_READS_PER_SECOND).add(hosts.pids()['hosts']![0]!);
   try {
     const next = () => workload.list(hosts.urls.slice(0, 1), { first: 0, count: workload.userCount });
-    const reading = runLoad({ inFlight: 1, seconds: size.settleSeconds + size.housekeepingSeconds, next });
+    const reading = runClosedLoop({ inFlight: 1, seconds: size.settleSeconds + size.housekeepingSeconds, next });
     await load.sendDuring(delay(1_000 * size.settleSeconds), cached);
     await load.measure('Cold rows', reading, cached);
   } finally {

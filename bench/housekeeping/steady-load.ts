@@ -1,9 +1,9 @@
 /** The mixed workload at a fixed rate, in measured and unmeasured periods. Between periods, background work ends at full speed. */
 import { Agent } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
+import { type OpenLoopResult, runOpenLoop } from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
 import type { Workload } from '../comparison/workload.js';
-import { type OpenLoopResult, runOpenLoop } from '../open-loop.js';
 import type { Server } from '../targets.js';
 
 const LOOK_EVERY_MS = 1_000;

@@ -1,7 +1,6 @@
 /** Measures how restarts, rebuilds, backups, imports and restores scale with the amount of data on a store node. */
+import { failuresText, p99 } from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
-import { failuresText } from '../load.js';
-import { p99 } from '../open-loop.js';
 import { type Finding, type GoalFigure, prose } from '../report.js';
 import { SHORT_LIST } from '../targets.js';
 import { type Disturbance, measureNodes, type NodeFigures } from './measure.js';

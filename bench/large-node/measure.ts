@@ -1,11 +1,10 @@
 /** Measures restarts, rebuilds, a backup, an import and a restore on a cluster of three store nodes. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { type OpenLoopResult, p99, runClosedLoop, runOpenLoop } from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
 import { askStores, type StoreState, untilNone } from '../cluster-state.js';
 import { fillCluster } from '../filled-stores.js';
-import { runLoad } from '../load.js';
-import { type OpenLoopResult, p99, runOpenLoop } from '../open-loop.js';
 import { median } from '../report.js';
 import { timedStart } from '../start-time.js';
 import { anonymousBytes } from '../system-counters.js';
@@ -112,8 +111,8 @@ async function measureRunning(
   const afterKill = await restarts('start after a kill', () => cluster.kill(NODE));
   const emptyDisk = await step('empty disk', () => timedRebuild(cluster), returnText);
 
-  await runLoad({ inFlight, seconds: size.warmSeconds / 3, next });
-  const peak = await runLoad({ inFlight, seconds, next });
+  await runClosedLoop({ inFlight, seconds: size.warmSeconds / 3, next });
+  const peak = await runClosedLoop({ inFlight, seconds, next });
   const perSecond = Math.min(size.addsPerSecond, Math.ceil((peak.requests / peak.seconds) * SHARE_OF_PEAK));
   /** `work` calls `begin` and `end` around the period in which adds are measured. */
   const disturbedBy = async (work: (begin: () => void, end: () => void) => Promise<number>): Promise<Disturbance> => {

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { ClusterHandle } from '../../libs/local-cluster/src/local-cluster.js';
+import { endWithParent } from '../../test/support/child-processes.js';
 import { ask, type StoreState, votes } from '../cluster-state.js';
-import { endWithBench } from '../end-with-bench.js';
 import { sumOfCpu } from '../system-counters.js';
 
 export const NODE = 'b1';
@@ -101,7 +101,7 @@ export async function timedCheckpointLoad(programs: string, cluster: ClusterHand
   await cluster.stop(NODE);
   const program = path.join(programs, 'bench', 'load-checkpoint.js');
   const loading = promisify(execFile)(process.execPath, [program, nodeOf(cluster).dataDirectory!, cluster.clusterId, NODE]);
-  endWithBench(loading.child);
+  endWithParent(loading.child);
   return Number((await loading).stdout);
 }
 

@@ -3,7 +3,7 @@
  * table therefore keeps its size, and every acknowledged add is checked after it has been through several faults.
  */
 import type { SeededRandom } from '@app/time';
-import type { LoadRequest } from '../load.js';
+import type { LoadRequest } from '../../test/support/load/timed-load.js';
 
 /** In each group of this many adds, one is never removed, and another goes to a list that has an event stream. */
 const ONE_IN = 10;

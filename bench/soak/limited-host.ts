@@ -1,14 +1,10 @@
 /** A production host on loopback, which runs under a memory limit and can be killed, frozen and restarted. */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import type { ChildProcess } from 'node:child_process';
 import path from 'node:path';
-import { promisify } from 'node:util';
+import { type HostPlan, Launcher, untilHealthy, urlOf } from '../../test/support/hosts/launcher.js';
 import { type StoreState, untilNone, votes } from '../cluster-state.js';
 import { ControlGroup } from '../control-group.js';
 
-export const ADDRESS = '127.0.0.1';
-export const PORTS_PER_HOST = 6;
-const STORE_ADMIN_PORT_OFFSET = 2;
 const READY_WITHIN_MS = 20 * 60_000;
 const EXIT_WITHIN_MS = 60_000;
 const ASK_WITHIN_MS = 10_000;
@@ -18,6 +14,7 @@ const LEAVE_WITHIN_MS = 5_000;
 const env = { TRIPTYCH_LOG_LEVEL: 'warn', ...process.env, TRIPTYCH_DRAIN_MS: '0', TRIPTYCH_WORKERS: '1' };
 
 export class LimitedHost {
+  readonly zone: string;
   readonly url: string;
   readonly storeDirectory: string;
   /** Whether a load balancer would send requests to this host. */
@@ -27,18 +24,19 @@ export class LimitedHost {
   /** How often the process has exited without being told to, for example because it exceeded its limit. */
   crashes = 0;
   readonly #limit: ControlGroup;
+  readonly #launcher: Launcher;
   #child: ChildProcess | null = null;
 
   constructor(
-    private readonly programs: string,
-    private readonly directory: string,
-    readonly zone: string,
-    private readonly port: number,
+    programs: string,
+    private readonly plan: HostPlan,
     memoryBytes: number,
   ) {
-    this.url = `http://${ADDRESS}:${port}`;
-    this.storeDirectory = path.join(directory, 'store');
-    this.#limit = ControlGroup.withMemory(zone, memoryBytes);
+    this.zone = plan.zone;
+    this.url = urlOf(plan.port);
+    this.storeDirectory = path.join(plan.data, 'store');
+    this.#launcher = new Launcher({ programs, env });
+    this.#limit = ControlGroup.withMemory(plan.zone, memoryBytes);
     // This listener must run before the one that removes the benchmark's directory.
     process.prependOnceListener('exit', () => this.#release());
   }
@@ -49,25 +47,19 @@ export class LimitedHost {
   }
 
   /** Runs a `triptych` command on this host, and returns its output. */
-  async triptych(...args: string[]): Promise<string> {
-    const command = [path.join(this.programs, 'cli', 'main.js'), ...args, `--data=${this.directory}`];
-    return (await promisify(execFile)(process.execPath, command, { env })).stdout;
+  triptych(...args: string[]): Promise<string> {
+    return this.#launcher.triptych(...args, '--data', this.plan.data);
   }
 
-  /** Creates a cluster, or joins the cluster of `inviter`. */
-  async enroll(inviter: LimitedHost | null): Promise<void> {
-    const command = inviter === null ? ['init', '--no-auth'] : ['join', (await inviter.triptych('invite')).trim()];
-    await this.triptych(...command, `--zone=${this.zone}`, `--advertise=${ADDRESS}`, `--port=${this.port}`);
+  /** Creates a cluster if this host is `first`, and otherwise joins the cluster of `first`. */
+  enroll(first: LimitedHost): Promise<void> {
+    return this.#launcher.enroll(this.plan, first.plan.data);
   }
 
   /** Starts the host, and restarts it after a crash, as its supervisor would. */
   start(): void {
-    const command = [process.execPath, path.join(this.programs, 'server', 'main.js'), `--data=${this.directory}`];
-    const child = spawn('sh', this.#limit.shellArguments(command), {
-      env,
-
-      stdio: ['ignore', 'inherit', 'inherit'],
-    });
+    const command = ['sh', ...this.#limit.shellArguments(this.#launcher.serveCommand(this.plan.data))];
+    const child = this.#launcher.spawn(command, { stdio: ['ignore', 'inherit', 'inherit'] });
     this.#child = child;
     child.once('exit', () => {
       if (this.#child !== child) return;
@@ -76,27 +68,18 @@ export class LimitedHost {
     });
   }
 
-  async state(): Promise<StoreState> {
-    const token = readFileSync(path.join(this.directory, 'admin.token'), 'utf8').trim();
-    const response = await fetch(`http://${ADDRESS}:${this.port + STORE_ADMIN_PORT_OFFSET}/admin/state`, {
-      headers: { authorization: `Bearer ${token}` },
-      signal: AbortSignal.timeout(ASK_WITHIN_MS),
-    });
-    if (!response.ok) throw new Error(`host ${this.zone} responded with status ${response.status}`);
-    return (await response.json()) as StoreState;
+  state(): Promise<StoreState> {
+    return this.#launcher.storeState(this.plan, AbortSignal.timeout(ASK_WITHIN_MS));
   }
 
   /** Sends requests to the host once it is ready, and resolves once its store node also counts toward read quorums. */
   async untilRecovered(): Promise<void> {
-    const until = (what: string, holds: () => Promise<boolean>): Promise<void> =>
-      untilNone(`host (${this.zone}) ${what}`, READY_WITHIN_MS, async () => ((await holds().catch(() => false)) ? 0 : 1));
-    await until('is not ready', async () => {
-      const response = await fetch(`${this.url}/health/ready`, { signal: AbortSignal.timeout(ASK_WITHIN_MS) });
-      await response.arrayBuffer();
-      return response.ok;
-    });
+    await untilHealthy(this.plan.port, { timeoutMs: READY_WITHIN_MS, intervalMs: 500 });
     this.isServing = true;
-    await until('has not caught up', async () => votes(await this.state()));
+    const hasCaughtUp = async (): Promise<boolean> => votes(await this.state());
+    await untilNone(`host (${this.zone}) has not caught up`, READY_WITHIN_MS, async () =>
+      (await hasCaughtUp().catch(() => false)) ? 0 : 1,
+    );
   }
 
   /** Signals all processes of the host, including a backup that it runs. */

@@ -7,18 +7,19 @@ import { loadavg, tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SeededRandom } from '@app/time';
+import { PORTS_PER_WORKER } from '@app/host';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
+import { failuresText, inParallel, p99, runOpenLoop, send } from '../../test/support/load/timed-load.js';
+import { LOOPBACK } from '../../test/support/hosts/launcher.js';
 import type { Bench } from '../bench.js';
 import { untilNone } from '../cluster-state.js';
 import { fillStore } from '../filled-stores.js';
-import { failuresText, inParallel, send } from '../load.js';
-import { p99, runOpenLoop } from '../open-loop.js';
 import { type Finding, median, prose } from '../report.js';
 import { anonymousBytes, cpuMicroseconds } from '../system-counters.js';
 import { CheckedLoad, type CheckedRequest } from './checked-load.js';
 import { EventStreams } from './event-streams.js';
 import { type Levels, stillGrowing, trendsOf } from './leveling.js';
-import { ADDRESS, LimitedHost, PORTS_PER_HOST } from './limited-host.js';
+import { LimitedHost } from './limited-host.js';
 import { dropFromCache } from '../control-group.js';
 
 const ZONES = ['a', 'b', 'c'];
@@ -55,17 +56,11 @@ interface Window extends Levels {
 
 export async function soak(bench: Bench): Promise<Finding> {
   const { programs, directory, size } = bench;
-  const firstPort = await freePortBlock(ADDRESS, ZONES.length * PORTS_PER_HOST);
-  const hosts = ZONES.map(
-    (zone, index) =>
-      new LimitedHost(
-        programs,
-        path.join(directory, 'soak', zone),
-        zone,
-        firstPort + index * PORTS_PER_HOST,
-        size.soakMemoryMb * 1e6,
-      ),
-  );
+  const firstPort = await freePortBlock(LOOPBACK, ZONES.length * PORTS_PER_WORKER);
+  const hosts = ZONES.map((zone, index) => {
+    const plan = { data: path.join(directory, 'soak', zone), zone, port: firstPort + index * PORTS_PER_WORKER };
+    return new LimitedHost(programs, plan, size.soakMemoryMb * 1e6);
+  });
   try {
     const users = Math.ceil(size.soakFavorites / FILMS);
     const tableMb = await deploy(bench, hosts, users);
@@ -78,8 +73,8 @@ export async function soak(bench: Bench): Promise<Finding> {
 
 /** Forms the cluster and fills it. Returns the size of a host's table, in MB. */
 async function deploy(bench: Bench, hosts: readonly LimitedHost[], users: number): Promise<number> {
-  for (const [index, host] of hosts.entries()) {
-    await host.enroll(index === 0 ? null : hosts[0]!);
+  for (const host of hosts) {
+    await host.enroll(hosts[0]!);
     host.start();
   }
   await Promise.all(hosts.map((host) => host.untilRecovered()));

@@ -2,10 +2,15 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { lacks } from '../../test/support/capability.js';
 import { whyNoDelays } from '../../test/support/hosts/host-network.js';
+import {
+  failuresText,
+  type LoadOptions,
+  type OpenLoopResult,
+  runClosedLoop,
+  runOpenLoop,
+} from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
 import { Workload } from '../comparison/workload.js';
-import { failuresText, type LoadOptions, runLoad } from '../load.js';
-import { type OpenLoopResult, runOpenLoop } from '../open-loop.js';
 import { type Finding, median, prose } from '../report.js';
 import { lacksZones, PATRONI } from './patroni-system.js';
 import { type System, withDeployment } from './region.js';
@@ -89,7 +94,7 @@ function measure(bench: Bench, system: System): Promise<Figures> {
     const [urls, users] = [zones.map(({ url }) => url), { first: 0, count }];
     await deployment.untilHealthy();
     await deployment.fill(workload);
-    await runLoad({
+    await runClosedLoop({
       inFlight: WARM_IN_FLIGHT,
       seconds: warmSeconds / 4,
       next: workload.mixed(urls, users, users),
@@ -125,7 +130,7 @@ function measure(bench: Bench, system: System): Promise<Figures> {
     const lightReads = await round(read, LATENCY_PER_SECOND, (seconds * rounds) / 2);
     const afterCheckpoint = (await deployment.checkpoint?.().then(() => round(add))) ?? null;
     const page = () => workload.home(urls, users);
-    await runLoad({ inFlight: WARM_PAGES_IN_FLIGHT, seconds: warmSeconds / 2, next: page, agent });
+    await runClosedLoop({ inFlight: WARM_PAGES_IN_FLIGHT, seconds: warmSeconds / 2, next: page, agent });
     const pages = await round(page, LATENCY_PER_SECOND, (seconds * rounds) / 2);
     return { idleBytesPerSecond, lightAdds, lightReads, pages, adds, reads, afterCheckpoint };
   });

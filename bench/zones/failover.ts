@@ -1,9 +1,9 @@
 /** Measures what devices see when a zone fails, with Triptych and with PostgreSQL under Patroni. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { runClosedLoop } from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
 import { postgresVersion } from '../comparison/postgres-group.js';
 import { Workload } from '../comparison/workload.js';
-import { runLoad } from '../load.js';
 import { type Finding, prose } from '../report.js';
 import { lacksZones, PATRONI, patroniVersion } from './patroni-system.js';
 import { PATIENCE_MS, PlainDevices, THINK_MS } from './plain-devices.js';
@@ -55,7 +55,7 @@ function runsOf(bench: Bench, system: System): Promise<Run[]> {
     const films = workload.films.map(({ id }) => id);
     await deployment.untilHealthy();
     await deployment.fill(workload);
-    await runLoad({
+    await runClosedLoop({
       inFlight,
       seconds: warmSeconds / 12,
       next: () => workload.add(urls, { first: 0, count: users }),

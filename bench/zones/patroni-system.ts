@@ -11,9 +11,9 @@ import { newCredential } from '@app/certificates';
 import { retried } from '@app/runtime';
 import { lacks } from '../../test/support/capability.js';
 import { whyNoNamespaces } from '../../test/support/hosts/host-network.js';
+import { send } from '../../test/support/load/timed-load.js';
 import { MARK_TABLES, TABLE } from '../comparison/postgres-favorites.js';
 import { NOBODY, programOf, whyNoPostgres } from '../comparison/postgres-group.js';
-import { send } from '../load.js';
 import { HEALTHY, type System } from './region.js';
 import { API_PORT, quoted, type Zone } from './zone.js';
 

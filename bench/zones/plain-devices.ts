@@ -4,7 +4,7 @@ import { type Agent, get, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { retried } from '@app/runtime';
-import { send } from '../load.js';
+import { send } from '../../test/support/load/timed-load.js';
 
 /** How long a device waits for a response. */
 export const PATIENCE_MS = 500;

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { retried } from '@app/runtime';
 import { SeededRandom } from '@app/time';
-import { send } from '../load.js';
+import { send } from '../../test/support/load/timed-load.js';
 import { HEALTHY, type System } from './region.js';
 import { quoted, type Zone } from './zone.js';
 

@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Host } from '../../test/support/hosts/host.js';
-import { ended } from '../end-with-bench.js';
+import { ended } from '../../test/support/child-processes.js';
 import { descendantsOf } from '../system-counters.js';
 
 export const API_PORT = 3000;

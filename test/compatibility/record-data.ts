@@ -80,12 +80,8 @@ async function deploy(regions: TwoRegions, region: Region, ...initFlags: string[
   const first = `${region}-a` as const;
   for (const zone of ZONES) {
     const host = `${region}-${zone}` as const;
-    const command =
-      host === first
-        ? ['init', '--no-auth', '--cluster', `films-${region}`, '--region', region, ...initFlags]
-        : ['join', await regions.triptych('invite', '--data', first)];
-    const address = ['--advertise', '127.0.0.1', '--port', `${regions.portOf(host)}`];
-    await regions.triptych(...command, '--zone', zone, ...address, '--workers', `${WORKERS[region]}`, '--data', host);
+    const plan = { data: host, zone, port: regions.portOf(host), workers: WORKERS[region] };
+    await regions.enroll(plan, first, '--cluster', `films-${region}`, '--region', region, ...initFlags);
     regions.serve(host);
     await regions.untilHealthy([host], 'live');
   }

@@ -29,7 +29,7 @@ import { buildRelease, whyNoRelease } from '../support/former-release.js';
 import { COMMIT } from '../support/commit-under-test.js';
 import { eventually } from '../support/local-cluster.js';
 import { patientRequest } from '../support/patient-requests.js';
-import { RecordedDevices, type DeviceKind } from '../support/recorded-devices.js';
+import { RecordedDevices, type DeviceKind } from '../support/load/recorded-devices.js';
 import { strictRequest } from '../support/strict-requests.js';
 
 const RELEASE = 'db38a0a';

@@ -1,11 +1,11 @@
 /** Runs a production deployment of two regions on loopback, with the programs in dist/. Each region has three hosts. */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { ROOT } from '../repository/source-tree.js';
+import { Launcher, LOOPBACK, testEnvironment, untilHealthy, urlOf } from '../support/hosts/launcher.js';
 
 export const REGIONS = ['us', 'eu'] as const;
 export type Region = (typeof REGIONS)[number];
@@ -35,9 +35,8 @@ export interface ApiResponse {
   readonly body: any;
 }
 
-export class TwoRegions {
+export class TwoRegions extends Launcher {
   readonly #servers = new Map<HostName, ChildProcess>();
-  readonly #environment: NodeJS.ProcessEnv;
   #log = '';
 
   /**
@@ -45,30 +44,19 @@ export class TwoRegions {
    * @param workersMax the largest number of workers on a host, which determines the ports
    */
   constructor(
-    private readonly directory: string,
+    directory: string,
     private readonly workersMax: number,
   ) {
-    this.#environment = {
-      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('TRIPTYCH_'))),
-      XDG_CONFIG_HOME: path.join(directory, 'operator'),
-      TRIPTYCH_WARM_UP: 'off',
-      TRIPTYCH_DRAIN_MS: '0',
-    };
+    super({
+      programs: path.join(ROOT, 'dist/apps'),
+      env: testEnvironment(directory),
+      cwd: directory,
+      commandTimeoutMs: 2 * WAIT_MS,
+    });
   }
 
   portOf(host: HostName): number {
     return FIRST_PORT + HOSTS.indexOf(host) * this.workersMax * PORTS_PER_WORKER;
-  }
-
-  /** Runs a command in the directory, and returns its standard output. Rejects if the exit code is not 0. */
-  async triptych(...args: string[]): Promise<string> {
-    const options = { cwd: this.directory, env: this.#environment, timeout: 2 * WAIT_MS };
-    const { stdout } = await promisify(execFile)(process.execPath, [programOf('cli'), ...args], options).catch(
-      (error: Error & { stdout: string }) => {
-        throw new Error(error.message + error.stdout, { cause: error });
-      },
-    );
-    return stdout.trim();
   }
 
   /** Waits until no other program, such as a concurrent test run, listens on any port of the hosts. */
@@ -78,23 +66,16 @@ export class TwoRegions {
   }
 
   serve(host: HostName): void {
-    const server = spawn(process.execPath, [programOf('server'), '--data', host], {
-      cwd: this.directory,
-      env: this.#environment,
-      // A signal to the process group also reaches the host's workers.
-      detached: true,
-    });
-    for (const stream of [server.stdout, server.stderr])
+    // A signal to the process group also reaches the host's workers.
+    const server = this.spawn(this.serveCommand(host), { detached: true });
+    for (const stream of [server.stdout!, server.stderr!])
       stream.on('data', (chunk: Buffer) => (this.#log = (this.#log + chunk.toString()).slice(-8_000)));
     this.#servers.set(host, server);
   }
 
   /** Waits until the gateway of each host responds to `/health/PROBE` with 200. */
   async untilHealthy(hosts: readonly HostName[], probe: 'live' | 'ready'): Promise<void> {
-    for (const host of hosts) {
-      const isHealthy = async (): Promise<boolean> => (await this.request(host, { path: `/health/${probe}` })).status === 200;
-      await this.until(`${host} is ${probe}`, () => isHealthy().catch(() => false));
-    }
+    for (const host of hosts) await untilHealthy(this.portOf(host), { probe, timeoutMs: WAIT_MS, log: () => this.#log });
   }
 
   signal(host: HostName, signal: NodeJS.Signals): void {
@@ -111,7 +92,7 @@ export class TwoRegions {
   }
 
   async request(host: HostName, { method = 'GET', path: route, headers, body }: ApiRequest): Promise<ApiResponse> {
-    const response = await fetch(`http://127.0.0.1:${this.portOf(host)}${route}`, {
+    const response = await fetch(urlOf(this.portOf(host)) + route, {
       method,
       headers: { ...headers, ...(body !== undefined && { 'Content-Type': 'application/json' }) },
       ...(body !== undefined && { body: JSON.stringify(body) }),
@@ -140,10 +121,8 @@ export class TwoRegions {
   }
 }
 
-const programOf = (name: string): string => path.join(ROOT, 'dist/apps', name, 'main.js');
-
 const isFree = (port: number): Promise<boolean> =>
   new Promise((resolve) => {
     const server = createServer().once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+    server.listen(port, LOOPBACK, () => server.close(() => resolve(true)));
   });

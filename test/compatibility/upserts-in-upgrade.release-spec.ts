@@ -5,7 +5,7 @@ import { clientOf, defineList, ListsModule, TriptychModule } from '@triptych-que
 import { firstValueFrom, type Observable } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { LoopbackHosts, type Started, untilReady, ZONES } from '../system/rights/loopback-hosts.js';
+import { LoopbackHosts, type Started, untilReady, ZONES } from '../support/hosts/loopback-hosts.js';
 import { lacks } from '../support/capability.js';
 import { whyNoRelease } from '../support/former-release.js';
 import { installFromGit } from '../support/installed-package.js';

@@ -24,13 +24,7 @@ export class Dialer {
   #count = 0;
 
   /** Sends the requests of `fetch` from the host. */
-  readonly dispatcher = new Agent({
-    connect: ({ hostname, port }, settle) =>
-      void this.connect(hostname, Number(port || 80)).then(
-        (socket) => settle(null, socket),
-        (error: Error) => settle(error, null),
-      ),
-  });
+  readonly dispatcher = this.newAgent();
 
   constructor(host: Host) {
     this.#child = host.spawn([process.execPath, '-e', PROGRAM], ['ignore', 'inherit', 'inherit', 'ipc']);
@@ -41,6 +35,18 @@ export class Dialer {
       this.#waiting.delete(id);
       if (socket) resolve(socket as Socket);
       else reject(Object.assign(new Error(message), { code: 'ECONNREFUSED' }));
+    });
+  }
+
+  /** Returns a dispatcher with its own connections. */
+  newAgent(options: Agent.Options = {}): Agent {
+    return new Agent({
+      ...options,
+      connect: ({ hostname, port }, settle) =>
+        void this.connect(hostname, Number(port || 80)).then(
+          (socket) => settle(null, socket),
+          (error: Error) => settle(error, null),
+        ),
     });
   }
 

@@ -1,15 +1,12 @@
 /** Clients that never repeat a request. Half of them keep their connections, and the others connect for each request. */
-import { Agent, type Dispatcher, request } from 'undici';
-import type { FailedRequest } from '../failed-requests.js';
+import { request } from 'undici';
 import type { Dialer } from '../hosts/dialer.js';
+import { sendSteadily, type Tally } from '../load/plain-client.js';
 
-const INTERVAL_MS = 200;
+const PER_SECOND = 5;
 const TIMEOUT_MS = 5_000;
 
-export interface LoadResult {
-  readonly sentCount: number;
-  readonly failures: readonly FailedRequest[];
-  readonly slowestMs: number;
+export interface LoadResult extends Tally {
   /** The paths of the acknowledged adds. */
   readonly added: readonly string[];
 }
@@ -22,22 +19,15 @@ let addCount = 0;
  * @returns a function that ends the load
  */
 export function startLoad(dialer: Dialer, url: string, tokens: ReadonlyMap<string, string>): () => Promise<LoadResult> {
-  const connect: NonNullable<Agent.Options['connect']> = ({ hostname, port }, settle) =>
-    void dialer.connect(hostname, Number(port || 80)).then(
-      (socket) => settle(null, socket),
-      (error: Error) => settle(error, null),
-    );
-  const agents = [new Agent({ connect }), new Agent({ connect, pipelining: 0 })];
+  const agents = [dialer.newAgent(), dialer.newAgent({ pipelining: 0 })];
   const users = [...tokens];
-  const failures: FailedRequest[] = [];
   const added: string[] = [];
-  const requests: Promise<number>[] = [];
 
-  const send = async (dispatcher: Dispatcher, isAdd: boolean): Promise<number> => {
+  const stop = sendSteadily(PER_SECOND, async (index) => {
+    const [dispatcher, isAdd] = [agents[index % 2]!, index % 4 < 2];
     const [user, token] = users[addCount % users.length]!;
     const route = `/v1/users/${user}/favorites${isAdd ? `/film-${addCount++}` : ''}`;
     const method = isAdd ? 'PUT' : 'GET';
-    const fromMs = Date.now();
     try {
       const headers = { authorization: `Bearer ${token}` };
       const { statusCode, body } = await request(url + route, {
@@ -50,16 +40,13 @@ export function startLoad(dialer: Dialer, url: string, tokens: ReadonlyMap<strin
       if (statusCode >= 300) throw new Error(`${statusCode} ${text.slice(0, 300)}`);
       if (isAdd) added.push(route);
     } catch (error) {
-      failures.push({ fromMs, toMs: Date.now(), what: `${method} ${url}${route}: ${(error as Error).message}` });
+      throw new Error(`${method} ${url}${route}: ${(error as Error).message}`, { cause: error });
     }
-    return Date.now() - fromMs;
-  };
-  const timer = setInterval(() => requests.push(send(agents[requests.length % 2]!, requests.length % 4 < 2)), INTERVAL_MS);
+  });
 
   return async () => {
-    clearInterval(timer);
-    const slowestMs = Math.max(0, ...(await Promise.all(requests)));
+    const tally = await stop();
     await Promise.all(agents.map((agent) => agent.destroy()));
-    return { sentCount: requests.length, failures, slowestMs, added };
+    return { ...tally, added };
   };
 }

@@ -135,10 +135,10 @@ async function measure(name: string, procedure: () => Promise<unknown>): Promise
     await untilBalanced();
   } finally {
     for (const through of ['HAProxy', 'Service'] as const) {
-      const { sentCount, failures, slowestMs, added: routes } = await loads[through]();
+      const { sent, failures, slowestMs, added: routes } = await loads[through]();
       added.push(...routes);
       failed[through].push(...failures);
-      table.push(`| ${[name, through, sentCount, failures.length, slowestMs, loadavg()[0]!.toFixed(0)].join(' | ')} |`);
+      table.push(`| ${[name, through, sent, failures.length, slowestMs, loadavg()[0]!.toFixed(0)].join(' | ')} |`);
     }
     console.log(table.slice(-2).join('\n'));
   }

@@ -21,7 +21,7 @@ import { FILM_TABLES } from '@app/contracts';
 import { type Environment, migrateConfiguration } from '@app/environment';
 import { environmentOfCluster } from '../../../libs/cluster/cluster-admin/client-variables.js';
 import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
-import { programOf } from '../rights/loopback-hosts.js';
+import { programOf } from '../../support/hosts/loopback-hosts.js';
 import { blockingSession } from '../../support/blocking-session.js';
 import { lacks } from '../../support/capability.js';
 import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../../support/cassandra.js';

@@ -20,7 +20,7 @@ import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../../support
 import { expectNoFailures } from '../../support/failed-requests.js';
 import { concurrently, eventually, localCluster, type LocalCluster } from '../../support/local-cluster.js';
 import { patientRequest } from '../../support/patient-requests.js';
-import { RecordedDevices } from '../../support/recorded-devices.js';
+import { RecordedDevices } from '../../support/load/recorded-devices.js';
 
 /** Enough for several lists in each part of the table. */
 const USERS = Number(process.env['TRIPTYCH_LISTS'] ?? 400);

@@ -12,7 +12,7 @@ import { lacks } from '../../support/capability.js';
 import { COMMIT } from '../../support/commit-under-test.js';
 import { eventually, localCluster, type LocalCluster } from '../../support/local-cluster.js';
 import { LoopMachine, whyNoLoop } from '../../support/loop-machine.js';
-import { RecordedDevices, type DeviceKind } from '../../support/recorded-devices.js';
+import { RecordedDevices, type DeviceKind } from '../../support/load/recorded-devices.js';
 
 const USERS = ['ann', 'bob'];
 const FILMS = ['alien-1979', 'brazil-1985', 'contact-1997', 'dune-1984'];

@@ -6,7 +6,7 @@ import pg from 'pg';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { postgresOptions } from '../../../bench/comparison/postgres-favorites.js';
 import { startPostgresGroup, whyNoPostgres } from '../../../bench/comparison/postgres-group.js';
-import { LoopbackHosts, type Started, untilReady } from '../rights/loopback-hosts.js';
+import { LoopbackHosts, type Started, untilReady } from '../../support/hosts/loopback-hosts.js';
 import { lacks } from '../../support/capability.js';
 import { compileAsUser, installPackage } from '../../support/installed-package.js';
 import { patientFetch } from '../../support/patient-requests.js';

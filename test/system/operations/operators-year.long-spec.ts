@@ -22,7 +22,7 @@ import { expectNoFailures } from '../../support/failed-requests.js';
 import { Dialer } from '../../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../../support/hosts/host-network.js';
 import type { Host, RunningCommand } from '../../support/hosts/host.js';
-import { RemoteDevices } from '../../support/hosts/remote-devices.js';
+import { RemoteDevices } from '../../support/load/remote-devices.js';
 import { installPackage, type InstalledPackage } from '../../support/installed-package.js';
 import { eventually } from '../../support/local-cluster.js';
 import { patientCall } from '../../support/patient-requests.js';

@@ -20,7 +20,7 @@ import { buildRelease, whyNoRelease } from '../../support/former-release.js';
 import { Dialer } from '../../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../../support/hosts/host-network.js';
 import type { Host, RunningCommand } from '../../support/hosts/host.js';
-import { RemoteDevices } from '../../support/hosts/remote-devices.js';
+import { RemoteDevices } from '../../support/load/remote-devices.js';
 import { installPackage, type InstalledPackage } from '../../support/installed-package.js';
 
 const RELEASE = '8aafa1c';

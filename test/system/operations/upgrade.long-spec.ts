@@ -11,7 +11,7 @@ import { runOn } from '../../../apps/cli/src/testing/cluster-commands.js';
 import { COMMIT } from '../../support/commit-under-test.js';
 import { expectNoFailures } from '../../support/failed-requests.js';
 import { localCluster, type LocalCluster } from '../../support/local-cluster.js';
-import { RecordedDevices } from '../../support/recorded-devices.js';
+import { RecordedDevices } from '../../support/load/recorded-devices.js';
 
 const ZONES = ['a', 'b', 'c'];
 const FIRST = path.resolve('dist');

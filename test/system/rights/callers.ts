@@ -21,7 +21,7 @@ import { serviceContext, type TriptychError } from '@app/contracts';
 import { encodeClientRequest, processIdentity } from '@app/store';
 import { systemClock, systemRandom } from '@app/time';
 import { tlsNetwork, WIRE_VERSION, WireClient } from '@app/wire';
-import type { LoopbackHosts } from './loopback-hosts.js';
+import type { LoopbackHosts } from '../../support/hosts/loopback-hosts.js';
 
 export interface TestCaller {
   readonly key: CertifiedKey;

@@ -4,7 +4,7 @@ import { clientOf, defineList, ListsModule, TriptychModule } from '@triptych-que
 import { firstValueFrom, type Observable } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { LoopbackHosts, POLL } from './loopback-hosts.js';
+import { LoopbackHosts, POLL } from '../../support/hosts/loopback-hosts.js';
 
 const value = z.object({ count: z.int().default(1) });
 class History extends clientOf(defineList('history', { kind: 'set', keepNewest: 2 })) {}

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PATTERNS } from '@app/contracts';
 import { patientRequest } from '../../support/patient-requests.js';
 import { adminResponse, callersOf, maySend, type TestCaller } from './callers.js';
-import { LoopbackHosts, POLL, programOf, type Started, untilReady } from './loopback-hosts.js';
+import { LoopbackHosts, POLL, programOf, type Started, untilReady } from '../../support/hosts/loopback-hosts.js';
 
 interface Row {
   readonly title: string;

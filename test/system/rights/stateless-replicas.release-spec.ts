@@ -11,7 +11,7 @@ import { type InstalledPackage, installPackage } from '../../support/installed-p
 import { lacksNode20, NODE_20 } from '../../support/node-20.js';
 import { patientFetch } from '../../support/patient-requests.js';
 import { unitOf } from '../../support/systemd-unit.js';
-import { LoopbackHosts, POLL, type Started, untilReady, ZONES } from './loopback-hosts.js';
+import { LoopbackHosts, POLL, type Started, untilReady, ZONES } from '../../support/hosts/loopback-hosts.js';
 
 const REPLACEMENTS = 50;
 const REQUEST_EVERY_MS = 100;

@@ -3,8 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { systemClock, type SeededRandom } from '@app/time';
 import { fetch } from 'undici';
 import { IdentityProvider } from '../../../apps/gateway/src/testing/identity-provider.js';
-import { RecordedDevices, type DeviceRequest, type DevicesOptions } from '../recorded-devices.js';
-import type { Dialer } from './dialer.js';
+import { RecordedDevices, type DeviceRequest, type DevicesOptions } from './recorded-devices.js';
+import type { Dialer } from '../hosts/dialer.js';
 
 const USERS = ['ann', 'bob', 'cay', 'dan', 'fay', 'gus'];
 /** With this many films, some writes are never overwritten, so the last read checks writes of every age. */

@@ -3,7 +3,7 @@
  * a fixed rate, however slowly the responses come.
  */
 import type { FailedRequest } from '../failed-requests.js';
-import type { DeviceRequest } from '../recorded-devices.js';
+import type { DeviceRequest } from './recorded-devices.js';
 
 const USERS = Array.from({ length: 40 }, (_, index) => `plain-${index}`);
 const TIMEOUT_MS = 10_000;
@@ -16,6 +16,25 @@ export interface Tally {
   readonly sent: number;
   readonly slowestMs: number;
   readonly failures: readonly FailedRequest[];
+}
+
+/**
+ * Calls `request` with 0, 1, 2, ... at a fixed rate. A rejection counts as a failed request.
+ * @returns a function that ends the load, and waits for the responses
+ */
+export function sendSteadily(perSecond: number, request: (index: number) => Promise<void>): () => Promise<Tally> {
+  const failures: FailedRequest[] = [];
+  const durations: Promise<number>[] = [];
+  const timed = async (index: number): Promise<number> => {
+    const fromMs = Date.now();
+    await request(index).catch(({ message }: Error) => failures.push({ fromMs, toMs: Date.now(), what: message }));
+    return Date.now() - fromMs;
+  };
+  const timer = setInterval(() => durations.push(timed(durations.length)), 1_000 / perSecond);
+  return async () => {
+    clearInterval(timer);
+    return { sent: durations.length, slowestMs: Math.max(0, ...(await Promise.all(durations))), failures };
+  };
 }
 
 export class PlainClient {
@@ -32,17 +51,14 @@ export class PlainClient {
 
   /** Sends requests until `procedure` has ended, and waits for their responses. Half of the requests are writes. */
   async during(procedure: () => Promise<unknown>): Promise<Tally> {
-    const failures: FailedRequest[] = [];
-    const durations: Promise<number>[] = [];
-    const timed = async (): Promise<number> => {
-      const fromMs = Date.now();
-      await this.#next().catch(({ message }: Error) => failures.push({ fromMs, toMs: Date.now(), what: message }));
-      return Date.now() - fromMs;
-    };
-    const timer = setInterval(() => durations.push(timed()), 1_000 / this.perSecond);
-    await procedure().finally(() => clearInterval(timer));
-    const slowestMs = Math.max(...(await Promise.all(durations)));
-    return { sent: durations.length, slowestMs, failures };
+    const stop = sendSteadily(this.perSecond, () => this.#next());
+    try {
+      await procedure();
+    } catch (error) {
+      await stop();
+      throw error;
+    }
+    return stop();
   }
 
   /** Reads every list, and describes each acknowledged write that it does not show. */

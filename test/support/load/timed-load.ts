@@ -1,9 +1,9 @@
-/**
- * A closed-loop HTTP load generator, for measuring cost per request and peak throughput. Its latencies reflect a saturated
- * server.
- */
+/** The HTTP load generator for measurements. It runs a closed or an open loop, and records the latencies and the failures. */
 import { Agent, request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { build, type Histogram } from 'hdr-histogram-js';
+
+/** The most requests to start in one event loop iteration when an open loop is behind schedule. */
+const LATE_AT_ONCE = 16;
 
 export interface LoadRequest {
   readonly url: string;
@@ -33,26 +33,78 @@ export interface LoadOptions {
   readonly agent?: Agent;
 }
 
-export async function runLoad({ inFlight, seconds, next, agent: given }: LoadOptions): Promise<LoadResult> {
-  const latencies = build({ lowestDiscernibleValue: 1, highestTrackableValue: 60_000_000 });
+export interface OpenLoopOptions extends Omit<LoadOptions, 'inFlight'> {
+  readonly perSecond: number;
+  /** Called before each request; false ends the run early. */
+  readonly goesOn?: () => boolean;
+  /** Called after each request, with the reason for its failure or null. */
+  readonly onResponse?: (index: number, failure: string | null) => void;
+}
+
+/** Latencies are measured from each request's scheduled time. */
+export type OpenLoopResult = Omit<LoadResult, 'seconds'>;
+
+/** Keeps `inFlight` requests in flight, to measure cost per request and peak throughput. The latencies reflect a saturated server. */
+export async function runClosedLoop({ inFlight, seconds, next, agent: given }: LoadOptions): Promise<LoadResult> {
+  const recorder = new Recorder();
   const beganMs = performance.now();
   const endMs = beganMs + seconds * 1_000;
-  let requests = 0;
-  const failures: string[] = [];
   await inParallel(
     inFlight,
     () => performance.now() < endMs,
     async (index, agent) => {
       const sentMs = performance.now();
-      const { failure } = await send(agent, next(index));
-      latencies.recordValue(Math.max(1, Math.round((performance.now() - sentMs) * 1_000)));
-      requests++;
-      if (failure !== null) failures.push(failure);
+      recorder.record(sentMs, (await send(agent, next(index))).failure);
     },
     given,
   );
-  return { requests, failures, seconds: (performance.now() - beganMs) / 1_000, latencies };
+  return { ...recorder.result, seconds: (performance.now() - beganMs) / 1_000 };
 }
+
+/**
+ * Sends requests on a fixed schedule, without waiting for earlier responses. Latency is measured from the scheduled time, so it
+ * includes the wait behind a stall (Tene, "How NOT to Measure Latency").
+ */
+export async function runOpenLoop(options: OpenLoopOptions): Promise<OpenLoopResult> {
+  const { perSecond, seconds, next, goesOn = () => true, onResponse, agent = new Agent({ keepAlive: true }) } = options;
+  const recorder = new Recorder();
+  const beganMs = performance.now();
+  const most = Math.round(perSecond * seconds);
+  const responses: Promise<void>[] = [];
+  for (let index = 0; index < most && goesOn(); index++) {
+    const dueMs = beganMs + (index * 1_000) / perSecond;
+    const waitMs = dueMs - performance.now();
+    if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs));
+    // Yield even when behind schedule, so that pending requests are sent and responses are read.
+    else if (index % LATE_AT_ONCE === 0) await new Promise((resolve) => setImmediate(resolve));
+    responses.push(
+      send(agent, next(index)).then(({ failure }) => {
+        recorder.record(dueMs, failure);
+        onResponse?.(index, failure);
+      }),
+    );
+  }
+  await Promise.all(responses);
+  if (options.agent === undefined) agent.destroy();
+  return recorder.result;
+}
+
+class Recorder {
+  readonly #latencies = build({ lowestDiscernibleValue: 1, highestTrackableValue: 60_000_000 });
+  readonly #failures: string[] = [];
+
+  record(fromMs: number, failure: string | null): void {
+    this.#latencies.recordValue(Math.max(1, Math.round((performance.now() - fromMs) * 1_000)));
+    if (failure !== null) this.#failures.push(failure);
+  }
+
+  get result(): OpenLoopResult {
+    return { requests: this.#latencies.totalCount, failures: this.#failures, latencies: this.#latencies };
+  }
+}
+
+/** Returns the 99th percentile of the latencies, in ms. */
+export const p99 = ({ latencies }: OpenLoopResult): number => latencies.getValueAtPercentile(99) / 1_000;
 
 /**
  * Runs `task` for 0, 1, 2, ... while `goesOn` returns true, with at most `inFlight` running at once. Stops at the first failure.

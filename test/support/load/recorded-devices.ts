@@ -9,8 +9,8 @@
 import { ERRORS, type ErrorCode } from '@app/contracts';
 import { HistoryRecorder, type Level, type Operation, type WriteOperation } from '@app/history';
 import type { SeededRandom } from '@app/time';
-import { counts, type FailedRequest } from './failed-requests.js';
-import { eventually } from './local-cluster.js';
+import { counts, type FailedRequest } from '../failed-requests.js';
+import { eventually } from '../local-cluster.js';
 
 export interface DeviceKind {
   readonly level: Level;
