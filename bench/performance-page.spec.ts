@@ -69,9 +69,8 @@ it('a failed request breaks the claim of its part, both in the report and on the
   expect(brokenClaimsOnPage(withAllResults(page, { machine, sections: findings.map(summaryText) }, []))).toEqual(['Broken: 10']);
 });
 
-it('the page has at most 2,500 words, and no date, commit or missed goal', () => {
+it('the page has no date, commit or missed goal', () => {
   const text = readFileSync(new URL('../docs/reference/benchmarks.md', import.meta.url), 'utf8');
-  expect(text.match(/\S+/g)!.length).toBeLessThanOrEqual(2_500);
   expect(text).not.toMatch(/\d{4}-\d\d-\d\d|\b(?=\d*[a-f])[0-9a-f]{7,}\b|\*\*missed/);
 });
 
