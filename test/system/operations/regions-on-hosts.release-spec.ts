@@ -143,7 +143,7 @@ async function restart(host: Host, tls = 'required'): Promise<void> {
   await expectStatus([host], '/health/ready', 200);
 }
 
-/** Waits for the conditions that docs/operate/upgrade.md gives for releases that `ok-to-stop` cannot check. */
+/** Waits for the conditions that docs/operate/variables.md gives for releases that `ok-to-stop` cannot check. */
 async function expectCaughtUp(dialers: readonly Dialer[]): Promise<void> {
   const headers = { authorization: `Bearer ${readFileSync(inDirectory('admin.token'), 'utf8')}` };
   const hasCaughtUp = async ({ dispatcher }: Dialer): Promise<boolean> => {
