@@ -35,7 +35,19 @@ export const LIBRARIES: readonly string[] = [
 
 /** Which modules each module may use, by their names in `@app/NAME`. Apps may use all of them, and nothing may use an app. */
 const MODULES: Readonly<Record<string, readonly string[]>> = {
-  'admin-api': ['cache', 'contracts', 'environment', 'http', 'metrics', 'runtime', 'store', 'time', 'wire'],
+  'admin-api': [
+    'cache',
+    'certificates',
+    'contracts',
+    'environment',
+    'http',
+    'metrics',
+    'runtime',
+    'settings',
+    'store',
+    'time',
+    'wire',
+  ],
   backup: [
     'admin-api',
     'cluster-admin',

@@ -1,5 +1,6 @@
 /** What `migrate` and `import` share: the pacing options, the connection to the stores, and stopping on a signal. */
 import { Command, type CommandUnknownOpts } from '@commander-js/extra-typings';
+import type { AuditNote } from '@app/admin-api';
 import { type ClusterConnection, dataDirectoryOf } from '@app/cluster-admin';
 import { TriptychError } from '@app/contracts';
 import { GatewaysBehind } from '@app/migration';
@@ -45,7 +46,7 @@ export interface JobOptions extends Pace {
   /** See `ConnectOptions`. */
   readonly reportsAs?: string;
   /** An entry for the audit log, which is recorded before the job begins. */
-  readonly audit?: object;
+  readonly audit?: AuditNote;
 }
 
 /** Connects to the stores, runs the job, and sets the exit code. The job returns whether it succeeded. */

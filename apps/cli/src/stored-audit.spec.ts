@@ -27,8 +27,8 @@ it('never drops an entry silently', async () => {
   const { store, output, warnings } = recording();
   store.failNext(new TriptychError('STORE_READ_TIMEOUT', 'too slow'));
   await storeAudit(store, {}, output);
-  await connectCluster(undefined, { TRIPTYCH_SEEDS: '127.0.0.1:1' }).audit({}, output);
-  await connectCluster('no-such-cluster', {}).audit({}, output);
+  await connectCluster(undefined, { TRIPTYCH_SEEDS: '127.0.0.1:1' }).audit({ action: 'export user' }, output);
+  await connectCluster('no-such-cluster', {}).audit({ action: 'export user' }, output);
   expect(warnings).toEqual(Array(3).fill(expect.stringContaining('audit log')));
 });
 

@@ -5,8 +5,9 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { lastValueFrom } from 'rxjs';
+import type { AuditEntry } from '@app/admin-api';
 import type { ClusterConnection } from '@app/cluster-admin';
-import { AUDIT_ENTRIES_MAX, type AuditEntry } from '@app/cluster-agent';
+import { AUDIT_ENTRIES_MAX } from '@app/cluster-agent';
 import { BATCH_ITEMS_MAX, type RowKey, SHARED_TABLE } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import { type Output, userName } from '@app/terminal';

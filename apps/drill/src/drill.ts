@@ -20,7 +20,7 @@ import type { Load } from './plan-load.js';
 import { RegionWatch } from './region-watch.js';
 import { carryOutScript } from './script/carry-out-script.js';
 import type { DrillScript } from './script/drill-script.js';
-import { copiesOf, type ListCopies, rowPathsOf, whyNoCopies } from './target/list-copies.js';
+import { copiesOf, type ListCopies, rowKeysOf, whyNoCopies } from './target/list-copies.js';
 import { repeatsWrites } from './target/repeated-writes.js';
 import { requestTimeoutOf } from './target/request-timeout.js';
 import type { TestedCluster } from './target/tested-cluster.js';
@@ -63,10 +63,10 @@ export async function runDrill(
   try {
     const { lists, films } = await phase('filling lists', generator.prepare(plan));
     output.print(`      filled ${lists} lists with ${films} ${plan.list === undefined ? 'films' : 'items'}`);
-    const pathOf = notCompared === null && (await unlessAborted(rowPathsOf(cluster!, stores, plan.list, compared[0]!), signal));
-    if (!pathOf) notCompared ??= 'the rows of the list were not found on the store nodes';
+    const keyOf = notCompared === null && (await unlessAborted(rowKeysOf(cluster!, stores, plan.list, compared[0]!), signal));
+    if (!keyOf) notCompared ??= 'the rows of the list were not found on the store nodes';
     const copiesNow = async (users: readonly string[]): Promise<ListCopies[]> =>
-      pathOf ? copiesOf(cluster!, stores, pathOf, users, plan.setUpPerS) : [];
+      keyOf ? copiesOf(cluster!, stores, keyOf, users, plan.setUpPerS) : [];
     const copiesBefore = await unlessAborted(copiesNow(compared), signal);
     const volumesBefore = cluster && (await volumesOf(cluster, processes));
     const view = liveView(script, zones, output);

@@ -1,5 +1,6 @@
 /** The routes of the admin API, and who may call them. */
 import type { z } from 'zod';
+import type { AdminEndpoint, AdminMethod } from './admin-endpoint.js';
 
 /**
  * - `read`: changes nothing, and reveals neither secrets nor users' data.
@@ -27,7 +28,7 @@ export interface Caller {
 export const TOKEN_CALLER: Caller = { name: 'admin token', role: 'admin' };
 
 export interface AdminHandler<Body = unknown> {
-  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  readonly method: AdminMethod;
   /** Relative to /admin/. `:name` is a parameter, and a final `*` matches the rest of the path. */
   readonly path: string;
   readonly body?: z.ZodType<Body>;
@@ -42,13 +43,38 @@ export interface AdminHandler<Body = unknown> {
 }
 
 /** A route of a gateway or a store node. */
-export interface AdminRoute<Body = unknown> extends AdminHandler<Body> {
+export interface AdminRoute extends AdminHandler {
   /** What the route does, with its request body and response. This Markdown appears in docs/reference/admin-api.md. */
   readonly description: string;
 }
 
-/** Infers the type of the body from the route's schema. */
-export const adminRoute = <Body>(route: AdminRoute<Body>): AdminRoute => route as AdminRoute;
+type Immutable<T> = T extends object ? { readonly [Key in keyof T]: Immutable<T[Key]> } : T;
+type FieldOf<T> = T extends object ? keyof T : never;
+
+/** Requires a schema that accepts every `Body`, and knows each of its fields. */
+type SchemaCheck<Body, Input> = [Body, FieldOf<Body>] extends [Immutable<Input>, FieldOf<Input>]
+  ? unknown
+  : { readonly body: 'a schema that accepts the body in the route table' };
+
+interface Implementation<Response, Parameter extends string, Parsed, Input> extends Omit<
+  AdminRoute,
+  'method' | 'path' | 'body' | 'handle'
+> {
+  readonly body?: z.ZodType<Parsed, Input>;
+  readonly handle: (
+    body: Parsed,
+    parameters: Readonly<Record<Parameter, string>>,
+    caller: Caller,
+  ) => Response | Promise<Response>;
+}
+
+/** Implements a row of route-table.ts. The compiler checks the schema and the response against that row. */
+export function adminRoute<Response, Body, Parameter extends string, Parsed = undefined, Input = undefined>(
+  { method, pattern }: AdminEndpoint<Response, Body, Parameter>,
+  implementation: Implementation<NoInfer<Response>, NoInfer<Parameter>, Parsed, Input> & NoInfer<SchemaCheck<Body, Input>>,
+): AdminRoute {
+  return { method, path: pattern, ...implementation } as AdminRoute;
+}
 
 export const accessOf = ({ access, method }: AdminHandler): Access => access ?? (method === 'GET' ? 'read' : 'write');
 

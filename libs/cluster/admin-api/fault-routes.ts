@@ -3,7 +3,8 @@ import { z } from 'zod';
 import { ID_PATTERN, TriptychError } from '@app/contracts';
 import { type Cancel, type Clock, stopClockInPauses } from '@app/time';
 import type { LinkFaults, LinkRule } from '@app/wire';
-import type { AdminRoute } from './admin-route.js';
+import { type AdminRoute, adminRoute } from './admin-route.js';
+import { ADMIN_API } from './route-table.js';
 
 /** The faults that a process allows. Without `links`, it allows only service faults. */
 export interface InjectableFaults {
@@ -70,17 +71,18 @@ const ServiceFaultBody = z
 
 /** The bodies other than that of a link fault, by the field that identifies them. */
 const BODIES = { clockSkewMs: ClockFaultBody, pause: PauseFaultBody, disk: DiskFaultBody, service: ServiceFaultBody };
-type FaultBody = z.infer<typeof LinkFaultBody | (typeof BODIES)[keyof typeof BODIES]>;
+type FaultSchema = typeof LinkFaultBody | (typeof BODIES)[keyof typeof BODIES];
+type FaultBody = z.output<FaultSchema>;
 
 /** Selects the schema by the fields of the body, because a union would report only that no alternative matched. */
-const Fault: z.ZodType<FaultBody> = z.unknown().transform((body, context): FaultBody => {
+const Fault = z.unknown().transform((body, context): FaultBody => {
   const isNamed = (field: string): boolean => typeof body === 'object' && body !== null && field in body;
   const schema: z.ZodType<FaultBody> = Object.entries(BODIES).find(([field]) => isNamed(field))?.[1] ?? LinkFaultBody;
   const read = schema.safeParse(body);
   if (read.success) return read.data;
   for (const { message, path } of read.error.issues) context.addIssue({ code: 'custom', message, path: [...path] });
   return z.NEVER;
-});
+}) as z.ZodType<FaultBody, z.input<FaultSchema>>;
 
 const Renewal = z.strictObject({ ids: z.array(z.string()).max(1_000), leaseMs });
 
@@ -142,7 +144,7 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
     log.warn({ lifted: ids }, 'faults lifted');
     return { lifted: ids };
   };
-  const liftOne = ({ id = '' }: Readonly<Record<string, string>>) => {
+  const liftOne = (id: string) => {
     if (injected.has(id)) return lift([id]);
     // The drill of release 0.1.0 matches on "no such fault".
     throw new TriptychError('ROUTE_UNKNOWN', 'no such fault is active', { id }, { reasonCode: 'unknown-fault' });
@@ -153,39 +155,31 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
     return { renewed };
   };
 
-  const post: AdminRoute<FaultBody> = { method: 'POST', path: 'faults', description: INJECTION, body: Fault, handle: add };
-  const put: AdminRoute<z.infer<typeof Renewal>> = {
-    method: 'PUT',
-    path: 'faults/lease',
+  const post = adminRoute(ADMIN_API.injectFault, { description: INJECTION, body: Fault, handle: add });
+  const put = adminRoute(ADMIN_API.renewFaults, {
     isAudited: false,
     description:
       'Renews the leases of faults. The body is `{"ids": ["1"], "leaseMs": 5000}`. Returns `{"renewed": ["1"]}`, which ' +
       'omits faults that have ended.',
     body: Renewal,
     handle: renewAll,
-  };
+  });
   const routes = [
     post,
     put,
-    {
-      method: 'GET',
-      path: 'faults',
+    adminRoute(ADMIN_API.faults, {
       description: 'Returns the active faults with their ids, as `{"faults": [...]}`. A service fault also has `callsHit`.',
       handle: list,
-    },
-    {
-      method: 'DELETE',
-      path: 'faults',
+    }),
+    adminRoute(ADMIN_API.removeFaults, {
       description: 'Removes all faults. Returns `{"lifted": ["1", "2"]}`.',
       handle: () => lift([...injected.keys()]),
-    },
-    {
-      method: 'DELETE',
-      path: 'faults/:id',
+    }),
+    adminRoute(ADMIN_API.removeFault, {
       description: 'Removes one fault. Returns `{"lifted": ["1"]}`, or status 404 if the fault is not active.',
-      handle: (_, parameters) => liftOne(parameters),
-    },
-  ] as AdminRoute[];
+      handle: (_, { id }) => liftOne(id),
+    }),
+  ];
   return faults === null
     ? routes.map(({ method, path, description }) => ({ method, path, description, handle: () => allowed(faults) }))
     : routes;

@@ -3,9 +3,10 @@
  * every key verifies. No request fails as long as each stage begins only after all processes have applied the previous stage.
  */
 import { TriptychError } from '@app/contracts';
-import type { TlsState } from '@app/wire';
 import { z } from 'zod';
-import type { AdminRoute } from './admin-route.js';
+import { type AdminRoute, adminRoute } from './admin-route.js';
+import type { ProcessKeys } from './messages/process-messages.js';
+import { ADMIN_API } from './route-table.js';
 
 /** Bounds the work of rejecting an invalid token, which is checked against every key. */
 const KEYS_MAX = 8;
@@ -47,27 +48,12 @@ export async function applyKeyStage<Key>(list: KeyList<Key>, { stage, expected }
   return idsOf(next);
 }
 
-/** The response of `GET /admin/keys`. */
-export interface ProcessKeys {
-  /** The first id is that of the signing key. Null if a store node cannot read its secret file. */
-  readonly tokenKeyIds: readonly string[] | null;
-  /** Whether the token secrets come from the cluster state rather than from TRIPTYCH_SECRET_FILE. */
-  readonly hasManagedSecrets: boolean;
-  /** Whether the process uses TLS with certificates that the cluster issues. */
-  readonly hasManagedCertificates: boolean;
-  /** The regions whose token secrets the process also accepts. Absent if there are none. */
-  readonly regions?: readonly { readonly name: string; readonly isLinked: boolean }[];
-  readonly tls: TlsState | null;
-}
-
 /** @param reloaded rereads the key files of the process, and returns the keys */
 export function keysRoute(reloaded: () => ProcessKeys): AdminRoute {
-  return {
-    method: 'GET',
-    path: 'keys',
+  return adminRoute(ADMIN_API.keys, {
     description:
       'Rereads the key files, and returns the ids of the token secrets in use (`tokenKeyIds`) and the state of the certificates ' +
       '(`tls`). `triptych rotate` uses this call to learn when a stage has taken effect. The response contains no secrets.',
     handle: reloaded,
-  };
+  });
 }

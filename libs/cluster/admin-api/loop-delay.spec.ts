@@ -1,7 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { TOKEN_CALLER } from './admin-route.js';
-import { type LoopDelay, loopDelayRoute } from './loop-delay.js';
+import { loopDelayRoute } from './loop-delay.js';
+import type { LoopDelay } from './messages/process-messages.js';
 
 describe('the delay of the event loop', () => {
   it('is measured since the last call', async () => {

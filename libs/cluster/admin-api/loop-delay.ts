@@ -1,21 +1,14 @@
 /** Measures how long the event loop keeps sockets and timers waiting. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { AdminRoute } from './admin-route.js';
+import { type AdminRoute, adminRoute } from './admin-route.js';
+import type { LoopDelay } from './messages/process-messages.js';
+import { ADMIN_API } from './route-table.js';
 
 const PERIOD_MS = 10;
 
-/** The delay since the previous call. The first call returns zeros. */
-export interface LoopDelay {
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-  readonly maxMs: number;
-}
-
 export function loopDelayRoute(): AdminRoute {
   let watch: ReturnType<typeof monitorEventLoopDelay> | null = null;
-  return {
-    method: 'POST',
-    path: 'loop-delay',
+  return adminRoute(ADMIN_API.loopDelay, {
     isAudited: false,
     description:
       'Returns the event loop delay since the previous call, as `{"p50Ms": 0.1, "p99Ms": 2.3, "maxMs": 14.0}`. The ' +
@@ -31,5 +24,5 @@ export function loopDelayRoute(): AdminRoute {
       watch.reset();
       return found;
     },
-  };
+  });
 }

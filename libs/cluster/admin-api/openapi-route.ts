@@ -1,16 +1,15 @@
 /** Describes the admin API in OpenAPI 3.1, from the same routes that are served. */
 import { z } from 'zod';
 import { PROBLEM_JSON } from '@app/http';
-import { accessOf, type AdminRoute } from './admin-route.js';
+import { accessOf, type AdminRoute, adminRoute } from './admin-route.js';
+import { ADMIN_API } from './route-table.js';
 
 /** @param routes returns all routes of the process, including this one */
 export function openApiRoute(routes: () => readonly AdminRoute[]): AdminRoute {
-  return {
-    method: 'GET',
-    path: 'openapi.json',
+  return adminRoute(ADMIN_API.openApi, {
     description: 'Returns the OpenAPI 3.1 description of the admin routes of this process.',
     handle: () => openApiOf(routes()),
-  };
+  });
 }
 
 /** Returns the path of a route with its parameters in braces, such as `/admin/rows/{table}/{row}`. */

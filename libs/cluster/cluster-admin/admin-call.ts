@@ -1,18 +1,16 @@
 import { readFileSync } from 'node:fs';
-import type { AdminCall } from '@app/cluster-agent';
+import type { AdminCall } from '@app/admin-api';
 import type { Environment } from '@app/environment';
 import { CommandError } from '@app/terminal';
 import type { WireNetwork } from '@app/wire';
 import type { ClusterRecord, ProcessRecord } from './cluster-file.js';
-
-export type { AdminCall };
 
 /** The part of a `ClusterConnection` that calls the admin ports of single processes. */
 export interface AdminConnection {
   /** @throws CommandError if the cluster is not running, or was selected by TRIPTYCH_SEEDS without a credential */
   readonly status: () => Promise<ClusterRecord>;
   /** @throws CommandError if the process rejects the call; another Error if it fails, is unreachable or times out */
-  readonly admin: <T>(process: ProcessRecord, call: AdminCall) => Promise<T>;
+  readonly admin: <T>(process: ProcessRecord, call: AdminCall<T>) => Promise<T>;
 }
 
 /** How a `ClusterConnection` reaches the processes of its cluster. */
@@ -28,7 +26,7 @@ export interface ClusterAccess extends AdminConnection {
    * @throws CommandError if the call is rejected or fails. If there was a response, `cause.status` is its HTTP status, and
    *   `reasonCodeOf` returns its reason code.
    */
-  call<T>(call: AdminCall): Promise<T>;
+  call<T>(call: AdminCall<T>): Promise<T>;
 }
 
 /**
@@ -38,7 +36,7 @@ export interface ClusterAccess extends AdminConnection {
 export async function adminCall<T>(
   tokenFile: string,
   { adminPort, name }: ProcessRecord,
-  { method, path, body, timeoutMs }: AdminCall,
+  { method, path, body, timeoutMs }: AdminCall<T>,
 ): Promise<T> {
   const token = readFileSync(tokenFile, 'utf8').trim();
   const response = await fetch(`http://127.0.0.1:${adminPort}/admin/${path}`, {

@@ -3,8 +3,7 @@
  * (local-connection.ts) and a production deployment (production-connection.ts), so that a command need not check the kind of
  * cluster.
  */
-import type { KeyStage } from '@app/admin-api';
-import type { CreatedInvitation, Grant, NamedProcess } from '@app/cluster-agent';
+import type { AuditNote, CreatedInvitation, InvitationRequest, KeyStage, NamedProcess } from '@app/admin-api';
 import type { Address } from '@app/environment';
 import type { Output } from '@app/terminal';
 import type { ClusterAccess } from './admin-call.js';
@@ -32,7 +31,7 @@ export interface ClusterConnection extends ClusterAccess {
   /** Replaces the caller's credential. Resolves to null, or to the reason why the command cannot replace it. */
   rotateCredential(output: Output): Promise<string | null>;
   /** Records a command in the store nodes' audit log, or warns that it could not. Never fails. */
-  audit(entry: object, output: Output): Promise<void>;
+  audit(entry: AuditNote, output: Output): Promise<void>;
 
   /**
    * Returns a client for the supervisor, which starts and stops processes and issues access tokens.
@@ -54,7 +53,7 @@ export interface ClusterConnection extends ClusterAccess {
   /** Returns the processes that hosts have enrolled, including store nodes that are not members. */
   enrolledProcesses(): Promise<readonly NamedProcess[]>;
   /** @throws CommandError if the cluster cannot issue the invitation, or does not respond */
-  invite(grant: Grant & { readonly expiresInMs?: number | undefined }, output: Output): Promise<CreatedInvitation>;
+  invite(grant: InvitationRequest, output: Output): Promise<CreatedInvitation>;
   /** Whether the link to another region leaves the machine, and therefore needs TLS with managed certificates. */
   readonly needsTlsBetweenRegions: boolean;
 

@@ -4,12 +4,12 @@
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import type { DescribedCredential } from '@app/admin-api';
 import type { ZoneId } from '@app/contracts';
 import type { Address, Engine, TlsMode } from '@app/environment';
 import { replaceFile } from '@app/files';
 import type { Survival } from '@app/store';
 import { CommandError } from '@app/terminal';
-import type { DescribedCredential } from '@app/cluster-agent';
 
 export const CLUSTER_FORMAT = 1;
 export const CLUSTER_FILE = 'cluster.json';

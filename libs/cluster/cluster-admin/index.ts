@@ -1,5 +1,5 @@
 /** Administers a running cluster through a `ClusterConnection`. */
-export { adminCall, type AdminCall, type AdminConnection } from './admin-call.js';
+export { adminCall, type AdminConnection } from './admin-call.js';
 export { type BackedUpCluster, readRing, wireFailureReason } from './backup/backed-up-cluster.js';
 export { type BackupReport, BACKUPS_FILE, type BackupState, readReport, writeReport } from './backup/backups-file.js';
 export { injectFault, removeFault } from './injected-faults.js';
@@ -34,7 +34,7 @@ export {
 export { changeMembers } from './membership/change-members.js';
 export { localNodes, type StoreProcesses } from './membership/local-nodes.js';
 export { listMembers, memberListLines } from './membership/member-list.js';
-export { type MembersState, readMembers } from './membership/read-members.js';
+export { readMembers } from './membership/read-members.js';
 export { pollProcesses, runningProcesses, trustedGateways } from './poll-processes.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { reasonCodeOf } from './reason-code.js';

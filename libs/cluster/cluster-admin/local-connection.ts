@@ -1,5 +1,5 @@
 /** A `ClusterConnection` to a local cluster, through the files and the supervisor's socket in its data directory. */
-import type { AdminCall } from '@app/cluster-agent';
+import { ADMIN_API, type AdminCall, callTo } from '@app/admin-api';
 import { backupConfiguration, type Environment } from '@app/environment';
 import { CommandError, commandTo, UsageError } from '@app/terminal';
 import { adminCall, type AdminConnection } from './admin-call.js';
@@ -48,7 +48,7 @@ export function localConnection(dataDirectory: string, environment: Environment)
       return null;
     },
     async audit(body, { warn }) {
-      await this.call({ method: 'POST', path: 'audit', body, timeoutMs: CALL_TIMEOUT_MS }).catch((error: Error) =>
+      await this.call(callTo(ADMIN_API.addAuditNote, { body, timeoutMs: CALL_TIMEOUT_MS })).catch((error: Error) =>
         warn(`the audit log may not show this command: ${error.message}`),
       );
     },
@@ -75,7 +75,7 @@ export function localConnection(dataDirectory: string, environment: Environment)
     },
     enrolledProcesses: async () => [],
     async invite(body) {
-      if (body.for === 'operator') return this.call({ method: 'POST', path: 'invitations', body, timeoutMs: CALL_TIMEOUT_MS });
+      if (body.for === 'operator') return this.call(callTo(ADMIN_API.invite, { body, timeoutMs: CALL_TIMEOUT_MS }));
       throw new UsageError(`a local cluster has no other hosts: add a store node with ${commandTo('members', 'add', 'ZONE')}`);
     },
     needsTlsBetweenRegions: false,
@@ -100,9 +100,9 @@ export function localConnection(dataDirectory: string, environment: Environment)
  * Probes all running store nodes with a read, and sends the call only to the first that responds. A call with side effects is
  * therefore sent only once.
  */
-async function callAnyStore<T>({ status, admin }: AdminConnection, call: AdminCall): Promise<T> {
+async function callAnyStore<T>({ status, admin }: AdminConnection, call: AdminCall<T>): Promise<T> {
   const stores = (await status()).processes.filter(({ role, state }) => role === 'store' && state === 'running');
-  const probe = { method: 'GET', path: 'cluster', timeoutMs: PROBE_TIMEOUT_MS } as const;
+  const probe = callTo(ADMIN_API.cluster, { timeoutMs: PROBE_TIMEOUT_MS });
   const store = await Promise.any(stores.map((one) => admin(one, probe).then(() => one))).catch((error: AggregateError) => {
     const isOlder = error.errors.some((failure) => failure instanceof CommandError);
     const message = isOlder
@@ -110,7 +110,7 @@ async function callAnyStore<T>({ status, admin }: AdminConnection, call: AdminCa
       : 'no store node responds';
     throw new CommandError(message, { cause: isOlder ? { status: 404 } : error });
   });
-  return admin<T>(store, call).catch((error: Error) => {
+  return admin(store, call).catch((error: Error) => {
     throw error instanceof CommandError ? error : new CommandError(error.message, { cause: error.cause });
   });
 }

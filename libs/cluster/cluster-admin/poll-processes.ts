@@ -1,3 +1,4 @@
+import { type AdminEndpoint, callTo } from '@app/admin-api';
 import type { AdminConnection } from './admin-call.js';
 import type { ProcessRecord, ProcessRole } from './cluster-file.js';
 
@@ -9,14 +10,14 @@ export async function runningProcesses(cluster: AdminConnection, ...roles: reado
   return (await cluster.status()).processes.filter(({ role, state }) => roles.includes(role) && state === 'running');
 }
 
-/** Reads `/admin/<path>` from all the processes at once. Returns the responses in order, with null for each failed call. */
+/** Reads from all the processes at once. Returns the responses in order, with null for each failed call. */
 export function pollProcesses<T>(
   cluster: AdminConnection,
   processes: readonly ProcessRecord[],
-  path: string,
+  from: AdminEndpoint<T>,
   timeoutMs: number = POLL_TIMEOUT_MS,
 ): Promise<(T | null)[]> {
-  return Promise.all(processes.map((process) => cluster.admin<T>(process, { method: 'GET', path, timeoutMs }).catch(() => null)));
+  return Promise.all(processes.map((process) => cluster.admin(process, callTo(from, { timeoutMs })).catch(() => null)));
 }
 
 /** Omits replicas, whose reports an application's code writes, unless there are no other gateways. */

@@ -2,7 +2,7 @@
  * Checks whether gateways and store nodes are fully serving, which shows whether it is safe to stop the processes of another
  * zone. See docs/operate/upgrade.md.
  */
-import type { Features, StoreReport } from '@app/admin-api';
+import { ADMIN_API, type Features, type StoreReport } from '@app/admin-api';
 import type { ReasonCode } from '@app/contracts';
 import { latestFirst } from '@app/store';
 import { commandTo } from '@app/terminal';
@@ -23,7 +23,7 @@ export async function notServingReason(cluster: AdminConnection, processes: read
   if (down !== undefined) return `${down.name} is not running`;
   const stores = processes.filter(({ role }) => role === 'store');
   const states = new Map(
-    (await pollProcesses<StoreReport>(cluster, stores, 'state')).map((state, i) => [stores[i]!.name, state]),
+    (await pollProcesses(cluster, stores, ADMIN_API.storeState)).map((state, i) => [stores[i]!.name, state]),
   );
   for (const process of processes) {
     const reason = process.role === 'store' ? storeProblem(process.name, states) : await gatewayProblem(process);
@@ -103,6 +103,6 @@ export async function membershipProblem(cluster: AdminConnection): Promise<strin
 }
 
 async function readStores(cluster: AdminConnection): Promise<StoreStats[]> {
-  const states = await pollProcesses<StoreReport>(cluster, await runningProcesses(cluster, 'store'), 'state');
+  const states = await pollProcesses(cluster, await runningProcesses(cluster, 'store'), ADMIN_API.storeState);
   return states.flatMap((state) => state?.store ?? []);
 }

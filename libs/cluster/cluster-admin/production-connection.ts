@@ -1,6 +1,6 @@
 /** A `ClusterConnection` to a production deployment, whose processes run on hosts that a command cannot control. */
-import type { GatewayReport } from '@app/admin-api';
-import { type ClusterDescription, type CreatedInvitation, NoResponse } from '@app/cluster-agent';
+import { ADMIN_API, callTo } from '@app/admin-api';
+import { NoResponse } from '@app/cluster-agent';
 import { backupConfiguration, type Environment } from '@app/environment';
 import { LocalSockets, retried } from '@app/runtime';
 import { CommandError } from '@app/terminal';
@@ -31,7 +31,7 @@ export function productionConnection(origin: Origin, access: ClusterAccess, envi
     dataDirectory: null,
     hasCredential: origin.kind !== 'seeds',
     async isReadOnly() {
-      const { caller } = await this.call<ClusterDescription>({ method: 'GET', path: 'cluster', timeoutMs: 4_000 });
+      const { caller } = await this.call(callTo(ADMIN_API.cluster, { timeoutMs: 4_000 }));
       return caller.role === 'read-only';
     },
     async rotateCredential(output) {
@@ -45,7 +45,7 @@ export function productionConnection(origin: Origin, access: ClusterAccess, envi
     },
     async audit(body, { warn }) {
       if (!this.hasCredential) return warn('the audit log does not show this command, because it runs without a credential');
-      await this.call({ method: 'POST', path: 'audit', body, timeoutMs: CALL_TIMEOUT_MS }).catch((error: Error) =>
+      await this.call(callTo(ADMIN_API.addAuditNote, { body, timeoutMs: CALL_TIMEOUT_MS })).catch((error: Error) =>
         warn(`the audit log may not show this command: ${error.message}`),
       );
     },
@@ -58,7 +58,7 @@ export function productionConnection(origin: Origin, access: ClusterAccess, envi
     withCurrentPids: async (known) => known,
     async isGatewayReady(gateway) {
       // The HTTP port may be reachable only through a load balancer.
-      const [state] = await pollProcesses<GatewayReport>(this, [gateway], 'state', CALL_TIMEOUT_MS);
+      const [state] = await pollProcesses(this, [gateway], ADMIN_API.gatewayState, CALL_TIMEOUT_MS);
       return state ? !state.draining && (state.notReadyReason ?? state.obstacle ?? null) === null : false;
     },
     async storeSeeds() {
@@ -69,19 +69,16 @@ export function productionConnection(origin: Origin, access: ClusterAccess, envi
       return changeHosts(this, command, output);
     },
     async enrolledProcesses() {
-      return (await this.call<ClusterDescription>({ method: 'GET', path: 'cluster', timeoutMs: RESPONSE_TIMEOUT_MS })).processes;
+      return (await this.call(callTo(ADMIN_API.cluster, { timeoutMs: RESPONSE_TIMEOUT_MS }))).processes;
     },
     invite(body, { warn }) {
-      return retried(
-        () => this.call<CreatedInvitation>({ method: 'POST', path: 'invitations', body, timeoutMs: CALL_TIMEOUT_MS }),
-        {
-          intervalMs: RETRY_MS,
-          timeoutMs: origin.kind === 'host' ? STARTUP_MS : 0,
-          // A host resets its admin connections when the cluster starts. A token that was lost on the way merely expires.
-          isTemporary: (error) => error instanceof ClusterUnreachable || error.cause instanceof NoResponse,
-          onFirstRetry: () => warn('waiting for triptych serve to start'),
-        },
-      );
+      return retried(() => this.call(callTo(ADMIN_API.invite, { body, timeoutMs: CALL_TIMEOUT_MS })), {
+        intervalMs: RETRY_MS,
+        timeoutMs: origin.kind === 'host' ? STARTUP_MS : 0,
+        // A host resets its admin connections when the cluster starts. A token that was lost on the way merely expires.
+        isTemporary: (error) => error instanceof ClusterUnreachable || error.cause instanceof NoResponse,
+        onFirstRetry: () => warn('waiting for triptych serve to start'),
+      });
     },
     needsTlsBetweenRegions: true,
 

@@ -1,6 +1,6 @@
+import type { MembersState } from '@app/admin-api';
 import { nodeId } from '@app/contracts';
 import { expect, it } from 'vitest';
-import type { MembersState } from './membership/read-members.js';
 import { changeLines, detailLines } from './status-report.js';
 import type { Survey } from './status/survey.js';
 

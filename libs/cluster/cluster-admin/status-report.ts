@@ -1,10 +1,10 @@
 /** Formats what `triptych status` and `triptych members history` show. */
+import type { MembersState } from '@app/admin-api';
 import type { FollowerLag } from '@app/contracts';
 import { type HistoryEntry, hostsIn, workersIn } from '@app/store';
 import { counted, tableOf } from '@app/terminal';
 import type { BackupReport } from './backup/backups-file.js';
 import type { ClusterRecord } from './cluster-file.js';
-import type { MembersState } from './membership/read-members.js';
 import { featuresOf } from './process-health.js';
 import type { RegionStatus } from './regions/read-regions.js';
 import { lagLines, versionOf } from './settings/gateway-versions.js';

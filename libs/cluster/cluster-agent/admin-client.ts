@@ -8,24 +8,13 @@ import { Agent, type AgentOptions, request as httpsRequest, type RequestOptions 
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createSecureContext, type TLSSocket } from 'node:tls';
+import type { AdminCall } from '@app/admin-api';
 import { type CertifiedKey, fingerprintOf } from '@app/certificates';
 import { ERRORS, type ErrorCode, knownReasonCode, TriptychError } from '@app/contracts';
 import { type Address, textOfAddresses } from '@app/environment';
 import { type LocalSockets, rememberedLookup } from '@app/runtime';
 
-export interface AdminCall {
-  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  /** Relative to `/admin/`. */
-  readonly path: string;
-  readonly body?: object;
-  readonly timeoutMs: number;
-  /** Multiplies `timeoutMs` and the timeout for connecting. Default: 1. */
-  readonly patience?: number;
-  /** A longer response fails the call. Default: no limit. */
-  readonly responseMaxBytes?: number;
-}
-
-type AbortableCall = AdminCall & { readonly signal?: AbortSignal };
+type AbortableCall<T> = AdminCall<T> & { readonly signal?: AbortSignal };
 
 export interface AdminTarget extends Address {
   /** Decides by the fingerprint of the server's key whether to send the request. */
@@ -99,14 +88,14 @@ export class AdminClient {
   }
 
   /** @throws TriptychError with the server's problem, or NoResponse */
-  call<T>(target: AdminTarget, call: AbortableCall, headers: Readonly<Record<string, string>> = {}): Promise<T> {
+  call<T>(target: AdminTarget, call: AbortableCall<T>, headers: Readonly<Record<string, string>> = {}): Promise<T> {
     return this.callWith(target, call, () => call.body, headers);
   }
 
   /** Works like `call`, for a body that depends on the server's key. */
   async callWith<T>(
     target: AdminTarget,
-    { method, path, timeoutMs, patience, signal, responseMaxBytes = Infinity }: AbortableCall,
+    { method, path, timeoutMs, patience, signal, responseMaxBytes = Infinity }: AbortableCall<T>,
     bodyFor: (serverKey: string) => object | undefined,
     headers: Readonly<Record<string, string>> = {},
   ): Promise<T> {

@@ -6,14 +6,13 @@
  *     tls/            its managed certificates (managed-certificates.ts)
  */
 import path from 'node:path';
+import type { ProcessRole, ReplicaPass, StateEntries } from '@app/admin-api';
 import type { CertifiedKey } from '@app/certificates';
 import type { ListRights } from '@app/contracts';
 import { CommandError } from '@app/terminal';
 import type { Clock } from '@app/time';
 import { type AgentFiles, systemFiles } from './agent-ports.js';
-import type { ReplicaPass } from './applications/replica-messages.js';
-import { ClusterState, type StateEntries } from './cluster-state.js';
-import type { ProcessRole } from './state-keys.js';
+import { ClusterState } from './cluster-state.js';
 
 export interface AgentIdentity {
   readonly clusterId: string;

@@ -1,10 +1,9 @@
 /** The options of a `ClusterAgent`, and how they follow from the configuration of a process. */
 import { hostname } from 'node:os';
-import { secretsIn } from '@app/admin-api';
+import { type ProcessAddress, type ProcessRole, type Program, secretsIn } from '@app/admin-api';
 import type { Address, GatewayConfiguration, StoreConfiguration, TlsMode } from '@app/environment';
 import type { LocalSockets } from '@app/runtime';
 import { hostSockets } from './host-sockets.js';
-import type { ProcessAddress, ProcessRole, Program } from './state-keys.js';
 
 export interface AgentOptions {
   /** TRIPTYCH_CLUSTER_DIR. */

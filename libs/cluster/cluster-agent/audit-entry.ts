@@ -1,6 +1,5 @@
 /** Turns an admin call into an entry of the audit log. */
-import { type AuditedCall, TOKEN_CALLER } from '@app/admin-api';
-import type { AuditEntry } from './state-keys.js';
+import { type AuditedCall, type AuditEntry, TOKEN_CALLER } from '@app/admin-api';
 
 const TEXT_MAX = 500;
 /** The values of fields with these names are not recorded. */

@@ -5,22 +5,31 @@
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { delayWhen, filter, map, merge, NEVER, Observable, startWith, Subscription, take } from 'rxjs';
+import {
+  ADMIN_API,
+  type AdminCall,
+  type AuditEntry,
+  callTo,
+  type IssuedCertificate,
+  type NamedProcess,
+  type StateEntries,
+} from '@app/admin-api';
 import { type CertifiedKey, newManagedAuthority } from '@app/certificates';
 import { type CertifiedName, nodeId, type RingMember, TriptychError } from '@app/contracts';
 import { ConfigurationError } from '@app/environment';
 import { type Clock, pollTimers, type Random, repeat } from '@app/time';
-import { type AdminCall, NoResponse } from './admin-client.js';
+import { NoResponse } from './admin-client.js';
 import { type AgentIdentity, createAgentDirectory, openState, readIdentity } from './agent-directory.js';
 import type { AgentLog, AgentOptions } from './agent-options.js';
 import { type AdminCaller, type AgentPorts, systemPorts } from './agent-ports.js';
 import { ReplicaList } from './applications/replica-list.js';
 import { ReplicaReports } from './applications/replica-reports.js';
 import { replicaView } from './applications/replica-view.js';
-import { type ClusterState, GATEWAY_CALLS, type StateEntries } from './cluster-state.js';
-import { issue, type IssuedCertificate, ManagedCertificates } from './managed-certificates.js';
+import { type ClusterState, GATEWAY_CALLS } from './cluster-state.js';
+import { issue, ManagedCertificates } from './managed-certificates.js';
 import { credentialWith, isRemoved, processesIn, storesIn } from './principals.js';
 import { RegionTrust } from './regions/region-trust.js';
-import { change, type AuditEntry, type CredentialEntry, type NamedProcess, type StateChanges } from './state-keys.js';
+import { change, type CredentialEntry, type StateChanges } from './state-keys.js';
 import { StatePulls } from './sync/state-pulls.js';
 import { StatePushes } from './sync/state-pushes.js';
 
@@ -39,7 +48,7 @@ const EXIT_AFTER_REMOVAL_MS = 5_000;
 const FIRST_CERTIFICATE_LATE_MS = 30_000;
 /** Keeps an application from exhausting the memory of the store node that calls it. */
 const REPLICA_RESPONSE = { responseMaxBytes: 4 * 1024 * 1024 };
-const RENEWAL = { method: 'POST', path: 'cluster/certificate', timeoutMs: 3_000 } as const;
+const RENEWAL = callTo(ADMIN_API.renewCertificate, { timeoutMs: 3_000 });
 
 export class ClusterAgent {
   readonly state: ClusterState;
@@ -223,7 +232,7 @@ export class ClusterAgent {
    * Calls the admin port of a process, which can be this one.
    * @throws TriptychError with the process's problem; ITEM_NOT_FOUND if it is unknown; SERVICE_UNREACHABLE if it does not respond
    */
-  async call<T>(name: string, call: AdminCall, headers?: Readonly<Record<string, string>>): Promise<T> {
+  async call<T>(name: string, call: AdminCall<T>, headers?: Readonly<Record<string, string>>): Promise<T> {
     const member = this.processes().find((process) => process.name === name);
     const { address, key } = member ?? this.replicas.all().find((replica) => replica.name === name) ?? {};
     if (address === undefined) throw new TriptychError('ITEM_NOT_FOUND', `the cluster has no process ${JSON.stringify(name)}`);
@@ -233,7 +242,7 @@ export class ClusterAgent {
     const host = name === this.options.name ? '127.0.0.1' : address.host;
     try {
       const target = { host, port: address.adminPort, isTrusted: (shown: string) => shown === key };
-      return await this.#client.call<T>(target, member ? call : { ...call, ...REPLICA_RESPONSE }, headers);
+      return await this.#client.call(target, member ? call : { ...call, ...REPLICA_RESPONSE }, headers);
     } catch (error) {
       throw error instanceof NoResponse ? new TriptychError('SERVICE_UNREACHABLE', `${name} at ${error.message}`) : error;
     }
@@ -351,7 +360,7 @@ export class ClusterAgent {
       const isDue = certificates.isDue && !this.isRemoved;
       certificates.write(isDue && role === 'store' ? this.issue([{ clusterId, role, name }]) : null);
       if (isDue && role === 'gateway') {
-        this.#renewal ??= (this.replica?.renewCertificate() ?? this.#pulls.callStore<CertifiedKey>(RENEWAL))
+        this.#renewal ??= (this.replica?.renewCertificate() ?? this.#pulls.callStore(RENEWAL))
           .then((renewed) => certificates.write(renewed))
           .finally(() => (this.#renewal = null));
         await this.#renewal;

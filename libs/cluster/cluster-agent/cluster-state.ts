@@ -8,23 +8,9 @@
  */
 import { createHash } from 'node:crypto';
 import { type Observable, Subject } from 'rxjs';
+import type { ProcessRole, StateEntries, StateEntry } from '@app/admin-api';
 import type { Clock } from '@app/time';
-import {
-  FOR_GATEWAYS,
-  type Invitation,
-  type ProcessRole,
-  type StateChanges,
-  type StateKey,
-  type StateValues,
-} from './state-keys.js';
-
-export interface StateEntry {
-  /** Usually the Unix time of the write, in ms. Negative for a default. */
-  readonly version: number;
-  /** Null if the key was deleted. */
-  readonly value: unknown;
-}
-export type StateEntries = Readonly<Record<string, StateEntry>>;
+import { FOR_GATEWAYS, type Invitation, type StateChanges, type StateKey, type StateValues } from './state-keys.js';
 
 /** The version of a value that a store node has read from a file for a replica. The last such value to arrive wins. */
 export const UNVERSIONED = -1;

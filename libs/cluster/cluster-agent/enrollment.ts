@@ -5,11 +5,11 @@
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
+import { ADMIN_API, type Applicant, callTo, type Enrolled } from '@app/admin-api';
 import { ID_PATTERN } from '@app/contracts';
 import { type Address, textOfAddresses } from '@app/environment';
 import { NoResponse } from './admin-client.js';
 import type { AdminCaller } from './agent-ports.js';
-import type { StateEntries } from './cluster-state.js';
 
 export const Name = z.string().regex(ID_PATTERN, { error: '1 to 128 characters of A-Z a-z 0-9 . _ ~ -' });
 export const Fingerprint = z.string().regex(/^[\w-]{43}$/, { error: 'the fingerprint of a key' });
@@ -24,25 +24,12 @@ export const AddressSchema = z.object({
 /** Leaves room for the prefix and the number in the names of processes. */
 const Zone = Name.max(100);
 const invited = { invitation: z.string().max(64) };
-export const Applicant = z.discriminatedUnion('for', [
+export const ApplicantSchema = z.discriminatedUnion('for', [
   z.object({ for: z.literal('host'), ...invited, zone: Zone, gatewayKey: Fingerprint }),
   z.object({ for: z.literal('gateway'), ...invited, zone: Zone }),
   z.object({ for: z.literal('operator'), ...invited }),
-  // A process that is configured by variables uses the admin token as the secret.
   z.object({ for: z.literal('process'), clusterId: Name, name: Name, role: z.enum(['store', 'gateway']), zone: Name }),
 ]);
-export type Applicant = z.infer<typeof Applicant>;
-
-export interface Enrolled {
-  readonly proof: string;
-  readonly clusterId: string;
-  /** The name of the operator or process. A host has two: that of its store node, and that of its gateway. */
-  readonly names: readonly string[];
-  /** The part of the cluster state that the applicant may have. */
-  readonly entries: StateEntries;
-  /** Absent in earlier releases. */
-  readonly supportsWorkers?: true;
-}
 
 export interface Keys {
   readonly client: string;
@@ -57,7 +44,7 @@ export function isProof(proof: unknown, end: keyof Keys, secret: string, keys: K
   return given.length === expected.length && timingSafeEqual(given, expected);
 }
 
-const ENROLL = { method: 'POST', path: 'cluster/enroll', timeoutMs: 8_000 } as const;
+const ENROLL_TIMEOUT_MS = 8_000;
 
 /**
  * Repeating the call with the same key is safe.
@@ -71,14 +58,13 @@ export async function enroll(
   patience = 1,
 ): Promise<Enrolled> {
   const keys = { client: client.key, server: '' };
-  const enrolled = await client.callWith<Enrolled | null>(
-    { ...address, isTrusted: () => true },
-    { ...ENROLL, patience },
-    (serverKey) => {
-      keys.server = serverKey;
-      return { applicant, proof: proofOf('client', secret, keys) };
-    },
-  );
+  // The proof is filled in once the handshake has shown the server's key.
+  const body = { applicant, proof: '' };
+  const call = callTo(ADMIN_API.enroll, { body, timeoutMs: ENROLL_TIMEOUT_MS, patience });
+  const enrolled = await client.callWith({ ...address, isTrusted: () => true }, call, (serverKey): typeof body => {
+    keys.server = serverKey;
+    return { applicant, proof: proofOf('client', secret, keys) };
+  });
   if (enrolled !== null && isProof(enrolled.proof, 'server', secret, keys)) return enrolled;
   throw new NoResponse(`${textOfAddresses([address])} could not prove that it belongs to the cluster`, 'untrusted');
 }

@@ -4,9 +4,9 @@
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import type { ProcessRole } from '@app/admin-api';
 import { isLoopback } from '@app/environment';
 import { LocalSockets, workerChannel } from '@app/runtime';
-import type { ProcessRole } from './state-keys.js';
 
 /**
  * Returns undefined for a process that can always reach its own address and has no workers beside it.

@@ -1,9 +1,9 @@
 /** A join token has the form `triptych-FOR.ADDRESS.ID.SECRET`. ADDRESS is the issuer's admin port, encoded in base64url. */
 import { createHmac } from 'node:crypto';
+import type { Grant } from '@app/admin-api';
 import type { CertifiedKey } from '@app/certificates';
 import { type Address, readAddresses, textOfAddresses } from '@app/environment';
 import { UsageError } from '@app/terminal';
-import type { Grant } from './state-keys.js';
 
 export interface JoinToken {
   readonly for: Grant['for'];

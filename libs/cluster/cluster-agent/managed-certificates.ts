@@ -6,6 +6,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { type Observable, Subject } from 'rxjs';
+import type { IssuedCertificate } from '@app/admin-api';
 import { type CertifiedKey, certify, newAuthority } from '@app/certificates';
 import { applicationUri, type CertifiedName, certificateUri } from '@app/contracts';
 import { replaceFile } from '@app/files';
@@ -18,12 +19,6 @@ export const CERTIFICATE_DAYS = 90;
 const RENEWAL_MS = 60 * 24 * 60 * 60 * 1000;
 /** A placeholder certificate is valid from one day before its creation until one day after. */
 const PLACEHOLDER_LIFETIME_MS = 2 * 24 * 60 * 60 * 1000;
-
-/** The contents of a TLS directory. */
-export interface IssuedCertificate extends CertifiedKey {
-  /** The certificates of all trusted CAs, in PEM format. */
-  readonly trusted: string;
-}
 
 /** Signs a certificate on a store node. Returns null if the cluster has no CA. */
 export function issue(state: ClusterState, names: readonly (CertifiedName | string)[], nowMs: number): IssuedCertificate | null {

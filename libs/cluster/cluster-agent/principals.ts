@@ -1,19 +1,10 @@
 /** Looks up the processes and operators in the cluster state. */
 import { createHash } from 'node:crypto';
-import type { Caller } from '@app/admin-api';
+import type { Caller, NamedProcess, StartedProcess } from '@app/admin-api';
 import type { CertifiedName } from '@app/contracts';
 import type { ClusterState } from './cluster-state.js';
 import { linkedRegionsIn, regionCallerName, regionNames } from './regions/region-keys.js';
-import {
-  change,
-  type CredentialEntry,
-  type NamedProcess,
-  type OperatorEntry,
-  type ProcessAddress,
-  type StateChanges,
-} from './state-keys.js';
-
-export type StartedProcess = NamedProcess & { readonly address: ProcessAddress };
+import { change, type CredentialEntry, type OperatorEntry, type StateChanges } from './state-keys.js';
 
 export const isRemoved = (state: ClusterState, key: string): boolean => state.get(`removed/${key}`) !== undefined;
 

@@ -1,5 +1,6 @@
 /** Creates the agent directories of a host, for a new cluster or with a join token. */
 import { randomBytes } from 'node:crypto';
+import type { Applicant, Enrolled, ProcessRole } from '@app/admin-api';
 import { type CertifiedKey, newManagedAuthority } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import { retried } from '@app/runtime';
@@ -8,10 +9,10 @@ import { NoResponse } from './admin-client.js';
 import { createAgentDirectory } from './agent-directory.js';
 import { type AgentPorts, systemPorts } from './agent-ports.js';
 import { ClusterState } from './cluster-state.js';
-import { type Applicant, enroll, type Enrolled } from './enrollment.js';
+import { enroll } from './enrollment.js';
 import type { JoinToken } from './join-token.js';
 import { newHostNames } from './process-names.js';
-import { change, type ProcessRole, type StateChanges } from './state-keys.js';
+import { change, type StateChanges } from './state-keys.js';
 
 export interface HostRequest {
   readonly zone: string;

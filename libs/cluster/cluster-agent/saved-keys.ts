@@ -5,15 +5,8 @@
 import { readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
+import type { SavedKeys } from '@app/admin-api';
 import { replaceFile } from '@app/files';
-
-export interface SavedKeys {
-  readonly url: string;
-  /** The Unix time at which the provider sent the keys. */
-  readonly readAtMs: number;
-  /** The JSON Web Key Set. */
-  readonly text: string;
-}
 
 const Saved: z.ZodType<SavedKeys> = z.object({ url: z.string(), readAtMs: z.number(), text: z.string() });
 const FILE = 'signing-keys.json';

@@ -1,57 +1,19 @@
 /** The keys and values of the cluster state. A process keeps and passes on keys that its release does not know. */
+import type {
+  AuditEntry,
+  BackupRun,
+  BackupSchedule,
+  DescribedCredential,
+  Grant,
+  OperatorRole,
+  ProcessEntry,
+  ProcessRole,
+  RegionKeys,
+  RestoreState,
+} from '@app/admin-api';
 import type { CertifiedKey } from '@app/certificates';
-import type { ListRights, RingMember } from '@app/contracts';
+import type { RingMember } from '@app/contracts';
 import type { CredentialVerifier } from './applications/credential.js';
-import type { BackupRun, BackupSchedule, RestoreState } from './backup-state.js';
-
-export type ProcessRole = 'store' | 'gateway';
-export type OperatorRole = 'admin' | 'read-only';
-
-export interface ProcessAddress {
-  readonly host: string;
-  /** The wire port of a store node, or the HTTP port of a gateway. */
-  readonly port: number;
-  readonly adminPort: number;
-  readonly metricsPort?: number | undefined;
-}
-
-/** How a store node that joined with a token asks to become a member. */
-export interface JoinRequest {
-  /** The operator who created the invitation. */
-  readonly by: string;
-  /** The member whose place the node takes. */
-  readonly replaces?: string | undefined;
-  /** Other members that are permanently lost. */
-  readonly gone?: readonly string[] | undefined;
-}
-
-/** A team's own program, which runs in the role of a gateway. */
-export interface Program {
-  /** `NAME@VERSION`, if the program has a package.json. */
-  readonly application?: string;
-  /** Set for an existing application that embeds `TriptychModule`. */
-  readonly isEmbedded?: true;
-}
-
-export interface ProcessEntry {
-  readonly role: ProcessRole;
-  readonly zone: string;
-  /** The fingerprint of the key with which the process identifies itself on admin ports. */
-  readonly key: string;
-  /** Null until the process first starts. */
-  readonly address: ProcessAddress | null;
-  readonly join?: JoinRequest | undefined;
-  /** Set for a gateway that enrolled with the admin token. Such a gateway deletes its entry when it stops. */
-  readonly isTransient?: true | undefined;
-  /** Set for a further worker of a host: the name of the host's first process in the same role. */
-  readonly workerOf?: string | undefined;
-  /** What the process ran when it last started, so that `triptych status` can tell which application is down. */
-  readonly program?: Program | undefined;
-}
-
-export interface NamedProcess extends ProcessEntry {
-  readonly name: string;
-}
 
 export interface OperatorEntry {
   readonly role: OperatorRole;
@@ -64,25 +26,12 @@ export interface OperatorEntry {
 }
 
 /** A credential of an application. */
-export interface CredentialEntry extends ListRights, CredentialVerifier {
-  readonly application: string;
-  /** Whether the application may export and erase users. */
-  readonly privacy: boolean;
+export interface CredentialEntry extends Omit<DescribedCredential, 'id'>, CredentialVerifier {
   /** The ids of the cluster's token secrets that the application receives unchanged, because its devices hold such tokens. */
   readonly keptSecrets: readonly string[];
-  /** Set once replicas have run in several zones at the same time. The verdicts need this after replicas have expired. */
-  readonly isMultiZone?: true | undefined;
   /** Signs the passes of enrolled replicas. */
   readonly ticketSecret: string;
-  /** ISO 8601. */
-  readonly createdAt: string;
 }
-
-/** What a join token allows. A `host` runs a store node and a gateway. */
-export type Grant =
-  | ({ readonly for: 'host'; readonly zone?: string | undefined } & Omit<JoinRequest, 'by'>)
-  | { readonly for: 'gateway' }
-  | { readonly for: 'operator'; readonly name: string; readonly role: OperatorRole };
 
 export interface Invitation {
   readonly grant: Grant;
@@ -95,31 +44,6 @@ export interface Invitation {
   readonly expiresAtMs: number;
   /** The key that redeemed the invitation, and the names that it received. */
   readonly used?: { readonly key: string; readonly names: readonly string[] };
-}
-
-export interface AuditEntry {
-  /** ISO 8601. */
-  readonly at: string;
-  readonly by: string;
-  /** The process that received the call. */
-  readonly via: string;
-  /** The method and the path, such as `POST /admin/members`. */
-  readonly call: string;
-  /** The request body as JSON, without secrets and at most 500 characters long. */
-  readonly body?: string | undefined;
-  readonly outcome: 'done' | 'unknown';
-}
-
-/** The keys of another region. */
-export interface RegionKeys {
-  /** Its store nodes, with the fingerprints of the keys that they present on admin ports. */
-  readonly stores: readonly (Pick<NamedProcess, 'name' | 'key'> & Pick<ProcessAddress, 'host' | 'adminPort'>)[];
-  /** The names of the store nodes that it has removed. */
-  readonly removed: readonly string[];
-  /** The certificates of its CAs, in PEM format. The first one signs. Empty unless the region manages its certificates. */
-  readonly authorities: readonly string[];
-  /** Its token secrets, in hexadecimal. */
-  readonly secrets: readonly string[];
 }
 
 export interface StateValues {

@@ -1,5 +1,5 @@
 /** Connects a drain to the cluster of its region, if that cluster responds. */
-import type { GatewayReport } from '@app/admin-api';
+import { ADMIN_API } from '@app/admin-api';
 import { type AdminConnection, pollProcesses, readRegions, regionLines, runningProcesses, setDrained } from '@app/cluster-admin';
 import { CommandError, type Output } from '@app/terminal';
 import type { Clock } from '@app/time';
@@ -38,7 +38,7 @@ export async function reachRegion(
     },
     async requestCounts() {
       const processes = await runningProcesses(cluster, 'gateway').catch(() => []);
-      const states = await pollProcesses<GatewayReport>(cluster, processes, 'state');
+      const states = await pollProcesses(cluster, processes, ADMIN_API.gatewayState);
       return new Map(
         states.flatMap((state, at) => (state?.clientRequests === undefined ? [] : [[processes[at]!.name, state.clientRequests]])),
       );

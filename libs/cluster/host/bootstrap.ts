@@ -2,7 +2,8 @@
  * Chooses the initial members of a cluster. The list must be identical on every host, so it is chosen only once, by the host on
  * which `triptych init` ran. Store nodes that are not in the list add themselves afterwards.
  */
-import type { ClusterState, StartedProcess } from '@app/cluster-agent';
+import type { StartedProcess } from '@app/admin-api';
+import type { ClusterState } from '@app/cluster-agent';
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { counted } from '@app/terminal';
 

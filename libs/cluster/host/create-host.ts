@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { ADMIN_API, callTo } from '@app/admin-api';
 import { newCredential } from '@app/certificates';
 import {
   AdminClient,
@@ -31,7 +32,7 @@ import { createSettings, saveWorkers } from './settings-file.js';
 const KEYS_MAX_BYTES = 512 * 1024;
 /** Enough for the two copies of the cluster state, with room to spare. */
 const TRIAL_BYTES = 4 * 1024 * 1024;
-const PROBE = { method: 'GET', path: 'state', timeoutMs: 2_000 } as const;
+const PROBE = callTo(ADMIN_API.state, { timeoutMs: 2_000 });
 
 /** The largest number that has been tested on three hosts. */
 const DEFAULT_WORKERS_MAX = 16;

@@ -2,7 +2,7 @@
  * A host that cannot start its roles yet, for example because the cluster has no initial members. It runs
  * only the agents and their admin ports, so that other hosts can join.
  */
-import { type AdminRoute, adminToken, type WaitingState } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, adminToken, type WaitingState } from '@app/admin-api';
 import { agentOptionsOf, ClusterAgent, serveAdmin, storesIn } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
 import type { GatewayConfiguration, StoreConfiguration } from '@app/environment';
@@ -88,9 +88,8 @@ async function bootstrapIfDue(agent: ClusterAgent): Promise<boolean> {
   return true;
 }
 
-const stateRoute = (release: string | null, notReadyReason: () => string): AdminRoute => ({
-  method: 'GET',
-  path: 'state',
-  description: 'Returns `release`, and what the host is waiting for as `notReadyReason`.',
-  handle: (): WaitingState => ({ release, notReadyReason: notReadyReason() }),
-});
+const stateRoute = (release: string | null, notReadyReason: () => string): AdminRoute =>
+  adminRoute(ADMIN_API.state, {
+    description: 'Returns `release`, and what the host is waiting for as `notReadyReason`.',
+    handle: (): WaitingState => ({ release, notReadyReason: notReadyReason() }),
+  });

@@ -2,15 +2,18 @@
  * Polls the admin ports for the state of every running process, and for each replica's copy of a list. Polling is simpler than
  * streaming, because the nodes keep no state for viewers. It is also cheap: one poll a second costs less than a user request.
  */
-import type { GatewayState, StoreNodeState } from '@app/admin-api';
-import type { ConsoleList, HeldRow, ReplicaRow, RingMember } from '@app/contracts';
+import { ADMIN_API, type AdminCall, type AdminEndpoint, callTo, type GatewayState, type StoreNodeState } from '@app/admin-api';
+import type { ConsoleList, ReplicaRow, RingMember } from '@app/contracts';
 import { tokenOf, TokenRing } from '@app/store';
 import type { Clock } from '@app/time';
 import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluster-admin';
-import type { Circuits, ClusterSnapshot } from './process-states.js';
+import type { ClusterSnapshot } from './process-states.js';
 
 /** The timeout is needed because a paused process accepts connections but never responds. */
 export const RESPONSE_TIMEOUT_MS = 800;
+
+/** A process that is waiting for the cluster to bootstrap reports only that it is not ready. */
+const hasStarted = <State extends GatewayState | StoreNodeState>(report: Partial<State>): report is State => 'store' in report;
 
 export class ClusterPoller {
   #ring: TokenRing | null = null;
@@ -27,17 +30,18 @@ export class ClusterPoller {
 
   async poll(): Promise<ClusterSnapshot> {
     const [states, services, nodes] = await Promise.all([
-      this.#states<GatewayState>('gateway', 'state'),
-      this.#states<Circuits>('gateway', 'services'),
-      this.#states<StoreNodeState>('store', 'state'),
+      this.#states('gateway', ADMIN_API.gatewayState),
+      this.#states('gateway', ADMIN_API.services),
+      this.#states('store', ADMIN_API.storeState),
     ]);
-    // A process that is waiting for the cluster to bootstrap reports only that it is not ready.
     const gateways = Object.fromEntries(
       Object.entries(states).flatMap(([name, state]) =>
-        'store' in state ? [[name, { ...state, services: services[name] }]] : [],
+        hasStarted(state) ? [[name, { ...state, services: services[name] }]] : [],
       ),
     );
-    const stores = Object.fromEntries(Object.entries(nodes).filter(([, state]) => 'store' in state));
+    const stores = Object.fromEntries(
+      Object.entries(nodes).flatMap(([name, state]) => (hasStarted(state) ? [[name, state]] : [])),
+    );
     return { atMs: this.clock.wallMs(), monotonicMs: this.clock.monotonicMs(), gateways, stores };
   }
 
@@ -59,13 +63,15 @@ export class ClusterPoller {
 
   async #rowAt(node: string, zone: string, user: string): Promise<ReplicaRow> {
     const store = this.#running('store').find(({ name }) => name === node);
-    const row = store === undefined ? null : await this.#get<HeldRow>(store, `rows/favorites/${encodeURIComponent(user)}`);
+    const call = callTo(ADMIN_API.row, { parameters: { table: 'favorites', row: user }, timeoutMs: this.timeoutMs });
+    const row = store === undefined ? null : await this.#get(store, call);
     return { node, zone, row };
   }
 
-  async #states<T>(role: ProcessRecord['role'], path: string): Promise<Record<string, T>> {
+  async #states<T>(role: ProcessRecord['role'], from: AdminEndpoint<T>): Promise<Record<string, T>> {
+    const call = callTo(from, { timeoutMs: this.timeoutMs });
     const states = await Promise.all(
-      this.#running(role).map(async (process) => [process.name, await this.#get<T>(process, path)] as const),
+      this.#running(role).map(async (process) => [process.name, await this.#get(process, call)] as const),
     );
     return Object.fromEntries(states.flatMap(([name, state]) => (state === null ? [] : [[name, state]])));
   }
@@ -74,7 +80,7 @@ export class ClusterPoller {
     return this.cluster.processes.filter((process) => process.role === role && process.state === 'running');
   }
 
-  #get<T>(process: ProcessRecord, path: string): Promise<T | null> {
-    return this.connection.admin<T>(process, { method: 'GET', path, timeoutMs: this.timeoutMs }).catch(() => null);
+  #get<T>(process: ProcessRecord, call: AdminCall<T>): Promise<T | null> {
+    return this.connection.admin(process, call).catch(() => null);
   }
 }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import type { AdminCall, AdminConnection, ProcessRecord } from '@app/cluster-admin';
+import type { AdminCall } from '@app/admin-api';
+import type { AdminConnection, ProcessRecord } from '@app/cluster-admin';
 import { ConsoleRegions, readLinkedRegions, type SupervisedRegion } from './console-regions.js';
 
 /** Regions with one store node and one gateway each. `rules` has the peers that each process holds messages for. */

@@ -1,5 +1,5 @@
 /** The parts of `GET /admin/state` that the console shows, and pure functions that convert them to the console's state. */
-import type { GatewayState, ReportedMembership, StoreNodeState } from '@app/admin-api';
+import type { GatewayState, ReportedMembership, ServicesReport, StoreNodeState } from '@app/admin-api';
 import { cacheZonesOf } from '@app/cluster-admin';
 import type { ConsoleCache, ConsoleCircuit, ConsoleNode, NodeTold, ZoneSample } from '@app/contracts';
 import { latestFirst } from '@app/store';
@@ -7,11 +7,10 @@ import { differenceOf, percentile } from './latency-percentile.js';
 
 export interface PolledGateway extends Pick<GatewayState, 'requests' | 'latencies' | 'store' | 'cache'> {
   /** From `GET /admin/services`. Absent if that request failed. */
-  readonly services?: Circuits;
+  readonly services?: ServicesReport;
 }
 
 export type PolledStore = Pick<StoreNodeState, 'storage' | 'store' | 'peers'>;
-export type Circuits = Pick<GatewayState['store'], 'circuits'>;
 type Traffic = Pick<GatewayState, 'requests' | 'latencies'>;
 
 /** The responses to one poll. Processes that did not respond are omitted. */

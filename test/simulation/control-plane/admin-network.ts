@@ -1,7 +1,6 @@
 /** Stands in for HTTP and TLS between the admin ports. The routes, their schemas and the identification of callers are the product's. */
-import type { AdminRoute } from '@app/admin-api';
+import type { AdminCall, AdminRoute } from '@app/admin-api';
 import {
-  type AdminCall,
   type AdminCaller,
   type AdminTarget,
   type AgentFiles,

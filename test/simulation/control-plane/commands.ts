@@ -1,4 +1,5 @@
 /** The `triptych` commands on the operator's machine. Below the parsing of arguments, they are the product's. */
+import type { NamedProcess } from '@app/admin-api';
 import {
   type ClusterConnection,
   type MemberCommand,
@@ -9,7 +10,7 @@ import {
   waitForVerdict,
   pendingOf,
 } from '@app/cluster-admin';
-import { type AgentPorts, type NamedProcess, processesIn, readJoinToken, redeemInvitation } from '@app/cluster-agent';
+import { type AgentPorts, processesIn, readJoinToken, redeemInvitation } from '@app/cluster-agent';
 import { CommandError, plainOutput, UsageError } from '@app/terminal';
 import { changeHosts } from '../../../libs/cluster/cluster-admin/membership/host-nodes.js';
 import { productionConnection } from '../../../libs/cluster/cluster-admin/production-connection.js';

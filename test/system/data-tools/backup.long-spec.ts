@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, expect, it } from 'vitest';
-import type { ScheduleReport } from '@app/cluster-agent';
+import type { ScheduleReport } from '@app/admin-api';
 import { adminCall } from '../../../libs/cluster/cluster-admin/admin-call.js';
 import { triptych } from '../../../apps/cli/src/testing/triptych.js';
 import { eventually, localCluster, type LocalCluster } from '../../support/local-cluster.js';

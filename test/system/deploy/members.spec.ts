@@ -1,6 +1,7 @@
 /** The `members` commands and the self-join in production. The agents and admin ports are real, and the store nodes are simulated. */
 import path from 'node:path';
-import { type NamedProcess, readJoinToken, redeemInvitation } from '@app/cluster-agent';
+import type { NamedProcess } from '@app/admin-api';
+import { readJoinToken, redeemInvitation } from '@app/cluster-agent';
 import { testCluster } from '@app/store/testing';
 import { plainOutput } from '@app/terminal';
 import { expect, it, onTestFinished } from 'vitest';

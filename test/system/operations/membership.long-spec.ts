@@ -1,9 +1,9 @@
 /** Changes the members of a real cluster with `npm run cluster` while devices use it. No request may fail. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { ADMIN_API } from '@app/admin-api';
 import { readMembers } from '@app/cluster-admin';
 import { runOn } from '../../../apps/cli/src/testing/cluster-commands.js';
-import type { MembersState } from '../../../libs/cluster/cluster-admin/membership/read-members.js';
 import { pollProcesses, runningProcesses } from '../../../libs/cluster/cluster-admin/poll-processes.js';
 import { expectNoFailures, type FailedRequest } from '../../support/failed-requests.js';
 import { eventually, localCluster, type LocalCluster } from '../../support/local-cluster.js';
@@ -157,7 +157,7 @@ it('[M22] a changed cluster restarts with its present members and history, on ot
 
 async function isAdoptionKnownToAll(): Promise<boolean> {
   const stores = await runningProcesses(cluster.connection, 'store');
-  const views = await pollProcesses<MembersState>(cluster.connection, stores, 'members');
+  const views = await pollProcesses(cluster.connection, stores, ADMIN_API.members);
   return views.every((view) => view?.adopted.length === stores.length);
 }
 

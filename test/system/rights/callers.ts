@@ -5,11 +5,10 @@ import { request } from 'node:https';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { firstValueFrom } from 'rxjs';
+import type { CommandCertificate, CreatedInvitation } from '@app/admin-api';
 import { type CertifiedKey, fingerprintOf, newCredential } from '@app/certificates';
 import {
   AdminClient,
-  type CommandCertificate,
-  type CreatedInvitation,
   enrollReplica,
   readCredential,
   readIdentity,

@@ -1,13 +1,9 @@
 /** `triptych invite --application`, which creates and revokes the credentials of an application. */
+import { ADMIN_API, callTo, type CredentialRequest } from '@app/admin-api';
 import { type ClusterConnection, rightsText, secretsWarning } from '@app/cluster-admin';
-import type { CreatedCredential } from '@app/cluster-agent';
 import { commandTo, type Output, UsageError } from '@app/terminal';
 
-export interface ApplicationFlags {
-  readonly read?: readonly string[] | undefined;
-  readonly write?: readonly string[] | undefined;
-  readonly privacy?: true | undefined;
-  readonly keepSessions?: true | undefined;
+export interface ApplicationFlags extends CredentialRequest {
   readonly revoke?: string | undefined;
 }
 
@@ -28,13 +24,12 @@ export async function inviteApplication(
   if (name === '' || revoke === '') throw new UsageError(`--${name === '' ? 'application' : 'revoke'} is "": expected a value`);
   if (cluster.origin.kind === 'local')
     throw new UsageError(`a local cluster has no credentials for applications: run yours with ${commandTo('dev')}`);
-  const path = `applications/${encodeURIComponent(name)}/credentials`;
   if (revoke !== undefined) {
-    const call = { method: 'DELETE', path: `${path}/${encodeURIComponent(revoke)}`, timeoutMs } as const;
-    const { revoked } = await cluster.call<{ readonly revoked: readonly string[] }>(call);
+    const call = callTo(ADMIN_API.revokeCredential, { parameters: { name, id: revoke }, timeoutMs });
+    const { revoked } = await cluster.call(call);
     return revoked.forEach((id) => output.print(`The credential ${id} of ${name} is revoked.`));
   }
-  const created = await cluster.call<CreatedCredential>({ method: 'POST', path, body, timeoutMs });
+  const created = await cluster.call(callTo(ADMIN_API.createCredential, { parameters: { name }, body, timeoutMs }));
   output.warn(`With the credential ${created.id}, ${name} ${rightsText(created)}. It is valid until you revoke it.`);
   output.warn('Give it to each replica in TRIPTYCH_CREDENTIAL, or in a file that TRIPTYCH_CREDENTIAL_FILE names.');
   if (created.holdsSecrets) output.warn(secretsWarning(name));

@@ -1,5 +1,5 @@
 import { Command, Option } from '@commander-js/extra-typings';
-import type { Grant } from '@app/cluster-agent';
+import type { Grant } from '@app/admin-api';
 import { readDuration, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
 import { connect, withClusterOptions } from '../options.js';

@@ -1,5 +1,5 @@
 import { Command } from '@commander-js/extra-typings';
-import type { AuditEntry, OperatorEntry } from '@app/cluster-agent';
+import { ADMIN_API, type AuditEntry, callTo } from '@app/admin-api';
 import { tableOf } from '@app/terminal';
 import type { Context } from '../context.js';
 import { connect, jsonOption, report, withClusterOptions } from '../options.js';
@@ -17,8 +17,8 @@ export function operators(context: Context): Command {
     .addOption(jsonOption())
     .action(async (options) => {
       const cluster = await connect(options, context);
-      const call = { method: 'GET', path: 'operators', timeoutMs } as const;
-      const all = (await cluster.call<{ operators: (OperatorEntry & { name: string })[] }>(call)).operators;
+      const call = callTo(ADMIN_API.operators, { timeoutMs });
+      const all = (await cluster.call(call)).operators;
       report(
         context,
         options.json,
@@ -31,7 +31,7 @@ export function operators(context: Context): Command {
     .argument('<name>', 'the name of an operator')
     .action(async (name, options) => {
       const cluster = await connect(options, context);
-      await cluster.call({ method: 'DELETE', path: `operators/${encodeURIComponent(name)}`, timeoutMs });
+      await cluster.call(callTo(ADMIN_API.revokeOperator, { parameters: { name }, timeoutMs }));
       context.output.print(`The credential of ${name} is revoked.`);
     });
   return group;
@@ -48,8 +48,7 @@ export const audit = (context: Context) =>
         const rows = entries.map(({ at, by, via, outcome, call, body = '' }) => [at, by, via, outcome, `${call} ${body}`.trim()]);
         report(context, options.json, entries, tableOf([['at', 'by', 'via', 'outcome', 'call'], ...rows]));
       };
-      if (!hasStoredAudit(cluster))
-        return show((await cluster.call<{ entries: AuditEntry[] }>({ method: 'GET', path: 'audit', timeoutMs })).entries);
+      if (!hasStoredAudit(cluster)) return show((await cluster.call(callTo(ADMIN_API.audit, { timeoutMs }))).entries);
       return runJob(context, { ...options, workers: 1 }, async ({ engine }) => {
         show(await storedAudit(engine.store));
         return true;

@@ -1,4 +1,4 @@
-import type { GatewayReport } from '@app/admin-api';
+import { ADMIN_API } from '@app/admin-api';
 import { sleep } from '@app/runtime';
 import { machineClock as clock } from '../load/machine-clock.js';
 import { tryAdmin } from '../target/cluster-processes.js';
@@ -21,7 +21,7 @@ export async function servedRateOf(
   const rates = await Promise.all(
     gateways.map(async (gateway) => {
       const read = async (): Promise<{ count: number; atMs: number }> => {
-        const answered = (await tryAdmin<GatewayReport>(cluster, gateway, 'state'))?.requests?.answered;
+        const answered = (await tryAdmin(cluster, gateway, ADMIN_API.gatewayState))?.requests?.answered;
         return {
           count: answered ? Object.values(answered).reduce((sum, count) => sum + count, 0) : NaN,
           atMs: clock.monotonicMs(),

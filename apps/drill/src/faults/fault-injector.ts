@@ -3,7 +3,7 @@
  * through the supervisor. Network, clock, disk and service faults go to each process's admin port, under a lease that this class
  * renews. Operator faults (operator-faults.ts) need no access to the cluster.
  */
-import type { GatewayReport, StoreReport } from '@app/admin-api';
+import { ADMIN_API, callTo, type GatewayReport, type MachineFaultRequest, type ServiceFaultRequest } from '@app/admin-api';
 import { type ClusterConnection, injectFault, type ProcessRecord } from '@app/cluster-admin';
 import { assert } from '@app/contracts';
 import type { Absence } from '@app/history';
@@ -11,7 +11,7 @@ import { sleep, waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { machineClock as clock } from '../load/machine-clock.js';
 import type { Fault } from '../script/drill-script.js';
-import { isNode, nodeNameOf, processesNamed, tryAdmin } from '../target/cluster-processes.js';
+import { ADMIN_TIMEOUT_MS, isNode, nodeNameOf, processesNamed, tryAdmin } from '../target/cluster-processes.js';
 import { homeOf, peerNameOf } from '../target/regions.js';
 import { affectedBy, describeFault, faultyZonesOf, harmedBy } from './fault-effects.js';
 import { beginOperatorFault } from './operator-faults.js';
@@ -221,7 +221,10 @@ export class FaultInjector {
   }
 
   /** Injects a fault into all processes in parallel. Skips any process that another fault has made unreachable. */
-  async #apply(processes: readonly ProcessRecord[], bodyOf: (process: ProcessRecord) => object): Promise<Injection> {
+  async #apply(
+    processes: readonly ProcessRecord[],
+    bodyOf: (process: ProcessRecord) => MachineFaultRequest | ServiceFaultRequest,
+  ): Promise<Injection> {
     const { dataDirectory: directory, admin } = this.cluster;
     // Wait for every process even if one rejects the fault, so that all undos are recorded before the drill ends.
     const results = await Promise.allSettled(
@@ -254,7 +257,8 @@ export class FaultInjector {
     await Promise.all(
       [...byProcess].map(async ([process, injected]) => {
         const body = { ids: injected.map(({ id }) => id), leaseMs: LEASE_MS };
-        const lease = await tryAdmin<{ renewed: string[] }>(this.cluster, process, 'faults/lease', { method: 'PUT', body });
+        const renewal = callTo(ADMIN_API.renewFaults, { body, timeoutMs: ADMIN_TIMEOUT_MS });
+        const lease = await this.cluster.admin(process, renewal).catch(() => null);
         if (lease === null) return;
         for (const one of injected)
           if (!lease.renewed.includes(one.id) && this.#injected.delete(one)) this.lapsed.push(process.name);
@@ -283,7 +287,7 @@ export class FaultInjector {
 
   /** A node of an earlier release fails on a full disk, and exits once space is available. This restarts it, as a service manager would. */
   async #recoverDisks(undos: readonly Undo[], stores: readonly ProcessRecord[]): Promise<void> {
-    const states = await Promise.all(stores.map((store) => tryAdmin<StoreReport>(this.cluster, store, 'state')));
+    const states = await Promise.all(stores.map((store) => tryAdmin(this.cluster, store, ADMIN_API.storeState)));
     const failed = stores.filter((_, index) => states[index]?.storage?.state === 'failed');
     const lifts = undos.filter(({ kind }) => kind === 'lift');
     await this.undoList.undo(lifts);
@@ -320,13 +324,13 @@ export class FaultInjector {
       }
       const isUp = async (other: ProcessRecord, separated: ReadonlySet<string>): Promise<boolean> => {
         if (other.role === 'gateway') {
-          const state = await tryAdmin<GatewayReport>(this.cluster, other, 'state');
+          const state = await tryAdmin(this.cluster, other, ADMIN_API.gatewayState);
           if (state === null) return false;
           if (process.role === 'cache') return !isCacheDown(state, process);
           const name = nodeNameOf({ ...process, name: peerNameOf(process, other) });
           return state.store?.nodes?.find(({ node }) => node === name)?.connection !== 'down';
         }
-        const state = await tryAdmin<StoreReport>(this.cluster, other, 'state');
+        const state = await tryAdmin(this.cluster, other, ADMIN_API.storeState);
         if (state === null) return false;
         if (process.role === 'cache') return true;
         if (other.name !== process.name) return state.peers?.[peerNameOf(process, other)]?.state === 'up';

@@ -1,5 +1,6 @@
 /** The drill's side of a service fault. The gateways recognize the drill's requests by a trace id prefix. */
 import { randomBytes } from 'node:crypto';
+import { ADMIN_API, type ServiceFaultRequest } from '@app/admin-api';
 import { type ClusterConnection, injectFault, type ProcessRecord } from '@app/cluster-admin';
 import { assert } from '@app/contracts';
 import { CommandError } from '@app/terminal';
@@ -12,7 +13,10 @@ export const tracePrefixFor = ({ steps }: DrillScript): string | undefined =>
   steps.some(({ fault }) => fault.kind === 'service') ? randomBytes(8).toString('hex') : undefined;
 
 /** Returns the body for `POST /admin/faults`, without a lease. */
-export function serviceFaultBody({ service, share, delayMs, fail, users }: FaultOf<'service'>, tracePrefix?: string): object {
+export function serviceFaultBody(
+  { service, share, delayMs, fail, users }: FaultOf<'service'>,
+  tracePrefix?: string,
+): ServiceFaultRequest {
   assert(tracePrefix !== undefined, 'a service fault needs the trace prefix of the load');
   return { service, share, delayMs, fail, requests: users === 'all' ? 'all' : { tracePrefix } };
 }
@@ -42,7 +46,7 @@ export async function callsHitBy(
 ): Promise<number> {
   const counts = await Promise.all(
     injected.map(async ({ process, id }) => {
-      const active = await tryAdmin<{ faults: { id: string; callsHit?: number }[] }>(cluster, process, 'faults');
+      const active = await tryAdmin(cluster, process, ADMIN_API.faults);
       return active?.faults.find((fault) => fault.id === id)?.callsHit ?? 0;
     }),
   );

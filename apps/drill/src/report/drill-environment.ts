@@ -1,7 +1,7 @@
 /** Records the conditions of a run, so that it can be compared and repeated. */
 import { spawnSync } from 'node:child_process';
 import { availableParallelism, cpus, loadavg, release, totalmem, type as systemType } from 'node:os';
-import type { CommonState } from '@app/admin-api';
+import { ADMIN_API } from '@app/admin-api';
 import { releaseIn } from '@app/runtime';
 import { tryAdmin } from '../target/cluster-processes.js';
 import type { TestedCluster } from '../target/tested-cluster.js';
@@ -51,7 +51,7 @@ export async function environmentOf(
 async function testedReleaseOf({ cluster, processes }: Pick<TestedCluster, 'cluster' | 'processes'>): Promise<string> {
   const members = processes.filter(({ role }) => role === 'store' || role === 'gateway');
   if (cluster === null || members.length === 0) return UNKNOWN;
-  const states = await Promise.all(members.map((member) => tryAdmin<CommonState>(cluster, member, 'state')));
+  const states = await Promise.all(members.map((member) => tryAdmin(cluster, member, ADMIN_API.state)));
   const releases = [...Map.groupBy(members, (member, index) => states[index]?.release ?? member.release ?? UNKNOWN)];
   if (releases.length === 1) return releases[0]![0];
   return releases.map(([name, running]) => `${name} (${running.map((member) => member.name).join(', ')})`).join(', ');

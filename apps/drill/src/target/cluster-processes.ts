@@ -1,19 +1,19 @@
 /** Selects and queries the processes of the cluster under test. */
 import { isIPv6 } from 'node:net';
-import type { AdminCall, ClusterConnection, ProcessRecord } from '@app/cluster-admin';
+import { type AdminEndpoint, callTo } from '@app/admin-api';
+import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 import { homeOf } from './regions.js';
 
-const ADMIN_TIMEOUT_MS = 5_000;
+export const ADMIN_TIMEOUT_MS = 5_000;
 
-/** Makes an admin call. Returns null if the call fails for any reason. */
+/** Reads from an admin port. Returns null if the call fails for any reason. */
 export function tryAdmin<T>(
   cluster: Pick<ClusterConnection, 'admin'>,
   process: ProcessRecord,
-  path: string,
-  call?: Pick<AdminCall, 'method' | 'body'>,
+  from: AdminEndpoint<T>,
 ): Promise<T | null> {
-  return cluster.admin<T>(process, { method: 'GET', path, timeoutMs: ADMIN_TIMEOUT_MS, ...call }).catch(() => null);
+  return cluster.admin(process, callTo(from, { timeoutMs: ADMIN_TIMEOUT_MS })).catch(() => null);
 }
 
 /** Whether an admin call failed without a response. `fetch` reports network failures as TypeErrors. */

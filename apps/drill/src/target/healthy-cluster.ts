@@ -1,3 +1,4 @@
+import { ADMIN_API } from '@app/admin-api';
 import {
   type ClusterConnection,
   type ProcessRecord,
@@ -17,7 +18,7 @@ export async function requireHealthy(
   const problemsOf = async (process: ProcessRecord): Promise<string[]> => {
     if (process.state !== 'running') return [`${process.name} is ${process.state}`];
     // A process without fault injection rejects this call.
-    const listed = process.adminPort === null ? null : await tryAdmin<{ faults: unknown[] }>(cluster, process, 'faults');
+    const listed = process.adminPort === null ? null : await tryAdmin(cluster, process, ADMIN_API.faults);
     return listed?.faults.length ? [`${process.name} has an injected fault`] : [];
   };
   const problems = (await Promise.all(processesNamed('all', processes).map(problemsOf))).flat();

@@ -1,5 +1,5 @@
 /** Measures background work, such as hedges, hints and repairs, from the counters of the processes. */
-import type { GatewayReport, GatewayState, StoreReport } from '@app/admin-api';
+import { ADMIN_API, type GatewayState, type ServicesReport, type StoreReport } from '@app/admin-api';
 import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import { tryAdmin } from './cluster-processes.js';
 
@@ -10,8 +10,7 @@ type Counts = ReadonlyMap<string, Volumes>;
 interface Counters {
   readonly node?: StoreReport['store'];
   readonly attempts?: GatewayState['store']['attempts'];
-  /** From `GET /admin/services`. */
-  readonly services?: readonly { readonly fallbacks: number }[] | undefined;
+  readonly services?: ServicesReport['services'];
 }
 
 /** Returns the counters by process name and pid, because a restarted process counts from zero. Only a local cluster reports pids. */
@@ -26,13 +25,11 @@ export async function volumesOf(cluster: ClusterConnection, known: readonly Proc
 
 async function countersOf(cluster: ClusterConnection, process: ProcessRecord): Promise<Counters | null> {
   if (process.role !== 'gateway') {
-    const state = await tryAdmin<StoreReport>(cluster, process, 'state');
+    const state = await tryAdmin(cluster, process, ADMIN_API.storeState);
     return state && { node: state.store };
   }
-  const state = await tryAdmin<GatewayReport>(cluster, process, 'state');
-  return (
-    state && { attempts: state.store?.attempts, services: (await tryAdmin<Counters>(cluster, process, 'services'))?.services }
-  );
+  const state = await tryAdmin(cluster, process, ADMIN_API.gatewayState);
+  return state && { attempts: state.store?.attempts, services: (await tryAdmin(cluster, process, ADMIN_API.services))?.services };
 }
 
 const volumesIn = ({ node, attempts, services = [] }: Counters) => ({

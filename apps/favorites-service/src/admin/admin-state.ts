@@ -1,4 +1,4 @@
-import type { AdminRoute, Current, StoreNodeState } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, type Current, type StoreNodeState } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
 import type { StoreConfiguration } from '@app/environment';
 import { workerChannel } from '@app/runtime';
@@ -22,9 +22,7 @@ export function adminState(
   const channel = workerChannel();
   let isResizeCancelled = false;
   channel?.on('resize-cancelled', () => (isResizeCancelled = true));
-  return {
-    method: 'GET',
-    path: 'state',
+  return adminRoute(ADMIN_API.storeState, {
     description:
       'Returns the state of the store node. The response includes `release`, `problems` (conditions that need an ' +
       'operator), `handshakeFailures`, `tls` (null if TLS is off; otherwise includes `validUntil`, `failure` and ' +
@@ -76,7 +74,7 @@ export function adminState(
         peers: { ...peers, ...down },
       };
     },
-  };
+  });
 }
 
 /** Returns null instead of throwing if the file system fails, so that operators can still read the rest of the state. */

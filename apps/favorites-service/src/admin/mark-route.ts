@@ -3,7 +3,7 @@
  * libs/store/src/core/backup/backup-messages.ts. Both POSTs respond once their record is on disk. A mark is a log record that
  * identifies a backup, and the log segment that contains it never changes again.
  */
-import type { AdminRoute } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute } from '@app/admin-api';
 import { backupStateOf, type Mark } from '@app/store';
 import { answerCompleted, answerMark, type MarkedNode } from '@app/store/adapters';
 import { systemClock } from '@app/time';
@@ -17,33 +17,27 @@ const Request = z.strictObject({
 
 export function markRoutes(running: MarkedNode): AdminRoute[] {
   return [
-    {
-      method: 'GET',
-      path: 'backup-standing',
+    adminRoute(ADMIN_API.backupState, {
       description:
         "Used by `triptych backup` on a local cluster. Returns whether the node's data is complete, and its view of the " +
         'membership: `{"isComplete": true, "epoch": 2, "phase": "stable", "members": [...]}`.',
       handle: () => backupStateOf(running.node),
-    },
-    {
-      method: 'POST',
-      path: 'marks',
+    }),
+    adminRoute(ADMIN_API.placeMark, {
       isAudited: false,
       description:
         'Used by `triptych backup` on a local cluster. Writes a backup mark to the log. The body is `{"id": "5f1c", ' +
         '"sentAtMs": 1789000000000}`. Returns the backup state, plus the `segment` and `directory` that contain the mark.',
       body: Request,
       handle: (mark: Mark) => firstValueFrom(answerMark(running, mark)),
-    },
-    {
-      method: 'POST',
-      path: 'completed-marks',
+    }),
+    adminRoute(ADMIN_API.completeMark, {
       isAudited: false,
       description:
         'Used by `triptych backup` on a local cluster. Records that everything up to a mark has been backed up. The body ' +
         'is the same mark. Returns `{}`.',
       body: Request,
       handle: ({ sentAtMs }: Mark) => firstValueFrom(answerCompleted(running, sentAtMs, systemClock).pipe(map(() => ({})))),
-    },
+    }),
   ];
 }

@@ -1,9 +1,9 @@
 /** Admin calls for membership changes. Any member accepts them. */
 import { z } from 'zod';
-import { type AdminRoute, authorOf } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, authorOf } from '@app/admin-api';
 import { ID_PATTERN, nodeId, TriptychError, zoneId } from '@app/contracts';
 import { WORKERS_MAX } from '@app/environment';
-import { imbalancesOf, type ChangeAnswer, type MemberChange, type StoreNode } from '@app/store';
+import { imbalancesOf, type ChangeAnswer, type StoreNode } from '@app/store';
 import type { ResizeBlocker } from './resize-blocker.js';
 
 /** How long to wait for a majority of the members to accept a change. */
@@ -37,9 +37,7 @@ const Request = z.strictObject({
 });
 
 export function memberRoutes(node: StoreNode, region: string, resize?: ResizeBlocker): AdminRoute[] {
-  const post: AdminRoute<{ change: MemberChange; by: string; ifEpoch?: number | undefined }> = {
-    method: 'POST',
-    path: 'members',
+  const post = adminRoute(ADMIN_API.changeMembers, {
     description:
       'Starts a membership change. The body is `{"change": {"kind": "leave", "node": "b2"}, "by": "ann"}`. The kinds ' +
       'are `join` (with `member`), `leave` (with `node`), `replace` (with both) and `weigh` (with `node` and `weight`; ' +
@@ -67,25 +65,21 @@ export function memberRoutes(node: StoreNode, region: string, resize?: ResizeBlo
         }),
       );
     },
-  };
+  });
   return [
-    {
-      method: 'GET',
-      path: 'members',
+    adminRoute(ADMIN_API.members, {
       description:
         'Returns the epoch, the members and their `history`. During a membership change, `change` shows the progress, a ' +
         'time estimate, and the nodes that the change is `waitingFor`. `gossip.strangers` lists nodes that were ' +
         'bootstrapped with different initial members.',
       handle: () => ({ ...state(node), region }),
-    },
-    post as AdminRoute,
-    {
-      method: 'DELETE',
-      path: 'members/change',
+    }),
+    post,
+    adminRoute(ADMIN_API.cancelChange, {
       description:
         'Cancels the current membership change. Returns `{"epoch": 4}`, or fails with `MEMBERSHIP_REFUSED` and the reason.',
       handle: () => epochOf((settle) => node.members.cancelChange(AGREEMENT_TIMEOUT_MS, settle)),
-    },
+    }),
   ];
 }
 

@@ -1,9 +1,9 @@
 /** Admin calls for the links between regions. Any member accepts them. */
 import { z } from 'zod';
-import { type AdminRoute, adminRoute, authorOf, type Caller } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, authorOf, type Caller, type RegionsReport } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import { isLoopback } from '@app/environment';
-import type { RegionChange, RegionsStatus, StoreNode } from '@app/store';
+import type { RegionChange, StoreNode } from '@app/store';
 import { systemClock } from '@app/time';
 import { AGREEMENT_TIMEOUT_MS, epochOf, Member, name } from './member-routes.js';
 
@@ -18,24 +18,20 @@ const RESPONSE =
 
 /** @param requiresTls whether this node accepts only TLS connections */
 export function regionRoutes(node: StoreNode, requiresTls: boolean): AdminRoute[] {
-  const status = (): RegionsStatus & { readonly nowMs: number } => ({ ...node.regions.status(), nowMs: systemClock.wallMs() });
-  const apply = async (change: RegionChange, claimed: string, caller: Caller): Promise<RegionsStatus> => {
+  const status = (): RegionsReport => ({ ...node.regions.status(), nowMs: systemClock.wallMs() });
+  const apply = async (change: RegionChange, claimed: string, caller: Caller): Promise<RegionsReport> => {
     await epochOf((settle) => node.regions.changes.change(change, authorOf(caller, claimed), AGREEMENT_TIMEOUT_MS, settle));
     return status();
   };
   return [
-    {
-      method: 'GET',
-      path: 'regions',
+    adminRoute(ADMIN_API.regions, {
       description:
         "Returns this [region](../operate/regions.md)'s `name`, `clusterId`, `storeId`, `state` (`joining` or `serving`) and " +
         'the wire addresses of its nodes (`contacts`). `links` has the state of replication with each linked region. If a ' +
         'region is not `reachable`, `problem` gives the reason. `nowMs` is the Unix time on the clock of this node.',
       handle: status,
-    },
-    adminRoute({
-      method: 'POST',
-      path: 'regions/link',
+    }),
+    adminRoute(ADMIN_API.linkRegion, {
       description:
         "Records this side of a link to another region, or updates the link's name and addresses. The body is the other " +
         "region's response to `GET /admin/regions`. The first link needs every store node, and ends the possibility of a " +
@@ -53,16 +49,12 @@ export function regionRoutes(node: StoreNode, requiresTls: boolean): AdminRoute[
         return apply({ kind: 'link', link }, claimed, caller);
       },
     }),
-    adminRoute({
-      method: 'POST',
-      path: 'regions/unlink',
+    adminRoute(ADMIN_API.unlinkRegion, {
       description: `Removes this side of a link. The body is \`{"name": "eu"}\`. It needs only a majority of this region's nodes. ${RESPONSE}`,
       body: z.object({ name, by }),
       handle: (body, _, caller) => apply({ kind: 'unlink', name: body.name }, body.by, caller),
     }),
-    adminRoute({
-      method: 'POST',
-      path: 'regions/serve',
+    adminRoute(ADMIN_API.serveRegion, {
       description:
         'Lets a joining region serve clients. The body is `{}`. The request is rejected until the region is linked to all ' +
         'other regions and has a watermark for each. `{"force": true}` skips this check, so that films that users remove ' +

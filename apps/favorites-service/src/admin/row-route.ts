@@ -1,5 +1,5 @@
 /** Admin calls for this node's copy of a row, used by administrators and the console. */
-import type { AdminRoute } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute } from '@app/admin-api';
 import {
   declaredListOf,
   sharedListOf,
@@ -16,9 +16,7 @@ type RowNode = Pick<StoreNode, 'heldRow' | 'acceptRow'>;
 
 export function rowRoutes(node: RowNode): AdminRoute[] {
   return [
-    {
-      method: 'GET',
-      path: 'rows/:table/:row',
+    adminRoute(ADMIN_API.row, {
       // The read-only role must not see users' lists.
       access: 'write',
       isAudited: false,
@@ -27,16 +25,14 @@ export function rowRoutes(node: RowNode): AdminRoute[] {
         '"vote": true, "items": [...]}`. Each item lists its `versions`. A node that is not a replica of the row returns an ' +
         'empty row.',
       handle: (_, parameters) => node.heldRow(keyIn(parameters)),
-    },
-    {
-      method: 'POST',
-      path: 'rows/:table/:row/accept',
+    }),
+    adminRoute(ADMIN_API.acceptRow, {
       description:
         'Accepts a damaged row with the data that remains, and returns the row. Use this only if the replicas that the ' +
         'row is waiting for are permanently lost, because writes that only they held are lost too. A quarantined copy is ' +
         'discarded. Fails with `REQUEST_INVALID` if the row is neither damaged nor quarantined.',
       handle: (_, parameters) => accepted(node, keyIn(parameters)),
-    },
+    }),
   ];
 }
 
@@ -48,7 +44,7 @@ function accepted(node: RowNode, key: RowKey): Promise<HeldRow> {
 }
 
 /** @throws REQUEST_INVALID */
-function keyIn({ table = '', row = '' }: Readonly<Record<string, string>>): RowKey {
+function keyIn({ table, row }: RowKey): RowKey {
   if (!FILM_TABLES.some(({ name }) => name === table))
     throw new TriptychError('REQUEST_INVALID', 'no such table', { table }, { reasonCode: 'unknown-table' });
   if (sharedListOf({ table, row }) !== null) return { table, row };

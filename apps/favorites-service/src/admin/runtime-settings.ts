@@ -6,6 +6,7 @@
  * the current settings are stored in the other engine. Gateways already have a store client, and read the settings from the
  * correct engine.
  */
+import { ADMIN_API, callTo } from '@app/admin-api';
 import { CLUSTER_AGENT, type ClusterAgent, neighborsOf } from '@app/cluster-agent';
 import { applicationLimitsOf, byteRate, type DescribedSetting, purgeLimit } from '@app/settings';
 import { RUNNING_NODE } from '@app/store/module';
@@ -18,13 +19,7 @@ const ASK_EVERY_MS = 5_000;
 const IDLE_ASK_EVERY_MS = 15_000;
 /** The number of gateways to poll. It is small enough that an idle node keeps these connections open. */
 const GATEWAYS_ASKED = 3;
-const SETTINGS = { method: 'GET', path: 'settings', timeoutMs: 2_000 } as const;
-
-interface GatewaySettings {
-  /** Null until the gateway has read the settings. */
-  readonly version: number | null;
-  readonly settings: readonly DescribedSetting[];
-}
+const SETTINGS = callTo(ADMIN_API.settings, { timeoutMs: 2_000 });
 
 @Injectable()
 export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
@@ -63,7 +58,7 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
         ? gateways
         : neighborsOf(`${agent.options.name}/${this.#failures}`, gateways, GATEWAYS_ASKED);
     const { name } = asked[this.#turn++ % asked.length]!;
-    const response = await agent.call<GatewaySettings>(name, SETTINGS);
+    const response = await agent.call(name, SETTINGS);
     if (response.version == null || response.version < this.#version) return;
     this.#applyLogLevel(response.settings);
     this.#applyLimits(response.settings);

@@ -8,7 +8,8 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { constants, setPriority } from 'node:os';
 import path from 'node:path';
 import { Inject, Injectable } from '@nestjs/common';
-import { type BackupSchedule, CLUSTER_AGENT, type ClusterAgent, writeTlsDirectory } from '@app/cluster-agent';
+import type { BackupSchedule } from '@app/admin-api';
+import { CLUSTER_AGENT, type ClusterAgent, writeTlsDirectory } from '@app/cluster-agent';
 import { BACKUP_ROLE } from '@app/contracts';
 import { type Environment, textOfAddresses } from '@app/environment';
 import { StoreNode } from '@app/store';

@@ -1,5 +1,6 @@
 import { Inject, Injectable } from '@nestjs/common';
-import { type BackupSchedule, CLUSTER_AGENT, type ClusterAgent, isRestorePending } from '@app/cluster-agent';
+import type { BackupSchedule } from '@app/admin-api';
+import { CLUSTER_AGENT, type ClusterAgent, isRestorePending } from '@app/cluster-agent';
 import type { ProcessProblem } from '@app/metrics';
 import { StoreNode } from '@app/store';
 import { StoreTransport } from '@app/store/module';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { BackupRun, BackupSchedule } from '@app/cluster-agent';
+import type { BackupRun, BackupSchedule } from '@app/admin-api';
 import { nodeId, type RingMember } from '@app/contracts';
 import { candidatesIn, isDue, runnerOf, scheduleProblem } from './backup-turn.js';
 

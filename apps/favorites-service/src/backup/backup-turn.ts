@@ -2,7 +2,8 @@
  * Decides which store node runs the scheduled backup, and when. Every node decides for itself, without an election. Nodes that
  * disagree may start two runs at once. That is harmless, because the backup's lock or a conditional write lets only one finish.
  */
-import type { BackupRun, BackupSchedule, ClusterState } from '@app/cluster-agent';
+import type { BackupRun, BackupSchedule } from '@app/admin-api';
+import type { ClusterState } from '@app/cluster-agent';
 import type { NodeId, RingMember } from '@app/contracts';
 import { hostsIn } from '@app/store';
 

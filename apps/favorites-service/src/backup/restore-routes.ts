@@ -1,7 +1,7 @@
 /** The admin calls with which `triptych restore` stops and resumes the serving of lists (restore-cluster.ts in libs/data-tools/backup). */
 import { z } from 'zod';
-import type { AdminRoute } from '@app/admin-api';
-import type { ClusterAgent, RestoreState } from '@app/cluster-agent';
+import { ADMIN_API, type AdminRoute, adminRoute, type RestoreState } from '@app/admin-api';
+import type { ClusterAgent } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
 
 const APPLY_TIMEOUT_MS = 5_000;
@@ -19,12 +19,9 @@ const RestoreChange = z.discriminatedUnion('state', [
       .optional(),
   }),
 ]);
-type RestoreChange = z.output<typeof RestoreChange>;
 
 export function restoreRoutes(agent: Pick<ClusterAgent, 'state' | 'tokenSecrets' | 'untilApplied' | 'write'>): AdminRoute[] {
-  const change: AdminRoute<RestoreChange> = {
-    method: 'PUT',
-    path: 'restore',
+  const change = adminRoute(ADMIN_API.changeRestore, {
     description:
       'Changes the state of the restore. The cluster serves no lists while `state` is `awaited` or `running`. Once it is ' +
       '`running`, only a request with the same `point` is accepted. With `done`, `secrets` are added to the keys that verify ' +
@@ -37,27 +34,23 @@ export function restoreRoutes(agent: Pick<ClusterAgent, 'state' | 'tokenSecrets'
       await agent.write({ ...added, restore });
       return { pending: await agent.untilApplied(APPLY_TIMEOUT_MS) };
     },
-  };
+  });
   return [
-    {
-      method: 'GET',
-      path: 'restore',
+    adminRoute(ADMIN_API.restore, {
       description:
         'Returns the `state` of the restore into this cluster (`awaited`, `running`, `done`, or null if there was none), and ' +
         'the `point` that identifies its backup and time.',
       handle: () => agent.state.get('restore') ?? { state: null },
-    },
+    }),
     change,
-    {
-      method: 'GET',
-      path: 'token-secrets',
+    adminRoute(ADMIN_API.tokenSecrets, {
       access: 'write',
       // A continuous backup calls this route repeatedly, which would fill the audit log.
       isAudited: false,
       description:
         'Returns `{"secrets": [...]}` with the keys of session tokens, which a backup includes. Requires the admin role.',
       handle: () => ({ secrets: agent.tokenSecrets() }),
-    },
+    }),
   ];
 }
 

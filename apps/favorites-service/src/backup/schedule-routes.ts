@@ -1,14 +1,14 @@
 /** The admin calls that show, set and end the cluster's backup schedule. */
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import { adminRoute, type AdminRoute } from '@app/admin-api';
-import { type ClusterAgent, type ScheduleReport, SHORTEST_BACKUP_INTERVAL_MS, storesIn } from '@app/cluster-agent';
+import { ADMIN_API, type AdminRoute, adminRoute, callTo, type NewSchedule, type ScheduleReport } from '@app/admin-api';
+import { type ClusterAgent, SHORTEST_BACKUP_INTERVAL_MS, storesIn } from '@app/cluster-agent';
 import { ID_PATTERN, TriptychError } from '@app/contracts';
 import type { BackupProcess } from './backup-process.js';
 import { lastRunIn, scheduleProblem } from './backup-turn.js';
 
 const PROBE_TIMEOUT_MS = 40_000;
-const PING = { method: 'GET', path: 'cluster', timeoutMs: 3_000 } as const;
+const PING = callTo(ADMIN_API.cluster, { timeoutMs: 3_000 });
 
 const ScheduleRequest = z.strictObject({
   to: z
@@ -24,19 +24,14 @@ const ScheduleRequest = z.strictObject({
     .nullable()
     .default(null),
 });
-type ScheduleRequest = z.output<typeof ScheduleRequest>;
 
 export function scheduleRoutes(agent: ClusterAgent, process: Pick<BackupProcess, 'probe'>): AdminRoute[] {
   return [
-    {
-      method: 'GET',
-      path: 'backup-schedule',
+    adminRoute(ADMIN_API.backupSchedule, {
       description: 'Returns the `schedule` without its key, its `lastRun` and its `problem`. Each of them can be null.',
       handle: () => reportOf(agent),
-    },
-    adminRoute({
-      method: 'PUT',
-      path: 'backup-schedule',
+    }),
+    adminRoute(ADMIN_API.setBackupSchedule, {
       description:
         'Sets the backup schedule, once every running store node has checked the location. The body has `to` and `everyMs`, ' +
         'and optionally `keepMs`, `bytesPerSecond` and `key` (64 hexadecimal digits). Returns `{"unchecked": [...]}` with ' +
@@ -48,15 +43,11 @@ export function scheduleRoutes(agent: ClusterAgent, process: Pick<BackupProcess,
         return { unchecked };
       },
     }),
-    {
-      method: 'DELETE',
-      path: 'backup-schedule',
+    adminRoute(ADMIN_API.endBackupSchedule, {
       description: 'Ends the backup schedule, and deletes its key from the cluster state. The backup is kept. Returns `{}`.',
       handle: () => agent.write({ 'backup-schedule': null }).then(() => ({})),
-    },
-    adminRoute({
-      method: 'POST',
-      path: 'backup-schedule/probe',
+    }),
+    adminRoute(ADMIN_API.probeBackupLocation, {
       access: 'store',
       description: 'Checks that this node can use a location. Returns `{"failure": ...}`.',
       body: z.strictObject({ schedule: ScheduleRequest, id: z.uuid(), first: z.string().regex(ID_PATTERN) }),
@@ -84,10 +75,10 @@ function reportOf({ state, clock }: ClusterAgent): ScheduleReport {
  * @returns the nodes that do not respond
  * @throws TriptychError REQUEST_INVALID with the reason of each node that cannot use the location
  */
-async function checkLocation(agent: ClusterAgent, schedule: ScheduleRequest): Promise<string[]> {
+async function checkLocation(agent: ClusterAgent, schedule: NewSchedule): Promise<string[]> {
   const first = agent.options.name;
   const body = { schedule, id: randomUUID(), first };
-  const probe = { method: 'POST', path: 'backup-schedule/probe', body, timeoutMs: PROBE_TIMEOUT_MS + 5_000 } as const;
+  const probe = callTo(ADMIN_API.probeBackupLocation, { body, timeoutMs: PROBE_TIMEOUT_MS + 5_000 });
   const [unchecked, failures]: [string[], string[]] = [[], []];
   const check = async (name: string): Promise<void> => {
     const isUp = await agent.call(name, PING).then(
@@ -95,9 +86,7 @@ async function checkLocation(agent: ClusterAgent, schedule: ScheduleRequest): Pr
       () => false,
     );
     if (!isUp && name !== first) return void unchecked.push(name);
-    const { failure } = await agent
-      .call<{ failure: string | null }>(name, probe)
-      .catch((error: Error) => ({ failure: error.message }));
+    const { failure } = await agent.call(name, probe).catch((error: Error) => ({ failure: error.message }));
     if (failure !== null) failures.push(`${name}: ${failure}`);
   };
   await check(first);

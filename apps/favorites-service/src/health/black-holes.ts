@@ -5,6 +5,7 @@
  * A host is probed after each new connection to it. A healthy cluster therefore sends no probes. They go to the admin port,
  * because a lost probe would stall a wire connection too.
  */
+import { ADMIN_API, callTo } from '@app/admin-api';
 import type { ClusterAgent } from '@app/cluster-agent';
 import type { TriptychError } from '@app/contracts';
 import type { ProcessProblem } from '@app/metrics';
@@ -12,8 +13,7 @@ import type { Cancel, Clock } from '@app/time';
 
 /** More than a jumbo frame, and less than the 16 KiB that a server allows for headers. */
 const PADDING = { padding: 'x'.repeat(12_000) };
-/** No release has this route. Its rejection is a small response, which proves that the request has arrived. */
-const PROBE = { method: 'GET', path: 'mtu-probe', timeoutMs: 2_000 } as const;
+const PROBE = callTo(ADMIN_API.mtuProbe, { timeoutMs: 2_000 });
 const PAUSE_MS = 1_000;
 /** How many rounds in a row must agree, so that a busy host or a lossy link is not mistaken for a black hole. */
 const ROUNDS = 3;

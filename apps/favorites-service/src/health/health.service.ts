@@ -1,4 +1,4 @@
-import type { StoreReport } from '@app/admin-api';
+import { ADMIN_API, callTo } from '@app/admin-api';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { Ballast } from '@app/files';
 import type { ProcessStatus } from '@app/metrics';
@@ -14,7 +14,7 @@ import { watchStorage } from './storage-watch.js';
 import { type StoreMonitor, storeMonitor } from './store-monitor.js';
 import { podNotReadyReason } from './store-readiness.js';
 
-const READ_STATE = { method: 'GET', path: 'state', timeoutMs: 2_000 } as const;
+const READ_STATE = callTo(ADMIN_API.storeState, { timeoutMs: 2_000 });
 
 /** Monitors the node and its storage until the node drains. Call its methods only after the node has started to listen. */
 @Injectable()
@@ -44,7 +44,7 @@ export class HealthService {
 
   podNotReadyReason(): Promise<string | null> {
     return podNotReadyReason(this.#monitor.condition(), async (peer) => {
-      const report = await this.agent?.call<StoreReport>(peer, READ_STATE).catch(() => undefined);
+      const report = await this.agent?.call(peer, READ_STATE).catch(() => undefined);
       return (report?.storage?.state ?? 'open') !== 'open';
     });
   }

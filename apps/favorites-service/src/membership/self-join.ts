@@ -7,20 +7,14 @@
  * a change and its history entry are committed in the same epoch. The node therefore asks only if the history does not mention
  * it, and makes its request conditional on the epoch in which it read the history.
  */
-import { change, type ClusterAgent, type JoinRequest, type ProcessEntry } from '@app/cluster-agent';
-import type { RingMember } from '@app/contracts';
-import { type HistoryEntry, isInHistory, latestFirst } from '@app/store';
+import { ADMIN_API, callTo, type JoinRequest, type MembersState, type ProcessEntry } from '@app/admin-api';
+import { change, type ClusterAgent } from '@app/cluster-agent';
+import { nodeId, type RingMember, zoneId } from '@app/contracts';
+import { isInHistory, latestFirst, type MemberChange } from '@app/store';
 import { type Cancel, pollTimers, repeat } from '@app/time';
 
-/** Part of the response to `GET /admin/members`. */
-interface MemberView {
-  readonly epoch: number;
-  readonly members: readonly RingMember[];
-  readonly history: readonly HistoryEntry[];
-}
-
 const RETRY_MS = 1_000;
-const READ = { method: 'GET', path: 'members', timeoutMs: 2_000 } as const;
+const READ = callTo(ADMIN_API.members, { timeoutMs: 2_000 });
 /** Must exceed the time that a member needs to check this node and to reach a majority. */
 const REQUEST_TIMEOUT_MS = 20_000;
 
@@ -71,7 +65,7 @@ export class SelfJoin {
     const workers = agent
       .processes()
       .flatMap(({ name, workerOf, address: at }) =>
-        workerOf === node && at !== null ? { node: name, host: at.host, port: at.port } : [],
+        workerOf === node && at !== null ? { node: nodeId(name), host: at.host, port: at.port } : [],
       );
     // The host's workers join in the same change, so that each row is copied only once.
     if (1 + workers.length < this.workerCount) throw new Error('the other workers of this host are starting');
@@ -86,27 +80,25 @@ export class SelfJoin {
     );
     if (silent !== undefined && replaces === undefined)
       throw new Error(`${silent.node} does not respond: start it, or remove or replace it`);
-    const wanted = {
-      ...(replaces === undefined ? { kind: 'join' } : { kind: 'replace', node: replaces }),
-      member: { node, zone, region, host: address.host, port: address.port, weight: 1 },
+    const wanted: MemberChange = {
+      ...(replaces === undefined ? { kind: 'join' } : { kind: 'replace', node: nodeId(replaces) }),
+      member: { node: nodeId(node), zone: zoneId(zone), region, host: address.host, port: address.port, weight: 1 },
       // Earlier releases reject the field.
       ...(workers.length > 0 && { workers }),
       // Omit lost nodes that are no longer members: they may have been replaced since the invitation was created.
-      gone: gone.filter((lost) => view.members.some((member) => member.node === lost)),
+      gone: gone.map(nodeId).filter((lost) => view.members.some((member) => member.node === lost)),
     };
     const body = { change: wanted, by, ifEpoch: view.epoch };
-    await agent.call(view.from, { method: 'POST', path: 'members', body, timeoutMs: REQUEST_TIMEOUT_MS });
+    await agent.call(view.from, callTo(ADMIN_API.changeMembers, { body, timeoutMs: REQUEST_TIMEOUT_MS }));
   }
 
   /** Returns the views of the other store nodes that respond, highest epoch first. */
-  async #readViews(): Promise<(MemberView & { readonly from: string })[]> {
+  async #readViews(): Promise<(MembersState & { readonly from: string })[]> {
     const { agent } = this;
     const others = agent
       .processes()
       .filter(({ name, role, workerOf }) => role === 'store' && workerOf === undefined && name !== agent.options.name);
-    const reads = await Promise.allSettled(
-      others.map(async ({ name }) => ({ ...(await agent.call<MemberView>(name, READ)), from: name })),
-    );
+    const reads = await Promise.allSettled(others.map(async ({ name }) => ({ ...(await agent.call(name, READ)), from: name })));
     return latestFirst(reads.flatMap((read) => (read.status === 'fulfilled' ? [read.value] : [])));
   }
 

@@ -1,20 +1,19 @@
 /** Registers the further workers of one role with the cluster, and keeps their agent directories in sync with the result. */
+import { ADMIN_API, type AdminCall, callTo } from '@app/admin-api';
 import type { CertifiedKey } from '@app/certificates';
 import {
-  type AdminCall,
   type AgentPorts,
   createAgentDirectory,
   NoResponse,
   openState,
   readIdentity,
-  type RegisteredWorkers,
   storesIn,
   systemPorts,
 } from '@app/cluster-agent';
 import type { Environment } from '@app/environment';
 import { agentDirectoryOf, type FurtherWorker, furtherWorkersOf } from './worker-layout.js';
 
-const REGISTER = { method: 'POST', path: 'cluster/workers', timeoutMs: 10_000 } as const;
+const REGISTER_TIMEOUT_MS = 10_000;
 
 export class Registration {
   /** The keys that have been sent but have no directory yet. A retry sends the same keys, so that the cluster assigns no new names. */
@@ -30,7 +29,7 @@ export class Registration {
    * Calls the named store node, or else any that responds, and authenticates with the first worker's key.
    * @throws TriptychError if the node rejects the call; NoResponse
    */
-  async call<T>(call: AdminCall, name?: string): Promise<T> {
+  async call<T>(call: AdminCall<T>, name?: string): Promise<T> {
     const directory = this.first.TRIPTYCH_CLUSTER_DIR!;
     const { clock, files, clientOf } = this.ports;
     const identity = readIdentity(directory, files)!;
@@ -44,7 +43,7 @@ export class Registration {
         // A host cannot always reach its own advertised address.
         const host = isOwn({ name: store.workerOf ?? store.name }) ? '127.0.0.1' : address.host;
         try {
-          return await client.call<T>({ host, port: address.adminPort, isTrusted: (shown) => shown === key }, call);
+          return await client.call({ host, port: address.adminPort, isTrusted: (shown) => shown === key }, call);
         } catch (error) {
           if (!(error instanceof NoResponse)) throw error;
           failure = error;
@@ -73,7 +72,9 @@ export class Registration {
       return { number, isNew: held === undefined, credential: held?.identity.credential ?? this.#pending.get(number)! };
     });
     const keys = wanted.map(({ credential }) => fingerprintOf(credential.certificate));
-    const { names, entries } = await this.call<RegisteredWorkers>({ ...REGISTER, body: { keys } });
+    const { names, entries } = await this.call(
+      callTo(ADMIN_API.registerWorkers, { body: { keys }, timeoutMs: REGISTER_TIMEOUT_MS }),
+    );
     this.#pending.clear();
     wanted.forEach(({ number, isNew, credential }, at) => {
       const name = names[at];

@@ -3,7 +3,8 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type AdminCall, NoResponse } from '@app/cluster-agent';
+import type { AdminCall } from '@app/admin-api';
+import { NoResponse } from '@app/cluster-agent';
 import type { Environment } from '@app/environment';
 import { SimClock } from '@app/time';
 import { resize } from './resize.js';

@@ -6,9 +6,9 @@
 import { hostname } from 'node:os';
 import path from 'node:path';
 import type { Logger } from 'pino';
-import type { MembersState } from '@app/cluster-admin';
-import { type AgentFiles, type ClusterDescription, NoResponse, systemFiles } from '@app/cluster-agent';
-import type { RingMember } from '@app/contracts';
+import { ADMIN_API, callTo, type MembersRequest, type MembersState } from '@app/admin-api';
+import { type AgentFiles, NoResponse, systemFiles } from '@app/cluster-agent';
+import { nodeId, type RingMember } from '@app/contracts';
 import type { Environment } from '@app/environment';
 import type { Role } from '@app/host';
 import { waitUntil } from '@app/runtime';
@@ -40,7 +40,8 @@ const POLL_MS = 1_000;
 /** A start can take minutes, but a worker that cannot start must not block the change forever. */
 const START_TIMEOUT_MS = 10 * 60_000;
 const HINTS_TIMEOUT_MS = 30_000;
-const get = (at: string) => ({ method: 'GET', path: at, timeoutMs: 5_000 }) as const;
+const READ_MEMBERS = callTo(ADMIN_API.members, { timeoutMs: 5_000 });
+const READ_CLUSTER = callTo(ADMIN_API.cluster, { timeoutMs: 5_000 });
 const namesUpTo = ({ count, files }: ResizePorts, first: Environment): string[] =>
   furtherWorkersOf(first, files).flatMap(({ number, identity }) => (number <= count ? identity.name : []));
 
@@ -93,14 +94,14 @@ function register(ports: ResizePorts, registration: StoreRegistration, kept: rea
 
 /** Resolves to false if an operator has cancelled the change. */
 async function changeMembers(ports: ResizePorts, store: StoreRegistration): Promise<boolean> {
-  const node = store.first.TRIPTYCH_NODE_ID!;
+  const node = nodeId(store.first.TRIPTYCH_NODE_ID!);
   const names = namesUpTo(ports, store.first);
   const isAsWanted = (members: readonly RingMember[]): boolean =>
     String(workersIn(members, node).map((member) => member.node)) === String(names.toSorted());
   let hasBegun = false;
   let isDone = false;
   await persist(ports, async () => {
-    const { epoch, members, next, history, adopted, hasVoted } = await store.call<MembersState>(get('members'), node);
+    const { epoch, members, next, history, adopted, hasVoted } = await store.call(READ_MEMBERS, node);
     // After a crash or the loss of its disk, this node may not know of a change that added the workers which are now surplus.
     const hosts = hostsIn(members);
     if (next === null && (hasVoted === true || 2 * hosts.filter((host) => adopted.includes(host.node)).length <= hosts.length))
@@ -112,17 +113,17 @@ async function changeMembers(ports: ResizePorts, store: StoreRegistration): Prom
     if (isDone || hasBegun) return true;
     // A joining host adds its workers in the same membership change (self-join.ts).
     if (!members.some((member) => member.node === node)) return `${node} is not a member yet`;
-    const { processes } = await store.call<ClusterDescription>(get('cluster'), node);
+    const { processes } = await store.call(READ_CLUSTER, node);
     const workers = processes.flatMap(({ name, address }) =>
-      names.includes(name) && address !== null ? { node: name, host: address.host, port: address.port } : [],
+      names.includes(name) && address !== null ? { node: nodeId(name), host: address.host, port: address.port } : [],
     );
     if (workers.length < names.length) return 'the new workers are starting';
-    const body = {
+    const body: MembersRequest = {
       change: { kind: 'workers', node, workers },
       by: `triptych serve on ${hostname()}`.slice(0, 128),
       ifEpoch: epoch,
     };
-    await store.call({ method: 'POST', path: 'members', body, timeoutMs: 30_000 }, node);
+    await store.call(callTo(ADMIN_API.changeMembers, { body, timeoutMs: 30_000 }), node);
     hasBegun = true;
     return 'the members have agreed';
   });
@@ -135,7 +136,7 @@ async function untilHintsDelivered(
   store: StoreRegistration,
   { identity }: FurtherWorker,
 ): Promise<void> {
-  const read = (): Promise<MembersState> => store.call(get('members'), identity.name);
+  const read = (): Promise<MembersState> => store.call(READ_MEMBERS, identity.name);
   const hasStarted = (): Promise<boolean> =>
     read().then(
       () => true,

@@ -1,6 +1,7 @@
 /** Describes a cluster for a backup: its members, settings and keys, and how the backup reaches its store nodes. */
 import { existsSync, readFileSync } from 'node:fs';
 import { firstValueFrom } from 'rxjs';
+import { ADMIN_API, callTo } from '@app/admin-api';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
 import { BACKUP_ROLE, nodeId, PATTERNS, type RingMember, type RingReply, type TriptychError } from '@app/contracts';
 import { type Address, backupConfiguration, type TlsMode } from '@app/environment';
@@ -89,7 +90,7 @@ const identityOf = (clusterId: string, name: string, release: string | null): Wi
 /** The keys in the cluster state take precedence, because a rotation does not update the secret file. */
 async function managedSecrets(cluster: ClusterAccess): Promise<Uint8Array | null> {
   try {
-    const { secrets } = await cluster.call<{ secrets: string[] }>({ method: 'GET', path: 'token-secrets', timeoutMs: 5_000 });
+    const { secrets } = await cluster.call(callTo(ADMIN_API.tokenSecrets, { timeoutMs: 5_000 }));
     return Buffer.from(`${secrets.join('\n')}\n`);
   } catch (error) {
     // Older releases have no cluster state.

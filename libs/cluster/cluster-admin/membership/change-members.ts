@@ -4,11 +4,20 @@
  *
  * The members complete a change on their own. Running an interrupted command again resumes a change that is still in progress.
  */
+import { ADMIN_API, callTo } from '@app/admin-api';
 import { nodeId, type RingMember } from '@app/contracts';
 import { hostsIn, type MemberChange } from '@app/store';
 import { CommandError } from '@app/terminal';
 import type { MemberCommand } from '../supervisor-protocol.js';
-import { begin, callAnyMember, type NewNode, type StepPorts, waitForHints, waitUntilApplied } from './change-steps.js';
+import {
+  begin,
+  callAnyMember,
+  type NewNode,
+  RESPONSE_TIMEOUT_MS,
+  type StepPorts,
+  waitForHints,
+  waitUntilApplied,
+} from './change-steps.js';
 import { hasLeft, includes, type MembersPoll, newcomerIn, pollMembers } from './read-members.js';
 
 /** The steps that differ between a local cluster (local-nodes.ts) and a production deployment (host-nodes.ts). */
@@ -67,7 +76,7 @@ export async function changeMembers(ports: MembershipPorts, command: MemberComma
       return print(weight === 0 ? `${name} no longer holds any rows` : `${name} now has weight ${weight}`);
     }
     case 'cancel': {
-      await callAnyMember(cluster, null, { method: 'DELETE', path: 'members/change' });
+      await callAnyMember(cluster, null, callTo(ADMIN_API.cancelChange, { timeoutMs: RESPONSE_TIMEOUT_MS }));
       const { latest } = await waitUntilApplied(ports, () => true);
       if (newcomer !== undefined && !includes(latest?.members, newcomer.node)) await nodes.retire(newcomer.node);
       return print('the change was cancelled');

@@ -1,15 +1,16 @@
 /** The steps that membership commands share: starting a change, and waiting for it and for the hints of a node that has left. */
+import { ADMIN_API, type AdminCall, callTo } from '@app/admin-api';
 import { type NodeId, nodeId, type ReasonCode, type RingMember } from '@app/contracts';
 import { retried, waitUntil } from '@app/runtime';
 import type { MemberChange } from '@app/store';
 import { CommandError, counted, type Output, userName } from '@app/terminal';
-import type { AdminCall, AdminConnection } from '../admin-call.js';
+import type { AdminConnection } from '../admin-call.js';
 import type { ClusterConnection } from '../cluster-connection.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses } from '../poll-processes.js';
 import { reasonCodeOf } from '../reason-code.js';
 import { type ChangeWait, NO_RESPONSE, type NoResponse, POLL_MS, waitForChange } from '../wait-for-change.js';
-import { includes, type MembersPoll, type MembersState, pollMembers } from './read-members.js';
+import { includes, type MembersPoll, pollMembers } from './read-members.js';
 
 export interface StepPorts {
   readonly cluster: Pick<ClusterConnection, 'status' | 'admin' | 'call'>;
@@ -50,7 +51,8 @@ export async function begin({ cluster, output, signal, clock }: StepPorts, chang
   const newNode = 'member' in change ? change.member.node : null;
   const skipped = change.kind === 'leave' || change.kind === 'replace' ? change.node : null;
   const progress = output.progress({ label: 'waiting for the members' });
-  await retried(() => callAnyMember(cluster, skipped, { method: 'POST', path: 'members', body: { change, by: userName() } }), {
+  const call = callTo(ADMIN_API.changeMembers, { body: { change, by: userName() }, timeoutMs: RESPONSE_TIMEOUT_MS });
+  await retried(() => callAnyMember(cluster, skipped, call), {
     intervalMs: POLL_MS,
     timeoutMs: BEGIN_TIMEOUT_MS,
     clock,
@@ -83,18 +85,15 @@ export function beginJoin(
 }
 
 /** Tries each member that responds, except the host `skipped`, until one accepts or rejects the call. */
-export async function callAnyMember(
-  cluster: AdminConnection,
-  skipped: string | null,
-  call: Omit<AdminCall, 'timeoutMs'>,
-): Promise<void> {
+export async function callAnyMember(cluster: AdminConnection, skipped: string | null, call: AdminCall): Promise<void> {
   const { latest, responding } = await pollMembers(cluster);
   let failure = 'no store node responds';
   for (const store of responding.filter(
     ({ name, workerOf }) => (workerOf ?? name) !== skipped && includes(latest?.members, name),
   )) {
     try {
-      return await cluster.admin(store, { ...call, timeoutMs: RESPONSE_TIMEOUT_MS });
+      await cluster.admin(store, call);
+      return;
     } catch (error) {
       if (error instanceof CommandError) throw error;
       failure = `no store node responds: ${(error as Error).message}`;
@@ -142,7 +141,7 @@ export function waitUntilApplied(
 /** Waits until a node that has left has delivered its hints, or no longer responds. */
 export async function waitForHints({ cluster, output, signal, clock }: StepPorts, node: ProcessRecord): Promise<void> {
   const hintsLeft = async (): Promise<string | null> => {
-    const [state] = await pollProcesses<MembersState>(cluster, [node], 'members', RESPONSE_TIMEOUT_MS);
+    const [state] = await pollProcesses(cluster, [node], ADMIN_API.members, RESPONSE_TIMEOUT_MS);
     return state?.waiting.hints ? counted(state.waiting.hints, 'hint') : null;
   };
   await waitUntil(hintsLeft, {
@@ -158,8 +157,8 @@ export async function waitForHints({ cluster, output, signal, clock }: StepPorts
 
 /** Revokes a process, and deletes it from the cluster state. Ignores an unknown process or a missing cluster state. */
 export async function deleteProcess(cluster: StepPorts['cluster'], name: string): Promise<void> {
-  const path = `processes/${encodeURIComponent(name)}`;
-  await cluster.call({ method: 'DELETE', path, timeoutMs: RESPONSE_TIMEOUT_MS }).catch((error: Error) => {
+  const call = callTo(ADMIN_API.removeProcess, { parameters: { name }, timeoutMs: RESPONSE_TIMEOUT_MS });
+  await cluster.call(call).catch((error: Error) => {
     if ((error.cause as { status?: number } | undefined)?.status !== 404) throw error;
   });
 }

@@ -3,8 +3,7 @@
  * itself once the operator has started it. To remove a host, the command drains its gateway and revokes its keys,
  * and the host exits.
  */
-import type { StoreReport } from '@app/admin-api';
-import type { ClusterDescription, CreatedInvitation, NamedProcess } from '@app/cluster-agent';
+import { ADMIN_API, callTo, type ClusterDescription, type NamedProcess } from '@app/admin-api';
 import { waitUntil } from '@app/runtime';
 import { isInHistory } from '@app/store';
 import { CommandError, type Output } from '@app/terminal';
@@ -18,7 +17,7 @@ import { type ChangeWait, NO_RESPONSE, type NoResponse, POLL_MS, waitForChange }
 import { changeMembers, type NodeLifecycle } from './change-members.js';
 import { beginJoin, deleteProcess, type NewNode, RESPONSE_TIMEOUT_MS } from './change-steps.js';
 import { drainGateways } from './drain-gateways.js';
-import { includes, type MembersState, newcomerIn, pollMembers, readMembers } from './read-members.js';
+import { includes, newcomerIn, pollMembers, readMembers } from './read-members.js';
 
 /** How long to wait for a store node that the operator has just started, such as a new pod. */
 const START_TIMEOUT_MS = 120_000;
@@ -57,7 +56,7 @@ function requireOtherHost({ caller }: ClusterDescription, name: string | undefin
 }
 
 const describe = (cluster: ClusterConnection): Promise<ClusterDescription> =>
-  cluster.call({ method: 'GET', path: 'cluster', timeoutMs: RESPONSE_TIMEOUT_MS });
+  cluster.call(callTo(ADMIN_API.cluster, { timeoutMs: RESPONSE_TIMEOUT_MS }));
 
 class HostNodes implements NodeLifecycle {
   constructor(
@@ -128,7 +127,7 @@ class HostNodes implements NodeLifecycle {
       const join = (await this.#processes())?.find((process) => process.name === name)?.join;
       if (join !== undefined) return { join };
       const running = (await runningProcesses(cluster, 'store')).filter((store) => store.name === name);
-      const [state] = await pollProcesses<MembersState>(cluster, running, 'members');
+      const [state] = await pollProcesses(cluster, running, ADMIN_API.members);
       if (state?.region !== undefined) return { ...running[0]!, region: state.region };
       if (isFirst)
         output.print(`waiting for a store node ${name} to start. If ${name} is a new zone, use triptych invite instead`);
@@ -156,13 +155,8 @@ class HostNodes implements NodeLifecycle {
    */
   async #invite({ target: zone, replaces, gone }: NewNode, isWanted: (store: NamedProcess) => boolean): Promise<NamedProcess> {
     const { cluster, output } = this;
-    const body = { for: 'host', zone, replaces, gone };
-    const { token, expiresAt } = await cluster.call<CreatedInvitation>({
-      method: 'POST',
-      path: 'invitations',
-      body,
-      timeoutMs: RESPONSE_TIMEOUT_MS,
-    });
+    const body = { for: 'host', zone, replaces, gone } as const;
+    const { token, expiresAt } = await cluster.call(callTo(ADMIN_API.invite, { body, timeoutMs: RESPONSE_TIMEOUT_MS }));
     output.print(`Run these commands on the new host before ${expiresAt}:`);
     output.print(`  triptych join ${token} --zone ${zone ?? 'ZONE'} --advertise HOST --data DIR`);
     output.print('  triptych serve --data DIR');
@@ -196,7 +190,7 @@ class HostNodes implements NodeLifecycle {
       const process = processes.find((one) => one.name === name);
       if (process === undefined) throw new CommandError(`${name} was removed before it became a member`);
       const running = poll?.responding.filter((store) => store.name === name) ?? [];
-      const [status] = await pollProcesses<StoreReport>(cluster, running, 'state');
+      const [status] = await pollProcesses(cluster, running, ADMIN_API.storeState);
       const reason =
         status?.notReadyReason ?? `it is not running: run triptych serve on its host, or triptych members remove ${name}`;
       if (status?.notReadyReason !== null && reason !== shown) output.print(`waiting for ${name}: ${(shown = reason)}`);

@@ -1,31 +1,11 @@
 /** Reads the membership from the admin ports of the store nodes. */
+import { ADMIN_API, type MembersState } from '@app/admin-api';
 import type { RingMember } from '@app/contracts';
-import { type ChangeStatus, type HistoryEntry, hostsIn, latestFirst } from '@app/store';
+import { hostsIn, latestFirst } from '@app/store';
 import { CommandError } from '@app/terminal';
 import type { AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
-
-/** Part of a store node's response to `GET /admin/members`. */
-export interface MembersState {
-  /** The region of the responding node. Absent in older releases. */
-  readonly region?: string;
-  readonly epoch: number;
-  readonly phase: 'unknown' | 'stable' | 'joint';
-  readonly survive: string | null;
-  readonly members: readonly RingMember[];
-  readonly next: readonly RingMember[] | null;
-  /** The members that are known to have adopted this epoch. */
-  readonly adopted: readonly string[];
-  /** Whether the responding node has accepted a proposal for the next epoch. Absent in older releases. */
-  readonly hasVoted?: boolean;
-  readonly slotsLeft: Readonly<Record<string, number>>;
-  /** Absent in older releases. */
-  readonly change?: ChangeStatus | null;
-  readonly imbalances: readonly { readonly node: string; readonly share: number; readonly deviation: number }[];
-  readonly history: readonly HistoryEntry[];
-  readonly waiting: { readonly slots: number; readonly hints: number };
-}
 
 /** What the running store nodes report. */
 export interface MembersPoll {
@@ -57,7 +37,7 @@ export const newcomerIn = (state: MembersState | undefined): RingMember | undefi
 
 export async function pollMembers(cluster: AdminConnection): Promise<MembersPoll> {
   const stores = await runningProcesses(cluster, 'store');
-  const states = await pollProcesses<MembersState>(cluster, stores, 'members');
+  const states = await pollProcesses(cluster, stores, ADMIN_API.members);
   const responses = latestFirst(
     states.flatMap((state, at) => (state === null ? [] : { epoch: state.epoch, state, store: stores[at]! })),
   );

@@ -1,7 +1,8 @@
 /** Links regions to each other while they serve. Every step is idempotent, so an interrupted command can be run again. */
-import type { ClusterDescription } from '@app/cluster-agent';
+import { ADMIN_API, callTo, type ClusterDescription } from '@app/admin-api';
 import { retried } from '@app/runtime';
 import { CommandError, commandTo, type Output } from '@app/terminal';
+import { RESPONSE_TIMEOUT_MS } from '../membership/change-steps.js';
 import { reasonCodeOf } from '../reason-code.js';
 import { waitForWorkers } from '../status/wait-for-workers.js';
 import { type RegionsView, requireRegions } from './read-regions.js';
@@ -36,7 +37,8 @@ export async function linkRegions(clusters: readonly RegionConnection[], output:
   // A serving region is more likely to reject the link, because it may have members that have not been upgraded.
   for (const { own, other } of pairs.toSorted((a, b) => Number(isJoining(a.own)) - Number(isJoining(b.own)))) {
     const { name, clusterId, storeId, contacts } = other.view;
-    await changeRegion(own.cluster, own.view, 'link', { name, clusterId, storeId, contacts });
+    const body = { name, clusterId, storeId, contacts };
+    await changeRegion(own.cluster, own.view, callTo(ADMIN_API.linkRegion, { body, timeoutMs: RESPONSE_TIMEOUT_MS }));
   }
   output.print(`Linked the regions ${regions.map(({ view }) => view.name).join(', ')}.`);
   for (const { cluster } of regions.filter(isJoining)) await serveAfterCopy(cluster, output, regions.length - 1, signal);
@@ -54,7 +56,7 @@ export async function serveRegion(
   const view = await requireRegions(cluster);
   if (view.state !== 'joining' || view.links.length > 0) return serveAfterCopy(cluster, output, 1);
   await confirm(`${view.name} has copied no other region, so films that users remove there may return if you link it later`);
-  await changeRegion(cluster, view, 'serve', { force: true });
+  await changeRegion(cluster, view, callTo(ADMIN_API.serveRegion, { body: { force: true }, timeoutMs: RESPONSE_TIMEOUT_MS }));
   output.print(`The region ${view.name} is serving.`);
 }
 
@@ -69,7 +71,7 @@ async function serveAfterCopy(cluster: RegionConnection, output: Output, linkCou
       progress.update({ done: slowest.progress, total: 1, detail });
       return false;
     });
-    await changeRegion(cluster, view, 'serve', {});
+    await changeRegion(cluster, view, callTo(ADMIN_API.serveRegion, { body: {}, timeoutMs: RESPONSE_TIMEOUT_MS }));
   }
   output.print(`The region ${name} is serving.`);
 }
@@ -78,7 +80,7 @@ const isJoining = ({ view }: Region): boolean => view.state === 'joining';
 
 async function describe(cluster: RegionConnection): Promise<Region> {
   const view = await requireRegions(cluster);
-  const description = await cluster.call<ClusterDescription>({ method: 'GET', path: 'cluster', timeoutMs: CALL_TIMEOUT_MS });
+  const description = await cluster.call(callTo(ADMIN_API.cluster, { timeoutMs: CALL_TIMEOUT_MS }));
   return { cluster, view, description };
 }
 
@@ -113,7 +115,7 @@ async function trust(own: Region, { view: { name, clusterId }, description }: Re
   const stores = description.processes.flatMap(({ name: node, role, key, address }) =>
     role === 'store' && address !== null ? [{ name: node, key, host: address.host, adminPort: address.adminPort }] : [],
   );
-  const call = { method: 'POST', path: 'regions/trust', body: { name, clusterId, stores }, timeoutMs: CALL_TIMEOUT_MS } as const;
+  const call = callTo(ADMIN_API.trustRegion, { body: { name, clusterId, stores }, timeoutMs: CALL_TIMEOUT_MS });
   // Store nodes that have just started need a moment to find each other.
   await retried(() => own.cluster.call(call), { ...RETRY_POLICY, isTemporary: (error) => reasonCodeOf(error) === 'no-majority' });
 }

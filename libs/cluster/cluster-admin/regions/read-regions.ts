@@ -1,5 +1,5 @@
 /** Reads a region's links from the admin ports of its store nodes. */
-import type { GatewayReport, StoreReport } from '@app/admin-api';
+import { ADMIN_API, callTo, type GatewayReport } from '@app/admin-api';
 import { latestFirst } from '@app/store';
 import { CommandError, commandTo } from '@app/terminal';
 import type { AdminConnection } from '../admin-call.js';
@@ -47,7 +47,7 @@ export const SLOW_POLL_TIMEOUT_MS = 10_000;
 /** Combines the responses of all store nodes. Returns null if none responds, or if their release has no regions. */
 export async function readRegions(cluster: AdminConnection): Promise<RegionsView | null> {
   const stores = await runningProcesses(cluster, 'store');
-  return combinedViews(stores, await pollProcesses<RegionsView>(cluster, stores, 'regions'));
+  return combinedViews(stores, await pollProcesses(cluster, stores, ADMIN_API.regions));
 }
 
 /** @throws CommandError with the cause, instead of returning null */
@@ -63,17 +63,15 @@ export async function requireRegions(cluster: AdminConnection): Promise<RegionsV
   const withoutRoute: ProcessRecord[] = [];
   let failure = 'no store node is running';
   const ask = (store: ProcessRecord): Promise<RegionsView | null> =>
-    cluster
-      .admin<RegionsView>(store, { method: 'GET', path: 'regions', timeoutMs: SLOW_POLL_TIMEOUT_MS })
-      .catch((error: Error) => {
-        if ((error.cause as { status?: number } | undefined)?.status === 404) withoutRoute.push(store);
-        else failure = `${store.name}: ${error.message}`;
-        return null;
-      });
+    cluster.admin(store, callTo(ADMIN_API.regions, { timeoutMs: SLOW_POLL_TIMEOUT_MS })).catch((error: Error) => {
+      if ((error.cause as { status?: number } | undefined)?.status === 404) withoutRoute.push(store);
+      else failure = `${store.name}: ${error.message}`;
+      return null;
+    });
   const view = combinedViews(running, await Promise.all(running.map(ask)));
   if (view !== null) return view;
   // A host that is waiting for the initial members also responds with 404. Unlike an older release, it reports no `store`.
-  const reports = await pollProcesses<StoreReport>(cluster, withoutRoute, 'state', SLOW_POLL_TIMEOUT_MS);
+  const reports = await pollProcesses(cluster, withoutRoute, ADMIN_API.storeState, SLOW_POLL_TIMEOUT_MS);
   const waiting = reports.find((report) => report?.notReadyReason && report.store === undefined);
   if (waiting) throw new CommandError(`the cluster ${clusterId} has not been bootstrapped yet: ${waiting.notReadyReason}`);
   if (reports.some((report) => report !== null))
@@ -87,7 +85,7 @@ export async function requireRegions(cluster: AdminConnection): Promise<RegionsV
 /** Like `requireRegions`, but also asks the gateways whether the region is drained. */
 export async function readRegionStatus(cluster: AdminConnection): Promise<RegionStatus> {
   const gateways = trustedGateways(await runningProcesses(cluster, 'gateway'));
-  const [view, reports] = await Promise.all([requireRegions(cluster), pollProcesses<GatewayReport>(cluster, gateways, 'state')]);
+  const [view, reports] = await Promise.all([requireRegions(cluster), pollProcesses(cluster, gateways, ADMIN_API.gatewayState)]);
   return regionStatusOf(view, reports);
 }
 

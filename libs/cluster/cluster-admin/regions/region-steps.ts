@@ -1,5 +1,5 @@
 /** Steps shared by the region commands. */
-import type { UnreachedRegion } from '@app/cluster-agent';
+import { ADMIN_API, type AdminCall, callTo, type UnreachedRegion } from '@app/admin-api';
 import { retried } from '@app/runtime';
 import { CommandError, type Output, type Progress } from '@app/terminal';
 import type { ClusterConnection } from '../cluster-connection.js';
@@ -17,19 +17,18 @@ export const RETRY_POLICY = { intervalMs: POLL_MS, timeoutMs: 20_000 };
  * Asks the members of a region to agree on a change to its links. The calls are idempotent.
  * @throws CommandError that names the region and the reason
  */
-export function changeRegion(cluster: RegionConnection, { name }: RegionsView, change: string, body: object): Promise<void> {
-  return retried(() => callAnyMember(cluster, null, { method: 'POST', path: `regions/${change}`, body }), {
-    ...RETRY_POLICY,
-    isTemporary: isTemporaryRejection,
-  }).catch((error: Error) => {
-    throw new CommandError(`region ${name}: ${error.message}`, { cause: error });
-  });
+export function changeRegion(cluster: RegionConnection, { name }: RegionsView, call: AdminCall): Promise<void> {
+  return retried(() => callAnyMember(cluster, null, call), { ...RETRY_POLICY, isTemporary: isTemporaryRejection }).catch(
+    (error: Error) => {
+      throw new CommandError(`region ${name}: ${error.message}`, { cause: error });
+    },
+  );
 }
 
 /** Makes the linked regions apply this region's keys, and returns those that did not. */
 export async function announceKeys(cluster: Pick<RegionConnection, 'call'>): Promise<readonly UnreachedRegion[]> {
-  const call = { method: 'POST', path: 'regions/announce', timeoutMs: 2 * CALL_TIMEOUT_MS } as const;
-  return (await cluster.call<{ readonly unreached: UnreachedRegion[] }>(call)).unreached;
+  const call = callTo(ADMIN_API.announceKeys, { timeoutMs: 2 * CALL_TIMEOUT_MS });
+  return (await cluster.call(call)).unreached;
 }
 
 export interface WaitPorts {

@@ -1,7 +1,8 @@
 /** Takes a region out of service: drains it, and removes its links. */
-import type { GatewayReport } from '@app/admin-api';
+import { ADMIN_API, callTo } from '@app/admin-api';
 import { CommandError, commandTo, type Output } from '@app/terminal';
 import type { AdminConnection } from '../admin-call.js';
+import { RESPONSE_TIMEOUT_MS } from '../membership/change-steps.js';
 import { pollProcesses, runningProcesses, trustedGateways } from '../poll-processes.js';
 import { changeSettings, type Report } from '../settings/cluster-settings.js';
 import { type LinkView, type RegionsView, requireRegions, SLOW_POLL_TIMEOUT_MS, watermarkText } from './read-regions.js';
@@ -90,7 +91,7 @@ function requireLink(from: RegionsView, to: RegionsView): LinkView {
 
 async function requireDrained(cluster: RegionConnection, name: string, output: Output): Promise<void> {
   const gateways = await runningProcesses(cluster, 'gateway');
-  const states = await pollProcesses<GatewayReport>(cluster, gateways, 'state', SLOW_POLL_TIMEOUT_MS);
+  const states = await pollProcesses(cluster, gateways, ADMIN_API.gatewayState, SLOW_POLL_TIMEOUT_MS);
   const trusted = trustedGateways(gateways);
   const undrained = gateways.filter((_, at) => states[at]?.drained !== true);
   const silent = gateways.find((gateway, at) => trusted.includes(gateway) && states[at] === null);
@@ -104,9 +105,9 @@ async function requireDrained(cluster: RegionConnection, name: string, output: O
 }
 
 async function removeLink(cluster: RegionConnection, view: RegionsView, name: string): Promise<void> {
-  await changeRegion(cluster, view, 'unlink', { name });
+  await changeRegion(cluster, view, callTo(ADMIN_API.unlinkRegion, { body: { name }, timeoutMs: RESPONSE_TIMEOUT_MS }));
   await distrust(cluster, name);
 }
 
 const distrust = (cluster: RegionConnection, name: string): Promise<unknown> =>
-  cluster.call({ method: 'DELETE', path: `regions/trust/${encodeURIComponent(name)}`, timeoutMs: CALL_TIMEOUT_MS });
+  cluster.call(callTo(ADMIN_API.distrustRegion, { parameters: { name }, timeoutMs: CALL_TIMEOUT_MS }));

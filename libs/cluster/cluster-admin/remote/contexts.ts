@@ -7,8 +7,8 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import type { NamedProcess } from '@app/admin-api';
 import type { CertifiedKey } from '@app/certificates';
-import type { NamedProcess } from '@app/cluster-agent';
 import type { Address, Environment } from '@app/environment';
 import { replaceFile } from '@app/files';
 import { CommandError, commandTo, UsageError } from '@app/terminal';

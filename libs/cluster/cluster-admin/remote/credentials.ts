@@ -1,5 +1,6 @@
 /** Obtains and replaces the credential of a context. */
 import { existsSync, readFileSync, renameSync } from 'node:fs';
+import { ADMIN_API, callTo } from '@app/admin-api';
 import { fingerprintOf, newCredential } from '@app/certificates';
 import { ClusterState, type JoinToken, processesIn, redeem } from '@app/cluster-agent';
 import type { Address } from '@app/environment';
@@ -53,7 +54,7 @@ export async function rotateCredential(contexts: Contexts, name: string): Promis
     ));
   if (!isInUse) {
     const body = { key: fingerprintOf(readFileSync(pending, 'utf8')) };
-    await current.call({ method: 'PUT', path: 'credential', body, timeoutMs: 10_000 }).catch((error: unknown) => {
+    await current.call(callTo(ADMIN_API.replaceOperatorKey, { body, timeoutMs: 10_000 })).catch((error: unknown) => {
       throw new CommandError(`${asCommandError(error).message}; run the command again to complete the rotation`, {
         cause: error,
       });

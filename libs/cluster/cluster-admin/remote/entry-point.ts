@@ -1,14 +1,7 @@
 /** Sends admin calls to one reachable store node, and switches to another one when that node stops responding. */
 import type { Socket } from 'node:net';
-import {
-  type AdminCall,
-  type AdminCaller,
-  type AdminTarget,
-  type AgentPorts,
-  type ClusterDescription,
-  NoResponse,
-  systemPorts,
-} from '@app/cluster-agent';
+import { ADMIN_API, type AdminCall, callTo, type ClusterDescription, isForwardedCall } from '@app/admin-api';
+import { type AdminCaller, type AdminTarget, type AgentPorts, NoResponse, systemPorts } from '@app/cluster-agent';
 import type { CertifiedKey } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
@@ -27,7 +20,7 @@ export interface KnownCluster {
 /** No store node responded, so nothing was changed. */
 export class ClusterUnreachable extends CommandError {}
 
-const DESCRIBE = { method: 'GET', path: 'cluster', timeoutMs: 4_000 } as const;
+const DESCRIBE = callTo(ADMIN_API.cluster, { timeoutMs: 4_000 });
 /** How long to wait for one node before also trying the next. */
 const STAGGER_MS = 200;
 
@@ -43,7 +36,7 @@ export class EntryPoint {
   }
 
   async describe(): Promise<ClusterDescription> {
-    const description = await this.call<ClusterDescription>(DESCRIBE);
+    const description = await this.call(DESCRIBE);
     this.known.learn?.(description);
     if (description.isCutOff) this.#target = null;
     return description;
@@ -53,11 +46,10 @@ export class EntryPoint {
    * Sends a call, and retries it once on another node if that is safe: the call is a read, or the first node did not receive it.
    * @throws TriptychError with the node's problem; ClusterUnreachable; NoResponse
    */
-  call<T>(call: AdminCall): Promise<T> {
+  call<T>(call: AdminCall<T>): Promise<T> {
     // Do not retry a forwarded call after a timeout: the cause may be the target process rather than the forwarding node.
-    const isForwarded = /^processes\/[^/]+\//.test(call.path);
-    const isRepeatable = call.method === 'GET' && !isForwarded;
-    return this.#through((target) => this.#client.call<T>(target, call), isRepeatable);
+    const isRepeatable = call.method === 'GET' && !isForwardedCall(call);
+    return this.#through((target) => this.#client.call(target, call), isRepeatable);
   }
 
   /** Opens a connection to the wire port of a store node. */
@@ -93,7 +85,7 @@ export class EntryPoint {
       const target = { ...address, isTrusted: (key: string) => keys.includes(key) };
       const turn = i === 0 ? previous : Promise.race([previous.catch(() => {}), sleep(i * STAGGER_MS, { signal, clock })]);
       const attempt = turn.then(async () => {
-        const { isCutOff } = await this.#client.call<ClusterDescription>(target, { ...DESCRIBE, signal });
+        const { isCutOff } = await this.#client.call(target, { ...DESCRIBE, signal });
         if (!isCutOff) return target;
         lastResort ??= target;
         throw new Error('cut off');

@@ -1,5 +1,5 @@
 /** Reaches a production deployment through the admin port of any store node. */
-import type { AdminCall, ClusterDescription } from '@app/cluster-agent';
+import { type AdminCall, type ClusterDescription, forwardedTo } from '@app/admin-api';
 import { TriptychError, zoneId } from '@app/contracts';
 import { PROBLEMS } from '@app/http';
 import { CommandError } from '@app/terminal';
@@ -14,14 +14,14 @@ export function remoteAccess(entry: EntryPoint, wire: WireAccess | null): Cluste
     if (wire === null) throw new Error('the connection was opened without the option wire');
     return wire;
   };
-  const call = <T>(adminCall: AdminCall): Promise<T> => entry.call<T>(adminCall).catch(fail);
+  const call = <T>(adminCall: AdminCall<T>): Promise<T> => entry.call(adminCall).catch(fail);
   return {
     variables: () => requireWire().variables(),
     network: () => requireWire().network(),
     status: async () => recordOf(await entry.describe().catch(fail)),
     call,
     admin: ({ name }, adminCall) =>
-      entry.call<never>({ ...adminCall, path: `processes/${name}/${adminCall.path}` }).catch((error: unknown) => {
+      entry.call(forwardedTo(name, adminCall)).catch((error: unknown) => {
         // Only a rejection becomes a CommandError, because callers try another process after any other kind of error.
         throw isRejection(error) ? asCommandError(error) : new Error((error as Error).message, { cause: error });
       }),

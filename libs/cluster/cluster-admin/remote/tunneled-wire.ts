@@ -1,7 +1,8 @@
 /** Lets a command call the store nodes of a production deployment through the admin port of one of them. */
 import type { Socket } from 'node:net';
 import { type Duplex, duplexPair } from 'node:stream';
-import { type ClusterDescription, type CommandCertificate, writeTlsDirectory } from '@app/cluster-agent';
+import { ADMIN_API, callTo, type ClusterDescription } from '@app/admin-api';
+import { writeTlsDirectory } from '@app/cluster-agent';
 import { type Address, backupConfiguration, type Environment, textOfAddresses } from '@app/environment';
 import { processDirectory } from '@app/files';
 import { CommandError } from '@app/terminal';
@@ -78,7 +79,7 @@ class OwnCertificate {
   async update(cluster: ClusterDescription): Promise<void> {
     const now = { authorities: cluster.authorities.join(), atMs: Date.now() };
     if (now.authorities === this.#issued.authorities && now.atMs - this.#issued.atMs < RENEW_AFTER_MS) return;
-    const issued = await this.entry.call<CommandCertificate>({ method: 'POST', path: 'certificates', timeoutMs: 5_000 });
+    const issued = await this.entry.call(callTo(ADMIN_API.issueCommandCertificate, { timeoutMs: 5_000 }));
     writeTlsDirectory(this.directory, issued);
     [this.name, this.#issued] = [issued.name, now];
   }

@@ -1,5 +1,5 @@
 /** Observes the keys of all gateways and store nodes, so that a rotation can wait until a stage has taken effect everywhere. */
-import type { ProcessKeys } from '@app/admin-api';
+import { ADMIN_API, callTo, type ProcessKeys } from '@app/admin-api';
 import { waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import type { Clock } from '@app/time';
@@ -92,7 +92,7 @@ export class KeyWatch {
 
   async #keysOf(process: ProcessRecord): Promise<ProcessKeys | null> {
     try {
-      return await this.cluster.admin<ProcessKeys>(process, { method: 'GET', path: 'keys', timeoutMs: POLL_TIMEOUT_MS });
+      return await this.cluster.admin(process, callTo(ADMIN_API.keys, { timeoutMs: POLL_TIMEOUT_MS }));
     } catch (error) {
       // In production, where `pid` is null, every listed process has this route, and 404 means that the process has just left.
       const { status } = ((error as Error).cause ?? {}) as { readonly status?: number };

@@ -4,7 +4,7 @@
  * The cluster works after every stage, so an interrupted rotation needs no cleanup. A repeated rotation starts over with a new key
  * instead of resuming, because a node that has been removed in the meantime may know the key of the first attempt.
  */
-import { OTHER_ROTATION, type ProcessKeys } from '@app/admin-api';
+import { ADMIN_API, callTo, OTHER_ROTATION, type ProcessKeys } from '@app/admin-api';
 import { CommandError, counted, type Output } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { ClusterConnection } from '../cluster-connection.js';
@@ -46,7 +46,7 @@ export async function retireTokenSecrets(cluster: Cluster, output: Printer, cloc
   const { watch, before, advance, regions } = await tokenSecretStages(cluster, output, clock);
   const unlinked = regions.flatMap(({ name, isLinked }) => (isLinked ? [] : name));
   if (unlinked.length > 0) {
-    await cluster.call({ method: 'DELETE', path: 'regions/secrets', timeoutMs: CALL_TIMEOUT_MS });
+    await cluster.call(callTo(ADMIN_API.retireRegionSecrets, { timeoutMs: CALL_TIMEOUT_MS }));
     output.print(`Retired the token secrets of regions that are no longer linked: ${unlinked.join(', ')}.`);
   }
   if (before.length === 1) return output.print('There are no old token secrets to retire.');

@@ -3,7 +3,17 @@
  * never leave the cluster. A local cluster keeps its keys in files, where backups and earlier releases expect them.
  */
 import path from 'node:path';
-import { applyKeyStage, type KeyList, type KeyStage, newSecret, OTHER_ROTATION, secretOf, secretsIn } from '@app/admin-api';
+import {
+  ADMIN_API,
+  applyKeyStage,
+  callTo,
+  type KeyList,
+  type KeyStage,
+  newSecret,
+  OTHER_ROTATION,
+  secretOf,
+  secretsIn,
+} from '@app/admin-api';
 import { authorityNameOf, type CertifiedKey, newAuthority, readAuthorities, writeAuthorities } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import { replaceFile, tryLock } from '@app/files';
@@ -17,11 +27,12 @@ import { issueCertificates } from '../operator-network.js';
 export type ApplyStage = (stage: KeyStage) => Promise<readonly string[]>;
 
 const WRITE_TIMEOUT_MS = 30_000;
+const ROTATIONS = { 'token-secrets': ADMIN_API.rotateTokenSecrets, authorities: ADMIN_API.rotateAuthorities };
 
 export const keysInClusterState =
-  (cluster: Pick<ClusterAccess, 'call'>, route: 'token-secrets' | 'authorities'): ApplyStage =>
+  (cluster: Pick<ClusterAccess, 'call'>, keys: keyof typeof ROTATIONS): ApplyStage =>
   async (body) =>
-    (await cluster.call<{ readonly ids: string[] }>({ method: 'POST', path: route, body, timeoutMs: WRITE_TIMEOUT_MS })).ids;
+    (await cluster.call(callTo(ROTATIONS[keys], { body, timeoutMs: WRITE_TIMEOUT_MS }))).ids;
 
 export function localTokenSecrets(dataDirectory: string): ApplyStage {
   const { secretFile } = secretFilesIn(dataDirectory);

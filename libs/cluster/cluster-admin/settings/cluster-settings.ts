@@ -2,10 +2,11 @@
  * Shows and changes the runtime settings of all gateways. The cluster stores the settings itself (libs/services/settings), so any gateway can
  * accept a change.
  */
+import { ADMIN_API, type AdminCall, callTo } from '@app/admin-api';
 import { waitUntil } from '@app/runtime';
 import type { ChangedSettings, DescribedChange, DescribedSetting } from '@app/settings';
 import { CommandError, commandTo, tableOf, UsageError, userName } from '@app/terminal';
-import type { AdminCall, AdminConnection } from '../admin-call.js';
+import type { AdminConnection } from '../admin-call.js';
 import { lagLines, type GatewayVersion, latestOf, readVersions } from './gateway-versions.js';
 
 /** The result of a command, as a value for `--json` and as text. */
@@ -34,8 +35,11 @@ export async function readSettings(
   { name, atMs }: { readonly name?: string | undefined; readonly atMs?: number | undefined },
 ): Promise<Report> {
   const versions = await readVersions(cluster);
-  const path = atMs === undefined ? 'settings' : `settings/at/${encodeURIComponent(new Date(atMs).toISOString())}`;
-  const all = await callAnyGateway<{ settings: DescribedSetting[] }>(cluster, versions, { method: 'GET', path });
+  const call =
+    atMs === undefined
+      ? callTo(ADMIN_API.settings, { timeoutMs: RESPONSE_TIMEOUT_MS })
+      : callTo(ADMIN_API.settingsAt, { parameters: { time: new Date(atMs).toISOString() }, timeoutMs: RESPONSE_TIMEOUT_MS });
+  const all = await callAnyGateway(cluster, versions, call);
   const settings = all.settings.filter((setting) => name === undefined || setting.name === name);
   if (settings.length === 0) {
     if (name?.startsWith('service.'))
@@ -54,8 +58,8 @@ export async function readSettings(
 
 /** @throws CommandError if no gateway responds */
 export async function readSettingsHistory(cluster: AdminConnection): Promise<Report> {
-  const call = { method: 'GET', path: 'settings/history' } as const;
-  const result = await callAnyGateway<{ history: DescribedChange[] }>(cluster, await readVersions(cluster), call);
+  const call = callTo(ADMIN_API.settingsHistory, { timeoutMs: RESPONSE_TIMEOUT_MS });
+  const result = await callAnyGateway(cluster, await readVersions(cluster), call);
   return { result, lines: historyLines(result.history) };
 }
 
@@ -71,7 +75,8 @@ export async function changeSettings(
   let versions = await readVersions(cluster);
   const startedMs = performance.now();
   const body = { set, by: userName(), ...(reason && { reason }) };
-  const change = await callAnyGateway<ChangedSettings>(cluster, versions, { method: 'POST', path: 'settings', body });
+  const call = callTo(ADMIN_API.changeSettings, { body, timeoutMs: RESPONSE_TIMEOUT_MS });
+  const change = await callAnyGateway(cluster, versions, call);
   const isLagging = ({ version }: GatewayVersion): boolean =>
     version === 'unread' || (typeof version === 'number' && version < change.version);
   const isApplied = async (): Promise<boolean> => !(versions = await readVersions(cluster)).some(isLagging);
@@ -84,11 +89,7 @@ export async function changeSettings(
 }
 
 /** Tries the gateway with the newest settings first, and then the others. Sending a change twice is safe: it is idempotent. */
-async function callAnyGateway<T>(
-  cluster: AdminConnection,
-  versions: readonly GatewayVersion[],
-  call: Omit<AdminCall, 'timeoutMs'>,
-): Promise<T> {
+async function callAnyGateway<T>(cluster: AdminConnection, versions: readonly GatewayVersion[], call: AdminCall<T>): Promise<T> {
   const rank = ({ version }: GatewayVersion): number => (typeof version === 'number' ? version : -1);
   const usable = versions.filter(({ gateway, version }) => !gateway.replicaOf && version !== 'older' && version !== 'silent');
   let failure = versions.some(({ version }) => version === 'older')
@@ -96,7 +97,7 @@ async function callAnyGateway<T>(
     : 'no gateway responds';
   for (const { gateway } of usable.toSorted((a, b) => rank(b) - rank(a))) {
     try {
-      return await cluster.admin<T>(gateway, { ...call, timeoutMs: RESPONSE_TIMEOUT_MS });
+      return await cluster.admin(gateway, call);
     } catch (error) {
       if (error instanceof CommandError)
         throw (error.cause as { status?: number } | undefined)?.status === 400 ? new UsageError(error.message) : error;

@@ -1,4 +1,4 @@
-import type { GatewayReport } from '@app/admin-api';
+import { ADMIN_API, type GatewayReport } from '@app/admin-api';
 import type { AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
@@ -14,7 +14,7 @@ const RESPONSE_TIMEOUT_MS = 1_000;
 /** Returns the version of the settings that each running gateway has applied. */
 export async function readVersions(cluster: AdminConnection): Promise<GatewayVersion[]> {
   const gateways = await runningProcesses(cluster, 'gateway');
-  const states = await pollProcesses<GatewayReport>(cluster, gateways, 'state', RESPONSE_TIMEOUT_MS);
+  const states = await pollProcesses(cluster, gateways, ADMIN_API.gatewayState, RESPONSE_TIMEOUT_MS);
   return states.map((state, i) => versionOf(gateways[i]!, state));
 }
 

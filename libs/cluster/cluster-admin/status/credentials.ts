@@ -1,5 +1,5 @@
 /** Describes the credentials of applications for `triptych status`, and names the applications that run without one. */
-import type { DescribedCredential } from '@app/cluster-agent';
+import type { DescribedCredential } from '@app/admin-api';
 import { counted } from '@app/terminal';
 import { applicationsOf } from './applications.js';
 import type { Survey } from './survey.js';

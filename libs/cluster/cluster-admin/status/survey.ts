@@ -1,6 +1,12 @@
 /** Collects what the processes of a cluster report about themselves. The verdicts are pure functions of this survey. */
-import type { GatewayReport, ReportedMembership, StoreReport } from '@app/admin-api';
-import type { DescribedSetting } from '@app/settings';
+import {
+  ADMIN_API,
+  type AdminEndpoint,
+  type CommonState,
+  type GatewayReport,
+  type ReportedMembership,
+  type StoreReport,
+} from '@app/admin-api';
 import { latestFirst } from '@app/store';
 import type { AdminConnection } from '../admin-call.js';
 import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
@@ -31,20 +37,28 @@ const GATEWAYS_ASKED = 3;
 export async function surveyCluster(cluster: AdminConnection): Promise<Survey> {
   const record = await cluster.status();
   const clocks = new Map<string, ClockOffset>();
-  const reportsOf = async <T extends StoreReport | GatewayReport>(role: string): Promise<Map<string, T>> => {
+  const poll = async <T extends Partial<CommonState>>(process: ProcessRecord, from: AdminEndpoint<T>): Promise<T | null> => {
+    const sentAtMs = Date.now();
+    const [report = null] = await pollProcesses(cluster, [process], from);
+    if (process.replicaOf === undefined && report?.wallMs !== undefined)
+      clocks.set(process.name, { leastMs: report.wallMs - Date.now(), mostMs: report.wallMs - sentAtMs });
+    return report;
+  };
+  const reportsOf = async <T>(
+    role: ProcessRecord['role'],
+    read: (process: ProcessRecord) => Promise<T | null>,
+  ): Promise<Map<string, T>> => {
     const processes = record.processes.filter((process) => process.role === role && process.state === 'running');
-    const poll = async (process: ProcessRecord): Promise<T | null> => {
-      const sentAtMs = Date.now();
-      const [report = null] = await pollProcesses<T>(cluster, [process], 'state');
-      if (process.replicaOf !== undefined) return checkedReplicaReport(report) as T | null;
-      if (report?.wallMs !== undefined)
-        clocks.set(process.name, { leastMs: report.wallMs - Date.now(), mostMs: report.wallMs - sentAtMs });
-      return report;
-    };
-    const reports = await Promise.all(processes.map(poll));
+    const reports = await Promise.all(processes.map(read));
     return new Map(reports.flatMap((report, i) => (report === null ? [] : [[processes[i]!.name, report]])));
   };
-  const [stores, gateways] = await Promise.all([reportsOf<StoreReport>('store'), reportsOf<GatewayReport>('gateway')]);
+  const [stores, gateways] = await Promise.all([
+    reportsOf('store', (store) => poll(store, ADMIN_API.storeState)),
+    reportsOf('gateway', async (gateway) => {
+      const report = await poll(gateway, ADMIN_API.gatewayState);
+      return gateway.replicaOf === undefined ? report : checkedReplicaReport(report);
+    }),
+  ]);
   return { record, stores, gateways, clocks, risks: await readRisks(cluster, { record, stores, gateways }) };
 }
 
@@ -54,7 +68,7 @@ async function readRisks(cluster: AdminConnection, { record, gateways }: Survey)
   const latest = Math.max(0, ...record.processes.map(versionOf));
   if (latest === 0) return [];
   for (const gateway of record.processes.filter((one) => versionOf(one) === latest).slice(0, GATEWAYS_ASKED)) {
-    const [response] = await pollProcesses<{ settings: DescribedSetting[] }>(cluster, [gateway], 'settings');
+    const [response] = await pollProcesses(cluster, [gateway], ADMIN_API.settings);
     if (!response) continue;
     const set = Object.fromEntries(response.settings.map(({ name, value }) => [name, value]));
     return (await risksOf(cluster, set, record.replicationFactor)).filter(({ effect }) => effect !== 'unknown');

@@ -1,9 +1,9 @@
-import type { GatewayReport, StoreReport } from '@app/admin-api';
+import type { AdminCall, GatewayReport, StoreReport } from '@app/admin-api';
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { ringOf, type Survival, type Token } from '@app/store';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { AdminCall, AdminConnection } from '../admin-call.js';
+import type { AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { credentialLines } from './credentials.js';
 import { pendingOf, workerChangesOf } from './findings.js';

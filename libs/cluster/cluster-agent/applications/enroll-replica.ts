@@ -1,5 +1,6 @@
 /** Enrolls this process as a replica of an application. */
 import path from 'node:path';
+import { ADMIN_API, callTo, type EnrolledReplica, type ReplicaClaim } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import { type Address, ConfigurationError, textOfAddresses } from '@app/environment';
 import { retried } from '@app/runtime';
@@ -10,9 +11,8 @@ import { isProof } from '../enrollment.js';
 import { writeTlsDirectory } from '../managed-certificates.js';
 import { saveKeys } from '../saved-keys.js';
 import { type ApplicationCredential, signatureOf, verifierOf } from './credential.js';
-import type { EnrolledReplica, ReplicaClaim } from './replica-messages.js';
 
-const ENROLL = { method: 'POST', path: 'replicas/enroll', timeoutMs: 5_000 } as const;
+const ENROLL_TIMEOUT_MS = 5_000;
 const RETRY = { intervalMs: 1_000, timeoutMs: 30_000 };
 
 /**
@@ -58,7 +58,9 @@ async function enrollAt(
   serverSecret: string,
 ): Promise<EnrolledReplica> {
   const keys = { client: client.key, server: '' };
-  const enrolled = await client.callWith<EnrolledReplica | null>({ ...address, isTrusted: () => true }, ENROLL, (serverKey) => {
+  const call = callTo(ADMIN_API.enrollReplica, { body: claim, timeoutMs: ENROLL_TIMEOUT_MS });
+  // The server is not trusted yet, so it may respond with anything.
+  const enrolled = await client.callWith({ ...address, isTrusted: () => true }, call, (serverKey) => {
     keys.server = serverKey;
     return claim;
   });

@@ -2,13 +2,10 @@
  * The replicas that have reported to this store node recently. The list is only in memory. Entries in the cluster state would need
  * a replicated write for each heartbeat and a tombstone for each restart, and would let untrusted code fill the state.
  */
+import type { Replica } from '@app/admin-api';
 import type { Clock } from '@app/time';
 import type { ClusterState } from '../cluster-state.js';
-import { credentialWith, type StartedProcess } from '../principals.js';
-
-export interface Replica extends StartedProcess {
-  readonly credentialId: string;
-}
+import { credentialWith } from '../principals.js';
 
 /** An idle replica reports every 10 seconds. */
 export const REPLICA_EXPIRY_MS = 30_000;

@@ -1,14 +1,22 @@
 /** A replica's side of replica-messages.ts, after its enrollment. It takes the place of ../sync/state-pulls.ts. */
+import {
+  ADMIN_API,
+  type AdminCall,
+  callTo,
+  type ProcessAddress,
+  type ReplicaReport,
+  type ReportReply,
+  type UserDataRequest,
+} from '@app/admin-api';
 import type { CertifiedKey } from '@app/certificates';
 import { type ListRights, TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
-import { type AdminCall, NoResponse } from '../admin-client.js';
+import { NoResponse } from '../admin-client.js';
 import type { ReplicaIdentity } from '../agent-directory.js';
 import { storesIn } from '../principals.js';
-import { change, type ProcessAddress } from '../state-keys.js';
+import { change } from '../state-keys.js';
 import { placeOf } from '../sync/pull-schedule.js';
 import { SYNC_TIMEOUT_MS, type SyncContext, waitAtMost } from '../sync/sync-context.js';
-import type { ReplicaReport, ReportReply, UserDataRequest } from './replica-messages.js';
 
 /** A store node that has restarted lists the replica again within this time. */
 const REPORT_EVERY_MS = 5_000;
@@ -66,10 +74,10 @@ export class ReplicaReports {
    * Has a built-in gateway export or erase a user, which involves lists that this application cannot reach.
    * @throws TriptychError ACCESS_DENIED if the credential does not allow it, SERVICE_UNREACHABLE, or the gateway's error
    */
-  userData<T>(request: UserDataRequest): Promise<T> {
+  userData(request: UserDataRequest): Promise<object> {
     const body = { pass: this.identity.pass, request };
-    const call = { method: 'POST', path: 'replicas/user-data', body, timeoutMs: USER_DATA_TIMEOUT_MS } as const;
-    return this.#atAnyStore((store) => this.#call<T>(store, call));
+    const call = callTo(ADMIN_API.relayUserData, { body, timeoutMs: USER_DATA_TIMEOUT_MS });
+    return this.#atAnyStore((store) => this.#call(store, call));
   }
 
   /** A store node that misses this lists the replica until it expires. */
@@ -88,8 +96,8 @@ export class ReplicaReports {
     const { pass } = this.identity;
     const body: ReplicaReport = { pass, zone, program, address: this.#address, digest: this.#digest, needsCertificate };
     try {
-      const call = { method: 'POST', path: 'replicas/report', body, timeoutMs: SYNC_TIMEOUT_MS } as const;
-      const reply = await this.#call<ReportReply>(store, call);
+      const call = callTo(ADMIN_API.reportReplica, { body, timeoutMs: SYNC_TIMEOUT_MS });
+      const reply = await this.#call(store, call);
       this.#reachedAtMs.set(placeOf(store), clock.monotonicMs());
       this.#failures.delete(placeOf(store));
       this.#digest = reply.digest;
@@ -124,7 +132,7 @@ export class ReplicaReports {
     throw new TriptychError('SERVICE_UNREACHABLE', 'no store node responds on its admin port');
   }
 
-  #call<T>(store: Address, call: AdminCall): Promise<T> {
+  #call<T>(store: Address, call: AdminCall<T>): Promise<T> {
     const { client, state } = this.context;
     return client.call({ ...store, isTrusted: (shown) => storesIn(state).some(({ key }) => key === shown) }, call);
   }

@@ -4,9 +4,9 @@
  * are derived from the cluster's and from its name, so they follow rotations, and are the same in linked regions.
  */
 import { createHmac } from 'node:crypto';
-import { secretOf } from '@app/admin-api';
-import { type ClusterState, type StateEntries, type StateEntry, UNVERSIONED } from '../cluster-state.js';
-import type { CredentialEntry, RegionKeys } from '../state-keys.js';
+import { type RegionKeys, secretOf, type StateEntries, type StateEntry } from '@app/admin-api';
+import { type ClusterState, UNVERSIONED } from '../cluster-state.js';
+import type { CredentialEntry } from '../state-keys.js';
 
 const UNCHANGED = /^(?:region\/|(?:authorities|bootstrap|variables|restore)$)/;
 

@@ -1,9 +1,9 @@
 /** The keys that a cluster exchanges with other regions. */
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
+import type { RegionKeys } from '@app/admin-api';
 import { type CertifiedName, ID_PATTERN } from '@app/contracts';
 import type { ClusterState } from '../cluster-state.js';
-import type { RegionKeys } from '../state-keys.js';
 
 const Name = z.string().regex(ID_PATTERN);
 /** A cluster id also names a directory. */

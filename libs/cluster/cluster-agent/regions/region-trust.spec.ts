@@ -1,11 +1,11 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { secretOf } from '@app/admin-api';
+import { type AdminCall, secretOf } from '@app/admin-api';
 import { newAuthority } from '@app/certificates';
 import { SimClock } from '@app/time';
 import { describe, expect, it, vi } from 'vitest';
-import { type AdminCall, AdminClient, NoResponse } from '../admin-client.js';
+import { AdminClient, NoResponse } from '../admin-client.js';
 import type { AgentOptions } from '../agent-options.js';
 import { ClusterState } from '../cluster-state.js';
 import { storesIn } from '../principals.js';

@@ -11,9 +11,9 @@ import path from 'node:path';
 import { crc32 } from 'node:zlib';
 import { type Observable, Subject } from 'rxjs';
 import { z } from 'zod';
+import { ADMIN_API, type AdminCall, callTo, type RegionKeysReply, type UnreachedRegion } from '@app/admin-api';
 import { certificateUri } from '@app/contracts';
 import type { Clock } from '@app/time';
-import type { AdminCall } from '../admin-client.js';
 import type { AgentLog, AgentOptions } from '../agent-options.js';
 import type { AdminCaller } from '../agent-ports.js';
 import type { ClusterState } from '../cluster-state.js';
@@ -21,23 +21,12 @@ import { certificateIn, isNearExpiry, updateFiles } from '../managed-certificate
 import { change, type StateChanges } from '../state-keys.js';
 import { digestOf, linkedRegionsIn, type OtherRegion, ReceivedKeys } from './region-keys.js';
 
-export const KeysRequest = z.object({
-  /** The digest of the keys that the caller has. If they are current, the response omits them. */
-  digest: z.string().max(64).nullable(),
-  needsCertificate: z.boolean(),
-});
-export type KeysRequest = z.output<typeof KeysRequest>;
+export const KeysRequest = z.object({ digest: z.string().max(64).nullable(), needsCertificate: z.boolean() });
 
-const KeysResponse = z.object({
+const KeysResponse: z.ZodType<RegionKeysReply> = z.object({
   keys: ReceivedKeys.optional(),
   issued: z.object({ certificate: z.string(), key: z.string() }).nullish(),
 });
-export type KeysResponse = z.output<typeof KeysResponse>;
-
-export interface UnreachedRegion {
-  readonly name: string;
-  readonly reason: string;
-}
 
 interface Agent {
   readonly options: AgentOptions;
@@ -51,7 +40,7 @@ const POLL_EVERY_MS = 10_000;
 /** The interval while this node lacks a valid certificate. */
 const RETRY_EVERY_MS = 1_000;
 const POLL_TIMEOUT_MS = 4_000;
-const ANNOUNCE = { method: 'POST', path: 'regions/keys/changed', timeoutMs: 12_000 } as const;
+const ANNOUNCE = callTo(ADMIN_API.regionKeysChanged, { timeoutMs: 12_000 });
 /** How many store nodes of a region one call tries. */
 const ATTEMPTS = 3;
 
@@ -87,8 +76,8 @@ export class RegionTrust {
    * @throws TriptychError or NoResponse
    */
   async pull(region: OtherRegion, digest: string | null = null): Promise<void> {
-    const body: KeysRequest = { digest, needsCertificate: this.#needsCertificate(region) };
-    const call = { method: 'POST', path: 'regions/keys', body, timeoutMs: POLL_TIMEOUT_MS } as const;
+    const body = { digest, needsCertificate: this.#needsCertificate(region) };
+    const call = callTo(ADMIN_API.regionKeys, { body, timeoutMs: POLL_TIMEOUT_MS });
     const { keys = region.keys, issued } = KeysResponse.parse(await this.#call(region, call));
     this.#writeFiles({ ...region, keys }, issued);
     if (digestOf(keys) !== digestOf(region.keys)) await this.agent.write(change(`region-keys/${region.clusterId}`, keys));
@@ -161,7 +150,7 @@ export class RegionTrust {
     }
   }
 
-  #writeFiles(region: OtherRegion, issued?: KeysResponse['issued']): void {
+  #writeFiles(region: OtherRegion, issued?: RegionKeysReply['issued']): void {
     const { clusterId, keys } = region;
     if (!this.agent.options.managesCertificates || keys.authorities.length === 0) return;
     const hasChanged = updateFiles(this.#directoryOf(region), {

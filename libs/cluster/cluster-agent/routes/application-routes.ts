@@ -1,6 +1,15 @@
 /** Admin calls for the credentials of applications. The rights of a credential never change, so no certificate can outlive them. */
 import { z } from 'zod';
-import { adminRoute, type AdminRoute, type GatewayReport, newSecret, secretOf } from '@app/admin-api';
+import {
+  ADMIN_API,
+  type AdminRoute,
+  adminRoute,
+  callTo,
+  type CreatedCredential,
+  type DescribedCredential,
+  newSecret,
+  secretOf,
+} from '@app/admin-api';
 import { LIST_NAME_PATTERN, TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
 import { textOfCredential, verifierOf } from '../applications/credential.js';
@@ -10,21 +19,6 @@ import { credentialsIn, storesIn } from '../principals.js';
 import { acceptedSecrets } from '../process-keys.js';
 import { change, type CredentialEntry, type StateChanges } from '../state-keys.js';
 import { tokenSecretsOf } from './rotation-routes.js';
-
-export interface DescribedCredential extends Pick<
-  CredentialEntry,
-  'application' | 'read' | 'write' | 'privacy' | 'createdAt' | 'isMultiZone'
-> {
-  readonly id: string;
-}
-
-export interface CreatedCredential extends DescribedCredential {
-  readonly credential: string;
-  /** The ids of the application's other credentials, which remain valid. */
-  readonly earlier: readonly string[];
-  /** Whether the application has token secrets that other gateways accept. */
-  readonly holdsSecrets: boolean;
-}
 
 const NAME_EXPECTED = '1 to 40 characters of a-z 0-9 -, starting with a letter';
 const Lists = z.array(z.string().regex(LIST_NAME_PATTERN, { error: NAME_EXPECTED })).max(100);
@@ -66,15 +60,13 @@ export function secretHoldersOf(agent: ClusterAgent): string[] {
 export function applicationRoutes(agent: ClusterAgent): AdminRoute[] {
   const credentialsOf = (name: string) => credentialsIn(agent.state).filter(({ application }) => application === name);
   return [
-    adminRoute({
-      method: 'POST',
-      path: 'applications/:name/credentials',
+    adminRoute(ADMIN_API.createCredential, {
       description:
         'Creates a credential for an application. The body is `{"read": ["favorites"], "write": ["wishes"]}`, and optionally has ' +
         '`privacy` and `keepSessions`, as in `triptych invite`. Without lists, the rights of the newest credential are copied. ' +
         'Returns the `credential`, its `id` and its rights, and the ids of the `earlier` credentials.',
       body: Request,
-      async handle(request, { name: application = '' }): Promise<CreatedCredential> {
+      async handle(request, { name: application }): Promise<CreatedCredential> {
         if (!LIST_NAME_PATTERN.test(application)) throw invalid(`the name of an application must be ${NAME_EXPECTED}`);
         if (agent.options.tls !== 'required' || !agent.options.managesCertificates)
           throw new TriptychError(
@@ -111,13 +103,11 @@ export function applicationRoutes(agent: ClusterAgent): AdminRoute[] {
         };
       },
     }),
-    {
-      method: 'DELETE',
-      path: 'applications/:name/credentials/:id',
+    adminRoute(ADMIN_API.revokeCredential, {
       description:
         'Revokes a credential of an application, or all of them if the id is `all`, and disconnects their replicas. Returns ' +
         '`{"revoked": [...]}` with the ids.',
-      async handle(_, { name = '', id: wanted }) {
+      async handle(_, { name, id: wanted }) {
         // A node that is cut off still revokes what it knows, and its write then reports that it has no majority.
         await agent.refresh().catch(() => {});
         const revoked = credentialsOf(name).filter(({ id }) => wanted === 'all' || wanted === id);
@@ -130,7 +120,7 @@ export function applicationRoutes(agent: ClusterAgent): AdminRoute[] {
         await agent.write(Object.assign({}, ...changes) as StateChanges);
         return { revoked: revoked.map(({ id }) => id) };
       },
-    },
+    }),
   ];
 }
 
@@ -139,8 +129,8 @@ const invalid = (message: string): TriptychError => new TriptychError('REQUEST_I
 /** A replica writes only to the built-in engine, so a migration would lose its writes. Only the gateways know of a migration. */
 async function requireBuiltInEngine(agent: ClusterAgent): Promise<void> {
   const gateways = agent.processes().filter(({ role, workerOf }) => role === 'gateway' && !workerOf);
-  const call = { method: 'GET', path: 'state', timeoutMs: 2_000 } as const;
-  const reports = await Promise.all(gateways.map(({ name }) => agent.call<GatewayReport>(name, call).catch(() => null)));
+  const call = callTo(ADMIN_API.gatewayState, { timeoutMs: 2_000 });
+  const reports = await Promise.all(gateways.map(({ name }) => agent.call(name, call).catch(() => null)));
   const gateway = gateways.find((_, at) => reports[at]?.usesCassandra);
   if (gateway !== undefined)
     throw new TriptychError(

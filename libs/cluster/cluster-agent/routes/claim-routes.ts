@@ -7,12 +7,11 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, callTo, type ClaimReply } from '@app/admin-api';
 import { textOfAddresses } from '@app/environment';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { AddressSchema } from '../enrollment.js';
 import { change } from '../state-keys.js';
-import type { ClaimReply } from '../sync/store-calls.js';
 
 const Claim = z.object({ address: AddressSchema, startedAtMs: z.number(), isStarting: z.boolean() });
 const Program = z.object({
@@ -28,16 +27,14 @@ const CHECK_TIMEOUT_MS = 1_000;
 
 /** @param accepted receives the `startedAtMs` of each accepted claim, by the name of the process */
 export function claimRoute(agent: ClusterAgent, accepted: Map<string, number>): AdminRoute {
-  return adminRoute({
-    method: 'POST',
-    path: 'cluster/claim',
+  return adminRoute(ADMIN_API.claimAddress, {
     description: "Records the caller's address, unless another process is running with the caller's key.",
     access: 'process',
     body: Claim.extend({ program: Program.optional() }),
     async handle({ program, ...claim }, _, { name, key, remoteAddress }): Promise<ClaimReply> {
       const body = { ...claim, remoteAddress };
       const { conflict } = await agent
-        .call<ClaimReply>(name, { method: 'POST', path: 'cluster/rival', body, timeoutMs: CHECK_TIMEOUT_MS })
+        .call(name, callTo(ADMIN_API.checkRival, { body, timeoutMs: CHECK_TIMEOUT_MS }))
         .catch(() => ({ conflict: null }));
       const held = agent.state.get(`process/${name}`);
       if (conflict !== null || held === undefined || held.key !== key) return { conflict };
@@ -51,9 +48,7 @@ export function claimRoute(agent: ClusterAgent, accepted: Map<string, number>): 
 
 export function rivalRoute(agent: ClusterAgent): AdminRoute {
   const { name, address: own, startedAtMs } = agent.options;
-  return adminRoute({
-    method: 'POST',
-    path: 'cluster/rival',
+  return adminRoute(ADMIN_API.checkRival, {
     description: "Decides whether a process that claims this process's name is a copy.",
     access: 'store',
     body: Claim.extend({ remoteAddress: z.string().optional() }),

@@ -1,37 +1,12 @@
 /** Admin calls that make any store node an entry point to the whole cluster. */
 import { z } from 'zod';
-import { adminRoute, type AdminRoute, type Caller } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, type ClusterDescription, FORWARDING_PATTERN } from '@app/admin-api';
 import { authorityNameOf } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
-import type { TlsMode } from '@app/environment';
-import type { Replica } from '../applications/replica-list.js';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { credentialsIn, removalOf } from '../principals.js';
-import type { NamedProcess, StateChanges } from '../state-keys.js';
-import { describeCredential, type DescribedCredential, secretHoldersOf } from './application-routes.js';
-
-export interface ClusterDescription {
-  readonly clusterId: string;
-  /** The store node that responded. */
-  readonly node: string;
-  /** Whether that node cannot reach a majority of the store nodes. */
-  readonly isCutOff: boolean;
-  /** Whether a cluster from `triptych init` still lacks its initial members. */
-  readonly isWaitingForZones: boolean;
-  readonly caller: Pick<Caller, 'name' | 'role'>;
-  readonly replicationFactor: number;
-  /** TLS on the wire, as configured on the responding node. */
-  readonly tls: TlsMode;
-  readonly managesCertificates: boolean;
-  /** The names of the CAs of managed certificates. The first one signs. */
-  readonly authorities: readonly string[];
-  readonly processes: readonly NamedProcess[];
-  /** The credentials of applications, and the replicas that use them. Absent in earlier releases. */
-  readonly credentials?: readonly DescribedCredential[];
-  readonly replicas?: readonly Replica[];
-  /** The applications that have token secrets which other gateways accept. */
-  readonly secretHolders?: readonly string[];
-}
+import type { StateChanges } from '../state-keys.js';
+import { describeCredential, secretHoldersOf } from './application-routes.js';
 
 /** Names the original caller of a forwarded call. Processes accept this header only from store nodes. */
 export const FORWARDED_FOR = 'triptych-caller';
@@ -41,7 +16,7 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
   const { state, options } = agent;
   const forwarding = (method: AdminRoute['method']): AdminRoute => ({
     method,
-    path: 'processes/:name/*',
+    path: FORWARDING_PATTERN,
     description: `Forwards \`${method} /admin/{path}\` to the named gateway or store node, with the role of the caller.`,
     handle(body, { name = '', '*': rest = '' }, caller) {
       // Only the first node audits a forwarded call, and its audit entry would not show what a nested call did.
@@ -52,9 +27,7 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
     },
   });
   return [
-    {
-      method: 'GET',
-      path: 'cluster',
+    adminRoute(ADMIN_API.cluster, {
       description:
         'Returns the `clusterId`, the `caller` and the `processes`. Each process has a `name`, `role`, `zone`, `key` and ' +
         '`address`. The address is null until the process first starts. The `credentials` and `replicas` are those of applications.',
@@ -77,15 +50,13 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
           secretHolders: secretHoldersOf(agent),
         };
       },
-    },
+    }),
     ...(['GET', 'POST', 'PUT', 'DELETE'] as const).map(forwarding),
-    {
-      method: 'DELETE',
-      path: 'processes/:name',
+    adminRoute(ADMIN_API.removeProcess, {
       description:
         "Revokes a process's key and certificate, and those of its workers, and deletes their entries. This does not change the membership, so remove a " +
         'store node from the members first. Returns `{}`.',
-      async handle(_, { name = '' }) {
+      async handle(_, { name }) {
         const process = state.get(`process/${name}`);
         if (process === undefined)
           throw new TriptychError('ITEM_NOT_FOUND', `the cluster has no process ${JSON.stringify(name)}`);
@@ -93,15 +64,13 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
         await agent.write(Object.assign({}, ...[{ name, ...process }, ...workers].map(removalOf)) as StateChanges);
         return {};
       },
-    },
+    }),
   ];
 }
 
 /** The admin port audits every call that may change something, so the handler has nothing to do. */
 export const auditNoteRoute = (): AdminRoute =>
-  adminRoute({
-    method: 'POST',
-    path: 'audit',
+  adminRoute(ADMIN_API.addAuditNote, {
     description:
       'Adds an entry to the audit log for a command that reads or changes lists directly. The body has the `action`, and ' +
       'optionally a `user` or a `count`. Returns `{}`.',
@@ -110,9 +79,7 @@ export const auditNoteRoute = (): AdminRoute =>
   });
 
 export function auditRoute(agent: ClusterAgent): AdminRoute {
-  return {
-    method: 'GET',
-    path: 'audit',
+  return adminRoute(ADMIN_API.audit, {
     description:
       'Returns `{"entries": [...]}` with the last 1,000 changes in the whole cluster, and the last 100 enrollments of each application, ' +
       'oldest first. Each entry has the time ' +
@@ -121,5 +88,5 @@ export function auditRoute(agent: ClusterAgent): AdminRoute {
       const entries = [...agent.state.list('audit'), ...agent.state.list('enrollment')].map(([, entry]) => entry);
       return { entries: entries.sort((a, b) => a.at.localeCompare(b.at)) };
     },
-  };
+  });
 }

@@ -1,10 +1,9 @@
 /** The store node's side of an enrollment (../enrollment.ts). */
 import { z } from 'zod';
-import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, type Applicant, type Enrolled, type StateEntries } from '@app/admin-api';
 import { type ReasonCode, TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
-import type { StateEntries } from '../cluster-state.js';
-import { Applicant, type Enrolled, isProof, type Keys, proofOf } from '../enrollment.js';
+import { ApplicantSchema, isProof, type Keys, proofOf } from '../enrollment.js';
 import { secretOfToken } from '../join-token.js';
 import { callerWith, isRemoved, revocationOf } from '../principals.js';
 import { newHostNames } from '../process-names.js';
@@ -21,12 +20,10 @@ const denied = (reasonCode: ReasonCode, message: string): TriptychError =>
   new TriptychError('ACCESS_DENIED', message, {}, { reasonCode });
 
 export function enrollRoute(agent: ClusterAgent): AdminRoute {
-  return adminRoute({
-    method: 'POST',
-    path: 'cluster/enroll',
+  return adminRoute(ADMIN_API.enroll, {
     description: "Adds the caller's key to the cluster, in exchange for proof of a join token or of the admin token.",
     access: 'public',
-    body: z.object({ applicant: Applicant, proof: z.string() }),
+    body: z.object({ applicant: ApplicantSchema, proof: z.string() }),
     async handle({ applicant, proof }, _, { key = '' }): Promise<Enrolled> {
       if (key === '') throw denied('tls', 'enrollment requires TLS with a client certificate');
       const keys = { client: key, server: agent.key };

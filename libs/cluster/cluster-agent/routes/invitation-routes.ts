@@ -1,26 +1,12 @@
 /** Admin calls that create join tokens. */
 import { z } from 'zod';
-import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, type CreatedInvitation, type InvitationState } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { Name } from '../enrollment.js';
 import { secretOfToken, textOfToken } from '../join-token.js';
 import { operatorsIn, processesIn } from '../principals.js';
 import { change, type Invitation } from '../state-keys.js';
-
-export interface CreatedInvitation {
-  readonly id: string;
-  readonly token: string;
-  /** ISO 8601. */
-  readonly expiresAt: string;
-}
-
-export interface InvitationState {
-  readonly state: 'open' | 'used' | 'expired';
-  /** The names that the cluster gave to the operator or the processes. A host's store node comes first. */
-  readonly names: readonly string[];
-  readonly expiresAt: string;
-}
 
 const HOUR_MS = 60 * 60 * 1000;
 const expiresInMs = z
@@ -37,15 +23,13 @@ const Request = z.discriminatedUnion('for', [
 
 export function invitationRoutes(agent: ClusterAgent): AdminRoute[] {
   const { state, options, clock } = agent;
-  const invitationWith = (id = ''): Invitation => {
+  const invitationWith = (id: string): Invitation => {
     const invitation = state.get(`invitation/${id}`);
     if (invitation === undefined) throw new TriptychError('ITEM_NOT_FOUND', 'there is no such invitation');
     return invitation;
   };
   return [
-    adminRoute({
-      method: 'POST',
-      path: 'invitations',
+    adminRoute(ADMIN_API.invite, {
       description:
         'Creates a join token, which can be used once and only at this store node. The body is `{"for": "host"}`, `{"for": ' +
         '"gateway"}` or `{"for": "operator", "name": "ann", "role": "read-only"}`. The optional `expiresInMs` ranges from one ' +
@@ -67,9 +51,7 @@ export function invitationRoutes(agent: ClusterAgent): AdminRoute[] {
         };
       },
     }),
-    {
-      method: 'GET',
-      path: 'invitations/:id',
+    adminRoute(ADMIN_API.invitation, {
       description:
         'Returns `{"state": "used", "names": ["b2", "gateway-b2"], "expiresAt": ...}`. The other states are `open` and `expired`.',
       handle(_, { id }): InvitationState {
@@ -77,6 +59,6 @@ export function invitationRoutes(agent: ClusterAgent): AdminRoute[] {
         const unused = clock.wallMs() > expiresAtMs ? 'expired' : 'open';
         return { state: used ? 'used' : unused, names: used?.names ?? [], expiresAt: new Date(expiresAtMs).toISOString() };
       },
-    },
+    }),
   ];
 }

@@ -1,42 +1,30 @@
 /** Admin calls for the credentials of operators. */
 import { z } from 'zod';
-import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, type CommandCertificate } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { Fingerprint } from '../enrollment.js';
-import type { IssuedCertificate } from '../managed-certificates.js';
 import { callerWith, commandNames, isRemoved, operatorsIn, revocationOf } from '../principals.js';
 import { change } from '../state-keys.js';
-
-export interface CommandCertificate extends IssuedCertificate {
-  /** The name to use on the wire, with the role `gateway` or `backup`. */
-  readonly name: string;
-}
 
 export function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
   const { state, options } = agent;
   return [
-    {
-      method: 'GET',
-      path: 'operators',
+    adminRoute(ADMIN_API.operators, {
       description:
         'Returns `{"operators": [{"name": "ann", "role": "admin", "key": ...}]}`, where `key` is a SHA-256 fingerprint.',
       handle: () => ({ operators: operatorsIn(state).map(({ name, role, key }) => ({ name, role, key })) }),
-    },
-    {
-      method: 'DELETE',
-      path: 'operators/:name',
+    }),
+    adminRoute(ADMIN_API.revokeOperator, {
       description: "Revokes an operator's credential, certificates and unused join tokens. Returns `{}`.",
-      async handle(_, { name = '' }) {
+      async handle(_, { name }) {
         const operator = state.get(`operator/${name}`);
         if (operator === undefined) throw new TriptychError('ITEM_NOT_FOUND', `there is no operator ${JSON.stringify(name)}`);
         await agent.write({ ...revocationOf(name, operator), ...change(`operator/${name}`, null) });
         return {};
       },
-    },
-    adminRoute({
-      method: 'PUT',
-      path: 'credential',
+    }),
+    adminRoute(ADMIN_API.replaceOperatorKey, {
       description:
         'Replaces the key of the calling operator, and revokes the old key. The body is `{"key": ...}`, the SHA-256 hash of ' +
         'the new public key (SPKI) in base64url. Returns `{}`.',
@@ -64,9 +52,7 @@ export function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
         return {};
       },
     }),
-    {
-      method: 'POST',
-      path: 'certificates',
+    adminRoute(ADMIN_API.issueCommandCertificate, {
       description:
         'Issues a certificate with which commands such as `backup` and `import` call the store nodes. Returns `{"name": ..., ' +
         '"certificate": ..., "key": ..., "trusted": ...}`. Fails with `REQUEST_CONFLICT` if the certificates are not managed.',
@@ -84,6 +70,6 @@ export function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
         if (issued === null) throw new TriptychError('REQUEST_CONFLICT', 'the cluster does not manage its certificates');
         return { name: names[0]!.name, ...issued };
       },
-    },
+    }),
   ];
 }

@@ -1,6 +1,6 @@
 /** Admin calls that establish trust between regions, and exchange their keys (regions/region-trust.ts). */
 import { z } from 'zod';
-import { adminRoute, type AdminRoute, type Caller } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, type Caller, type RegionKeys } from '@app/admin-api';
 import { ID_PATTERN, TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { processesIn, storesIn } from '../principals.js';
@@ -13,8 +13,8 @@ import {
   regionNames,
   RegionStores,
 } from '../regions/region-keys.js';
-import { KeysRequest, type KeysResponse } from '../regions/region-trust.js';
-import { change, type RegionKeys, type StateChanges } from '../state-keys.js';
+import { KeysRequest } from '../regions/region-trust.js';
+import { change, type StateChanges } from '../state-keys.js';
 import { tokenSecretsOf } from './rotation-routes.js';
 
 /** How long to wait for this region's processes to apply another region's keys. */
@@ -25,9 +25,7 @@ export const regionTrustRoutes = (agent: ClusterAgent): AdminRoute[] => [...oper
 function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
   const { state } = agent;
   return [
-    adminRoute({
-      method: 'POST',
-      path: 'regions/trust',
+    adminRoute(ADMIN_API.trustRegion, {
       description:
         "Used by `triptych region link`. Lets the store nodes of another region read this region's token secrets and obtain " +
         'certificates with the role `region`. The body has the `name` and `clusterId` of that region, and its `stores`, each with ' +
@@ -50,9 +48,7 @@ function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
         return {};
       },
     }),
-    {
-      method: 'DELETE',
-      path: 'regions/trust/:name',
+    adminRoute(ADMIN_API.distrustRegion, {
       description:
         'Used by `triptych region unlink`. Stops sharing keys with the named region. Tokens that it has signed remain valid. ' +
         'Returns `{}`.',
@@ -62,10 +58,8 @@ function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
           await agent.write(change(`region/${region.clusterId}`, { name: region.name, isLinked: false }));
         return {};
       },
-    },
-    {
-      method: 'DELETE',
-      path: 'regions/secrets',
+    }),
+    adminRoute(ADMIN_API.retireRegionSecrets, {
       description:
         'Used by `triptych rotate token-secret --retire`. Retires the token secrets of unlinked regions. Returns `{}`.',
       async handle() {
@@ -78,10 +72,8 @@ function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
         await agent.untilApplied(APPLY_TIMEOUT_MS);
         return {};
       },
-    },
-    {
-      method: 'POST',
-      path: 'regions/announce',
+    }),
+    adminRoute(ADMIN_API.announceKeys, {
       description:
         "Used by `triptych region link` and `triptych rotate`. Makes all linked regions apply this region's current keys. Returns " +
         '`{"unreached": [...]}`, with the `name` of each region that did not, and the `reason`.',
@@ -90,7 +82,7 @@ function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
         await agent.refresh();
         return { unreached: await agent.regions.announce() };
       },
-    },
+    }),
   ];
 }
 
@@ -98,13 +90,11 @@ function peerRoutes(agent: ClusterAgent): AdminRoute[] {
   const regionOf = ({ name }: Caller): OtherRegion =>
     linkedRegionsIn(agent.state).find(({ clusterId }) => name.startsWith(`${clusterId}/`))!;
   return [
-    adminRoute({
-      method: 'POST',
-      path: 'regions/keys',
+    adminRoute(ADMIN_API.regionKeys, {
       description: "For the store nodes of linked regions. Returns this region's keys and, on request, a certificate.",
       access: 'region',
       body: KeysRequest,
-      async handle({ digest, needsCertificate }, _, caller): Promise<KeysResponse> {
+      async handle({ digest, needsCertificate }, _, caller) {
         if (digest === digestOf(ownKeys(agent)) && !needsCertificate) return {};
         // A node that is cut off must not spread retired keys, or serve a region that has been unlinked meanwhile.
         await agent.refresh();
@@ -119,9 +109,7 @@ function peerRoutes(agent: ClusterAgent): AdminRoute[] {
         return { keys: ownKeys(agent), issued: issued && { certificate: issued.certificate, key: issued.key } };
       },
     }),
-    {
-      method: 'POST',
-      path: 'regions/keys/changed',
+    adminRoute(ADMIN_API.regionKeysChanged, {
       description:
         "For the store nodes of linked regions. Reads the caller's keys, and sends them to all processes. Returns `{}`.",
       access: 'region',
@@ -136,7 +124,7 @@ function peerRoutes(agent: ClusterAgent): AdminRoute[] {
         await agent.untilApplied(APPLY_TIMEOUT_MS);
         return {};
       },
-    },
+    }),
   ];
 }
 

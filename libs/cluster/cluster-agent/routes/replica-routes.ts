@@ -1,20 +1,29 @@
 /** The store node's side of ../applications/replica-messages.ts. These are the only admin calls that an application can make. */
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import { adminRoute, type AdminRoute, type Caller } from '@app/admin-api';
+import {
+  ADMIN_API,
+  type AdminRoute,
+  adminRoute,
+  type Caller,
+  callTo,
+  type EnrolledReplica,
+  type IssuedCertificate,
+  type ReplicaClaim,
+  type ReplicaPass,
+  type ReportReply,
+  type UserDataRequest,
+} from '@app/admin-api';
 import { listOfRow, mayUseList, type ReasonCode, replicaUris, TriptychError } from '@app/contracts';
 import { isSignature } from '../applications/credential.js';
 import {
-  type EnrolledReplica,
-  ReplicaClaim,
-  ReplicaPass,
-  ReplicaReport,
-  type ReportReply,
-  UserDataRequest,
+  ReplicaClaimSchema,
+  ReplicaPassSchema,
+  ReplicaReportSchema,
+  UserDataRequestSchema,
 } from '../applications/replica-messages.js';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { isProof, proofOf } from '../enrollment.js';
-import type { IssuedCertificate } from '../managed-certificates.js';
 import { credentialWith, isRemoved } from '../principals.js';
 import { savedKeysBeside } from '../saved-keys.js';
 import { change, type CredentialEntry } from '../state-keys.js';
@@ -22,7 +31,7 @@ import { change, type CredentialEntry } from '../state-keys.js';
 /** Each certificate costs the node a key, and each enrollment costs every node a write. */
 const CERTIFICATES_PER_WINDOW = 100;
 const WINDOW_MS = 10_000;
-const USER_DATA = { method: 'POST', path: 'cluster/user-data', timeoutMs: 25_000, responseMaxBytes: 64 * 1024 * 1024 } as const;
+const USER_DATA_LIMITS = { timeoutMs: 25_000, responseMaxBytes: 64 * 1024 * 1024 };
 
 interface KnownReplica {
   readonly name: string;
@@ -38,12 +47,10 @@ const sha256 = (text: string): string => createHash('sha256').update(text).diges
 export function replicaRoutes(agent: ClusterAgent): AdminRoute[] {
   const issue = limitedIssuer(agent);
   return [
-    adminRoute({
-      method: 'POST',
-      path: 'replicas/enroll',
+    adminRoute(ADMIN_API.enrollReplica, {
       description: "Enrolls a replica of an application, in exchange for proof of the application's credential.",
       access: 'public',
-      body: ReplicaClaim,
+      body: ReplicaClaimSchema,
       handle(claim, _, caller): EnrolledReplica {
         const replica = claimant(agent, claim, caller);
         const { name, key, credentialId, credential } = replica;
@@ -60,12 +67,10 @@ export function replicaRoutes(agent: ClusterAgent): AdminRoute[] {
         };
       },
     }),
-    adminRoute({
-      method: 'POST',
-      path: 'replicas/report',
+    adminRoute(ADMIN_API.reportReplica, {
       description: 'Lists the calling replica, and returns its part of the cluster state and, on request, a certificate.',
       access: 'public',
-      body: ReplicaReport,
+      body: ReplicaReportSchema,
       handle({ pass, zone, address, program, digest: known, needsCertificate }, _, caller): ReportReply {
         const replica = passHolder(agent, pass, caller);
         const { name, key, credentialId, credential } = replica;
@@ -77,12 +82,10 @@ export function replicaRoutes(agent: ClusterAgent): AdminRoute[] {
         return { digest, ...(digest !== known && { entries }), ...(needsCertificate && { issued: issue(replica) }) };
       },
     }),
-    adminRoute({
-      method: 'POST',
-      path: 'replicas/user-data',
+    adminRoute(ADMIN_API.relayUserData, {
       description: 'Has a gateway with full rights export or erase a user for the calling replica.',
       access: 'public',
-      body: z.object({ pass: ReplicaPass, request: UserDataRequest }),
+      body: z.object({ pass: ReplicaPassSchema, request: UserDataRequestSchema }),
       handle({ pass, request }, _, caller) {
         const { name, credential } = passHolder(agent, pass, caller);
         if (!credential.privacy)
@@ -142,12 +145,12 @@ function limitedIssuer(agent: ClusterAgent): (replica: KnownReplica) => IssuedCe
 }
 
 /** Prefers built-in gateways, and then this node's zone. An export and an erasure are both safe to repeat. */
-async function callGateway(agent: ClusterAgent, body: UserDataRequest): Promise<unknown> {
+async function callGateway(agent: ClusterAgent, body: UserDataRequest): Promise<object> {
   const gateways = agent.processes().filter(({ role, workerOf }) => role === 'gateway' && !workerOf);
   const isNear = ({ zone }: { readonly zone: string }): number => Number(zone === agent.options.zone);
   for (const { name } of gateways.sort((a, b) => Number(!b.program) - Number(!a.program) || isNear(b) - isNear(a)))
     try {
-      return await agent.call(name, { ...USER_DATA, body });
+      return await agent.call(name, callTo(ADMIN_API.userData, { body, ...USER_DATA_LIMITS }));
     } catch (error) {
       if (!['SERVICE_UNREACHABLE', 'ROUTE_UNKNOWN'].includes((error as TriptychError).code)) throw error;
     }

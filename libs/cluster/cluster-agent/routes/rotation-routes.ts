@@ -1,5 +1,14 @@
 /** Applies the stages of a key rotation (key-stages.ts in libs/cluster/admin-api) to the cluster state. Keys never leave the processes. */
-import { type AdminRoute, applyKeyStage, type KeyList, KeyStage, newSecret, secretOf } from '@app/admin-api';
+import {
+  ADMIN_API,
+  type AdminRoute,
+  adminRoute,
+  applyKeyStage,
+  type KeyList,
+  KeyStage,
+  newSecret,
+  secretOf,
+} from '@app/admin-api';
 import { authorityNameOf, type CertifiedKey, newManagedAuthority } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
@@ -8,7 +17,7 @@ export function rotationRoutes(agent: ClusterAgent): AdminRoute[] {
   return [
     stageRoute<string>(
       agent,
-      'token-secrets',
+      ADMIN_API.rotateTokenSecrets,
       'Used by `triptych rotate token-secret`. The body is `{"stage": "add", "expected": ["5f1c09aa"]}`. The stage `add` appends a ' +
         'new secret, `promote` makes the last secret sign, and `retire` keeps only the secret that signs. The call fails unless ' +
         '`expected` lists the ids of the current secrets. Returns the resulting `ids`.',
@@ -21,7 +30,7 @@ export function rotationRoutes(agent: ClusterAgent): AdminRoute[] {
     ),
     stageRoute<CertifiedKey>(
       agent,
-      'authorities',
+      ADMIN_API.rotateAuthorities,
       'Used by `triptych rotate ca`. Works like `POST /admin/token-secrets`, for the CAs of managed certificates. The id of a CA is ' +
         'its name.',
       {
@@ -34,15 +43,20 @@ export function rotationRoutes(agent: ClusterAgent): AdminRoute[] {
   ];
 }
 
-function stageRoute<Key>(agent: ClusterAgent, path: string, description: string, list: KeyList<Key>): AdminRoute {
-  const route: AdminRoute<KeyStage> = {
-    ...{ method: 'POST', path, description, body: KeyStage },
+function stageRoute<Key>(
+  agent: ClusterAgent,
+  route: typeof ADMIN_API.rotateAuthorities,
+  description: string,
+  list: KeyList<Key>,
+): AdminRoute {
+  return adminRoute(route, {
+    description,
+    body: KeyStage,
     async handle(stage) {
       await agent.refresh();
       return { ids: await applyKeyStage(list, stage) };
     },
-  };
-  return route as AdminRoute;
+  });
 }
 
 export function tokenSecretsOf(agent: ClusterAgent): readonly string[] {

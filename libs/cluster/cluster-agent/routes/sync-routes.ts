@@ -1,12 +1,12 @@
 /** The calls by which processes replicate the cluster state (../sync/) and gateways renew their certificates. */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { adminRoute, type AdminRoute, TOKEN_CALLER } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, type ProcessRole, type SyncReply, TOKEN_CALLER } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { AddressSchema } from '../enrollment.js';
-import { change, type ProcessRole } from '../state-keys.js';
-import { AUDIT_BATCH_MAX, type SyncReply } from '../sync/store-calls.js';
+import { change } from '../state-keys.js';
+import { AUDIT_BATCH_MAX } from '../sync/store-calls.js';
 import { claimRoute } from './claim-routes.js';
 
 const STATE_MAX_BYTES = 16 * 1024 * 1024;
@@ -22,9 +22,7 @@ const Sync = z.object({
 const Entries = z.object({ entries: z.record(z.string(), z.object({ version: z.number(), value: z.unknown() })) });
 
 export function entriesRoute(agent: ClusterAgent): AdminRoute {
-  return adminRoute({
-    method: 'POST',
-    path: 'cluster/entries',
+  return adminRoute(ADMIN_API.pushEntries, {
     description: 'Merges entries into the cluster state, and responds once they are on disk.',
     access: 'store',
     body: Entries,
@@ -43,9 +41,7 @@ export function syncRoutes(agent: ClusterAgent): AdminRoute[] {
   const accepted = new Map<string, number>();
   return [
     claimRoute(agent, accepted),
-    adminRoute({
-      method: 'POST',
-      path: 'cluster/sync',
+    adminRoute(ADMIN_API.sync, {
       description:
         "Returns the cluster state if it differs from the caller's copy, and whether the caller must claim its address.",
       access: 'process',
@@ -68,9 +64,7 @@ export function syncRoutes(agent: ClusterAgent): AdminRoute[] {
         };
       },
     }),
-    {
-      method: 'POST',
-      path: 'cluster/certificate',
+    adminRoute(ADMIN_API.renewCertificate, {
       description: 'Issues the wire certificate of the calling process.',
       access: 'process',
       handle(_body, _parameters, { name, role }) {
@@ -78,6 +72,6 @@ export function syncRoutes(agent: ClusterAgent): AdminRoute[] {
         if (issued === null) throw new TriptychError('REQUEST_CONFLICT', `${agent.options.name} does not manage certificates`);
         return issued;
       },
-    },
+    }),
   ];
 }

@@ -1,10 +1,10 @@
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import type { RegisteredWorkers } from '@app/admin-api';
 import { fingerprintOf, newCredential } from '@app/certificates';
 import { createAgentDirectory } from '../agent-directory.js';
 import { change } from '../state-keys.js';
 import { agentCluster, freePort, type TestProcess } from '../testing/agent-cluster.js';
-import type { RegisteredWorkers } from './worker-route.js';
 
 const key = (letter: string) => letter.repeat(43);
 const register = async ({ agent }: TestProcess, ...keys: string[]) =>

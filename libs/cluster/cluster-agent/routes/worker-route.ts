@@ -1,27 +1,18 @@
 /** The call by which a host registers its further workers. A store node's workers are store nodes, and a gateway's are gateways. */
 import { z } from 'zod';
-import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, type NamedProcess, type RegisteredWorkers } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import { WORKERS_MAX } from '@app/environment';
 import type { ClusterAgent } from '../cluster-agent.js';
-import type { ClusterState, StateEntries } from '../cluster-state.js';
+import type { ClusterState } from '../cluster-state.js';
 import { Fingerprint } from '../enrollment.js';
 import { callerWith, isRemoved, processesIn, removalOf } from '../principals.js';
 import { usedNames } from '../process-names.js';
-import { change, type NamedProcess, type StateChanges } from '../state-keys.js';
-
-export interface RegisteredWorkers {
-  /** One for each key of the request, or null if that key has been revoked. */
-  readonly names: readonly (string | null)[];
-  /** The part of the cluster state that the workers may read. */
-  readonly entries: StateEntries;
-}
+import { change, type StateChanges } from '../state-keys.js';
 
 export function workerRoute(agent: ClusterAgent): AdminRoute {
   const { state } = agent;
-  return adminRoute({
-    method: 'POST',
-    path: 'cluster/workers',
+  return adminRoute(ADMIN_API.registerWorkers, {
     description: "Sets the keys of the calling process's further workers, and revokes its other workers.",
     access: 'process',
     body: z.object({ keys: z.array(Fingerprint).max(WORKERS_MAX - 1) }),

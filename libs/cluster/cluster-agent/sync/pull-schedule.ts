@@ -6,10 +6,11 @@
  * A new connection costs several times as much as a pull. A failure therefore never causes more calls: on a busy machine, their handshakes
  * would cause further failures.
  */
+import type { StartedProcess } from '@app/admin-api';
 import { type Address, textOfAddresses } from '@app/environment';
 import { backoffMs } from '@app/time';
 import { neighborsOf } from '../neighbors.js';
-import { type StartedProcess, storesIn } from '../principals.js';
+import { storesIn } from '../principals.js';
 import { patienceIn, type SyncContext } from './sync-context.js';
 
 const PULLS_AT_ONCE = 2;

@@ -1,7 +1,8 @@
 /** Counts the calls of one agent in virtual time, against store nodes that respond, refuse connections, or time out. */
 import { describe, expect, it } from 'vitest';
+import type { AdminCall } from '@app/admin-api';
 import { SeededRandom, SimClock } from '@app/time';
-import { type AdminCall, type AdminClient, type AdminTarget, NoResponse } from '../admin-client.js';
+import { type AdminClient, type AdminTarget, NoResponse } from '../admin-client.js';
 import type { AgentOptions } from '../agent-options.js';
 import { ClusterState } from '../cluster-state.js';
 import { neighborsOf } from '../neighbors.js';

@@ -1,7 +1,8 @@
 /** Keeps a process's copy of the cluster state current: it makes the calls of store-calls.ts when pull-schedule.ts says so. */
+import type { AdminCall } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
-import { type AdminCall, NoResponse } from '../admin-client.js';
+import { NoResponse } from '../admin-client.js';
 import { placeOf, PullSchedule } from './pull-schedule.js';
 import { StoreCalls } from './store-calls.js';
 import { SYNC_TIMEOUT_MS, type SyncContext, waitAtMost, withMajority } from './sync-context.js';
@@ -59,7 +60,7 @@ export class StatePulls {
   }
 
   /** Calls the store node that responded last. */
-  callStore<T>(call: AdminCall): Promise<T> {
+  callStore<T>(call: AdminCall<T>): Promise<T> {
     if (this.#lastReached === null) return Promise.reject(new NoResponse('no store node has responded yet', 'unsent'));
     return this.calls.call(this.#lastReached, call);
   }

@@ -1,9 +1,9 @@
 /** Sends a store node's cluster state to other processes: every write at once, and the whole state where pulls are not enough. */
+import { ADMIN_API, callTo, type StartedProcess, type StateEntries } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import { waitUntil } from '@app/runtime';
-import type { StateEntries } from '../cluster-state.js';
 import { neighborsOf } from '../neighbors.js';
-import { processesIn, type StartedProcess, storesIn } from '../principals.js';
+import { processesIn, storesIn } from '../principals.js';
 import type { StateChanges } from '../state-keys.js';
 import { patienceIn, SYNC_TIMEOUT_MS, type SyncContext, waitAtMost, withMajority } from './sync-context.js';
 
@@ -83,7 +83,7 @@ export class StatePushes {
       timeoutMs: SYNC_TIMEOUT_MS,
       patience: patienceIn(this.context),
     };
-    return client.call(target, { method: 'POST', path: 'cluster/entries', body: { entries }, ...limits }).then(
+    return client.call(target, callTo(ADMIN_API.pushEntries, { body: { entries }, ...limits })).then(
       () => true,
       () => false,
     );

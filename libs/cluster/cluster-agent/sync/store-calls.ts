@@ -1,41 +1,14 @@
 /** The calls with which a process reads the cluster state from one store node, and reports about itself. See ../routes/sync-routes.ts. */
 import { ReplaySubject } from 'rxjs';
+import { ADMIN_API, type AdminCall, type AuditEntry, callTo, type ProcessAddress, type SyncRequest } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
-import { type AdminCall, NoResponse } from '../admin-client.js';
-import type { AgentOptions } from '../agent-options.js';
-import type { StateEntries } from '../cluster-state.js';
+import { NoResponse } from '../admin-client.js';
 import { enroll } from '../enrollment.js';
 import { processesIn } from '../principals.js';
-import { type AuditEntry, change, type ProcessAddress } from '../state-keys.js';
+import { change } from '../state-keys.js';
 import { placeOf } from './pull-schedule.js';
 import { patienceIn, SYNC_TIMEOUT_MS, type SyncContext } from './sync-context.js';
-
-interface SyncRequest {
-  readonly digest: string;
-  /** Null if the caller is a transient gateway that is stopping. */
-  readonly address: ProcessAddress | null;
-  readonly startedAtMs: number;
-  /** The calls that a gateway has audited. Only store nodes write to the state. */
-  readonly audit: readonly AuditEntry[];
-}
-
-export interface SyncReply {
-  /** Absent if the caller's copy is the same. */
-  readonly entries?: StateEntries;
-  readonly mustClaim?: true;
-}
-
-/** See ../routes/claim-routes.ts. */
-interface Claim extends Pick<AgentOptions, 'address' | 'startedAtMs' | 'program'> {
-  /** Whether the process has yet to open its ports. */
-  readonly isStarting: boolean;
-}
-
-export interface ClaimReply {
-  /** Why the caller must not run, and the remedy. Null if the address is now the caller's. */
-  readonly conflict: string | null;
-}
 
 const CLAIM_TIMEOUT_MS = 2_000;
 export const AUDIT_BATCH_MAX = 50;
@@ -52,7 +25,7 @@ export class StoreCalls {
   ) {}
 
   /** Sends the call only if a known store node responds at the address. */
-  call<T>(source: Address, call: AdminCall): Promise<T> {
+  call<T>(source: Address, call: AdminCall<T>): Promise<T> {
     const { client, state } = this.context;
     const isTrusted = (key: string): boolean => processesIn(state).some((one) => one.role === 'store' && one.key === key);
     return client.call({ ...source, isTrusted }, call);
@@ -83,8 +56,8 @@ export class StoreCalls {
     const audit = this.#audit.splice(0);
     const body: SyncRequest = { digest: state.digestFor(role), address, startedAtMs, audit };
     try {
-      const call = { method: 'POST', path: 'cluster/sync', body, timeoutMs, patience } as const;
-      const { entries, mustClaim } = await this.call<SyncReply>(source, call);
+      const call = callTo(ADMIN_API.sync, { body, timeoutMs, patience });
+      const { entries, mustClaim } = await this.call(source, call);
       if (entries !== undefined) {
         state.merge(entries);
         this.onEntries();
@@ -104,10 +77,10 @@ export class StoreCalls {
   /** Resolves to the reason why this process must not run, or to null. */
   async claim(source: Address, isStarting: boolean): Promise<string | null> {
     const { address, startedAtMs, program } = this.context.options;
-    const body: Claim = { address, startedAtMs, program, isStarting };
+    const body = { address, startedAtMs, program, isStarting };
     const patience = isStarting ? 1 : patienceIn(this.context);
-    const call = { method: 'POST', path: 'cluster/claim', body, timeoutMs: CLAIM_TIMEOUT_MS, patience } as const;
-    return (await this.call<ClaimReply>(source, call)).conflict;
+    const call = callTo(ADMIN_API.claimAddress, { body, timeoutMs: CLAIM_TIMEOUT_MS, patience });
+    return (await this.call(source, call)).conflict;
   }
 
   /**

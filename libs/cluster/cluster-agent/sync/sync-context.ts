@@ -1,10 +1,11 @@
 /** What the parts that replicate the cluster state share. */
+import type { StartedProcess } from '@app/admin-api';
 import { unlessAborted } from '@app/runtime';
 import type { Clock } from '@app/time';
 import type { AgentLog, AgentOptions } from '../agent-options.js';
 import type { AdminCaller, AgentPorts } from '../agent-ports.js';
 import type { ClusterState } from '../cluster-state.js';
-import { type StartedProcess, storesIn } from '../principals.js';
+import { storesIn } from '../principals.js';
 
 export interface SyncContext extends Pick<AgentPorts, 'clock' | 'random'> {
   readonly options: AgentOptions;

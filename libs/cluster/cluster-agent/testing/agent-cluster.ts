@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { onTestFinished, vi } from 'vitest';
-import type { AdminRoute } from '@app/admin-api';
+import type { AdminRoute, CreatedInvitation } from '@app/admin-api';
 import { SimClock, systemRandom } from '@app/time';
 import { readIdentity } from '../agent-directory.js';
 import type { AgentOptions } from '../agent-options.js';
@@ -12,7 +12,6 @@ import { systemPorts } from '../agent-ports.js';
 import { ClusterAgent } from '../cluster-agent.js';
 import { readJoinToken } from '../join-token.js';
 import { createCluster, redeemInvitation } from '../provision.js';
-import type { CreatedInvitation } from '../routes/invitation-routes.js';
 import { serveAdmin } from '../serve-admin.js';
 
 export const ADMIN_TOKEN = 'a-token-of-at-least-thirty-two-characters';

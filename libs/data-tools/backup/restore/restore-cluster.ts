@@ -10,7 +10,7 @@
  *     running  the cluster has rows of one restore point, and only a restore of that point can continue
  *     done     the cluster serves lists
  */
-import type { GatewayReport } from '@app/admin-api';
+import { ADMIN_API, callTo } from '@app/admin-api';
 import type { AdminConnection, ClusterConnection } from '@app/cluster-admin';
 import { waitUntil } from '@app/runtime';
 import { processIdentity } from '@app/store';
@@ -25,7 +25,7 @@ import { RestoreControl } from './restore-control.js';
 import { storeOptionsOf } from './restore-lists.js';
 import { TargetCluster } from './target-cluster.js';
 
-const STATE = { method: 'GET', path: 'state', timeoutMs: 3_000 } as const;
+const STATE = callTo(ADMIN_API.gatewayState, { timeoutMs: 3_000 });
 const SERVING_TIMEOUT_MS = 30_000;
 const POLL_MS = 200;
 
@@ -84,7 +84,7 @@ async function restore(
       hasRows = true;
       return target.fill(rows);
     });
-    await control.change({ state: 'done', point }, String(Buffer.from(secret ?? [])).match(/\S+/g) ?? []);
+    await control.change({ state: 'done', point, secrets: String(Buffer.from(secret ?? [])).match(/\S+/g) ?? [] });
     output.print(`Restored ${counted(count, 'list')}.`);
   } catch (error) {
     const release = (): Promise<boolean> =>
@@ -104,7 +104,7 @@ async function untilServing(connection: AdminConnection, output: Output): Promis
   const gateways = (await connection.status()).processes.filter(({ role }) => role === 'gateway');
   const isServing = async (gateway: (typeof gateways)[number]): Promise<boolean> => {
     const check = async (): Promise<string | { readonly problem: string | null }> => {
-      const state = await connection.admin<GatewayReport>(gateway, STATE).catch(() => null);
+      const state = await connection.admin(gateway, STATE).catch(() => null);
       if (state === null) return { problem: 'does not respond' };
       return state.notReadyReason === null ? { problem: null } : `is not ready: ${state.notReadyReason}`;
     };

@@ -2,11 +2,11 @@
  * Reads and changes the state of a restore. Every command uses the first store node, by name, that responds. That node therefore
  * serializes the changes of concurrent restores.
  */
+import { ADMIN_API, callTo, type RestoreRequest, type RestoreState } from '@app/admin-api';
 import type { AdminConnection, ProcessRecord } from '@app/cluster-admin';
-import type { RestoreState } from '@app/cluster-agent';
 import { CommandError } from '@app/terminal';
 
-const READ = { method: 'GET', path: 'restore', timeoutMs: 5_000 } as const;
+const READ = callTo(ADMIN_API.restore, { timeoutMs: 5_000 });
 const CHANGE_TIMEOUT_MS = 20_000;
 
 export class RestoreControl {
@@ -38,13 +38,10 @@ export class RestoreControl {
     throw new CommandError(`no store node reports the state of the restore: ${(failure as Error | undefined)?.message}`);
   }
 
-  /**
-   * @param secrets keys to add to those that verify session tokens
-   * @throws CommandError if the change is rejected, or a member may still serve lists although it must not
-   */
-  async change(restore: RestoreState, secrets?: readonly string[]): Promise<void> {
-    const call = { method: 'PUT', path: 'restore', body: { ...restore, secrets }, timeoutMs: CHANGE_TIMEOUT_MS } as const;
-    const { pending } = await this.connection.admin<{ pending: string[] }>(this.node, call).catch((error: Error) => {
+  /** @throws CommandError if the change is rejected, or a member may still serve lists although it must not */
+  async change(restore: RestoreRequest): Promise<void> {
+    const call = callTo(ADMIN_API.changeRestore, { body: restore, timeoutMs: CHANGE_TIMEOUT_MS });
+    const { pending } = await this.connection.admin(this.node, call).catch((error: Error) => {
       throw new CommandError(error.message, { cause: error });
     });
     const late = pending.find((name) => this.members.includes(name));

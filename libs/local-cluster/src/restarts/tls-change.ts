@@ -2,7 +2,7 @@
  * Turns TLS between processes on or off without downtime, in two rolling restarts. The first switches every zone to the mode
  * `optional`, which is compatible with both `off` and `required`. The second switches to the requested mode.
  */
-import type { CommonState } from '@app/admin-api';
+import { ADMIN_API, callTo } from '@app/admin-api';
 import type { TlsMode } from '@app/environment';
 import { CommandError, counted } from '@app/terminal';
 import type { ClusterTls } from '../access/cluster-tls.js';
@@ -52,8 +52,8 @@ export async function changeTls(context: RestartContext, { supervisor, tls, save
  */
 async function requireAllProtected({ cluster, processes }: RestartContext): Promise<void> {
   for (const process of inZones(processes())) {
-    const call = { method: 'GET', path: 'state', timeoutMs: RESPONSE_TIMEOUT_MS } as const;
-    const { tls } = await cluster.admin<CommonState>(process, call);
+    const call = callTo(ADMIN_API.state, { timeoutMs: RESPONSE_TIMEOUT_MS });
+    const { tls } = await cluster.admin(process, call);
     if (!tls?.unprotectedConnections) continue;
     throw new CommandError(
       `${process.name} has ${counted(tls.unprotectedConnections, 'connection')} without TLS, or with a wrong certificate: ` +

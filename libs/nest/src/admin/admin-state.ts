@@ -1,4 +1,4 @@
-import type { AdminRoute, Current, GatewayState } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, type Current, type GatewayState } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
 import type { LiveSettings } from '@app/settings';
 import { systemClock } from '@app/time';
@@ -37,9 +37,7 @@ export function adminState({
   admission,
   monitor,
 }: GatewayParts): AdminRoute {
-  return {
-    method: 'GET',
-    path: 'state',
+  return adminRoute(ADMIN_API.gatewayState, {
     description:
       'Returns the state of the gateway. The response includes `release`, `problems` (conditions that need an ' +
       'operator), `handshakeFailures`, `tls` (null if TLS is off; otherwise includes `validUntil`, `failure` and ' +
@@ -71,5 +69,5 @@ export function adminState({
       cache: connection.cache?.hasNodes ? connection.cache.state() : null,
       store: connection.state(),
     }),
-  };
+  });
 }

@@ -1,4 +1,4 @@
-import type { AdminRoute } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute } from '@app/admin-api';
 import type { Clock } from '@app/time';
 import type { Listener } from '../http/listener.js';
 
@@ -6,9 +6,7 @@ import type { Listener } from '../http/listener.js';
 const WAIT_MS = 10_000;
 
 export function drainRoute(listener: Pick<Listener, 'retire'>, noticeMs: number, clock: Clock): AdminRoute {
-  return {
-    method: 'POST',
-    path: 'drain',
+  return adminRoute(ADMIN_API.drain, {
     description:
       'Drains the gateway as SIGTERM does, but the process keeps running. It serves requests again only after a restart. Waits ' +
       'up to 10 seconds, and returns `{"isDrained": true}` if the last connection has closed. Otherwise, repeat the call.',
@@ -20,5 +18,5 @@ export function drainRoute(listener: Pick<Listener, 'retire'>, noticeMs: number,
           resolve({ isDrained: true });
         });
       }),
-  };
+  });
 }

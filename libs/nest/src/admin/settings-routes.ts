@@ -1,17 +1,10 @@
 /** Admin calls for the runtime settings. Any gateway accepts them. */
 import { lastValueFrom } from 'rxjs';
 import { z } from 'zod';
-import { type AdminRoute, authorOf } from '@app/admin-api';
+import { ADMIN_API, type AdminRoute, adminRoute, authorOf } from '@app/admin-api';
 import { readTime, TIME_EXPECTED } from '@app/environment';
 import { TriptychError } from '@app/contracts';
-import {
-  type ChangeRequest,
-  changeSettings,
-  type ChangeSettingsPorts,
-  describeHistory,
-  describeSettings,
-  type LiveSettings,
-} from '@app/settings';
+import { changeSettings, type ChangeSettingsPorts, describeHistory, describeSettings, type LiveSettings } from '@app/settings';
 
 /** Collapses text to a single line, because it is shown in tables. */
 const line = (most: number) =>
@@ -19,11 +12,7 @@ const line = (most: number) =>
     .string()
     .transform((text) => text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim())
     .pipe(z.string().min(1).max(most));
-const Change: z.ZodType<ChangeRequest> = z.strictObject({
-  set: z.record(z.string(), z.string().nullable()),
-  by: line(128),
-  reason: line(500).optional(),
-});
+const Change = z.strictObject({ set: z.record(z.string(), z.string().nullable()), by: line(128), reason: line(500).optional() });
 
 /** @param environment the process environment, used to mark the settings that come from a variable */
 export function settingsRoutes(
@@ -33,9 +22,7 @@ export function settingsRoutes(
 ): AdminRoute[] {
   const variables = new Set(Object.keys(environment).filter((name) => environment[name]));
   const describe = (untilMs?: number) => describeSettings(settings.changes, settings.own, variables, untilMs);
-  const post: AdminRoute<ChangeRequest> = {
-    method: 'POST',
-    path: 'settings',
+  const post = adminRoute(ADMIN_API.changeSettings, {
     description:
       'Changes settings for all gateways. The body is `{"set": {"read-level": "session", "user-limit": null}, "by": ' +
       '"ann", "reason": "zone-b is slow"}`, where null unsets a setting and `reason` is optional. Returns `{"version": ' +
@@ -43,34 +30,28 @@ export function settingsRoutes(
       'least that version.',
     body: Change,
     handle: (request, _, caller) => lastValueFrom(changeSettings({ ...request, by: authorOf(caller, request.by) }, ports)),
-  };
+  });
   return [
-    {
-      method: 'GET',
-      path: 'settings',
+    adminRoute(ADMIN_API.settings, {
       description:
         'Returns `{"version": 7, "settings": [...]}`. Each setting has its `name`, `value` and source (`from`). If it was ' +
         'changed at run time, `changed` gives the time, author and reason.',
       handle: () => ({ version: settings.version, settings: describe() }),
-    },
-    {
-      method: 'GET',
-      path: 'settings/at/:time',
+    }),
+    adminRoute(ADMIN_API.settingsAt, {
       description:
         'Returns the settings that were in effect at a time such as `2026-12-24T18:00:00Z`, in the same form as `GET ' +
         '/admin/settings`.',
-      handle: (_, { time = '' }) => {
+      handle: (_, { time }) => {
         const atMs = readTime(time);
         if (atMs === undefined) throw new TriptychError('REQUEST_INVALID', `expected ${TIME_EXPECTED}`);
         return { version: settings.version, settings: describe(atMs) };
       },
-    },
-    {
-      method: 'GET',
-      path: 'settings/history',
+    }),
+    adminRoute(ADMIN_API.settingsHistory, {
       description: 'Returns `{"version": 7, "history": [...]}`, with the oldest change first.',
       handle: () => ({ version: settings.version, history: describeHistory(settings.changes) }),
-    },
-    post as AdminRoute,
+    }),
+    post,
   ];
 }

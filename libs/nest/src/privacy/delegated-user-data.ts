@@ -3,8 +3,8 @@
  * node, which checks the credential and calls a built-in gateway. This file has both ends.
  */
 import { concatMap, from, lastValueFrom, map, type Observable, toArray } from 'rxjs';
-import { adminRoute, type AdminRoute } from '@app/admin-api';
-import { type ClusterAgent, UserDataRequest } from '@app/cluster-agent';
+import { ADMIN_API, type AdminRoute, adminRoute } from '@app/admin-api';
+import { type ClusterAgent, UserDataRequestSchema } from '@app/cluster-agent';
 import { type CallContext, type RowKey, serviceContext } from '@app/contracts';
 import type { RowReply } from '@app/list-store';
 import { type ErasingSession, type Erasure, eraseUser, exportUser } from '@app/privacy';
@@ -27,13 +27,11 @@ const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('bas
 export function userDataRoute(connection: StoreConnection, clock: Clock, random: Random): AdminRoute {
   const { store, migration } = connection;
   const context = (): CallContext => serviceContext('user-data', clock.monotonicMs() + CALL_TIMEOUT_MS, 'write');
-  return adminRoute({
-    method: 'POST',
-    path: 'cluster/user-data',
+  return adminRoute(ADMIN_API.userData, {
     description: 'Exports or erases a user on behalf of an application.',
     access: 'store',
-    body: UserDataRequest,
-    async handle({ action, user, level, session }): Promise<unknown> {
+    body: UserDataRequestSchema,
+    async handle({ action, user, level, session }): Promise<object> {
       await lastValueFrom(findSharedLists(connection, user, context));
       if (action === 'export') {
         const pieces = await lastValueFrom(from(exportUser({ store, clock, context, level }, user)).pipe(toArray()));
@@ -60,7 +58,7 @@ export async function* delegatedExport(
   level: 'QUORUM' | 'ALL',
   external: object,
 ): AsyncGenerator<string> {
-  yield JSON.stringify({ ...(await replica.userData<object>({ action: 'export', user, level })), external });
+  yield JSON.stringify({ ...(await replica.userData({ action: 'export', user, level })), external });
 }
 
 /**
@@ -78,7 +76,7 @@ export function delegatedErasure(
     return seen === undefined ? [] : { ...key, seen: base64Of(seen) };
   };
   return rows$.pipe(
-    concatMap((keys) => replica.userData<Erased>({ action: 'erase', user, session: keys.flatMap(withSeen) })),
+    concatMap((keys) => replica.userData({ action: 'erase', user, session: keys.flatMap(withSeen) }) as Promise<Erased>),
     map(({ erasure, rows }) => {
       for (const { achieved, seen, ...key } of rows) erasing?.record(key, { achieved, seen: Buffer.from(seen, 'base64') });
       return erasure;
