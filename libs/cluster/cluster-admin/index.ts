@@ -38,7 +38,7 @@ export { readMembers } from './membership/read-members.js';
 export { pollProcesses, runningProcesses, trustedGateways } from './poll-processes.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { reasonCodeOf } from './reason-code.js';
-export { gatewayNotReadyReason, membershipProblem, notServingReason, readFeatures, syncProgress } from './process-health.js';
+export { gatewayNotReadyReason, membershipProblem, readFeatures, syncProgress } from './process-health.js';
 export { certificateIssuer, replaceAuthority, retireTokenSecrets, rotateTokenSecret } from './rotation/rotate-keys.js';
 export { linkRegions, serveRegion } from './regions/link-regions.js';
 export {
@@ -58,7 +58,7 @@ export { cacheLines, cacheStatusOf, cacheZonesOf } from './status/cache-status.j
 export { rightsText, secretsWarning } from './status/credentials.js';
 export { healthOf, lastBackupLine, lastBackupOf } from './status/process-table.js';
 export { type PurgeStatus, purgeStatusOf } from './status/purge-status.js';
-export { surveyCluster } from './status/survey.js';
+export { type Survey, surveyCluster } from './status/survey.js';
 export { stopVerdict, survivalVerdict, type Verdict, verdictLines } from './status/verdicts.js';
 export { waitForWorkers } from './status/wait-for-workers.js';
 export { pendingOf } from './status/findings.js';

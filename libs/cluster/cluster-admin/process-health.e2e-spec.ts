@@ -1,7 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { triptych } from '../../../apps/cli/src/testing/triptych.js';
-import { notServingReason } from './process-health.js';
 import { stubClusters } from '../../local-cluster/src/testing/stub-clusters.js';
+import { surveyCluster } from './status/survey.js';
+import { stopVerdict } from './status/verdicts.js';
 
 vi.setConfig({ testTimeout: 60_000 });
 const stubs = stubClusters();
@@ -21,6 +22,6 @@ it('a store node that is not ready holds up zone restarts, and `status` shows it
       { process: 'b1', kind: 'certificate', detail: 'it has expired' },
     ],
   });
-  const stores = cluster.status().processes.filter(({ role }) => role === 'store');
-  expect(await notServingReason(cluster.connection, stores)).toBe('b1 is not ready: it is cut off');
+  const verdict = stopVerdict(await surveyCluster(cluster.connection), ['zone-a']);
+  expect(verdict).toMatchObject({ ok: false, findings: [{ detail: 'b1 is not ready: it is cut off' }] });
 });

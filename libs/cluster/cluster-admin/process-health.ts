@@ -1,52 +1,14 @@
-/**
- * Checks whether gateways and store nodes are fully serving, which shows whether it is safe to stop the processes of another
- * zone. See docs/operate/upgrade.md.
- */
+/** Reads what the supervisor of a local cluster waits for: readiness, the comparison of rows, features and the membership. */
 import { ADMIN_API, type Features, type StoreReport } from '@app/admin-api';
 import type { ReasonCode } from '@app/contracts';
 import { latestFirst } from '@app/store';
 import { commandTo } from '@app/terminal';
 import type { AdminConnection } from './admin-call.js';
 import type { ProcessRecord } from './cluster-file.js';
-import { POLL_TIMEOUT_MS, pollProcesses, runningProcesses } from './poll-processes.js';
+import { pollProcesses, runningProcesses } from './poll-processes.js';
 import { reasonCodeOf } from './reason-code.js';
-import { catchUpProblem, storeFault } from './status/process-faults.js';
 
 type StoreStats = NonNullable<StoreReport['store']>;
-
-/**
- * Returns why one of the processes is not fully serving, such as `a1 still has to fetch 12 slots of the ring`, or null if all are.
- * Connections and hints are checked only among the given store nodes.
- */
-export async function notServingReason(cluster: AdminConnection, processes: readonly ProcessRecord[]): Promise<string | null> {
-  const down = processes.find(({ state }) => state !== 'running');
-  if (down !== undefined) return `${down.name} is not running`;
-  const stores = processes.filter(({ role }) => role === 'store');
-  const states = new Map(
-    (await pollProcesses(cluster, stores, ADMIN_API.storeState)).map((state, i) => [stores[i]!.name, state]),
-  );
-  for (const process of processes) {
-    const reason = process.role === 'store' ? storeProblem(process.name, states) : await gatewayProblem(process);
-    if (reason !== null) return reason;
-  }
-  return null;
-}
-
-function storeProblem(name: string, states: ReadonlyMap<string, StoreReport | null>): string | null {
-  const fault = storeFault(name, states.get(name) ?? undefined);
-  if (fault !== null) return fault.detail;
-  for (const [peer, state] of states) {
-    if (peer === name) continue;
-    const problem = state === null ? `${peer} does not respond` : catchUpProblem(name, peer, state);
-    if (problem !== null) return problem;
-  }
-  return null;
-}
-
-async function gatewayProblem(gateway: ProcessRecord): Promise<string | null> {
-  const reason = await gatewayNotReadyReason(gateway, AbortSignal.timeout(POLL_TIMEOUT_MS));
-  return reason === null ? null : `${gateway.name} is not ready${reason.message && `: ${reason.message}`}`;
-}
 
 export interface NotReadyReason {
   /** Empty if the gateway gives no reason. */

@@ -2,8 +2,8 @@
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { adminToken, type Current, type StoreNodeState } from '@app/admin-api';
+import { stopVerdict, surveyCluster } from '@app/cluster-admin';
 import { ZoneFaults } from '../../../libs/local-cluster/console-server/zone-faults.js';
-import { notServingReason } from '../../../libs/cluster/cluster-admin/process-health.js';
 import { EventListener } from '../../../apps/gateway/src/testing/event-listener.js';
 import { eventually, type LocalCluster } from '../../support/local-cluster.js';
 import { untilServed } from '../../support/patient-requests.js';
@@ -79,7 +79,9 @@ async function startAgain(node: string): Promise<void> {
   await cluster.start(node);
   const { adminPort } = stores().find(({ name }) => name === node)!;
   await eventually(async () => (await stateAt(adminPort!)).witness.standing !== 'unknown', 10_000, `${node} votes`);
-  await eventually(async () => (await notServingReason(cluster.connection, stores())) === null, 10_000, `all reach ${node}`);
+  const areAllServing = async (): Promise<boolean> =>
+    stopVerdict(await surveyCluster(cluster.connection), []).findings.every(({ process }) => process.startsWith('gateway'));
+  await eventually(areAllServing, 10_000, `all reach ${node}`);
 }
 
 /** The number of subscriptions that each store node serves. */

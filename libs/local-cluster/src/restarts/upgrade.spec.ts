@@ -39,7 +39,9 @@ let failing: Record<string, string>;
 /** The problems that store nodes report. By default, they report none. */
 let waitingSlots: Record<string, number>;
 let hints: Record<string, number>;
-let membership: { epoch: number; phase: string; members: readonly { node: string }[]; features?: object };
+/** Further fields in the responses of a process. */
+let reports: Record<string, object>;
+let membership: { epoch: number; phase: string; next: null; members: readonly { node: string }[]; features?: object };
 const all = (release: string) => ['a', 'b', 'c'].map((zone) => `zone-${zone} runs ${release}`).join(', ');
 
 beforeEach(async () => {
@@ -52,7 +54,12 @@ beforeEach(async () => {
     {},
     {},
     {},
-    { epoch: 3, phase: 'stable', members: ['a1', 'b1', 'c1'].map((node) => ({ node })) },
+    {
+      epoch: 3,
+      phase: 'stable',
+      next: null,
+      members: ['a1', 'b1', 'c1'].map((node) => ({ node, zone: `zone-${node[0]}`, region: 'local', weight: 1 })),
+    },
   ];
   const names = [
     ['gateway', 'gateway-a', 'zone-a'],
@@ -64,8 +71,9 @@ beforeEach(async () => {
   ] as const;
   processes = await Promise.all(names.map(([role, name, zone]) => started(role, name, zone)));
   survive = 'zone';
+  reports = {};
   cluster = {
-    status: async () => ({ processes: allProcesses() }) as unknown as ClusterRecord,
+    status: async () => ({ processes: allProcesses(), replicationFactor: 3 }) as unknown as ClusterRecord,
     admin: (process, call) => adminCall(adminTokenFile, process, call),
   };
   let builds: BuildsRecord = { release: 'v1', before: null, unfinished: null };
@@ -100,7 +108,7 @@ async function started(role: 'gateway' | 'store', name: string, zone: string): P
     const targets = Object.fromEntries(Object.entries(hints).map(([target, waitingCount]) => [target, { waitingCount }]));
     const store = { damagedRows: 0, slotSync: { waitingSlots: waitingSlots[name] ?? 0 }, hints: { targets }, membership };
     const peers = Object.fromEntries(['a1', 'b1', 'c1'].map((peer) => [peer, { state: 'up' }]));
-    outgoing.end(JSON.stringify({ storage: { state: 'open' }, store, peers }));
+    outgoing.end(JSON.stringify({ replicationFactor: 3, storage: { state: 'open' }, store, peers, ...reports[name] }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   servers.push(server);
@@ -219,6 +227,33 @@ it('stops no zone while another is not up to date, or down', async () => {
   expect(restarts).toEqual([]);
   // The zone that is down can itself be upgraded.
   expect((await run('v2', { zone: 'zone-b' })).at(-1)).toBe('done: zone-a runs v1, zone-b runs v2, zone-c runs v1');
+});
+
+it('stops no zone that ok-to-stop rejects, unless the cluster was not created to survive its loss', async () => {
+  reports = { 'gateway-b': { settingsVersion: 1, settings: [{ name: 'write-level', value: 'all' }] } };
+  expect((await run('v2')).at(-1)).toMatch(/^zone-a was not stopped .* not ok to stop .* with write-level=all/);
+  expect(restarts).toEqual([]);
+  survive = 'node';
+  expect((await run('v2')).at(-1)).toBe(`done: ${all('v2')}`);
+});
+
+it.each(['zone', 'node'] as const)('with --survive %s, waits even for a gateway that the cluster could spare', async (loss) => {
+  survive = loss;
+  servers
+    .find((server) => (server.address() as AddressInfo).port === processes[2]!.port)!
+    .removeAllListeners('request')
+    .on('request', (request) => request.socket.destroy());
+  expect((await run('v2')).at(-1)).toContain('zone-a was not stopped within 0.1 s: gateway-c does not respond');
+});
+
+it('ends at a zone that a gateway no longer reaches, and can roll that zone back', async () => {
+  const restart = host.restart.bind(host);
+  host.restart = (names, release) => {
+    reports = release === 'v2' ? { 'gateway-b': { store: { nodes: [{ node: 'a1', connection: 'down' }] } } } : {};
+    return restart(names, release);
+  };
+  expect((await run('v2')).at(-1)).toContain('zone-a did not come back within 0.1 s: gateway-b cannot reach a1');
+  expect((await run(null)).at(-1)).toBe(`done: ${all('v1')}`);
 });
 
 it('is refused beside a membership change', async () => {

@@ -1,8 +1,15 @@
 /**
- * Restarts one zone while the others serve. A zone is stopped only when all other zones are fully serving, so a cluster that survives
- * the loss of a zone remains available. Nothing is undone after a failure or an interruption.
+ * Restarts one zone while the others serve. The verdict of `triptych ok-to-stop` decides when the zone may stop, and when it is back.
+ * Nothing is undone after a failure or an interruption.
  */
-import { type AdminConnection, membershipProblem, notServingReason, type ProcessRecord } from '@app/cluster-admin';
+import {
+  type AdminConnection,
+  membershipProblem,
+  type ProcessRecord,
+  stopVerdict,
+  type Survey,
+  surveyCluster,
+} from '@app/cluster-admin';
 import { waitUntil } from '@app/runtime';
 import type { Survival } from '@app/store';
 import { CommandError, commandTo, type Output } from '@app/terminal';
@@ -57,6 +64,25 @@ export function warnOfDowntime({ survive, output }: RestartContext): void {
     output.print('warning: this cluster does not survive the loss of a zone: requests fail while processes restart');
 }
 
+/**
+ * No operator reads the findings of a positive verdict here, so any finding about a remaining gateway or store node is a reason to
+ * wait. In a cluster that cannot survive the loss of a zone, the verdict is always negative, and only those findings count.
+ * @param zone the zone that is about to stop, or null after it has restarted
+ */
+function reasonToWait(context: RestartContext, survey: Survey, zone: string | null): string | null {
+  const processes = inZones(survey.record.processes);
+  const stopping = processes.flatMap((process) => (process.zone === zone ? process.name : []));
+  // A broken link to the zone must not prevent the rollback that repairs it.
+  const stores = new Map([...survey.stores].filter(([name]) => !stopping.includes(name)));
+  const finding = stopVerdict({ ...survey, stores }, stopping).findings.find(({ process }) =>
+    processes.some(({ name }) => name === process),
+  );
+  if (finding !== undefined) return finding.detail;
+  if (zone === null || context.survive !== 'zone' || zonesOf(context).length === 1) return null;
+  const { ok, summary, findings } = stopVerdict(survey, stopping);
+  return ok ? null : [summary, ...findings.map(({ detail }) => detail)].join('; ');
+}
+
 /** @throws CommandError if another zone is not fully serving, or this zone does not come back */
 export async function restartZone(context: RestartContext, { operation, zone, names, how, restart }: ZoneRestart): Promise<void> {
   const { cluster, output, returnTimeoutMs, signal } = context;
@@ -64,7 +90,7 @@ export async function restartZone(context: RestartContext, { operation, zone, na
   const untilServing = async (exceptZone: string | null, failure: string): Promise<void> => {
     const processes = (): ProcessRecord[] => inZones(context.processes()).filter((process) => process.zone !== exceptZone);
     const check = async (): Promise<string | null> => {
-      const reason = await notServingReason(cluster, processes());
+      const reason = reasonToWait(context, await surveyCluster(cluster), exceptZone);
       // The progress is updated here because `waitUntil` would end it, and it also covers the restart between the two waits.
       progress.update({ detail: reason ?? '' });
       if (reason !== null && processes().some(({ state }) => state !== 'running'))
