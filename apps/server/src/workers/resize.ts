@@ -6,20 +6,20 @@
 import { hostname } from 'node:os';
 import path from 'node:path';
 import type { Logger } from 'pino';
-import { ADMIN_API, callTo, type MembersRequest, type MembersState } from '@app/admin-api';
+import { ADMIN_API, callTo, type ClusterDescription, type MembersState } from '@app/admin-api';
 import { type AgentFiles, NoResponse, systemFiles } from '@app/cluster-agent';
-import { nodeId, type RingMember } from '@app/contracts';
+import { type NodeId, nodeId, type RingMember } from '@app/contracts';
 import type { Environment } from '@app/environment';
 import type { Role } from '@app/host';
 import { waitUntil } from '@app/runtime';
-import { hostsIn, workersIn } from '@app/store';
+import { hostsIn, type MemberChange, workersIn } from '@app/store';
 import type { Clock } from '@app/time';
 import type { Registration } from './registration.js';
 import { type FurtherWorker, furtherWorkersOf } from './worker-layout.js';
 
 export interface ResizePorts {
   readonly count: number;
-  readonly registrations: Partial<Record<Role, Pick<Registration, 'first' | 'call' | 'register' | 'forget'>>>;
+  readonly registrations: Partial<Record<Role, RoleRegistration>>;
   /** Starts the workers on disk that are not running. */
   readonly startWorkers: () => Promise<void>;
   /** Resolves once the worker has exited. */
@@ -34,7 +34,28 @@ export interface ResizePorts {
   readonly files?: AgentFiles;
 }
 
-type StoreRegistration = NonNullable<ResizePorts['registrations']['store']>;
+type RoleRegistration = Pick<Registration, 'first' | 'call' | 'register' | 'forget'>;
+
+/**
+ * The progress of the membership change. The members look the same before a change and after its cancellation, so the host must
+ * remember that the change has begun.
+ *
+ *     pending -> begun -> done or cancelled
+ *     pending -> done     if the members are already as wanted
+ */
+type Phase = 'pending' | 'begun' | Outcome;
+type Outcome = 'done' | 'cancelled';
+
+/** The result of one attempt at a step. The reason is only for the log. */
+type Attempt<T> = { readonly kind: 'finished'; readonly value: T } | { readonly kind: 'waiting'; readonly reason: string };
+const finished = <T>(value: T): Attempt<T> => ({ kind: 'finished', value });
+const waiting = (reason: string): Attempt<never> => ({ kind: 'waiting', reason });
+
+/** The host's first store node, and the names of the further workers that it should have. */
+interface WantedHost {
+  readonly node: NodeId;
+  readonly workers: readonly string[];
+}
 
 const POLL_MS = 1_000;
 /** A start can take minutes, but a worker that cannot start must not block the change forever. */
@@ -55,7 +76,7 @@ export async function resize(ports: ResizePorts): Promise<void> {
   if (store !== undefined) await register(ports, store, surplus);
   await ports.startWorkers();
   if (store === undefined) return;
-  if (!(await changeMembers(ports, store))) {
+  if ((await changeMembers(ports, store)) === 'cancelled') {
     ports.onCancelled();
     return log.warn({ workers: count }, 'the change of workers was cancelled; it begins again when this host restarts');
   }
@@ -69,71 +90,85 @@ export async function resize(ports: ResizePorts): Promise<void> {
   log.info({ workers: count }, 'all workers are members');
 }
 
-/** Repeats `step` until it returns neither a reason to wait nor an error. Logs each new reason. */
-function persist({ log, signal, clock }: ResizePorts, step: () => Promise<string | true>): Promise<true> {
+/** Repeats `attempt` until it has finished, even if it fails. Logs each new reason for waiting. */
+async function untilFinished<T>({ log, signal, clock }: ResizePorts, attempt: () => Promise<Attempt<T>>): Promise<T> {
   let logged = '';
-  const check = async (): Promise<string | true> => {
-    const result = await step().catch((error: Error) => error.message);
-    if (result !== true && result !== logged) log.info({ reason: (logged = result) }, 'waiting to change the number of workers');
-    return result;
+  const check = async (): Promise<{ readonly value: T } | false> => {
+    const result = await attempt().catch((error: Error) => waiting(error.message));
+    if (result.kind === 'finished') return result;
+    if (result.reason !== logged) log.info({ reason: result.reason }, 'waiting to change the number of workers');
+    logged = result.reason;
+    return false;
   };
-  return waitUntil(check, { intervalMs: POLL_MS, signal, clock });
+  return (await waitUntil(check, { intervalMs: POLL_MS, signal, clock })).value;
 }
 
-function register(ports: ResizePorts, registration: StoreRegistration, kept: readonly FurtherWorker[]): Promise<true> {
-  return persist(ports, async () => {
+function register(ports: ResizePorts, registration: RoleRegistration, kept: readonly FurtherWorker[]): Promise<void> {
+  return untilFinished(ports, async () => {
     const revoked = await registration.register(ports.count, kept);
     for (const worker of revoked) {
       // The store node of a surplus worker runs without its gateway.
       if (worker.number <= ports.count || worker.identity.role === 'store') await ports.stopWorker(worker.number);
       registration.forget(worker);
     }
-    return revoked.some(({ number }) => number <= ports.count) ? 'a worker was revoked, and is being replaced' : true;
+    const needsReplacement = revoked.some(({ number }) => number <= ports.count);
+    return needsReplacement ? waiting('a worker was revoked, and is being replaced') : finished(undefined);
   });
 }
 
-/** Resolves to false if an operator has cancelled the change. */
-async function changeMembers(ports: ResizePorts, store: StoreRegistration): Promise<boolean> {
+/** Requests the membership change once the members can begin it, and waits for its end. */
+function changeMembers(ports: ResizePorts, store: RoleRegistration): Promise<Outcome> {
   const node = nodeId(store.first.TRIPTYCH_NODE_ID!);
-  const names = namesUpTo(ports, store.first);
-  const isAsWanted = (members: readonly RingMember[]): boolean =>
-    String(workersIn(members, node).map((member) => member.node)) === String(names.toSorted());
-  let hasBegun = false;
-  let isDone = false;
-  await persist(ports, async () => {
-    const { epoch, members, next, history, adopted, hasVoted } = await store.call(READ_MEMBERS, node);
-    // After a crash or the loss of its disk, this node may not know of a change that added the workers which are now surplus.
-    const hosts = hostsIn(members);
-    if (next === null && (hasVoted === true || 2 * hosts.filter((host) => adopted.includes(host.node)).length <= hosts.length))
-      return 'most hosts have not confirmed the current members yet';
-    isDone = next === null && isAsWanted(members) && members.some((member) => member.node === node);
-    // A change that was in progress when this host started counts too.
-    hasBegun ||= next !== null && isAsWanted(next) && !isAsWanted(members);
-    if (next !== null) return `a membership change is in progress: ${history.at(-1)!.what}`;
-    if (isDone || hasBegun) return true;
+  const wanted: WantedHost = { node, workers: namesUpTo(ports, store.first) };
+  let phase: Phase = 'pending';
+  return untilFinished<Outcome>(ports, async () => {
+    const view = await store.call(READ_MEMBERS, node);
+    if (mayBeOutdated(view)) return waiting('most hosts have not confirmed the current members yet');
+    phase = phaseAfter(phase, view, wanted);
+    if (phase === 'done' || phase === 'cancelled') return finished(phase);
+    if (view.next !== null) return waiting(`a membership change is in progress: ${view.history.at(-1)!.what}`);
     // A joining host adds its workers in the same membership change (self-join.ts).
-    if (!members.some((member) => member.node === node)) return `${node} is not a member yet`;
-    const { processes } = await store.call(READ_CLUSTER, node);
-    const workers = processes.flatMap(({ name, address }) =>
-      names.includes(name) && address !== null ? { node: nodeId(name), host: address.host, port: address.port } : [],
-    );
-    if (workers.length < names.length) return 'the new workers are starting';
-    const body: MembersRequest = {
-      change: { kind: 'workers', node, workers },
-      by: `triptych serve on ${hostname()}`.slice(0, 128),
-      ifEpoch: epoch,
-    };
+    if (!isMember(view.members, node)) return waiting(`${node} is not a member yet`);
+
+    const change = changeTo(wanted, await store.call(READ_CLUSTER, node));
+    if (change === null) return waiting('the new workers are starting');
+    const body = { change, by: `triptych serve on ${hostname()}`.slice(0, 128), ifEpoch: view.epoch };
     await store.call(callTo(ADMIN_API.changeMembers, { body, timeoutMs: 30_000 }), node);
-    hasBegun = true;
-    return 'the members have agreed';
+    phase = 'begun';
+    return waiting('the members have agreed');
   });
-  return isDone;
+}
+
+/** After a crash or the loss of its disk, a node may not know of a change that added the workers which are now surplus. */
+function mayBeOutdated({ members, next, adopted, hasVoted }: MembersState): boolean {
+  const hosts = hostsIn(members);
+  const isConfirmed = 2 * hosts.filter(({ node }) => adopted.includes(node)).length > hosts.length;
+  return next === null && (hasVoted === true || !isConfirmed);
+}
+
+function phaseAfter(phase: Phase, { members, next }: MembersState, { node, workers }: WantedHost): Phase {
+  const isAsWanted = (ring: readonly RingMember[]): boolean =>
+    String(workersIn(ring, node).map((member) => member.node)) === String(workers.toSorted());
+  // A change that was in progress when this host started counts too.
+  if (next !== null) return isAsWanted(next) && !isAsWanted(members) ? 'begun' : phase;
+  if (isAsWanted(members) && isMember(members, node)) return 'done';
+  return phase === 'begun' ? 'cancelled' : phase;
+}
+
+const isMember = (members: readonly RingMember[], node: NodeId): boolean => members.some((member) => member.node === node);
+
+/** Returns null until every worker has started, and so has an address. */
+function changeTo({ node, workers: names }: WantedHost, { processes }: ClusterDescription): MemberChange | null {
+  const workers = processes.flatMap(({ name, address }) =>
+    names.includes(name) && address !== null ? { node: nodeId(name), host: address.host, port: address.port } : [],
+  );
+  return workers.length < names.length ? null : { kind: 'workers', node, workers };
 }
 
 /** Anti-entropy repairs what the worker has not delivered by the timeout. */
 async function untilHintsDelivered(
   { signal, clock }: ResizePorts,
-  store: StoreRegistration,
+  store: RoleRegistration,
   { identity }: FurtherWorker,
 ): Promise<void> {
   const read = (): Promise<MembersState> => store.call(READ_MEMBERS, identity.name);
@@ -144,7 +179,7 @@ async function untilHintsDelivered(
     );
   const isDelivered = (): Promise<boolean> =>
     read().then(
-      ({ waiting }) => waiting.hints === 0,
+      (view) => view.waiting.hints === 0,
       () => false,
     );
   const polling = { intervalMs: POLL_MS, onTimeout: () => {}, signal, clock };
@@ -153,7 +188,7 @@ async function untilHintsDelivered(
 }
 
 /** Deletes the rows of former workers, including directories that they had set aside. */
-function deleteUnusedRows(ports: ResizePorts, { first }: StoreRegistration): void {
+function deleteUnusedRows(ports: ResizePorts, { first }: RoleRegistration): void {
   const { files = systemFiles } = ports;
   const directory = path.join(first.TRIPTYCH_DATA_DIR!, 'workers');
   const current = namesUpTo(ports, first);
