@@ -24,6 +24,8 @@ import type { Lifecycle } from './startup/lifecycle.js';
 import type { Launch } from './supervisor/supervised-process.js';
 import type { Supervisor } from './supervisor/supervisor.js';
 
+export type ClusterOperations = Omit<SupervisorApi, 'tokenFor'> & StoreProcesses;
+
 export interface ClusterParts {
   readonly connection: ClusterConnection;
   readonly supervisor: Supervisor;
@@ -49,7 +51,7 @@ type Kind = keyof typeof BUSY;
 export function clusterOperations(
   parts: ClusterParts,
   { cassandra, group, startTimeoutMs, returnTimeoutMs = 300_000 }: ClusterOptions & { readonly startTimeoutMs: number },
-): Omit<SupervisorApi, 'tokenFor'> & StoreProcesses {
+): ClusterOperations {
   const { connection: cluster, supervisor, layout, builds, tls, lifecycle, save } = parts;
   const running = new Set<Kind>();
   const exclusively = async (kind: Kind, operation: () => Promise<void>): Promise<void> => {

@@ -33,13 +33,16 @@ export function recordOf(
   };
 }
 
-/** Keeps cluster.json and metrics-targets.json up to date. Only `write` throws; the other two functions report errors to `warn`. */
+/** Only `write` throws. The other two functions report errors as warnings. */
+export type ClusterRecorder = Readonly<Record<'write' | 'tryWrite' | 'schedule', () => void>>;
+
+/** Keeps cluster.json and metrics-targets.json up to date. */
 export function clusterRecorder(
   directory: string,
   status: () => ClusterRecord,
   supervisor: MeasuredProcess,
   warn: (line: string) => void,
-): Record<'write' | 'tryWrite' | 'schedule', () => void> {
+): ClusterRecorder {
   let isScheduled = false;
   const write = (): void => {
     const record = status();
