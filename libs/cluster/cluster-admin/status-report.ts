@@ -32,10 +32,10 @@ export interface StatusReport extends Pick<
   readonly backups?: BackupReport;
   /**
    * The region and its links, as `triptych region status --json` prints them. Absent for a serving region without links, unless
-   * it is drained. A local cluster of several regions that cannot report this has an array of their names and directories
-   * instead.
+   * it is drained. In that case, or if no store node responds, a local cluster of several regions has an array of their names and
+   * directories instead.
    */
-  readonly regions?: RegionStatus | ClusterRecord['regions'] | null;
+  readonly regions?: RegionStatus | ClusterRecord['regions'];
   readonly cache?: { readonly zones: readonly CacheZoneStatus[] };
   /** The size and the calls of each application and list. Totals count from the start of each store node. */
   readonly usage?: UsageStatus;

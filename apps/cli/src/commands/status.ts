@@ -109,7 +109,7 @@ async function readStatus(cluster: ClusterConnection) {
     ...survey.record,
     ...(problems.length > 0 && { problems }),
     ...(Object.keys(backups).length > 0 && { backups }),
-    ...(regionSummary.length > 0 && { regions }),
+    ...(regions !== null && regionSummary.length > 0 && { regions }),
     ...(cache && { cache }),
     ...(usage && { usage }),
     ...(followers.length > 0 && { followers }),
