@@ -5,7 +5,7 @@
  * Start: open the storage, warm up, listen for wire messages, and then open the metrics and admin ports.
  * Shutdown: stop the health checks, drain, close the admin and metrics ports, and then close the storage.
  */
-import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent } from '@app/cluster-agent';
+import { agentOptionsOf, CLUSTER_AGENT, type ClusterAgent, openAgent } from '@app/cluster-agent';
 import { Ballast } from '@app/files';
 import { requireUnlocked } from '@app/store/adapters';
 import { ConfigurableModuleBuilder, type FactoryProvider, Global, Module } from '@nestjs/common';
@@ -27,7 +27,7 @@ const AGENT: FactoryProvider<ClusterAgent | null> = {
     // The agent would take a second start in one directory for a copy, and advise the operator to delete the directory.
     requireUnlocked(configuration.dataDirectory);
     new Ballast(configuration.dataDirectory).releaseIfFull();
-    return ClusterAgent.open(options, log);
+    return openAgent(options, log);
   },
 };
 

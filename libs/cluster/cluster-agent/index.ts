@@ -7,7 +7,9 @@ export { type ApplicationCredential, readCredential } from './applications/crede
 export { enrollReplica } from './applications/enroll-replica.js';
 export { UserDataRequestSchema } from './applications/replica-messages.js';
 export { isRestorePending, RESTORE_PENDING, SHORTEST_BACKUP_INTERVAL_MS } from './backup-state.js';
-export { CLUSTER_AGENT, ClusterAgent } from './cluster-agent.js';
+export { CLUSTER_AGENT, type ClusterAgent } from './cluster-agent.js';
+export { openAgent } from './open-agent.js';
+export { StoreAgent } from './store-agent.js';
 export { ClusterState } from './cluster-state.js';
 export { exitWhenExpelled } from './exit-when-expelled.js';
 export { neighborsOf } from './neighbors.js';

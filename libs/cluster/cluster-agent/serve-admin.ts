@@ -17,7 +17,7 @@ import { peerKeyOf } from './admin-client.js';
 import type { AgentLog } from './agent-options.js';
 import { auditEntryOf } from './audit-entry.js';
 import type { ClusterAgent } from './cluster-agent.js';
-import { callerWith, isRemoved } from './principals.js';
+import { isRemoved } from './principals.js';
 import { applicationRoutes } from './routes/application-routes.js';
 import { rivalRoute } from './routes/claim-routes.js';
 import { auditNoteRoute, auditRoute, clusterRoutes, FORWARDED_FOR } from './routes/cluster-routes.js';
@@ -29,6 +29,7 @@ import { replicaRoutes } from './routes/replica-routes.js';
 import { rotationRoutes } from './routes/rotation-routes.js';
 import { entriesRoute, syncRoutes } from './routes/sync-routes.js';
 import { workerRoute } from './routes/worker-route.js';
+import { StoreAgent } from './store-agent.js';
 import { openTunnel } from './tunnel.js';
 
 export interface AdminOptions extends Pick<AdminPorts, 'token' | 'random'> {
@@ -41,7 +42,7 @@ export interface AdminOptions extends Pick<AdminPorts, 'token' | 'random'> {
 const POLLING_ROLES: readonly Caller['role'][] = ['store', 'gateway', 'application', 'region'];
 
 /** Returns the routes that the agent of a store node adds. */
-export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
+export function storeAgentRoutes(agent: StoreAgent): AdminRoute[] {
   return [
     ...clusterRoutes(agent),
     ...invitationRoutes(agent),
@@ -60,7 +61,7 @@ export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
 
 /** @throws the system's error if the port is unavailable */
 export async function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }: AdminOptions): Promise<AdminListener> {
-  const isStore = agent?.options.role === 'store';
+  const isStore = agent instanceof StoreAgent;
   const routes: AdminRoute[] = [...own, openApiRoute(() => routes)];
   if (agent !== null) routes.push(entriesRoute(agent), rivalRoute(agent), ...(isStore ? storeAgentRoutes(agent) : []));
   const audit = (call: AuditedCall): void => {
@@ -79,7 +80,7 @@ export async function serveAdmin(own: readonly AdminRoute[], { port, agent, ...p
     callerOf(agent, peerKeyOf(socket as TLSSocket), headers[FORWARDED_FOR], socket.remoteAddress);
   const server = adminServer(routes, { ...ports, audit, onCall, callerOf: callerOfRequest });
   if (isStore) server.server.on('connect', (request, socket, head) => openTunnel(agent, request.url ?? '', socket, head));
-  const isKnown = (socket: TLSSocket): boolean => knownCaller(agent, peerKeyOf(socket)).role !== 'anonymous';
+  const isKnown = (socket: TLSSocket): boolean => agent.callerWith(peerKeyOf(socket)).role !== 'anonymous';
   const { listenHost: host, sockets } = agent.options;
   const failed = ({ message }: Error): void =>
     ports.log.warn(
@@ -94,27 +95,18 @@ export async function serveAdmin(own: readonly AdminRoute[], { port, agent, ...p
   return listener;
 }
 
-function knownCaller({ state, replicas }: Pick<ClusterAgent, 'state' | 'replicas'>, key: string): Caller {
-  const replica = replicas.withKey(key);
-  return replica === undefined ? callerWith(state, key) : { name: replica.name, role: 'application', key };
-}
-
 /**
  * Identifies the caller that has presented `key`.
  * @param forwarded the header FORWARDED_FOR
  * @throws TriptychError if the caller or this process has been removed
  */
-export function callerOf(
-  { state, replicas, options, isRemoved: isSelfRemoved }: ClusterAgent,
-  key: string,
-  forwarded: unknown,
-  remoteAddress: string | undefined,
-): Caller {
+export function callerOf(agent: ClusterAgent, key: string, forwarded: unknown, remoteAddress: string | undefined): Caller {
   // A removed node no longer receives revocations, so it cannot authenticate callers safely.
-  if (isSelfRemoved)
-    throw new TriptychError('SERVICE_UNREACHABLE', `${options.name} was removed from the cluster`, { reason: 'removed' });
-  if (isRemoved(state, key)) throw new TriptychError('ACCESS_DENIED', 'this credential has been revoked', { reason: 'revoked' });
-  const caller = knownCaller({ state, replicas }, key);
+  if (agent.isRemoved)
+    throw new TriptychError('SERVICE_UNREACHABLE', `${agent.options.name} was removed from the cluster`, { reason: 'removed' });
+  if (isRemoved(agent.state, key))
+    throw new TriptychError('ACCESS_DENIED', 'this credential has been revoked', { reason: 'revoked' });
+  const caller = agent.callerWith(key);
   if (caller.role !== 'store' || typeof forwarded !== 'string')
     return { ...caller, remoteAddress: remoteAddress?.replace(/^::ffff:/, '') };
   return { ...(JSON.parse(forwarded) as Pick<Caller, 'name' | 'role'>), isForwarded: true };

@@ -3,7 +3,7 @@
  * only the agents and their admin ports, so that other hosts can join.
  */
 import { ADMIN_API, type AdminRoute, adminRoute, adminToken, type WaitingState } from '@app/admin-api';
-import { agentOptionsOf, ClusterAgent, serveAdmin, storesIn } from '@app/cluster-agent';
+import { agentOptionsOf, type ClusterAgent, openAgent, serveAdmin, StoreAgent, storesIn } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
 import type { GatewayConfiguration, StoreConfiguration } from '@app/environment';
 import { waitUntil } from '@app/runtime';
@@ -43,7 +43,7 @@ export async function waitForCluster(roles: readonly WaitingRole[], { release, s
     for (const { configuration, log } of roles) {
       const { host, adminPort: port, metrics } = configuration;
       const token = adminToken(configuration.adminTokenFile);
-      const agent = await ClusterAgent.open(
+      const agent = await openAgent(
         agentOptionsOf(configuration, () => token)!,
         log,
       );
@@ -62,7 +62,7 @@ export async function waitForCluster(roles: readonly WaitingRole[], { release, s
     const check = async (): Promise<string | null> => {
       const current = reason();
       if (current === null) return null;
-      if (await bootstrapIfDue(agents[0]!)) return check();
+      if (agents[0] instanceof StoreAgent && (await bootstrapIfDue(agents[0]))) return check();
       if (current !== logged) roles[0]!.log.info({ reason: (logged = current) }, 'not ready');
       return current;
     };
@@ -73,7 +73,7 @@ export async function waitForCluster(roles: readonly WaitingRole[], { release, s
 }
 
 /** Returns whether this call chose the initial members. */
-async function bootstrapIfDue(agent: ClusterAgent): Promise<boolean> {
+async function bootstrapIfDue(agent: StoreAgent): Promise<boolean> {
   const { state, options, log } = agent;
   const stores = storesIn(state);
   const isChooser = stores.some((store) => store.name === options.name && isFirstHost(store));

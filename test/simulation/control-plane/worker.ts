@@ -3,7 +3,15 @@
  * only an agent that reports whether it is shutting down.
  */
 import type { AdminRoute, GatewayReport, StoreReport } from '@app/admin-api';
-import { type AgentFiles, type AgentOptions, ClusterAgent, readIdentity, storeAgentRoutes } from '@app/cluster-agent';
+import {
+  type AgentFiles,
+  type AgentOptions,
+  type ClusterAgent,
+  openAgent,
+  readIdentity,
+  StoreAgent,
+  storeAgentRoutes,
+} from '@app/cluster-agent';
 import { type NodeId, nodeId, zoneId } from '@app/contracts';
 import type { Environment } from '@app/environment';
 import type { Role, RoleVariables } from '@app/host';
@@ -68,9 +76,9 @@ export class Worker {
     await sleep(world.between(200, 2_000), { clock: this.#clock });
     for (const [role, variables] of rolesIn(this.roles)) {
       const ports = network.portsOf(host.machine, this.#clock, host.files);
-      const agent = await ClusterAgent.open(this.#optionsOf(role, variables), SILENT, ports);
+      const agent = await openAgent(this.#optionsOf(role, variables), SILENT, ports);
       agent.expelled$.subscribe(() => host.onExpelled(this));
-      const own = role === 'store' ? this.#startNode(agent) : [getter('state', () => this.#gatewayReport()), DRAIN];
+      const own = agent instanceof StoreAgent ? this.#startNode(agent) : [getter('state', () => this.#gatewayReport()), DRAIN];
       const keys = getter('keys', () => ({ tls: null }));
       this.#closers.push(network.listen(agent, [...own, keys, entriesRoute(agent), rivalRoute(agent)]));
       this.agents.push(agent);
@@ -93,7 +101,7 @@ export class Worker {
     };
   }
 
-  #startNode(agent: ClusterAgent): AdminRoute[] {
+  #startNode(agent: StoreAgent): AdminRoute[] {
     const { world, count, files } = this.host;
     const { store, links } = world;
     const { name, zone, address } = agent.options;

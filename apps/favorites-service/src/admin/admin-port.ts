@@ -1,5 +1,5 @@
 import { type AdminListener, faultRoutes, keysRoute, loopDelayRoute } from '@app/admin-api';
-import { CLUSTER_AGENT, type ClusterAgent, serveAdmin } from '@app/cluster-agent';
+import { CLUSTER_AGENT, serveAdmin, type StoreAgent } from '@app/cluster-agent';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { CreatedNode } from '@app/store/server';
 import { systemClock, systemRandom } from '@app/time';
@@ -30,7 +30,7 @@ export class AdminPort implements OnApplicationShutdown {
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
     @Inject(RUNNING_NODE) private readonly running: CreatedNode,
-    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: StoreAgent | null,
     private readonly network: NodeNetwork,
     private readonly faults: NodeFaults,
     private readonly health: HealthService,

@@ -1,4 +1,4 @@
-import type { ClusterAgent } from '@app/cluster-agent';
+import type { StoreAgent } from '@app/cluster-agent';
 import type { StoreConfiguration } from '@app/environment';
 import { createLogger } from '@app/logging';
 import type { StoreNode } from '@app/store';
@@ -15,7 +15,7 @@ function polling(gateways: readonly string[]) {
     options: { name: 'a1' },
     processes: () => gateways.map((name) => ({ name, role: 'gateway', address: {} })),
     call: async (name: string) => responses[name] ?? Promise.reject(new Error('unreachable')),
-  } as unknown as ClusterAgent;
+  } as unknown as StoreAgent;
   const log = createLogger({ role: 'store' }, 'warn', { write() {} });
   const rates: number[] = [];
   const node = { setRebuildRate: (rate: number) => void rates.push(rate) } as unknown as StoreNode;

@@ -7,7 +7,7 @@
  * correct engine.
  */
 import { ADMIN_API, callTo } from '@app/admin-api';
-import { CLUSTER_AGENT, type ClusterAgent, neighborsOf } from '@app/cluster-agent';
+import { CLUSTER_AGENT, neighborsOf, type StoreAgent } from '@app/cluster-agent';
 import { applicationLimitsOf, byteRate, type DescribedSetting, purgeLimit } from '@app/settings';
 import { RUNNING_NODE } from '@app/store/module';
 import type { CreatedNode } from '@app/store/server';
@@ -30,7 +30,7 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
 
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: Pick<StoreNodeOptions, 'configuration' | 'log'>,
-    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: StoreAgent | null,
     @Inject(RUNNING_NODE) private readonly running: Pick<CreatedNode, 'node' | 'purges' | 'tenants'>,
   ) {}
 
@@ -50,7 +50,7 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
    * Asks a few gateways in turn, so that a gateway that is down or behind delays a change by only one round. If the cluster has
    * more gateways, each failure selects a different set.
    */
-  async #ask(agent: ClusterAgent): Promise<void> {
+  async #ask(agent: StoreAgent): Promise<void> {
     const gateways = agent.processes().filter(({ role, address }) => role === 'gateway' && address !== null);
     if (gateways.length === 0) return;
     const asked =

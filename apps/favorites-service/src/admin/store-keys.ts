@@ -1,12 +1,12 @@
 import type { ProcessKeys } from '@app/admin-api';
-import { type ClusterAgent, currentSecrets, keySourcesOf } from '@app/cluster-agent';
+import { currentSecrets, keySourcesOf, type StoreAgent } from '@app/cluster-agent';
 import type { TlsNetwork } from '@app/wire';
 
 /**
  * Rereads the secrets and the certificates, and describes them. A missing secret file is not an error, because a store node does
  * not sign tokens.
  */
-export function reloadKeys(agent: ClusterAgent | null, secretFile: string, network: TlsNetwork | null): ProcessKeys {
+export function reloadKeys(agent: StoreAgent | null, secretFile: string, network: TlsNetwork | null): ProcessKeys {
   network?.reload();
   const keys = { ...keySourcesOf(agent), tls: network?.state() ?? null };
   try {

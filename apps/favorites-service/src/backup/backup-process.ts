@@ -9,7 +9,7 @@ import { constants, setPriority } from 'node:os';
 import path from 'node:path';
 import { Inject, Injectable } from '@nestjs/common';
 import type { BackupSchedule } from '@app/admin-api';
-import { CLUSTER_AGENT, type ClusterAgent, writeTlsDirectory } from '@app/cluster-agent';
+import { CLUSTER_AGENT, type StoreAgent, writeTlsDirectory } from '@app/cluster-agent';
 import { BACKUP_ROLE } from '@app/contracts';
 import { type Environment, textOfAddresses } from '@app/environment';
 import { StoreNode } from '@app/store';
@@ -32,7 +32,7 @@ interface RunOptions {
 export class BackupProcess {
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
-    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: StoreAgent,
     private readonly node: StoreNode,
   ) {
     // Delete the key files that an earlier backup run left behind if the node was killed during that run.

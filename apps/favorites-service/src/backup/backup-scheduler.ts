@@ -1,6 +1,6 @@
 import { Inject, Injectable } from '@nestjs/common';
 import type { BackupSchedule } from '@app/admin-api';
-import { CLUSTER_AGENT, type ClusterAgent, isRestorePending } from '@app/cluster-agent';
+import { CLUSTER_AGENT, isRestorePending, type StoreAgent } from '@app/cluster-agent';
 import type { ProcessProblem } from '@app/metrics';
 import { StoreNode } from '@app/store';
 import { StoreTransport } from '@app/store/module';
@@ -20,7 +20,7 @@ export class BackupScheduler {
   #running: { readonly sinceMs: number; readonly stop: AbortController } | null = null;
 
   constructor(
-    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: StoreAgent | null,
     private readonly node: StoreNode,
     private readonly process: BackupProcess,
     transport: StoreTransport,
@@ -47,7 +47,7 @@ export class BackupScheduler {
     return detail === null ? [] : [{ kind: 'backup', detail }];
   }
 
-  #check(agent: ClusterAgent): void {
+  #check(agent: StoreAgent): void {
     if (this.#running !== null) {
       if (this.#running.sinceMs !== agent.state.get('backup-schedule')?.sinceMs) this.#running.stop.abort();
       return;
@@ -66,7 +66,7 @@ export class BackupScheduler {
    * Returns the schedule if it is this node's turn. Returns null during a restore, because a backup would then contain incomplete
    * lists.
    */
-  #ownSchedule(agent: ClusterAgent): BackupSchedule | null {
+  #ownSchedule(agent: StoreAgent): BackupSchedule | null {
     const schedule = agent.state.get('backup-schedule');
     if (schedule === undefined || isRestorePending(agent.state) || this.node.standing === 'unknown') return null;
     const { peers, membership } = this.node.stats();
@@ -80,7 +80,7 @@ export class BackupScheduler {
       : null;
   }
 
-  async #run(agent: ClusterAgent, schedule: BackupSchedule, signal: AbortSignal): Promise<void> {
+  async #run(agent: StoreAgent, schedule: BackupSchedule, signal: AbortSignal): Promise<void> {
     const { clock, log, state } = agent;
     const { to, sinceMs } = schedule;
     const startedAtMs = clock.wallMs();

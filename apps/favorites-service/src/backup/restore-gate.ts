@@ -1,5 +1,5 @@
 import { Inject, Injectable } from '@nestjs/common';
-import { CLUSTER_AGENT, type ClusterAgent, isRestorePending, RESTORE_PENDING } from '@app/cluster-agent';
+import { CLUSTER_AGENT, isRestorePending, RESTORE_PENDING, type StoreAgent } from '@app/cluster-agent';
 import { SHARED_TABLE, TriptychError } from '@app/contracts';
 import { StoreNode } from '@app/store';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
@@ -12,7 +12,7 @@ import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options
 export class RestoreGate {
   constructor(
     @Inject(STORE_NODE_OPTIONS) { configuration }: StoreNodeOptions,
-    @Inject(CLUSTER_AGENT.store) agent: ClusterAgent | null,
+    @Inject(CLUSTER_AGENT.store) agent: StoreAgent | null,
     node: StoreNode,
   ) {
     if (agent === null) return;

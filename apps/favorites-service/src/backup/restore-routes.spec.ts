@@ -4,7 +4,7 @@ import { describe, expect, test, type TestContext } from 'vitest';
 import { type AdminRoute, TOKEN_CALLER } from '@app/admin-api';
 import { cancelRestore, restoreRunningCluster } from '@app/backup';
 import { type ClusterConnection, type ClusterRecord, connectCluster } from '@app/cluster-admin';
-import { type ClusterAgent, ClusterState, type StateChanges } from '@app/cluster-agent';
+import { ClusterState, type StateChanges, type StoreAgent } from '@app/cluster-agent';
 import { systemClock } from '@app/time';
 import { WireCluster } from '../../../../libs/data-tools/backup/testing/wire-cluster.js';
 import { errorWith } from '../../../../libs/contracts/src/testing/error-with.js';
@@ -27,7 +27,7 @@ async function backupAndCluster({ onTestFinished }: TestContext, awaitsRestore: 
     untilApplied: async (): Promise<string[]> => [],
   };
   const { node } = fresh.nodes.get('a1')!;
-  new RestoreGate({ configuration: { awaitsRestore } } as StoreNodeOptions, agent as unknown as ClusterAgent, node);
+  new RestoreGate({ configuration: { awaitsRestore } } as StoreNodeOptions, agent as unknown as StoreAgent, node);
   const routes: AdminRoute[] = restoreRoutes(agent);
   const connection: ClusterConnection = {
     ...connectCluster(undefined, fresh.environment),

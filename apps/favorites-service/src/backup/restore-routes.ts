@@ -1,7 +1,7 @@
 /** The admin calls with which `triptych restore` stops and resumes the serving of lists (restore-cluster.ts in libs/data-tools/backup). */
 import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute, type RestoreState } from '@app/admin-api';
-import type { ClusterAgent } from '@app/cluster-agent';
+import type { StoreAgent } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
 
 const APPLY_TIMEOUT_MS = 5_000;
@@ -20,7 +20,7 @@ const RestoreChange = z.discriminatedUnion('state', [
   }),
 ]);
 
-export function restoreRoutes(agent: Pick<ClusterAgent, 'state' | 'tokenSecrets' | 'untilApplied' | 'write'>): AdminRoute[] {
+export function restoreRoutes(agent: Pick<StoreAgent, 'state' | 'tokenSecrets' | 'untilApplied' | 'write'>): AdminRoute[] {
   const change = adminRoute(ADMIN_API.changeRestore, {
     description:
       'Changes the state of the restore. The cluster serves no lists while `state` is `awaited` or `running`. Once it is ' +

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute, callTo, type NewSchedule, type ScheduleReport } from '@app/admin-api';
-import { type ClusterAgent, SHORTEST_BACKUP_INTERVAL_MS, storesIn } from '@app/cluster-agent';
+import { SHORTEST_BACKUP_INTERVAL_MS, type StoreAgent, storesIn } from '@app/cluster-agent';
 import { ID_PATTERN, TriptychError } from '@app/contracts';
 import type { BackupProcess } from './backup-process.js';
 import { lastRunIn, scheduleProblem } from './backup-turn.js';
@@ -25,7 +25,7 @@ const ScheduleRequest = z.strictObject({
     .default(null),
 });
 
-export function scheduleRoutes(agent: ClusterAgent, process: Pick<BackupProcess, 'probe'>): AdminRoute[] {
+export function scheduleRoutes(agent: StoreAgent, process: Pick<BackupProcess, 'probe'>): AdminRoute[] {
   return [
     adminRoute(ADMIN_API.backupSchedule, {
       description: 'Returns the `schedule` without its key, its `lastRun` and its `problem`. Each of them can be null.',
@@ -58,7 +58,7 @@ export function scheduleRoutes(agent: ClusterAgent, process: Pick<BackupProcess,
   ];
 }
 
-function reportOf({ state, clock }: ClusterAgent): ScheduleReport {
+function reportOf({ state, clock }: StoreAgent): ScheduleReport {
   const stored = state.get('backup-schedule');
   if (stored === undefined) return { schedule: null, lastRun: null, problem: null };
   const { key, ...schedule } = stored;
@@ -75,7 +75,7 @@ function reportOf({ state, clock }: ClusterAgent): ScheduleReport {
  * @returns the nodes that do not respond
  * @throws TriptychError REQUEST_INVALID with the reason of each node that cannot use the location
  */
-async function checkLocation(agent: ClusterAgent, schedule: NewSchedule): Promise<string[]> {
+async function checkLocation(agent: StoreAgent, schedule: NewSchedule): Promise<string[]> {
   const first = agent.options.name;
   const body = { schedule, id: randomUUID(), first };
   const probe = callTo(ADMIN_API.probeBackupLocation, { body, timeoutMs: PROBE_TIMEOUT_MS + 5_000 });

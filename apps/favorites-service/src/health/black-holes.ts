@@ -6,7 +6,7 @@
  * because a lost probe would stall a wire connection too.
  */
 import { ADMIN_API, callTo } from '@app/admin-api';
-import type { ClusterAgent } from '@app/cluster-agent';
+import type { StoreAgent } from '@app/cluster-agent';
 import type { TriptychError } from '@app/contracts';
 import type { ProcessProblem } from '@app/metrics';
 import type { Cancel, Clock } from '@app/time';
@@ -32,7 +32,7 @@ export class BlackHoles {
   #isStopped = false;
 
   constructor(
-    private readonly agent: Pick<ClusterAgent, 'call'>,
+    private readonly agent: Pick<StoreAgent, 'call'>,
     private readonly clock: Pick<Clock, 'after'>,
   ) {}
 

@@ -1,5 +1,5 @@
 import { ADMIN_API, callTo } from '@app/admin-api';
-import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
+import { CLUSTER_AGENT, type StoreAgent } from '@app/cluster-agent';
 import { Ballast } from '@app/files';
 import type { ProcessStatus } from '@app/metrics';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
@@ -24,7 +24,7 @@ export class HealthService {
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
     @Inject(RUNNING_NODE) private readonly running: RunningNode,
-    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: StoreAgent | null,
     private readonly network: NodeNetwork,
     private readonly membership: MembershipService,
     private readonly backups: BackupScheduler,

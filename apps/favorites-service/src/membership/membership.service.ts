@@ -1,4 +1,4 @@
-import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
+import { CLUSTER_AGENT, type StoreAgent } from '@app/cluster-agent';
 import { workerChannel } from '@app/runtime';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
@@ -17,7 +17,7 @@ export class MembershipService {
   constructor(
     @Inject(STORE_NODE_OPTIONS) { configuration }: StoreNodeOptions,
     @Inject(RUNNING_NODE) running: RunningNode,
-    @Inject(CLUSTER_AGENT.store) agent: ClusterAgent | null,
+    @Inject(CLUSTER_AGENT.store) agent: StoreAgent | null,
     transport: StoreTransport,
   ) {
     if (agent === null) return;

@@ -8,7 +8,7 @@
  * it, and makes its request conditional on the epoch in which it read the history.
  */
 import { ADMIN_API, callTo, type JoinRequest, type MembersState, type ProcessEntry } from '@app/admin-api';
-import { change, type ClusterAgent } from '@app/cluster-agent';
+import { change, type StoreAgent } from '@app/cluster-agent';
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { isInHistory, latestFirst, type MemberChange } from '@app/store';
 import { type Cancel, pollTimers, repeat } from '@app/time';
@@ -25,7 +25,7 @@ export class SelfJoin {
 
   /** @param initial the cluster's initial members */
   constructor(
-    private readonly agent: ClusterAgent,
+    private readonly agent: StoreAgent,
     private readonly region: string,
     private readonly initial: readonly Pick<RingMember, 'node'>[],
     private readonly workerCount: number = 1,

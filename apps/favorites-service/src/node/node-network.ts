@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
+import { CLUSTER_AGENT, type StoreAgent } from '@app/cluster-agent';
 import { isLoopback } from '@app/environment';
 import { ConnectionLog } from '@app/logging';
 import { systemClock } from '@app/time';
@@ -31,7 +31,7 @@ export class NodeNetwork {
 
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
-    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: StoreAgent | null,
   ) {
     const { tls } = options.configuration;
     this.tls = tls === undefined ? null : tlsNetwork({ ...tls, clock: systemClock });

@@ -13,11 +13,11 @@ import {
 import { LIST_NAME_PATTERN, TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
 import { textOfCredential, verifierOf } from '../applications/credential.js';
-import type { ClusterAgent } from '../cluster-agent.js';
 import { neighborsOf } from '../neighbors.js';
 import { credentialsIn, storesIn } from '../principals.js';
 import { acceptedSecrets } from '../process-keys.js';
 import { change, type CredentialEntry, type StateChanges } from '../state-keys.js';
+import type { StoreAgent } from '../store-agent.js';
 import { tokenSecretsOf } from './rotation-routes.js';
 
 const NAME_EXPECTED = '1 to 40 characters of a-z 0-9 -, starting with a letter';
@@ -41,7 +41,7 @@ export const describeCredential = ({
 }: DescribedCredential): DescribedCredential => ({ id, application, read, write, privacy, createdAt, isMultiZone });
 
 /** Returns the applications that have received a token secret that is still accepted. A revocation does not make them forget it. */
-export function secretHoldersOf(agent: ClusterAgent): string[] {
+export function secretHoldersOf(agent: StoreAgent): string[] {
   const isAccepted = (kept: string): boolean => {
     try {
       return acceptedSecrets(agent, agent.tokenSecrets().map(secretOf)).some(({ id }) => id === kept);
@@ -57,7 +57,7 @@ export function secretHoldersOf(agent: ClusterAgent): string[] {
   return [...new Set(holders.flatMap(({ name, keptSecrets }) => (keptSecrets?.some(isAccepted) ? name : [])))];
 }
 
-export function applicationRoutes(agent: ClusterAgent): AdminRoute[] {
+export function applicationRoutes(agent: StoreAgent): AdminRoute[] {
   const credentialsOf = (name: string) => credentialsIn(agent.state).filter(({ application }) => application === name);
   return [
     adminRoute(ADMIN_API.createCredential, {
@@ -127,7 +127,7 @@ export function applicationRoutes(agent: ClusterAgent): AdminRoute[] {
 const invalid = (message: string): TriptychError => new TriptychError('REQUEST_INVALID', message);
 
 /** A replica writes only to the built-in engine, so a migration would lose its writes. Only the gateways know of a migration. */
-async function requireBuiltInEngine(agent: ClusterAgent): Promise<void> {
+async function requireBuiltInEngine(agent: StoreAgent): Promise<void> {
   const gateways = agent.processes().filter(({ role, workerOf }) => role === 'gateway' && !workerOf);
   const call = callTo(ADMIN_API.gatewayState, { timeoutMs: 2_000 });
   const reports = await Promise.all(gateways.map(({ name }) => agent.call(name, call).catch(() => null)));
@@ -140,7 +140,7 @@ async function requireBuiltInEngine(agent: ClusterAgent): Promise<void> {
 }
 
 /** Returns the admin ports of a few hosts in different zones. */
-function seedsOf({ state }: ClusterAgent): Address[] {
+function seedsOf({ state }: StoreAgent): Address[] {
   const hosts = storesIn(state).filter(({ workerOf }) => workerOf === undefined);
   return neighborsOf('', hosts).map(({ address }) => ({ host: address.host, port: address.adminPort }));
 }

@@ -12,6 +12,7 @@ import { textOfAddresses } from '@app/environment';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { AddressSchema } from '../enrollment.js';
 import { change } from '../state-keys.js';
+import type { StoreAgent } from '../store-agent.js';
 
 const Claim = z.object({ address: AddressSchema, startedAtMs: z.number(), isStarting: z.boolean() });
 const Program = z.object({
@@ -26,7 +27,7 @@ const Program = z.object({
 const CHECK_TIMEOUT_MS = 1_000;
 
 /** @param accepted receives the `startedAtMs` of each accepted claim, by the name of the process */
-export function claimRoute(agent: ClusterAgent, accepted: Map<string, number>): AdminRoute {
+export function claimRoute(agent: StoreAgent, accepted: Map<string, number>): AdminRoute {
   return adminRoute(ADMIN_API.claimAddress, {
     description: "Records the caller's address, unless another process is running with the caller's key.",
     access: 'process',

@@ -3,16 +3,16 @@ import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute, type ClusterDescription, FORWARDING_PATTERN } from '@app/admin-api';
 import { authorityNameOf } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
-import type { ClusterAgent } from '../cluster-agent.js';
 import { credentialsIn, removalOf } from '../principals.js';
 import type { StateChanges } from '../state-keys.js';
+import type { StoreAgent } from '../store-agent.js';
 import { describeCredential, secretHoldersOf } from './application-routes.js';
 
 /** Names the original caller of a forwarded call. Processes accept this header only from store nodes. */
 export const FORWARDED_FOR = 'triptych-caller';
 const FORWARD_TIMEOUT_MS = 30_000;
 
-export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
+export function clusterRoutes(agent: StoreAgent): AdminRoute[] {
   const { state, options } = agent;
   const forwarding = (method: AdminRoute['method']): AdminRoute => ({
     method,
@@ -78,7 +78,7 @@ export const auditNoteRoute = (): AdminRoute =>
     handle: () => ({}),
   });
 
-export function auditRoute(agent: ClusterAgent): AdminRoute {
+export function auditRoute(agent: StoreAgent): AdminRoute {
   return adminRoute(ADMIN_API.audit, {
     description:
       'Returns `{"entries": [...]}` with the last 1,000 changes in the whole cluster, and the last 100 enrollments of each application, ' +

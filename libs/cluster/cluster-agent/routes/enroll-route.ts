@@ -2,12 +2,12 @@
 import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute, type Applicant, type Enrolled, type StateEntries } from '@app/admin-api';
 import { type ReasonCode, TriptychError } from '@app/contracts';
-import type { ClusterAgent } from '../cluster-agent.js';
 import { ApplicantSchema, isProof, type Keys, proofOf } from '../enrollment.js';
 import { secretOfToken } from '../join-token.js';
 import { callerWith, isRemoved, revocationOf } from '../principals.js';
 import { newHostNames } from '../process-names.js';
 import { change, type Invitation, type StateChanges } from '../state-keys.js';
+import type { StoreAgent } from '../store-agent.js';
 
 type Invited = Exclude<Applicant, { for: 'process' }>;
 
@@ -19,7 +19,7 @@ interface Admission {
 const denied = (reasonCode: ReasonCode, message: string): TriptychError =>
   new TriptychError('ACCESS_DENIED', message, {}, { reasonCode });
 
-export function enrollRoute(agent: ClusterAgent): AdminRoute {
+export function enrollRoute(agent: StoreAgent): AdminRoute {
   return adminRoute(ADMIN_API.enroll, {
     description: "Adds the caller's key to the cluster, in exchange for proof of a join token or of the admin token.",
     access: 'public',
@@ -58,14 +58,14 @@ export function enrollRoute(agent: ClusterAgent): AdminRoute {
 }
 
 /** Returns the entries that the owner of the key may receive. An operator receives only the processes and the revocations. */
-function entriesFor({ state }: ClusterAgent, key: string): StateEntries {
+function entriesFor({ state }: StoreAgent, key: string): StateEntries {
   const { role } = callerWith(state, key);
   if (role === 'store' || role === 'gateway') return state.entriesFor(role);
   return Object.fromEntries(Object.entries(state.entriesFor('gateway')).filter(([name]) => /^(process|removed)\//.test(name)));
 }
 
 function withAdminToken(
-  { state, options }: ClusterAgent,
+  { state, options }: StoreAgent,
   { clusterId, name, role, zone }: Extract<Applicant, { for: 'process' }>,
   proof: string,
   keys: Keys,
@@ -86,7 +86,7 @@ function withAdminToken(
 
 /** Returns the invitation if the applicant may redeem it, or already has. */
 function checkedInvitation(
-  { state, options, clock, credential }: ClusterAgent,
+  { state, options, clock, credential }: StoreAgent,
   applicant: Invited,
   proof: string,
   keys: Keys,
@@ -113,7 +113,7 @@ function checkedInvitation(
 }
 
 function withInvitation(
-  agent: ClusterAgent,
+  agent: StoreAgent,
   applicant: Invited,
   proof: string,
   keys: Keys,
@@ -129,7 +129,7 @@ function withInvitation(
   return { secret, names, changes: { ...changes, ...change(`invitation/${applicant.invitation}`, spent) } };
 }
 
-function admit({ state }: ClusterAgent, { grant, by }: Invitation, applicant: Invited, key: string): Admission {
+function admit({ state }: StoreAgent, { grant, by }: Invitation, applicant: Invited, key: string): Admission {
   if (grant.for === 'operator') {
     const { name, role } = grant;
     const former = state.get(`operator/${name}`);

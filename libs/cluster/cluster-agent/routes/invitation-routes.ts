@@ -2,11 +2,11 @@
 import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute, type CreatedInvitation, type InvitationState } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
-import type { ClusterAgent } from '../cluster-agent.js';
 import { Name } from '../enrollment.js';
 import { secretOfToken, textOfToken } from '../join-token.js';
 import { operatorsIn, processesIn } from '../principals.js';
 import { change, type Invitation } from '../state-keys.js';
+import type { StoreAgent } from '../store-agent.js';
 
 const HOUR_MS = 60 * 60 * 1000;
 const expiresInMs = z
@@ -21,7 +21,7 @@ const Request = z.discriminatedUnion('for', [
   z.strictObject({ for: z.literal('operator'), name: Name, role: z.enum(['admin', 'read-only']), expiresInMs }),
 ]);
 
-export function invitationRoutes(agent: ClusterAgent): AdminRoute[] {
+export function invitationRoutes(agent: StoreAgent): AdminRoute[] {
   const { state, options, clock } = agent;
   const invitationWith = (id: string): Invitation => {
     const invitation = state.get(`invitation/${id}`);

@@ -2,12 +2,12 @@
 import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute, type CommandCertificate } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
-import type { ClusterAgent } from '../cluster-agent.js';
 import { Fingerprint } from '../enrollment.js';
 import { callerWith, commandNames, isRemoved, operatorsIn, revocationOf } from '../principals.js';
 import { change } from '../state-keys.js';
+import type { StoreAgent } from '../store-agent.js';
 
-export function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
+export function operatorRoutes(agent: StoreAgent): AdminRoute[] {
   const { state, options } = agent;
   return [
     adminRoute(ADMIN_API.operators, {

@@ -2,7 +2,6 @@
 import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute, type Caller, type RegionKeys } from '@app/admin-api';
 import { ID_PATTERN, TriptychError } from '@app/contracts';
-import type { ClusterAgent } from '../cluster-agent.js';
 import { processesIn, storesIn } from '../principals.js';
 import {
   ClusterId,
@@ -15,14 +14,15 @@ import {
 } from '../regions/region-keys.js';
 import { KeysRequest } from '../regions/region-trust.js';
 import { change, type StateChanges } from '../state-keys.js';
+import type { StoreAgent } from '../store-agent.js';
 import { tokenSecretsOf } from './rotation-routes.js';
 
 /** How long to wait for this region's processes to apply another region's keys. */
 const APPLY_TIMEOUT_MS = 3_000;
 
-export const regionTrustRoutes = (agent: ClusterAgent): AdminRoute[] => [...operatorRoutes(agent), ...peerRoutes(agent)];
+export const regionTrustRoutes = (agent: StoreAgent): AdminRoute[] => [...operatorRoutes(agent), ...peerRoutes(agent)];
 
-function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
+function operatorRoutes(agent: StoreAgent): AdminRoute[] {
   const { state } = agent;
   return [
     adminRoute(ADMIN_API.trustRegion, {
@@ -86,7 +86,7 @@ function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
   ];
 }
 
-function peerRoutes(agent: ClusterAgent): AdminRoute[] {
+function peerRoutes(agent: StoreAgent): AdminRoute[] {
   const regionOf = ({ name }: Caller): OtherRegion =>
     linkedRegionsIn(agent.state).find(({ clusterId }) => name.startsWith(`${clusterId}/`))!;
   return [
@@ -128,7 +128,7 @@ function peerRoutes(agent: ClusterAgent): AdminRoute[] {
   ];
 }
 
-function ownKeys(agent: ClusterAgent): RegionKeys {
+function ownKeys(agent: StoreAgent): RegionKeys {
   const { state } = agent;
   const current = new Set(processesIn(state).map(({ name }) => name));
   return {

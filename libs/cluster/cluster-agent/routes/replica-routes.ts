@@ -22,11 +22,11 @@ import {
   ReplicaReportSchema,
   UserDataRequestSchema,
 } from '../applications/replica-messages.js';
-import type { ClusterAgent } from '../cluster-agent.js';
 import { isProof, proofOf } from '../enrollment.js';
 import { credentialWith, isRemoved } from '../principals.js';
 import { savedKeysBeside } from '../saved-keys.js';
 import { change, type CredentialEntry } from '../state-keys.js';
+import type { StoreAgent } from '../store-agent.js';
 
 /** Each certificate costs the node a key, and each enrollment costs every node a write. */
 const CERTIFICATES_PER_WINDOW = 100;
@@ -44,7 +44,7 @@ const denied = (reasonCode: ReasonCode, message: string): TriptychError =>
   new TriptychError('ACCESS_DENIED', message, {}, { reasonCode });
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 
-export function replicaRoutes(agent: ClusterAgent): AdminRoute[] {
+export function replicaRoutes(agent: StoreAgent): AdminRoute[] {
   const issue = limitedIssuer(agent);
   return [
     adminRoute(ADMIN_API.enrollReplica, {
@@ -100,7 +100,7 @@ export function replicaRoutes(agent: ClusterAgent): AdminRoute[] {
 }
 
 /** @throws TriptychError ACCESS_DENIED unless the holder of a valid credential has signed the caller's key */
-function claimant({ state }: ClusterAgent, { credentialId, signature }: ReplicaClaim, { key = '' }: Caller): KnownReplica {
+function claimant({ state }: StoreAgent, { credentialId, signature }: ReplicaClaim, { key = '' }: Caller): KnownReplica {
   if (key === '') throw denied('tls', 'this call requires TLS with a client certificate');
   if (isRemoved(state, credentialId)) throw denied('revoked', `the credential ${credentialId} has been revoked`);
   const credential = credentialWith(state, credentialId);
@@ -113,19 +113,19 @@ function claimant({ state }: ClusterAgent, { credentialId, signature }: ReplicaC
 }
 
 /** @throws TriptychError ACCESS_DENIED unless the caller has also enrolled */
-function passHolder(agent: ClusterAgent, pass: ReplicaPass, caller: Caller): KnownReplica {
+function passHolder(agent: StoreAgent, pass: ReplicaPass, caller: Caller): KnownReplica {
   const replica = claimant(agent, pass, caller);
   if (isProof(pass.ticket, 'client', replica.credential.ticketSecret, { client: replica.key, server: '' })) return replica;
   throw denied('join-token-unknown', 'this replica has not enrolled');
 }
 
 /** Writes once for each credential. It cannot undo a concurrent revocation, which has a key of its own. */
-function rememberZones(agent: ClusterAgent, { credentialId, credential }: KnownReplica, zone: string): void {
+function rememberZones(agent: StoreAgent, { credentialId, credential }: KnownReplica, zone: string): void {
   if (!credential.isMultiZone && agent.replicas.all().some((one) => one.credentialId === credentialId && one.zone !== zone))
     agent.write(change(`credential/${credentialId}`, { ...credential, isMultiZone: true })).catch(() => {});
 }
 
-function limitedIssuer(agent: ClusterAgent): (replica: KnownReplica) => IssuedCertificate {
+function limitedIssuer(agent: StoreAgent): (replica: KnownReplica) => IssuedCertificate {
   const counts = new Map<string, number>();
   let windowEndMs = -Infinity;
   return ({ name, credentialId, credential }) => {
@@ -145,7 +145,7 @@ function limitedIssuer(agent: ClusterAgent): (replica: KnownReplica) => IssuedCe
 }
 
 /** Prefers built-in gateways, and then this node's zone. An export and an erasure are both safe to repeat. */
-async function callGateway(agent: ClusterAgent, body: UserDataRequest): Promise<object> {
+async function callGateway(agent: StoreAgent, body: UserDataRequest): Promise<object> {
   const gateways = agent.processes().filter(({ role, workerOf }) => role === 'gateway' && !workerOf);
   const isNear = ({ zone }: { readonly zone: string }): number => Number(zone === agent.options.zone);
   for (const { name } of gateways.sort((a, b) => Number(!b.program) - Number(!a.program) || isNear(b) - isNear(a)))

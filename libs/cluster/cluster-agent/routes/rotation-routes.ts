@@ -11,9 +11,9 @@ import {
 } from '@app/admin-api';
 import { authorityNameOf, type CertifiedKey, newManagedAuthority } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
-import type { ClusterAgent } from '../cluster-agent.js';
+import type { StoreAgent } from '../store-agent.js';
 
-export function rotationRoutes(agent: ClusterAgent): AdminRoute[] {
+export function rotationRoutes(agent: StoreAgent): AdminRoute[] {
   return [
     stageRoute<string>(
       agent,
@@ -44,7 +44,7 @@ export function rotationRoutes(agent: ClusterAgent): AdminRoute[] {
 }
 
 function stageRoute<Key>(
-  agent: ClusterAgent,
+  agent: StoreAgent,
   route: typeof ADMIN_API.rotateAuthorities,
   description: string,
   list: KeyList<Key>,
@@ -59,7 +59,7 @@ function stageRoute<Key>(
   });
 }
 
-export function tokenSecretsOf(agent: ClusterAgent): readonly string[] {
+export function tokenSecretsOf(agent: StoreAgent): readonly string[] {
   try {
     return agent.tokenSecrets();
   } catch (error) {

@@ -6,6 +6,7 @@ import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { AddressSchema } from '../enrollment.js';
 import { change } from '../state-keys.js';
+import type { StoreAgent } from '../store-agent.js';
 import { AUDIT_BATCH_MAX } from '../sync/store-calls.js';
 import { claimRoute } from './claim-routes.js';
 
@@ -36,7 +37,7 @@ export function entriesRoute(agent: ClusterAgent): AdminRoute {
   });
 }
 
-export function syncRoutes(agent: ClusterAgent): AdminRoute[] {
+export function syncRoutes(agent: StoreAgent): AdminRoute[] {
   const { state } = agent;
   const accepted = new Map<string, number>();
   return [

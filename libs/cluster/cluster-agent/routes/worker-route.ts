@@ -3,14 +3,14 @@ import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute, type NamedProcess, type RegisteredWorkers } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import { WORKERS_MAX } from '@app/environment';
-import type { ClusterAgent } from '../cluster-agent.js';
 import type { ClusterState } from '../cluster-state.js';
 import { Fingerprint } from '../enrollment.js';
 import { callerWith, isRemoved, processesIn, removalOf } from '../principals.js';
 import { usedNames } from '../process-names.js';
 import { change, type StateChanges } from '../state-keys.js';
+import type { StoreAgent } from '../store-agent.js';
 
-export function workerRoute(agent: ClusterAgent): AdminRoute {
+export function workerRoute(agent: StoreAgent): AdminRoute {
   const { state } = agent;
   return adminRoute(ADMIN_API.registerWorkers, {
     description: "Sets the keys of the calling process's further workers, and revokes its other workers.",

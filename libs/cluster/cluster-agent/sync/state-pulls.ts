@@ -1,7 +1,7 @@
 /** Keeps a process's copy of the cluster state current: it makes the calls of store-calls.ts when pull-schedule.ts says so. */
 import type { AdminCall } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
-import type { Address } from '@app/environment';
+import { type Address, ConfigurationError } from '@app/environment';
 import { NoResponse } from '../admin-client.js';
 import { placeOf, PullSchedule } from './pull-schedule.js';
 import { StoreCalls } from './store-calls.js';
@@ -28,9 +28,17 @@ export class StatePulls {
     return this.#lastReached !== null;
   }
 
-  /** Asks whether this process may start. Resolves to the reason if it is a copy, and to null if it is not or no store node responds. */
-  claimBeforeStart(): Promise<string | null> {
-    return Promise.any(this.#schedule.claimSources().map((source) => this.calls.claim(source, true))).catch(() => null);
+  /**
+   * Makes the first pull. Only a first start waits for it. Any later start first asks whether this process is a copy, and continues if
+   * no store node responds.
+   * @throws ConfigurationError if this process is a copy of one that is running
+   */
+  async start(isFirstStart: boolean): Promise<void> {
+    if (isFirstStart) return this.pullFromAny();
+    const claims = this.#schedule.claimSources().map((source) => this.calls.claim(source, true));
+    const conflict = await Promise.any(claims).catch(() => null);
+    if (conflict !== null) throw new ConfigurationError(conflict);
+    void this.pullFromAny();
   }
 
   /** Pulls from several store nodes, and resolves as soon as one has responded or all have failed, or the wait is over. */
@@ -47,7 +55,7 @@ export class StatePulls {
     if (this.context.options.role === 'store') this.isCutOff = this.#schedule.hasLostMostNeighbors;
   }
 
-  /** See `ClusterAgent.refresh`. */
+  /** See `StoreAgent.refresh`. */
   async refresh(): Promise<void> {
     const { options, state } = this.context;
     const failed = await withMajority(state, async ({ name, address: { host, adminPort: port } }) => {

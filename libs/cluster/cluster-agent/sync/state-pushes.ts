@@ -19,7 +19,7 @@ export class StatePushes {
 
   constructor(private readonly context: SyncContext) {}
 
-  /** See `ClusterAgent.write`. */
+  /** See `StoreAgent.write`. */
   async write(changes: StateChanges): Promise<void> {
     const { state } = this.context;
     const changed = state.set(changes);
@@ -35,7 +35,7 @@ export class StatePushes {
     throw new TriptychError('STORE_WRITE_UNCERTAIN', message);
   }
 
-  /** See `ClusterAgent.untilApplied`. */
+  /** See `StoreAgent.untilApplied`. */
   async untilApplied(timeoutMs: number, replicas: ReadonlyMap<StartedProcess, StateEntries>): Promise<string[]> {
     const { state, clock } = this.context;
     const own = processesIn(state).filter((process): process is StartedProcess => process.address !== null);

@@ -9,15 +9,17 @@ import { SimClock, systemRandom } from '@app/time';
 import { readIdentity } from '../agent-directory.js';
 import type { AgentOptions } from '../agent-options.js';
 import { systemPorts } from '../agent-ports.js';
-import { ClusterAgent } from '../cluster-agent.js';
 import { readJoinToken } from '../join-token.js';
+import { openAgent } from '../open-agent.js';
 import { createCluster, redeemInvitation } from '../provision.js';
 import { serveAdmin } from '../serve-admin.js';
+import type { StoreAgent } from '../store-agent.js';
 
 export const ADMIN_TOKEN = 'a-token-of-at-least-thirty-two-characters';
 
 export interface TestProcess {
-  readonly agent: ClusterAgent;
+  /** The agent of a gateway lacks the members that only a store node has. */
+  readonly agent: StoreAgent;
   stop(): Promise<void>;
 }
 
@@ -30,7 +32,7 @@ export async function freePort(): Promise<number> {
 }
 
 /** @param routes further routes for every process */
-export function agentCluster(routes: (agent: ClusterAgent) => AdminRoute[] = () => [], clusterId = 'films') {
+export function agentCluster(routes: (agent: StoreAgent) => AdminRoute[] = () => [], clusterId = 'films') {
   const root = mkdtempSync(path.join(tmpdir(), 'agents-'));
   const simulated = new SimClock();
   let skewMs = 0;
@@ -74,7 +76,7 @@ export function agentCluster(routes: (agent: ClusterAgent) => AdminRoute[] = () 
       fileSecrets: () => ['f'.repeat(64)],
       ...over,
     } as AgentOptions;
-    const agent = await ClusterAgent.open(options, log, { ...systemPorts, clock });
+    const agent = (await openAgent(options, log, { ...systemPorts, clock })) as StoreAgent;
     const port = options.address.adminPort;
     const admin = await serveAdmin(routes(agent), { port, agent, token: ADMIN_TOKEN, random: systemRandom, log });
     running.push({ agent, stop: () => agent.stop().then(() => admin.close()) });

@@ -3,7 +3,7 @@ import { Global, Inject, Module, type NestModule, type OnModuleInit, VersioningT
 import { ApplicationConfig, ModulesContainer } from '@nestjs/core';
 import type { Logger } from 'pino';
 import { adminToken } from '@app/admin-api';
-import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent, currentSecrets } from '@app/cluster-agent';
+import { agentOptionsOf, CLUSTER_AGENT, type ClusterAgent, currentSecrets, openAgent } from '@app/cluster-agent';
 import { createLogger } from '@app/logging';
 import { AccessControl } from '../access/access-control.js';
 import { ownLists } from '../access/policy.js';
@@ -36,7 +36,7 @@ import { PLACEMENT, type Placement, placementOf } from './placement.js';
         const program = { ...(application !== null && { application }), isEmbedded: true } as const;
         return (
           host &&
-          ClusterAgent.open(
+          openAgent(
             agentOptionsOf(host, () => adminToken(host.adminTokenFile), program)!,
             log,
           )

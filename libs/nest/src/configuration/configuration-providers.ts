@@ -2,7 +2,7 @@
 import type { FactoryProvider, Provider } from '@nestjs/common';
 import type { Logger } from 'pino';
 import { adminToken } from '@app/admin-api';
-import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent, currentSecrets } from '@app/cluster-agent';
+import { agentOptionsOf, CLUSTER_AGENT, type ClusterAgent, currentSecrets, openAgent } from '@app/cluster-agent';
 import { type GatewayConfiguration, gatewayConfiguration } from '@app/environment';
 import { hasCredential, replicaConfiguration } from '@app/host';
 import { createLogger, SummarizedLog } from '@app/logging';
@@ -34,7 +34,7 @@ export const CONFIGURATION_PROVIDERS: readonly Provider[] = [
       const application = applicationOf();
       const program = application === null ? undefined : { application };
       const options = agentOptionsOf(configuration, () => adminToken(configuration.adminTokenFile), program);
-      return options && ClusterAgent.open(options, log);
+      return options && openAgent(options, log);
     },
   },
   {

@@ -1,0 +1,90 @@
+/** The agents of the processes that only read the cluster state: gateways with full rights, and the replicas of applications. */
+import { merge, Observable, take } from 'rxjs';
+import { ADMIN_API, type AuditEntry, callTo } from '@app/admin-api';
+import { type CertifiedKey } from '@app/certificates';
+import { type ReplicaIdentity } from './agent-directory.js';
+import { type AgentFiles } from './agent-ports.js';
+import { ReplicaReports } from './applications/replica-reports.js';
+import { CertificateRenewal } from './certificate-renewal.js';
+import { ClusterAgent } from './cluster-agent.js';
+import { StatePulls } from './sync/state-pulls.js';
+import type { SyncContext } from './sync/sync-context.js';
+
+const IDLE_INTERVAL_MS = 10_000;
+const RENEWAL = callTo(ADMIN_API.renewCertificate, { timeoutMs: 3_000 });
+
+export class GatewayAgent extends ClusterAgent {
+  readonly #pulls = new StatePulls(this.context);
+  protected readonly certificates: CertificateRenewal = new CertificateRenewal(this.context, {
+    request: () => this.#pulls.callStore(RENEWAL),
+  });
+  readonly tlsChanges$: Observable<void> = this.certificates.changes$;
+  readonly expelled$: Observable<string> = merge(this.whenRemoved(), this.#pulls.calls.conflict$).pipe(take(1));
+
+  async start(isFirstStart: boolean): Promise<void> {
+    await this.#pulls.start(isFirstStart);
+    await this.keepCurrent(IDLE_INTERVAL_MS);
+  }
+
+  get hasSynced(): boolean {
+    return this.#pulls.hasSynced;
+  }
+
+  /** The next pull takes the entry to a store node. */
+  record(entry: AuditEntry): void {
+    this.#pulls.calls.report(entry);
+  }
+
+  protected sync(): Promise<void> {
+    return this.#pulls.pullFromNext();
+  }
+
+  protected leave(): Promise<void> {
+    return this.#pulls.leave();
+  }
+}
+
+/** A replica has no entry in the state. Its directory, which its enrollment has filled, lasts only as long as the process. */
+export class ReplicaAgent extends ClusterAgent {
+  override readonly replica: ReplicaReports;
+  /** A replica enrolls at every start. */
+  readonly hasSynced = true;
+  protected readonly certificates: CertificateRenewal = new CertificateRenewal(this.context, {
+    request: () => this.replica.renewCertificate(),
+  });
+  readonly tlsChanges$: Observable<void> = this.certificates.changes$;
+  readonly expelled$: Observable<string>;
+
+  constructor(
+    context: SyncContext,
+    credential: CertifiedKey,
+    identity: ReplicaIdentity,
+    private readonly files: AgentFiles,
+  ) {
+    super(context, credential);
+    this.replica = new ReplicaReports(context, identity);
+    this.expelled$ = this.whenRemoved(`the credential ${identity.pass.credentialId} has been revoked`);
+  }
+
+  start(): Promise<void> {
+    return this.keepCurrent(IDLE_INTERVAL_MS);
+  }
+
+  /** An application is not trusted with the audit log. A store node records the calls that it forwards here. */
+  record(): void {}
+
+  override async stop(): Promise<void> {
+    if (this.running.closed) return;
+    await super.stop();
+    // Nest ends a process with a signal, after which no exit handler runs.
+    this.files.remove(this.options.directory);
+  }
+
+  protected sync(): void {
+    this.replica.tick();
+  }
+
+  protected leave(): Promise<void> {
+    return this.replica.leave();
+  }
+}
