@@ -8,7 +8,7 @@
 import type { CacheState } from '@app/cache';
 import type { FollowerLag, RingMember } from '@app/contracts';
 import type { ProcessProblem } from '@app/metrics';
-import type { StoreUsage, Survival } from '@app/store';
+import type { StorageEngine, StoreNodeStats, StoreUsage, Survival } from '@app/store';
 import type { LatencyCounts } from '@app/time';
 import type { CallAccount } from '@app/wire';
 
@@ -43,7 +43,11 @@ export interface StoreNodeState extends CommonState {
   readonly recovery: object;
   /** Null unless the data directory was restored from a backup. */
   readonly restorePoint?: string | null;
-  readonly storage: { readonly state: string; readonly failure?: string | null; readonly durableLsn?: number };
+  readonly storage: {
+    readonly state: StorageEngine['state'] | 'full';
+    readonly failure?: string | null;
+    readonly durableLsn?: number;
+  };
   /** The file system of the data directory. Null if it cannot be read. */
   readonly disk?: { readonly usedBytes: number; readonly freeBytes: number } | null;
   /** Unix time, or null if the node has recorded no backup. */
@@ -82,7 +86,7 @@ export interface StoreNodeState extends CommonState {
       readonly rowsCompared?: number;
       readonly rowsPulled?: number;
     };
-    readonly witness?: { readonly standing: string };
+    readonly witness?: Pick<StoreNodeStats['witness'], 'standing'>;
     readonly membership: ReportedMembership;
     readonly watches?: { readonly watches: number };
     readonly followers?: readonly FollowerLag[];

@@ -1,8 +1,8 @@
 /** Renews a process's managed certificate when it is due. Does nothing if the cluster does not manage the certificates. */
 import path from 'node:path';
-import { NEVER, Observable } from 'rxjs';
-import { type CertifiedKey } from '@app/certificates';
-import { type CertifiedName } from '@app/contracts';
+import { NEVER, type Observable } from 'rxjs';
+import type { CertifiedKey } from '@app/certificates';
+import type { CertifiedName } from '@app/contracts';
 import { ManagedCertificates } from './managed-certificates.js';
 import { isRemoved } from './principals.js';
 import type { SyncContext } from './sync/sync-context.js';

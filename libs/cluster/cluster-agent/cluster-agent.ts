@@ -11,15 +11,15 @@
  *     ReplicaAgent  its application's view     no       asks a store node, with its pass
  */
 import { delayWhen, filter, map, Observable, startWith, Subscription, take } from 'rxjs';
-import { type AdminCall, type AuditEntry, type Caller, type NamedProcess } from '@app/admin-api';
-import { type CertifiedKey } from '@app/certificates';
+import type { AdminCall, AuditEntry, Caller, NamedProcess } from '@app/admin-api';
+import type { CertifiedKey } from '@app/certificates';
 import { nodeId, type RingMember, TriptychError } from '@app/contracts';
 import { type Clock, pollTimers, type Random, repeat } from '@app/time';
 import { NoResponse } from './admin-client.js';
 import type { AgentLog, AgentOptions } from './agent-options.js';
 import type { ReplicaReports } from './applications/replica-reports.js';
 import type { CertificateRenewal } from './certificate-renewal.js';
-import { type ClusterState } from './cluster-state.js';
+import type { ClusterState } from './cluster-state.js';
 import { callerWith, isRemoved, processesIn, storesIn } from './principals.js';
 import type { SyncContext } from './sync/sync-context.js';
 

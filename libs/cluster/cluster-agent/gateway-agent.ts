@@ -1,9 +1,9 @@
 /** The agents of the processes that only read the cluster state: gateways with full rights, and the replicas of applications. */
-import { merge, Observable, take } from 'rxjs';
+import { merge, type Observable, take } from 'rxjs';
 import { ADMIN_API, type AuditEntry, callTo } from '@app/admin-api';
-import { type CertifiedKey } from '@app/certificates';
-import { type ReplicaIdentity } from './agent-directory.js';
-import { type AgentFiles } from './agent-ports.js';
+import type { CertifiedKey } from '@app/certificates';
+import type { ReplicaIdentity } from './agent-directory.js';
+import type { AgentFiles } from './agent-ports.js';
 import { ReplicaReports } from './applications/replica-reports.js';
 import { CertificateRenewal } from './certificate-renewal.js';
 import { ClusterAgent } from './cluster-agent.js';

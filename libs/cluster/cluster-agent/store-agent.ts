@@ -1,9 +1,9 @@
 /** The agent of a store node. It writes the cluster state, signs certificates, and serves replicas and linked regions. */
 import { isDeepStrictEqual } from 'node:util';
-import { merge, Observable, take } from 'rxjs';
-import { type AuditEntry, type Caller, type IssuedCertificate, type StateEntries } from '@app/admin-api';
+import { merge, type Observable, take } from 'rxjs';
+import type { AuditEntry, Caller, IssuedCertificate, StateEntries } from '@app/admin-api';
 import { newManagedAuthority } from '@app/certificates';
-import { type CertifiedName } from '@app/contracts';
+import type { CertifiedName } from '@app/contracts';
 import { ReplicaList } from './applications/replica-list.js';
 import { replicaView } from './applications/replica-view.js';
 import { CertificateRenewal } from './certificate-renewal.js';

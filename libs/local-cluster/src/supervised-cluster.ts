@@ -21,7 +21,7 @@ import { recordServingEngine } from './data/current-engine.js';
 import { watchBackups } from './monitoring/backup-events.js';
 import { HOST } from './plan/cluster-plan.js';
 import { launcherOf } from './plan/launcher.js';
-import { type PreparedCluster } from './plan/prepare-cluster.js';
+import type { PreparedCluster } from './plan/prepare-cluster.js';
 import type { LocalRegion } from './regions/region-group.js';
 import type { Lifecycle } from './startup/lifecycle.js';
 import { gatewaysReady, startProcesses } from './startup/start-processes.js';

@@ -1,6 +1,6 @@
 /** The messages about a store node's members and regions. */
 import type { RingMember } from '@app/contracts';
-import type { ChangeStatus, HistoryEntry, MemberChange, RegionsStatus } from '@app/store';
+import type { ChangeStatus, HistoryEntry, MemberChange, RegionsStatus, Survival } from '@app/store';
 
 /** Part of a store node's response to `GET /admin/members`. */
 export interface MembersState {
@@ -8,7 +8,7 @@ export interface MembersState {
   readonly region?: string;
   readonly epoch: number;
   readonly phase: 'unknown' | 'stable' | 'joint';
-  readonly survive: string | null;
+  readonly survive: Survival | null;
   readonly members: readonly RingMember[];
   readonly next: readonly RingMember[] | null;
   /** The members that are known to have adopted this epoch. */

@@ -40,8 +40,8 @@ export function settingsRoutes(
     }),
     adminRoute(ADMIN_API.settingsAt, {
       description:
-        'Returns the settings that were in effect at a time such as `2026-12-24T18:00:00Z`, in the same form as `GET ' +
-        '/admin/settings`.',
+        'Returns the settings that were in effect at a time such as `2026-12-24T18:00:00Z`, in the same form as ' +
+        '`GET /admin/settings`.',
       handle: (_, { time }) => {
         const atMs = readTime(time);
         if (atMs === undefined) throw new TriptychError('REQUEST_INVALID', `expected ${TIME_EXPECTED}`);
