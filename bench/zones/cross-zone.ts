@@ -84,8 +84,18 @@ export async function crossZone(bench: Bench): Promise<Finding | null> {
   };
 }
 
-const failuresOf = ({ lightAdds, lightReads, pages, adds, reads, afterCheckpoint }: Figures): string[] =>
-  [lightAdds, lightReads, pages, ...adds, ...reads, afterCheckpoint].flatMap((round) => round?.failures ?? []);
+function failuresOf({ lightAdds, lightReads, pages, adds, reads, afterCheckpoint }: Figures): string[] {
+  const phases = {
+    'light adds': [lightAdds],
+    'light reads': [lightReads],
+    pages: [pages],
+    adds: [...adds, afterCheckpoint],
+    reads,
+  };
+  return Object.entries(phases).flatMap(([phase, rounds]) =>
+    rounds.flatMap((round) => round?.failures ?? []).map((failure) => `${failure} in ${phase}`),
+  );
+}
 
 function measure(bench: Bench, system: System): Promise<Figures> {
   const { crossZoneUsers: count, comparedPerSecond, seconds, rounds, warmSeconds, settleSeconds } = bench.size;
