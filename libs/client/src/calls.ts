@@ -4,7 +4,6 @@ import { ClientError, mistake } from './client-error.js';
 import type { Cancel } from './core/index.js';
 import { type Asked, type CallEnvironment, fly, type Ticket } from './flight.js';
 import { type Outcome, outcomeOfItem } from './outcome.js';
-import { turns } from './turns.js';
 
 /**
  * Resolves with the parsed response body, or undefined if there is none. Rejects with a ClientError.
@@ -82,4 +81,27 @@ export function makeAsk(
       dequeue = enqueue(ticket);
     });
   return ask;
+}
+
+/** Queues `begin`, which may run immediately. Call the returned function when the work finishes or is abandoned. */
+type TakeTurn = (key: string, begin: () => void) => Cancel;
+
+/**
+ * Queues in which only the first entries run, one queue per key.
+ * @param width how many entries with the same key may run at once
+ */
+function turns(width: number): TakeTurn {
+  const queues = new Map<string, (() => void)[]>();
+  return (key, begin) => {
+    const queue = queues.get(key) || [];
+    queues.set(key, queue);
+    if (queue.push(begin) <= width) begin();
+    return () => {
+      const at = queue.indexOf(begin);
+      if (at < 0) return;
+      queue.splice(at, 1);
+      if (queue.length === 0) queues.delete(key);
+      else if (at < width && queue.length >= width) queue[width - 1]!();
+    };
+  };
 }

@@ -1,13 +1,14 @@
 /** Decides which cluster a command works on. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { openState, readIdentity, storesIn } from '@app/cluster-agent';
 import { type Environment, localPath } from '@app/environment';
+import { systemClock } from '@app/time';
 import type { ClusterConnection, Origin } from './cluster-connection.js';
 import { localConnection } from './local-connection.js';
 import { productionConnection, seedsAccess } from './production-connection.js';
 import { Contexts } from './remote/contexts.js';
 import { EntryPoint, type KnownCluster } from './remote/entry-point.js';
-import { hostCredentialIn } from './remote/host-credential.js';
 import { fail, remoteAccess } from './remote/remote-access.js';
 import { tunneledWire } from './remote/tunneled-wire.js';
 
@@ -75,4 +76,27 @@ function remoteOf({ data, context }: ClusterChoice, environment: Environment): R
   if (known !== null) return { origin: { kind: 'host', directory }, known };
   const current = data === undefined && !TRIPTYCH_DATA && !existsSync(directory) ? contexts.current() : null;
   return current === null ? null : ofContext(current);
+}
+
+/**
+ * Lets a command on a host of the cluster use the key of that host's process as its credential.
+ * Looks for an agent's identity in the directory, and then in its subdirectories `store` and `gateway`. Returns null if there is
+ * none. A store node's key grants full access, and a gateway's key grants read-only access.
+ */
+function hostCredentialIn(parent: string): KnownCluster | null {
+  for (const directory of [parent, path.join(parent, 'store'), path.join(parent, 'gateway')]) {
+    const identity = readIdentity(directory);
+    if (identity === null) continue;
+    return {
+      credential: identity.credential,
+      nodes() {
+        const stores = storesIn(openState(directory, systemClock));
+        const own = stores.filter(({ name }) => name === identity.name).map(({ address }) => ({ ...address, host: '127.0.0.1' }));
+        const others = stores.filter(({ name }) => name !== identity.name).map(({ address }) => address);
+        const addresses = [...own, ...others].map(({ host, adminPort }) => ({ host, port: adminPort }));
+        return { addresses, keys: stores.map(({ key }) => key) };
+      },
+    };
+  }
+  return null;
 }

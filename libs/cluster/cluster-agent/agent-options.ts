@@ -1,9 +1,10 @@
 /** The options of a `ClusterAgent`, and how they follow from the configuration of a process. */
+import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
+import path from 'node:path';
 import { type ProcessAddress, type ProcessRole, type Program, secretsIn } from '@app/admin-api';
-import type { Address, GatewayConfiguration, StoreConfiguration, TlsMode } from '@app/environment';
-import type { LocalSockets } from '@app/runtime';
-import { hostSockets } from './host-sockets.js';
+import { type Address, type GatewayConfiguration, isLoopback, type StoreConfiguration, type TlsMode } from '@app/environment';
+import { LocalSockets, workerChannel } from '@app/runtime';
 
 export interface AgentOptions {
   /** TRIPTYCH_CLUSTER_DIR. */
@@ -64,4 +65,23 @@ export function agentOptionsOf(
     tls: tls?.mode ?? 'off',
     fileSecrets: () => secretsIn(configuration.secretFile),
   };
+}
+
+/**
+ * Finds the directory of a host's Unix sockets. It is inside the agent directory of the host's first store node, so whoever can
+ * reach a socket can also read that node's keys.
+ * Returns undefined for a process that can always reach its own address and has no workers beside it.
+ * @param directory the agent directory of this process
+ */
+function hostSockets(directory: string, role: ProcessRole, advertised: string): LocalSockets | undefined {
+  const isWorker = workerChannel() !== null;
+  if (!isWorker && isLoopback(advertised)) return undefined;
+  const first = isWorker ? directory.replace(/\/workers\/\d+$/, '') : directory;
+  // A host has cluster/gateway and cluster/store. Without a data directory, the gateway's directory is inside the store node's.
+  const beside = path.basename(first) === 'gateway' ? [path.join(first, '../store'), path.dirname(first)] : [];
+  const find = (): string | undefined => {
+    const store = (role === 'store' ? [first] : beside).find((one) => existsSync(path.join(one, 'identity.json')));
+    return store && path.join(store, 'sockets');
+  };
+  return new LocalSockets(advertised, find);
 }

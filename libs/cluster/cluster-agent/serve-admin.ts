@@ -7,15 +7,16 @@ import {
   type AdminRoute,
   adminServer,
   type AuditedCall,
+  type AuditEntry,
   type Caller,
   listenAdmin,
   openApiRoute,
+  TOKEN_CALLER,
 } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { peerKeyOf } from './admin-client.js';
 import type { AgentLog } from './agent-options.js';
-import { auditEntryOf } from './audit-entry.js';
 import type { ClusterAgent } from './cluster-agent.js';
 import { isRemoved } from './principals.js';
 import { applicationRoutes } from './routes/application-routes.js';
@@ -110,4 +111,28 @@ export function callerOf(agent: ClusterAgent, key: string, forwarded: unknown, r
   if (caller.role !== 'store' || typeof forwarded !== 'string')
     return { ...caller, remoteAddress: remoteAddress?.replace(/^::ffff:/, '') };
   return { ...(JSON.parse(forwarded) as Pick<Caller, 'name' | 'role'>), isForwarded: true };
+}
+
+const AUDIT_TEXT_MAX = 500;
+/** The values of fields with these names are not recorded. */
+const SECRET_FIELD = /(?:key|secret|token|password)s?$/i;
+
+/**
+ * Turns an admin call into an entry of the audit log.
+ * @param via the name of the process that received the call
+ */
+function auditEntryOf({ caller, method, url, body, outcome }: AuditedCall, via: string, nowMs: number): AuditEntry {
+  const json = JSON.stringify(body, (field, value: unknown) => {
+    // An operator is authenticated, so the author that the body claims would only mislead.
+    if (field === 'by' && caller.role === 'admin' && caller.name !== TOKEN_CALLER.name) return undefined;
+    return SECRET_FIELD.test(field) && value !== null ? '***' : value;
+  });
+  return {
+    at: new Date(nowMs).toISOString(),
+    by: caller.name,
+    via,
+    call: `${method} ${url}`.slice(0, AUDIT_TEXT_MAX),
+    ...(body !== undefined && { body: json.slice(0, AUDIT_TEXT_MAX) }),
+    outcome,
+  };
 }

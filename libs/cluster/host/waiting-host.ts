@@ -2,14 +2,16 @@
  * A host that cannot start its roles yet, for example because the cluster has no initial members. It runs
  * only the agents and their admin ports, so that other hosts can join.
  */
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
 import { ADMIN_API, type AdminRoute, adminRoute, adminToken, type WaitingState } from '@app/admin-api';
 import { agentOptionsOf, type ClusterAgent, openAgent, serveAdmin, StoreAgent, storesIn } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
-import type { GatewayConfiguration, StoreConfiguration } from '@app/environment';
+import type { Address, GatewayConfiguration, StoreConfiguration } from '@app/environment';
+import { PROBLEM_JSON, problemOf, traceIds } from '@app/http';
 import { waitUntil } from '@app/runtime';
 import { systemRandom } from '@app/time';
 import { initialMembers, isFirstHost } from './bootstrap.js';
-import { serveWaiting } from './waiting-ports.js';
 
 export interface WaitingRole {
   readonly configuration: StoreConfiguration | GatewayConfiguration;
@@ -93,3 +95,28 @@ const stateRoute = (release: string | null, notReadyReason: () => string): Admin
     description: 'Returns `release`, and what the host is waiting for as `notReadyReason`.',
     handle: (): WaitingState => ({ release, notReadyReason: notReadyReason() }),
   });
+
+/**
+ * Serves the HTTP and metrics ports of a host whose cluster has not started yet. The responses tell probes and users what the
+ * host is waiting for.
+ * Responds with 200 to /health/live, and with 503 to everything else. Returns a function that closes the port.
+ * @throws EADDRINUSE and other bind errors
+ */
+async function serveWaiting(address: Address, notReadyReason: () => string): Promise<() => Promise<void>> {
+  const traceIdOf = traceIds(systemRandom);
+  const respond: RequestListener = ({ url = '', headers }, response) => {
+    response.setHeader('connection', 'close');
+    if (/^\/health\/live\/?(\?|$)/.test(url)) {
+      response.writeHead(200, { 'content-type': 'application/json' }).end('{"status":"live"}');
+    } else {
+      const problem = problemOf(new TriptychError('GATEWAY_STARTING', notReadyReason()), 503, traceIdOf(headers));
+      response.writeHead(503, { 'content-type': PROBLEM_JSON, 'retry-after': '1' }).end(JSON.stringify(problem));
+    }
+  };
+  const server = createServer(respond).listen({ host: address.host, port: address.port });
+  await once(server, 'listening');
+  return async () => {
+    server.close().closeAllConnections();
+    await once(server, 'close');
+  };
+}

@@ -1,8 +1,9 @@
-import { type AdminListener, faultRoutes, keysRoute, loopDelayRoute } from '@app/admin-api';
-import { CLUSTER_AGENT, serveAdmin, type StoreAgent } from '@app/cluster-agent';
+import { type AdminListener, faultRoutes, keysRoute, loopDelayRoute, type ProcessKeys } from '@app/admin-api';
+import { CLUSTER_AGENT, currentSecrets, keySourcesOf, serveAdmin, type StoreAgent } from '@app/cluster-agent';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { CreatedNode } from '@app/store/server';
 import { systemClock, systemRandom } from '@app/time';
+import type { TlsNetwork } from '@app/wire';
 import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { BackupProcess } from '../backup/backup-process.js';
 import { restoreRoutes } from '../backup/restore-routes.js';
@@ -18,7 +19,6 @@ import { possibleLossRoute } from './possible-loss-route.js';
 import { regionRoutes } from './region-routes.js';
 import { ResizeBlocker } from './resize-blocker.js';
 import { rowRoutes } from './row-route.js';
-import { reloadKeys } from './store-keys.js';
 
 /** Serves the admin API. The node does not start if the port is unavailable. */
 @Injectable()
@@ -63,5 +63,19 @@ export class AdminPort implements OnApplicationShutdown {
     const port = configuration.adminPort;
     this.#server = await serveAdmin(routes, { port, agent, token: adminToken, random: systemRandom, log });
     this.port = this.#server.port;
+  }
+}
+
+/**
+ * Rereads the secrets and the certificates, and describes them. A missing secret file is not an error, because a store node does
+ * not sign tokens.
+ */
+function reloadKeys(agent: StoreAgent | null, secretFile: string, network: TlsNetwork | null): ProcessKeys {
+  network?.reload();
+  const keys = { ...keySourcesOf(agent), tls: network?.state() ?? null };
+  try {
+    return { tokenKeyIds: currentSecrets(agent, secretFile).map(({ id }) => id), ...keys };
+  } catch {
+    return { tokenKeyIds: null, ...keys };
   }
 }

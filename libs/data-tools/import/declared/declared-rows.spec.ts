@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { SourceError } from '../sources/source-error.js';
 import { importedCart as imported } from '../testing/declared-file.js';
-import { postgresArray } from './postgres-array.js';
+import { postgresArray } from './typed-value.js';
 
 const Line = z.object({
   quantity: z.number().positive(),

@@ -5,14 +5,20 @@
  */
 import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { CLUSTER_FILE, PRIVATE_KEY_FILE, SECRET_FILE } from '@app/cluster-admin';
+import {
+  CLUSTER_FILE,
+  type ClusterConnection,
+  linkRegions,
+  PRIVATE_KEY_FILE,
+  requireRegions,
+  SECRET_FILE,
+} from '@app/cluster-admin';
 import type { ClusterConfiguration } from '@app/environment';
 import { CommandError, type Output, plainOutput } from '@app/terminal';
 import type { ClusterOptions } from '../cluster-options.js';
 import { FURTHER_REGIONS } from '../data/data-directory.js';
 import { type ClusterHandle, planLocalCluster } from '../local-cluster.js';
 import { portCountOf } from '../plan/cluster-plan.js';
-import { joinRegions } from './join-regions.js';
 import { RegionGroup } from './region-group.js';
 
 export interface RegionOptions extends ClusterOptions {
@@ -135,4 +141,23 @@ function shareKeys(from: string, to: string): void {
   for (const name of [SECRET_FILE, PRIVATE_KEY_FILE])
     if (existsSync(path.join(from, name)) && !existsSync(path.join(to, name)))
       copyFileSync(path.join(from, name), path.join(to, name));
+}
+
+/**
+ * Links the new regions, and waits until they serve. The first region's existing links are reapplied, which gives both sides
+ * the ports of this run. A link that an operator has removed stays removed.
+ * @param regions whose store nodes are listening
+ * @throws CommandError if a new region cannot be linked. Any other failure is only a warning.
+ */
+async function joinRegions(regions: readonly ClusterConnection[], output: Output, signal: AbortSignal): Promise<void> {
+  const views = await Promise.all(regions.map((region) => requireRegions(region).catch(() => null)));
+  const lists = (at: number, other: number): boolean =>
+    views[at]?.links.some(({ clusterId }) => clusterId === views[other]?.clusterId) ?? false;
+  const isNew = (at: number): boolean => views[at]?.state !== 'serving';
+  const linked = regions.filter((_, at) => at === 0 || isNew(at) || (lists(0, at) && lists(at, 0)));
+  if (linked.length === 1) return;
+  await linkRegions(linked, output, signal).catch((error: Error) => {
+    if (signal.aborted || regions.some((_, at) => isNew(at))) throw error;
+    output.warn(`warning: the regions may not reach each other if their ports have changed: ${error.message}`);
+  });
 }
