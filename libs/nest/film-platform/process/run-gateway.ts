@@ -1,5 +1,6 @@
 /** Runs a gateway as a process: the operators' interfaces, the listening port, the signals and the supervisor's messages. */
 import type { DynamicModule, Type } from '@nestjs/common';
+import type { NestApplicationContext } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { Logger } from 'pino';
 import { lastValueFrom } from 'rxjs';
@@ -25,7 +26,7 @@ import { createGateway } from '@app/nest/process/create-gateway';
 import { shareWhileReady } from '@app/nest/process/share-while-ready';
 import { stopOnSignals } from '@app/nest/process/stop-on-signals';
 import { ProcessModule } from './process.module.js';
-import { untilWarm } from './warm-up.js';
+import { type StopEvent, untilWarm } from './warm-up.js';
 
 /**
  * Starts the application of a module that imports `GatewayModule`, and drains it on SIGTERM or SIGINT. If the start fails, it
@@ -45,7 +46,8 @@ export async function runGateway(
     const app = await createGateway(await ProcessModule.around(module, process.env));
     exitWhenExpelled(app.get(CLUSTER_AGENT.gateway), app.get<Logger>(LOGGER));
     await configure(app);
-    await startGateway(app);
+    const stopEvent = await startGateway(app);
+    if (stopEvent !== null) await exitBeforeListening(app, stopEvent);
     // An application that closes itself must be able to exit.
     app.getHttpServer().once('close', systemClock.activity.start());
     return app;
@@ -58,15 +60,19 @@ export async function runGateway(
 /**
  * Initializes the application, listens, and from then on handles the signals that stop the process.
  * @param finish runs after the application has closed, and before the process exits
+ * @returns null once it listens, or the event that interrupted the warm-up. The caller must then stop the application.
  */
-export async function startGateway(app: NestFastifyApplication, finish?: () => Promise<void>): Promise<void> {
+export async function startGateway(app: NestFastifyApplication, finish?: () => Promise<void>): Promise<StopEvent | null> {
   await app.init();
   tuneV8();
   disablePretenuring();
   const { host, httpPort, adminPort, drainNoticeMs, warmsUp } = app.get<GatewayConfiguration>(CONFIGURATION);
   const channel = workerChannel();
   if (channel?.listensWhenReady) await untilReady(app.get(Readiness));
-  else if (warmsUp) await lastValueFrom(untilWarm(app.get(Readiness), systemClock));
+  else if (warmsUp) {
+    const stopEvent = await lastValueFrom(untilWarm(app.get(Readiness), systemClock, process));
+    if (stopEvent !== null) return stopEvent;
+  }
   const ports = {
     http: await app.get(Listener).listen(app, { host, port: httpPort, isShared: channel !== null }),
     admin: adminPort,
@@ -76,6 +82,15 @@ export async function startGateway(app: NestFastifyApplication, finish?: () => P
   log.info({ host, ...ports, release: app.get(ProcessName).release }, 'listening');
   process.send?.({ type: 'listening', ports });
   if (channel !== null) shareWhileReady(channel, app.get(Readiness), app.get(Listener));
+  return null;
+}
+
+/** There is nothing to drain, but the shutdown hooks must run: the gateway leaves the cluster, and a replica deletes its keys. */
+async function exitBeforeListening(app: Pick<NestApplicationContext, 'close' | 'get'>, why: StopEvent): Promise<never> {
+  const log = app.get<Logger>(LOGGER);
+  await app.close(why === 'disconnect' ? undefined : why);
+  log.info({ why }, 'stopped');
+  process.exit(0);
 }
 
 /** The kernel gives each listening worker its share of the connections, even if the worker is not ready. */

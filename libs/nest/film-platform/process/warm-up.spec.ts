@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events';
 import { TriptychError } from '@app/contracts';
 import { countingSessionMemory } from '@app/list-store/testing';
 import { readFilms } from '@app/films';
@@ -115,8 +116,20 @@ describe('the port of a starting gateway', () => {
       unavailableReason: () => (elapsedMs() >= connectedMs ? null : new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no store')),
     };
     const opened: number[] = [];
-    untilWarm(readiness, fakes.clock).subscribe(() => opened.push(elapsedMs()));
+    untilWarm(readiness, fakes.clock, new EventEmitter()).subscribe(() => opened.push(elapsedMs()));
     fakes.clock.advance(10_000);
     expect(opened).toEqual([openMs]);
+  });
+
+  it.each(['SIGTERM', 'SIGINT', 'disconnect'])('stays closed after %s during the warm-up', (event) => {
+    const events = new EventEmitter();
+    const readiness = { isWarm: false, unavailableReason: () => null };
+    const outcomes: unknown[] = [];
+    untilWarm(readiness, fakes.clock, events).subscribe((outcome) => outcomes.push(outcome));
+    fakes.clock.advance(1_000);
+    events.emit(event);
+    readiness.isWarm = true;
+    fakes.clock.advance(1_000);
+    expect([outcomes, events.eventNames()]).toEqual([[event], []]);
   });
 });

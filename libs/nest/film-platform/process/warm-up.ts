@@ -6,6 +6,7 @@
  *
  * Both steps have a timeout, because a cold gateway is better than none.
  */
+import type { EventEmitter } from 'node:events';
 import type { Type } from '@nestjs/common';
 import {
   catchError,
@@ -16,8 +17,10 @@ import {
   expand,
   filter,
   from,
+  fromEvent,
   ignoreElements,
   map,
+  merge,
   type Observable,
   of,
   repeat,
@@ -46,6 +49,9 @@ const PAGE = { rows: 12, columns: 25 };
 /** The warm-up reads the lists of this user, and never writes them. */
 const USER = 'warm-up';
 
+const STOP_EVENTS = ['SIGTERM', 'SIGINT', 'disconnect'] as const;
+export type StopEvent = (typeof STOP_EVENTS)[number];
+
 /** What a gateway warms up. */
 export abstract class WarmUpRoutes {
   /** The module that serves the favorites. */
@@ -71,14 +77,24 @@ export interface WarmUpPorts {
 }
 
 /**
- * Emits once the gateway should open its port. Devices do not check readiness: a closed port sends them to the next zone at once,
+ * Emits null once the gateway should open its port. Devices do not check readiness: a closed port sends them to the next zone at once,
  * whereas a gateway that is warming up would keep them waiting. A gateway that cannot serve opens its port, to tell them why.
+ * @param events the process. If it is asked to stop first, that event is emitted instead.
  */
-export function untilWarm(readiness: Pick<Readiness, 'isWarm' | 'unavailableReason'>, clock: Clock): Observable<unknown> {
+export function untilWarm(
+  readiness: Pick<Readiness, 'isWarm' | 'unavailableReason'>,
+  clock: Clock,
+  events: EventEmitter,
+): Observable<StopEvent | null> {
   const connectByMs = clock.monotonicMs() + CONNECT_MAX_MS;
   const mayListen = (): boolean =>
     readiness.isWarm || (clock.monotonicMs() >= connectByMs && readiness.unavailableReason() !== null);
-  return pause(clock, PORT_POLL_MS).pipe(repeat(), filter(mayListen), take(1));
+  const open$ = pause(clock, PORT_POLL_MS).pipe(
+    repeat(),
+    filter(mayListen),
+    map(() => null),
+  );
+  return merge(open$, ...STOP_EVENTS.map((event) => fromEvent(events, event, () => event))).pipe(take(1));
 }
 
 export class WarmUp {
