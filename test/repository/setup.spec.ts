@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { withLock } from '../../scripts/with-lock.mjs';
 import { requireSupportedNode, requireSystemLibrary, SetupError } from '../../scripts/setup-error.mjs';
 import { isInstalled } from '../../scripts/setup.mjs';
-import { failuresOf, tally } from '../../scripts/test.mjs';
+import { failuresOf, tally } from '../../scripts/test-stages.mjs';
 import { readSource } from './source-tree.js';
 
 describe('the setup requires', () => {

@@ -15,6 +15,10 @@ describe('a test with requirements for the machine', () => {
     expect(said).toEqual(['skipped: loop is missing: not root']);
   });
 
+  it('fails if TRIPTYCH_REQUIRE is `all`', () => {
+    expect(() => lacks('loop', 'not root', 'all')).toThrow('loop is missing');
+  });
+
   it('fails if TRIPTYCH_REQUIRE names the missing one', () => {
     expect(() => lacks('loop', 'not root', 'chromium, loop', say)).toThrow(
       'loop is missing: not root, but TRIPTYCH_REQUIRE names it',

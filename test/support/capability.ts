@@ -1,7 +1,7 @@
 /**
  * Prerequisites that not every machine has, such as root for loop mounts, a browser, a server, or an earlier release in the git
  * history. A test whose prerequisite is missing is skipped with a message, or fails if TRIPTYCH_REQUIRE lists the prerequisite
- * (for example `loop,chromium`). CI lists everything that it installs, so it cannot skip a test unnoticed.
+ * (for example `loop,chromium`, or `all`). CI lists everything that it installs, so it cannot skip a test unnoticed.
  */
 export type Capability =
   | 'loop'
@@ -41,12 +41,7 @@ export function lacks(
 ): boolean {
   if (reason === null) return false;
   const line = `${capability} is missing: ${reason}`;
-  if (
-    required
-      .split(',')
-      .map((name) => name.trim())
-      .includes(capability)
-  )
+  if (required.split(',').some((name) => [capability, 'all'].includes(name.trim())))
     throw new Error(`${line}, but TRIPTYCH_REQUIRE names it`);
   say(`skipped: ${line}`);
   return true;

@@ -3,9 +3,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
 
-/** `npm run test:release` simulates many more of the later seeds. */
-const LATER_SEEDS = process.env['TRIPTYCH_RELEASE_TESTS'] === '1' ? 2_000 : 60;
-
 it.each([
   // test/simulation/mutants plants bugs in the first seeds, and relies on their passing without one.
   { from: 61, count: 60, flags: [] },
@@ -25,7 +22,7 @@ it.each([
   { from: 1, count: 10, flags: ['--limits'] },
   { from: 1, count: 2, flags: ['--limits', '--regions'] },
   { from: 1, count: 3, flags: ['--followers'] },
-  { from: 1_001, count: LATER_SEEDS, flags: [] },
+  { from: 1_001, count: 60, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',
   { timeout: 40 * 60_000 },

@@ -1,0 +1,106 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { ReleaseCheck } from '../../scripts/release-check.mjs';
+import { judgeSoak, releaseParts } from '../../scripts/release-parts.mjs';
+import { ROTATING_FILES } from '../support/rotation.js';
+import { filesBelow } from './source-tree.js';
+
+const CONFIGS: Readonly<Record<string, string>> = {
+  spec: 'vitest.config.ts',
+  'e2e-spec': 'vitest.config.e2e.ts',
+  'long-spec': 'vitest.config.long.ts',
+  'release-spec': 'vitest.config.long.ts',
+  'load-spec': 'vitest.config.load.ts',
+};
+const MUTANTS = 'test/simulation/mutants/mutants.long-spec.ts';
+
+const stagesOf = (commit: string) =>
+  Object.values(releaseParts(commit)).flatMap(({ lanes }) => lanes.flatMap(({ stages }) => stages));
+
+describe('the parts of the release check', () => {
+  const files = ['apps', 'libs', 'test', 'bench']
+    .flatMap((folder) => filesBelow(folder))
+    .filter((file) => /\.(\w+-)?spec\.ts$/.test(file));
+  const selections = stagesOf('0123abcd').flatMap(({ selection }) => selection ?? []);
+  /** Returns the variables of each run of a file. */
+  const runsOf = (file: string): Record<string, string>[] =>
+    selections
+      .filter(({ config }) => config === CONFIGS[file.split('.').at(-2)!])
+      .filter(
+        ({ only = [''], except = [] }) =>
+          only.some((text) => file.includes(text)) && !except.some((text) => file.startsWith(text)),
+      )
+      .map(({ variables = {} }) => variables);
+
+  it('run every spec file', () => {
+    expect(files.length).toBeGreaterThan(800);
+    expect(files.filter((file) => runsOf(file).length === 0)).toEqual([]);
+  });
+
+  it('run a file again only with other mutants, or with other cases of its properties', () => {
+    const plainRunsOf = (file: string) => runsOf(file).filter((variables) => !('TRIPTYCH_PROPERTY_FACTOR' in variables));
+    expect(files.filter((file) => plainRunsOf(file).length > 1)).toEqual([MUTANTS]);
+  });
+
+  it('rotate only the mutants, and through every turn', () => {
+    expect(files.filter((file) => runsOf(file).some((variables) => 'TRIPTYCH_ROTATE' in variables))).toEqual([MUTANTS]);
+    expect(runsOf(MUTANTS)).toEqual(ROTATING_FILES.map((_, turn) => ({ TRIPTYCH_ROTATE: '1', TRIPTYCH_TURN: `${turn}` })));
+  });
+
+  it('simulate other seeds on another commit', () => {
+    const seeds = ['00000000', '00000001'].map((commit) => stagesOf(commit).find(({ name }) => name.includes('seeds'))!.name);
+    expect(seeds).toEqual(['5000 seeds from 100000001', '5000 seeds from 100005001']);
+  });
+});
+
+it('the soak fails for a goal that it missed or did not measure', () => {
+  const goals = [0, 1, null].map((value) => ({ what: 'lost', value, atMost: 0 }));
+  expect(judgeSoak({ goals })).toMatchObject({ passed: 1, failed: 2 });
+});
+
+describe('a part of the release check', () => {
+  let commit: string;
+  let directory: string;
+  const check = () => new ReleaseCheck(['one', 'two'], path.join(directory, 'results'), () => commit);
+  beforeEach(async () => {
+    [commit, directory] = ['aaaa', mkdtempSync(path.join(tmpdir(), 'release-check-'))];
+    await check().run('one', async () => true);
+    return () => rmSync(directory, { recursive: true });
+  });
+
+  it('remains until it has passed', async () => {
+    expect(check().remaining()).toEqual(['two']);
+    expect(check().table()).toMatch(/one +\| aaaa +\| passed +\| [\d.]+ min .*\n\| two .* not run/);
+    await check().run('two', async () => true);
+    expect(check().remaining()).toEqual([]);
+  });
+
+  it('remains if its repetition fails', async () => {
+    await check().run('one', async () => false);
+    expect(check().remaining()).toContain('one');
+  });
+
+  it('remains if its repetition never ends', () => {
+    void check().run('one', () => new Promise(() => {}));
+    expect(check().remaining()).toContain('one');
+  });
+
+  it('remains on another commit', () => {
+    commit = 'bbbb';
+    expect(check().remaining()).toContain('one');
+    expect(check().table()).toMatch(/aaaa +\| not run \(earlier: passed\)/);
+  });
+
+  it.each([
+    ['aaaa-dirty', 'aaaa-dirty'],
+    ['aaaa-dirty', 'aaaa'],
+    ['aaaa', 'aaaa-dirty'],
+    ['aaaa', 'bbbb'],
+  ])('remains if it began on %s and ended on %s', async (before, after) => {
+    commit = before;
+    await check().run('two', async () => Boolean((commit = after)));
+    for (commit of [before, after]) expect(check().remaining()).toContain('two');
+  });
+});
