@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { patiently, readCart, withCart } from './recorded-application.js';
 import {
   type ApiRequest,
   type ApiResponse,
@@ -23,6 +25,8 @@ export interface ExpectedOfHosts {
   readonly settings: Readonly<Record<string, string>>;
   /** The number of workers on each host of the region `us`. Absent in the records of releases without workers. */
   readonly workers?: number;
+  /** The credentials of recorded-application.ts, and what it reads. Absent in the records of releases without credentials. */
+  readonly application?: { readonly credentials: Readonly<Record<Region, string>>; readonly cart: Record<string, object> };
 }
 
 const WORKERS = { us: 2, eu: 1 };
@@ -59,9 +63,16 @@ export async function recordData(folder: string): Promise<void> {
     await regions.untilHealthy(HOSTS, 'ready');
     const retry = await addWithUnknownOutcome(regions);
     const reads = await writeAfterLink(regions);
+    const application = await updateFields(regions);
     await regions.triptych('backup', '--to', '../backup', '--data', 'us-a');
 
-    writeJson('hosts/expected.json', { reads, retry, settings: SETTINGS, workers: WORKERS.us } satisfies ExpectedOfHosts);
+    writeJson('hosts/expected.json', {
+      reads,
+      retry,
+      settings: SETTINGS,
+      workers: WORKERS.us,
+      application,
+    } satisfies ExpectedOfHosts);
     await regions.stop(['us-c', 'eu-c'], 'SIGKILL');
     await regions.stop(HOSTS, 'SIGTERM');
     // LMDB recreates its lock file, whose layout depends on the platform.
@@ -152,14 +163,44 @@ async function writeAfterLink(regions: TwoRegions): Promise<ExpectedOfHosts['rea
   );
 }
 
+/** Updates fields through an application in each region. One update deletes a field, and one updated item is removed. */
+async function updateFields(regions: TwoRegions): Promise<ExpectedOfHosts['application']> {
+  const invite = (host: HostName): Promise<string> =>
+    regions.triptych('invite', '--application', 'shop', '--write', 'cart', '--data', host);
+  const credentials = { us: await invite('us-a'), eu: await invite('eu-a') };
+  const user = 'ann';
+  const expected = { emma: { quantity: 2, isGift: true }, dracula: { quantity: 2, note: 'signed' } };
+  await withCart(credentials.us, (us) =>
+    withCart(credentials.eu, async (eu) => {
+      for (const item of ['emma', 'ulysses', 'dracula']) {
+        await patiently(() => us.set({ user, item, value: { quantity: 1, note: 'signed' } }));
+        await patiently(() => us.update({ user, item, fields: { quantity: 2 } }));
+      }
+      await patiently(() => us.remove({ user, item: 'ulysses' }));
+      await patiently(() => eu.update({ user, item: 'emma', fields: { isGift: true, note: null } }));
+      for (const cart of [us, eu])
+        await regions.until('the cart is replicated', async () => isDeepStrictEqual(await readCart(cart), expected));
+    }),
+  );
+  return { credentials, cart: expected };
+}
+
 /** Returns the items of each table at the first and last restore points, as released-backups.spec.ts expects them. */
 async function exportBackup(regions: TwoRegions, backup: string): Promise<Record<string, unknown[]>> {
   const { mark } = JSON.parse(readFileSync(path.join(backup, 'moment-000001.json'), 'utf8')) as { mark: { sentAtMs: number } };
   const points = { first: ['--at', new Date(mark.sentAtMs).toISOString()], last: [] };
   const tables: Record<string, unknown[]> = {};
   for (const [point, flags] of Object.entries(points)) {
-    for (const table of ['favorites', 'ratings', 'bookmarks']) {
-      const lines = await regions.triptych('export', table, '--from', backup, ...flags, '--data', 'none');
+    for (const table of ['favorites', 'ratings', 'bookmarks', ...(point === 'last' ? ['cart'] : [])]) {
+      const lines = await regions.triptych(
+        'export',
+        table === 'cart' ? '--list=cart' : table,
+        '--from',
+        backup,
+        ...flags,
+        '--data',
+        'none',
+      );
       tables[`${point} ${table}`] = lines.split('\n').map((line) => JSON.parse(line) as unknown);
     }
   }

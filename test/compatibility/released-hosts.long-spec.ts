@@ -1,5 +1,5 @@
 /**
- * Starts the current programs on the host directories that a release recorded: two linked regions, in data format 5 or 6. Each region
+ * Starts the current programs on the host directories that a release recorded: two linked regions, in data format 5 to 7. Each region
  * first runs alone, so that replication from the other region cannot hide data loss. Each test depends on the previous tests.
  */
 import { X509Certificate } from 'node:crypto';
@@ -13,6 +13,7 @@ import { redatedAuthority } from '../../libs/cluster/certificates/authority.js';
 import { ROOT } from '../repository/source-tree.js';
 import { requireCurrentBuild } from '../support/current-build.js';
 import type { ExpectedOfHosts } from './record-data.js';
+import { patiently, readCart, withCart } from './recorded-application.js';
 import { recorded } from './records.js';
 import { HOSTS, hostsOf, type Region, REGIONS, TwoRegions } from './two-regions.js';
 
@@ -59,6 +60,7 @@ function extendExpiringAuthority(directory: string, region: Region): void {
 
 describe.each(recorded('hosts'))('the deployment in %s', (at) => {
   const expected = JSON.parse(readFileSync(path.join(ROOT, at, 'expected.json'), 'utf8')) as ExpectedOfHosts;
+  const { application } = expected;
   let directory: string;
   let regions: TwoRegions;
 
@@ -86,6 +88,7 @@ describe.each(recorded('hosts'))('the deployment in %s', (at) => {
         expect(response, `${host} ${request.path}`).toMatchObject({ status: 200, body });
       }
     }
+    if (application) expect(await withCart(application.credentials[region], readCart)).toEqual(application.cart);
   }
 
   it('serves all data in the added region, and accepts the cursors and session tokens of both regions', async () => {
@@ -110,6 +113,13 @@ describe.each(recorded('hosts'))('the deployment in %s', (at) => {
     expect((await regions.retriedRequest('us-b', expected.retry)).status).toBe(200);
     await expectAllData('us');
   });
+
+  it.runIf(application)("merges a new update with the recorded ones, through the application's credential", () =>
+    withCart(application!.credentials.us, async (cart) => {
+      await patiently(() => cart.update({ user: 'ann', item: 'emma', fields: { quantity: 9 } }));
+      expect(await readCart(cart)).toEqual({ ...application!.cart, emma: { ...application!.cart['emma'], quantity: 9 } });
+    }),
+  );
 
   it('replicates in both directions without a new link', async () => {
     await start('eu');

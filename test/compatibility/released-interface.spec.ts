@@ -53,14 +53,14 @@ describe('programs written against a release', () => {
 
 describe('the records', () => {
   it.each([
-    ['settings-and-calls.txt', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d']],
-    ['routes.json', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d']],
+    ['settings-and-calls.txt', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d', '797764cc']],
+    ['routes.json', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d', '797764cc']],
     ['exported-names.txt', ['db38a0a', '32770e2']],
-    ['admin-routes.json', ['4ea50b27', 'ea14239d']],
-    ['commands.json', ['4ea50b27', 'ea14239d']],
-    ['package-exports.txt', ['4ea50b27', 'ea14239d']],
-    ['declarations.txt', ['4ea50b27', 'ea14239d']],
-    ['hosts/expected.json', ['4ea50b27', 'ea14239d']],
+    ['admin-routes.json', ['4ea50b27', 'ea14239d', '797764cc']],
+    ['commands.json', ['4ea50b27', 'ea14239d', '797764cc']],
+    ['package-exports.txt', ['4ea50b27', 'ea14239d', '797764cc']],
+    ['declarations.txt', ['4ea50b27', 'ea14239d', '797764cc']],
+    ['hosts/expected.json', ['4ea50b27', 'ea14239d', '797764cc']],
   ])('include %s of %j', (file, releases) =>
     expect(recorded(file)).toEqual(
       expect.arrayContaining(releases.map((release) => `test/compatibility/releases/${release}/${file}`)),
@@ -68,7 +68,7 @@ describe('the records', () => {
   );
 
   it('cannot be written again, however the commit was abbreviated', () => {
-    for (const release of ['8aafa1c', '4ea50b27', 'ea14239d'])
+    for (const release of ['8aafa1c', '4ea50b27', 'ea14239d', '797764cc'])
       expect(() => requireUnrecorded(release.padEnd(40, '0'))).toThrow(`test/compatibility/releases/${release}`);
     expect(() => requireUnrecorded('0'.repeat(40))).not.toThrow();
   });

@@ -19,6 +19,13 @@ const INTERNAL: readonly string[] = [
   // The classes behind `requestServices` in a test had these helpers and caches, which are not part of `RequestServices`.
   ...['call', 'lookUp', 'lookUpOne', 'orLastAnswer'].map((name) => `requestServices().${name}: is gone`),
   ...['lastFilms', 'lastFilmLists', 'lastRows', 'lastRowFilms'].map((name) => `.${name}: is gone`),
+  // Only `ZonedCache` constructs a `CacheApp`. The package does not export its `Topology`.
+  '.connection.close(argument 1): changed from string to Failure',
+  // Only Nest constructs `RowEvents`. The package exports neither `AccessControl` nor `Readiness`.
+  'RowEvents(argument 6).unavailableReason: is now required',
+  ...['6).obstacle', '8).obstacle', '8).podObstacle'].map((member) => `RowEvents(argument ${member}: is gone`),
+  // Only the node's region code reads the ring of a linked region.
+  '.ring.hasUpdates: is gone',
 ];
 
 let today: string;

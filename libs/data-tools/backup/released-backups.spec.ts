@@ -32,7 +32,8 @@ beforeEach(() => {
 afterEach(() => fs.rmSync(scratch, { recursive: true }));
 
 describe('a backup of a release', () => {
-  it('is there', () => expect(releases).toEqual(expect.arrayContaining(['786b550', '8aafa1c', '4ea50b27', 'ea14239d'])));
+  it('is there', () =>
+    expect(releases).toEqual(expect.arrayContaining(['786b550', '8aafa1c', '4ea50b27', 'ea14239d', '797764cc'])));
 
   it('opens with its key if it is encrypted', async () => {
     const keyFile = path.join(scratch, 'key');
@@ -70,7 +71,7 @@ describe('a backup of a release', () => {
       const [point, table] = name.split(' ') as [keyof typeof times, string];
       found[name] = [];
       await exportTable(
-        table,
+        table === 'cart' ? { list: table } : table,
         { backup, atMs: times[point] },
         { ...plainOutput((line) => found[name]!.push(JSON.parse(line))), warn: () => {} },
       );
