@@ -3,6 +3,7 @@
 Arguments: the names of two TAP devices to create, and the round-trip time in ms. Prints "up" once the devices exist.
 """
 import contextlib
+import errno
 import fcntl
 import os
 import select
@@ -32,7 +33,10 @@ in_flight = deque()
 while True:
     wait_s = max(0, in_flight[0][0] - time.monotonic()) if in_flight else None
     for device in select.select([left, right], [], [], wait_s)[0]:
-        in_flight.append((time.monotonic() + delay_s, other_end[device], os.read(device, 65536)))
+        try:
+            in_flight.append((time.monotonic() + delay_s, other_end[device], os.read(device, 65536)))
+        except OSError as error:
+            sys.exit(0 if error.errno == errno.EBADFD else error)  # EBADFD means that the host was destroyed.
     while in_flight and in_flight[0][0] <= time.monotonic():
         _, device, frame = in_flight.popleft()
         with contextlib.suppress(OSError):  # The device is down.

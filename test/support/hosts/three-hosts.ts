@@ -10,8 +10,9 @@ import type { Host } from './host.js';
 /**
  * The hosts are removed when the test ends.
  * @param data the name of each host's data directory
+ * @param roundTripMs between any two hosts; see `whyNoDelays`
  */
-export async function threeHosts(data = 'data') {
+export async function threeHosts(data = 'data', roundTripMs = 0) {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-hosts-'));
   const installed = await installPackage();
   // The hosts cannot reach a registry, so the pinned Node is downloaded first.
@@ -24,7 +25,7 @@ export async function threeHosts(data = 'data') {
   }, 120_000);
   const { TRIPTYCH_WORKERS: _, XDG_CONFIG_HOME: __, PATH, ...rest } = installed.environment;
   const environment = { ...rest, PATH: `${installed.project}/node_modules/.bin:${PATH}`, TRIPTYCH_WARM_UP: 'off' };
-  const add = (name: string): Promise<Host> => network.add(`${name}.example`, environment);
+  const add = (name: string): Promise<Host> => network.add(`${name}.example`, environment, roundTripMs / 2);
   const [a, b, c, laptop] = [await add('a'), await add('b'), await add('c'), await add('laptop')];
 
   const start = (on: Host, ...words: string[]) => on.start('triptych', ...words, ...(on === laptop ? [] : ['--data', data]));
