@@ -95,6 +95,16 @@ describe('a drain', () => {
     expect(await accepts()).toBe(false);
   });
 
+  it('closes a port that opens after an operator has requested it', async () => {
+    await gateway.close();
+    gateway = await testGateway({ drain: new Drain(systemClock, { graceMs: 100, timeoutMs: 1500 }) });
+    const listener = gateway.app.get(Listener);
+    await listener.retire(0);
+    port = await listener.listen(gateway.app, { host: '127.0.0.1', port: 0 });
+    await until(() => !gateway.app.getHttpServer().listening);
+    expect(await accepts()).toBe(false);
+  });
+
   it('closes idle connections after the grace period', async () => {
     await ask('/health/ready');
     begin();

@@ -26,6 +26,8 @@ export class Listener {
     const server = (this.#server = app.getHttpServer() as HttpServer);
     this.#extraSockets = await listenOnSharedPort(server, address, (options) => app.listen(options));
     this.#share = new PortShare(server, this.#extraSockets);
+    // An operator may have drained the gateway during its warm-up.
+    void this.#notice?.then(() => this.drain(server));
     return (server.address() as AddressInfo).port;
   }
 
