@@ -145,7 +145,8 @@ it('shows no earlier rows if the access policy fails', async () => {
 
 it('keeps the rows that depend on favorites while a drill delays the favorites service', async () => {
   const { ask, layer } = await setUp(3);
-  layer.registry.faults.add({ service: 'favorites', share: 1, delayMs: 80, fail: false, requests: 'all' });
+  const { faults } = layer.registry;
+  faults.add({ service: 'favorites', share: 1, delayMs: 80, fail: false, requests: 'all' });
   expect(ask().value!.degraded).toEqual([]);
 });
 
