@@ -11,6 +11,7 @@ import { PORTS_PER_WORKER } from '@app/host';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { failuresText, inParallel, p99, runOpenLoop, send } from '../../test/support/load/timed-load.js';
 import { LOOPBACK } from '../../test/support/hosts/launcher.js';
+import { StallWitness } from '../../test/support/stall-witness.js';
 import type { Bench } from '../bench.js';
 import { untilNone } from '../cluster-state.js';
 import { fillStore } from '../filled-stores.js';
@@ -18,6 +19,7 @@ import { type Finding, median, prose } from '../report.js';
 import { anonymousBytes, cpuMicroseconds } from '../system-counters.js';
 import { CheckedLoad, type CheckedRequest } from './checked-load.js';
 import { EventStreams } from './event-streams.js';
+import { FailureLog, type SentRequest } from './failure-log.js';
 import { type Levels, stillGrowing, trendsOf } from './leveling.js';
 import { LimitedHost } from './limited-host.js';
 import { dropFromCache } from '../control-group.js';
@@ -131,30 +133,31 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
   const lagAdds = (WINDOWS_UNTIL_LOOKUP * seconds * perSecond) / 4;
   const load = new CheckedLoad({ users, watchedUsers: STREAMS, lagAdds }, random);
   const streams = new EventStreams(STREAMS, anyUrl);
-  const faults = new Faults(hosts, (seconds * 1_000) / 3);
+  const faults = new Faults(hosts, (seconds * 1_000) / 3, log);
   const windows: Window[] = [];
-  const failures: string[] = [];
+  const failures = new FailureLog(await StallWitness.start(), log);
   const beganMs = performance.now();
   try {
     while (windows.length < count) {
       if (windows.length % WINDOWS_PER_FAULT === WINDOWS_PER_FAULT - 1) faults.startNext();
       const fault = faults.current;
       const requests: CheckedRequest[] = [];
-      const sentTo: { host: LimitedHost; signals: number }[] = [];
+      const sentTo: (SentRequest & { host: LimitedHost; signals: number })[] = [];
       const result = await runOpenLoop({
         perSecond,
         seconds,
         next: (index) => {
           const request = (requests[index] = load.next());
           const host = anyHost();
-          sentTo[index] = { host, signals: host.signals };
+          const what = `${request.method} ${request.path} at ${host.zone}`;
+          sentTo[index] = { host, signals: host.signals, what, sentMs: Date.now(), fault: faults.current };
           return { method: request.method, url: host.url + request.path };
         },
         onResponse: (index, failure) => {
           requests[index]!.settle?.(failure);
           // If the host was killed or frozen during the request, a device would repeat the request in another zone.
           const { host, signals } = sentTo[index]!;
-          if (failure !== null && host.signals === signals) failures.push(failure);
+          if (failure !== null && host.signals === signals) failures.add(failure, sentTo[index]!);
         },
       });
       const usage = hosts.map(({ pid, storeDirectory }) => ({
@@ -188,7 +191,7 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
     streams.stop();
   }
   await lookUpRemaining(load, anyUrl);
-  return { windows, faults: faults.started, failures, load };
+  return { windows, faults: faults.started, failures: await failures.reasons(), load };
 }
 
 /** Injects one fault at a time. The first host is never killed, so that a leak in that host accumulates over the whole run. */
@@ -200,6 +203,7 @@ class Faults {
   constructor(
     private readonly hosts: readonly LimitedHost[],
     private readonly downMs: number,
+    private readonly log: Bench['log'],
   ) {}
 
   /** Does nothing if the cluster has not recovered from the previous fault. */
@@ -209,7 +213,6 @@ class Faults {
     const round = number >> 1;
     const kind = number === 2 ? 'lost disk' : number % 2 === 0 ? 'kill' : 'freeze';
     const host = this.hosts[kind === 'freeze' ? round % this.hosts.length : 1 + (round % (this.hosts.length - 1))]!;
-    this.current = `${kind} ${host.zone}`;
     this.#recovery = this.#inject(kind, host);
     // `untilOver` reports the failure.
     this.#recovery.catch(() => {});
@@ -221,13 +224,20 @@ class Faults {
   }
 
   async #inject(kind: 'kill' | 'freeze' | 'lost disk', host: LimitedHost): Promise<void> {
+    const enter = (stage: string): void => {
+      this.current = `${kind} ${host.zone}, ${stage}`;
+      this.log(`${new Date().toISOString()} ${this.current}`);
+    };
+    enter('down');
     if (kind === 'freeze') host.signal('SIGSTOP');
     else await host.stop('SIGKILL');
     if (kind === 'lost disk') rmSync(host.storeDirectory, { recursive: true });
     await delay(this.downMs);
+    enter('returning');
     if (kind === 'freeze') host.signal('SIGCONT');
     else host.start();
     await host.untilRecovered();
+    enter('over');
     this.current = null;
   }
 }
@@ -286,7 +296,7 @@ function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures
   const summary = prose`Three hosts with ${size.soakMemoryMb} MB of memory and a ${tableMb} MB table served ${size.soakPerSecond}
     requests per second for ${size.soakMinutes} minutes, through ${faults} faults.
     ${growing.length === 0 ? 'Memory, file descriptors, disk use and p99 leveled off' : `These kept growing: ${growing.join(', ')}`}.
-    Lost adds: ${load.lost.length}.`;
+    No request is retried, and those in flight at a host that is killed or frozen are not counted. Lost adds: ${load.lost.length}.`;
   return {
     name: 'Soak',
     summary,

@@ -167,8 +167,12 @@ export function send(
   });
 }
 
-/** Returns the code of a problem document, or the start of any other body. */
-const codeOf = (body: string): string => /"code":"(\w+)"/.exec(body)?.[1] ?? body.slice(0, 80);
+/** Returns the code of a problem document and its `why`, or the start of any other body. */
+function codeOf(body: string): string {
+  const code = /"code":"(\w+)"/.exec(body)?.[1] ?? body.slice(0, 80);
+  const why = /"why":"([\w-]+)"/.exec(body)?.[1];
+  return why === undefined ? code : `${code} ${why}`;
+}
 
 export function failuresText(failures: readonly string[]): string {
   const counts = new Map<string, number>();
