@@ -14,9 +14,13 @@ const SIZES = {
   inFlight: [64, 8],
   /** The number of lists that are read, and also the number that are added to. */
   users: [500, 20],
-  /** The larger user count and the fixed request rate of the comparison with PostgreSQL. */
+  /** The number of lists in `duet` and `housekeeping`. */
   comparedUsers: [100_000, 100],
-  comparedPerSecond: [300, 50],
+  /** The rate at which `cross-zone` measures traffic. It must leave the processes that delay the packets enough CPU time. */
+  comparedPerSecond: [100, 50],
+  /** The most hosts in `scaling`, a multiple of three, and the number of lists. */
+  scaledHosts: [12, 6],
+  scaledUsers: [50_000, 100],
   /** The rounds of each case in `duet`, and the workers of its hosts. Halving the error takes four times the rounds. */
   duetRounds: [20, 2],
   duetWorkers: [1, 1],
@@ -31,25 +35,18 @@ const SIZES = {
   /** The rate of `home`, and the duration of each of its cases. */
   pagesPerSecond: [100, 20],
   pageSeconds: [30, 1],
-  /** The most drills that `drills` runs. */
-  drills: [Infinity, 1],
   nodesPerZone: [2, 1],
   /** Zones in the clusters of the parts that need no failover. */
   ownZones: [3, 1],
-  /** How long a replica is down. */
-  awaySeconds: [60, 1],
   addsPerSecond: [500, 50],
-  /**
-   * The combined rate of all users except the noisy one. It is a tenth of the peak on two cores, so that a busy machine can still
-   * serve it.
-   */
+  /** The rate of adds before each restart in `large-node`. */
   othersPerSecond: [100, 20],
   starts: [3, 1],
   /** How long a cluster is left without requests before its CPU is measured, and how long it is measured. */
-  quietSeconds: [120, 2],
-  /** The layout of the cluster in `many-nodes`. */
+  quietSeconds: [60, 2],
+  /** The layout of the cluster in `many-nodes`. With 48 nodes, reconnecting after the kill saturates two cores. */
   manyZones: [6, 3],
-  manyNodesPerZone: [8, 1],
+  manyNodesPerZone: [4, 1],
   favorites: [1_000_000, 2_000],
   /** The number of favorites per store node in the two `large-node` clusters. If the numbers are equal, only one is measured. */
   smallNodeFavorites: [1_000_000, 2_000],
@@ -59,16 +56,9 @@ const SIZES = {
   /** The favorites on each host of the soak, and the memory that the host may use. The table must be the larger. */
   soakFavorites: [1_600_000, 2_000],
   soakMemoryMb: [512, 512],
-  /** The number of users in the two clusters that are compared. Each user has one favorite. */
-  fewUsers: [1_000, 20],
-  manyUsers: [1_000_000, 200],
   followedOwners: [100_000, 200],
   /** The size of the catalog that is compared with the sample films. */
   catalogFilms: [100_000, 500],
-  /**
-   * The wait before memory is measured. A process starts to release memory after five idle minutes, which takes half a minute.
-   */
-  idleSeconds: [360, 0],
 } as const;
 type SizeName = keyof typeof SIZES;
 export type BenchSize = Readonly<Record<SizeName, number>>;
@@ -87,13 +77,17 @@ export interface BenchOptions {
 const optionOf = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
 const NAMES = Object.keys(SIZES) as SizeName[];
-export const SIZE_OPTIONS: readonly string[] = NAMES.map((name) => `--${optionOf(name)}`);
+/** Released options that no part reads. They are accepted and ignored. */
+const RETIRED = ['awaySeconds', 'drills', 'fewUsers', 'manyUsers', 'idleSeconds'];
+const flagOf = (name: string): string => `--${optionOf(name)}`;
+export const USED_SIZE_OPTIONS: readonly string[] = NAMES.map(flagOf);
+export const SIZE_OPTIONS: readonly string[] = [...NAMES, ...RETIRED].map(flagOf);
 
-/** @param args `--seconds 3 --many-users 1000 --only start,disk --small --write --json file` */
+/** @param args `--seconds 3 --users 1000 --only start,disk --small --write --json file` */
 export function benchOptions(args: readonly string[]): BenchOptions {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean' } as const;
-  const named = Object.fromEntries(NAMES.map((name) => [optionOf(name), text]));
+  const named = Object.fromEntries([...NAMES, ...RETIRED].map((name) => [optionOf(name), text]));
   const { values } = parseArgs({
     args: [...args],
     options: { only: text, json: text, against: text, write: flag, small: flag, ...named },

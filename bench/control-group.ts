@@ -2,16 +2,22 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { lacks } from '../test/support/capability.js';
 
 const ROOT = '/sys/fs/cgroup';
 /** The period is short, so that the pauses of a throttled process stay below its peers' timeouts. */
 const PERIOD_US = 20_000;
+
+/** The share of the machine that all CPU quotas together may use. The rest is for the load generator. */
+export const MACHINE_SHARE = 0.6;
 
 /** The contents of the files that set a limit. */
 type Settings = Readonly<Record<string, string | number>>;
 
 export class ControlGroup {
   readonly #group: string;
+  /** The group of this process. */
+  readonly #origin: string;
 
   /** Unlike a heap limit, this one includes the cached pages of the table. */
   static withMemory(name: string, bytes: number): ControlGroup {
@@ -42,11 +48,12 @@ export class ControlGroup {
   private constructor(name: string, controller: string, version1: Settings, version2: Settings) {
     const own = readFileSync('/proc/self/cgroup', 'utf8');
     const ownOfVersion1 = new RegExp(`^\\d+:(?:\\w+,)*${controller}(?:,\\w+)*:(.*)$`, 'm').exec(own)?.[1];
-    // In version 2, a group that has processes cannot limit its children, so the new group is a sibling.
-    const parent =
+    this.#origin =
       ownOfVersion1 === undefined
-        ? path.join(ROOT, path.dirname(/^0::(.*)$/m.exec(own)?.[1] ?? '/'))
+        ? path.join(ROOT, /^0::(.*)$/m.exec(own)?.[1] ?? '/')
         : path.join(ROOT, controller, ownOfVersion1);
+    // In version 2, a group that has processes cannot limit its children, so the new group is a sibling.
+    const parent = ownOfVersion1 === undefined && path.resolve(this.#origin) !== ROOT ? path.dirname(this.#origin) : this.#origin;
     this.#group = path.join(parent, `triptych-${process.pid}-${name}`);
     try {
       mkdirSync(this.#group);
@@ -58,7 +65,7 @@ export class ControlGroup {
   }
 
   add(pid: number): this {
-    writeFileSync(path.join(this.#group, 'cgroup.procs'), String(pid));
+    move(pid, this.#group);
     return this;
   }
 
@@ -72,9 +79,39 @@ export class ControlGroup {
     return (readFileSync(path.join(this.#group, 'cgroup.procs'), 'utf8').match(/\d+/g) ?? []).map(Number);
   }
 
-  /** @throws Error if a process is still under the limit */
+  /** Any process that is still in the group continues without the limit. */
   remove(): void {
+    for (const pid of this.pids()) move(pid, this.#origin);
     rmdirSync(this.#group);
+  }
+}
+
+/** Ignores a process that has exited. */
+function move(pid: number, group: string): void {
+  try {
+    writeFileSync(path.join(group, 'cgroup.procs'), String(pid));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
+}
+
+export const lacksControlGroups = (): boolean => lacks('cgroups', process.getuid?.() === 0 ? null : 'only root can create them');
+
+/** Limits each server during `work`. The processes of a server, and those that they start, share one quota. */
+export async function withCpuQuota<T>(
+  servers: readonly (readonly number[])[],
+  cores: number,
+  work: () => Promise<T>,
+): Promise<T> {
+  const groups: ControlGroup[] = [];
+  try {
+    for (const pids of servers) {
+      groups.push(ControlGroup.withCpu(String(pids[0]), cores));
+      for (const pid of pids) groups.at(-1)!.add(pid);
+    }
+    return await work();
+  } finally {
+    for (const group of groups) group.remove();
   }
 }
 

@@ -19,6 +19,8 @@ export interface Hosts extends Server {
   readonly directories: readonly string[];
   /** Returns the state of a host's first store node. */
   state(index: number): Promise<StoreState>;
+  /** Adds a host to each zone, and resolves once the rows have moved. `urls` and `directories` grow in place. */
+  grow(): Promise<void>;
   /** Stops a host, calls `meanwhile`, and starts the host again. Resolves once it is ready. */
   restart(index: number, meanwhile?: () => unknown): Promise<void>;
 }
@@ -30,13 +32,8 @@ export async function startHosts(
 ): Promise<Hosts> {
   const env = { TRIPTYCH_LOG_LEVEL: 'error', ...process.env, TRIPTYCH_DRAIN_MS: '0' };
   const launcher = new Launcher({ programs, env });
-  const firstPort = await freePortBlock(LOOPBACK, ZONES.length * workers * PORTS_PER_WORKER);
-  const plans = ZONES.map((zone, index): HostPlan => ({
-    data: path.join(directory, name, zone),
-    zone,
-    port: firstPort + index * workers * PORTS_PER_WORKER,
-    workers,
-  }));
+  const plans: HostPlan[] = [];
+  const [urls, directories]: [string[], string[]] = [[], []];
   const children: ChildProcess[] = [];
   const start = (index: number): void => {
     children[index] = launcher.spawn(launcher.serveCommand(plans[index]!.data), { stdio: 'inherit' });
@@ -45,7 +42,23 @@ export async function startHosts(
   const untilReady = ({ port }: HostPlan): Promise<void> => untilHealthy(port, { timeoutMs: READY_WITHIN_MS });
   const server: Hosts = {
     name,
-    directories: plans.map(({ data }) => data),
+    directories,
+    async grow() {
+      const step = plans.length / ZONES.length;
+      const firstPort = await freePortBlock(LOOPBACK, ZONES.length * workers * PORTS_PER_WORKER);
+      for (const [index, zone] of ZONES.entries()) {
+        const data = path.join(directory, name, step === 0 ? zone : `${zone}${step + 1}`);
+        const plan = { data, zone, port: firstPort + index * workers * PORTS_PER_WORKER, workers };
+        plans.push(plan);
+        urls.push(urlOf(plan.port));
+        directories.push(data);
+        await launcher.enroll(plan, plans[0]!.data);
+        start(plans.length - 1);
+      }
+      if (workers > 1) await server.triptych('status', '--wait=5m');
+      await Promise.all(plans.map(untilReady));
+      if (step > 0) await server.triptych('status', '--wait=15m');
+    },
     state: (index) => launcher.storeState(plans[index]!),
     async restart(index, meanwhile) {
       await ended(children[index]!, () => children[index]!.kill());
@@ -54,17 +67,12 @@ export async function startHosts(
       await untilReady(plans[index]!);
     },
     triptych: (...args) => launcher.triptych(...args, '--data', plans[0]!.data),
-    urls: plans.map(({ port }) => urlOf(port)),
+    urls,
     pids: () => ({ hosts: children.map(({ pid }) => pid!) }),
     stop: async () => void (await Promise.all(children.map((child) => ended(child, () => child.kill())))),
   };
   try {
-    for (const [index, plan] of plans.entries()) {
-      await launcher.enroll(plan, plans[0]!.data);
-      start(index);
-    }
-    if (workers > 1) await server.triptych('status', '--wait=5m');
-    await Promise.all(plans.map(untilReady));
+    await server.grow();
     return server;
   } catch (error) {
     await server.stop();

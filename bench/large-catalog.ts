@@ -108,6 +108,7 @@ export async function largeCatalog(bench: Bench): Promise<Finding> {
         times as much CPU for a title, ${ratioOf('CPU per search with a typo')} times with a typo, and
         ${ratioOf('CPU per search for three letters')} times for three letters. A home page costs
         ${ratioOf('CPU per home page')} times as much.`,
+      failures,
       how: [
         `Two clusters with one store node per zone hold the sample films and ${count} generated films. One gateway of each is restarted`,
         `${starts} times, and then serves each kind of request in ${rounds} interleaved rounds of ${seconds / 2} s. CPU includes the store nodes.`,

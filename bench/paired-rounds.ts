@@ -21,10 +21,3 @@ export async function pairedRounds<Side, Result>(
 /** Returns the second side's value relative to the first side's, for each round. */
 export const ratiosByRound = ([first, second]: Pair<readonly number[]>): number[] =>
   second.map((value, round) => value / first[round]!);
-
-/** Formats the interquartile range, which is the whole range if there are fewer than four values. */
-export function interquartileRange(values: readonly number[]): string {
-  const sorted = values.toSorted((a, b) => a - b);
-  const quarter = Math.floor(sorted.length / 4);
-  return `${sorted[quarter]!.toFixed(2)} to ${sorted.at(-1 - quarter)!.toFixed(2)}`;
-}

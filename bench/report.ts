@@ -3,17 +3,6 @@ import { failuresText } from '../test/support/load/timed-load.js';
 
 const FAILED = 'Failed requests to Triptych';
 
-export interface Measurement {
-  readonly cpuUsPerRequest: number;
-  /** CPU per request by role, such as gateways or stores. */
-  readonly cpuUsByRole: Readonly<Record<string, number>>;
-  readonly requestsPerSecond: number;
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-  readonly requests: number;
-  readonly failures: readonly string[];
-}
-
 export interface GoalFigure {
   readonly what: string;
   readonly value: number | null;
@@ -33,10 +22,7 @@ export interface Finding {
   /** The method in full. */
   readonly how: string;
   readonly goals: readonly GoalFigure[];
-  /**
-   * The reason for each request that Triptych failed, if the part claims that none fails. A part makes no such claim if it saturates
-   * the servers.
-   */
+  /** The reason for each request that Triptych failed. Absent if the part sends no HTTP requests. */
   readonly failures?: readonly string[];
   /** The detailed results. */
   readonly table: Table;
@@ -97,7 +83,7 @@ export function prose(texts: TemplateStringsArray, ...values: readonly (string |
   return String.raw({ raw: texts }, ...formatted).replace(/\n\s*/g, ' ');
 }
 
-function markdownOf([heads = [], ...lines]: Table): string {
+export function markdownOf([heads = [], ...lines]: Table): string {
   const line = (cells: readonly (string | number)[]): string =>
     `| ${cells.map((cell) => (typeof cell === 'number' ? rounded(cell) : cell)).join(' | ')} |`;
   return [line(heads), `|${'---|'.repeat(heads.length)}`, ...lines.map(line)].join('\n');

@@ -5,70 +5,60 @@
  * A part is skipped if a server that it needs, such as PostgreSQL, is not installed. It fails instead if TRIPTYCH_REQUIRE names the server.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { answerHelp } from '@app/terminal';
-import { backupCost } from './backup-cost.js';
-import { batchCost } from './batch-cost.js';
 import type { Bench } from './bench.js';
-import { type BenchOptions, benchOptions, SIZE_OPTIONS } from './bench-size.js';
-import { cacheClient } from './cache-client.js';
+import { type BenchOptions, benchOptions, USED_SIZE_OPTIONS } from './bench-size.js';
 import { cachedLists } from './cached-lists.js';
-import { catchUp } from './catch-up.js';
-import { comparison } from './comparison/comparison.js';
 import { diskPerFavorite } from './disk-per-favorite.js';
-import { drills } from './drills.js';
 import { duet } from './duet/duet.js';
 import { followers } from './followers.js';
 import { homePages } from './home-pages.js';
 import { housekeeping } from './housekeeping/housekeeping.js';
-import { idleHosts, manyNodes } from './idle.js';
 import { largeCatalog } from './large-catalog.js';
 import { largeNode } from './large-node/large-node.js';
-import { noisyUser } from './noisy-user.js';
-import { withAllResults, withSomeResults } from './performance-page.js';
+import { manyNodes } from './many-nodes.js';
+import { publish, SECTIONS } from './performance-page.js';
 import { rebuildLatency, rebuildTime } from './rebuilds.js';
 import { regions } from './regions.js';
 import { type BenchReport, brokenClaims, type Finding, findingText, goalTable, summaryText } from './report.js';
-import { requestCosts } from './request-costs.js';
+import { scaling } from './scaling.js';
 import { soak } from './soak/soak.js';
 import { startTime } from './start-time.js';
 import { whyNoCounters } from './system-counters.js';
-import { users } from './users.js';
 import { workers } from './workers.js';
 import { crossZone } from './zones/cross-zone.js';
 import { failover } from './zones/failover.js';
 
-type Parts = Readonly<Record<string, (bench: Bench) => Promise<Finding | null>>>;
+type Part = (bench: Bench) => Promise<Finding | null>;
 
-const PARTS: Parts = {
+const PUBLISHED: Readonly<Record<keyof typeof SECTIONS, Part>> = {
   failover,
   'cross-zone': crossZone,
-  postgres: comparison,
-  load: requestCosts,
+  duet,
+  scaling,
+  workers,
   home: homePages,
   housekeeping,
-  'catch-up': catchUp,
-  drills,
-  start: startTime,
-  idle: idleHosts,
-  'many-nodes': manyNodes,
+  'large-node': largeNode,
   disk: diskPerFavorite,
-  users,
-  batch: batchCost,
+  'many-nodes': manyNodes,
+  regions,
   followers,
   catalog: largeCatalog,
-  'noisy-user': noisyUser,
-  backup: backupCost,
-  regions,
-  'large-node': largeNode,
-  cache: cacheClient,
   'cached-lists': cachedLists,
+  soak,
 };
-/** These parts run only if `--only` names them. */
-const ON_REQUEST: Parts = { duet, 'rebuild-time': rebuildTime, 'rebuild-latency': rebuildLatency, soak, workers };
+const PARTS: Readonly<Record<string, Part>> = {
+  ...PUBLISHED,
+  'rebuild-time': rebuildTime,
+  'rebuild-latency': rebuildLatency,
+  start: startTime,
+};
+const DEFAULT_PARTS = Object.keys(PUBLISHED).filter((name) => name !== 'soak');
 
 // This file is dist/apps/bench/run.js.
 const programs = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
@@ -85,8 +75,8 @@ const whyNoSyncs = (): string | null =>
 
 /** Parses the command line. Prints the usage and exits with code 2 if it is invalid. */
 function optionsOrExit(): BenchOptions {
-  const parts = Object.keys({ ...PARTS, ...ON_REQUEST });
-  const usage = `Usage: npm run bench -- [--only ${parts.join(',')}] [--write] [--json FILE] [--against CLONE] [--small]\n  ${SIZE_OPTIONS.join(' N  ')} N`;
+  const parts = Object.keys(PARTS);
+  const usage = `Usage: npm run bench -- [--only ${parts.join(',')}] [--write] [--json FILE] [--against CLONE] [--small]\n  ${USED_SIZE_OPTIONS.join(' N  ')} N`;
   answerHelp(usage);
   try {
     const options = benchOptions(process.argv.slice(2));
@@ -117,15 +107,27 @@ async function main(): Promise<void> {
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
   const findings: BenchReport['findings'][number][] = [];
   const [skipped, failed]: [string[], string[]] = [[], []];
-  const parts =
-    only === null ? Object.entries(PARTS) : Object.entries({ ...PARTS, ...ON_REQUEST }).filter(([name]) => only.includes(name));
-  for (const [name, part] of parts) {
+  const names = [...new Set(only ?? DEFAULT_PARTS)];
+  const unfinished = new Set(names);
+  process.once('exit', () => {
+    if (write && unfinished.size > 0) log(`to finish, run: npm run bench -- --write --only ${[...unfinished].join(',')}`);
+  });
+  const machine = `Measured on ${availableParallelism()} cores with Node ${process.version}.`;
+  for (const name of names) {
     const startMs = performance.now();
     // A failure does not prevent the other parts from running.
     try {
-      const finding = await part(bench);
-      if (finding === null) skipped.push(name);
-      else findings.push({ ...finding, tookSeconds: Math.round((performance.now() - startMs) / 1_000) });
+      const finding = await PARTS[name]!(bench);
+      if (finding === null) {
+        skipped.push(name);
+        continue;
+      }
+      findings.push({ ...finding, tookSeconds: Math.round((performance.now() - startMs) / 1_000) });
+      // Failed requests are published too.
+      if (write && name in SECTIONS) publish(root, { text: summaryText(finding), machine });
+      const [broken] = brokenClaims([finding]);
+      if (broken === undefined) unfinished.delete(name);
+      log(`${name} took ${findings.at(-1)!.tookSeconds} s${broken === undefined ? '' : `; failed requests in ${broken}`}`);
     } catch (error) {
       failed.push(`${name}: ${(error as Error).message}`);
       log(`failed: ${failed.at(-1)}`);
@@ -152,18 +154,6 @@ async function main(): Promise<void> {
   if (broken.length > 0) log(['failed requests:', ...broken].join('\n  '));
   // A small run may share its machine with other tests. claims.load-spec.ts checks its failures on an idle one.
   if (broken.length > 0 && !isSmall) process.exitCode = 1;
-  if (write && failed.length > 0) log('the results were not written, because a part failed');
-  else if (write) writeDocs(report, only === null);
-}
-
-function writeDocs(report: BenchReport, isComplete: boolean): void {
-  const file = path.join(root, 'docs', 'reference', 'benchmarks.md');
-  const results = {
-    machine: `Measured on ${report.cpus} cores with Node ${report.node}.`,
-    sections: report.findings.map(summaryText),
-  };
-  const page = readFileSync(file, 'utf8');
-  writeFileSync(file, isComplete ? withAllResults(page, results, report.skipped) : withSomeResults(page, results));
 }
 
 const jsonOf = (report: BenchReport): string => `${JSON.stringify(report, null, 2)}\n`;

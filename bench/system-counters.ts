@@ -13,12 +13,23 @@ export const cpuMicroseconds = (pid: number): number => cpuIn(readIfThere(`/proc
 export const threadCpuMicroseconds = (pid: number): [number, number][] =>
   readdirSync(`/proc/${pid}/task`).map((thread) => [Number(thread), cpuIn(readIfThere(`/proc/${pid}/task/${thread}/stat`))]);
 
-/** Returns the children of a process, their children, and so on. A process comes before its children. */
-export function descendantsOf(pid: number): number[] {
+/** Returns the processes, their children, and so on. A process comes before its children. */
+export function withDescendants(pids: readonly number[]): number[] {
   const all = readdirSync('/proc').flatMap((name) => (/^\d+$/.test(name) ? Number(name) : []));
   const children = Map.groupBy(all, (one) => Number(/^PPid:\t(\d+)/m.exec(readIfThere(`/proc/${one}/status`))?.[1]));
-  const below = (parent: number): number[] => (children.get(parent) ?? []).flatMap((child) => [child, ...below(child)]);
-  return below(pid);
+  const family = (pid: number): number[] => [pid, ...(children.get(pid) ?? []).flatMap(family)];
+  return pids.flatMap(family);
+}
+
+/** Returns a function that reports how busy all cores have been since this call, from 0 to 1. */
+export function machineUse(): () => number {
+  // The fields are user, nice, system, idle, iowait, irq, softirq and steal.
+  const ticks = (): number[] => readFileSync('/proc/stat', 'utf8').split(/\s+/, 9).slice(1).map(Number);
+  const before = ticks();
+  return () => {
+    const spent = ticks().map((count, field) => count - before[field]!);
+    return 1 - (spent[3]! + spent[4]!) / spent.reduce((sum, count) => sum + count);
+  };
 }
 
 function cpuIn(stat: string, withChildren = false): number {

@@ -3,35 +3,33 @@
  * small CPU quota instead.
  */
 import { availableParallelism } from 'node:os';
-import { failuresText } from '../test/support/load/timed-load.js';
+import { SeededRandom } from '@app/time';
+import { failuresText, type LoadRequest } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
-import { ControlGroup } from './control-group.js';
+import { lacksControlGroups, MACHINE_SHARE, withCpuQuota } from './control-group.js';
 import { pairedRounds } from './paired-rounds.js';
-import { type Finding, type Measurement, median, prose } from './report.js';
+import { type Finding, median, prose } from './report.js';
 import { startHosts } from './hosts.js';
-import { measureLoad } from './measure-load.js';
-import { descendantsOf, threadCpuMicroseconds } from './system-counters.js';
+import { type Measurement, measureLoad } from './measure-load.js';
+import { threadCpuMicroseconds, withDescendants } from './system-counters.js';
 import type { Server } from './targets.js';
-import { halfAndHalfOf } from './users.js';
 
 const WORKERS = 4;
 const HOSTS = 3;
-/** The workers of the larger cluster may use this share of the machine. The rest is for the load generator. */
-const MACHINE_SHARE = 0.6;
 
-export async function workers(bench: Bench): Promise<Finding> {
+export async function workers(bench: Bench): Promise<Finding | null> {
+  if (lacksControlGroups()) return null;
   const { seconds, rounds, warmSeconds, inFlight, users } = bench.size;
   const quota = Math.min(1, (MACHINE_SHARE * availableParallelism()) / (HOSTS * WORKERS));
   // More would make the gateways shed load.
   const inFlightPerWorker = Math.ceil(inFlight * quota);
   const servers: Server[] = [];
-  const groups: ControlGroup[] = [];
   try {
     for (const count of [1, WORKERS]) {
       bench.log(`starting hosts with ${count} workers`);
       servers.push(await startHosts(bench, `workers-${count}`, count));
     }
-    const hostsOf = (server: Server): number[][] => server.pids()['hosts']!.map((pid) => [pid, ...descendantsOf(pid)]);
+    const hostsOf = (server: Server): number[][] => server.pids()['hosts']!.map((pid) => withDescendants([pid]));
     const loadOf = (server: Server, count: number) => ({
       server: { ...server, pids: () => ({ hosts: hostsOf(server).flat() }) },
       next: halfAndHalfOf(server, users),
@@ -40,16 +38,21 @@ export async function workers(bench: Bench): Promise<Finding> {
     const loads = [loadOf(servers[0]!, 1), loadOf(servers[1]!, WORKERS)] as const;
     // Each process must serve the same number of requests, so that V8 optimizes all of them equally.
     for (const load of loads) await measureLoad(load, inFlight * load.count, warmSeconds * load.count);
-    for (const pid of servers.flatMap(hostsOf).flat()) groups.push(ControlGroup.withCpu(String(pid), quota).add(pid));
 
     const threadsNow = (): Map<number, number>[] =>
       hostsOf(servers[1]!).map((pids) => new Map(pids.flatMap(threadCpuMicroseconds)));
     const before = threadsNow();
-    const [one, many] = await pairedRounds(loads, rounds, async (load, round) => {
-      const measured = await measureLoad(load, inFlightPerWorker * load.count, 2 * seconds);
-      bench.log(`round ${round} of ${rounds}: ${load.server.name}: ${measured.requestsPerSecond.toFixed(0)} per second`);
-      return measured;
-    });
+    const processes = servers
+      .flatMap(hostsOf)
+      .flat()
+      .map((pid) => [pid]);
+    const [one, many] = await withCpuQuota(processes, quota, () =>
+      pairedRounds(loads, rounds, async (load, round) => {
+        const measured = await measureLoad(load, inFlightPerWorker * load.count, 2 * seconds);
+        bench.log(`round ${round} of ${rounds}: ${load.server.name}: ${measured.requestsPerSecond.toFixed(0)} per second`);
+        return measured;
+      }),
+    );
     const shares = threadsNow().map((threads, host) => {
       const used = [...threads].map(([thread, us]) => us - (before[host]!.get(thread) ?? 0));
       return Math.max(...used) / used.reduce((sum, us) => sum + us, 0);
@@ -61,6 +64,7 @@ export async function workers(bench: Bench): Promise<Finding> {
       summary: prose`With every process limited to ${100 * quota}% of a core, three hosts with ${WORKERS} workers serve ${speedup} times
         as many mixed requests as with one. The busiest thread does ${100 * busiest}% of its host's work.`,
       how: `Two clusters of three hosts run in ${rounds} interleaved rounds of ${2 * seconds} s, with ${inFlightPerWorker} requests in flight for each worker of a host.`,
+      failures: [...one, ...many].flatMap(({ failures }) => failures),
       goals: [
         {
           what: `share of its host's work that the busiest thread does, with ${WORKERS} workers`,
@@ -74,7 +78,6 @@ export async function workers(bench: Bench): Promise<Finding> {
     };
   } finally {
     for (const server of servers.reverse()) await server.stop();
-    for (const group of groups) group.remove();
   }
 }
 
@@ -84,3 +87,19 @@ const rowOf = (count: number, rounds: readonly Measurement[]): (string | number)
   median(rounds.map(({ cpuUsPerRequest }) => cpuUsPerRequest)),
   failuresText(rounds.flatMap(({ failures }) => failures)),
 ];
+
+/**
+ * Returns a mixed workload in which each added film is new to its list. Reuse it for all rounds, because a new one would choose
+ * the same users, whose rows are then cached.
+ */
+export function halfAndHalfOf({ urls }: Pick<Server, 'urls'>, count: number): (index: number) => LoadRequest {
+  const random = new SeededRandom(count);
+  const added = new Uint32Array(count);
+  return (index) => {
+    const user = random.below(count);
+    const favorites = `${urls[index % urls.length]}/v1/users/user-${user}/favorites`;
+    return index % 2 === 0
+      ? { method: 'PUT', url: `${favorites}/film-${added[user]!++}` }
+      : { method: 'GET', url: `${favorites}?limit=50` };
+  };
+}

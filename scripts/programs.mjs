@@ -33,9 +33,7 @@ export const PROGRAMS = {
   sim: { 'sim/run': 'test/simulation/store/run.ts' },
   examples: Object.fromEntries(EXAMPLES.map((file) => [`examples/${file.slice(0, -'.ts'.length)}`, `examples/${file}`])),
   bench: {
-    ...Object.fromEntries(
-      ['run', 'hello', 'noisy-load', 'fill-store', 'load-checkpoint'].map((name) => [`bench/${name}`, `bench/${name}.ts`]),
-    ),
+    ...Object.fromEntries(['run', 'fill-store', 'load-checkpoint'].map((name) => [`bench/${name}`, `bench/${name}.ts`])),
     'bench/peer-app': 'bench/comparison/peer-app.ts',
   },
 };

@@ -1,8 +1,8 @@
 /**
- * The favorites API as a Nest team would write it for PostgreSQL or Redis. It has no validation, deadlines, circuit breakers or
+ * The favorites API as a Nest team would write it for PostgreSQL. It has no validation, deadlines, circuit breakers or
  * metrics, all of which a Triptych gateway runs.
  *
- * The arguments are `postgres`, `patroni` or `redis`, the local port that leads to the primary, and optionally the address and the port to
+ * The arguments are `postgres` or `patroni`, the local port that leads to the primary, and optionally the address and the port to
  * listen on. The program prints its own port, and exits when standard input closes.
  */
 import 'reflect-metadata';
@@ -10,16 +10,11 @@ import { Controller, Get, Module, Param, Put, Query } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { readFilms } from '@app/films';
-import type { Favorite } from './peer-favorites.js';
-import { FAILOVER_TIMEOUTS, postgresFavorites } from './postgres-favorites.js';
+import { FAILOVER_TIMEOUTS, type Favorite, postgresFavorites } from './postgres-favorites.js';
 import { homeController } from './postgres-home.js';
-import { redisFavorites } from './redis-favorites.js';
 
 const [database, port, ownAddress = '127.0.0.1', ownPort = '0'] = process.argv.slice(2);
-const favorites =
-  database === 'redis'
-    ? redisFavorites(Number(port))
-    : postgresFavorites(Number(port), database === 'patroni' ? FAILOVER_TIMEOUTS : {});
+const favorites = postgresFavorites(Number(port), database === 'patroni' ? FAILOVER_TIMEOUTS : {});
 const genres = new Map(readFilms().map(({ id, genre }) => [id, genre]));
 
 @Controller('v1/users/:user/favorites')
@@ -37,7 +32,7 @@ class FavoritesController {
   }
 }
 
-@Module({ controllers: [FavoritesController, ...(database === 'redis' ? [] : [homeController(Number(port), readFilms())])] })
+@Module({ controllers: [FavoritesController, homeController(Number(port), readFilms())] })
 class PeerModule {}
 
 // During a failover, logging every failed request would take CPU time from the recovery.

@@ -1,6 +1,5 @@
 /** Favorites in a PostgreSQL table, through a pool and prepared statements. Each request is one statement on the primary. */
 import pg from 'pg';
-import type { Favorite, PeerFavorites } from './peer-favorites.js';
 import { INITIAL, type Workload } from './workload.js';
 
 const FILL_LISTS_AT_ONCE = 2_000;
@@ -12,6 +11,20 @@ export const MARK_TABLES = `
 const ADD = 'INSERT INTO favorites VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING';
 const LIST = 'SELECT film_id, added_at, zone, device FROM favorites WHERE user_id = $1 ORDER BY added_at LIMIT $2';
 const FILL = 'INSERT INTO favorites (user_id, film_id, added_at, device) SELECT unnest($1::text[]), unnest($2::text[]), $3, $4';
+
+export interface Favorite {
+  readonly filmId: string;
+  readonly addedAt: string;
+  readonly addedFrom: { readonly zone: string | null; readonly device: string | null };
+}
+
+/** The database of peer-app.ts. */
+interface PeerFavorites {
+  /** Resolves once two of the three servers have the favorite. A film that is already in the list is left unchanged. */
+  add(user: string, favorite: Favorite, genre: string | null): Promise<void>;
+  /** Returns the oldest favorites. */
+  list(user: string, limit: number): Promise<Favorite[]>;
+}
 
 interface Row {
   readonly film_id: string;

@@ -12,7 +12,6 @@ import { newCredential } from '@app/certificates';
 import { retried } from '@app/runtime';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { ended, endWithParent } from '../../test/support/child-processes.js';
-import { descendantsOf } from '../system-counters.js';
 import { postgresOptions } from './postgres-favorites.js';
 
 const HOST = '127.0.0.1';
@@ -32,7 +31,8 @@ synchronous_standby_names = 'ANY 1 (*)'
 
 export interface PostgresGroup {
   readonly port: number;
-  readonly pids: () => number[];
+  /** The postmasters, starting with the primary's. */
+  readonly pids: readonly number[];
   stop(): Promise<void>;
 }
 
@@ -49,7 +49,7 @@ export const whyNoPostgres = (): string | null =>
 
 export const postgresVersion = (): string => /\d+/.exec(execFileSync(programOf('postgres'), ['--version']).toString())![0];
 
-export async function startPostgresGroup(): Promise<PostgresGroup> {
+export async function startPostgresGroup(moreSettings = ''): Promise<PostgresGroup> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-postgres-'));
   process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
   const own = (file: string): void => void (OWNER && chownSync(file, OWNER.uid, OWNER.gid));
@@ -76,7 +76,7 @@ export async function startPostgresGroup(): Promise<PostgresGroup> {
     writeSecret('password', password);
     const access = ['-U', 'postgres', '--auth=scram-sha-256', '--pwfile=password'];
     execFileSync(programOf('initdb'), ['-D', 'primary', ...access, '--locale=C', '--no-sync'], options);
-    appendFileSync(path.join(directory, 'primary/postgresql.conf'), SETTINGS);
+    appendFileSync(path.join(directory, 'primary/postgresql.conf'), `${SETTINGS}${moreSettings}\n`);
     const { certificate, key } = newCredential(Date.now());
     writeSecret('primary/server.crt', certificate);
     writeSecret('primary/server.key', key);
@@ -92,7 +92,7 @@ export async function startPostgresGroup(): Promise<PostgresGroup> {
     await stop();
     throw error;
   }
-  return { port, pids: () => servers.flatMap(({ pid }) => [pid!, ...descendantsOf(pid!)]), stop };
+  return { port, pids: servers.map(({ pid }) => pid!), stop };
 }
 
 function untilStandbys(port: number, count: number): Promise<void> {

@@ -1,4 +1,5 @@
 /** Starts each compared system with the lists of a workload: three API processes, and three copies of the data. */
+import type { ChildProcess } from 'node:child_process';
 import { globSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { LIVE_FILE } from '../../libs/store/src/adapters/lmdb-table.js';
@@ -8,12 +9,10 @@ import { LockedFiles } from '../locked-files.js';
 import { endProgram, type Server, startProgram } from '../targets.js';
 import { fillPostgres } from './postgres-favorites.js';
 import { startPostgresGroup } from './postgres-group.js';
-import { fillRedis } from './redis-favorites.js';
-import { startRedisGroup } from './redis-group.js';
 import type { Workload } from './workload.js';
 
 export interface FilledServer extends Server {
-  /** Locks the current data in the page cache, or unlocks it. PostgreSQL and Redis keep their data in their own memory. */
+  /** Locks the current data in the page cache, or unlocks it. PostgreSQL keeps its data in its own memory. */
   keepInMemory?(isKept: boolean): void;
 }
 
@@ -31,8 +30,8 @@ export async function startFilledHosts(
     writeFileSync(lists!, workload.csv());
     await hosts.triptych('import', lists!);
     const locked = new LockedFiles();
-    const tables = globSync(path.join(place.directory, name, '**', LIVE_FILE));
-    const keepInMemory = (isKept: boolean): void => locked.lock(isKept ? [process.execPath, ...tables] : []);
+    const tables = (): string[] => globSync(path.join(place.directory, name, '**', LIVE_FILE));
+    const keepInMemory = (isKept: boolean): void => locked.lock(isKept ? [process.execPath, ...tables()] : []);
     keepInMemory(true);
     return { ...hosts, keepInMemory, stop: () => hosts.stop().finally(() => keepInMemory(false)) };
   } catch (error) {
@@ -41,37 +40,42 @@ export async function startFilledHosts(
   }
 }
 
-export async function startPostgres({ programs }: Bench, workload: Workload): Promise<Server> {
-  const group = await startPostgresGroup();
-  return withApplications(programs, 'postgres', group, () => fillPostgres(group.port, workload));
-}
-
-export async function startRedis({ programs, directory }: Bench, workload: Workload): Promise<Server> {
-  const group = await startRedisGroup(directory);
-  return withApplications(programs, 'redis', group, () => fillRedis(group.port, workload));
-}
-
-async function withApplications(
-  programs: string,
-  database: 'postgres' | 'redis',
-  group: Pick<Server, 'stop'> & { readonly port: number; readonly pids: () => number[] },
-  fill: () => Promise<void>,
-): Promise<Server> {
+/**
+ * `grow` adds three Nest processes.
+ * @param settings additional lines of postgresql.conf
+ */
+export async function startPostgres(
+  { programs }: Bench,
+  workload: Workload,
+  settings = '',
+): Promise<Server & Pick<Hosts, 'grow'>> {
+  const group = await startPostgresGroup(settings);
+  const [urls, children]: [string[], ChildProcess[]] = [[], []];
+  const startApplication = async (): Promise<void> => {
+    const { url, child } = await startProgram(path.join(programs, 'bench', 'peer-app.js'), 'postgres', String(group.port));
+    urls.push(url);
+    children.push(child);
+  };
+  const server = {
+    name: 'Nest + PostgreSQL',
+    urls,
+    pids: () => ({
+      applications: children.map(({ pid }) => pid!),
+      primary: group.pids.slice(0, 1),
+      standbys: group.pids.slice(1),
+    }),
+    grow: async () => void (await Promise.all([1, 2, 3].map(startApplication))),
+    async stop() {
+      await Promise.all(children.map(endProgram));
+      await group.stop();
+    },
+  };
   try {
-    await fill();
-    const file = path.join(programs, 'bench', 'peer-app.js');
-    const applications = await Promise.all([1, 2, 3].map(() => startProgram(file, database, String(group.port))));
-    return {
-      name: database === 'postgres' ? 'Nest + PostgreSQL' : 'Nest + Redis',
-      urls: applications.map(({ url }) => url),
-      pids: () => ({ applications: applications.map(({ child }) => child.pid!), database: group.pids() }),
-      async stop() {
-        await Promise.all(applications.map(({ child }) => endProgram(child)));
-        await group.stop();
-      },
-    };
+    await fillPostgres(group.port, workload);
+    await server.grow();
+    return server;
   } catch (error) {
-    await group.stop();
+    await server.stop();
     throw error;
   }
 }

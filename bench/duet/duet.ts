@@ -30,6 +30,11 @@ function casesOf({ users, comparedUsers }: Bench['size']): Case[] {
     { name: prose`Mixed, ${comparedUsers} users`, pace: SATURATED, requests: ofMany },
     { name: 'The same at 100 per second', pace: LOW_RATE, requests: ofMany },
     {
+      name: prose`Reads only, ${comparedUsers} users`,
+      pace: SATURATED,
+      requests: (workload, urls) => () => workload.list(urls, many),
+    },
+    {
       name: prose`Mixed, ${users} users`,
       pace: SATURATED,
       requests: (workload, urls) => workload.mixed(urls, writers!, readers!),
@@ -80,7 +85,8 @@ export async function duet(bench: Bench): Promise<Finding | null> {
   } finally {
     for (const { server } of systems.filter(Boolean).toReversed()) await server.stop();
   }
-  const how = prose`All systems get the same requests at the same time, in ${duetRounds} rounds of ${seconds} s. Ratios have two standard errors.`;
+  const how = prose`All systems get the same requests at the same time, in ${duetRounds} rounds of ${seconds} s.
+    Unless a rate is given, they get ${SATURATED.atOnce} requests or ${PAGES.atOnce} pages at once. Ratios have two standard errors.`;
   const table = [
     ['', 'CPU, µs', ...systems.slice(1).map(({ server }) => `Relative to ${server.name}`)],
     ...[...results].map(([name, costs]) => rowOf(name, costs)),

@@ -7,7 +7,7 @@
 import { Agent } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type LoadOptions, send } from '../../test/support/load/timed-load.js';
-import { descendantsOf, sumOfCpu } from '../system-counters.js';
+import { sumOfCpu, withDescendants } from '../system-counters.js';
 import type { Server } from '../targets.js';
 
 const QUIET = { forMs: 500, coreShare: 0.3, looksMax: 40 };
@@ -45,7 +45,7 @@ export async function inLockstep(
     if (failure !== null) costs[side]!.failures.push(failure);
   };
   const pids = sides.map(({ server }) => Object.values(server.pids()).flat());
-  const cpuUs = (): number[] => pids.map((own) => sumOfCpu([...new Set(own.flatMap((pid) => [pid, ...descendantsOf(pid)]))]));
+  const cpuUs = (): number[] => pids.map((own) => sumOfCpu(withDescendants(own)));
   let before = cpuUs();
   for (let round = 0; round < rounds; round++) {
     let count = 0;
@@ -67,7 +67,7 @@ export async function inLockstep(
  * Waits for background work, so that it counts towards the rounds that caused it. Otherwise, a checkpoint could fall into the
  * warm-up of one build, and into the measurement of a build that paces it.
  */
-async function untilQuiet(cpuUs: () => number[]): Promise<void> {
+export async function untilQuiet(cpuUs: () => number[]): Promise<void> {
   for (let look = 0; look < QUIET.looksMax; look++) {
     const before = cpuUs();
     await delay(QUIET.forMs);

@@ -1,29 +1,23 @@
 /** Measures how restarts, rebuilds, backups, imports and restores scale with the amount of data on a store node. */
-import { failuresText, p99 } from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
 import { type Finding, type GoalFigure, prose } from '../report.js';
 import { SHORT_LIST } from '../targets.js';
-import { type Disturbance, measureNodes, type NodeFigures } from './measure.js';
+import { measureNodes, type NodeFigures } from './measure.js';
 
 export async function largeNode(bench: Bench): Promise<Finding> {
   const { smallNodeFavorites, largeNodeFavorites, favorites: imported, starts } = bench.size;
   const columns: NodeFigures[] = [];
   for (const favorites of new Set([smallNodeFavorites, largeNodeFavorites])) columns.push(await measureNodes(bench, favorites));
   const row = (what: string, of: (figures: NodeFigures) => string | number): (string | number)[] => [what, ...columns.map(of)];
-  const latencyRows = (what: string, of: (figures: NodeFigures) => Disturbance): (string | number)[][] => [
-    row(`${what} under load, s`, (figures) => of(figures).seconds),
-    row(`p99 of adds before the ${what}, ms`, (figures) => p99(of(figures).before)),
-    row(`p99 of adds during the ${what}, ms`, (figures) => p99(of(figures).during)),
-    row(`failed adds during the ${what}`, (figures) => failuresText(of(figures).during.failures)),
-  ];
   return {
     name: 'Large nodes',
     summary: prose`Each of three store nodes holds all favorites, in lists of ${SHORT_LIST}. A node is ready once it counts toward
       read quorums. Starts are medians of ${starts} runs, and the others are single runs. The load is
       ${columns.at(-1)!.addsPerSecond} adds per second.`,
-    failures: columns
-      .flatMap(({ rebuild, backup }) => [rebuild, backup])
-      .flatMap(({ before, during }) => [...before.failures, ...during.failures]),
+    failures: columns.flatMap(({ rebuild, backup }) => [
+      ...rebuild.failures.map((failure) => `${failure} in a rebuild`),
+      ...backup.failures.map((failure) => `${failure} in a backup`),
+    ]),
     summaryTable: [
       row('Favorites on each node', ({ favorites }) => favorites.toLocaleString('en')),
       row('Ready after a clean stop, s', ({ cleanStart }) => cleanStart.votes),
@@ -31,10 +25,8 @@ export async function largeNode(bench: Bench): Promise<Finding> {
       row('Background repair works after a kill, s', ({ afterKill }) => afterKill.complete),
       row('Rebuild of an empty disk, s', ({ emptyDisk }) => emptyDisk.votes),
       row('Rebuild under load, s', ({ rebuild }) => rebuild.seconds),
-      row('p99 of adds before the rebuild, ms', ({ rebuild }) => p99(rebuild.before)),
-      row('p99 of adds during the rebuild, ms', ({ rebuild }) => p99(rebuild.during)),
       row('Backup under load, s', ({ backup }) => backup.seconds),
-      row('p99 of adds during the backup, ms', ({ backup }) => p99(backup.during)),
+      row('Size of the backup, MB', ({ backupBytes }) => backupBytes / 1e6),
       row('Restore of the cluster, s', ({ restore }) => restore),
       row('CSV import, favorites per second', ({ importedPerSecond }) => importedPerSecond),
       row('Peak private memory, MB', ({ peakMemoryBytes }) => peakMemoryBytes / 1e6),
@@ -59,30 +51,27 @@ export async function largeNode(bench: Bench): Promise<Finding> {
       row('restore of the cluster, s', ({ restore }) => restore),
       row('import, favorites per second', ({ importedPerSecond }) => importedPerSecond),
       row('load, adds per second', ({ addsPerSecond }) => addsPerSecond),
-      ...latencyRows('rebuild', ({ rebuild }) => rebuild),
-      ...latencyRows('backup', ({ backup }) => backup),
+      row('rebuild under load, s', ({ rebuild }) => rebuild.seconds),
+      row('backup under load, s', ({ backup }) => backup.seconds),
       row('peak private memory of a store node, MB', ({ peakMemoryBytes }) => peakMemoryBytes / 1e6),
     ],
   };
 }
 
 function goalsOf(figures: NodeFigures): GoalFigure[] {
-  const { checkpointLoad, cleanStart, afterKill, emptyDisk, rebuild, backup } = figures;
+  const { checkpointLoad, cleanStart, afterKill, emptyDisk } = figures;
   const goal = (what: string, value: number, atMost: number, unit: GoalFigure['unit'] = ''): GoalFigure => ({
     what: `large node: ${what}`,
     value,
     atMost,
     unit,
   });
-  const slowdown = ({ before, during }: Disturbance): number => p99(during) / p99(before);
   return [
     goal('rebuild without its fixed wait, relative to loading a checkpoint', emptyDisk.working / checkpointLoad, 4),
     goal('time to vote after a kill, relative to a clean start', afterKill.votes / cleanStart.votes, 2),
     goal('time from a clean start until anti-entropy and item counts work', cleanStart.complete, 10, 's'),
     goal('restore of a million favorites', figures.restore / (figures.favorites / 1e6), 12, 's'),
     goal('import of a million favorites', 1e6 / figures.importedPerSecond, 20, 's'),
-    goal('p99 of adds during a rebuild, relative to before', slowdown(rebuild), 2),
-    goal('p99 of adds during a backup, relative to before', slowdown(backup), 1.5),
     goal('peak memory', figures.peakMemoryBytes / 1e6, 376, 'MB'),
   ];
 }

@@ -1,9 +1,9 @@
 /** Measures restarts, rebuilds, a backup, an import and a restore on a cluster of three store nodes. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { type OpenLoopResult, p99, runClosedLoop, runOpenLoop } from '../../test/support/load/timed-load.js';
+import { failuresText, type OpenLoopResult, runClosedLoop, runOpenLoop } from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
-import { askStores, type StoreState, untilNone } from '../cluster-state.js';
+import { askStores, type StoreState, untilNone, untilUpToDate } from '../cluster-state.js';
 import { fillCluster } from '../filled-stores.js';
 import { median } from '../report.js';
 import { timedStart } from '../start-time.js';
@@ -22,11 +22,10 @@ import {
   timedReturn,
 } from './restarts.js';
 
-/** The results of adds during a background task, and in the period before the task. */
-export interface Disturbance {
+/** A background task under load. `housekeeping` measures its effect on latency. */
+interface Disturbance {
   readonly seconds: number;
-  readonly before: OpenLoopResult;
-  readonly during: OpenLoopResult;
+  readonly failures: readonly string[];
 }
 
 /** All times are in seconds. */
@@ -39,6 +38,7 @@ export interface NodeFigures {
   readonly addsPerSecond: number;
   readonly rebuild: Disturbance;
   readonly backup: Disturbance;
+  readonly backupBytes: number;
   readonly importedPerSecond: number;
   readonly restore: number;
   /** The peak private memory of any store node, not including the restore. */
@@ -91,7 +91,7 @@ async function measureRunning(
   step: Step,
 ): Promise<Omit<NodeFigures, 'favorites' | 'restore' | 'peakMemoryBytes'>> {
   const { cluster } = server;
-  const { seconds, rounds, inFlight, starts } = size;
+  const { seconds, inFlight, starts } = size;
   const next = add(server, size.users);
   const restarts = async (what: string, end: () => Promise<unknown>): Promise<Return> => {
     const returns: Return[] = [];
@@ -116,15 +116,12 @@ async function measureRunning(
   const perSecond = Math.min(size.addsPerSecond, Math.ceil((peak.requests / peak.seconds) * SHARE_OF_PEAK));
   /** `work` calls `begin` and `end` around the period in which adds are measured. */
   const disturbedBy = async (work: (begin: () => void, end: () => void) => Promise<number>): Promise<Disturbance> => {
-    // The first period is discarded. The effects of the preceding load would inflate the baseline.
-    await runOpenLoop({ perSecond, seconds: seconds * rounds, next });
-    const before = await runOpenLoop({ perSecond, seconds: seconds * rounds, next });
     let isOver = false;
     let during!: Promise<OpenLoopResult>;
     const begin = (): void =>
       void (during = runOpenLoop({ perSecond, seconds: LONGEST_STEP_MS / 1_000, next, goesOn: () => !isOver }));
     const end = (): void => void (isOver = true);
-    return { seconds: await work(begin, end).finally(end), before, during: await during };
+    return { seconds: await work(begin, end).finally(end), failures: (await during).failures };
   };
   const backUp = (begin: () => void): Promise<number> => {
     begin();
@@ -134,6 +131,7 @@ async function measureRunning(
     await loseDisk(cluster);
     return (await timedReturn(cluster, { onListening, onVote })).votes;
   };
+  await untilUpToDate(cluster);
   const backedUp = await step('backup under load', () => disturbedBy(backUp), disturbanceText);
   const rebuild = await step('rebuild under load', () => disturbedBy(rebuildNode), disturbanceText);
 
@@ -150,6 +148,7 @@ async function measureRunning(
     addsPerSecond: perSecond,
     rebuild,
     backup: backedUp,
+    backupBytes: sizeOf(backup),
     importedPerSecond,
   };
 }
@@ -163,5 +162,11 @@ export const untilSettled = ({ cluster }: TriptychServer): Promise<void> =>
 const secondsText = (seconds: number): string => `${seconds.toFixed(1)} s`;
 const returnText = ({ votes, complete }: Return): string =>
   `votes after ${secondsText(votes)}, complete after ${secondsText(complete)}`;
-const disturbanceText = ({ seconds, before, during }: Disturbance): string =>
-  `${secondsText(seconds)}, p99 of adds ${p99(during).toFixed(1)} ms (${p99(before).toFixed(1)} ms before), ${during.failures.length} failed`;
+const disturbanceText = ({ seconds, failures }: Disturbance): string =>
+  `${secondsText(seconds)}, ${failuresText(failures)} failed`;
+
+const sizeOf = (directory: string): number =>
+  readdirSync(directory, { recursive: true, encoding: 'utf8' }).reduce(
+    (sum, name) => sum + statSync(path.join(directory, name)).size,
+    0,
+  );

@@ -12,6 +12,7 @@ import {
 import type { Bench } from '../bench.js';
 import { Workload } from '../comparison/workload.js';
 import { type Finding, median, prose } from '../report.js';
+import { machineUse } from '../system-counters.js';
 import { lacksZones, PATRONI } from './patroni-system.js';
 import { type System, withDeployment } from './region.js';
 import { TRIPTYCH } from './triptych-system.js';
@@ -28,6 +29,8 @@ const TRAFFIC_ROUNDS = 3;
 interface Round extends OpenLoopResult {
   /** Without the traffic that the system also has when it is idle. */
   readonly bytesPerRequest: number;
+  /** How busy the machine's cores were, in percent. */
+  readonly busyPercent: number;
 }
 
 interface Figures {
@@ -93,7 +96,9 @@ function failuresOf({ lightAdds, lightReads, pages, adds, reads, afterCheckpoint
     reads,
   };
   return Object.entries(phases).flatMap(([phase, rounds]) =>
-    rounds.flatMap((round) => round?.failures ?? []).map((failure) => `${failure} in ${phase}`),
+    rounds.flatMap(
+      (round) => round?.failures.map((failure) => `${failure} in ${phase}, with the machine ${round.busyPercent}% busy`) ?? [],
+    ),
   );
 }
 
@@ -122,11 +127,16 @@ function measure(bench: Bench, system: System): Promise<Figures> {
     const idleBytesPerSecond = idle.bytes / idle.tookSeconds;
     // Rounds share their connections, so that no request waits for a handshake.
     const agent = newAgent();
-    const round = async (next: LoadOptions['next'], perSecond = comparedPerSecond, forSeconds = seconds / 2): Promise<Round> => {
+    const round = async (next: LoadOptions['next'], perSecond = comparedPerSecond, forSeconds = seconds): Promise<Round> => {
+      const machineSince = machineUse();
       const { result, bytes, tookSeconds } = await withTraffic(() =>
         runOpenLoop({ perSecond, seconds: forSeconds, next, agent }),
       );
-      return { ...result, bytesPerRequest: (bytes - idleBytesPerSecond * tookSeconds) / result.requests };
+      return {
+        ...result,
+        busyPercent: Math.round(100 * machineSince()),
+        bytesPerRequest: (bytes - idleBytesPerSecond * tookSeconds) / result.requests,
+      };
     };
     const [add, read] = [() => workload.add(urls, users), () => workload.list(urls, users)];
     const [adds, reads]: [Round[], Round[]] = [[], []];
@@ -134,7 +144,10 @@ function measure(bench: Bench, system: System): Promise<Figures> {
     while (adds.length < TRAFFIC_ROUNDS) {
       adds.push(await round(add));
       reads.push(await round(read));
-      bench.log(prose`${system.name}: ${adds.at(-1)!.bytesPerRequest} bytes per add, ${reads.at(-1)!.bytesPerRequest} per read`);
+      for (const [what, { bytesPerRequest, busyPercent, failures }] of Object.entries({ add: adds.at(-1)!, read: reads.at(-1)! }))
+        bench.log(
+          prose`${system.name}: ${bytesPerRequest} bytes per ${what}, machine ${busyPercent}% busy, ${failuresText(failures)} failed`,
+        );
     }
     const lightAdds = await round(add, LATENCY_PER_SECOND, seconds * rounds);
     const lightReads = await round(read, LATENCY_PER_SECOND, (seconds * rounds) / 2);

@@ -4,7 +4,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Host } from '../../test/support/hosts/host.js';
 import { ended } from '../../test/support/child-processes.js';
-import { descendantsOf } from '../system-counters.js';
+import { withDescendants } from '../system-counters.js';
 
 export const API_PORT = 3000;
 /** The servers get their own process tree and shared memory, so that a kill leaves nothing of them behind. */
@@ -67,7 +67,7 @@ export class Zone {
 
   /** Returns the container's shell, and then the servers. The first descendant, `unshare`, is outside the container. */
   #pids(): number[] {
-    return descendantsOf(this.#container!.pid!).slice(1);
+    return withDescendants([this.#container!.pid!]).slice(2);
   }
 
   get #logFile(): string {

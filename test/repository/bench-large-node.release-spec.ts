@@ -14,7 +14,7 @@ it.runIf(whyNoCounters() === null)(
     const args = [program, '--small', '--only', 'large-node'];
     const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: RUN_MAX_MS });
     const goals = stdout.split('\n').filter((line) => line.startsWith('| large node: '));
-    expect(goals).toHaveLength(8);
+    expect(goals).toHaveLength(6);
     for (const goal of goals) {
       const value = Number.parseFloat(goal.split(' | ')[2]!);
       expect(value, goal).toBeGreaterThan(0);

@@ -8,7 +8,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CLUSTER_FILE, readClusterFile } from '../../libs/cluster/cluster-admin/cluster-file.js';
 import { eventually, isAlive } from '../../libs/local-cluster/src/testing/condition.js';
 import { whyNoPostgres } from '../../bench/comparison/postgres-group.js';
-import { whyNoRedis } from '../../bench/comparison/redis-group.js';
 import type { BenchReport } from '../../bench/report.js';
 import { whyNoCounters } from '../../bench/system-counters.js';
 import { lacks } from '../support/capability.js';
@@ -18,8 +17,8 @@ const RUN_MAX_MS = 900_000;
 const program = path.resolve(import.meta.dirname, '../../dist/apps/bench/run.js');
 
 /** The parts that run here. `large-node` has a test file of its own. */
-const PARTS = 'postgres,load,catch-up,start,disk,users,batch,noisy-user,backup';
-const lacksPeers = lacks('postgres', whyNoPostgres()) || lacks('redis', whyNoRedis());
+const PARTS = 'duet,start,disk,catalog';
+const lacksPeers = lacks('postgres', whyNoPostgres());
 
 /** The process id of the supervisor whose cluster directory is somewhere below this directory. */
 function supervisorBelow(directory: string): number | undefined {
@@ -44,40 +43,29 @@ describe.skipIf(missing !== null)('the bench', () => {
   }, RUN_MAX_MS + 10_000);
   afterAll(() => rmSync(directory, { recursive: true }));
 
-  it.skipIf(lacksPeers)('compares the three systems, and no request fails', () => {
+  it.skipIf(lacksPeers)('compares every kind of request with PostgreSQL, and no request fails', () => {
     const { summaryTable, table } = report.findings[0]!;
     const [heads, ...rows] = summaryTable!;
-    expect(heads).toEqual(['', 'Triptych', 'Nest + PostgreSQL', 'Nest + Redis', 'Triptych relative to PostgreSQL']);
-    expect(rows).toHaveLength(5);
-    for (const [what, triptych, postgres, redis, ratio] of rows as [string, number, number, number, number][]) {
-      expect(Math.min(triptych, postgres, redis), what).toBeGreaterThan(0);
-      // A small run has one round.
-      expect(ratio, what).toBeCloseTo(triptych / postgres);
+    expect(heads).toEqual(['', 'CPU, µs', 'Relative to Nest + PostgreSQL']);
+    expect(rows).toHaveLength(6);
+    for (const [what, us, ratio] of rows as [string, number, string][]) {
+      expect(us, what).toBeGreaterThan(0);
+      expect(ratio, what).toMatch(/^[\d.]+ ± [\d.]+$/);
     }
-    expect(table.at(-1)).toEqual(['Failed requests', '0', '0', '0']);
+    expect(table.at(-1)).toEqual(['Failed requests', '0', '0']);
   });
 
   it('has a figure for every goal, and marks those that are missed', () => {
-    const { goals, findings, skipped } = report;
-    const isCompared = !skipped.includes('postgres');
+    const { goals, findings } = report;
     expect(findings.map(({ name }) => name)).toEqual([
-      ...(isCompared ? ['Comparison with PostgreSQL'] : []),
-      'Kinds of request',
-      'Catching up',
+      ...(lacksPeers ? [] : ['Cost in lockstep']),
       'Startup',
       'Disk space',
-      'Many users',
-      'Batches',
-      'A noisy user',
-      'Backups',
+      'A large catalog',
     ]);
     for (const { summary } of findings) expect(summary).not.toMatch(/NaN|undefined/);
-    expect(goals).toHaveLength(isCompared ? 17 : 13);
-    for (const { what, value } of goals) {
-      // The few refusals of a small run may take less than the hundredth of a second in which CPU time is counted.
-      if (what.includes('rejected')) expect(value, what).toBeGreaterThanOrEqual(0);
-      else expect(value, what).toBeGreaterThan(0);
-    }
+    expect(goals).toHaveLength(9);
+    for (const { what, value } of goals) expect(value, what).toBeGreaterThan(0);
     for (const { what, atMost, value } of goals.filter(({ unit }) => unit === '')) {
       const measured = value === null ? 'not measured' : `${value.toFixed(2)}${value <= atMost ? '' : ', **missed**'}`;
       expect(said).toContain(`| ${what} | at most ${atMost} | ${measured} |`);

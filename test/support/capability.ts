@@ -20,6 +20,7 @@ export type Capability =
   | 'cassandra'
   | 'debian'
   | 'namespaces'
+  | 'cgroups'
   | 'sshd'
   | 'kubernetes'
   | 'kubelets'

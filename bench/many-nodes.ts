@@ -1,11 +1,13 @@
-/** Measures what a cluster costs without load: three hosts, and a local cluster with many store nodes. */
+/** Starts a local cluster with many store nodes, measures what it costs without load, and kills one of its zones. */
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { DrillReport } from '../apps/drill/src/report/drill-report.js';
 import type { Bench } from './bench.js';
-import { runDrill } from './drills.js';
 import { type Finding, prose } from './report.js';
-import { startHosts } from './hosts.js';
 import { sumOfCpu } from './system-counters.js';
-import { type Server, startTriptych } from './targets.js';
+import { type Server, startTriptych, type TriptychServer } from './targets.js';
+import { timedCommand } from './timed-command.js';
 
 const DRILL_PER_SECOND = 20;
 
@@ -16,24 +18,6 @@ async function idlePercent({ size: { quietSeconds } }: Bench, server: Server): P
   const [beforeUs, beganMs] = [sumOfCpu(pids), performance.now()];
   await delay(quietSeconds * 1_000);
   return (100 * (sumOfCpu(pids) - beforeUs)) / (1_000 * (performance.now() - beganMs));
-}
-
-export async function idleHosts(bench: Bench): Promise<Finding> {
-  const server = await startHosts(bench, 'idle');
-  let percent: number;
-  try {
-    percent = (await idlePercent(bench, server)) / server.urls.length;
-  } finally {
-    await server.stop();
-  }
-  const { quietSeconds } = bench.size;
-  return {
-    name: 'Idle hosts',
-    summary: prose`An idle host with one worker uses ${percent}% of a core.`,
-    how: `Three empty hosts run \`triptych serve\`. Their CPU time is measured for ${quietSeconds} s, after as long without requests.`,
-    goals: [{ what: 'CPU of an idle host, per worker', value: percent, atMost: 0.5, unit: '% of a core' }],
-    table: [['% of a core per host'], [percent]],
-  };
 }
 
 export async function manyNodes(bench: Bench): Promise<Finding> {
@@ -57,14 +41,12 @@ export async function manyNodes(bench: Bench): Promise<Finding> {
     log(`ready after ${seconds.toFixed(0)} s and ${cpuSeconds.toFixed(0)} s of CPU time`);
     const percent = await idlePercent(bench, server);
     log(`idle on ${percent.toFixed(1)}% of a core`);
-    // The drill requires every node to coordinate a request, so `--skew=0` spreads the load evenly over the users.
-    const options = [`--rate=${DRILL_PER_SECOND}`, '--skew=0', '--users=500', '--list-size=2'];
-    const { failures, slowestMs } = await runDrill(bench, server, 'zone-kill', options);
+    const { failures, slowestMs } = await killZone(bench, server);
     return {
       name: 'Many store nodes',
       summary: prose`A new cluster of ${nodes} store nodes and ${zones} gateways is ready after ${seconds} s, and idles on ${percent}% of
         a core. In the zone-kill drill at ${DRILL_PER_SECOND} requests per second, the guarantees hold, and the slowest device operation takes
-        ${slowestMs} ms.`,
+        ${slowestMs} ms. The machine limits the size of this cluster, because all its processes share the cores.`,
       failures,
       how: `The local cluster has ${zones} zones and uses TLS. Its idle CPU is measured for ${size.quietSeconds} s, after as long without requests.`,
       goals: [
@@ -85,4 +67,22 @@ export async function manyNodes(bench: Bench): Promise<Finding> {
   } finally {
     await server.stop();
   }
+}
+
+/**
+ * Runs the zone-kill drill. A missed goal for latency is not an error, because the restarted zone competes with the others for CPU.
+ * @throws Error if a guarantee was violated, or if the drill did not check the guarantees
+ */
+async function killZone({ programs, log }: Bench, server: TriptychServer): Promise<{ slowestMs: number; failures: string[] }> {
+  const reports = `${server.cluster.dataDirectory}-drills`;
+  const file = path.join(reports, 'zone-kill.json');
+  // The drill requires every node to coordinate a request, so `--skew=0` spreads the load evenly over the users.
+  const options = [`--rate=${DRILL_PER_SECOND}`, '--skew=0', '--users=500', '--list-size=2', `--report=${reports}`];
+  const failure = await timedCommand(programs, server, ['drill', 'zone-kill', ...options]).catch((error: Error) => error);
+  const report = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as DrillReport) : null;
+  if (report?.answers.promises !== 'kept') throw failure;
+  if (failure instanceof Error) log(failure.message);
+  // Prefer the worst-case bounds, because `figures` excludes the periods in which the drill's load generator stalled.
+  const worst = (figure: string): number => report.bounds[figure]?.worst ?? report.figures[figure]!;
+  return { slowestMs: worst('device.slowestMs'), failures: Array<string>(worst('device.failed')).fill('a device operation') };
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { halfAndHalfOf } from './users.js';
+import { halfAndHalfOf } from './workers.js';
 
 it('adds name films that are new to their list, but mostly known to the gateways', () => {
   const next = halfAndHalfOf({ urls: ['http://gateway'] }, 100);
