@@ -51,7 +51,13 @@ it('no request fails between distant zones, and every add crosses them', async (
 });
 
 it('no request fails as hosts are added, and the primary with all its backends stays within one quota', async (context) => {
-  const { failures, summaryTable } = await smallRun('scaling', context, '--seconds=4', '--warm-seconds=15');
+  const { failures, summaryTable } = await smallRun(
+    'scaling',
+    context,
+    '--seconds=4',
+    '--warm-seconds=15',
+    '--scaled-users=5000',
+  );
   const row = (what: string): number[] => summaryTable!.find(([name]) => name === what)!.slice(1) as number[];
   expect(failures).toEqual([]);
   expect(row('Triptych hosts, or Nest processes')).toEqual([3, 6]);

@@ -6,11 +6,12 @@ import { freePortBlock } from '../libs/local-cluster/src/plan/free-ports.js';
 import { ended, endWithParent } from '../test/support/child-processes.js';
 import { type HostPlan, Launcher, LOOPBACK, untilHealthy, urlOf } from '../test/support/hosts/launcher.js';
 import type { Bench } from './bench.js';
-import type { StoreState } from './cluster-state.js';
+import { type StoreState, untilNone } from './cluster-state.js';
 import type { Server } from './targets.js';
 
 const ZONES = ['a', 'b', 'c'];
 const READY_WITHIN_MS = 90_000;
+const JOINED_WITHIN_MS = 15 * 60_000;
 
 export interface Hosts extends Server {
   /** Runs a command on the first host, and returns its output. */
@@ -40,6 +41,11 @@ export async function startHosts(
     endWithParent(children[index]);
   };
   const untilReady = ({ port }: HostPlan): Promise<void> => untilHealthy(port, { timeoutMs: READY_WITHIN_MS });
+  const untilMembers = (): Promise<void> =>
+    untilNone('store nodes have not joined', JOINED_WITHIN_MS, async () => {
+      const { members } = (await server.state(0)).store.membership;
+      return plans.length * workers - members.length;
+    });
   const server: Hosts = {
     name,
     directories,
@@ -57,7 +63,7 @@ export async function startHosts(
       }
       if (workers > 1) await server.triptych('status', '--wait=5m');
       await Promise.all(plans.map(untilReady));
-      if (step > 0) await server.triptych('status', '--wait=15m');
+      if (step > 0) await untilMembers();
     },
     state: (index) => launcher.storeState(plans[index]!),
     async restart(index, meanwhile) {

@@ -8,7 +8,7 @@ import { LIST_LENGTH, Workload } from '../comparison/workload.js';
 import { type Finding, prose } from '../report.js';
 import { type Costs, inLockstep, mean, type Pace, ratioOf } from './lockstep.js';
 
-const SATURATED: Pace = { atOnce: 48, stepMs: 0 };
+const saturatedOf = (inFlight: number): Pace => ({ atOnce: Math.ceil(0.75 * inFlight), stepMs: 0 });
 const LOW_RATE: Pace = { atOnce: 2, stepMs: 20 };
 /** With more pages at once, some would be degraded, and therefore cheaper. */
 const PAGES: Pace = { atOnce: 2, stepMs: 0 };
@@ -22,21 +22,22 @@ interface Case {
 }
 
 /** With `--compared-users 0`, only the home pages are measured. */
-function casesOf({ users, comparedUsers }: Bench['size']): Case[] {
+function casesOf({ users, comparedUsers, inFlight }: Bench['size']): Case[] {
+  const saturated = saturatedOf(inFlight);
   const [writers, readers] = [0, users].map((first) => ({ first: LONG.count + first, count: users }));
   const many = { first: LONG.count + 2 * users, count: comparedUsers };
   const ofMany: Case['requests'] = (workload, urls) => workload.mixed(urls, many, many);
   const mixed: Case[] = [
-    { name: prose`Mixed, ${comparedUsers} users`, pace: SATURATED, requests: ofMany },
+    { name: prose`Mixed, ${comparedUsers} users`, pace: saturated, requests: ofMany },
     { name: 'The same at 100 per second', pace: LOW_RATE, requests: ofMany },
     {
       name: prose`Reads only, ${comparedUsers} users`,
-      pace: SATURATED,
+      pace: saturated,
       requests: (workload, urls) => () => workload.list(urls, many),
     },
     {
       name: prose`Mixed, ${users} users`,
-      pace: SATURATED,
+      pace: saturated,
       requests: (workload, urls) => workload.mixed(urls, writers!, readers!),
     },
   ];
@@ -86,7 +87,7 @@ export async function duet(bench: Bench): Promise<Finding | null> {
     for (const { server } of systems.filter(Boolean).toReversed()) await server.stop();
   }
   const how = prose`All systems get the same requests at the same time, in ${duetRounds} rounds of ${seconds} s.
-    Unless a rate is given, they get ${SATURATED.atOnce} requests or ${PAGES.atOnce} pages at once. Ratios have two standard errors.`;
+    Unless a rate is given, they get ${saturatedOf(size.inFlight).atOnce} requests or ${PAGES.atOnce} pages at once. Ratios have two standard errors.`;
   const table = [
     ['', 'CPU, µs', ...systems.slice(1).map(({ server }) => `Relative to ${server.name}`)],
     ...[...results].map(([name, costs]) => rowOf(name, costs)),
@@ -96,7 +97,7 @@ export async function duet(bench: Bench): Promise<Finding | null> {
     name: 'Cost in lockstep',
     summary: how,
     summaryTable: against === null ? table : table.map((row) => row.slice(0, -1)),
-    failures: [...results.values()].flatMap(([ours]) => ours!.failures),
+    failures: [...results].flatMap(([name, [ours]]) => ours!.failures.map((failure) => `${failure} in "${name}"`)),
     how,
     goals: [],
     table: [...table, ['Failed requests', ...failures]],
