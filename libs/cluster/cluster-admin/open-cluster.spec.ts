@@ -192,6 +192,8 @@ it('a tunnel leads only to the wire port of a store node', async () => {
     });
   expect(await exchange(wire)).toBe('hello');
   await expect(exchange({ ...wire, port: agent.options.address.adminPort })).rejects.toThrow(/404/);
+  echo.close();
+  await expect(exchange(wire)).rejects.toThrow(`the store node at 127.0.0.1:${wire.port} is down or unreachable`);
 });
 
 it('a local cluster or TRIPTYCH_SEEDS takes precedence over the current context, but not over a named one', async () => {

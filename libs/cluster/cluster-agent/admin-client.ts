@@ -140,7 +140,8 @@ export class AdminClient {
     socket.setTimeout(0).unshift(head);
     if (statusCode === 200) return socket;
     socket.destroy();
-    throw new Error(`the tunnel to ${textOfAddresses([to])} failed with status ${statusCode}`);
+    if (statusCode === 502) throw new Error(`the store node at ${options.path} is down or unreachable`);
+    throw new Error(`the tunnel to ${options.path} failed with status ${statusCode}`);
   }
 
   /** Fails the calls in progress, and all later ones. */
