@@ -261,13 +261,13 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
     const faulty = `${installed.project}-faulty`;
     execFileSync('cp', ['-al', installed.project, faulty]);
     const program = path.join(faulty, PACKAGE, 'dist/apps/server/main.js');
-    const [before, ...after] = readFileSync(program, 'utf8').split(/(?<= put\(\{ userId: user,.*\) \{\n)/);
+    const [before, ...after] = readFileSync(program, 'utf8').split(/(?<= put\(path, body, context\) \{\n)/);
     expect(after, 'the places for the bug').toHaveLength(1);
     // The file is a hard link, so it must be replaced. The bug stores every third add in the wrong list.
     rmSync(program);
     writeFileSync(
       program,
-      `${before}if ((globalThis.adds = (globalThis.adds ?? 0) + 1) % 3 === 0) user = 'nobody';\n${after[0]}`,
+      `${before}if ((globalThis.adds = (globalThis.adds ?? 0) + 1) % 3 === 0) path = { ...path, userId: 'nobody' };\n${after[0]}`,
     );
     const host = hosts[2]!;
     await servers.get(host)!.stop();

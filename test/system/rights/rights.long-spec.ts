@@ -1,7 +1,8 @@
 /** Checks the threat model's tables against real hosts, and runs a gateway with an application's credential. */
-import { globSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import supertest from 'supertest';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ADMIN_API } from '@app/admin-api';
 import { PATTERNS } from '@app/contracts';
 import { patientRequest } from '../../support/patient-requests.js';
 import { adminResponse, callersOf, maySend, type TestCaller } from './callers.js';
@@ -157,12 +158,9 @@ describe('the threat model', { timeout: 300_000 }, () => {
       for (const [route, methods] of Object.entries<object>(paths))
         served.push(...Object.keys(methods).map((method) => `${method.toUpperCase()} ${route.replace('/admin/', '')}`));
     }
-    // That description omits the calls between processes, each of which has to declare its access.
-    for (const file of globSync('{apps,libs}/**/*.ts').filter((name) => !name.endsWith('spec.ts')))
-      for (const before of readFileSync(file, 'utf8')
-        .split(/\baccess: '(?!read'|write')/)
-        .slice(0, -1))
-        served.push(`${/.*method: '(\w+)'/s.exec(before)?.[1]} ${/.*path: '([^']+)'/s.exec(before)?.[1] ?? file}`);
+    // That description omits the calls between processes.
+    for (const { method, pattern } of Object.values(ADMIN_API).filter((route) => route !== ADMIN_API.mtuProbe))
+      served.push(`${method} ${pattern.replaceAll(/:(\w+)/g, '{$1}')}`);
     expect(CALLS.flatMap(({ calls }) => calls).sort()).toEqual([...new Set(served)].sort());
   });
 
