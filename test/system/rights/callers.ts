@@ -46,6 +46,8 @@ export async function callersOf(hosts: LoopbackHosts, applicationCredential: str
         new WireClient({
           identity: processIdentity({ clusterId: 'films', name, role }),
           network: tlsNetwork({ mode: 'required', directory, clock: systemClock }),
+          // A handshake that timed out on a busy machine would look like a denial.
+          limits: { connectTimeoutMs: 30_000, silenceLimitMs: 30_000 },
           ...{ address: { host, port: hosts.portOf(0) + 1 }, clock: systemClock, random: systemRandom },
         }),
     );
