@@ -143,7 +143,7 @@ function remove(run: BatchRun, items: readonly string[], basis: SeenRow): Observ
   const pending = listedWrites(basis);
   let removable = basis.context.union(CausalContext.of(pending.map(({ dot }) => dot)));
   // An update can arrive before its cell. That cell is older than the clear too, and must not remain without the update (F28).
-  // Neither must the writes that a creation follows (F35).
+  // Neither must the pending writes that an update is based on, or that a creation follows (F35).
   const includeCells = ({ updates = [] }: PrepareBatchReply): void => {
     const cells = updates.filter(({ dot }) => removable.has(dot as Dot)).map(({ cell }) => cell as Dot);
     removable = removable.union(CausalContext.of(cells));

@@ -83,8 +83,23 @@ describe('[L13] upserts', () => {
     cluster.advance(100);
     expect(stored()).toEqual([0, 0, 0]);
     commit(late);
-    expect(rice()).toEqual({ count: 1, a: 1 });
+    expect(rice()).toBeNull();
   });
+
+  it.each(['during', 'after'])(
+    '[F35] do not uncover a cleared field that an update carries, which arrives %s the clear',
+    (when) => {
+      const { cluster, prepare, commit, write, read, rice } = openCart();
+      const late = prepare(upsert({ a: 1 }));
+      write(setOf({ count: 5 }));
+      const carrier = prepare(updateOf({ b: 1 }), 'a1', write(updateOf({ secret: 1 }), 'a1', late.seen).seen);
+      const within = [read().seen];
+      if (when === 'during') commit(carrier);
+      cluster.run(clientOf(cluster).store.clear({ ...CART, within }, cluster.context()));
+      [carrier, late].forEach(commit);
+      expect(rice()).toBeNull();
+    },
+  );
 
   it('[F35] do not outlive an eviction together with a late set', () => {
     const { cluster, prepare, commit, write, read, rice } = openCart();

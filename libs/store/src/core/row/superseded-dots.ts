@@ -9,7 +9,7 @@
  * already seen (row model, F7 and F14). A move cannot do this, because it writes no cell (delta.ts). It therefore never
  * supersedes a dot that may belong to a cell (F13).
  */
-import { distinctDots, type Dot } from '../causality/dot.js';
+import { distinctDots, dotText, type Dot } from '../causality/dot.js';
 import { isRemovalMarker } from '../causality/seen-batch.js';
 import type { SeenRow } from '../causality/seen-row.js';
 import { hasSeen, type RowKnowledge } from './causal-map.js';
@@ -63,8 +63,16 @@ export function supersededByCell({ held, pending, read }: ItemKnowledge): Dot[] 
 export const followedBy = (delta: Delta): Dot[] =>
   isCreation(delta) ? delta.version.creation.follows.filter((dot) => !isRemovalMarker(dot)) : [];
 
-/** Returns the writes that a clear supersedes together with a version, even if they have not arrived (F28, F35). */
-export const endingWith = (version: Delta): Dot[] => (isUpdate(version) ? [cellOf(version)] : followedBy(version));
+/**
+ * Pairs each write in a version with the cells that a clear supersedes together with that write, even if they have not arrived
+ * (F28, F35). A carried field counts under its original write, because the clear may have seen only that one.
+ */
+export function endingWith(delta: Delta): { dot: Dot; cell: Dot }[] {
+  if (!isUpdate(delta)) return followedBy(delta).map((cell) => ({ dot: delta.dot, cell }));
+  const writes = [{ dot: delta.dot, bases: basesOf(delta) }, ...delta.version.fields];
+  const pairs = writes.flatMap(({ dot, bases }) => bases.map((cell) => ({ dot, cell })));
+  return [...new Map(pairs.map((pair) => [`${dotText(pair.dot)} ${dotText(pair.cell)}`, pair])).values()];
+}
 
 /** Returns the dots superseded by a removal. */
 export function supersededByRemove(item: ItemKnowledge): Dot[] {

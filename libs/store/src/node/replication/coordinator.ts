@@ -184,9 +184,7 @@ export class Coordinator {
     const names = [...request.add.map(({ item }) => item), ...request.remove];
     this.#readBatch(call, request, names, resolved, context, (read) => {
       const items = this.#batches.prepare(request, resolved, read, false);
-      const updates = items
-        .flatMap((item) => item.updates ?? [])
-        .flatMap((update) => endingWith(update).map((cell) => ({ dot: update.dot, cell })));
+      const updates = items.flatMap((item) => item.updates ?? []).flatMap(endingWith);
       call.answer({
         batch: encodeBatch(items),
         ...(updates.length > 0 && { updates }),
