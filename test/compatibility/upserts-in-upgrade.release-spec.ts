@@ -1,5 +1,4 @@
 /** An application uses upserts and limits too early, while hosts are upgraded from the last release that lacks them. */
-import path from 'node:path';
 import { Test } from '@nestjs/testing';
 import { clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
 import { firstValueFrom, type Observable } from 'rxjs';
@@ -8,7 +7,7 @@ import { z } from 'zod';
 import { LoopbackHosts, type Started, untilReady, ZONES } from '../support/hosts/loopback-hosts.js';
 import { lacks } from '../support/capability.js';
 import { whyNoRelease } from '../support/former-release.js';
-import { installFromGit } from '../support/installed-package.js';
+import { installPackage, packageIn } from '../support/installed-package.js';
 
 const FORMER_RELEASE = '797764cc';
 const POLL = { timeout: 60_000, interval: 500 };
@@ -28,9 +27,9 @@ async function stop({ child, ended }: Started): Promise<void> {
 it.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))(
   'the new writes fail clearly until the upgrade is complete',
   async () => {
-    const former = await installFromGit(FORMER_RELEASE);
+    const former = await installPackage(FORMER_RELEASE);
     onTestFinished(() => former.remove());
-    const hosts = new LoopbackHosts(path.join(former.project, 'node_modules/@triptych-queue/triptych'));
+    const hosts = new LoopbackHosts(packageIn(former));
     onTestFinished(() => hosts.remove());
     const running = await hosts.create();
     const credential = await hosts.operate('invite --application shop --write progress,history');

@@ -33,13 +33,30 @@ export interface InstalledPackage {
 }
 
 /** Runs `npm pack`, and returns the path of the tarball. Tests call `packedTarball` instead. */
-export async function packInto(directory: string): Promise<string> {
-  await runIn(ROOT, userEnvironment(directory), 'npm', ['pack', '--pack-destination', directory, '--loglevel=error']);
+export async function packInto(directory: string, clone = ROOT): Promise<string> {
+  await runIn(clone, userEnvironment(directory), 'npm', ['pack', '--pack-destination', directory, '--loglevel=error']);
   return tarballIn(directory);
 }
 
-/** Returns the path of the tarball that all tests of a run share. */
-export const packedTarball = async (): Promise<string> => tarballIn(await oncePerRun('packed', packInto));
+/**
+ * Returns the path of the tarball that all tests of a run share.
+ * @param commit an earlier release; by default, the working tree
+ */
+export const packedTarball = async (commit?: string): Promise<string> =>
+  tarballIn(
+    await oncePerRun(`packed${commit ?? ''}`, (into) => (commit === undefined ? packInto(into) : packRelease(into, commit))),
+  );
+
+async function packRelease(directory: string, commit: string): Promise<void> {
+  const clone = path.join(directory, 'clone');
+  await runIn(ROOT, process.env, 'git', ['clone', '--shared', '--no-checkout', '.', clone]);
+  await runIn(clone, process.env, 'git', ['checkout', '--detach', commit]);
+  await packInto(directory, clone);
+  rmSync(clone, { recursive: true });
+}
+
+/** Returns the directory of the package in a project. */
+export const packageIn = ({ project }: InstalledPackage): string => path.join(project, 'node_modules/@triptych-queue/triptych');
 
 const tarballIn = (directory: string): string => globSync(path.join(directory, '*.tgz'))[0]!;
 
@@ -48,9 +65,9 @@ const tarballIn = (directory: string): string => globSync(path.join(directory, '
  * project.
  * @throws Error if npm cannot pack or install it
  */
-export async function installPackage(): Promise<InstalledPackage> {
-  const tarball = await packedTarball();
-  const original = await oncePerRun('installed', async (into) => {
+export async function installPackage(commit?: string): Promise<InstalledPackage> {
+  const tarball = await packedTarball(commit);
+  const original = await oncePerRun(`installed${commit ?? ''}`, async (into) => {
     // The project refers to the tarball by a relative path, so the tarball must be copied with it.
     const copy = path.join(into, path.basename(tarball));
     await cp(tarball, copy);
