@@ -6,6 +6,9 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
+/** The commit of release 0.3.0. It differs from the recorded ea14239d only in its version. */
+export const RELEASE_0_3 = '89ff0744';
+
 const SOURCES = ['apps', 'libs', 'package.json', 'rspack.config.mjs', 'tsconfig.base.json'];
 /** Runs in the release's directory, with the release's own bundler configuration. Its arguments are the programs' sources. */
 const BUILD = `

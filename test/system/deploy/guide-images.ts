@@ -1,8 +1,9 @@
 /** Builds the images that the Kubernetes guides need, and saves each as an archive. */
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { installPackage, packedTarball } from '../../support/installed-package.js';
+import { RELEASE_0_3 } from '../../support/former-release.js';
+import { type InstalledPackage, installPackage, packageIn, packedTarball } from '../../support/installed-package.js';
 import { SANDBOX_IMAGE } from '../../support/kubelets/kubelet-cluster.js';
 import { ImageBuilder } from './image-builder.js';
 
@@ -21,12 +22,13 @@ export const IMAGES = {
   brokenGateway: 'registry.example/my-gateway:0.0.3',
 };
 
+export const FORMER_IMAGES = { release: 'registry.example/triptych:0.3.0', gateway: 'registry.example/my-gateway:0.0.0' };
+
 export const archiveOf = (directory: string, image: string): string => path.join(directory, `${image.replace(/\W/g, '-')}.tar`);
 
 export async function buildImages(directory: string): Promise<void> {
   const builder = new ImageBuilder();
-  const npmrc = path.join(builder.directory, 'npmrc');
-  writeFileSync(npmrc, `registry=${execFileSync('npm', ['config', 'get', 'registry'], { encoding: 'utf8' })}`);
+  const npmrc = writeNpmrc(builder);
   const build = (image: string, file: string, context: string): Promise<string> =>
     builder.buildah('build', '--pull-never', '--secret', `id=npmrc,src=${npmrc}`, '-t', image, '-f', file, context);
   const derive = (image: string, base: string, instruction: string): Promise<string> => {
@@ -40,27 +42,60 @@ export async function buildImages(directory: string): Promise<void> {
 
   const [installed] = await Promise.all([installPackage(), builder.addBaseImages()]);
   const buildRelease = async (): Promise<void> => {
-    const [clone, tarball] = [path.join(builder.directory, 'clone'), await packedTarball()];
-    mkdirSync(clone);
-    copyFileSync(tarball, path.join(clone, path.basename(tarball)));
-    await build(IMAGES.release, path.resolve(CONTAINERFILE!), clone);
+    await build(IMAGES.release, path.resolve(CONTAINERFILE!), path.dirname(await packedTarball()));
     await derive(IMAGES.nextRelease, IMAGES.release, 'LABEL release=next');
     await derive(IMAGES.sandbox, 'docker.io/library/debian:bookworm-slim', 'ENTRYPOINT ["sleep", "infinity"]');
   };
   const buildGateway = async (): Promise<void> => {
-    await installed.run('npx', 'triptych', 'new', 'app', 'my-gateway');
-    const app = installed.inside('my-gateway');
-    await app.run('npm', 'install', '--package-lock-only', '--no-audit');
-    await build(IMAGES.gateway, path.join(app.project, 'Containerfile'), app.project);
+    const project = await newProject(installed);
+    await build(IMAGES.gateway, path.join(project, 'Containerfile'), project);
     await changeGateway(IMAGES.nextGateway, `sed -i 's/"version": "0.0.1"/"version": "0.0.2"/' package.json`);
     await changeGateway(IMAGES.brokenGateway, `echo 'throw new Error("broken")' > dist/main.js`);
   };
   try {
     await Promise.all([buildRelease(), buildGateway()]);
-    for (const image of Object.values(IMAGES))
-      await builder.buildah('push', image, `docker-archive:${archiveOf(directory, image)}:${image}`);
+    await save(builder, IMAGES, directory);
   } finally {
     installed.remove();
     builder.remove();
   }
+}
+
+/** Builds release 0.3.0 and a project that it has generated, each from its own Containerfile. */
+export async function buildFormerImages(directory: string): Promise<void> {
+  const builder = new ImageBuilder();
+  // These Containerfiles take no secret.
+  const npmrc = ['--volume', `${writeNpmrc(builder)}:/run/npmrc:ro`, '--env', 'NPM_CONFIG_USERCONFIG=/run/npmrc'];
+  const build = (image: string, folder: string, context: string): Promise<string> =>
+    builder.buildah('build', '--pull-never', ...npmrc, '-t', image, '-f', `${folder}/Containerfile`, context);
+  const [installed] = await Promise.all([installPackage(RELEASE_0_3), builder.addBaseImages()]);
+  try {
+    const deploy = path.join(packageIn(installed), 'deploy');
+    await Promise.all([
+      build(FORMER_IMAGES.release, deploy, path.dirname(await packedTarball(RELEASE_0_3))),
+      newProject(installed).then((project) => build(FORMER_IMAGES.gateway, project, project)),
+    ]);
+    await save(builder, FORMER_IMAGES, directory);
+  } finally {
+    installed.remove();
+    builder.remove();
+  }
+}
+
+function writeNpmrc(builder: ImageBuilder): string {
+  const npmrc = path.join(builder.directory, 'npmrc');
+  writeFileSync(npmrc, `registry=${execFileSync('npm', ['config', 'get', 'registry'], { encoding: 'utf8' })}`);
+  return npmrc;
+}
+
+async function newProject(installed: InstalledPackage): Promise<string> {
+  await installed.run('npx', 'triptych', 'new', 'app', 'my-gateway');
+  const app = installed.inside('my-gateway');
+  await app.run('npm', 'install', '--package-lock-only', '--no-audit');
+  return app.project;
+}
+
+async function save(builder: ImageBuilder, images: Record<string, string>, directory: string): Promise<void> {
+  for (const image of Object.values(images))
+    await builder.buildah('push', image, `docker-archive:${archiveOf(directory, image)}:${image}`);
 }
