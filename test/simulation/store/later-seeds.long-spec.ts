@@ -16,6 +16,8 @@ it.each([
   { from: 1, count: 10, flags: ['--positions'] },
   { from: 1, count: 30, flags: ['--fields'] },
   { from: 1, count: 3, flags: ['--fields', '--batches'] },
+  // A concurrent update carries a cleared field (F35).
+  { from: 9_933_079, count: 1, flags: ['--fields', '--batches'] },
   { from: 1, count: 4, flags: ['--fields', '--regions'] },
   { from: 1, count: 12, flags: ['--retries'] },
   { from: 1, count: 6, flags: ['--retries', '--regions'] },
