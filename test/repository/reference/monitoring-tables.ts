@@ -12,7 +12,7 @@ interface AlertRule {
   readonly expr: string;
   readonly for?: string;
   readonly labels: { readonly severity: string };
-  readonly annotations: { readonly summary: string; readonly description: string };
+  readonly annotations: { readonly summary: string };
 }
 
 const FOLDERS = {
@@ -32,17 +32,13 @@ export function monitoringTables(): Tables {
     const rows = files.flatMap(metricsIn).sort(([a], [b]) => (a! < b! ? -1 : 1));
     return `### ${title}\n\n${tableOf(['Metric', 'Type', 'Labels', 'Meaning'], rows)}`;
   });
-  return { tickets: tableOf(['Alert', 'After', 'Cause', 'Action'], tickets.map(cellsOf)), metrics: sections.join('\n\n') };
+  return { tickets: tableOf(['Alert', 'After', 'Cause'], tickets.map(cellsOf)), metrics: sections.join('\n\n') };
 }
 
 function cellsOf({ alert, expr, for: after = '', annotations }: AlertRule): string[] {
   const kinds = /kind=~"(.+?)"/.exec(expr)?.[1]!.split('|');
-  const textOf = (template: string): string =>
-    template
-      .replace(/{{ \$(?:labels\.)?(\w+).*?}}/g, (_, name: string) => code(name.toUpperCase()))
-      .replace(/docs\/\S+\.md#([\w-]+)/g, (target, anchor: string) => `[${anchor.replaceAll('-', ' ')}](${target})`);
-  const cause = `${textOf(annotations.summary)}${kinds ? `: ${code(...kinds)}` : ''}.`;
-  return [code(alert), after, cause, textOf(annotations.description)];
+  const summary = annotations.summary.replace(/{{ \$(?:labels\.)?(\w+).*?}}/g, (_, name: string) => code(name.toUpperCase()));
+  return [code(alert), after, `${summary}${kinds ? `: ${code(...kinds)}` : ''}.`];
 }
 
 function metricsIn(file: string): string[][] {

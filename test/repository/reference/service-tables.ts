@@ -44,11 +44,12 @@ export const serviceTables = (): Tables => ({
   'operator presets': presetTable({ shortLine, briefRetry, lateHedge, tenPercentMore, pageLookups, RequestCache: perRequest }),
 });
 
-const presetTable = (presets: Readonly<Record<string, object>>): string =>
-  tableOf(
-    ['Preset', 'Settings'],
-    Object.entries(presets).map(([name, preset]) => [code(name), code(...settingsOf(preset, ''))]),
-  );
+/** Presets with equal settings share a row. */
+function presetTable(presets: Readonly<Record<string, object>>): string {
+  const groups = Map.groupBy(Object.keys(presets), (name) => code(...settingsOf(presets[name]!, '')));
+  const rows = [...groups].map(([settings, names]) => [code(...names), settings]);
+  return tableOf(['Preset', 'Settings'], rows);
+}
 
 const settingsOf = (preset: object, prefix: string): string[] =>
   Object.entries(preset)
