@@ -5,7 +5,7 @@
  *
  *     abandoned --commitMs--> coordinator --exchangeMs--> one replica --relayAfterMs--> relayed --exchangeMs--> quorum
  *
- * docs/internals/abandoned-writes.md explains the mechanisms.
+ * libs/store/src/node/replication/README.md explains the mechanisms.
  */
 import { assert } from './errors.js';
 

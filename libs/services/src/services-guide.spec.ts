@@ -1,5 +1,5 @@
 /**
- * The code of docs/internals/unpublished-modules.md is quoted from tested files, and docs/extend/services.md lists the built-in
+ * The code of examples/README.md is quoted from tested files, and docs/extend/services.md lists the built-in
  * services. nest-conventions.long-spec.ts runs the files that docs/extend/services.md shows.
  */
 import { readFileSync } from 'node:fs';
@@ -26,7 +26,7 @@ import { identityOf, SimWire } from '../../wire/src/testing/sim-wire.js';
 
 const ROOT = new URL('../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8');
-const guide = textOf('docs/internals/unpublished-modules.md');
+const guide = textOf('examples/README.md');
 
 const contextOf = (clock: SimClock): CallContext => {
   return {

@@ -34,7 +34,7 @@ describe('the rules of the row model', () => {
       [...Array.from({ length: 21 }, (_, i) => `F${i + 1}`), ...Array.from({ length: 17 }, (_, i) => `F${i + 25}`)].toSorted(),
     ));
   it('share no number with the rules for abandoned writes and followers', () => {
-    const others = ['docs/internals/abandoned-writes.md', 'libs/services/followers/README.md'].flatMap(rulesIn);
+    const others = ['libs/store/src/node/replication/README.md', 'libs/services/followers/README.md'].flatMap(rulesIn);
     expect(others.filter((rule) => RULES.includes(rule))).toEqual([]);
   });
   it.each(RULES)('%s is tested in the files that test/simulation/mutants/README.md lists', (rule) => {

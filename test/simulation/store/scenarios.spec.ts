@@ -1,6 +1,6 @@
 /**
  * Hand-written schedules that fail if the rule in their title is left out. Most of those for docs/internals/row-model.md are beside the code that
- * follows the rule; docs/internals/testing.md lists them. Replicas a1, b1, c1; W = R = 2.
+ * follows the rule; test/simulation/mutants/README.md lists them. Replicas a1, b1, c1; W = R = 2.
  */
 import { TriptychError } from '@app/contracts';
 import { describe, expect, it } from 'vitest';

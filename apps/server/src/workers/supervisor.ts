@@ -1,6 +1,6 @@
 /**
  * Runs a host as several workers. Each worker is a process with an ordinary store node and gateway, and the gateways share the HTTP
- * port. docs/internals/workers.md gives the reasons for this design.
+ * port. apps/server/src/workers/README.md gives the reasons for this design.
  */
 import type { Logger } from 'pino';
 import { gatewayConfiguration, storeConfiguration } from '@app/environment';
