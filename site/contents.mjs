@@ -13,9 +13,9 @@ const CONTENTS = [
   {
     text: 'Nest teams',
     items: [
-      ...pagesIn('extend', 'index tutorial lists updates retention followers controllers nest-applications ship'),
+      ...pagesIn('extend', 'index tutorial lists updates retention followers controllers pages nest-applications ship'),
       { text: 'Call services', items: pagesIn('extend', 'services remote-services circuits cache testing') },
-      { text: 'More topics', items: pagesIn('extend', 'gateway recipes endpoints libraries') },
+      { text: 'More topics', items: pagesIn('extend', 'changing-lists gateway recipes endpoints libraries') },
     ],
   },
   { text: 'Failover testers', items: pagesIn('drill', 'index scripts reports production') },
@@ -27,7 +27,7 @@ const CONTENTS = [
       { text: 'Observe', items: pagesIn('operate', 'status monitoring logs-and-traces') },
       { text: 'Maintain', items: pagesIn('operate', 'membership settings cache upgrade recovery') },
       { text: 'Secure', items: pagesIn('operate', 'security access-control tls operators applications') },
-      { text: 'Manage data', items: pagesIn('operate', 'backup restore privacy catalog import') },
+      { text: 'Manage data', items: pagesIn('operate', 'backup restore privacy catalog import import-databases') },
       { text: 'Several regions', items: pagesIn('operate', 'regions dns') },
       { text: 'Cassandra', items: pagesIn('operate', 'cassandra migrate') },
     ],

@@ -19,7 +19,7 @@ const PACKAGES = [
 ];
 
 const files = readdirSync(SOURCES).filter((file) => file.endsWith('.ts'));
-const GUIDES = ['tutorial', 'nest-applications', 'services', 'lists', 'endpoints', 'cache', 'testing'];
+const GUIDES = ['tutorial', 'pages', 'nest-applications', 'services', 'lists', 'endpoints', 'cache', 'testing'];
 /** A complete file is a code block whose first line names it. */
 const examples = GUIDES.flatMap((guide) => [
   ...readFileSync(`docs/extend/${guide}.md`, 'utf8').matchAll(/^```ts\n\/\/ (\S+\.ts)\n(.*?)^```$/gms),
