@@ -20,6 +20,10 @@ it('tells which zone took a change, and leaves reads out', () => {
   ]).toEqual([null, null, null]);
 });
 
+it('tells which zone took a delayed change, which is sent as a batch', () => {
+  expect(answer('POST /v1/users/ann/favorites')).toEqual({ text: 'My list saved', zone: 'zone-a', tookMs: 5 });
+});
+
 it('has a light for each zone of its own region, and for each region only if there are several', () => {
   const gateways = ['us/a', 'us/b', 'eu/a'].map((url) => ({ url, region: url.slice(0, 2), zone: url.slice(3) }));
   const lights = (count: number, region: string) =>

@@ -34,6 +34,8 @@ export function urlsByRegion(gateways: Setup['gateways']): Record<string, string
 /** Describes a successful write for the status line. Returns null for any other activity. */
 export function answerOf({ type, request, zone, tookMs }: Activity, titleOf: (film: string) => string): LastAnswer | null {
   if (type !== 'answered' || zone === null) return null;
+  // The client sends a change that a failure has delayed as a batch, whose URL names no film.
+  if (/^POST \S+\/favorites$/.test(request)) return { text: 'My list saved', zone, tookMs };
   const [, method, kind, film] = /^([A-Z]+) \/v1\/users\/[^/]+\/(favorites|bookmarks)\/([^/?]+)$/.exec(request) || [];
   if (!film || method === 'GET') return null;
   const title = titleOf(decodeURIComponent(film));

@@ -40,6 +40,8 @@ const triptych = async (...args: string[]): Promise<string> =>
 const list = (region: 1 | 2): string => `${printed('Round robin', region)}/v1/users/ann/favorites`;
 const add = async (region: 1 | 2, film: string) =>
   expect((await patientFetch(`${list(region)}/${film}`, { method: 'PUT' })).ok).toBe(true);
+const filmsIn = async (region: 1 | 2): Promise<string[]> =>
+  ((await (await patientFetch(list(region))).json()) as { items: { filmId: string }[] }).items.map(({ filmId }) => filmId);
 const shows = (region: 1 | 2, film: string): Promise<void> =>
   eventually(async () => (await (await fetch(list(region))).text()).includes(film), WITHIN_MS, `region-${region} shows ${film}`);
 
@@ -90,8 +92,10 @@ describe('two local regions', { timeout: TEST_MS }, () => {
         await tv.keyboard.press('4');
         await badge('region-1', 'dead');
         await tv.getByText('my list from region-2').waitFor();
-        await tv.locator('[data-button=list]').click();
-        await tv.getByText(/(added|removed) through region-2/).waitFor();
+        // The status line is no evidence: it omits a write whose response was lost, and which a later read found.
+        await tv.locator('[data-film=fargo-1996]').first().click();
+        await tv.getByRole('button', { name: 'Remove from my list' }).click();
+        await eventually(async () => (await filmsIn(2)).join() === 'brazil-1985', WITHIN_MS, 'region-2 has the removal');
         await tv.locator('.light.region.dead').waitFor();
         await tv.keyboard.press('4');
         await badge('region-1', '● up');

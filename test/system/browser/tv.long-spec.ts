@@ -117,9 +117,8 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
     await press('ArrowDown', 'ArrowRight', 'ArrowRight', 'Enter', 'Enter');
     expect(await titles(tv, 'My list')).toEqual(['the-dark-knight-2008', 'inception-2010']);
     expect(await focused(tv)).toEqual([expect.stringContaining('Remove from my list'), 'list']);
-    await tv.getByText(/^The Dark Knight added through/).waitFor();
-    expect(await tv.locator('.unsure').count()).toBe(0);
     await cards(otherTv, 'My list').nth(1).waitFor();
+    await tv.locator('.unsure').first().waitFor({ state: 'detached' });
     expect(await titles(otherTv, 'My list')).toEqual(['the-dark-knight-2008', 'inception-2010']);
     const [gateway] = gateways.filter((_, index) => index !== 'abc'.indexOf(zone.at(-1)!));
     const list = (await (await patientFetch(`${gateway}/v1/users/ann/favorites`)).json()) as { items: { filmId: string }[] };
