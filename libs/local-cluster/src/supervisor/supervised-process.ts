@@ -11,6 +11,7 @@ import { assert } from '@app/contracts';
 import type { ProcessRecord, ProcessState, PlannedProcess } from '@app/cluster-admin';
 import { waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
+import { yieldCpuUntil } from './spare-cpu.js';
 
 /** A larger log is renamed to log.1 at the next start, replacing the previous log.1. */
 const LOG_LIMIT_BYTES = 16 * 1024 * 1024;
@@ -83,8 +84,6 @@ export class SupervisedProcess {
     const { entry, args, application, logFile } = this.launch;
     const script = application === undefined ? [entry] : ['--enable-source-maps', application];
     const log = openLog(logFile);
-    // The process deliberately starts at normal priority. Peers and clients connect early, and a low priority could leave them
-    // waiting for a process that gets no CPU time.
     const child = spawn(args === undefined ? process.execPath : entry, args ?? script, {
       env: this.launch.environment,
       // A separate session shields the process from Ctrl-C, so that the supervisor controls the shutdown order.
@@ -111,6 +110,17 @@ export class SupervisedProcess {
     this.#started = this.#listening(child, timeoutMs);
     this.#setState('starting');
     await this.#started;
+  }
+
+  /** Like `start`, for a cluster that is serving. A process that warms up leaves the CPU to the others until it listens. */
+  async startInBackground(timeoutMs: number): Promise<void> {
+    const { role } = this.plan;
+    const warmsUp = (role === 'store' || role === 'gateway') && this.launch.environment.TRIPTYCH_WARM_UP !== 'off';
+    const isNew = this.#child === null;
+    const started = this.start(timeoutMs);
+    const { pid } = this.record;
+    if (warmsUp && isNew && pid !== null) await yieldCpuUntil(pid, started);
+    await started;
   }
 
   #listening(child: ChildProcess, timeoutMs: number): Promise<void> {

@@ -146,7 +146,7 @@ export class Supervisor implements ProcessControl {
         if (child.alive && state !== 'starting') return [state === 'running', `is ${state}`];
         if (this.#isClosing) return [false, 'not started: the cluster is stopping'];
         if (supersededBy !== undefined) return [true, `not started: ${supersededBy} meanwhile`];
-        return child.start(this.options.startTimeoutMs).then(
+        return child.startInBackground(this.options.startTimeoutMs).then(
           () => [true, 'started'],
           (error: Error) => [false, error.message],
         );
