@@ -8,7 +8,7 @@ export interface DrillTimes {
   readonly afterS: number;
 }
 
-export const DEFAULT_TIMES: DrillTimes = { warmUpS: 4, baselineS: 8, faultS: 12, afterS: 15 };
+export const DEFAULT_TIMES: DrillTimes = { warmUpS: 4, baselineS: 8, faultS: 12, afterS: 20 };
 export const BRIEF_TIMES: DrillTimes = { warmUpS: 3, baselineS: 6, faultS: 8, afterS: 7 };
 
 export interface DrillTargets {
