@@ -36,7 +36,7 @@ const CONTENTS = [
   { text: 'Reference', items: pagesIn('reference', 'cli configuration rest-api admin-api typescript errors'), rest: 'reference' },
   {
     text: 'Internals',
-    items: pagesIn('internals', 'contributing architecture source-layout glossary testing row-model'),
+    items: pagesIn('internals', 'architecture source-layout glossary testing row-model'),
     rest: 'internals',
   },
 ];

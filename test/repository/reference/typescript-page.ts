@@ -29,7 +29,7 @@ const INTRODUCTION = `# TypeScript exports
 <!-- Generated from the doc comments by \`npm run docs\`. Do not edit. -->
 
 This page lists what each entry point of \`${manifest.name}\` exports, followed by the [signatures and members](#signatures-and-members).
-Your editor and the [documentation site](../internals/contributing.md#documentation) also show the complete comments.
+Your editor and the documentation site also show the complete comments.
 `;
 
 export function typescriptPage(): string {
