@@ -1,4 +1,4 @@
-/** Upserts in a simulated cluster, for what the model (upsert-model.spec.ts) leaves out: storage, limits, clears and releases. */
+/** Upserts in a simulated cluster, for what the model (upsert-model.spec.ts) leaves out: storage, limits, paging and releases. */
 import { describe, expect, it } from 'vitest';
 import { FILM_TABLES, type Operation } from '@app/contracts';
 import { setOf, updateOf, upsertOf } from '@app/list-store/testing';

@@ -201,6 +201,14 @@ export const FIELD_MUTANTS: readonly Mutant[] = [
     test: 'failed attempt',
   },
   {
+    name: 'upsert-clear-spares-pending-bases',
+    breaks: 'F35: a clear supersedes the pending writes that an update is based on',
+    file: SUPERSEDED,
+    find: 'bases.map((cell) => ({ dot, cell }))',
+    replace: '[{ dot, cell: cellOf(delta) }]',
+    foundBy: MODEL,
+  },
+  {
     name: 'clear-ignores-carried-fields',
     breaks: 'F35: a clear supersedes the bases of a field that it has seen',
     file: SUPERSEDED,

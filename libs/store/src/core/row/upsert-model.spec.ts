@@ -7,19 +7,21 @@ import { expect, it } from 'vitest';
 import { objectIn, upsertOf } from '@app/list-store/testing';
 import { SeededRandom } from '@app/time';
 import { MemoryRow } from '../../testing/memory-row.js';
+import { CausalContext } from '../causality/causal-context.js';
 import type { ActorId } from '../causality/dot.js';
+import { listedWrites, seenAfterAllAcknowledged, seenAfterLostClear, seenAfterWrites } from '../causality/seen-batch.js';
 import { NOTHING_SEEN, seenAfterPrepare, seenAfterRead, seenAfterWrite, type SeenRow } from '../causality/seen-row.js';
 import { asItem, showItem } from './causal-map.js';
-import { decodeDelta, encodeDelta, type Delta } from './delta.js';
+import { decodeDelta, encodeDelta, hasFields, type Delta } from './delta.js';
 import { planUpdate } from './plan-update.js';
-import { supersededByCell, supersededByRemove } from './superseded-dots.js';
+import { endingWith, supersededByCell, supersededByRemove } from './superseded-dots.js';
 
 const HISTORY_COUNT = Number(process.env['MODEL_HISTORIES'] ?? 1_500);
 const STEP_COUNT = 14;
 const ITEM = 'rice';
 const FIELDS = ['a', 'b', 'c'];
 const DEFAULT = -1;
-const KINDS = ['upsert', 'upsert', 'upsert', 'update', 'set', 'remove'] as const;
+const KINDS = ['upsert', 'upsert', 'upsert', 'update', 'set', 'remove', 'clear'] as const;
 
 /** A write stores its own index in each of its fields. */
 interface Write {
@@ -30,6 +32,8 @@ interface Write {
   readonly delta: Delta;
   /** The writes that had arrived when this one began. */
   readonly after: ReadonlySet<Write>;
+  /** For a clear, its session after the first read. */
+  readonly basis?: SeenRow;
 }
 type Value = Readonly<Record<string, number>> | null;
 
@@ -48,7 +52,7 @@ class History {
   readonly steps: string[] = [];
   readonly #sessions: SeenRow[] = [NOTHING_SEEN, NOTHING_SEEN, NOTHING_SEEN];
 
-  begin(kind: Write['kind'], session: number, fields: readonly string[], reading: number): Write {
+  begin(kind: Exclude<Write['kind'], 'clear'>, session: number, fields: readonly string[], reading: number): Write {
     const [row, versions, index] = [this.quorum.knowledge, this.quorum.versions(ITEM), this.writes.length];
     const seen = seenAfterRead(this.#sessions[session]!, row, true, 0);
     const uncertain = { dots: seen.pending.filter(({ item }) => item === ITEM).map(({ dot }) => dot), delta: null };
@@ -57,7 +61,7 @@ class History {
     const known = { held: versions, pending: uncertain, read: row };
     const stamp = { item: ITEM, dot, hlc: Math.max(reading, ...versions.map(({ hlc }) => hlc + 1)) };
     const plan = { item: ITEM, changes, row, versions, shown, seen, uncertain, dot, reading };
-    const deltas: Record<Write['kind'], () => Delta> = {
+    const deltas: Record<typeof kind, () => Delta> = {
       upsert: () => planUpdate({ ...plan, defaults }),
       update: () => planUpdate({ ...plan, defaults: undefined }),
       set: () => ({ ...stamp, supersedes: supersededByCell(known), version: { facet: 'cell', position: 'T', value: defaults! } }),
@@ -70,10 +74,35 @@ class History {
     return write;
   }
 
+  /** Follows clear-row.ts: reads a basis, and prepares a removal that is restricted to it once `meanwhile` has arrived. */
+  beginClear(session: number, meanwhile: readonly Write[]): Write {
+    const [index, after] = [this.writes.length, new Set(this.arrived)];
+    // The clock reading identifies the clear.
+    const basis = (this.#sessions[session] = seenAfterRead(this.#sessions[session]!, this.quorum.knowledge, true, index));
+    this.steps.push(`${index}: session ${session} begins clear`);
+    meanwhile.forEach((write) => this.deliver(write));
+    const [held, dots] = [this.quorum.versions(ITEM), listedWrites(basis).map(({ dot }) => dot)];
+    const seen = basis.context.union(CausalContext.of(dots));
+    const ending = held.filter(hasFields).flatMap(endingWith);
+    const removable = seen.union(CausalContext.of(ending.filter(({ dot }) => seen.has(dot)).map(({ cell }) => cell)));
+    const all = supersededByRemove({ held, pending: { dots, delta: null }, read: this.quorum.knowledge });
+    const supersedes = all.filter((dot) => removable.has(dot));
+    const delta = { item: ITEM, dot: this.quorum.mint(), hlc: 0, supersedes, version: null };
+    this.#sessions[session] = seenAfterLostClear(this.#sessions[session]!, basis);
+    this.writes.push({ index, kind: 'clear', session, fields: [], delta, after, basis });
+    this.steps.push(`${index} is prepared`);
+    return this.writes[index]!;
+  }
+
   deliver(write: Write): void {
-    this.quorum.apply(write.delta);
+    const { session, delta, basis } = write;
+    const seen = this.#sessions[session]!;
+    this.quorum.apply(delta);
     this.arrived.add(write);
-    this.#sessions[write.session] = seenAfterWrite(this.#sessions[write.session]!, write.delta, true, 0);
+    this.#sessions[session] =
+      basis === undefined
+        ? seenAfterWrite(seen, delta, true, 0)
+        : seenAfterAllAcknowledged(seenAfterWrites(seen, [delta], true), basis, 'clear');
     this.steps.push(`${write.index} arrives`);
   }
 }
@@ -84,7 +113,7 @@ const precedes = (a: Write, b: Write): boolean => b.after.has(a) || (a.session =
 function* violations({ quorum, writes, arrived }: History): Generator<string> {
   const value = valueIn(quorum);
   const all = (...kinds: Write['kind'][]): Write[] => [...arrived].filter(({ kind }) => kinds.includes(kind));
-  const [updates, resets] = [all('upsert', 'update'), all('set', 'remove')];
+  const [updates, resets] = [all('upsert', 'update'), all('set', 'remove', 'clear')];
   const writerOf = (name: string): Write | undefined => writes[value?.[name] ?? DEFAULT];
 
   for (const write of updates) {
@@ -94,7 +123,7 @@ function* violations({ quorum, writes, arrived }: History): Generator<string> {
       if (writer?.kind === 'upsert' && write.after.has(writer)) yield 'an older upsert wins';
     }
   }
-  const isSet = all('set').some((set) => all('remove').every((removal) => precedes(removal, set)));
+  const isSet = all('set').some((set) => all('remove', 'clear').every((removal) => precedes(removal, set)));
   if (isSet && !FIELDS.every(writerOf)) yield 'a default overwrites a set';
   for (const writer of FIELDS.map(writerOf)) {
     if (writer?.kind !== 'upsert') continue;
@@ -132,12 +161,14 @@ function explore(seed: number): string | null {
     else {
       const kind = random.pick(KINDS);
       if (kind === 'update' && valueIn(history.quorum) === null) continue;
-      const write = history.begin(
-        kind,
-        random.below(3),
-        [...new Set([random.pick(FIELDS), random.pick(FIELDS)])],
-        1 + random.below(99),
-      );
+      const session = random.below(3);
+      const write =
+        kind === 'clear'
+          ? history.beginClear(
+              session,
+              late.filter(() => random.below(3) === 0),
+            )
+          : history.begin(kind, session, [...new Set([random.pick(FIELDS), random.pick(FIELDS)])], 1 + random.below(99));
       if (random.below(2) === 0) continue;
       history.deliver(write);
     }
