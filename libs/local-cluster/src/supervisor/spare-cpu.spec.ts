@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -20,7 +21,7 @@ describe.skipIf(!existsSync('/proc/self/autogroup'))('a process that starts besi
     );
     const supervisor = new Supervisor({ startTimeoutMs: 50_000, stopTimeoutMs: 1_000, onChange() {}, warn() {} });
     onTestFinished(() => supervisor.close().finally(() => rmSync(directory, { recursive: true })));
-    const launch = { entry, environment: { GATE: gate }, logFile: path.join(directory, 'log') };
+    const launch = { entry, environment: { GATE: gate, TRIPTYCH_FAULTS: 'on' }, logFile: path.join(directory, 'log') };
     const child = supervisor.add({ name: 'b1', role: 'store', zone: 'zone-b' } as PlannedProcess, launch);
 
     const started = supervisor.act('start', 'b1');
@@ -31,10 +32,20 @@ describe.skipIf(!existsSync('/proc/self/autogroup'))('a process that starts besi
     expect(niceOf(child.record.pid!)).toBe(0);
   });
 
-  it('regains its priority if the start takes too long', async () => {
+  it.each([
+    ['has started', 3_600_000, () => Promise.resolve()],
+    ['has failed to start', 3_600_000, () => Promise.reject(new Error('timed out'))],
+    ['takes too long', 1, () => new Promise(() => {})],
+  ])('regains its priority if it %s', async (_, maxMs, start) => {
     const child = spawn('cat', { detached: true });
     onTestFinished(() => void child.kill());
-    await yieldCpuUntil(child.pid!, new Promise(() => {}), 1);
+    await eventually('the priority is lowered', () =>
+      writeFile(`/proc/${child.pid}/autogroup`, '5').then(
+        () => true,
+        () => false,
+      ),
+    );
+    await yieldCpuUntil(child.pid!, start(), maxMs);
     expect(niceOf(child.pid!)).toBe(0);
   });
 });

@@ -4,7 +4,7 @@
  * Nobody waits for the process meanwhile, because it opens its port only after the warm-up.
  *
  * This sets the priority of the process's session (autogroup in sched(7)), which needs no privilege to restore, unlike that of a
- * process. It has no effect on systems that do not schedule sessions as groups.
+ * process. It has no effect on other systems, or inside a control group with its own CPU controller, as in a container.
  */
 import { open } from 'node:fs/promises';
 import { constants } from 'node:os';

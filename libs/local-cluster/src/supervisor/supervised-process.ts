@@ -112,14 +112,18 @@ export class SupervisedProcess {
     await this.#started;
   }
 
-  /** Like `start`, for a cluster that is serving. A process that warms up leaves the CPU to the others until it listens. */
+  /**
+   * Like `start`, for a cluster that is serving. In a cluster that simulates faults, a process that warms up leaves the CPU to the
+   * others until it listens. Elsewhere, a quick start and a complete warm-up matter more.
+   */
   async startInBackground(timeoutMs: number): Promise<void> {
     const { role } = this.plan;
-    const warmsUp = (role === 'store' || role === 'gateway') && this.launch.environment.TRIPTYCH_WARM_UP !== 'off';
-    const isNew = this.#child === null;
+    const { TRIPTYCH_FAULTS, TRIPTYCH_WARM_UP } = this.launch.environment;
+    const warmsUp = (role === 'store' || role === 'gateway') && TRIPTYCH_WARM_UP !== 'off';
+    const yields = TRIPTYCH_FAULTS === 'on' && warmsUp && !this.alive;
     const started = this.start(timeoutMs);
     const { pid } = this.record;
-    if (warmsUp && isNew && pid !== null) await yieldCpuUntil(pid, started);
+    if (yields && pid !== null) await yieldCpuUntil(pid, started);
     await started;
   }
 
