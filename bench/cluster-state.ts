@@ -1,7 +1,7 @@
 /** Queries and polls the admin API of a cluster's processes. */
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Current, StoreNodeState } from '@app/admin-api';
+import { ADMIN_API, type AdminCall, callTo, type Current, type StoreNodeState } from '@app/admin-api';
 import type { StoreNodeStats } from '@app/store';
 import { adminCall } from '../libs/cluster/cluster-admin/admin-call.js';
 import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
@@ -9,21 +9,19 @@ import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 /** Reading its state blocks a process, so polling more often would affect the measurements. */
 const LOOK_EVERY_MS = 500;
 const UP_TO_DATE_WITHIN_MS = 120_000;
+export const ADMIN_OPTIONS = { timeoutMs: 10_000 };
 
 type ClusterProcess = ClusterHandle['processes'][number];
 
-export function ask<T>(
-  cluster: ClusterHandle,
-  process: ClusterProcess,
-  what: string,
-  method: 'GET' | 'POST' = 'GET',
-): Promise<T> {
-  return adminCall<T>(path.join(cluster.dataDirectory, 'admin.token'), process, { method, path: what, timeoutMs: 10_000 });
-}
+export const ask = <T>(cluster: ClusterHandle, process: ClusterProcess, call: AdminCall<T>): Promise<T> =>
+  adminCall(path.join(cluster.dataDirectory, 'admin.token'), process, call);
 
-export function askStores<T>(cluster: ClusterHandle, what: string): Promise<T[]> {
+export const storeStateOf = (cluster: ClusterHandle, store: ClusterProcess): Promise<StoreState> =>
+  ask(cluster, store, callTo(ADMIN_API.storeState, ADMIN_OPTIONS)) as Promise<StoreState>;
+
+export function storeStates(cluster: ClusterHandle): Promise<StoreState[]> {
   const stores = cluster.processes.filter(({ role, state }) => role === 'store' && state === 'running');
-  return Promise.all(stores.map((store) => ask<T>(cluster, store, what)));
+  return Promise.all(stores.map((store) => storeStateOf(cluster, store)));
 }
 
 /**
@@ -47,6 +45,6 @@ export const votes = ({ store }: StoreState): boolean =>
 /** Waits for all replicas to catch up. A preceding load may have left some behind, and a backup is rejected until they recover. */
 export const untilUpToDate = (cluster: ClusterHandle): Promise<void> =>
   untilNone('store nodes are not up to date', UP_TO_DATE_WITHIN_MS, async () => {
-    const states = await askStores<StoreState>(cluster, 'state');
+    const states = await storeStates(cluster);
     return states.filter((state) => state.store.damagedRows > 0 || !votes(state)).length;
   });

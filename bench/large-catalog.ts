@@ -1,14 +1,14 @@
 /** Compares a gateway that serves a large catalog with one that serves the sample films: its start, its requests and its memory. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { lastValueFrom } from 'rxjs';
-import type { LoopDelay } from '@app/admin-api';
+import { ADMIN_API, callTo, type LoopDelay } from '@app/admin-api';
 import { serviceContext, zoneId } from '@app/contracts';
 import { editCatalog, type Film, readFilms } from '@app/films';
 import { connectListStore, whenReady } from '@app/store-client';
 import { SeededRandom, systemClock } from '@app/time';
 import { failuresText, type LoadRequest } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
-import { ask } from './cluster-state.js';
+import { ADMIN_OPTIONS, ask } from './cluster-state.js';
 import { generatedFilms } from './generated-films.js';
 import { pairedRounds, ratiosByRound } from './paired-rounds.js';
 import { type Finding, type GoalFigure, median, prose } from './report.js';
@@ -158,7 +158,7 @@ async function restartGateway(side: Side): Promise<Start> {
   const beganMs = performance.now();
   const secondsUntilOk = (path: string): Promise<number> =>
     untilOk(urls[0] + path).then(() => (performance.now() - beganMs) / 1_000);
-  const loopDelay = (): Promise<LoopDelay> => ask(cluster, gateway, 'loop-delay', 'POST');
+  const loopDelay = (): Promise<LoopDelay> => ask(cluster, gateway, callTo(ADMIN_API.loopDelay, ADMIN_OPTIONS));
   const measure = async (): Promise<Start> => {
     await secondsUntilOk('/health/live');
     await loopDelay();

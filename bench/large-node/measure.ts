@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { failuresText, type OpenLoopResult, runClosedLoop, runOpenLoop } from '../../test/support/load/timed-load.js';
 import type { Bench } from '../bench.js';
-import { askStores, type StoreState, untilNone, untilUpToDate } from '../cluster-state.js';
+import { storeStates, untilNone, untilUpToDate } from '../cluster-state.js';
 import { fillCluster } from '../filled-stores.js';
 import { median } from '../report.js';
 import { timedStart } from '../start-time.js';
@@ -155,7 +155,7 @@ async function measureRunning(
 
 export const untilSettled = ({ cluster }: TriptychServer): Promise<void> =>
   untilNone('store nodes are not ready', LONGEST_STEP_MS, async () => {
-    const states = await askStores<StoreState>(cluster, 'state');
+    const states = await storeStates(cluster);
     return states.filter((state) => !isComplete(state)).length;
   });
 

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { ClusterHandle } from '../../libs/local-cluster/src/local-cluster.js';
 import { endWithParent } from '../../test/support/child-processes.js';
-import { ask, type StoreState, votes } from '../cluster-state.js';
+import { type StoreState, storeStateOf, votes } from '../cluster-state.js';
 import { sumOfCpu } from '../system-counters.js';
 
 export const NODE = 'b1';
@@ -37,7 +37,7 @@ export async function timedReturn(cluster: ClusterHandle, { onListening, onVote,
   await cluster.start(NODE);
   onListening?.();
   const secondsUntil = async (holds: (state: StoreState) => boolean): Promise<number> => {
-    while (!holds(await ask<StoreState>(cluster, nodeOf(cluster), 'state'))) {
+    while (!holds(await storeStateOf(cluster, nodeOf(cluster)))) {
       const passedMs = performance.now() - beganMs;
       if (passedMs > RETURN_WITHIN_MS) throw new Error(`${NODE} did not recover within ${RETURN_WITHIN_MS / 1_000} s`);
       await delay(Math.max(POLL_MIN_MS, passedMs * POLL_SHARE));
