@@ -34,7 +34,7 @@ export function notesOn(evidence: Evidence): string[] {
   return [
     plan.isBalanced && 'survivors.* and cutOff.* cannot be measured through a load balancer, so their default goals do not apply',
     repeatsWrites === true &&
-      'the load balancer repeated a write whose response was lost, which can bring back a removed film: turn off its retries of writes',
+      'the load balancer repeated a write whose response was lost, which can bring back a removed item: turn off its retries of writes',
     repeatsWrites === null &&
       'could not test whether the load balancer repeats writes: a request failed, or the gateway ignored Drop-Response',
     plan.list?.fields !== undefined &&
