@@ -6,7 +6,7 @@ import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { PlannedProcess } from '@app/cluster-admin';
 import { eventually } from '../testing/condition.js';
-import { yieldCpuUntil } from './spare-cpu.js';
+import { useSpareCpu } from './spare-cpu.js';
 import { Supervisor } from './supervisor.js';
 
 const niceOf = (pid: number) => Number(/nice (-?\d+)/.exec(readFileSync(`/proc/${pid}/autogroup`, 'utf8'))![1]);
@@ -29,14 +29,11 @@ describe.skipIf(!existsSync('/proc/self/autogroup'))('a process that starts besi
     expect(child.state).toBe('starting');
     writeFileSync(gate, '');
     expect(await started).toEqual([{ name: 'b1', done: true, text: 'started' }]);
-    expect(niceOf(child.record.pid!)).toBe(0);
+    // This waits for less than the longest yield.
+    await eventually('b1 has its priority again', () => niceOf(child.record.pid!) === 0);
   });
 
-  it.each([
-    ['has started', 3_600_000, () => Promise.resolve()],
-    ['has failed to start', 3_600_000, () => Promise.reject(new Error('timed out'))],
-    ['takes too long', 1, () => new Promise(() => {})],
-  ])('regains its priority if it %s', async (_, maxMs, start) => {
+  it('regains its priority if the start takes too long', async () => {
     const child = spawn('cat', { detached: true });
     onTestFinished(() => void child.kill());
     await eventually('the priority is lowered', () =>
@@ -45,7 +42,7 @@ describe.skipIf(!existsSync('/proc/self/autogroup'))('a process that starts besi
         () => false,
       ),
     );
-    await yieldCpuUntil(child.pid!, start(), maxMs);
+    await useSpareCpu(child.pid!, new AbortController().signal, 1);
     expect(niceOf(child.pid!)).toBe(0);
   });
 });

@@ -1,7 +1,7 @@
 /**
  * Lets a starting process use only the CPU time that the serving processes leave. In production, a zone restarts on its own machines.
  * In a local cluster, its startup and warm-up would otherwise delay the requests of the surviving zones by hundreds of milliseconds.
- * Nobody waits for the process meanwhile, because it opens its port only after the warm-up.
+ * Nobody waits for it meanwhile: a gateway opens its port only after its warm-up, and quorums form without a slow store node.
  *
  * This sets the priority of the process's session (autogroup in sched(7)), which needs no privilege to restore, unlike that of a
  * process. It has no effect on other systems, or inside a control group with its own CPU controller, as in a container.
@@ -18,19 +18,16 @@ const RETRYING = { intervalMs: 20, isTemporary: ({ code }: NodeJS.ErrnoException
 /**
  * Resolves when the process has its normal priority again. Never rejects.
  * @param pid the leader of a session
- * @param started settles when the process listens or exits
+ * @param signal restores the priority
  */
-export async function yieldCpuUntil(pid: number, started: Promise<unknown>, maxMs: number = YIELD_MAX_MS): Promise<void> {
-  const ended = new AbortController();
-  const end = (): void => ended.abort();
-  started.then(end, end);
+export async function useSpareCpu(pid: number, signal: AbortSignal, maxMs: number = YIELD_MAX_MS): Promise<void> {
   // An open file cannot refer to a later process with the same pid.
   const autogroup = await open(`/proc/${pid}/autogroup`, 'r+').catch(() => null);
   if (autogroup === null) return;
   const setPriority = (priority: number): Promise<unknown> => retried(() => autogroup.write(String(priority)), RETRYING);
   try {
     await setPriority(constants.priority.PRIORITY_LOW);
-    await sleep(maxMs, { signal: ended.signal }).catch(() => {});
+    await sleep(maxMs, { signal }).catch(() => {});
     await setPriority(constants.priority.PRIORITY_NORMAL);
   } catch {
     // The process has exited.

@@ -11,7 +11,7 @@ import { assert } from '@app/contracts';
 import type { ProcessRecord, ProcessState, PlannedProcess } from '@app/cluster-admin';
 import { waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
-import { yieldCpuUntil } from './spare-cpu.js';
+import { useSpareCpu } from './spare-cpu.js';
 
 /** A larger log is renamed to log.1 at the next start, replacing the previous log.1. */
 const LOG_LIMIT_BYTES = 16 * 1024 * 1024;
@@ -113,18 +113,14 @@ export class SupervisedProcess {
   }
 
   /**
-   * Like `start`, for a cluster that is serving. In a cluster that simulates faults, a process that warms up leaves the CPU to the
-   * others until it listens. Elsewhere, a quick start and a complete warm-up matter more.
+   * In a cluster that simulates faults, makes a process that warms up leave the CPU to the others until `signal` is aborted. Elsewhere,
+   * a quick start and a complete warm-up matter more.
    */
-  async startInBackground(timeoutMs: number): Promise<void> {
-    const { role } = this.plan;
+  yieldCpuUntil(signal: AbortSignal): void {
+    const { pid, role } = this.record;
     const { TRIPTYCH_FAULTS, TRIPTYCH_WARM_UP } = this.launch.environment;
     const warmsUp = (role === 'store' || role === 'gateway') && TRIPTYCH_WARM_UP !== 'off';
-    const yields = TRIPTYCH_FAULTS === 'on' && warmsUp && !this.alive;
-    const started = this.start(timeoutMs);
-    const { pid } = this.record;
-    if (yields && pid !== null) await yieldCpuUntil(pid, started);
-    await started;
+    if (TRIPTYCH_FAULTS === 'on' && warmsUp && pid !== null) void useSpareCpu(pid, signal);
   }
 
   #listening(child: ChildProcess, timeoutMs: number): Promise<void> {

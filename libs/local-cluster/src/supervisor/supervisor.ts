@@ -15,8 +15,12 @@ export interface SupervisorOptions {
   readonly warn: (line: string) => void;
 }
 
-/** The processes that a start must skip, because a later command killed or stopped them. */
-type Superseded = Map<SupervisedProcess, 'killed' | 'stopped'>;
+interface PendingStart {
+  /** The processes to skip, because a later command killed or stopped them. */
+  readonly superseded: Map<SupervisedProcess, 'killed' | 'stopped'>;
+  /** Aborted once every process of the command has started, or has failed to. */
+  readonly ended: AbortController;
+}
 
 export class Supervisor implements ProcessControl {
   #children: readonly SupervisedProcess[] = [];
@@ -24,7 +28,7 @@ export class Supervisor implements ProcessControl {
   readonly #guard = new OrphanGuard();
   /** Kills and stops in progress, with their processes. */
   readonly #pendingStops = new Map<Promise<unknown>, readonly SupervisedProcess[]>();
-  readonly #pendingStarts = new Set<Superseded>();
+  readonly #pendingStarts = new Set<PendingStart>();
 
   constructor(private readonly options: SupervisorOptions) {}
 
@@ -100,7 +104,7 @@ export class Supervisor implements ProcessControl {
     const outcomes = this.#apply(action, children);
     if (action === 'kill' || action === 'stop') {
       for (const start of this.#pendingStarts)
-        for (const child of children) start.set(child, action === 'kill' ? 'killed' : 'stopped');
+        for (const child of children) start.superseded.set(child, action === 'kill' ? 'killed' : 'stopped');
       const forget = (): boolean => this.#pendingStops.delete(outcomes);
       this.#pendingStops.set(outcomes, children);
       outcomes.then(forget, forget);
@@ -110,21 +114,22 @@ export class Supervisor implements ProcessControl {
 
   /** Waits for earlier kills and stops of the same processes. A later kill or stop takes precedence over this start. */
   async #start(names: readonly string[]): Promise<ActionOutcome[]> {
-    const superseded: Superseded = new Map();
-    this.#pendingStarts.add(superseded);
+    const start: PendingStart = { superseded: new Map(), ended: new AbortController() };
+    this.#pendingStarts.add(start);
     try {
       const earlier = [...this.#pendingStops].filter(([, children]) => children.some(({ plan }) => names.includes(plan.name)));
       await Promise.allSettled(earlier.map(([stop]) => stop));
-      return await this.#apply('start', this.#named(names), superseded);
+      return await this.#apply('start', this.#named(names), start);
     } finally {
-      this.#pendingStarts.delete(superseded);
+      this.#pendingStarts.delete(start);
+      start.ended.abort();
     }
   }
 
-  async #apply(action: Action, children: readonly SupervisedProcess[], superseded?: Superseded): Promise<ActionOutcome[]> {
+  async #apply(action: Action, children: readonly SupervisedProcess[], start?: PendingStart): Promise<ActionOutcome[]> {
     const outcomes = new Map<SupervisedProcess, ActionOutcome>();
     const applyTo = async (child: SupervisedProcess): Promise<void> => {
-      const [done, text] = await this.#applyTo(child, action, superseded?.get(child));
+      const [done, text] = await this.#applyTo(child, action, start);
       outcomes.set(child, { name: child.plan.name, done, text });
     };
     if (action === 'start') await inStages(START_ORDER, children, applyTo);
@@ -133,7 +138,7 @@ export class Supervisor implements ProcessControl {
     return children.map((child) => outcomes.get(child)!);
   }
 
-  async #applyTo(child: SupervisedProcess, action: Action, supersededBy?: string): Promise<[done: boolean, text: string]> {
+  async #applyTo(child: SupervisedProcess, action: Action, start?: PendingStart): Promise<[done: boolean, text: string]> {
     const { state } = child;
     if (!child.alive && action !== 'start' && action !== 'resume') return [true, 'was not running'];
     switch (action) {
@@ -145,11 +150,7 @@ export class Supervisor implements ProcessControl {
       case 'start':
         if (child.alive && state !== 'starting') return [state === 'running', `is ${state}`];
         if (this.#isClosing) return [false, 'not started: the cluster is stopping'];
-        if (supersededBy !== undefined) return [true, `not started: ${supersededBy} meanwhile`];
-        return child.startInBackground(this.options.startTimeoutMs).then(
-          () => [true, 'started'],
-          (error: Error) => [false, error.message],
-        );
+        return this.#startChild(child, start!);
       case 'pause':
         if (state !== 'running') return [state === 'paused', `is ${state}`];
         child.pause();
@@ -159,6 +160,18 @@ export class Supervisor implements ProcessControl {
         child.resume();
         return [true, 'resumed'];
     }
+  }
+
+  #startChild(child: SupervisedProcess, { superseded, ended }: PendingStart): Promise<[done: boolean, text: string]> {
+    if (superseded.has(child)) return Promise.resolve([true, `not started: ${superseded.get(child)} meanwhile`]);
+    const isNew = !child.alive;
+    const started = child.start(this.options.startTimeoutMs);
+    // A store node's first seconds are as expensive as its warm-up, so it keeps yielding while its zone's gateway starts.
+    if (isNew) child.yieldCpuUntil(ended.signal);
+    return started.then(
+      () => [true, 'started'],
+      (error: Error) => [false, error.message],
+    );
   }
 }
 
