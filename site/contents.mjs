@@ -34,11 +34,7 @@ const CONTENTS = [
   },
   { text: 'Limits', items: ['limits.md'] },
   { text: 'Reference', items: pagesIn('reference', 'cli configuration rest-api admin-api typescript errors'), rest: 'reference' },
-  {
-    text: 'Internals',
-    items: pagesIn('internals', 'architecture source-layout glossary testing row-model'),
-    rest: 'internals',
-  },
+  { text: 'Internals', items: pagesIn('internals', 'architecture source-layout glossary testing row-model'), rest: 'internals' },
 ];
 
 const pagesOf = (items) => items.flatMap((item) => (typeof item === 'string' ? [item] : pagesOf(item.items)));
