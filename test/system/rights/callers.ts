@@ -17,10 +17,11 @@ import {
   writeTlsDirectory,
 } from '@app/cluster-agent';
 import { serviceContext, type TriptychError } from '@app/contracts';
+import { retried } from '@app/runtime';
 import { encodeClientRequest, processIdentity } from '@app/store';
 import { systemClock, systemRandom } from '@app/time';
 import { tlsNetwork, WIRE_VERSION, WireClient } from '@app/wire';
-import type { LoopbackHosts } from '../../support/hosts/loopback-hosts.js';
+import { type LoopbackHosts, POLL } from '../../support/hosts/loopback-hosts.js';
 
 export interface TestCaller {
   readonly key: CertifiedKey;
@@ -46,8 +47,6 @@ export async function callersOf(hosts: LoopbackHosts, applicationCredential: str
         new WireClient({
           identity: processIdentity({ clusterId: 'films', name, role }),
           network: tlsNetwork({ mode: 'required', directory, clock: systemClock }),
-          // A handshake that timed out on a busy machine would look like a denial.
-          limits: { connectTimeoutMs: 30_000, silenceLimitMs: 30_000 },
           ...{ address: { host, port: hosts.portOf(0) + 1 }, clock: systemClock, random: systemRandom },
         }),
     );
@@ -104,15 +103,23 @@ export async function adminResponse(
   return { status: response.statusCode!, body: method === 'CONNECT' ? '' : await text(response) };
 }
 
-/** Returns whether the store node lets the message through to its handler, in any of the caller's roles. */
+const DENIALS = ['ACCESS_DENIED', 'WIRE_HANDSHAKE_REFUSED', 'ROUTE_UNKNOWN'];
+/** These say nothing about rights. On a busy machine, for example, the store node drops a handshake that takes over a second. */
+const isUndecided = (error: Error): boolean =>
+  ['WIRE_UNREACHABLE', 'WIRE_CONNECTION_LOST', 'WIRE_DEADLINE'].includes((error as TriptychError).code);
+
+/**
+ * Returns whether the store node lets the message through to its handler, in any of the caller's roles. Rejects if the node
+ * does not respond.
+ */
 export async function maySend({ wires }: TestCaller, pattern: string, message: object): Promise<boolean> {
-  const outcomes = wires.map((wire) => {
+  const send = (wire: WireClient): Promise<boolean> => {
     const context = serviceContext('test', systemClock.monotonicMs() + 30_000);
     return firstValueFrom(wire.call(pattern, encodeClientRequest(pattern, message, WIRE_VERSION), context)).then(
       () => true,
-      ({ code }: TriptychError) =>
-        !['ACCESS_DENIED', 'WIRE_HANDSHAKE_REFUSED', 'WIRE_UNREACHABLE', 'ROUTE_UNKNOWN'].includes(code),
+      (error: TriptychError) => (isUndecided(error) ? Promise.reject(error) : !DENIALS.includes(error.code)),
     );
-  });
-  return (await Promise.all(outcomes)).includes(true);
+  };
+  const retrying = { timeoutMs: POLL.timeout, intervalMs: POLL.interval, isTemporary: isUndecided };
+  return (await Promise.all(wires.map((wire) => retried(() => send(wire), retrying)))).includes(true);
 }
