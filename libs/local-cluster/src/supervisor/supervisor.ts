@@ -18,8 +18,8 @@ export interface SupervisorOptions {
 interface PendingStart {
   /** The processes to skip, because a later command killed or stopped them. */
   readonly superseded: Map<SupervisedProcess, 'killed' | 'stopped'>;
-  /** Aborted once every process of the command has started, or has failed to. */
-  readonly ended: AbortController;
+  /** Aborted once every process of the command has started or failed to, or a later command takes any process out of service. */
+  readonly yielding: AbortController;
 }
 
 export class Supervisor implements ProcessControl {
@@ -100,6 +100,7 @@ export class Supervisor implements ProcessControl {
 
   #actOn(action: Action, names: readonly string[]): Promise<ActionOutcome[]> {
     if (action === 'start') return this.#start(names);
+    if (action !== 'resume') for (const start of this.#pendingStarts) start.yielding.abort();
     const children = this.#named(names);
     const outcomes = this.#apply(action, children);
     if (action === 'kill' || action === 'stop') {
@@ -114,7 +115,7 @@ export class Supervisor implements ProcessControl {
 
   /** Waits for earlier kills and stops of the same processes. A later kill or stop takes precedence over this start. */
   async #start(names: readonly string[]): Promise<ActionOutcome[]> {
-    const start: PendingStart = { superseded: new Map(), ended: new AbortController() };
+    const start: PendingStart = { superseded: new Map(), yielding: new AbortController() };
     this.#pendingStarts.add(start);
     try {
       const earlier = [...this.#pendingStops].filter(([, children]) => children.some(({ plan }) => names.includes(plan.name)));
@@ -122,7 +123,7 @@ export class Supervisor implements ProcessControl {
       return await this.#apply('start', this.#named(names), start);
     } finally {
       this.#pendingStarts.delete(start);
-      start.ended.abort();
+      start.yielding.abort();
     }
   }
 
@@ -162,12 +163,15 @@ export class Supervisor implements ProcessControl {
     }
   }
 
-  #startChild(child: SupervisedProcess, { superseded, ended }: PendingStart): Promise<[done: boolean, text: string]> {
+  #startChild(child: SupervisedProcess, { superseded, yielding }: PendingStart): Promise<[done: boolean, text: string]> {
     if (superseded.has(child)) return Promise.resolve([true, `not started: ${superseded.get(child)} meanwhile`]);
     const isNew = !child.alive;
     const started = child.start(this.options.startTimeoutMs);
+    const isNeeded = this.processes.some(
+      ({ role, zone, state }) => role === 'store' && zone !== child.plan.zone && state !== 'running',
+    );
     // A store node's first seconds are as expensive as its warm-up, so it keeps yielding while its zone's gateway starts.
-    if (isNew) child.yieldCpuUntil(ended.signal);
+    if (isNew && !isNeeded && !yielding.signal.aborted) child.yieldCpuUntil(yielding.signal);
     return started.then(
       () => [true, 'started'],
       (error: Error) => [false, error.message],
