@@ -1,6 +1,6 @@
 /** Starts each compared system with the lists of a workload: three API processes, and three copies of the data. */
 import type { ChildProcess } from 'node:child_process';
-import { globSync, writeFileSync } from 'node:fs';
+import { globSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { LIVE_FILE } from '../../libs/store/src/adapters/lmdb-table.js';
 import type { Bench } from '../bench.js';
@@ -14,7 +14,13 @@ import type { Workload } from './workload.js';
 export interface FilledServer extends Server {
   /** Locks the current data in the page cache, or unlocks it. PostgreSQL keeps its data in its own memory. */
   keepInMemory?(isKept: boolean): void;
+  /** Returns a function that tells whether every host has begun a checkpoint since this call. */
+  nextCheckpoint?(): () => boolean;
 }
+
+/** Returns the log position of the newest checkpoint of a host's first store node, even if that is still being written. */
+const newestCheckpoint = (directory: string): number =>
+  Math.max(...readdirSync(path.join(directory, 'store')).map((name) => Number(/^checkpoint-(\d+)/.exec(name)?.[1] ?? -1)));
 
 export async function startFilledHosts(
   place: Pick<Bench, 'programs' | 'directory'>,
@@ -33,7 +39,11 @@ export async function startFilledHosts(
     const tables = (): string[] => globSync(path.join(place.directory, name, '**', LIVE_FILE));
     const keepInMemory = (isKept: boolean): void => locked.lock(isKept ? [process.execPath, ...tables()] : []);
     keepInMemory(true);
-    return { ...hosts, keepInMemory, stop: () => hosts.stop().finally(() => keepInMemory(false)) };
+    const nextCheckpoint = (): (() => boolean) => {
+      const before = hosts.directories.map(newestCheckpoint);
+      return () => hosts.directories.every((directory, index) => newestCheckpoint(directory) > before[index]!);
+    };
+    return { ...hosts, keepInMemory, nextCheckpoint, stop: () => hosts.stop().finally(() => keepInMemory(false)) };
   } catch (error) {
     await hosts.stop();
     throw error;

@@ -14,10 +14,14 @@ const LOW_RATE: Pace = { atOnce: 2, stepMs: 20 };
 const PAGES: Pace = { atOnce: 2, stepMs: 0 };
 /** The users whose lists are long enough to be stored item by item. */
 const LONG = { first: 0, count: 10, length: 200 };
+/** With fewer users, a checkpoint costs too little to wait for. */
+const LARGE_TABLE_USERS = 10_000;
 
 interface Case {
   readonly name: string;
   readonly pace: Pace;
+  /** Measures from one checkpoint to the next. A fixed time would include a whole checkpoint or none, by chance. */
+  readonly spansCheckpoint?: boolean;
   readonly requests: (workload: Workload, urls: readonly string[]) => LoadOptions['next'];
 }
 
@@ -28,7 +32,12 @@ function casesOf({ users, comparedUsers, inFlight }: Bench['size']): Case[] {
   const many = { first: LONG.count + 2 * users, count: comparedUsers };
   const ofMany: Case['requests'] = (workload, urls) => workload.mixed(urls, many, many);
   const mixed: Case[] = [
-    { name: prose`Mixed, ${comparedUsers} users`, pace: saturated, requests: ofMany },
+    {
+      name: prose`Mixed, ${comparedUsers} users`,
+      pace: saturated,
+      requests: ofMany,
+      spansCheckpoint: comparedUsers >= LARGE_TABLE_USERS,
+    },
     { name: 'The same at 100 per second', pace: LOW_RATE, requests: ofMany },
     {
       name: prose`Reads only, ${comparedUsers} users`,
@@ -75,12 +84,14 @@ export async function duet(bench: Bench): Promise<Finding | null> {
     for (const result of filled) if (result.status === 'rejected') throw result.reason;
     for (const { server, workload } of systems) await lengthen(server, workload);
     const warmed = new Set<Pace>([LOW_RATE]);
-    for (const { name, pace, requests } of casesOf(size)) {
+    for (const { name, pace, requests, spansCheckpoint } of casesOf(size)) {
       for (const { server } of systems) server.keepInMemory?.(true);
       const sides = systems.map(({ server, workload }) => ({ server, next: requests(workload, server.urls) }));
       await inLockstep(sides, pace, 1, warmed.has(pace) ? size.settleSeconds : warmSeconds);
       warmed.add(pace);
-      results.set(name, await inLockstep(sides, pace, duetRounds, seconds));
+      const ours = systems[0]!.server;
+      if (spansCheckpoint) await inLockstep(sides, pace, ours.nextCheckpoint!(), seconds);
+      results.set(name, await inLockstep(sides, pace, spansCheckpoint ? ours.nextCheckpoint!() : duetRounds, seconds));
       log(rowOf(name, results.get(name)!).join(' | '));
     }
   } finally {

@@ -10,7 +10,8 @@ import { type LoadOptions, send } from '../../test/support/load/timed-load.js';
 import { sumOfCpu, withDescendants } from '../system-counters.js';
 import type { Server } from '../targets.js';
 
-const QUIET = { forMs: 500, coreShare: 0.3, looksMax: 40 };
+/** A look must outlast a disk sync, during which a checkpoint uses no CPU. */
+const QUIET = { forMs: 1_500, coreShare: 0.3, looksMax: 200 };
 
 export interface Side {
   readonly server: Server;
@@ -30,11 +31,14 @@ export interface Costs {
   readonly failures: string[];
 }
 
-/** The sides swap places at every step, because the first one finds the CPU's caches and clock in another state. */
+/**
+ * The sides swap places at every step, because the first one finds the CPU's caches and clock in another state.
+ * @param rounds their number, or a function that returns whether the latest one was the last
+ */
 export async function inLockstep(
   sides: readonly Side[],
   { atOnce, stepMs }: Pace,
-  rounds: number,
+  rounds: number | (() => boolean),
   seconds: number,
 ): Promise<Costs[]> {
   const agent = new Agent({ keepAlive: true });
@@ -47,25 +51,30 @@ export async function inLockstep(
   const pids = sides.map(({ server }) => Object.values(server.pids()).flat());
   const cpuUs = (): number[] => pids.map((own) => sumOfCpu(withDescendants(own)));
   let before = cpuUs();
-  for (let round = 0; round < rounds; round++) {
+  let total = 0;
+  for (let round = 0; typeof rounds === 'number' ? round < rounds : !rounds(); round++) {
     let count = 0;
     for (const endMs = performance.now() + 1_000 * seconds; performance.now() < endMs; count += atOnce) {
       order.push(order.shift()!);
       const requests = Array.from({ length: atOnce }, (_, at) => order.map((side) => ask(side, count + at))).flat();
       await Promise.all(stepMs === 0 ? requests : [...requests, delay(stepMs)]);
     }
-    if (round === rounds - 1) await untilQuiet(cpuUs);
     const after = cpuUs();
     costs.forEach((cost, side) => cost.rounds.push((after[side]! - before[side]!) / count));
     before = after;
+    total += count;
   }
   agent.destroy();
-  return costs;
+  await untilQuiet(cpuUs);
+  // All requests share the work that they left behind.
+  const laterUs = cpuUs().map((us, side) => (us - before[side]!) / total);
+  return costs.map((cost, side) => ({ ...cost, rounds: cost.rounds.map((us) => us + laterUs[side]!) }));
 }
 
 /**
  * Waits for background work, so that it counts towards the rounds that caused it. Otherwise, a checkpoint could fall into the
  * warm-up of one build, and into the measurement of a build that paces it.
+ * @throws Error if the work does not end
  */
 export async function untilQuiet(cpuUs: () => number[]): Promise<void> {
   for (let look = 0; look < QUIET.looksMax; look++) {
@@ -73,6 +82,7 @@ export async function untilQuiet(cpuUs: () => number[]): Promise<void> {
     await delay(QUIET.forMs);
     if (cpuUs().every((us, side) => us - before[side]! < 1_000 * QUIET.forMs * QUIET.coreShare)) return;
   }
+  throw new Error(`a system is still busy after ${(QUIET.looksMax * QUIET.forMs) / 1_000} s without requests`);
 }
 
 export const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value) / values.length;

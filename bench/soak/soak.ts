@@ -37,6 +37,8 @@ const WINDOWS_UNTIL_LOOKUP = 8;
 const SHORTEST_BACKUP_INTERVAL_SECONDS = 5;
 const SCHEDULE_WITHIN_MS = 15 * 60_000;
 const FINAL_LOOKUP_ROUNDS = 5;
+/** Longer than a freeze. Without it, one missing response would hang the run. */
+const REQUEST_TIMEOUT_MS = 60_000;
 
 interface Window extends Levels {
   readonly minute: number;
@@ -151,7 +153,7 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
           const host = anyHost();
           const what = `${request.method} ${request.path} at ${host.zone}`;
           sentTo[index] = { host, signals: host.signals, what, sentMs: Date.now(), fault: faults.current };
-          return { method: request.method, url: host.url + request.path };
+          return { method: request.method, url: host.url + request.path, timeoutMs: REQUEST_TIMEOUT_MS };
         },
         onResponse: (index, failure) => {
           requests[index]!.settle?.(failure);
@@ -250,7 +252,7 @@ async function lookUpRemaining(load: CheckedLoad, anyUrl: () => string): Promise
       (index) => index < lookups.length,
       async (index, agent) => {
         const { method, path: item, settle } = lookups[index]!;
-        settle?.((await send(agent, { method, url: anyUrl() + item })).failure);
+        settle?.((await send(agent, { method, url: anyUrl() + item, timeoutMs: REQUEST_TIMEOUT_MS })).failure);
       },
     );
   }
