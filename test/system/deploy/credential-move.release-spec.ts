@@ -53,7 +53,7 @@ async function build(directory: string, former: InstalledPackage, current: Insta
     cd 0.0.1; npm install; npm run build; cp -a . ../0.0.2; npm prune --omit=dev
 
     cd ../0.0.2; npm version 0.0.2 --no-git-tag-version
-    cp ${tarball} vendor; npm install vendor/${path.basename(tarball)}
+    cp ${tarball} vendor; npm install ./vendor/${path.basename(tarball)}
     rm -r deploy; cp -r ${current.project}/my-gateway/deploy .
     sed -i 's/{ data: [^}]*}/{}/' src/shop.ts
     ${scriptWith('extend/ship', 'npm prune').replaceAll(' && ', '\n')}
