@@ -98,6 +98,7 @@ export async function duet(bench: Bench): Promise<Finding | null> {
     for (const { server } of systems.filter(Boolean).toReversed()) await server.stop();
   }
   const how = prose`All systems get the same requests at the same time, in ${duetRounds} rounds of ${seconds} s.
+    On a large table, the first case instead spans one checkpoint interval.
     Unless a rate is given, they get ${saturatedOf(size.inFlight).atOnce} requests or ${PAGES.atOnce} pages at once. Ratios have two standard errors.`;
   const table = [
     ['', 'CPU, µs', ...systems.slice(1).map(({ server }) => `Relative to ${server.name}`)],
