@@ -1,46 +1,54 @@
 /**
  * `npm run test:release`, after .ci/run has installed the tools. The check takes many hours, so it records the result of each part,
- * and resumes with the parts that have not passed. Only a part's latest run on this commit counts.
+ * and resumes with the parts that have not passed. Only a part's latest run on the current code counts.
  */
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isInputOf } from './release-inputs.mjs';
 import { releaseParts, RESULTS_DIRECTORY } from './release-parts.mjs';
 import { environment, root } from './setup.mjs';
 import { runSuite } from './test-stages.mjs';
 
 const USAGE = `Usage: npm run test:release [-- PART... | --list]
-Runs the named parts, or all that have not passed on this commit. Fails until every part has passed.`;
+Runs the named parts, or all that have not passed on the current code. Fails until every part has passed.`;
 
 /** The suffix of a commit with uncommitted changes. Such a name does not identify the code, so its results never count. */
 const DIRTY = '-dirty';
 
 /** @typedef {{ part: string, commit: string, result: 'passed' | 'failed' | 'unfinished', seconds?: number }} Run */
 
+/**
+ * @typedef {object} Checkout
+ * @property {() => string} commit
+ * @property {(part: string, commit: string) => boolean} matches whether the part's inputs are the same as in that commit
+ */
+
 export class ReleaseCheck {
   /**
    * @param {string[]} parts
    * @param {string} file holds one Run per line, oldest first
-   * @param {() => string} currentCommit
+   * @param {Checkout} checkout
    */
-  constructor(parts, file, currentCommit) {
+  constructor(parts, file, checkout) {
     this.parts = parts;
     this.file = file;
-    this.currentCommit = currentCommit;
+    this.checkout = checkout;
   }
 
-  /** Returns the parts that have not passed on the current commit. */
+  /** Returns the parts that have not passed on the current code. */
   remaining() {
     return this.#rows().flatMap(({ part, isCurrent, run }) => (isCurrent && run.result === 'passed' ? [] : [part]));
   }
 
   /** @param {() => Promise<boolean>} passes runs the part */
   async run(part, passes) {
-    const [commit, startMs] = [this.currentCommit(), performance.now()];
-    this.#record({ part, commit, result: 'unfinished' });
+    const [commit, startMs] = [this.checkout.commit(), performance.now()];
+    const beganClean = this.checkout.matches(part, commit);
+    this.#record({ part, commit: beganClean ? commit : commit + DIRTY, result: 'unfinished' });
     const result = (await passes()) ? 'passed' : 'failed';
-    const tested = this.currentCommit() === commit ? commit : commit.replace(DIRTY, '') + DIRTY;
+    const tested = beganClean && this.checkout.matches(part, commit) ? commit : commit + DIRTY;
     this.#record({ part, commit: tested, result, seconds: Math.round((performance.now() - startMs) / 1_000) });
   }
 
@@ -55,14 +63,13 @@ export class ReleaseCheck {
     return lines.map((line) => `| ${line.map(padded).join(' | ')} |`).join('\n');
   }
 
-  /** Returns each part's latest run on the current commit, or else on any other. */
+  /** Returns each part's latest run on the current code, or else on any other. */
   #rows() {
-    const commit = this.currentCommit();
     const lines = existsSync(this.file) ? readFileSync(this.file, 'utf8').split('\n') : [];
     const runs = lines.filter(Boolean).map((line) => JSON.parse(line));
     return this.parts.map((part) => {
       const own = runs.filter((run) => run.part === part);
-      const current = own.findLast((run) => run.commit === commit && !commit.endsWith(DIRTY));
+      const current = own.findLast(({ commit }) => !commit.endsWith(DIRTY) && this.checkout.matches(part, commit));
       return { part, isCurrent: current !== undefined, run: current ?? own.at(-1) };
     });
   }
@@ -75,12 +82,21 @@ export class ReleaseCheck {
 }
 
 const git = (...args) => execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim();
-const checkedOut = () => git('rev-parse', 'HEAD').slice(0, 8) + (git('status', '--porcelain') === '' ? '' : DIRTY);
+const checkedOut = () => git('rev-parse', 'HEAD').slice(0, 8);
+
+function matches(part, commit) {
+  // The commit may have been amended and pruned.
+  if (git('rev-parse', '--revs-only', commit) === '') return false;
+  const changed =
+    git('diff', '--name-only', '--no-renames', '-z', commit) + git('ls-files', '--others', '--exclude-standard', '-z');
+  const suite = releaseParts(commit)[part];
+  return !changed.split('\0').some((file) => file !== '' && isInputOf(suite, file));
+}
 
 /** Returns the exit code. */
 async function main(args) {
   const parts = Object.keys(releaseParts(checkedOut()));
-  const check = new ReleaseCheck(parts, path.join(RESULTS_DIRECTORY, 'results.jsonl'), checkedOut);
+  const check = new ReleaseCheck(parts, path.join(RESULTS_DIRECTORY, 'results.jsonl'), { commit: checkedOut, matches });
   if (args.includes('--help') || args.includes('--list')) {
     console.log(args.includes('--help') ? USAGE : check.table());
     return 0;
@@ -90,12 +106,12 @@ async function main(args) {
     console.error(`unknown part: ${unknown}. The parts are ${parts.join(', ')}.\n${USAGE}`);
     return 2;
   }
-  if (checkedOut().endsWith(DIRTY)) console.log('There are uncommitted changes, so no result will count.');
   // Variables left in the shell must not narrow a part.
   for (const name of ['TRIPTYCH_ROTATE', 'TRIPTYCH_CONTROL_SEEDS']) delete environment[name];
   Object.assign(environment, { TRIPTYCH_RELEASE_TESTS: '1', TRIPTYCH_REQUIRE: 'all' });
   for (const part of args.length > 0 ? new Set(args) : check.remaining()) {
     console.log(`\n==== ${part}`);
+    if (!matches(part, checkedOut())) console.log('There are uncommitted changes, so this result will not count.');
     await check.run(part, () => runSuite(releaseParts(checkedOut())[part]));
   }
   const failed = check.remaining().length;

@@ -39,6 +39,9 @@ const basics = check('Linux, root, OpenSSL and prlimit', 'sh', '-exc', 'test "$(
 
 const part = (...stages) => ({ timeoutMinutes: 120, needsBench: true, lanes: [{ stages: [basics, ...stages] }] });
 
+const withInputs = (inputs, suite) => ({ ...suite, inputs });
+const simulated = (suite) => withInputs(['test/simulation/'], suite);
+
 function subjectPart(prefixes) {
   const files = SLOW_FILES.filter((file) => prefixes.includes(PREFIXES.find((prefix) => file.startsWith(prefix))));
   const stagesOf = (kind, ...flags) => {
@@ -78,7 +81,9 @@ const soak = {
   async run(lane) {
     const report = path.join(RESULTS_DIRECTORY, 'soak.json');
     rmSync(report, { force: true });
-    const ran = await check('soak', pinnedNode, 'scripts/run.mjs', 'bench/run', '--only', 'soak', '--json', report).run(lane);
+    const ran = await check('soak', pinnedNode, 'scripts/run.mjs', 'bench/run', '--only=soak', '--write', '--json', report).run(
+      lane,
+    );
     if (!existsSync(report)) return { passed: 0, failed: 1 };
     const judged = judgeSoak(JSON.parse(readFileSync(report, 'utf8')));
     return { ...judged, failed: judged.failed + ran.failed };
@@ -90,13 +95,16 @@ const soak = {
  * @returns {Record<string, import('./test-stages.mjs').Suite>}
  */
 export const releaseParts = (commit) => ({
-  short: { ...SUITES.short, lanes: [...SUITES.short.lanes, { stages: [basics] }] },
+  short: withInputs([''], { ...SUITES.short, lanes: [...SUITES.short.lanes, { stages: [basics] }] }),
   'slow-units': part(slowUnitTests, properties),
   'end-to-end': part(tests('end-to-end tests', { config: END_TO_END, except: MAIN_JOB })),
   ...Object.fromEntries(Object.entries(SUBJECTS).map(([name, prefixes]) => [name, subjectPart(prefixes)])),
-  ...Object.fromEntries(TURNS.map((turn) => [`mutants-${turn + 1}`, mutantsPart(turn)])),
-  seeds: seedsPart(commit),
+  ...Object.fromEntries(TURNS.map((turn) => [`mutants-${turn + 1}`, simulated(mutantsPart(turn))])),
+  seeds: simulated(seedsPart(commit)),
   load: part(tests('speed measurements', { config: LOAD, except: ['bench/claims'] })),
-  claims: part(tests('failed requests in benchmarks', { config: LOAD, only: ['bench/claims'] })),
-  soak: { ...part(soak), timeoutMinutes: 240 },
+  soak: withInputs(['bench/soak/'], { ...part(soak), timeoutMinutes: 240 }),
+  claims: withInputs(
+    ['bench/', 'docs/reference/benchmarks.md'],
+    part(tests('failed requests in benchmarks', { config: LOAD, only: ['bench/claims'] })),
+  ),
 });

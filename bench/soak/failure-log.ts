@@ -26,6 +26,8 @@ export class FailureLog {
       this.log(`${new Date(sentMs).toISOString()} ${what} failed after ${failedMs - sentMs} ms: ${text}`);
       return text;
     });
+    // `reasons` reports a failure of the witness.
+    reason.catch(() => {});
     this.#reasons.push(reason);
   }
 

@@ -282,7 +282,7 @@ function progressText(windows: readonly Window[]): string {
   const { minute, fault, loadAverage, memoryMb, descriptors, diskPerFavorite, p99Ms, failures, lostAdds } = windows.at(-1)!;
   const trends = trendsOf(windows);
   return prose`soak, minute ${minute} (${fault ?? 'no fault'}, load average ${loadAverage}): ${memoryMb} MB, ${descriptors}
-    descriptors, ${diskPerFavorite} bytes per favorite, p99 ${p99Ms} ms, ${failures} failed, ${lostAdds} lost; growth
+    descriptors, ${diskPerFavorite} bytes per favorite, p99 ${p99Ms} ms, ${failures} failed or cut off by the fault, ${lostAdds} lost; growth
     ${trends.map(({ growth }) => growth?.toFixed(2) ?? '-').join(' ')}; still growing: ${stillGrowing(trends).join(', ') || 'nothing'}`;
 }
 

@@ -3,17 +3,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ReleaseCheck } from '../../scripts/release-check.mjs';
+import { isInputOf, selects } from '../../scripts/release-inputs.mjs';
 import { judgeSoak, releaseParts } from '../../scripts/release-parts.mjs';
 import { ROTATING_FILES } from '../support/rotation.js';
 import { filesBelow } from './source-tree.js';
 
-const CONFIGS: Readonly<Record<string, string>> = {
-  spec: 'vitest.config.ts',
-  'e2e-spec': 'vitest.config.e2e.ts',
-  'long-spec': 'vitest.config.long.ts',
-  'release-spec': 'vitest.config.long.ts',
-  'load-spec': 'vitest.config.load.ts',
-};
 const MUTANTS = 'test/simulation/mutants/mutants.long-spec.ts';
 
 const stagesOf = (commit: string) =>
@@ -26,13 +20,7 @@ describe('the parts of the release check', () => {
   const selections = stagesOf('0123abcd').flatMap(({ selection }) => selection ?? []);
   /** Returns the variables of each run of a file. */
   const runsOf = (file: string): Record<string, string>[] =>
-    selections
-      .filter(({ config }) => config === CONFIGS[file.split('.').at(-2)!])
-      .filter(
-        ({ only = [''], except = [] }) =>
-          only.some((text) => file.includes(text)) && !except.some((text) => file.startsWith(text)),
-      )
-      .map(({ variables = {} }) => variables);
+    selections.filter((selection) => selects(selection, file)).map(({ variables = {} }) => variables);
 
   it('run every spec file', () => {
     expect(files.length).toBeGreaterThan(800);
@@ -55,6 +43,27 @@ describe('the parts of the release check', () => {
   });
 });
 
+describe('a change', () => {
+  const parts = releaseParts('0123abcd');
+  const repeatedFor = (file: string) => Object.keys(parts).filter((name) => isInputOf(parts[name]!, file));
+
+  it.each(['libs/store/src/index.ts', 'package-lock.json', 'scripts/release-name.mjs', 'deploy/Containerfile', 'new/file'])(
+    'to %s repeats every part',
+    (file) => expect(repeatedFor(file)).toEqual(Object.keys(parts)),
+  );
+
+  it.each([
+    ['docs/reference/benchmarks.md', ['short', 'claims']],
+    ['test/system/deploy/kubelets.release-spec.ts', ['short', 'kubelets']],
+    ['bench/soak/soak.ts', ['short', 'claims', 'soak']],
+  ])('to %s repeats only %j', (file, expected) => expect(repeatedFor(file)).toEqual(expected));
+
+  it('to a guide repeats the tests that follow it, but not the soak', () => {
+    expect(repeatedFor('docs/operate/upgrade.md')).toContain('upgrades');
+    expect(repeatedFor('docs/operate/upgrade.md')).not.toContain('soak');
+  });
+});
+
 it('the soak fails for a goal that it missed or did not measure', () => {
   const goals = [0, 1, null].map((value) => ({ what: 'lost', value, atMost: 0 }));
   expect(judgeSoak({ goals })).toMatchObject({ passed: 1, failed: 2 });
@@ -63,7 +72,11 @@ it('the soak fails for a goal that it missed or did not measure', () => {
 describe('a part of the release check', () => {
   let commit: string;
   let directory: string;
-  const check = () => new ReleaseCheck(['one', 'two'], path.join(directory, 'results'), () => commit);
+  const check = () =>
+    new ReleaseCheck(['one', 'two'], path.join(directory, 'results'), {
+      commit: () => commit.slice(0, 4),
+      matches: (_, tested) => [tested, `cccc, like ${tested}`].includes(commit),
+    });
   beforeEach(async () => {
     [commit, directory] = ['aaaa', mkdtempSync(path.join(tmpdir(), 'release-check-'))];
     await check().run('one', async () => true);
@@ -87,7 +100,12 @@ describe('a part of the release check', () => {
     expect(check().remaining()).toContain('one');
   });
 
-  it('remains on another commit', () => {
+  it('stays passed on a commit with the same inputs', () => {
+    commit = 'cccc, like aaaa';
+    expect(check().table()).toMatch(/aaaa +\| passed/);
+  });
+
+  it('remains on a commit with other inputs', () => {
     commit = 'bbbb';
     expect(check().remaining()).toContain('one');
     expect(check().table()).toMatch(/aaaa +\| not run \(earlier: passed\)/);
