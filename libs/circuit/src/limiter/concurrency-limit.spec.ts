@@ -194,6 +194,22 @@ describe('the limit', () => {
     expect(limit()).toBe(before);
   });
 
+  it.each([
+    ['a light load', 15],
+    ['no load', 0],
+  ])('is not lowered for a measurement if the server stalls twice after %s', (_, rate) => {
+    const { flood, server, clock } = scene(gatewayLimit);
+    flood.run(rate, 60_000);
+    for (const [atMs, workers] of [
+      [0, 0],
+      [800, 8],
+      [1_000, 0],
+      [1_800, 8],
+    ] as const)
+      clock.after(atMs, () => (server.shape = { ...SHAPE, workers }));
+    expect(flood.run(15, 3_000).refused).toBe(0);
+  });
+
   it('keeps measuring its baseline when the wall clock jumps', () => {
     let skewMs = 0;
     const sim = new SimClock();

@@ -15,7 +15,8 @@
  * Here, the baseline is a moving average over windows of samples. Any faster window lowers it, but a slower window raises it only
  * if little of the limit was in use. Under sustained overload there may be no such window, so the limit is periodically lowered
  * for a few requests to measure the baseline, as in BBR and brpc. These measurements are aligned to the wall clock, so that
- * gateways that share a store measure at the same time. Clock skew only makes the measurements less accurate.
+ * gateways that share a store measure at the same time. Clock skew only makes the measurements less accurate. None begins soon
+ * after a light load: the latency may then be due to a brief stall, and a lower limit would reject the requests that it has delayed.
  *
  * There are no timers. Every decision is made when a sample arrives.
  *
@@ -76,6 +77,8 @@ export class ConcurrencyLimit {
   #isMeasuring = false;
   #window: Window;
   #nextMeasureWallMs: number;
+  /** When a window last showed a light load. */
+  #calmMs = -Infinity;
 
   /** @throws InvariantViolation on an invalid policy */
   constructor(
@@ -123,9 +126,11 @@ export class ConcurrencyLimit {
     if (ageMs >= windowMs && window.count >= windowSamples) this.#adjust(window);
   }
 
-  #adjust({ meanMs, inFlightMax, count, dropped }: Window): void {
-    const { smoothing, dropShare } = this.policy;
+  #adjust({ meanMs, inFlightMax, count, dropped, beganMs }: Window): void {
+    const { smoothing, dropShare, measureEveryMs } = this.policy;
     const limit = this.#limit;
+    const nowMs = this.clock.monotonicMs();
+    if (inFlightMax < limit / 2 || nowMs - beganMs > measureEveryMs) this.#calmMs = nowMs;
     if (dropped / count >= dropShare) {
       if (inFlightMax >= limit / 2) this.#setLimit(limit * BACK_OFF);
       this.#startWindow(false);
@@ -136,7 +141,7 @@ export class ConcurrencyLimit {
     if (inFlightMax < limit / 2) return this.#startWindow(false);
     const gradient = meanMs <= this.fineMs ? 1 : Math.max(0.5, this.fineMs / meanMs);
     this.#setLimit((1 - smoothing) * limit + smoothing * (gradient * limit + Math.sqrt(limit)));
-    this.#startWindow(gradient < 1 && this.#isMomentToMeasure());
+    this.#startWindow(gradient < 1 && this.#isMomentToMeasure() && nowMs - this.#calmMs >= measureEveryMs);
   }
 
   #updateBaseline(meanMs: number): void {
