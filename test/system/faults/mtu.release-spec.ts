@@ -19,14 +19,20 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))('status names an MTU black hol
   expect(await triptych(a, 'status', '--wait', '4m')).not.toContain('MTU');
 
   await network.dropLargePackets([a], [b], 8_500);
-  const add = Array.from({ length: 500 }, (_, at) => `a-film-with-a-long-title-${at}`);
-  const batch = await fetch('http://a.example:3000/v1/users/ann/favorites', {
-    ...{ method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ add }) },
-    dispatcher: new Dialer(laptop).dispatcher,
-  });
-  expect(batch.ok || batch.status >= 500, await batch.text()).toBe(true);
+  const { dispatcher } = new Dialer(laptop);
   const status = (on = c) => start(on, 'status').ended;
-  await expect.poll(async () => (await status()).stdout, POLL).toMatch(problem('a1', 'b1'));
+  const add = Array.from({ length: 500 }, (_, at) => `a-film-with-a-long-title-${at}`);
+  let users = 0;
+  // Only a lost packet starts the probes. A batch travels in parts, and the timing decides whether they fill a packet from a to b.
+  const statusAfterBatch = async () => {
+    const batch = await fetch(`http://a.example:3000/v1/users/user-${users++}/favorites`, {
+      ...{ method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ add }) },
+      dispatcher,
+    });
+    expect(batch.ok || batch.status >= 500, await batch.text()).toBe(true);
+    return (await status()).stdout;
+  };
+  await expect.poll(statusAfterBatch, POLL).toMatch(problem('a1', 'b1'));
   for (const host of [a, b, c, a, b, c]) {
     const { code, stdout } = await status(host);
     expect([code, stdout.trim().split('\n').at(-1)], stdout).toEqual([1, 'verdict: does not survive the loss of zone c']);
