@@ -7,7 +7,9 @@ const isSpec = (file) => /\.(\w+-)?spec\.ts$/.test(file);
 const isText = (file) => file.endsWith('.md') || /^(docs|site)\//.test(file);
 /** Any file that is not known to be a test or a document. */
 const isProduct = (file) =>
-  !isSpec(file) && !isText(file) && !/^(test\/|bench\/|\.ci\/|scripts\/(test|release-(?!name)))/.test(file);
+  !isSpec(file) &&
+  !isText(file) &&
+  !/^(test\/|bench\/|\.ci\/|vitest\.config\.(?!base)|scripts\/(test|release-(?!name)))/.test(file);
 /** Tests follow the guides, but these pages hold measurements. */
 const FIGURES = ['docs/reference/benchmarks.md', 'docs/operate/capacity.md'];
 const isGuide = (file) => file.startsWith('docs/') && !FIGURES.includes(file);
@@ -18,7 +20,9 @@ const isGuide = (file) => file.startsWith('docs/') && !FIGURES.includes(file);
  */
 export function isInputOf({ lanes, inputs }, file) {
   if (isProduct(file) || (inputs?.some((prefix) => file.startsWith(prefix)) ?? isGuide(file))) return true;
-  return lanes.some(({ stages }) => stages.some(({ selection }) => selection !== undefined && selects(selection, file)));
+  return lanes.some(({ stages }) =>
+    stages.some(({ selection }) => selection !== undefined && (selection.config === file || selects(selection, file))),
+  );
 }
 
 const CONFIGS = {
