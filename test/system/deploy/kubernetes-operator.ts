@@ -69,8 +69,9 @@ export class KubernetesOperator {
     return output;
   }
 
-  runInPod(command: string): Promise<string> {
-    return this.run(`kubectl exec store-a-0 -- ${command}`);
+  /** Like `run`, but the lines that begin with `triptych` run in a pod of the store. */
+  runInPod(script: string): Promise<string> {
+    return this.run(script.replace(/^triptych /gm, 'kubectl exec store-a-0 -- $&'));
   }
 
   /**
