@@ -9,7 +9,8 @@
  * 3. If the request itself is rejected, stop, because every node would reject it.
  * 4. A coordinator that cannot reach a quorum may itself be partitioned, so try all the other replicas at once. Give up if two
  *   coordinators report no quorum. Also give up if one reports no quorum and the client cannot reach the others, because the
- *   client is then partitioned too.
+ *   client is then partitioned too. If it reaches a majority, one of which cannot vote, it waits for the silent replica, which may
+ *   only have paused: no other zone could do better.
  * 5. Try each replica once, and fail fast instead of waiting for one that is down. The exception is a write that may have been
  *   applied, because a definite outcome then matters more than a fast one. Such a write is retried in rounds with backoff. If
  *   rule 4 shows that the write cannot succeed, the retries stop, and the caller should retry the delta elsewhere.
@@ -71,6 +72,12 @@ export type GiveUp = 'deadline' | 'refused' | 'exhausted';
 /** Number of coordinators that must report no quorum before the client gives up. */
 const QUORUM_REFUSALS = 2;
 
+/** A node that is behind because of its disk reserve reports no quorum without having asked its peers (replica-room.ts). */
+function isNoQuorumConfirmed(attempts: readonly Attempt[]): boolean {
+  const reports = attempts.filter(({ failure }) => failure?.error.about === 'quorum' && !('behind' in failure.error.details));
+  return new Set(reports.map(({ node }) => node)).size >= QUORUM_REFUSALS;
+}
+
 /**
  * Returns the delay, in ms, before a pending first attempt must be examined. Until then, `nextStep` could only decide to wait.
  */
@@ -118,12 +125,13 @@ function afterNoQuorum(
   if (told.length === 0) return null;
   const others = candidates.filter((node) => !told.some((attempt) => attempt.node === node));
   const unasked = others.find((node) => !attempts.some((attempt) => attempt.node === node));
-  if (unasked !== undefined && (uncertain || told.length < QUORUM_REFUSALS))
-    return { kind: 'try', node: unasked, why: 'failover' };
+  if (unasked !== undefined && (uncertain || !isNoQuorumConfirmed(told))) return { kind: 'try', node: unasked, why: 'failover' };
   // A read never retries a node that has failed, but a write with an unknown outcome may.
   const hopes = uncertain ? others : others.filter((node) => pending.some((attempt) => attempt.node === node));
   if (hopes.length === 0) return null;
+  const isPartitioned = candidates.filter((node) => outOfReachFromMs(node) > nowMs).length <= candidates.length / 2;
   const isHopeless =
+    (isPartitioned || isNoQuorumConfirmed(told)) &&
     hopes.every((node) => outOfReachFromMs(node) <= nowMs) &&
     pending.every(({ startedAtMs }) => startedAtMs + policy.doubtAfterMs <= nowMs);
   return isHopeless ? { kind: 'give-up', why: 'exhausted' } : null;
@@ -136,8 +144,7 @@ function nextCandidate(
   { candidates, attempts, uncertain, policy }: AttemptPlan,
   pending: readonly Attempt[],
 ): { node: NodeId; readyAtMs: number } | undefined {
-  const quorumRefusals = attempts.filter(({ failure }) => failure !== undefined && failure.error.about === 'quorum');
-  if (!uncertain && quorumRefusals.length >= QUORUM_REFUSALS) return undefined;
+  if (!uncertain && isNoQuorumConfirmed(attempts)) return undefined;
   const limit = uncertain ? policy.attemptsPerReplica : 1;
   let best: { node: NodeId; tries: number; readyAtMs: number } | undefined;
   for (const node of candidates) {

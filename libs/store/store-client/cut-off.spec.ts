@@ -263,6 +263,27 @@ describe('a zone that is only slow is not taken for cut off', () => {
     },
   );
 
+  describe.each(['lost', 'full', 'nearly full'])('with a %s disk', (disk) => {
+    it.each([
+      ['a1', 'b1'],
+      ['b1', 'a1'],
+      ['b1', 'c1'],
+    ])('on %s, while %s is blocked for a moment', (impaired, blocked) => {
+      const zone = new Zone();
+      const { cluster, transport } = zone;
+      if (disk === 'full') cluster.fillDisk(impaired);
+      else if (disk === 'nearly full') cluster.node(impaired).room.setLevel('spent');
+      else {
+        cluster.loseDisk(impaired);
+        cluster.start(impaired);
+      }
+      cluster.advance(4_000);
+      cluster.clock.after(2_000, () => [cluster.network, transport].forEach((links) => links.stop(blocked)));
+      cluster.clock.after(2_800, () => [cluster.network, transport].forEach((links) => links.goOn(blocked)));
+      expect(troublesOf(zone)).toEqual([]);
+    });
+  });
+
   it('a link that loses packets gets the time that this usually takes', () => {
     const zone = new Zone();
     const { network } = zone.cluster;

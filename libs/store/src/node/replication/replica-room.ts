@@ -105,7 +105,11 @@ export class ReplicaRoom {
   /** Makes a client use another replica. */
   behindError(): TriptychError {
     const message = `${this.ports.view.self} is at its disk reserve, and stores no more data`;
-    return new TriptychError('STORE_QUORUM_UNAVAILABLE', message, { needed: this.#quorum, alive: 0 });
+    return new TriptychError('STORE_QUORUM_UNAVAILABLE', message, {
+      needed: this.#quorum,
+      alive: 0,
+      behind: this.ports.view.self,
+    });
   }
 
   stop(): void {
