@@ -40,7 +40,8 @@ export async function install(folder) {
   const startedMs = Date.now();
   const report = () => console.error(`still installing packages (${Math.round((Date.now() - startedMs) / 1000)} s) ...`);
   const timer = setInterval(report, PROGRESS_INTERVAL_MS);
-  const args = ['ci', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'];
+  // With --prefer-offline, a stale list of versions in npm's cache would fail every attempt, because the lock has no URLs.
+  const args = ['ci', '--include=dev', '--no-audit', '--no-fund', '--loglevel=error'];
   const { code, stderr } = await runNpm(args, { cwd: folder }).finally(() => clearInterval(timer));
   if (code === 0) return;
   if (code === -1) throw new SetupError('npm was not found. It is needed to install the packages.');

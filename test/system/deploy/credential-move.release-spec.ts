@@ -45,7 +45,7 @@ async function build(directory: string, former: InstalledPackage, current: Insta
   const tarball = await packedTarball();
   // `npm --prefix` would otherwise ignore the machine's npm configuration.
   const script = `
-    export npm_config_globalconfig="$(npm config get globalconfig)" npm_config_audit=false npm_config_prefer_offline=true
+    export npm_config_globalconfig="$(npm config get globalconfig)" npm_config_audit=false
     unset TRIPTYCH_CACHE
     mv my-gateway ${directory}/0.0.1; cd ${directory}
     ${download(await packedTarball(RELEASE_0_3), 'former.tar')}
