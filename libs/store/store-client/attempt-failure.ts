@@ -36,8 +36,9 @@ export function plainFailure(failed: AttemptsFailed, needed: number): TriptychEr
   }
   const counted = errors.filter((error) => error.code === 'STORE_QUORUM_UNAVAILABLE').sort((a, b) => aliveIn(b) - aliveIn(a));
   const [best] = counted;
+  const { behind: _, ...counts } = best?.details ?? {};
   const message = best?.message ?? 'no replica of the row could coordinate the request';
-  return new TriptychError('STORE_QUORUM_UNAVAILABLE', message, { needed, alive: 0, ...best?.details, attempts }, { cause });
+  return new TriptychError('STORE_QUORUM_UNAVAILABLE', message, { needed, alive: 0, ...counts, attempts }, { cause });
 }
 
 /** Returns the error for a write that was sent and has an unknown outcome. Pass `pending` if the caller can retry the write. */

@@ -36,6 +36,18 @@ function stepOf(attempts: readonly Attempt[], over: Partial<AttemptPlan> = {}): 
 describe('the plan of attempts', () => {
   const table: [title: string, attempts: Attempt[], over: Partial<AttemptPlan>, step: string][] = [
     ['begins at the best candidate', [], {}, 'try a1 (first)'],
+    [
+      'keeps looking for a partition while it waits for a silent replica',
+      [failed(A, 'STORE_QUORUM_UNAVAILABLE'), failed(B, 'STORE_NOT_SYNCED'), pending(C, 0)],
+      { nowMs: 130, outOfReachFromMs: (node) => (node === C ? 120 : Infinity) },
+      'wait until 190',
+    ],
+    [
+      'looks again when its majority would fall silent',
+      [failed(A, 'STORE_QUORUM_UNAVAILABLE'), failed(B, 'CIRCUIT_OPEN'), pending(C, 0)],
+      { nowMs: 130, outOfReachFromMs: (node) => ({ [B]: 140, [C]: 120 })[node] ?? Infinity },
+      'wait until 140',
+    ],
     ['has nobody to ask without candidates', [], { candidates: [] }, 'give up: exhausted'],
     ['waits for an attempt that is not late', [pending(A, 0)], { nowMs: 59 }, 'wait until 60'],
     ['waits no longer than to the deadline', [pending(A, 0)], { nowMs: 10, deadlineMs: 30 }, 'wait until 30'],

@@ -98,7 +98,7 @@ export function nextStep(plan: AttemptPlan): NextStep {
   const waitedFor = pending.filter(
     ({ node, startedAtMs }) => startedAtMs + policy.doubtAfterMs > nowMs || outOfReachFromMs(node) > nowMs,
   );
-  const lookAtMs = Math.min(...waitedFor.map((attempt) => nextLookMs(attempt, plan)));
+  const lookAtMs = Math.min(nextPartitionCheckMs(plan), ...waitedFor.map((attempt) => nextLookMs(attempt, plan)));
   const waitUntil = (atMs: number): NextStep => ({ kind: 'wait', untilMs: Math.min(atMs, lookAtMs, deadlineMs) });
   const lateAtMs = Math.max(...waitedFor.map(({ startedAtMs }) => startedAtMs + policy.hedgeAfterMs));
   if (lateAtMs > nowMs) return waitUntil(lateAtMs);
@@ -114,6 +114,16 @@ export function nextStep(plan: AttemptPlan): NextStep {
 function nextLookMs({ node, startedAtMs }: Attempt, { outOfReachFromMs, nowMs, policy: { doubtAfterMs } }: AttemptPlan): number {
   const doubtedMs = startedAtMs + doubtAfterMs;
   return doubtedMs > nowMs ? doubtedMs : Math.min(outOfReachFromMs(node), nowMs + doubtAfterMs);
+}
+
+/** Returns when to apply rule 4 again. It depends on all candidates, including those whose attempts have ended. */
+function nextPartitionCheckMs({ candidates, attempts, outOfReachFromMs, nowMs, policy }: AttemptPlan): number {
+  const isWaitingForSilent = attempts.some(({ node, failure }) => failure === undefined && outOfReachFromMs(node) <= nowMs);
+  if (!isWaitingForSilent || !attempts.some(({ failure }) => failure?.error.about === 'quorum')) return Infinity;
+  return Math.min(
+    nowMs + policy.doubtAfterMs,
+    ...candidates.map((node) => outOfReachFromMs(node)).filter((atMs) => atMs > nowMs),
+  );
 }
 
 /** Applies rule 4 after a coordinator has reported no quorum. Returns null if the rule does not decide the next step. */
