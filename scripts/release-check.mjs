@@ -90,7 +90,7 @@ function matches(part, commit) {
   const changed =
     git('diff', '--name-only', '--no-renames', '-z', commit) + git('ls-files', '--others', '--exclude-standard', '-z');
   const suite = releaseParts(commit)[part];
-  return !changed.split('\0').some((file) => file !== '' && isInputOf(suite, file));
+  return !changed.split('\0').some((file) => file !== '' && isInputOf(part, suite, file));
 }
 
 /** Returns the exit code. */
@@ -111,7 +111,10 @@ async function main(args) {
   Object.assign(environment, { TRIPTYCH_RELEASE_TESTS: '1', TRIPTYCH_REQUIRE: 'all' });
   for (const part of args.length > 0 ? new Set(args) : check.remaining()) {
     console.log(`\n==== ${part}`);
-    if (!matches(part, checkedOut())) console.log('There are uncommitted changes, so this result will not count.');
+    if (!matches(part, checkedOut())) {
+      console.log('This part counts only once you have committed your changes, and run it again.');
+      if (args.length === 0) continue;
+    }
     await check.run(part, () => runSuite(releaseParts(checkedOut())[part]));
   }
   const failed = check.remaining().length;

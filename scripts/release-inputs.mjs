@@ -3,26 +3,23 @@
  * writes its result into the benchmarks page, which another part checks.
  */
 
-const isSpec = (file) => /\.(\w+-)?spec\.ts$/.test(file);
-const isText = (file) => file.endsWith('.md') || /^(docs|site)\//.test(file);
-/** Any file that is not known to be a test or a document. */
-const isProduct = (file) =>
-  !isSpec(file) &&
-  !isText(file) &&
-  !/^(test\/|bench\/|\.ci\/|vitest\.config\.(?!base)|scripts\/(test|release-(?!name)))/.test(file);
-/** Tests follow the guides, but these pages hold measurements. */
-const FIGURES = ['docs/reference/benchmarks.md', 'docs/operate/capacity.md'];
-const isGuide = (file) => file.startsWith('docs/') && !FIGURES.includes(file);
+const FIGURES = ['README.md', 'docs/reference/benchmarks.md'];
+const READERS_OF_FIGURES = ['applications', 'claims', 'tools'];
+/** These parts follow no guide, and use no system test. */
+const SELF_CONTAINED = /^(soak|seeds|mutants-\d)$/;
 
 /**
- * @param {import('./test-stages.mjs').Suite & { inputs?: string[] }} part `inputs` are prefixes of further paths, and replace the guides
+ * Every file is an input unless it is known not to be.
+ * @param {string} part
+ * @param {import('./test-stages.mjs').Suite} suite
  * @param {string} file relative to the repository
  */
-export function isInputOf({ lanes, inputs }, file) {
-  if (isProduct(file) || (inputs?.some((prefix) => file.startsWith(prefix)) ?? isGuide(file))) return true;
-  return lanes.some(({ stages }) =>
-    stages.some(({ selection }) => selection !== undefined && (selection.config === file || selects(selection, file))),
-  );
+export function isInputOf(part, { lanes }, file) {
+  if (part === 'short') return true;
+  if (FIGURES.includes(file)) return READERS_OF_FIGURES.includes(part);
+  if (SELF_CONTAINED.test(part)) return !/^test\/system\/|\.md$/.test(file);
+  if (!/^test\/system\/.*-spec\.ts$/.test(file)) return true;
+  return lanes.some(({ stages }) => stages.some(({ selection }) => selection !== undefined && selects(selection, file)));
 }
 
 const CONFIGS = {
@@ -33,7 +30,10 @@ const CONFIGS = {
   'load-spec': 'vitest.config.load.ts',
 };
 
-/** Returns whether a stage of tests runs a file. */
+/**
+ * Returns whether a stage of tests runs a file.
+ * @type {(selection: import('./test-stages.mjs').Selection, file: string) => boolean}
+ */
 export const selects = ({ config, only = [''], except = [] }, file) =>
   config === CONFIGS[file.split('.').at(-2)] &&
   only.some((text) => file.includes(text)) &&

@@ -39,9 +39,6 @@ const basics = check('Linux, root, OpenSSL and prlimit', 'sh', '-exc', 'test "$(
 
 const part = (...stages) => ({ timeoutMinutes: 120, needsBench: true, lanes: [{ stages: [basics, ...stages] }] });
 
-const withInputs = (inputs, suite) => ({ ...suite, inputs });
-const simulated = (suite) => withInputs(['test/simulation/'], suite);
-
 function subjectPart(prefixes) {
   const files = SLOW_FILES.filter((file) => prefixes.includes(PREFIXES.find((prefix) => file.startsWith(prefix))));
   const stagesOf = (kind, ...flags) => {
@@ -95,16 +92,14 @@ const soak = {
  * @returns {Record<string, import('./test-stages.mjs').Suite>}
  */
 export const releaseParts = (commit) => ({
-  short: withInputs([''], { ...SUITES.short, lanes: [...SUITES.short.lanes, { stages: [basics] }] }),
+  // First, because other parts check the page that it writes.
+  soak: { ...part(soak), timeoutMinutes: 240 },
+  short: { ...SUITES.short, lanes: [...SUITES.short.lanes, { stages: [basics] }] },
   'slow-units': part(slowUnitTests, properties),
   'end-to-end': part(tests('end-to-end tests', { config: END_TO_END, except: MAIN_JOB })),
   ...Object.fromEntries(Object.entries(SUBJECTS).map(([name, prefixes]) => [name, subjectPart(prefixes)])),
-  ...Object.fromEntries(TURNS.map((turn) => [`mutants-${turn + 1}`, simulated(mutantsPart(turn))])),
-  seeds: simulated(seedsPart(commit)),
+  ...Object.fromEntries(TURNS.map((turn) => [`mutants-${turn + 1}`, mutantsPart(turn)])),
+  seeds: seedsPart(commit),
   load: part(tests('speed measurements', { config: LOAD, except: ['bench/claims'] })),
-  soak: withInputs(['bench/soak/'], { ...part(soak), timeoutMinutes: 240 }),
-  claims: withInputs(
-    ['bench/', 'docs/reference/benchmarks.md'],
-    part(tests('failed requests in benchmarks', { config: LOAD, only: ['bench/claims'] })),
-  ),
+  claims: part(tests('failed requests in benchmarks', { config: LOAD, only: ['bench/claims'] })),
 });

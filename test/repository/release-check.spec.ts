@@ -45,17 +45,16 @@ describe('the parts of the release check', () => {
 
 describe('a change', () => {
   const parts = releaseParts('0123abcd');
-  const repeatedFor = (file: string) => Object.keys(parts).filter((name) => isInputOf(parts[name]!, file));
+  const repeatedFor = (file: string) => Object.keys(parts).filter((name) => isInputOf(name, parts[name]!, file));
 
-  it.each(['libs/store/src/index.ts', 'package-lock.json', 'scripts/release-name.mjs', 'deploy/Containerfile', 'new/file'])(
+  it.each(['libs/store/src/index.ts', 'package-lock.json', 'scripts/release-parts.mjs', 'test/support/rotation.ts', 'new/file'])(
     'to %s repeats every part',
     (file) => expect(repeatedFor(file)).toEqual(Object.keys(parts)),
   );
 
   it.each([
-    ['docs/reference/benchmarks.md', ['short', 'claims']],
+    ['docs/reference/benchmarks.md', ['short', 'applications', 'tools', 'claims']],
     ['test/system/deploy/kubelets.release-spec.ts', ['short', 'kubelets']],
-    ['bench/soak/soak.ts', ['short', 'claims', 'soak']],
   ])('to %s repeats only %j', (file, expected) => expect(repeatedFor(file)).toEqual(expected));
 
   it('to a guide repeats the tests that follow it, but not the soak', () => {
