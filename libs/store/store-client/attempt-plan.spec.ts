@@ -11,10 +11,10 @@ const [A, B, C] = ['a1', 'b1', 'c1'].map(nodeId) as [
 const policy = { hedgeAfterMs: 60, doubtAfterMs: 60, attemptsPerReplica: 3, retryPauseMs: 100 };
 
 const pending = (node: Attempt['node'], startedAtMs: number): Attempt => ({ node, startedAtMs });
-const failed = (node: Attempt['node'], code: ErrorCode, atMs = 0): Attempt => ({
+const failed = (node: Attempt['node'], code: ErrorCode, atMs = 0, details = {}): Attempt => ({
   node,
   startedAtMs: atMs,
-  failure: { error: new TriptychError(code, code), atMs },
+  failure: { error: new TriptychError(code, code, details), atMs },
 });
 
 function stepOf(attempts: readonly Attempt[], over: Partial<AttemptPlan> = {}): string {
@@ -41,6 +41,12 @@ describe('the plan of attempts', () => {
       [failed(A, 'STORE_QUORUM_UNAVAILABLE'), failed(B, 'STORE_NOT_SYNCED'), pending(C, 0)],
       { nowMs: 130, outOfReachFromMs: (node) => (node === C ? 120 : Infinity) },
       'wait until 190',
+    ],
+    [
+      'does not wait for a silent replica if it needs one that cannot vote',
+      [failed(A, 'STORE_QUORUM_UNAVAILABLE', 0, { needed: 3 }), failed(B, 'STORE_NOT_SYNCED'), pending(C, 0)],
+      { nowMs: 130, outOfReachFromMs: (node) => (node === C ? 120 : Infinity) },
+      'give up: exhausted',
     ],
     [
       'looks again when its majority would fall silent',

@@ -10,7 +10,7 @@
  * 4. A coordinator that cannot reach a quorum may itself be partitioned, so try all the other replicas at once. Give up if two
  *   coordinators report no quorum. Also give up if one reports no quorum and the client cannot reach the others, because the
  *   client is then partitioned too. If it reaches a majority, one of which cannot vote, it waits for the silent replica, which may
- *   only have paused: no other zone could do better.
+ *   only have paused: no other zone could do better. A request that needs every replica does not wait.
  * 5. Try each replica once, and fail fast instead of waiting for one that is down. The exception is a write that may have been
  *   applied, because a definite outcome then matters more than a fast one. Such a write is retried in rounds with backoff. If
  *   rule 4 shows that the write cannot succeed, the retries stop, and the caller should retry the delta elsewhere.
@@ -140,8 +140,9 @@ function afterNoQuorum(
   const hopes = uncertain ? others : others.filter((node) => pending.some((attempt) => attempt.node === node));
   if (hopes.length === 0) return null;
   const isPartitioned = candidates.filter((node) => outOfReachFromMs(node) > nowMs).length <= candidates.length / 2;
+  const needsAll = told.some(({ failure }) => failure!.error.details['needed'] === candidates.length);
   const isHopeless =
-    (isPartitioned || isNoQuorumConfirmed(told)) &&
+    (isPartitioned || needsAll || isNoQuorumConfirmed(told)) &&
     hopes.every((node) => outOfReachFromMs(node) <= nowMs) &&
     pending.every(({ startedAtMs }) => startedAtMs + policy.doubtAfterMs <= nowMs);
   return isHopeless ? { kind: 'give-up', why: 'exhausted' } : null;
