@@ -1,5 +1,4 @@
 /** What a cluster has done by the time it is ready. How fast it is then is measured by warm-start.load-spec.ts. */
-import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -9,6 +8,7 @@ import { connectListStore } from '@app/store-client';
 import { systemClock } from '@app/time';
 import { eventually, localCluster, type LocalCluster } from '../../support/local-cluster.js';
 import { patientRequest } from '../../support/patient-requests.js';
+import { warmUpsOf } from './warm-up-log.js';
 
 let cluster: LocalCluster;
 const environment = { ...process.env, TRIPTYCH_LOG_LEVEL: 'info', TRIPTYCH_WARM_UP: 'on' };
@@ -17,19 +17,15 @@ afterAll(() => cluster.end());
 
 const named = (name: string) => cluster.processes.find((each) => each.name === name)!;
 
-/** For each start of a process, whether it served adds and lists as a warm-up. */
-function warmUpsOf(name: string): boolean[] {
-  const lines = readFileSync(path.join(cluster.dataDirectory, name, 'log'), 'utf8')
-    .split('\n')
-    .filter((line) => line.includes('"warmed up"'));
-  return lines.map((line) => JSON.parse(line) as { adds: number; lists: number }).map(({ adds, lists }) => adds > 0 && lists > 0);
-}
-
+/**
+ * A first add and list can take 0.3 s of CPU, which a process may not get in time beside other tests. warm-start.load-spec.ts has the
+ * machine to itself, and accepts only `served`.
+ */
 async function expectWarm(names: readonly string[], starts: number): Promise<void> {
   for (const name of names) {
     // The supervisor writes the log files, a moment later.
-    await eventually(() => warmUpsOf(name).length === starts, 30_000, `${name} has logged its warm-up`);
-    expect([name, warmUpsOf(name).at(-1)]).toEqual([name, true]);
+    await eventually(() => warmUpsOf(cluster, name).length === starts, 30_000, `${name} has logged its warm-up`);
+    expect(warmUpsOf(cluster, name).at(-1), name).toBeOneOf(['served', 'out of time']);
   }
 }
 
@@ -51,7 +47,7 @@ async function storedLists(): Promise<string[]> {
 const metricsOf = async (name: string): Promise<string> =>
   (await fetch(`http://127.0.0.1:${named(name).metricsPort}/metrics`)).text();
 
-it('every process has served adds and lists when the cluster is ready, without a trace in lists or request metrics', async () => {
+it('every process has ended its warm-up when the cluster is ready, without a trace in lists or request metrics', async () => {
   await expectWarm(['a1', 'b1', 'c1', 'gateway-a', 'gateway-b', 'gateway-c', 'round-robin'], 1);
   expect(await storedLists()).toEqual([]);
   expect(await metricsOf('gateway-a')).not.toContain('/v1/');
