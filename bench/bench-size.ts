@@ -18,8 +18,11 @@ const SIZES = {
   comparedUsers: [100_000, 100],
   /** The rate at which `cross-zone` measures traffic. It must leave the processes that delay the packets enough CPU time. */
   comparedPerSecond: [100, 50],
-  /** The most hosts in `scaling`, a multiple of three, and the number of lists. */
-  scaledHosts: [12, 6],
+  /**
+   * The most hosts in `scaling`, a multiple of three, and the number of lists. With 12 hosts on two slow cores, periodic checks take half
+   * of each quota, and requests time out.
+   */
+  scaledHosts: [9, 6],
   scaledUsers: [50_000, 100],
   /** The rounds of each case in `duet`, and the workers of its hosts. Halving the error takes four times the rounds. */
   duetRounds: [20, 2],

@@ -4,6 +4,7 @@
  */
 import { Agent } from 'node:http';
 import { availableParallelism } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
 import { lacks } from '../test/support/capability.js';
 import { failuresText, type LoadResult, runClosedLoop } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
@@ -45,6 +46,7 @@ interface Trial extends Round {
 interface Step {
   readonly count: number;
   readonly trials: Pair<Trial[]>;
+  readonly restingCores: number;
 }
 
 export async function scaling(bench: Bench): Promise<Finding | null> {
@@ -68,13 +70,9 @@ export async function scaling(bench: Bench): Promise<Finding | null> {
       if (count > HOSTS_PER_STEP) for (const server of [hosts, peer]) await server.grow();
       await warmUp(bench, systems);
       const pids = servers.flatMap((server) => Object.values(server.pids()).flat());
-      steps.push({
-        count,
-        trials: await withCpuQuota(
-          pids.map((pid) => withDescendants([pid])),
-          quota,
-          () => trialsOf(bench, systems),
-        ),
+      const groups = pids.map((pid) => withDescendants([pid]));
+      await withCpuQuota(groups, quota, async () => {
+        steps.push({ count, trials: await trialsOf(bench, systems), restingCores: await restingCoresOf(bench, hosts) });
       });
       for (const row of detailsOf(steps.at(-1)!)) bench.log(row.join(' | '));
     }
@@ -142,6 +140,15 @@ async function roundOf(system: System, inFlight: number, seconds: number, agent:
   };
 }
 
+/** Returns the mean share of a core that a host uses without requests, before it becomes idle. Unlike the quota, this cost is not scaled down. */
+async function restingCoresOf({ size: { settleSeconds, seconds } }: Bench, hosts: FilledServer): Promise<number> {
+  const pids = withDescendants(Object.values(hosts.pids()).flat());
+  await delay(1_000 * settleSeconds);
+  const [beforeUs, beganMs] = [sumOfCpu(pids), performance.now()];
+  await delay(1_000 * seconds);
+  return (sumOfCpu(pids) - beforeUs) / 1_000 / (performance.now() - beganMs) / hosts.urls.length;
+}
+
 function findingOf({ size: { scaledUsers, rounds, seconds } }: Bench, quota: number, steps: readonly Step[]): Finding {
   const best = steps.map(({ trials }) => trials.map((own) => own.toSorted((a, b) => b.perSecond - a.perSecond)[0]!));
   const row = (what: string, of: (ours: Trial, theirs: Trial) => number): (string | number)[] => [
@@ -164,6 +171,7 @@ function findingOf({ size: { scaledUsers, rounds, seconds } }: Bench, quota: num
       row('Nest + PostgreSQL, requests per second', (_, theirs) => theirs.perSecond),
       row('Triptych relative to PostgreSQL', (ours, theirs) => ours.perSecond / theirs.perSecond),
       row('Quota used by a Triptych host, %', (ours) => used(ours, 'hosts')),
+      ['The same between requests, %', ...steps.map(({ restingCores }) => Math.round((100 * restingCores) / quota))],
       row('Quota used by a Nest process, %', (_, theirs) => used(theirs, 'applications')),
       row('Quota used by the primary, %', (_, theirs) => used(theirs, 'primary')),
       row('Quota used by a standby, %', (_, theirs) => used(theirs, 'standbys')),
