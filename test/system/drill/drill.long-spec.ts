@@ -19,6 +19,8 @@ import { expectNoFailures, type FailedRequest } from '../../support/failed-reque
 import { eventually, localCluster, type LocalCluster } from '../../support/local-cluster.js';
 
 const LIGHT = ['--rate', '60', '--users', '20', '--list-size', '5', '--seed', '3'];
+/** Once a busy machine needs over the default 150 ms to respond, the devices' own retries keep it that busy, and nothing is checked. */
+const PATIENT = ['--patience', '1000'];
 
 let cluster: LocalCluster;
 let scratch: string;
@@ -230,7 +232,7 @@ describe('a drill', () => {
     'finds no late write behind the proxy while a zone is frozen (its clocks stop: %s)',
     async (stopsClock) => {
       const script = scriptOf('frozen', 11, { atS: 2, forS: 6, fault: { kind: 'pause', target: 'zone-b', stopsClock } });
-      const flags = ['--target', cluster.roundRobin, '--script', script, '--slo', goals(), ...LIGHT];
+      const flags = ['--target', cluster.roundRobin, '--script', script, '--slo', goals(), ...LIGHT, ...PATIENT];
       const { said, code } = drill('--data', cluster.dataDirectory, ...flags);
       await code;
       // A busy machine can miss the goal for the service.

@@ -1,8 +1,9 @@
 /**
- * Drills the loss of a zone on three hosts with many workers each. TRIPTYCH_DRILL_WORKERS sets their number. The default of 8
- * saturates a machine with two cores, so this test can fail on a slow one.
+ * Drills the loss of a zone on three hosts with many workers each. TRIPTYCH_DRILL_WORKERS sets their number. The default is 8,
+ * or 5 on fewer than four cores: the periodic checks of 24 workers nearly fill two slow cores, so requests time out before the fault.
  */
 import { writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import type { DrillReport } from '../../../apps/drill/src/report/drill-report.js';
@@ -10,7 +11,7 @@ import { lacks } from '../../support/capability.js';
 import { whyNoNamespaces } from '../../support/hosts/host-network.js';
 import { threeHosts } from '../../support/hosts/three-hosts.js';
 
-const WORKERS = Number(process.env['TRIPTYCH_DRILL_WORKERS'] ?? 8);
+const WORKERS = Number(process.env['TRIPTYCH_DRILL_WORKERS'] ?? (availableParallelism() < 4 ? 5 : 8));
 /** The workers of the killed host restart on the cores that they share with all others. */
 const RECOVER_S = 12 * WORKERS;
 /** Requests may fail during the warm-up, while all workers run cold code. The goals apply after it. */
