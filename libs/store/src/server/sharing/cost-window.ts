@@ -30,6 +30,12 @@ export class CostWindow {
     return this.#current + this.#previous + this.#spentInTurn < this.policy.size;
   }
 
+  /** Call `hasRoom` first. */
+  get isEmpty(): boolean {
+    // Costs are fractions, so their sum can leave a rounding error.
+    return this.#current + this.#previous < 1;
+  }
+
   /** Call `hasRoom` first. Returns the period to pass to `release`. */
   take(cost: number): number {
     this.#current += cost;

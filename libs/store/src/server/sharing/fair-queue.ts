@@ -25,7 +25,8 @@ const QUEUE_WINDOW: WindowPolicy = { size: 8_000, periodMs: 25 };
 const SAME_ITEM_COST = 750;
 /**
  * A row whose calls have been waiting for this long without a break is hot. While the node has other work, a hot row rests after
- * each window. Its calls then share packets and disk syncs, and leave the replicas idle in between.
+ * each window. Its calls then share packets and disk syncs, and leave the replicas idle in between. Slow replicas work through
+ * the whole rest, so it is repeated once if a call is still in flight.
  */
 const HOT_AFTER_MS = 20;
 const REST_MS = 10;
@@ -62,6 +63,8 @@ interface Row extends RowResults {
   lastItem: string | undefined;
   hotFromMs: number;
   restsUntilMs: number;
+  /** The rests since its last turn. */
+  restCount: number;
   keepUntilMs: number;
 }
 
@@ -182,14 +185,13 @@ export class FairQueue {
     // The iteration reaches a row again after it has moved to the end.
     for (const row of this.#rotation) {
       if ((this.#isBacklogged = !this.#hasRoom(nowMs))) break;
-      const isResting = nowMs < row.restsUntilMs;
-      if (isResting || !row.window.hasRoom(nowMs, this.#turn)) {
-        if (!isResting && isShared && nowMs >= row.hotFromMs) row.restsUntilMs = nowMs + REST_MS;
+      if (this.#holdBack(row, nowMs, isShared)) {
         readyAtMs = Math.min(readyAtMs, row.restsUntilMs);
         continue;
       }
       const { call, subscriber, untilMs, leave } = row.waiting!.oldest!;
       leave();
+      row.restCount = 0;
       if (this.#rotation.delete(row)) this.#rotation.add(row);
       // After a freeze, this timer can run before the call's timeout does.
       if (this.clock.monotonicMs() >= untilMs) this.#reject(call, subscriber);
@@ -199,6 +201,18 @@ export class FairQueue {
     // Reads and writes share the rate. The queue that has just used it lets the other one go first.
     const yieldMs = this.rate.nextMs > Math.max(nowMs, allowedFromMs) ? 1 : 0;
     this.#serveAt(Math.max(nowMs + 1, this.#isBacklogged ? this.rate.nextMs : readyAtMs) + yieldMs, nowMs);
+  }
+
+  /** Returns whether a row must skip its turn, and begins a rest if one is due. */
+  #holdBack(row: Row, nowMs: number, isShared: boolean): boolean {
+    if (nowMs < row.restsUntilMs) return true;
+    const isFull = !row.window.hasRoom(nowMs, this.#turn);
+    if (!isShared || nowMs < row.hotFromMs) return isFull;
+    const outlastedRest = row.restCount === 1 && !row.window.isEmpty;
+    if (!isFull && !outlastedRest) return false;
+    row.restCount++;
+    row.restsUntilMs = nowMs + REST_MS;
+    return true;
   }
 
   #reject({ counter }: FairCall<unknown>, subscriber: Subscriber<unknown>): void {
@@ -227,6 +241,7 @@ export class FairQueue {
       valuesCost: 0,
       hotFromMs: 0,
       restsUntilMs: 0,
+      restCount: 0,
       keepUntilMs: nowMs,
     };
     this.#rows.set(id, row);

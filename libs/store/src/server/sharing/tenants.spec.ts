@@ -1,4 +1,4 @@
-import { defer, NEVER, type Observable, of, type Subscription } from 'rxjs';
+import { defer, NEVER, Observable, of, type Subscription } from 'rxjs';
 import { expect, it } from 'vitest';
 import { serviceContext, type TriptychError } from '@app/contracts';
 import { SimClock } from '@app/time';
@@ -89,6 +89,17 @@ it('a hot row rests only while other rows are in use', () => {
   call('read', { row: 'bob:wishes' });
   timers.advance(100);
   expect(events).toHaveLength(1 + 10);
+});
+
+it('a hot row rests twice as long if some of its calls outlast the rest', () => {
+  const { timers, events, call } = scene();
+  const replyAfter = (delayMs: number) => new Observable<object>((caller) => timers.after(delayMs, () => caller.next({})));
+  for (let count = 0; count < 300; count++) call('read', { cost: 2_000, reply$: replyAfter(count % 2 === 0 ? 8 : 12) });
+  call('read', { row: 'bob:wishes' });
+  timers.advance(100);
+  events.length = 0;
+  timers.advance(200);
+  expect(events).toHaveLength((2 * 200) / 20);
 });
 
 it('large writes cannot fill the memory while they wait', () => {
