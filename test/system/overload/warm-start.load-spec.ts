@@ -62,6 +62,7 @@ it('the gateways serve at least 80% in every second after the start, and after a
   await cluster.start('zone-c');
   await eventually(async () => (await cluster.at('c').get('/health/ready')).status === 200, 30_000, 'gateway-c is ready');
   await expectServed('after a zone has returned', gateways());
+  for (const name of ['c1', 'gateway-c']) expect.soft(warmUpsOf(cluster, name), name).toEqual(['served', 'served']);
 });
 
 it('so does the round robin', () => expectServed('through the round robin', [cluster.roundRobin]));
