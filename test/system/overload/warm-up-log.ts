@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { LocalCluster } from '../../support/local-cluster.js';
 
-/** Slightly below the limit of a store node or gateway, because a timer can start before the logged duration does. */
+/** Slightly below the shortest limit, that of a store node, because a timer can start before the logged duration does. */
 const OUT_OF_TIME_MS = 2_900;
 
 type WarmUpOutcome = 'served' | 'out of time' | 'failed';

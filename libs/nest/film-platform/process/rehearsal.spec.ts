@@ -1,8 +1,10 @@
 import { lastValueFrom, throwError } from 'rxjs';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { ID_PATTERN, TriptychError } from '@app/contracts';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { ID_PATTERN, TriptychError, WRITE_BUDGET } from '@app/contracts';
+import { systemClock } from '@app/time';
 import { AchievedLevels } from '@app/nest/admin/achieved-levels';
 import { CONFIGURATION, LOGGER } from '@app/nest/configuration/gateway-options';
+import { LateArrivals } from '@app/nest/http/late-arrivals';
 import { StoreConnection } from '@app/nest/store/store-connection';
 import { FavoritesModule } from '../../../../apps/gateway/src/favorites/favorites.module.js';
 import { testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
@@ -29,6 +31,18 @@ it('the rehearsal serves adds and lists over HTTP, but only reads rows that no u
     gateway.app.get(AchievedLevels).byLevel.size,
     gateway.admission.state().lines.write.admitted,
   ]).toEqual([[], 0, 0]);
+});
+
+it('a long rehearsal does not suspect a partition, which would delay each of its adds', async () => {
+  const hold = vi.spyOn(LateArrivals.prototype, 'hold');
+  const monotonicMs = systemClock.monotonicMs.bind(systemClock);
+  vi.spyOn(systemClock, 'monotonicMs').mockImplementation(
+    () => monotonicMs() + (hold.mock.calls.length > 0 ? WRITE_BUDGET.partitionMinMs : 0),
+  );
+  onTestFinished(() => void vi.restoreAllMocks());
+  await run();
+  expect(hold).toHaveBeenCalled();
+  expect(hold).not.toHaveReturnedWith(true);
 });
 
 it('the rehearsal ends although the store fails', async () => {

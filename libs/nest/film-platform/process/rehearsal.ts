@@ -67,9 +67,17 @@ export function rehearse(
 class RehearsalModule {
   static over(configuration: GatewayConfiguration, { store, sessionMemory, wire }: StoreConnection): DynamicModule {
     const silent = pino({ enabled: false }, { write() {} });
-    const connection = { store: rehearsalStore(store, systemClock), sessionMemory, wire, replacements: {}, obstacle: () => null };
+    const connection: StoreConnection = {
+      store: rehearsalStore(store, systemClock),
+      // Otherwise the gateway would probe for partitions, which this store does not serve, and then delay every add.
+      isInMemory: true,
+      sessionMemory,
+      wire,
+      replacements: {},
+      obstacle: () => null,
+    };
     const providers: ValueProvider[] = [
-      { provide: StoreConnection, useValue: connection satisfies StoreConnection },
+      { provide: StoreConnection, useValue: connection },
       { provide: CONFIGURATION, useValue: { ...configuration, auth: null } },
       { provide: ProcessName, useValue: { name: configuration.nodeId, zone: configuration.zone, release: null } },
       { provide: SECRETS, useValue: [{ id: 'warm-up', key: systemRandom.bytes(32) }] },

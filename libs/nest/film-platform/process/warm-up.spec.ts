@@ -68,9 +68,9 @@ describe('the warm-up of a gateway', () => {
     expect(tookMs()).toBe(5_000);
   });
 
-  it('rehearses adds and lists first, for at most three seconds', () => {
+  it('rehearses adds and lists first, for at most eight seconds', () => {
     warmUp.begin(NEVER);
-    fakes.clock.advance(2_999);
+    fakes.clock.advance(7_999);
     expect([warmUp.isOver, fakes.calls('rows.rows').made]).toEqual([false, 0]);
     expect(tookMs()).toBeLessThan(20);
   });

@@ -37,7 +37,8 @@ import { RequestContext } from '@app/nest/request/request-context';
 import { RequestScope } from '@app/nest/request/request-scope';
 import type { ServiceLayer } from '../services/service-layer.js';
 
-const REHEARSAL_MAX_MS = 3_000;
+/** The rehearsal needs about 2 s of a slow core, which the gateways of a local cluster share. Half of it leaves a gateway too slow. */
+const REHEARSAL_MAX_MS = 8_000;
 const PAGES_MAX_MS = 5_000;
 const CONNECT_MAX_MS = 2_000;
 const PORT_POLL_MS = 20;
