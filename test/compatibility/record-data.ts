@@ -163,13 +163,13 @@ async function writeAfterLink(regions: TwoRegions): Promise<ExpectedOfHosts['rea
   );
 }
 
-/** Updates fields through an application in each region. One update deletes a field, and one updated item is removed. */
+/** Updates fields through an application in each region. The data has a deleted field, a removed item and an upsert. */
 async function updateFields(regions: TwoRegions): Promise<ExpectedOfHosts['application']> {
   const invite = (host: HostName): Promise<string> =>
     regions.triptych('invite', '--application', 'shop', '--write', 'cart', '--data', host);
   const credentials = { us: await invite('us-a'), eu: await invite('eu-a') };
   const user = 'ann';
-  const expected = { emma: { quantity: 2, isGift: true }, dracula: { quantity: 2, note: 'signed' } };
+  const expected = { emma: { quantity: 2, isGift: true }, dracula: { quantity: 2, note: 'signed' }, beloved: { quantity: 3 } };
   await withCart(credentials.us, (us) =>
     withCart(credentials.eu, async (eu) => {
       for (const item of ['emma', 'ulysses', 'dracula']) {
@@ -178,6 +178,7 @@ async function updateFields(regions: TwoRegions): Promise<ExpectedOfHosts['appli
       }
       await patiently(() => us.remove({ user, item: 'ulysses' }));
       await patiently(() => eu.update({ user, item: 'emma', fields: { isGift: true, note: null } }));
+      await patiently(() => us.update({ user, item: 'beloved', fields: { quantity: 3 }, upsert: true }));
       for (const cart of [us, eu])
         await regions.until('the cart is replicated', async () => isDeepStrictEqual(await readCart(cart), expected));
     }),
