@@ -43,7 +43,8 @@ it('no add fails when a zone is lost, whereas PostgreSQL waits for the lease of 
 });
 
 it('no request fails between distant zones, and every add crosses them', async (context) => {
-  const { failures, table: rows } = await smallRun('cross-zone', context);
+  // In shorter rounds, one burst of background traffic can outweigh the adds.
+  const { failures, table: rows } = await smallRun('cross-zone', context, '--seconds=2');
   expect(failures).toEqual([]);
   const lowest = (what: string): number => Math.min(...(rows.find(([name]) => name === what)!.slice(1) as number[]));
   expect(lowest('Median latency of an add, ms')).toBeGreaterThan(1.5);
