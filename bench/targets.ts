@@ -5,6 +5,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import path from 'node:path';
 import type { TlsMode } from '@app/environment';
+import { SeededRandom } from '@app/time';
 import { startCluster, type ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 import { entriesIn } from '../libs/local-cluster/src/supervisor/entries.js';
 import { ended } from '../test/support/child-processes.js';
@@ -82,15 +83,18 @@ export const throughOneGateway = (server: TriptychServer): Server => ({
   pids: () => ({ ...server.pids(), gateways: server.pids()['gateways']!.slice(0, 1) }),
 });
 
-let added = 0;
-
-export const add =
-  ({ urls }: Server, users: number) =>
-  (index: number): LoadRequest => {
-    const [user, film] = [added % users, Math.floor(added / users)];
-    added++;
-    return { method: 'PUT', url: `${urls[index % urls.length]}/v1/users/adds-${user}/favorites/film-${film}` };
+/**
+ * Adds to random lists. If the lists took turns, they would all outgrow their single record in the same second, and each of those
+ * adds rewrites a whole list.
+ */
+export function add({ urls }: Server, users: number): (index: number) => LoadRequest {
+  const random = new SeededRandom(1);
+  const lengths = new Uint32Array(users);
+  return (index) => {
+    const user = random.below(users);
+    return { method: 'PUT', url: `${urls[index % urls.length]}/v1/users/adds-${user}/favorites/film-${lengths[user]!++}` };
   };
+}
 
 /** A program that prints its port, and exits when standard input closes. */
 interface Program {
