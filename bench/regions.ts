@@ -18,7 +18,7 @@ import { lastPosition } from '../libs/store/src/core/row/position.js';
 import { failuresText, type LoadRequest, type OpenLoopResult, runOpenLoop, send } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
 import { pairedRounds } from './paired-rounds.js';
-import { type Finding, prose } from './report.js';
+import { type Finding, median, prose } from './report.js';
 import { startTriptych } from './targets.js';
 
 const ROUND_TRIP_MS = 100;
@@ -66,7 +66,8 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
     await loneAdds.warmUp(addsPerSecond, adds.count / addsPerSecond);
     const compare = async (): Promise<number[]> => {
       const sides = await pairedRounds([loneAdds, adds], rounds, (side) => side.run(localRate, turnSeconds));
-      return sides.map((turns) => msAt(99, sumOf(turns)));
+      // One stall of the machine would decide the p99 of the pooled rounds.
+      return sides.map((turns) => median(turns.map(({ latencies }) => msAt(99, latencies))));
     };
     const fault = { peer: other.clusterId, fault: { delayMs: SLOW_DELAY_MS } };
     for (const store of storesOf(home)) await injectFault(home.connection, store, fault);
@@ -93,7 +94,7 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
         `The byte counts are the TCP payload of all connections between the regions, in both directions, including repair and heartbeats. One copy is the`,
         `table, row and delta of an add (${Math.round(adds.bytes / adds.count)} bytes). Visibility is the time from an add's response until a QUORUM read in the other region, repeated every ${POLL_EVERY_MS} ms, returns the film.`,
         `Visibility is sampled for one add every ${PROBE_EVERY_MS} ms, and the first read is sent ${ROUND_TRIP_MS / 2} ms after the response.`,
-        `Local latency is measured at ${localRate} adds per second, in ${rounds} rounds of ${turnSeconds} s, interleaved with rounds on a single-region cluster. In the slow case, requests to the`,
+        `Local latency is measured at ${localRate} adds per second, as the median of ${rounds} rounds of ${turnSeconds} s, interleaved with rounds on a single-region cluster. In the slow case, requests to the`,
         `other region are delayed by an additional ${SLOW_DELAY_MS} ms, and that region runs at the lowest CPU priority but shares the disk. In the gone case, its processes have been killed.`,
       ].join('\n'),
       goals: [
@@ -245,9 +246,3 @@ const gatewaysOf = ({ processes }: ClusterHandle): string[] =>
   processes.filter(({ role }) => role === 'gateway').map(({ host, port }) => `http://${host}:${port}`);
 
 const msAt = (percentile: number, latencies: Histogram): number => latencies.getValueAtPercentile(percentile) / 1_000;
-
-function sumOf(turns: readonly OpenLoopResult[]): Histogram {
-  const sum = build({ highestTrackableValue: 60_000_000 });
-  for (const { latencies } of turns) sum.add(latencies);
-  return sum;
-}
