@@ -106,7 +106,7 @@ export function namedDrill(name: DrillName, targets: DrillTargets, times: DrillT
   const { warmUpS, baselineS, afterS } = times;
   const atS = warmUpS + (isRegionDrill(name) ? Math.max(baselineS, WATERMARK_BASELINE_S) : baselineS);
   // Restarting every process takes a while, however short the other phases are.
-  const forS = name === 'rolling-restart' ? Math.max(times.faultS, 30) : times.faultS;
+  const forS = name === 'rolling-restart' ? Math.max(times.faultS, 60) : times.faultS;
   const one: Step = { atS, forS, fault: fault(targets) };
   return {
     name,
