@@ -15,6 +15,8 @@ export interface Orders {
   readonly prefix: string;
   readonly users: number;
   readonly phase: Phase;
+  /** By default, every second request reads a list. */
+  readonly onlyAdds?: boolean;
 }
 
 export type Phase =
@@ -114,10 +116,10 @@ class LoadGenerator {
     this.#orders = orders;
   }
 
-  /** Sends the next request, alternating between adding a new film and reading a list. */
+  /** Sends the next request, which adds a new film or reads a list. */
   send(timeLeftMs: number, answer: Answer): void {
-    const { gateways, prefix, users } = this.#orders;
-    const index = this.#index++;
+    const { gateways, prefix, users, onlyAdds } = this.#orders;
+    const index = onlyAdds ? 2 * this.#index++ + 1 : this.#index++;
     const gateway = gateways[index % gateways.length]!;
     const user = `${prefix}-${(index * 7919) % users}`;
     const path = `/v1/users/${user}/favorites`;

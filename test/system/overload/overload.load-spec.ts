@@ -5,6 +5,9 @@
  *
  * On a busy machine the cluster never gets the same share of its core. So the test compares goodput per second of CPU time that the
  * cluster received, at its peak and under overload. The peak is measured before and after each flood, and the mean counts.
+ *
+ * Half of the requests are adds, but a gateway sheds reads first, and an add costs more. The peak is therefore converted to the mix
+ * that the flood was served.
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
@@ -21,6 +24,8 @@ const [CLUSTER_CORE, LOAD_CORE] = ['0', '1'];
 const ZONES = ['a', 'b', 'c'];
 const USERS = 200;
 const FILMS = 10;
+/** Until about then, the peak keeps rising: V8 compiles on the cluster's core, and the lists outgrow their single records. */
+const WARM_UP_REQUESTS = 20_000;
 const FLOOD_SECONDS = 8;
 /** Normal load, relative to the peak. */
 const NORMAL_LOAD = 0.5;
@@ -37,12 +42,22 @@ interface Served {
   readonly perCpuSecond: number;
 }
 
+interface Peak extends Served {
+  readonly addsPerCpuSecond: number;
+}
+
+/** Interpolates the cost of a request between half adds and only adds. */
+function perCpuSecondAt(addShare: number, { perCpuSecond, addsPerCpuSecond }: Peak): number {
+  const weight = 2 * addShare - 1;
+  return 1 / ((1 - weight) / perCpuSecond + weight / addsPerCpuSecond);
+}
+
 const missing = missingPrerequisite();
 if (missing !== null) console.log(`skipped: overload with real processes: ${missing}`);
 
 describe.skipIf(missing !== null)('a cluster on one core, flooded from another', () => {
   let cluster: LocalCluster;
-  let peak: Served;
+  let peak: Peak;
 
   beforeAll(async () => {
     cluster = await localCluster({ environment: { ...process.env, TRIPTYCH_LOG_LEVEL: 'warn' } });
@@ -60,12 +75,15 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
         `${list} is added`,
       );
     });
-    await load({ kind: 'closed', devices: 24, seconds: 5 });
+    for (let served = 0; served < WARM_UP_REQUESTS;)
+      served += (await load({ kind: 'closed', devices: 48, seconds: 5 })).report.good;
     peak = await measurePeak();
   });
   afterAll(() => cluster.end());
 
   it.each([
+    // A cluster serves less in its first flood than in later ones of the same size.
+    [2, 0.6],
     [2, 0.8],
     [3, 0.6],
   ])('at %i times its capacity serves at least %f of it, and recovers within 5 s', async (times, share) => {
@@ -73,12 +91,15 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
     const before = await load(normal);
     const countsBefore = await gatewayCounts();
     const during = await floodOf(times * peak.perSecond);
-    const counts = Object.entries(await gatewayCounts()).map(
-      ([name, count]) => `${name} ${name.startsWith('limit') ? count : count - countsBefore[name]!}`,
+    const countsAfter = await gatewayCounts();
+    const increaseOf = (name: string): number => countsAfter[name]! - countsBefore[name]!;
+    const addShare = increaseOf('admitted adds') / increaseOf('admitted');
+    const counts = Object.entries(countsAfter).map(
+      ([name, count]) => `${name} ${name.startsWith('limit') ? count : increaseOf(name)}`,
     );
     const after = await load({ ...normal, seconds: RECOVERY_SECONDS });
     const [peakBefore, peakNow] = [peak, (peak = await measurePeak())];
-    const goodput = during.perCpuSecond / ((peakBefore.perCpuSecond + peakNow.perCpuSecond) / 2);
+    const goodput = during.perCpuSecond / ((perCpuSecondAt(addShare, peakBefore) + perCpuSecondAt(addShare, peakNow)) / 2);
     const recoverySeconds = recoveryOf(after.report);
     for (const [what, served] of Object.entries({ before, during, after })) say(`${times} times: ${what}`, served);
     console.log(`${times} times: gateways during the flood: ${counts.join(', ')}`);
@@ -102,16 +123,20 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
     }
   }
 
-  async function measurePeak(): Promise<Served> {
+  async function measurePeak(): Promise<Peak> {
+    return { ...(await bestClosedLoop(false)), addsPerCpuSecond: (await bestClosedLoop(true)).perCpuSecond };
+  }
+
+  async function bestClosedLoop(onlyAdds: boolean): Promise<Served> {
     const levels: Served[] = [];
-    for (const devices of [24, 48, 96]) levels.push(await load({ kind: 'closed', devices, seconds: 3 }));
-    levels.forEach((level, index) => say(`closed loop of ${[24, 48, 96][index]}`, level));
+    for (const devices of [24, 48, 96]) levels.push(await load({ kind: 'closed', devices, seconds: 3 }, onlyAdds));
+    levels.forEach((level, index) => say(`closed loop of ${[24, 48, 96][index]}${onlyAdds ? ' adds' : ''}`, level));
     return levels.reduce((best, level) => (level.perSecond > best.perSecond ? level : best));
   }
 
-  async function load(phase: Phase): Promise<Served> {
+  async function load(phase: Phase, onlyAdds = false): Promise<Served> {
     const gateways = ZONES.map((zone) => new URL(cluster.gateway(zone)).host);
-    const orders: Orders = { gateways, prefix: 'flood', users: USERS, phase };
+    const orders: Orders = { gateways, prefix: 'flood', users: USERS, phase, onlyAdds };
     const generator = path.resolve('test/system/overload/generator.ts');
     const cpu = (): number => sumOfCpu(cluster.processes.flatMap(({ pid }) => pid ?? []));
     const before = cpu();
@@ -135,6 +160,7 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
       const response = await fetch(`http://127.0.0.1:${adminPort}/admin/state`, { headers: { authorization } });
       const { admission, requests } = (await response.json()) as GatewayState & { admission: GatewayAdmissionState };
       add('abandoned', requests.abandoned);
+      add('admitted adds', admission.lines.write.admitted);
       add(`limit of ${zone}`, admission.limit);
       for (const { admitted, refused } of Object.values(admission.lines)) {
         add('admitted', admitted);
