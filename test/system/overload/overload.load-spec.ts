@@ -82,7 +82,7 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
   afterAll(() => cluster.end());
 
   it.each([
-    // A cluster serves less in its first flood than in later ones of the same size.
+    // A cluster often serves less in its first flood than in later ones of the same size.
     [2, 0.6],
     [2, 0.8],
     [3, 0.6],
