@@ -82,8 +82,6 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
   afterAll(() => cluster.end());
 
   it.each([
-    // A cluster often serves less in its first flood than in later ones of the same size.
-    [2, 0.6],
     [2, 0.8],
     [3, 0.6],
   ])('at %i times its capacity serves at least %f of it, and recovers within 5 s', async (times, share) => {
