@@ -17,6 +17,7 @@ const SELF_CONTAINED = /^(soak|seeds|mutants-\d)$/;
 export function isInputOf(part, { lanes }, file) {
   if (part === 'short') return true;
   if (FIGURES.includes(file)) return READERS_OF_FIGURES.includes(part);
+  if (part === 'soak' && /^test\/simulation\/|spec\.ts$/.test(file)) return false;
   if (SELF_CONTAINED.test(part)) return !/^test\/system\/|\.md$/.test(file);
   if (!/^test\/system\/.*-spec\.ts$/.test(file)) return true;
   return lanes.some(({ stages }) => stages.some(({ selection }) => selection !== undefined && selects(selection, file)));

@@ -57,6 +57,11 @@ describe('a change', () => {
     ['test/system/deploy/kubelets.release-spec.ts', ['short', 'kubelets']],
   ])('to %s repeats only %j', (file, expected) => expect(repeatedFor(file)).toEqual(expected));
 
+  it.each(['libs/circuit/src/limiter/admission-queue.spec.ts', 'test/simulation/mutants/seeds.ts'])(
+    'to %s repeats every part but the soak',
+    (file) => expect(['soak', ...repeatedFor(file)]).toEqual(Object.keys(parts)),
+  );
+
   it('to a guide repeats the tests that follow it, but not the soak', () => {
     expect(repeatedFor('docs/operate/upgrade.md')).toContain('upgrades');
     expect(repeatedFor('docs/operate/upgrade.md')).not.toContain('soak');
