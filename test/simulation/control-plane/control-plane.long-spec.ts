@@ -12,6 +12,9 @@ const PAST_SEEDS = [
   871, // ok-to-stop approved a host with a pending change of workers, although another host had one too
   1169, // ok-to-stop approved a host while an invited host was about to join
   509, // an invited host began to join while another zone was stopped
+  43, // an invited host began to join while the workers of another zone were starting
+  323, // status --wait ended before a join had ended
+  436, // ok-to-stop approved a host that was starting, and another host then began to change its workers
 ];
 
 function seeds(): number[] {

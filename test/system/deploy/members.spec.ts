@@ -14,6 +14,7 @@ import { errorWith } from '../../../libs/contracts/src/testing/error-with.js';
 async function deployment() {
   const stores = testCluster();
   const joins = new Map<string, SelfJoin>();
+  const reports = new Map<string, object>();
   const askedForKeys = new Set<string>();
   /** For each call that drains a gateway, whether the gateway was still enrolled. The second call completes the drain. */
   const drains: boolean[] = [];
@@ -22,7 +23,12 @@ async function deployment() {
     ...(role === 'store'
       ? memberRoutes(stores.node(name), 'local')
       : [{ method: 'POST', path: 'drain', description: '', handle: () => drain(name) } as const]),
-    { method: 'GET', path: 'state', description: '', handle: () => ({ notReadyReason: joins.get(name)?.failure ?? null }) },
+    {
+      method: 'GET',
+      path: 'state',
+      description: '',
+      handle: () => ({ notReadyReason: joins.get(name)?.failure ?? null, ...reports.get(name) }),
+    },
     // A rotation reads the keys first, and ends there because the wire has no TLS.
     { method: 'GET', path: 'keys', description: '', handle: () => (askedForKeys.add(name), { tls: null }) },
   ]);
@@ -83,7 +89,7 @@ async function deployment() {
       .node('c1')
       .members.history.map(({ what, by, outcome }) => `${what}, by ${by}: ${outcome}`)
       .slice(1);
-  return { stores, agents, hosts, askedForKeys, drains, until, join, start, run, kill, history, processesOn };
+  return { stores, agents, hosts, reports, askedForKeys, drains, until, join, start, run, kill, history, processesOn };
 }
 
 it('replaces the dead first host with an invited one, and revokes both of its processes', async () => {
@@ -102,6 +108,18 @@ it('replaces the dead first host with an invited one, and revokes both of its pr
   expect(processesOn('c1').map(({ name }) => name)).toEqual(['a2', 'b1', 'c1', 'gateway-a2', 'gateway-b1', 'gateway-c1']);
   expect(askedForKeys).toEqual(new Set(['a2', 'b1', 'c1']));
   expect(await run('members', 'remove', 'a1').end()).toMatchObject({ code: 0 });
+});
+
+it('an invited node waits until the other zones are ready, but not for a full disk', async () => {
+  const { run, join, start, reports } = await deployment();
+  reports.set('a1', { notReadyReason: 'its disk is full', storage: { state: 'failed' } });
+  reports.set('c1', { notReadyReason: 'it has to sync', storage: { state: 'open' } });
+  const add = run('members', 'add', 'zone-b');
+  await join(await add.token(), 'b2');
+  await start('b2');
+  await add.printed(/waiting for b2: c1 is not ready/);
+  reports.delete('c1');
+  expect(await add.end()).toMatchObject({ code: 0, last: 'b2 has joined' });
 });
 
 it('an invited node waits for a majority and says so, and stays out once it has left, even if its request comes back', async () => {

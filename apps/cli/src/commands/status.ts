@@ -44,7 +44,7 @@ export const status = (context: Context) =>
     )
     .option(
       '--wait <duration>',
-      'wait up to this long, such as 5m, for a positive verdict and any change of workers, or exit with 1',
+      'wait up to this long, such as 5m, for a positive verdict and any membership change, or exit with 1',
     )
     .addOption(jsonOption())
     .action(async (options) => {

@@ -15,6 +15,7 @@ import { type Cancel, pollTimers, repeat } from '@app/time';
 
 const RETRY_MS = 1_000;
 const READ = callTo(ADMIN_API.members, { timeoutMs: 2_000 });
+const READ_STATE = callTo(ADMIN_API.storeState, { timeoutMs: 2_000 });
 /** Must exceed the time that a member needs to check this node and to reach a majority. */
 const REQUEST_TIMEOUT_MS = 20_000;
 
@@ -74,12 +75,12 @@ export class SelfJoin {
     const view = views.find(({ from, members }) => from !== replaces && members.some((member) => member.node === from));
     if (view === undefined) throw new Error('no member responds');
     // The rows that move need both other zones. A replacement is a repair, so it does not wait.
-    const awaited = view.members.filter((member) => !gone.includes(member.node));
-    const silent = awaited.find(
-      (member) => member.zone !== zone && member.workerOf === undefined && !views.some(({ from }) => from === member.node),
-    );
-    if (silent !== undefined && replaces === undefined)
-      throw new Error(`${silent.node} does not respond: start it, or remove or replace it`);
+    if (replaces === undefined) {
+      const awaited = view.members.filter((member) => member.zone !== zone && !gone.includes(member.workerOf ?? member.node));
+      const problems = await Promise.all(awaited.map((member) => this.#problemOf(member, gone.length > 0)));
+      const problem = problems.find((one) => one !== null);
+      if (problem !== undefined) throw new Error(problem);
+    }
     const wanted: MemberChange = {
       ...(replaces === undefined ? { kind: 'join' } : { kind: 'replace', node: nodeId(replaces) }),
       member: { node: nodeId(node), zone: zoneId(zone), region, host: address.host, port: address.port, weight: 1 },
@@ -90,6 +91,15 @@ export class SelfJoin {
     };
     const body = { change: wanted, by, ifEpoch: view.epoch };
     await agent.call(view.from, callTo(ADMIN_API.changeMembers, { body, timeoutMs: REQUEST_TIMEOUT_MS }));
+  }
+
+  /** Returns why the join must wait for a member, or null. A node that has just started responds before it votes. */
+  async #problemOf({ node, workerOf }: RingMember, hasLostHosts: boolean): Promise<string | null> {
+    const report = await this.agent.call(node, READ_STATE).catch(() => null);
+    if (report === null) return `${node} does not respond: start it, or remove or replace ${workerOf ?? 'it'}`;
+    // A member that lacks disk space or peers may become ready only through new hosts.
+    const mayNeedJoin = hasLostHosts || (report.storage !== undefined && report.storage.state !== 'open');
+    return report.notReadyReason && !mayNeedJoin ? `${node} is not ready` : null;
   }
 
   /** Returns the views of the other store nodes that respond, highest epoch first. */

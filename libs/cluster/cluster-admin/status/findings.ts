@@ -71,6 +71,7 @@ export const workerChangesOf = (survey: Survey): Finding[] =>
 /** Returns what `status --wait` still waits for although the verdict may be positive. */
 export const pendingOf = (survey: Survey): string | undefined =>
   pendingChangesOf(survey)[0]?.detail ??
+  (membershipOf(survey)?.next ? 'a membership change is in progress' : undefined) ??
   [...survey.gateways].flatMap(([name, { draining }]) => (draining ? `${name} is shutting down` : []))[0];
 
 /** Lists the hosts that do not have their configured number of workers. */

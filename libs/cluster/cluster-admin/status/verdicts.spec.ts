@@ -419,6 +419,10 @@ describe('a host with several workers', () => {
     expect(stopVerdict(pending, ['b1']).summary).toBe('not ok to stop b1: a1 is changing from 3 to 4 workers');
     expect([stopVerdict(pending, ['a1']).ok, stopVerdict(pending, ['gateway-b1']).ok]).toEqual([true, true]);
     expect(stopVerdict(wanting({ a1: 3, b1: 1, c1: 1 }), ['b1']).ok).toBe(true);
+    const starting = { ...pending, stores: new Map([...pending.stores].filter(([name]) => name !== 'b1')) };
+    expect(stopVerdict(starting, ['b1']).summary).toBe(
+      'not ok to stop b1: a1 is changing from 3 to 4 workers; first start or replace b1',
+    );
     const both = wanting({ a1: 4, b1: 2, c1: 1 });
     expect(stopVerdict(both, ['b1']).ok).toBe(false);
     const stuck = { ...both, stores: new Map(both.stores).set('a1', { ...both.stores.get('a1'), resizeObstacle: 'a firewall' }) };
@@ -437,6 +441,11 @@ describe('a host with several workers', () => {
     expect(stopVerdict(surveyOf(silent('a1-w2')), ['b1']).ok).toBe(false);
     expect(summaryOf({ ...silent('b1'), survive: 'node' })).toBe('does not survive the loss of node a1 or node c1');
   });
+});
+
+it('status waits for the end of a membership change, although all rows have moved', () => {
+  const survey = surveyOf({ next: [...THREE, 'b2'] });
+  expect([survivalVerdict(survey).ok, pendingOf(survey)]).toEqual([true, 'a membership change is in progress']);
 });
 
 it('status waits for a gateway that is shutting down, although the cluster would survive without it', () => {

@@ -11,14 +11,14 @@ const ASK_TIMEOUT_MS = RESPOND_WITHIN_MS + 3_000;
 
 /**
  * Peers of earlier releases respond without checking.
- * @param mustRespond whether a peer that does not respond prevents the change
+ * @param mustVote whether a peer that does not respond, or lacks rows, prevents the change
  * @param settle receives the reason why the change cannot begin, or null if it can
  */
 export function checkWithPeers(
   ask: AskMember,
   peers: readonly RingMember[],
   newcomers: readonly RingMember[],
-  mustRespond: boolean,
+  mustVote: boolean,
   settle: (problem: ChangeRejection | null) => void,
 ): void {
   if (peers.length === 0) return settle(null);
@@ -27,7 +27,9 @@ export function checkWithPeers(
   for (const { node: peer, workerOf } of peers) {
     // The workers of a host share its firewall.
     ask(peer, { kind: 'progress', probe: workerOf === undefined ? newcomers : [] }, ASK_TIMEOUT_MS, (reply) => {
-      if (reply === null && mustRespond) problem ??= rejected('members-behind', `every node must be up; waiting for ${peer}`);
+      if (reply === null && mustVote) problem ??= rejected('members-behind', `every node must be up; waiting for ${peer}`);
+      if (reply?.kind === 'progress' && !reply.isSynced && mustVote)
+        problem ??= rejected('members-behind', `${peer} still has to fetch rows`);
       if (reply?.kind === 'progress' && reply.problem !== undefined)
         problem = rejected('new-node-unreachable', `${peer} reports that ${reply.problem}`);
       if (--waitingCount === 0) settle(problem);

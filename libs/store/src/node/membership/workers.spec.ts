@@ -255,6 +255,20 @@ describe('a change of workers does not begin', () => {
     expect(answerTo(cluster, change)).toMatchObject({ ok: true });
   });
 
+  it('until a node of another zone has rebuilt its rows', () => {
+    const cluster = withLargeHost();
+    const change = resize(cluster, 'b1', 1);
+    cluster.loseDisk('c1');
+    cluster.start('c1');
+    cluster.node('c1').setRebuildRate(1);
+    cluster.advance(TOLD_MS);
+    expect(cluster.node('c1').waitingSlots).toBeGreaterThan(0);
+    expect(answerTo(cluster, change)).toMatchObject({ ok: false, reason: 'c1 still has to fetch rows' });
+    cluster.node('c1').setRebuildRate(1e9);
+    cluster.clock.runUntil(() => cluster.node('c1').waitingSlots === 0, 60_000);
+    expect(answerTo(cluster, change)).toMatchObject({ ok: true });
+  });
+
   it.each(['c1', 'a2'])('while %s is down, even if it is not the first such change', (name) => {
     const cluster = withLargeHost();
     cluster.crash(name);
