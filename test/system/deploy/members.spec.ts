@@ -110,17 +110,20 @@ it('replaces the dead first host with an invited one, and revokes both of its pr
   expect(await run('members', 'remove', 'a1').end()).toMatchObject({ code: 0 });
 });
 
-it('an invited node waits until the other zones are ready, but not for a full disk', async () => {
-  const { run, join, start, reports } = await deployment();
-  reports.set('a1', { notReadyReason: 'its disk is full', storage: { state: 'failed' } });
-  reports.set('c1', { notReadyReason: 'it has to sync', storage: { state: 'open' } });
-  const add = run('members', 'add', 'zone-b');
-  await join(await add.token(), 'b2');
-  await start('b2');
-  await add.printed(/waiting for b2: c1 is not ready/);
-  reports.delete('c1');
-  expect(await add.end()).toMatchObject({ code: 0, last: 'b2 has joined' });
-});
+it.each([{ storage: { state: 'failed' } }, { problems: [{ kind: 'disk-reserve' }] }])(
+  'an invited node waits until the other zones are ready, but not for %j',
+  async (fullDisk) => {
+    const { run, join, start, reports } = await deployment();
+    reports.set('a1', { notReadyReason: 'its disk is full', ...fullDisk });
+    reports.set('c1', { notReadyReason: 'it has to sync', storage: { state: 'open' } });
+    const add = run('members', 'add', 'zone-b');
+    await join(await add.token(), 'b2');
+    await start('b2');
+    await add.printed(/waiting for b2: c1 is not ready/);
+    reports.delete('c1');
+    expect(await add.end()).toMatchObject({ code: 0, last: 'b2 has joined' });
+  },
+);
 
 it('an invited node waits for a majority and says so, and stays out once it has left, even if its request comes back', async () => {
   const { stores, run, join, start, history, hosts, until, processesOn } = await deployment();

@@ -74,10 +74,12 @@ export class SelfJoin {
     if (views.some(({ history }) => isInHistory(history, node))) return;
     const view = views.find(({ from, members }) => from !== replaces && members.some((member) => member.node === from));
     if (view === undefined) throw new Error('no member responds');
+    // Omit lost nodes that are no longer members: they may have been replaced since the invitation was created.
+    const lost = gone.map(nodeId).filter((name) => view.members.some((member) => member.node === name));
     // The rows that move need both other zones. A replacement is a repair, so it does not wait.
     if (replaces === undefined) {
-      const awaited = view.members.filter((member) => member.zone !== zone && !gone.includes(member.workerOf ?? member.node));
-      const problems = await Promise.all(awaited.map((member) => this.#problemOf(member, gone.length > 0)));
+      const awaited = view.members.filter((member) => member.zone !== zone && !lost.includes(member.workerOf ?? member.node));
+      const problems = await Promise.all(awaited.map((member) => this.#problemOf(member, lost.length > 0)));
       const problem = problems.find((one) => one !== null);
       if (problem !== undefined) throw new Error(problem);
     }
@@ -86,8 +88,7 @@ export class SelfJoin {
       member: { node: nodeId(node), zone: zoneId(zone), region, host: address.host, port: address.port, weight: 1 },
       // Earlier releases reject the field.
       ...(workers.length > 0 && { workers }),
-      // Omit lost nodes that are no longer members: they may have been replaced since the invitation was created.
-      gone: gone.map(nodeId).filter((lost) => view.members.some((member) => member.node === lost)),
+      gone: lost,
     };
     const body = { change: wanted, by, ifEpoch: view.epoch };
     await agent.call(view.from, callTo(ADMIN_API.changeMembers, { body, timeoutMs: REQUEST_TIMEOUT_MS }));
@@ -95,10 +96,12 @@ export class SelfJoin {
 
   /** Returns why the join must wait for a member, or null. A node that has just started responds before it votes. */
   async #problemOf({ node, workerOf }: RingMember, hasLostHosts: boolean): Promise<string | null> {
-    const report = await this.agent.call(node, READ_STATE).catch(() => null);
-    if (report === null) return `${node} does not respond: start it, or remove or replace ${workerOf ?? 'it'}`;
+    const report = await this.agent.call(node, READ_STATE).catch((error: Error) => error.message);
+    if (typeof report === 'string')
+      return workerOf === undefined ? `${node} does not respond: start it, or remove or replace it` : `${node}: ${report}`;
     // A member that lacks disk space or peers may become ready only through new hosts.
-    const mayNeedJoin = hasLostHosts || (report.storage !== undefined && report.storage.state !== 'open');
+    const { storage = { state: 'open' }, problems = [] } = report;
+    const mayNeedJoin = hasLostHosts || storage.state !== 'open' || problems.some(({ kind }) => kind === 'disk-reserve');
     return report.notReadyReason && !mayNeedJoin ? `${node} is not ready` : null;
   }
 

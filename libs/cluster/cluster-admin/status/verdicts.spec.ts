@@ -421,7 +421,7 @@ describe('a host with several workers', () => {
     expect(stopVerdict(wanting({ a1: 3, b1: 1, c1: 1 }), ['b1']).ok).toBe(true);
     const starting = { ...pending, stores: new Map([...pending.stores].filter(([name]) => name !== 'b1')) };
     expect(stopVerdict(starting, ['b1']).summary).toBe(
-      'not ok to stop b1: a1 is changing from 3 to 4 workers; first start or replace b1',
+      'not ok to stop b1: a1 is changing from 3 to 4 workers; b1 does not respond, so restart or replace it first',
     );
     const both = wanting({ a1: 4, b1: 2, c1: 1 });
     expect(stopVerdict(both, ['b1']).ok).toBe(false);

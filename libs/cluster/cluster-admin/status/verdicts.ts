@@ -181,8 +181,10 @@ function imminentChange(survey: Survey, stopping: readonly string[]): string | n
   const mayBegin = ({ process }: Finding): boolean => !isReverting || survey.stores.get(process)?.resizeObstacle === null;
   const change = changes.find((one) => !stopping.includes(one.process) && mayBegin(one));
   if (change === undefined) return null;
-  const silent = members.find(({ node }) => !survey.stores.has(node));
-  return silent === undefined ? change.detail : `${change.detail}; first start or replace ${silent.workerOf ?? silent.node}`;
+  const silent = members.find(({ node, workerOf }) => workerOf === undefined && !survey.stores.has(node));
+  return silent === undefined
+    ? change.detail
+    : `${change.detail}; ${silent.node} does not respond, so restart or replace it first`;
 }
 
 function survivalOf(survey: Survey): Survival {
