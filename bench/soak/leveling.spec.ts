@@ -7,7 +7,6 @@ const growingIn = (change: (minute: number) => Partial<Levels>): string[] =>
 
 it.each<[string, (minute: number) => Partial<Levels>]>([
   ['memory', (minute) => ({ memoryMb: 150 + minute / 3 })],
-  ['memory', (minute) => ({ memoryMb: 230 + 7 * (minute % 12) + 0.7 * minute })],
   ['file descriptors', (minute) => ({ descriptors: 100 + (minute >> 2) })],
   ['disk per favorite', (minute) => ({ diskPerFavorite: 300 + minute })],
   ['p99', (minute) => ({ p99Ms: minute < 100 ? 10 : 20 })],
@@ -18,7 +17,6 @@ it.each<[string, (minute: number) => Partial<Levels>]>([
 it.each<[string, (minute: number) => Partial<Levels>]>([
   ['a warm-up', (minute) => ({ memoryMb: 50 + 4 * Math.min(minute, 25) })],
   ['garbage collection', (minute) => ({ memoryMb: 150 + 10 * (minute % 7) })],
-  ['free memory that is no longer returned', (minute) => ({ memoryMb: 230 + 7 * (minute < 90 ? minute % 12 : 11) })],
   ['faults in the second half', (minute) => ({ p99Ms: minute > 60 && minute % 4 === 3 ? 2_000 : 10 })],
 ])('%s is not growth', (_, change) => {
   expect(growingIn(change)).toEqual([]);

@@ -5,20 +5,14 @@ import { median } from '../report.js';
 const FEWEST_VALUES = 12;
 
 /**
- * Returns the level of the last quarter relative to that of the second quarter, or null if the series is too short.
+ * Returns the median of the last quarter relative to the median of the second quarter, or null if the series is too short.
  * The first quarter is skipped, because caches and heaps fill during it. Medians ignore the windows that a fault disturbed.
  */
-export function growthOf(values: readonly number[], levelOf: typeof median = median): number | null {
+export function growthOf(values: readonly number[]): number | null {
   if (values.length < FEWEST_VALUES) return null;
   const quarter = Math.floor(values.length / 4);
-  return levelOf(values.slice(-quarter)) / levelOf(values.slice(quarter, 2 * quarter));
+  return median(values.slice(-quarter)) / median(values.slice(quarter, 2 * quarter));
 }
-
-/**
- * The level of memory. Between full collections, memory climbs to a peak that follows from the live data. It falls again only in a
- * quiet process (idle-memory.ts), so its median would show how busy the machine was.
- */
-export const peak = (values: readonly number[]): number => Math.max(...values);
 
 /** The measurements of one window. Process metrics come from the host that is never restarted. */
 export interface Levels {
@@ -35,16 +29,13 @@ export interface Trend {
 }
 
 export function trendsOf(windows: readonly Levels[]): Trend[] {
-  const trend = (what: string, level: keyof Levels, atMost: number, levelOf?: typeof median): Trend => ({
+  const trend = (what: string, level: keyof Levels, atMost: number): Trend => ({
     what,
-    growth: growthOf(
-      windows.map((window) => window[level]),
-      levelOf,
-    ),
+    growth: growthOf(windows.map((window) => window[level])),
     atMost,
   });
   return [
-    trend('memory', 'memoryMb', 1.1, peak),
+    trend('memory', 'memoryMb', 1.1),
     trend('file descriptors', 'descriptors', 1.1),
     trend('disk per favorite', 'diskPerFavorite', 1.1),
     trend('p99', 'p99Ms', 1.5),

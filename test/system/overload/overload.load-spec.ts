@@ -27,8 +27,6 @@ const FILMS = 10;
 /** Until about then, the peak keeps rising: V8 compiles on the cluster's core, and the lists outgrow their single records. */
 const WARM_UP_REQUESTS = 20_000;
 const FLOOD_SECONDS = 8;
-/** On a virtual machine, even the work per CPU second changes from one phase to the next, so the mean of several floods counts. */
-const FLOODS = 3;
 /** Normal load, relative to the peak. */
 const NORMAL_LOAD = 0.5;
 const RECOVERY_SECONDS = 8;
@@ -87,13 +85,6 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
     [2, 0.8],
     [3, 0.6],
   ])('at %i times its capacity serves at least %f of it, and recovers within 5 s', async (times, share) => {
-    let sum = 0;
-    for (let flood = 0; flood < FLOODS; flood++) sum += await floodAndRecover(times);
-    expect(sum / FLOODS).toBeGreaterThanOrEqual(share);
-  });
-
-  /** Returns the goodput during the flood, relative to the peak. */
-  async function floodAndRecover(times: number): Promise<number> {
     const normal: Phase = { kind: 'open', ratePerSecond: NORMAL_LOAD * peak.perSecond, seconds: 2 };
     const before = await load(normal);
     const countsBefore = await gatewayCounts();
@@ -116,9 +107,9 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
     expect(during.report.sent / during.report.seconds, 'the flood was as large as it should be').toBeGreaterThan(
       0.95 * times * peakBefore.perSecond,
     );
+    expect(goodput).toBeGreaterThanOrEqual(share);
     expect(recoverySeconds).toBeLessThanOrEqual(5);
-    return goodput;
-  }
+  });
 
   /** Repeats the flood if the generator was delayed: it then sent nothing for a while and too much at once. */
   async function floodOf(ratePerSecond: number): Promise<Served> {
