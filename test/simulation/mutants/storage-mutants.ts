@@ -57,7 +57,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'digest-of-what-is-not-durable',
     breaks: 'F12: digests, reads and votes use durable state only',
     file: ROWS,
-    find: 'return this.hasher.digest(this.header(key));',
+    find: 'return this.#headers.digest(rowId(key), this.header(key), this.hasher);',
     replace: 'return this.hasher.digest(this.latestHeader(key));',
     foundBy: ROWS_SPEC,
   },

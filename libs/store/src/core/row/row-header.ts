@@ -65,7 +65,7 @@ export class RowHasher {
     return sipHash128(this.key, writer.finish());
   }
 
-  /** Returns the row's 16-byte digest. Computing it costs less than caching it in a WeakMap. */
+  /** Returns the row's 16-byte digest. */
   digest(header: RowHeader): Uint8Array {
     const writer = this.#writer;
     writer.clear();

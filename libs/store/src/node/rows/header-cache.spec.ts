@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { EMPTY_HEADER, type RowHeader } from '../../core/row/row-header.js';
 import { HeaderCache } from './header-cache.js';
 
@@ -34,6 +34,19 @@ it('returns the latest header of a row or none, and always the one that was just
       return true;
     }),
   );
+});
+
+it('hashes a cached header once, and never returns the digest of another header', () => {
+  const cache = new HeaderCache();
+  const hasher = { digest: vi.fn(({ itemCount }: RowHeader) => Uint8Array.of(itemCount)) };
+  const [first, second] = [1, 2].map((itemCount) => ({ ...EMPTY_HEADER, itemCount })) as [RowHeader, RowHeader];
+  const digests = (...headers: RowHeader[]) => headers.map((each) => cache.digest('a', each, hasher)[0]);
+  cache.set('a', first);
+  expect(digests(first, second, first)).toEqual([1, 2, 1]);
+  expect(hasher.digest).toHaveBeenCalledTimes(2);
+  cache.set('a', second);
+  expect(digests(first, second, second)).toEqual([1, 2, 2]);
+  expect(hasher.digest).toHaveBeenCalledTimes(4);
 });
 
 it('rows that are used once do not evict others, however often their request changes them', () => {

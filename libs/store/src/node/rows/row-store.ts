@@ -162,7 +162,7 @@ export class RowStore {
   }
 
   digest(key: RowKey): Uint8Array {
-    return this.hasher.digest(this.header(key));
+    return this.#headers.digest(rowId(key), this.header(key), this.hasher);
   }
 
   /** Returns the row's entry in a listing for a peer, without caching the header. */
