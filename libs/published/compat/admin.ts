@@ -28,4 +28,4 @@ export {
   traceIds,
   type TraceIdOf,
 } from '@app/http';
-export { saveMemoryWhenIdle } from '@app/runtime';
+export { saveMemoryWhenIdle } from './idle-memory.js';
