@@ -198,6 +198,7 @@ describe('a drill', () => {
       '--slo',
       goals(),
       ...LIGHT,
+      ...PATIENT,
       '--seed',
       '4',
       '--generators',
@@ -221,9 +222,10 @@ describe('a drill', () => {
       '--slo',
       goals(),
       ...LIGHT,
+      ...PATIENT,
     );
     expect(await code, said()).toBe(1);
-    expect(said()).toMatch(/promises\.lateWrites +[1-9]\d* +<= 0 +MISSED/);
+    expect(said(), said()).toMatch(/promises\.lateWrites +[1-9]\d* +<= 0 +MISSED/);
     for (const kind of ['add', 'remove'])
       expect(JSON.stringify(reportNamed('late').violations)).toContain(`only an abandoned ${kind}`);
   });
