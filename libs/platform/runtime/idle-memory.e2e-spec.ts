@@ -67,3 +67,14 @@ it.runIf(process.platform === 'linux')(
     await expect(saidUntil(/given back/, `${slowly} ${buffers}; ${says}; buffers = null; gc()`)).resolves.toContain('given back');
   },
 );
+
+it.runIf(process.platform === 'linux')('malloc is also trimmed in a process that is never quiet', async () => {
+  const buffers =
+    'globalThis.buffers = Array.from({ length: 50_000 }, () => Buffer.allocUnsafeSlow(2_000).fill(1)); globalThis.last = buffers.at(-1)';
+  const works = 'setInterval(Atomics.wait, 1, new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)';
+  const says =
+    'const most = process.memoryUsage.rss(); setInterval(() => { if (process.memoryUsage.rss() < most - 80e6) console.log("given back"); }, 50)';
+  await expect(saidUntil(/given back/, `${beginning} ${buffers}; ${works}; ${says}; buffers = null; gc()`)).resolves.toContain(
+    'given back',
+  );
+});

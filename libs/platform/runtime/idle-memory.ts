@@ -11,8 +11,9 @@
  * ten seconds.
  *
  * Buffers are allocated by glibc, which returns free memory only from the end of its heap. `malloc_trim` returns all of it: 40 MB
- * in a store node with many rows. This barely affects later requests, so it runs after only 15 s. It is skipped without glibc or
- * `node:ffi`.
+ * in a store node with many rows. This barely affects later requests, so it runs after only 15 s, and once a minute under load.
+ * A busy process would otherwise keep the memory of its largest burst, such as a rebuild, from the page cache. It is skipped without
+ * glibc or `node:ffi`.
  */
 import { randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -29,7 +30,7 @@ const STAGGER_LOOKS = 6;
 /** The longest delay, 24 days, which begins again with each full collection. A running process cannot turn the reducer off. */
 const POSTPONED_REDUCER = `--memory-reducer-delay-ms=${2 ** 31 - 1}`;
 /** Trimming is repeated because V8 frees buffers gradually. Each call takes a few milliseconds. */
-const TRIM_EVERY_LOOKS = 3;
+const TRIM_EVERY_LOOKS = { quiet: 3, busy: 12 };
 
 /**
  * Runs until the process ends, without keeping it alive.
@@ -39,6 +40,8 @@ export function saveMemoryWhenIdle(activity: { readonly isIdle: boolean }, lookE
   const dueLooks = IDLE_LOOKS + randomInt(STAGGER_LOOKS);
   let last = performance.eventLoopUtilization();
   let [quietLooks, idleLooks] = [0, 0];
+  // Hosts that started together trim at different times.
+  let looks = randomInt(TRIM_EVERY_LOOKS.busy);
   let trim: (() => void) | null = null;
   // Changing a flag during startup would slow it down (v8-tuning.ts).
   setTimeout(setFlagsFromString, lookEveryMs, POSTPONED_REDUCER).unref();
@@ -48,7 +51,8 @@ export function saveMemoryWhenIdle(activity: { readonly isIdle: boolean }, lookE
       if (idleLooks >= dueLooks) setFlagsFromString('--no-memory-saver-mode');
       idleLooks = 0;
     } else if (++idleLooks === dueLooks) compactHeap();
-    if (quietLooks > 0 && quietLooks % TRIM_EVERY_LOOKS === 0) (trim ??= mallocTrim())();
+    if (++looks % TRIM_EVERY_LOOKS.busy === 0 || (quietLooks > 0 && quietLooks % TRIM_EVERY_LOOKS.quiet === 0))
+      (trim ??= mallocTrim())();
     last = performance.eventLoopUtilization();
   }, lookEveryMs).unref();
 }
