@@ -38,7 +38,7 @@ it('returns the latest header of a row or none, and always the one that was just
 
 it('hashes a cached header once, and never returns the digest of another header', () => {
   const cache = new HeaderCache();
-  const hasher = { digest: vi.fn(({ itemCount }: RowHeader) => Uint8Array.of(itemCount)) };
+  const hasher = { digest: vi.fn<(of: RowHeader) => Uint8Array>(({ itemCount }) => Uint8Array.of(itemCount)) };
   const [first, second] = [1, 2].map((itemCount) => ({ ...EMPTY_HEADER, itemCount })) as [RowHeader, RowHeader];
   const digests = (...headers: RowHeader[]) => headers.map((each) => cache.digest('a', each, hasher)[0]);
   cache.set('a', first);

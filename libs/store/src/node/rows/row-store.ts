@@ -161,6 +161,7 @@ export class RowStore {
     return this.containment.contain(error);
   }
 
+  /** The result is shared, and must not be modified. */
   digest(key: RowKey): Uint8Array {
     return this.#headers.digest(rowId(key), this.header(key), this.hasher);
   }
