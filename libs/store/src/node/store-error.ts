@@ -34,3 +34,7 @@ export function failureOf(task: () => void): TriptychError | undefined {
 
 /** The error for a write that must not wait while `StorageEngine.isFull`. */
 export const diskFull = (): TriptychError => new TriptychError('STORE_FAILED', 'the disk is full');
+
+/** The cause can be the hint itself, such as its size, so the error does not count against the node. */
+export const hintRejected = (): TriptychError =>
+  new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no room to store the write as a hint', { needed: 1, alive: 0 });

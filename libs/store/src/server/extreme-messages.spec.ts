@@ -157,6 +157,6 @@ it('fails an extreme message alone, and keeps serving', { timeout: 0 }, async ()
       throw new Error(`the last messages were:\n${log.slice(-3).join('\n')}`, { cause });
     }
   });
-  await fc.assert(property, { numRuns: 4, endOnFailure: true, examples: [[0], [1]] });
+  await fc.assert(property, { numRuns: 5, endOnFailure: true, examples: [[0], [1], [1303548875]] });
   expect([...succeeded].sort()).toEqual(Object.values(PATTERNS).sort());
 });

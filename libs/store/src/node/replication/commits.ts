@@ -1,7 +1,6 @@
 /** COMMIT, the second call of a write (coordinator.ts): replicates prepared deltas, and tracks the writes that are in flight. */
 import {
   assert,
-  TriptychError,
   type Achieved,
   type CallContext,
   type CommitAllReply,
@@ -32,6 +31,7 @@ import {
 import { QuorumWrite, type WritePlan } from './quorum-write.js';
 import { refuseLevel, resolveWrite } from './resolved-request.js';
 import { rowId } from '../rows/row-records.js';
+import { hintRejected } from '../store-error.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
 import { checkSuperseded, decodeRequestDelta } from '../input/client-state.js';
 import { check, isRowKey } from '../input/fields.js';
@@ -147,10 +147,7 @@ export class Commits {
         assert(left > 0, 'each hint of a write at ANY is settled once');
         if (isKept) keptCount++;
         if (--left > 0) return;
-        if (keptCount === 0)
-          return call.fail(
-            new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no room to store the write as a hint', { needed: 1, alive: 0 }),
-          );
+        if (keptCount === 0) return call.fail(hintRejected());
         const after = seenAfterWrite(seen, delta, false, this.ports.hlc.last);
         call.answer(replyOf({ achieved: achievedBy(this.ports, 'ANY', [], { sloppy: true }), seen: after }));
       });

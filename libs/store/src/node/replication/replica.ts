@@ -14,7 +14,7 @@ import type { AntiEntropy } from '../repair/anti-entropy.js';
 import type { Settle } from '../rows/row-drafts.js';
 import { notSynced, rowId, tableUnknown } from '../rows/row-records.js';
 import type { RowStore } from '../rows/row-store.js';
-import { failureOf } from '../store-error.js';
+import { failureOf, hintRejected } from '../store-error.js';
 import type { HintedHandoff } from './hinted-handoff.js';
 import type { SlotSync } from '../repair/slot-sync.js';
 import type { Witness } from '../membership/witness.js';
@@ -64,7 +64,7 @@ export class Replica {
         this.hlc.observe(delta.hlc, this.clock.wallMs());
         this.keep(request.owner, request, delta, request.delta, (isKept) => {
           if (isKept) answer({ kind: 'kept' });
-          else answer(null, new TriptychError('STORE_FAILED', `no room to store a hint for ${request.owner}`));
+          else answer(null, hintRejected());
         });
         return;
       }
