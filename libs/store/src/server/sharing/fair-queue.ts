@@ -4,7 +4,8 @@
  * that are waiting take turns.
  *
  * A window needs no setting, unlike a rate: a call ends only when the replicas have done their part, so the window slides at the
- * speed of the cluster, whatever its hardware.
+ * speed of the cluster, whatever its hardware. Windows and rests run on idle time, which excludes the lag of the event loop. On a
+ * saturated node, calls would otherwise expire from their window faster than they end.
  *
  * A write counts from its PREPARE until the end of its COMMIT, which never waits if it follows a PREPARE on this node. That matters
  * most for writes of one item: N concurrent writes leave N versions, each of which lists the N versions that it superseded.
@@ -62,7 +63,7 @@ interface Row extends RowResults {
   waiting: InFlightList<Waiting> | null;
   lastItem: string | undefined;
   hotFromMs: number;
-  restsUntilMs: number;
+  restsUntilIdleMs: number;
   /** The rests since its last turn. */
   restCount: number;
   keepUntilMs: number;
@@ -80,6 +81,8 @@ export class FairQueue {
   #isBacklogged = false;
   #turn = 0;
   #nextTurnMs = Infinity;
+  /** The total by which turns have been late. */
+  #lagMs = 0;
   #cancelTurn: Cancel = () => {};
   /** When a call last passed the waiting calls of other rows. */
   #lastPassedMs = -Infinity;
@@ -98,7 +101,7 @@ export class FairQueue {
   run<T>(call: FairCall<T>, nowMs: number): Observable<T> {
     return new DirectObservable<T>((subscriber) => {
       const row = this.#rows.get(call.rowId) ?? this.#addRow(call.rowId, nowMs);
-      const rowHasRoom = row.window.hasRoom(nowMs, this.#turn);
+      const rowHasRoom = row.window.hasRoom(this.#idleMs(nowMs), this.#turn);
       const hasRoom = this.#hasRoom(nowMs);
       // The newest share is taken, so that those of abandoned PREPAREs are left to expire.
       const prepared = call.step === 'commit' ? row.prepared.pop() : undefined;
@@ -115,8 +118,15 @@ export class FairQueue {
     return (this.#rows.get(rowId)?.prepared.length ?? 0) > 0;
   }
 
+  /** Converts a time to idle time, which stops while a turn is overdue. */
+  #idleMs(nowMs: number): number {
+    return Math.min(nowMs, this.#nextTurnMs) - this.#lagMs;
+  }
+
   #hasRoom(nowMs: number): boolean {
-    return (this.#window.hasRoom(nowMs, this.#turn) || nowMs >= this.contention.untilMs) && nowMs >= this.rate.nextMs;
+    return (
+      (this.#window.hasRoom(this.#idleMs(nowMs), this.#turn) || nowMs >= this.contention.untilMs) && nowMs >= this.rate.nextMs
+    );
   }
 
   #begin<T>(call: FairCall<T>, subscriber: Subscriber<T>, row: Row, nowMs: number, prepared?: Share): void {
@@ -175,20 +185,17 @@ export class FairQueue {
   }
 
   #serve(): void {
+    const nowMs = this.clock.monotonicMs();
+    this.#lagMs += Math.max(0, nowMs - this.#nextTurnMs);
     this.#nextTurnMs = Infinity;
     this.#isBacklogged = false;
     this.#turn++;
-    const nowMs = this.clock.monotonicMs();
     const allowedFromMs = this.rate.nextMs;
     const isShared = nowMs < Math.max(this.contention.untilMs, this.#lastPassedMs + WAIT_MAX_MS);
-    let readyAtMs = Infinity;
     // The iteration reaches a row again after it has moved to the end.
     for (const row of this.#rotation) {
       if ((this.#isBacklogged = !this.#hasRoom(nowMs))) break;
-      if (this.#holdBack(row, nowMs, isShared)) {
-        readyAtMs = Math.min(readyAtMs, row.restsUntilMs);
-        continue;
-      }
+      if (this.#holdBack(row, nowMs, isShared)) continue;
       const { call, subscriber, untilMs, leave } = row.waiting!.oldest!;
       leave();
       row.restCount = 0;
@@ -200,18 +207,19 @@ export class FairQueue {
     if (this.#rotation.size === 0) return;
     // Reads and writes share the rate. The queue that has just used it lets the other one go first.
     const yieldMs = this.rate.nextMs > Math.max(nowMs, allowedFromMs) ? 1 : 0;
-    this.#serveAt(Math.max(nowMs + 1, this.#isBacklogged ? this.rate.nextMs : readyAtMs) + yieldMs, nowMs);
+    this.#serveAt(Math.max(nowMs + 1, this.rate.nextMs) + yieldMs, nowMs);
   }
 
   /** Returns whether a row must skip its turn, and begins a rest if one is due. */
   #holdBack(row: Row, nowMs: number, isShared: boolean): boolean {
-    if (nowMs < row.restsUntilMs) return true;
-    const isFull = !row.window.hasRoom(nowMs, this.#turn);
+    const idleMs = this.#idleMs(nowMs);
+    if (idleMs < row.restsUntilIdleMs) return true;
+    const isFull = !row.window.hasRoom(idleMs, this.#turn);
     if (!isShared || nowMs < row.hotFromMs) return isFull;
     const outlastedRest = row.restCount === 1 && !row.window.isEmpty;
     if (!isFull && !outlastedRest) return false;
     row.restCount++;
-    row.restsUntilMs = nowMs + REST_MS;
+    row.restsUntilIdleMs = idleMs + REST_MS;
     return true;
   }
 
@@ -240,7 +248,7 @@ export class FairQueue {
       lastItem: undefined,
       valuesCost: 0,
       hotFromMs: 0,
-      restsUntilMs: 0,
+      restsUntilIdleMs: 0,
       restCount: 0,
       keepUntilMs: nowMs,
     };

@@ -22,7 +22,12 @@ interface CallOptions {
 function scene() {
   const timers = new SimClock();
   const frozen = { forMs: 0 };
-  const clock = { ...timers.at(() => 0), monotonicMs: () => timers.monotonicMs() + frozen.forMs };
+  const loop = { turnMs: 0 };
+  const clock = {
+    ...timers.at(() => 0),
+    monotonicMs: () => timers.monotonicMs() + frozen.forMs,
+    after: (delayMs: number, task: () => void) => timers.after(Math.max(delayMs, loop.turnMs), task),
+  };
   const sizes = { bytes: new Map<string, number>(), isComplete: true };
   const tenants = new Tenants({ clock, sizes, ringShare: () => 0.5 });
   const events: string[] = [];
@@ -35,7 +40,7 @@ function scene() {
       error: ({ code }: TriptychError) => events.push(code),
     });
   };
-  return { timers, frozen, sizes, tenants, events, call };
+  return { timers, frozen, loop, sizes, tenants, events, call };
 }
 
 it('[F23] a waiting COMMIT never begins once it is cancelled or out of time, even if the node was frozen', () => {
@@ -47,7 +52,8 @@ it('[F23] a waiting COMMIT never begins once it is cancelled or out of time, eve
   expect(events).toEqual(['prepare', 'TOO_MANY_REQUESTS']);
   call('commit');
   frozen.forMs = 1_000;
-  timers.advance(2);
+  // The window opens before the call's timeout runs.
+  timers.advance(100);
   expect(events).toEqual(['prepare', 'TOO_MANY_REQUESTS', 'TOO_MANY_REQUESTS']);
   expect(timers.pending).toBe(0);
 });
@@ -100,6 +106,32 @@ it('a hot row rests twice as long if some of its calls outlast the rest', () => 
   events.length = 0;
   timers.advance(200);
   expect(events).toHaveLength((2 * 200) / 20);
+});
+
+it.each([
+  ['one row', () => 'ann:wishes', 1],
+  ['many rows', (count: number) => `user-${count}:wishes`, 2],
+])('writes to %s that are slow because the node is busy keep their window shut', (_, rowOf, inWindow) => {
+  const { timers, loop, events, call } = scene();
+  call('read', { peer: peerOf('other') });
+  for (let count = 0; count < 30; count++) call('commit', { row: rowOf(count) });
+  loop.turnMs = 10;
+  timers.advance(200);
+  expect(events.splice(0)).toHaveLength(1 + inWindow);
+  loop.turnMs = 0;
+  timers.advance(100);
+  expect(events).toContain('commit');
+});
+
+it('a hot row rests longer while the node is busy', () => {
+  const { timers, loop, events, call } = scene();
+  for (let count = 0; count < 300; count++) call('read', { reply$: of({}) });
+  call('read', { row: 'bob:wishes' });
+  timers.advance(100);
+  events.length = 0;
+  loop.turnMs = 10;
+  timers.advance(300);
+  expect(events).toHaveLength(3);
 });
 
 it('large writes cannot fill the memory while they wait', () => {
