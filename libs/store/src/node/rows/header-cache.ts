@@ -38,7 +38,10 @@ export class HeaderCache {
     return this.#entry(id)?.header;
   }
 
-  /** Hashes a cached header only once. Every read needs the digest, whose cost grows with the actors that have written the row. */
+  /**
+   * Hashes a cached header only once. Every read needs the digest, whose cost grows with the actors that have written the row. A
+   * WeakMap by header would cost more than the hashing.
+   */
   digest(id: string, header: RowHeader, hasher: Pick<RowHasher, 'digest'>): Uint8Array {
     const entry = this.#entry(id);
     return entry?.header === header ? (entry.digest ??= hasher.digest(header)) : hasher.digest(header);
