@@ -4,8 +4,8 @@
  * that are waiting take turns.
  *
  * A window needs no setting, unlike a rate: a call ends only when the replicas have done their part, so the window slides at the
- * speed of the cluster, whatever its hardware. Windows and rests run on idle time, which excludes the lag of the event loop. On a
- * saturated node, calls would otherwise expire from their window faster than they end.
+ * speed of the cluster, whatever its hardware. Windows and rests run on idle time, which excludes most of the event loop's lag. On
+ * a saturated node, calls would otherwise expire from their window faster than they end.
  *
  * A write counts from its PREPARE until the end of its COMMIT, which never waits if it follows a PREPARE on this node. That matters
  * most for writes of one item: N concurrent writes leave N versions, each of which lists the N versions that it superseded.
@@ -31,6 +31,8 @@ const SAME_ITEM_COST = 750;
  */
 const HOT_AFTER_MS = 20;
 const REST_MS = 10;
+/** Idle time runs at least a fifth as fast as real time, so abandoned calls expire even if others keep the node busy. */
+const EXCLUDED_LAG = 0.8;
 /** A call waits for at most half of its time, so that it is rejected before it can time out and count against a circuit. */
 const WAIT_MAX_MS = 1_000;
 /** 5,000 watches, 8,000 small writes, or 64 MB of values. */
@@ -62,7 +64,7 @@ interface Row extends RowResults {
   readonly window: CostWindow;
   waiting: InFlightList<Waiting> | null;
   lastItem: string | undefined;
-  hotFromMs: number;
+  hotFromIdleMs: number;
   restsUntilIdleMs: number;
   /** The rests since its last turn. */
   restCount: number;
@@ -81,7 +83,7 @@ export class FairQueue {
   #isBacklogged = false;
   #turn = 0;
   #nextTurnMs = Infinity;
-  /** The total by which turns have been late. */
+  /** How far idle time was behind at the last turn. */
   #lagMs = 0;
   #cancelTurn: Cancel = () => {};
   /** When a call last passed the waiting calls of other rows. */
@@ -118,9 +120,9 @@ export class FairQueue {
     return (this.#rows.get(rowId)?.prepared.length ?? 0) > 0;
   }
 
-  /** Converts a time to idle time, which stops while a turn is overdue. */
+  /** Converts a time to idle time, which slows down while a turn is overdue. */
   #idleMs(nowMs: number): number {
-    return Math.min(nowMs, this.#nextTurnMs) - this.#lagMs;
+    return nowMs - this.#lagMs - EXCLUDED_LAG * Math.max(0, nowMs - this.#nextTurnMs);
   }
 
   #hasRoom(nowMs: number): boolean {
@@ -156,7 +158,7 @@ export class FairQueue {
     const waitMs = Math.min(WAIT_MAX_MS, (call.deadlineMs - nowMs) / 2);
     const cancelTimeout = this.clock.after(waitMs, () => this.#reject(call, subscriber));
     if (row.waiting === null) {
-      row.hotFromMs = nowMs + HOT_AFTER_MS;
+      row.hotFromIdleMs = this.#idleMs(nowMs) + HOT_AFTER_MS;
       this.#serveAt(Math.max(nowMs, this.rate.nextMs) + 1, nowMs);
     }
     const waiting = (row.waiting ??= new InFlightList());
@@ -186,7 +188,7 @@ export class FairQueue {
 
   #serve(): void {
     const nowMs = this.clock.monotonicMs();
-    this.#lagMs += Math.max(0, nowMs - this.#nextTurnMs);
+    this.#lagMs = nowMs - this.#idleMs(nowMs);
     this.#nextTurnMs = Infinity;
     this.#isBacklogged = false;
     this.#turn++;
@@ -215,7 +217,7 @@ export class FairQueue {
     const idleMs = this.#idleMs(nowMs);
     if (idleMs < row.restsUntilIdleMs) return true;
     const isFull = !row.window.hasRoom(idleMs, this.#turn);
-    if (!isShared || nowMs < row.hotFromMs) return isFull;
+    if (!isShared || idleMs < row.hotFromIdleMs) return isFull;
     const outlastedRest = row.restCount === 1 && !row.window.isEmpty;
     if (!isFull && !outlastedRest) return false;
     row.restCount++;
@@ -247,7 +249,7 @@ export class FairQueue {
       prepared: [],
       lastItem: undefined,
       valuesCost: 0,
-      hotFromMs: 0,
+      hotFromIdleMs: 0,
       restsUntilIdleMs: 0,
       restCount: 0,
       keepUntilMs: nowMs,

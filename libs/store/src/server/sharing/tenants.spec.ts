@@ -52,8 +52,7 @@ it('[F23] a waiting COMMIT never begins once it is cancelled or out of time, eve
   expect(events).toEqual(['prepare', 'TOO_MANY_REQUESTS']);
   call('commit');
   frozen.forMs = 1_000;
-  // The window opens before the call's timeout runs.
-  timers.advance(100);
+  timers.advance(2);
   expect(events).toEqual(['prepare', 'TOO_MANY_REQUESTS', 'TOO_MANY_REQUESTS']);
   expect(timers.pending).toBe(0);
 });
@@ -68,7 +67,7 @@ it('a COMMIT takes the place of its PREPARE, and the two count as one call', () 
   expect(tenants.usage().calls).toMatchObject([{ application: 'book-shop', list: 'wishes', calls: 3, delayed: 2 }]);
 });
 
-it('a write that never ends delays its row for at most 100 ms, and neither reads nor other applications', () => {
+it('a write that never ends delays its row for 100 ms of idle time, and neither reads nor other applications', () => {
   const { timers, events, call } = scene();
   call('commit');
   call('prepare');
@@ -111,15 +110,14 @@ it('a hot row rests twice as long if some of its calls outlast the rest', () => 
 it.each([
   ['one row', () => 'ann:wishes', 1],
   ['many rows', (count: number) => `user-${count}:wishes`, 2],
-])('writes to %s that are slow because the node is busy keep their window shut', (_, rowOf, inWindow) => {
+])('writes to %s that are slow because the node is busy expire later, but do expire', (_, rowOf, inWindow) => {
   const { timers, loop, events, call } = scene();
   call('read', { peer: peerOf('other') });
   for (let count = 0; count < 30; count++) call('commit', { row: rowOf(count) });
   loop.turnMs = 10;
-  timers.advance(200);
+  timers.advance(150);
   expect(events.splice(0)).toHaveLength(1 + inWindow);
-  loop.turnMs = 0;
-  timers.advance(100);
+  timers.advance(300);
   expect(events).toContain('commit');
 });
 
@@ -130,8 +128,8 @@ it('a hot row rests longer while the node is busy', () => {
   timers.advance(100);
   events.length = 0;
   loop.turnMs = 10;
-  timers.advance(300);
-  expect(events).toHaveLength(3);
+  timers.advance(400);
+  expect(events).toHaveLength(10);
 });
 
 it('large writes cannot fill the memory while they wait', () => {
