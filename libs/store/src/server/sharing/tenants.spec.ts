@@ -126,10 +126,11 @@ it('a hot row rests longer while the node is busy', () => {
   for (let count = 0; count < 300; count++) call('read', { reply$: of({}) });
   call('read', { row: 'bob:wishes' });
   timers.advance(100);
-  events.length = 0;
   loop.turnMs = 10;
-  timers.advance(400);
-  expect(events).toHaveLength(10);
+  timers.advance(50);
+  events.length = 0;
+  timers.advance(320);
+  expect(events).toHaveLength(320 / 40);
 });
 
 it('large writes cannot fill the memory while they wait', () => {
