@@ -8,6 +8,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { NOBODY, programOf, whyNoPostgres } from '../../../bench/comparison/postgres-group.js';
 import { lacks } from '../../support/capability.js';
+import { COMMIT } from '../../support/commit-under-test.js';
 import { importedValues } from '../../../libs/data-tools/import/testing/declared-file.js';
 import { awkwardText, expectRoundTrip } from '../../../libs/data-tools/import/testing/round-trip.js';
 
@@ -37,7 +38,8 @@ const COLUMNS: Record<string, readonly [type: string, schema: z.ZodType, values:
 const TABLES = [['note'], ['note', 'remark'], Object.keys(COLUMNS)].flatMap((names) => {
   const row = fc.record(Object.fromEntries(names.map((name) => [name, fc.option(COLUMNS[name]![2])])));
   const schema = z.object(Object.fromEntries(names.map((name) => [name, COLUMNS[name]![1].nullable()])));
-  return fc.sample(fc.array(row, { minLength: 1, maxLength: 4 }), 15).map((rows) => ({ names, schema, rows }));
+  const tables = fc.array(row, { minLength: 1, maxLength: 4 });
+  return fc.sample(tables, { numRuns: 15, seed: COMMIT.seed }).map((rows) => ({ names, schema, rows }));
 });
 type Table = (typeof TABLES)[number];
 

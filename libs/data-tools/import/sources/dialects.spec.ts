@@ -119,6 +119,35 @@ it.each(['a\nb', 'C:\\dir', '\x1a', '3" screws'])('JSON lines that COPY has writ
   await expectRoundTrip(jsonLines(['a', value]).replaceAll('\\', '\\\\'), Note, 'postgres-text', ['a', value]);
 });
 
+it.each(['', '}', '{', '{}', ']', ' ,', '"', 'x'.repeat(200_000)].map((rest) => [rest.slice(0, 2), rest]))(
+  'asks for the dialect if a doubled backslash ends a JSON object early, before %j',
+  async (_, rest) => {
+    const line = JSON.stringify({ value: `"}${rest}`, group: 's', item: 'i' }).replaceAll('\\', '\\\\');
+    await expect(importedValues(line, Note)).rejects.toThrow(/line 1: .*--dialect postgres-text/);
+  },
+);
+
+it('JSON lines that COPY has written keep texts that look like JSON', async () => {
+  const texts = fc.array(fc.string({ unit: fc.constantFrom(...'""}}{[],:\\ n'.split('')), minLength: 1 }), {
+    minLength: 1,
+    maxLength: 2,
+  });
+  await fc.assert(
+    fc.asyncProperty(texts, async (values) => {
+      await expectRoundTrip(jsonLines(values).replaceAll('\\', '\\\\'), Note, 'postgres-text', values);
+    }),
+    { numRuns: 30 },
+  );
+});
+
+it('reads plain JSON whose texts end with a backslash', async () => {
+  const values = ['C:\\', 'D:\\'];
+  for (const file of [jsonLines(values), `[${jsonLines(values).replace('\n', ',')}]`])
+    expect(await importedValues(file, Note)).toEqual(values);
+  const value = ['C:\\', ']}'];
+  expect(await importedValues(JSON.stringify({ group: 's', item: 'i', value }), z.array(z.string()))).toEqual([value]);
+});
+
 it('plain JSON needs an option only if COPY could have written it', async () => {
   for (const values of [['C:\\dir'], ['C:\\new', 'a\nb']]) expect(await importedValues(jsonLines(values), Note)).toEqual(values);
   const file = jsonLines(['C:\\new']);

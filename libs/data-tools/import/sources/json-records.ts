@@ -68,6 +68,18 @@ function envelopeEnd(text: string, start: number, isLast: boolean): number | nul
 const DOUBLED_ESCAPES = /\\\\(?:\\\\|[bfnrt/]|u[\da-fA-F]{4})/g;
 const IF_COPIED = "if PostgreSQL's COPY has doubled the backslashes, add --dialect postgres-text";
 
+const uncopied = (text: string): string => text.replaceAll(/\\([\\nrt]|$)/g, (_, name: string) => CONTROLS[name] ?? name);
+
+function beginsWithRecord(text: string): boolean {
+  try {
+    const { end } = extentOf(text, 0, true)!;
+    JSON.parse(text.slice(0, end));
+    return /^ *(?:[,\]\r\n]|$)/.test(text.slice(end));
+  } catch {
+    return false;
+  }
+}
+
 /**
  * @param opensEnvelopes whether to unwrap an object such as `{"results": [...]}` and yield the records in its array
  * @throws SourceError with the line number, after yielding the preceding records
@@ -81,13 +93,15 @@ export async function* jsonRecords(
   const misplaced = header ? 'header' : escapes === 'backslash' ? 'escapes' : !isCopied && dialect && `dialect ${dialect}`;
   if (misplaced) throw new SourceError(`--${misplaced} applies only to CSV, but ${file.name} is JSON`);
   let [mayBeCopied, escapedLine, backslash] = [!isCopied && escapes === undefined, 0, ''];
+  const askForDialect = (at: number): SourceError =>
+    new SourceError(`${file.name}, line ${at}: ${IF_COPIED}; otherwise add --escapes none`);
   const gap = /[ \t\r\n,]*/y;
   let [line, rest, isInArray, isInEnvelope] = [1, '', false, false];
   let scannedLength = 0;
   for await (const { chunk, isLast } of chunksOf(file)) {
     const written = backslash + chunk;
     backslash = isCopied && written.replaceAll('\\\\', ' ').endsWith('\\') ? '\\' : '';
-    const text = rest + (isCopied ? written.replaceAll(/\\([\\nrt]|$)/g, (_, name: string) => CONTROLS[name] ?? name) : chunk);
+    const text = rest + (isCopied ? uncopied(written) : chunk);
     rest = text;
     // Scanning a large export again after every chunk would take quadratic time.
     if (!isLast && scannedLength > RECORD_MAX_BYTES && text.length < 1.5 * scannedLength) continue;
@@ -118,6 +132,11 @@ export async function* jsonRecords(
       const extent = within(file, startLine, () => extentOf(text, start, isLast));
       if (extent === null) break;
       const bytes = text.slice(start, extent.end);
+      // A doubled backslash no longer escapes a quote, so the object may only seem to end here. This check passes once per file.
+      if (mayBeCopied && /(?<!\\)\\\\"/.test(bytes.replaceAll(DOUBLED_ESCAPES, ''))) {
+        if (!isLast && text.length < start + RECORD_MAX_BYTES) break;
+        if (beginsWithRecord(uncopied(text.slice(start)))) throw askForDialect(startLine);
+      }
       const object = within(file, startLine, () => parsed(textOf(bytes), extent.keyCount));
       yield { object, line: startLine };
       // COPY writes each value on one line.
@@ -129,8 +148,7 @@ export async function* jsonRecords(
     scannedLength = rest.length;
   }
   if (isInArray) throw new SourceError(`${file.name} is truncated: its JSON array is not closed`);
-  if (mayBeCopied && escapedLine > 0)
-    throw new SourceError(`${file.name}, line ${escapedLine}: ${IF_COPIED}; otherwise add --escapes none`);
+  if (mayBeCopied && escapedLine > 0) throw askForDialect(escapedLine);
 }
 
 /** @throws SourceError unless the text is a single object within the record limits */
