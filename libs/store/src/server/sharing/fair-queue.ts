@@ -31,6 +31,10 @@ const SAME_ITEM_COST = 750;
  */
 const HOT_AFTER_MS = 20;
 const REST_MS = 10;
+/** If lag has stretched the first rest to this, the calls are slow for lack of CPU, not of a faster disk or network. */
+const STRETCHED_REST_MS = 13;
+/** The second rest in that case. */
+const LONG_REST_MS = 30;
 /** Idle time runs at least a fifth as fast as real time, so abandoned calls expire even if others keep the node busy. */
 const EXCLUDED_LAG = 0.8;
 /** A call waits for at most half of its time, so that it is rejected before it can time out and count against a circuit. */
@@ -65,6 +69,7 @@ interface Row extends RowResults {
   waiting: InFlightList<Waiting> | null;
   lastItem: string | undefined;
   hotFromIdleMs: number;
+  restBeganMs: number;
   restsUntilIdleMs: number;
   /** The rests since its last turn. */
   restCount: number;
@@ -220,8 +225,10 @@ export class FairQueue {
     if (!isShared || idleMs < row.hotFromIdleMs) return isFull;
     const outlastedRest = row.restCount === 1 && !row.window.isEmpty;
     if (!isFull && !outlastedRest) return false;
+    const isSaturated = outlastedRest && nowMs - row.restBeganMs >= STRETCHED_REST_MS;
     row.restCount++;
-    row.restsUntilIdleMs = idleMs + REST_MS;
+    row.restBeganMs = nowMs;
+    row.restsUntilIdleMs = idleMs + (isSaturated ? LONG_REST_MS : REST_MS);
     return true;
   }
 
@@ -250,6 +257,7 @@ export class FairQueue {
       lastItem: undefined,
       valuesCost: 0,
       hotFromIdleMs: 0,
+      restBeganMs: 0,
       restsUntilIdleMs: 0,
       restCount: 0,
       keepUntilMs: nowMs,

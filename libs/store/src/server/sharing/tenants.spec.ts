@@ -133,6 +133,19 @@ it('a hot row rests longer while the node is busy', () => {
   expect(events).toHaveLength(320 / 40);
 });
 
+it('a hot row rests longest if its calls outlast the rest on a busy node', () => {
+  const { timers, loop, events, call } = scene();
+  const reply$ = new Observable<object>((caller) => timers.after(45, () => caller.next({})));
+  for (let count = 0; count < 300; count++) call('read', { reply$ });
+  call('read', { row: 'bob:wishes' });
+  timers.advance(100);
+  loop.turnMs = 10;
+  timers.advance(50);
+  events.length = 0;
+  timers.advance(300);
+  expect(events).toHaveLength(300 / 150);
+});
+
 it('large writes cannot fill the memory while they wait', () => {
   const { events, call } = scene();
   for (let count = 0; count < 4; count++) call('prepare', { cost: 1_000_000 });
