@@ -32,7 +32,7 @@ it('a burst, a few slow requests and a paused gateway do not fill it', () => {
 });
 
 it('a request that fails after its response began is settled once', () => {
-  const { clock, backlog, pending } = backlogOf(25);
+  const { clock, backlog, pending } = backlogOf(33);
   clock.advance(400);
   pending[0]!('response');
   pending[0]!('failure');

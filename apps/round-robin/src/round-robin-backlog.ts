@@ -8,7 +8,8 @@
  */
 import type { Clock } from '@app/time';
 
-const PENDING_MAX = 24;
+/** A gateway's concurrency limit under overload and one standing queue. With fewer, its permits would be unused between requests. */
+const PENDING_MAX = 32;
 /**
  * A response that takes longer than this is slow. With a higher threshold, clients with a one-second timeout would time out
  * before any request is rejected.

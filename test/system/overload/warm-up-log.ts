@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { LocalCluster } from '../../support/local-cluster.js';
 
 /** Slightly below the shortest limit, that of a store node, because a timer can start before the logged duration does. */
-const OUT_OF_TIME_MS = 2_900;
+const OUT_OF_TIME_MS = 4_900;
 
 type WarmUpOutcome = 'served' | 'out of time' | 'failed';
 

@@ -39,7 +39,8 @@ export interface WarmUpSize {
   readonly timeoutMs: number;
 }
 
-const SIZE: WarmUpSize = { rounds: 200, timeoutMs: 3_000 };
+/** The rounds need about 2 s of a slow core, which the nodes of a local cluster share. */
+const SIZE: WarmUpSize = { rounds: 200, timeoutMs: 5_000 };
 const CONCURRENCY = 8;
 const USERS = 16;
 const RETRY_MS = 20;
@@ -47,7 +48,7 @@ const HOST = '127.0.0.1';
 /** The ports are placeholders: see `onFreePorts`. */
 const MEMBERS = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: HOST, port: index + 1 }));
 
-/** The ratio of time spent waiting for a core to time spent running, at which a warm-up would time out before its first round. */
+/** The ratio of time spent waiting for a core to time spent running, at which a warm-up would achieve next to nothing. */
 const STARVED_RATIO = 15;
 
 /** Whether this thread has spent nearly all its time waiting for a core. False on systems other than Linux. */
