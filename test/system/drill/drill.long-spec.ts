@@ -211,7 +211,9 @@ describe('a drill', () => {
 
   it('finds late writes behind a proxy that ignores hang-ups, and exits with 1', async () => {
     const target = await lateProxy(cluster.roundRobin);
-    const script = scriptOf('late', 8, { atS: 2, forS: 1, fault: { kind: 'load', factor: 1 } });
+    const script = scriptOf('late', 20, { atS: 2, forS: 1, fault: { kind: 'load', factor: 1 } });
+    // A held write is checked only after its repetition and its reversal have succeeded, which a saturated machine prevents.
+    const unhurried = ['--rate', '20', '--patience', '3000'];
     const { said, code } = drill(
       '--data',
       cluster.dataDirectory,
@@ -222,7 +224,7 @@ describe('a drill', () => {
       '--slo',
       goals(),
       ...LIGHT,
-      ...PATIENT,
+      ...unhurried,
     );
     expect(await code, said()).toBe(1);
     expect(said(), said()).toMatch(/promises\.lateWrites +[1-9]\d* +<= 0 +MISSED/);
