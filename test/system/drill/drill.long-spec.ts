@@ -21,6 +21,8 @@ import { eventually, localCluster, type LocalCluster } from '../../support/local
 const LIGHT = ['--rate', '60', '--users', '20', '--list-size', '5', '--seed', '3'];
 /** Once a busy machine needs over the default 150 ms to respond, the devices' own retries keep it that busy, and nothing is checked. */
 const PATIENT = ['--patience', '1000'];
+/** An abandoned write is checked only after its repetition and its reversal have succeeded, which a saturated machine prevents. */
+const UNHURRIED = [...LIGHT, '--rate', '20', '--patience', '3000'];
 
 let cluster: LocalCluster;
 let scratch: string;
@@ -212,20 +214,8 @@ describe('a drill', () => {
   it('finds late writes behind a proxy that ignores hang-ups, and exits with 1', async () => {
     const target = await lateProxy(cluster.roundRobin);
     const script = scriptOf('late', 20, { atS: 2, forS: 1, fault: { kind: 'load', factor: 1 } });
-    // A held write is checked only after its repetition and its reversal have succeeded, which a saturated machine prevents.
-    const unhurried = ['--rate', '20', '--patience', '3000'];
-    const { said, code } = drill(
-      '--data',
-      cluster.dataDirectory,
-      '--target',
-      target,
-      '--script',
-      script,
-      '--slo',
-      goals(),
-      ...LIGHT,
-      ...unhurried,
-    );
+    const flags = ['--target', target, '--script', script, '--slo', goals(), ...UNHURRIED];
+    const { said, code } = drill('--data', cluster.dataDirectory, ...flags);
     expect(await code, said()).toBe(1);
     expect(said(), said()).toMatch(/promises\.lateWrites +[1-9]\d* +<= 0 +MISSED/);
     for (const kind of ['add', 'remove'])
@@ -235,14 +225,14 @@ describe('a drill', () => {
   it.each([false, true])(
     'finds no late write behind the proxy while a zone is frozen (its clocks stop: %s)',
     async (stopsClock) => {
-      const script = scriptOf('frozen', 11, { atS: 2, forS: 6, fault: { kind: 'pause', target: 'zone-b', stopsClock } });
-      const flags = ['--target', cluster.roundRobin, '--script', script, '--slo', goals(), ...LIGHT, ...PATIENT];
+      const script = scriptOf('frozen', 20, { atS: 2, forS: 6, fault: { kind: 'pause', target: 'zone-b', stopsClock } });
+      const flags = ['--target', cluster.roundRobin, '--script', script, '--slo', goals(), ...UNHURRIED];
       const { said, code } = drill('--data', cluster.dataDirectory, ...flags);
       await code;
       // A busy machine can miss the goal for the service.
       const { answers, figures } = reportNamed('frozen');
       expect([answers.promises, figures['promises.lateWrites']], said()).toEqual(['kept', 0]);
-      expect(figures['plain.abandonedWrites']).toBeGreaterThan(0);
+      expect(figures['plain.abandonedWrites'], said()).toBeGreaterThan(0);
     },
   );
 
