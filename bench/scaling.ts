@@ -16,6 +16,7 @@ import { mean, untilQuiet } from './duet/lockstep.js';
 import { type Pair, pairedRounds } from './paired-rounds.js';
 import { type Finding, prose } from './report.js';
 import { cpuByRole, eachOf, machineUse, type PidsByRole, sumOfCpu, withDescendants } from './system-counters.js';
+import { stretchedTimeoutSeconds, stretchRequestTimeout } from './throttled-hosts.js';
 
 /** One for each zone. */
 const HOSTS_PER_STEP = 3;
@@ -35,10 +36,11 @@ interface Round {
   /** By role, the mean share of a core that a server used. */
   readonly cores: Readonly<Record<string, number>>;
   readonly machine: number;
+  readonly slowestMs: number;
   readonly failures: readonly string[];
 }
 
-/** The means of one system's rounds with the same load. */
+/** Summarizes one system's rounds with the same load. */
 interface Trial extends Round {
   readonly inFlight: number;
 }
@@ -59,6 +61,7 @@ export async function scaling(bench: Bench): Promise<Finding | null> {
   try {
     const hosts = await startFilledHosts(bench, 'scaling', workloads[0]);
     servers.push(hosts);
+    await stretchRequestTimeout(hosts, quota);
     const peer = await startPostgres(bench, workloads[1], NO_CHECKPOINTS);
     servers.push(peer);
     const systems = [
@@ -119,6 +122,7 @@ async function trialsOf({ size: { rounds, seconds } }: Bench, systems: Pair<Syst
         perSecond: mean(all.map(({ perSecond }) => perSecond)),
         cores: eachOf(all[0]!.cores, (_, role) => mean(all.map(({ cores }) => cores[role]!))),
         machine: mean(all.map(({ machine }) => machine)),
+        slowestMs: Math.max(...all.map(({ slowestMs }) => slowestMs)),
         failures: all.flatMap(({ failures }) => failures),
       });
   }
@@ -136,6 +140,7 @@ async function roundOf(system: System, inFlight: number, seconds: number, agent:
     perSecond: (results.reduce((sum, { requests }) => sum + requests, 0) - failures.length) / tookSeconds,
     cores: eachOf(cpuByRole(pids), (us, role) => (us - before[role]!) / 1e6 / tookSeconds / servers[role]!.length),
     machine: machineSince(),
+    slowestMs: Math.max(...results.map(({ latencies }) => latencies.maxValue)) / 1_000,
     failures,
   };
 }
@@ -158,8 +163,9 @@ function findingOf({ size: { scaledUsers, rounds, seconds } }: Bench, quota: num
   const used = ({ cores }: Trial, role: string): number => Math.round((100 * cores[role]!) / quota);
   const [busiest] = Object.entries(best.at(-1)![1]!.cores).toSorted(([, a], [, b]) => b - a)[0]!;
   const machine = Math.max(...best.flat().map((trial) => trial.machine));
-  const summary = prose`Every server is [limited](#the-limits-for-adding-hosts) to ${100 * quota}% of a core. Both systems start with
-    ${scaledUsers} lists of ${LIST_LENGTH}, and take turns at the mixed workload for ${rounds} rounds of ${seconds} s. Each has
+  const summary = prose`Every server is [limited](#the-limits-for-adding-hosts) to ${100 * quota}% of a core, and
+    \`request-timeout\` is ${stretchedTimeoutSeconds(quota)} s. Both systems start with ${scaledUsers} lists of ${LIST_LENGTH}, and take
+    turns at the mixed workload for ${rounds} rounds of ${seconds} s. Each has
     ${IN_FLIGHT_PER_HOST.join(' or ')} requests in flight per host, whichever serves more. At the largest size, the bottleneck of Nest over
     PostgreSQL ${postgresVersion()} is its ${busiest}. The machine is at most ${Math.round(100 * machine)}% busy.`;
   return {
@@ -170,6 +176,7 @@ function findingOf({ size: { scaledUsers, rounds, seconds } }: Bench, quota: num
       row('Triptych, requests per second', (ours) => ours.perSecond),
       row('Nest + PostgreSQL, requests per second', (_, theirs) => theirs.perSecond),
       row('Triptych relative to PostgreSQL', (ours, theirs) => ours.perSecond / theirs.perSecond),
+      row('Slowest request to Triptych, ms', (ours) => ours.slowestMs),
       row('Quota used by a Triptych host, %', (ours) => used(ours, 'hosts')),
       ['The same between requests, %', ...steps.map(({ restingCores }) => Math.round((100 * restingCores) / quota))],
       row('Quota used by a Nest process, %', (_, theirs) => used(theirs, 'applications')),
@@ -182,19 +189,20 @@ function findingOf({ size: { scaledUsers, rounds, seconds } }: Bench, quota: num
       ours.flatMap(({ failures }) => failures).map((failure) => `${failure} with ${count} hosts`),
     ),
     table: [
-      ['hosts', 'in flight per host', 'requests per second', '% of a core per server', 'failed'],
+      ['hosts', 'in flight per host', 'requests per second', '% of a core per server', 'slowest, ms', 'failed'],
       ...steps.flatMap(detailsOf),
     ],
   };
 }
 
 const detailsOf = ({ count, trials }: Step): (string | number)[][] =>
-  trials.flat().map(({ inFlight, perSecond, cores, failures }) => [
+  trials.flat().map(({ inFlight, perSecond, cores, slowestMs, failures }) => [
     count,
     inFlight,
     Math.round(perSecond),
     Object.entries(cores)
       .map(([role, share]) => prose`${role} ${100 * share}`)
       .join(', '),
+    Math.round(slowestMs),
     failuresText(failures),
   ]);

@@ -13,6 +13,7 @@ import { startHosts } from './hosts.js';
 import { type Measurement, measureLoad } from './measure-load.js';
 import { threadCpuMicroseconds, withDescendants } from './system-counters.js';
 import type { Server } from './targets.js';
+import { stretchedTimeoutSeconds, stretchRequestTimeout } from './throttled-hosts.js';
 
 const WORKERS = 4;
 const HOSTS = 3;
@@ -27,7 +28,9 @@ export async function workers(bench: Bench): Promise<Finding | null> {
   try {
     for (const count of [1, WORKERS]) {
       bench.log(`starting hosts with ${count} workers`);
-      servers.push(await startHosts(bench, `workers-${count}`, count));
+      const hosts = await startHosts(bench, `workers-${count}`, count);
+      servers.push(hosts);
+      await stretchRequestTimeout(hosts, quota);
     }
     const hostsOf = (server: Server): number[][] => server.pids()['hosts']!.map((pid) => withDescendants([pid]));
     const loadOf = (server: Server, count: number) => ({
@@ -61,8 +64,9 @@ export async function workers(bench: Bench): Promise<Finding | null> {
     const speedup = median(many.map(({ requestsPerSecond }, round) => requestsPerSecond / one[round]!.requestsPerSecond));
     return {
       name: 'Workers',
-      summary: prose`With every process limited to ${100 * quota}% of a core, three hosts with ${WORKERS} workers serve ${speedup} times
-        as many mixed requests as with one. The busiest thread does ${100 * busiest}% of its host's work.`,
+      summary: prose`With every process limited to ${100 * quota}% of a core, and a \`request-timeout\` of
+        ${stretchedTimeoutSeconds(quota)} s, three hosts with ${WORKERS} workers serve ${speedup} times as many mixed requests as with one.
+        The busiest thread does ${100 * busiest}% of its host's work.`,
       how: `Two clusters of three hosts run in ${rounds} interleaved rounds of ${2 * seconds} s, with ${inFlightPerWorker} requests in flight for each worker of a host.`,
       failures: [...one, ...many].flatMap(({ failures }) => failures),
       goals: [
