@@ -176,7 +176,7 @@ function findingOf({ size: { scaledUsers, rounds, seconds } }: Bench, quota: num
       row('Triptych, requests per second', (ours) => ours.perSecond),
       row('Nest + PostgreSQL, requests per second', (_, theirs) => theirs.perSecond),
       row('Triptych relative to PostgreSQL', (ours, theirs) => ours.perSecond / theirs.perSecond),
-      row('Slowest request to Triptych, ms', (ours) => ours.slowestMs),
+      ['Slowest request to Triptych, ms', ...steps.map(({ trials: [ours] }) => Math.max(...ours.map((one) => one.slowestMs)))],
       row('Quota used by a Triptych host, %', (ours) => used(ours, 'hosts')),
       ['The same between requests, %', ...steps.map(({ restingCores }) => Math.round((100 * restingCores) / quota))],
       row('Quota used by a Nest process, %', (_, theirs) => used(theirs, 'applications')),

@@ -1,7 +1,7 @@
 /** Prepares hosts for a CPU quota. */
+import { DEFAULT_SETTINGS } from '@app/settings';
 import type { Hosts } from './hosts.js';
 
-const DEFAULT_TIMEOUT_SECONDS = 2;
 const LONGEST_TIMEOUT_SECONDS = 60;
 
 /**
@@ -10,7 +10,7 @@ const LONGEST_TIMEOUT_SECONDS = 60;
  * @param quota the fraction of a core that each process gets
  */
 export const stretchedTimeoutSeconds = (quota: number): number =>
-  Math.min(LONGEST_TIMEOUT_SECONDS, Math.round(DEFAULT_TIMEOUT_SECONDS / quota));
+  Math.min(LONGEST_TIMEOUT_SECONDS, Math.round(DEFAULT_SETTINGS.requestTimeoutMs / 1_000 / quota));
 
 export async function stretchRequestTimeout(hosts: Hosts, quota: number): Promise<void> {
   await hosts.triptych('settings', `request-timeout=${stretchedTimeoutSeconds(quota)}s`);
