@@ -225,7 +225,8 @@ describe('a drill', () => {
   it.each([false, true])(
     'finds no late write behind the proxy while a zone is frozen (its clocks stop: %s)',
     async (stopsClock) => {
-      const script = scriptOf('frozen', 20, { atS: 2, forS: 6, fault: { kind: 'pause', target: 'zone-b', stopsClock } });
+      // A late write shows only if it was reversed before the zone thaws. A reversal follows its write by at least 6 s.
+      const script = scriptOf('frozen', 26, { atS: 2, forS: 14, fault: { kind: 'pause', target: 'zone-b', stopsClock } });
       const flags = ['--target', cluster.roundRobin, '--script', script, '--slo', goals(), ...UNHURRIED];
       const { said, code } = drill('--data', cluster.dataDirectory, ...flags);
       await code;
