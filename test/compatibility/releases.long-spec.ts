@@ -1,5 +1,5 @@
 /**
- * Release db38a0a and today's programs in one cluster: zones are upgraded one after another while devices use all of them, and go
+ * An early release and today's programs in one cluster: zones are upgraded one after another while devices use all of them, and go
  * back the same way. Each round also hands tokens and cursors of one release to the other.
  */
 import { randomBytes } from 'node:crypto';
@@ -30,9 +30,11 @@ import { COMMIT } from '../support/commit-under-test.js';
 import { eventually } from '../support/local-cluster.js';
 import { patientRequest } from '../support/patient-requests.js';
 import { RecordedDevices, type DeviceKind } from '../support/load/recorded-devices.js';
+import { currentTurn } from '../support/rotation.js';
 import { strictRequest } from '../support/strict-requests.js';
 
-const RELEASE = 'db38a0a';
+/** The releases before `triptych serve`, oldest first. A run in rotation has time for only one. */
+const RELEASES = currentTurn() === null ? ['db38a0a', '3a5ec17', '8aafa1c', 'ad8bb4eb'] : ['db38a0a'];
 const ZONES = ['a', 'b', 'c'];
 const DEVICES: readonly DeviceKind[] = [
   { level: 'QUORUM', keepsToken: false },
@@ -53,7 +55,7 @@ interface Unfinished {
   readonly nextCursor: string;
 }
 
-describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and today's programs`, () => {
+describe.skipIf(lacks('release', whyNoRelease(RELEASES[0]!))).each(RELEASES)("release %s and today's programs", (release) => {
   const seed = COMMIT.seed;
   const today = path.resolve('dist/apps');
   const running = new Map<string, SupervisedProcess>();
@@ -64,7 +66,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
 
   beforeAll(async () => {
     scratch = fs.mkdtempSync(path.join(tmpdir(), 'triptych-releases-'));
-    former = await buildRelease(RELEASE, path.join(scratch, 'sources'));
+    former = await buildRelease(release, path.join(scratch, 'sources'));
     identity = {
       clusterId: 'releases',
       secretFile: path.join(scratch, 'secret'),
