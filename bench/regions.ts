@@ -35,8 +35,8 @@ const FAILED_MAX = 0.01;
 export async function regions({ programs, directory, log, size }: Bench): Promise<Finding> {
   const { seconds, rounds, warmSeconds, addsPerSecond, ownZones: zones, users } = size;
   const [healthySeconds, turnSeconds] = [5 * seconds, 0.75 * seconds];
-  // Each add is written in both regions, so half the usual rate produces the same total load.
-  const [highRate, lowRate, localRate] = [addsPerSecond / 2, addsPerSecond / 10, addsPerSecond / 5];
+  // Both regions write each add, on the same cores. Half the usual rate would saturate a slow machine.
+  const [highRate, lowRate, localRate] = [addsPerSecond / 4, addsPerSecond / 10, addsPerSecond / 5];
   const clusters: Pick<ClusterHandle, 'stop'>[] = [];
   try {
     log('starting two linked regions');

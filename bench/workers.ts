@@ -62,11 +62,12 @@ export async function workers(bench: Bench): Promise<Finding | null> {
     });
     const busiest = Math.max(...shares);
     const speedup = median(many.map(({ requestsPerSecond }, round) => requestsPerSecond / one[round]!.requestsPerSecond));
+    const slowestMs = Math.max(...[...one, ...many].map((round) => round.slowestMs));
     return {
       name: 'Workers',
       summary: prose`With every process limited to ${100 * quota}% of a core, and a \`request-timeout\` of
         ${stretchedTimeoutSeconds(quota)} s, three hosts with ${WORKERS} workers serve ${speedup} times as many mixed requests as with one.
-        The busiest thread does ${100 * busiest}% of its host's work.`,
+        The busiest thread does ${100 * busiest}% of its host's work. The slowest request takes ${slowestMs / 1_000} s.`,
       how: `Two clusters of three hosts run in ${rounds} interleaved rounds of ${2 * seconds} s, with ${inFlightPerWorker} requests in flight for each worker of a host.`,
       failures: [...one, ...many].flatMap(({ failures }) => failures),
       goals: [

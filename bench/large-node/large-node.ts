@@ -12,7 +12,7 @@ export async function largeNode(bench: Bench): Promise<Finding> {
   return {
     name: 'Large nodes',
     summary: prose`Each of three store nodes holds all favorites, in lists of ${SHORT_LIST}. A node is ready once it counts toward
-      read quorums. Starts are medians of ${starts} runs, and the others are single runs. The load is
+      read quorums. Starts are medians of ${starts} runs, and the others are single runs. The last column's load is
       ${columns.at(-1)!.addsPerSecond} adds per second.`,
     failures: columns.flatMap(({ rebuild, backup }) => [
       ...rebuild.failures.map((failure) => `${failure} in a rebuild`),
