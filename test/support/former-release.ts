@@ -9,7 +9,6 @@ const run = promisify(execFile);
 /** The commit of release 0.3.0. It differs from the recorded ea14239d only in its version. */
 export const RELEASE_0_3 = '89ff0744';
 
-const SOURCES = ['apps', 'libs', 'package.json', 'rspack.config.mjs', 'tsconfig.base.json'];
 /** Runs in the release's directory, with the release's own bundler configuration. Its arguments are the programs' sources. */
 const BUILD = `
   import { rspack } from '@rspack/core';
@@ -37,7 +36,7 @@ export function whyNoRelease(commit: string): string | null {
  * @returns the directory of the programs, for `entriesIn`
  */
 export async function buildRelease(commit: string, directory: string): Promise<string> {
-  await extract(commit, directory, SOURCES);
+  await extract(commit, directory);
   await bundle(directory, ['apps/gateway/src/main.ts', 'apps/favorites-service/src/main.ts']);
   return path.join(directory, 'dist/apps');
 }
@@ -47,7 +46,7 @@ export async function buildRelease(commit: string, directory: string): Promise<s
  * @param source a TypeScript file, relative to the repository
  */
 export async function buildAgainstRelease(commit: string, directory: string, source: string): Promise<string> {
-  await extract(commit, directory, SOURCES);
+  await extract(commit, directory);
   cpSync(source, path.join(directory, source));
   await bundle(directory, [source]);
   return path.join(directory, 'dist', source.replace(/\.ts$/, '.js'));
@@ -57,10 +56,10 @@ async function bundle(directory: string, sources: readonly string[]): Promise<vo
   await run(process.execPath, ['--input-type=module', '--eval', BUILD, ...sources], { cwd: directory });
 }
 
-async function extract(commit: string, directory: string, paths: readonly string[]): Promise<void> {
+async function extract(commit: string, directory: string): Promise<void> {
   mkdirSync(directory, { recursive: true });
   const archive = path.join(directory, 'sources.tar');
-  await run('git', ['archive', '--output', archive, commit, ...paths]);
+  await run('git', ['archive', '--output', archive, commit]);
   await run('tar', ['-xf', archive, '-C', directory]);
   symlinkSync(path.resolve('node_modules'), path.join(directory, 'node_modules'));
 }
