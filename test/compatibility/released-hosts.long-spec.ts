@@ -1,5 +1,5 @@
 /**
- * Starts the current programs on the host directories that a release recorded: two linked regions, in data format 5 to 7. Each region
+ * Starts the current programs on the host directories that a release recorded: two linked regions, in data format 5 to 8. Each region
  * first runs alone, so that replication from the other region cannot hide data loss. Each test depends on the previous tests.
  */
 import { X509Certificate } from 'node:crypto';

@@ -53,14 +53,14 @@ describe('programs written against a release', () => {
 
 describe('the records', () => {
   it.each([
-    ['settings-and-calls.txt', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d', '797764cc']],
-    ['routes.json', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d', '797764cc']],
+    ['settings-and-calls.txt', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
+    ['routes.json', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
     ['exported-names.txt', ['db38a0a', '32770e2']],
-    ['admin-routes.json', ['4ea50b27', 'ea14239d', '797764cc']],
-    ['commands.json', ['4ea50b27', 'ea14239d', '797764cc']],
-    ['package-exports.txt', ['4ea50b27', 'ea14239d', '797764cc']],
-    ['declarations.txt', ['4ea50b27', 'ea14239d', '797764cc']],
-    ['hosts/expected.json', ['4ea50b27', 'ea14239d', '797764cc']],
+    ['admin-routes.json', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
+    ['commands.json', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
+    ['package-exports.txt', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
+    ['declarations.txt', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
+    ['hosts/expected.json', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
   ])('include %s of %j', (file, releases) =>
     expect(recorded(file)).toEqual(
       expect.arrayContaining(releases.map((release) => `test/compatibility/releases/${release}/${file}`)),
@@ -68,7 +68,7 @@ describe('the records', () => {
   );
 
   it('cannot be written again, however the commit was abbreviated', () => {
-    for (const release of ['8aafa1c', '4ea50b27', 'ea14239d', '797764cc'])
+    for (const release of ['8aafa1c', '4ea50b27', 'ea14239d', '797764cc', 'cde52104'])
       expect(() => requireUnrecorded(release.padEnd(40, '0'))).toThrow(`test/compatibility/releases/${release}`);
     expect(() => requireUnrecorded('0'.repeat(40))).not.toThrow();
   });

@@ -33,7 +33,7 @@ afterEach(() => fs.rmSync(scratch, { recursive: true }));
 
 describe('a backup of a release', () => {
   it('is there', () =>
-    expect(releases).toEqual(expect.arrayContaining(['786b550', '8aafa1c', '4ea50b27', 'ea14239d', '797764cc'])));
+    expect(releases).toEqual(expect.arrayContaining(['786b550', '8aafa1c', '4ea50b27', 'ea14239d', '797764cc', 'cde52104'])));
 
   it('opens with its key if it is encrypted', async () => {
     const keyFile = path.join(scratch, 'key');
