@@ -10,7 +10,7 @@ namespace: triptych
 images:
   - name: triptych
     newName: registry.example/triptych
-    newTag: 0.4.0
+    newTag: 0.5.0-pre
 
 configMapGenerator:
   - name: triptych
