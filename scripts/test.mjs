@@ -43,7 +43,6 @@ const SLOW_UNIT_TESTS = [
   'apps/cli/src/new/',
   'apps/drill/',
   'apps/favorites-service/src/node/warm-up.spec.ts',
-  'libs/nest/src/store/gateway-cache.spec.ts',
   'apps/server/src/workers/resize.spec.ts',
   'bench/storage.bench.spec.ts',
   'libs/cache/src/memcached.spec.ts',
@@ -55,19 +54,36 @@ const SLOW_UNIT_TESTS = [
   'libs/cluster/host/',
   'libs/data-tools/',
   'libs/engines/cassandra-driver/',
+  'libs/engines/migration/cutover.spec.ts',
+  'libs/engines/migration/migration.spec.ts',
   'libs/local-cluster/',
+  'libs/nest/src/store/gateway-cache.spec.ts',
+  'libs/services/followers/follower.spec.ts',
+  'libs/services/privacy/erase-user.spec.ts',
+  'libs/store/src/node/containment.spec.ts',
   'libs/store/src/node/membership/cluster-members.spec.ts',
+  'libs/store/src/node/membership/preferred-founding.spec.ts',
+  'libs/store/src/node/membership/row-release.spec.ts',
+  'libs/store/src/node/membership/witness.spec.ts',
+  'libs/store/src/node/membership/workers.spec.ts',
+  'libs/store/src/node/regions/pull-rounds.spec.ts',
   'libs/store/src/node/repair/slot-stream.spec.ts',
   'libs/store/src/node/repair/sorted-copy.spec.ts',
+  'libs/store/store-client/batches.spec.ts',
+  'libs/store/store-client/cut-off.spec.ts',
   'libs/store/store-client/sessions-across-regions.spec.ts',
-  'test/system/deploy/members.spec.ts',
-  'test/system/libraries/extreme-input/',
   'test/repository/library-loading.spec.ts',
   'test/simulation/store/member-changes.spec.ts',
   'test/simulation/store/past-seeds.spec.ts',
+  'test/system/deploy/members.spec.ts',
+  'test/system/libraries/extreme-input/',
 ];
 /** The slow ones of PROPERTY_FILES, which only their stage runs. */
-const SLOW_PROPERTIES = ['libs/store/src/node/repair/scrubber.spec.ts', 'libs/store/src/node/storage/log-engine.spec.ts'];
+const SLOW_PROPERTIES = [
+  'libs/store/src/node/repair/scrubber.spec.ts',
+  'libs/store/src/node/storage/log-engine.spec.ts',
+  'libs/store/store-client/list-store-over-cluster.spec.ts',
+];
 /** Long tests that are purely computational, so load cannot change their result. */
 const COMPUTING = ['libs/', MUTANTS, 'test/simulation/store/', 'test/costs/growth'];
 
