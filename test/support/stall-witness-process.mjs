@@ -2,8 +2,8 @@
  * The process of stall-witness.ts. On each tick, it sends its parent the stalls that it has found since the previous one.
  * Its only argument is a directory on the disk to watch.
  */
-import { readdirSync, readFileSync } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
+import { constants, readdirSync, readFileSync } from 'node:fs';
+import { open, rm, writeFile } from 'node:fs/promises';
 import { getPriority } from 'node:os';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -14,6 +14,10 @@ const LATE_MS = 100;
 const SYNC_EVERY_MS = 250;
 /** A gateway sheds a request that has waited this long for the requests before it. */
 const SLOW_SYNC_MS = 250;
+const READ_EVERY_MS = 25;
+/** A host that waits this long for a page fault counts as silent to its peers. */
+const SLOW_READ_MS = 120;
+const BLOCK_BYTES = 4_096;
 /** A process is starved if it waits for a core for half of the time, as one of four busy processes on two cores does. */
 const STARVED = { ticks: 5, waitMs: 250 };
 
@@ -56,26 +60,49 @@ function waits() {
 }
 
 const stalls = [];
-/** Start of the sync in progress, or null. */
-let syncingSinceMs = null;
+/** The disk operations in progress. */
+const probes = new Set();
 
-function noteSlowSync() {
+function noteIfSlow({ cause, slowMs, fromMs }) {
   const toMs = Date.now();
-  if (syncingSinceMs !== null && toMs - syncingSinceMs >= SLOW_SYNC_MS)
-    stalls.push({ cause: 'disk', fromMs: syncingSinceMs, toMs });
+  if (toMs - fromMs >= slowMs) stalls.push({ cause, fromMs, toMs });
 }
 
-async function watchDisk() {
-  const name = path.join(process.argv[2], `triptych-witness-${process.pid}`);
+async function keepProbing({ cause, everyMs, slowMs }, operation) {
+  for (; ; await delay(everyMs)) {
+    const probe = { cause, slowMs, fromMs: Date.now() };
+    probes.add(probe);
+    await operation();
+    noteIfSlow(probe);
+    probes.delete(probe);
+  }
+}
+
+const scratchFile = (use) => path.join(process.argv[2], `triptych-witness-${process.pid}-${use}`);
+
+async function watchSyncs() {
+  const name = scratchFile('syncs');
   const file = await open(name, 'a');
   await rm(name);
-  for (; ; await delay(SYNC_EVERY_MS)) {
-    syncingSinceMs = Date.now();
+  await keepProbing({ cause: 'disk', everyMs: SYNC_EVERY_MS, slowMs: SLOW_SYNC_MS }, async () => {
     await file.write('.');
     await file.datasync();
-    noteSlowSync();
-    syncingSinceMs = null;
-  }
+  });
+}
+
+/** Does nothing if the system or the file system cannot bypass its cache. */
+async function watchReads() {
+  if (constants.O_DIRECT === undefined) return;
+  const name = scratchFile('reads');
+  await writeFile(name, Buffer.alloc(BLOCK_BYTES));
+  const file = await open(name, constants.O_RDONLY | constants.O_DIRECT).catch((error) => {
+    if (error.code !== 'EINVAL') throw error;
+  });
+  await rm(name);
+  if (file === undefined) return;
+  // O_DIRECT needs aligned memory, which a Buffer does not guarantee.
+  const block = new Uint8Array(new WebAssembly.Memory({ initial: 1 }).buffer, 0, BLOCK_BYTES);
+  await keepProbing({ cause: 'read', everyMs: READ_EVERY_MS, slowMs: SLOW_READ_MS }, () => file.read(block, { position: 0 }));
 }
 
 async function watchCores() {
@@ -87,11 +114,11 @@ async function watchCores() {
     for (const [starved, waitMs] of sample.waits)
       if (waitMs - oldest.waits.get(starved) >= STARVED.waitMs)
         stalls.push({ cause: 'cpu', starved, fromMs: oldest.atMs, toMs: sample.atMs });
-    noteSlowSync();
+    for (const probe of probes) noteIfSlow(probe);
     process.send({ atMs: sample.atMs, stalls: stalls.splice(0) }, () => {});
     if (samples.push(sample) > STARVED.ticks) samples.shift();
   }
 }
 
 process.on('disconnect', () => process.exit());
-await Promise.all([watchDisk(), watchCores()]);
+await Promise.all([watchSyncs(), watchReads(), watchCores()]);

@@ -1,8 +1,10 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { availableParallelism, constants, setPriority } from 'node:os';
+import { availableParallelism, constants, setPriority, tmpdir } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
+import { ControlGroup } from '../../bench/control-group.js';
+import { lacks } from './capability.js';
 import { workersWitness } from './failed-requests.js';
 
 /** Starts a process that uses a core for at most a minute, and returns its pid. */
@@ -41,3 +43,19 @@ it.runIf(existsSync('/proc/self/schedstat'))(
     expect((await starved()).filter((pid) => pid === frozen || pid === yielding)).toEqual([]);
   },
 );
+
+it('the witness notices a disk that delays reads', async ({ skip }) => {
+  let group: ControlGroup;
+  try {
+    group = ControlGroup.withReads('witness', tmpdir(), 1);
+  } catch (error) {
+    return skip(lacks('cgroups', (error as Error).message));
+  }
+  onTestFinished(() => group.remove());
+  const witness = await workersWitness();
+  group.add(witness.pid);
+  const fromMs = Date.now();
+  await expect
+    .poll(() => witness.stallsIn({ fromMs, toMs: Date.now() }), { timeout: 30_000 })
+    .toContainEqual(expect.objectContaining({ cause: 'read' }));
+});

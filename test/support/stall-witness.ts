@@ -1,8 +1,10 @@
 /**
  * Tells a stalled machine from a stalled product. An idle process, which shares no event loop with the tests or the cluster,
- * records three kinds of stall:
+ * records four kinds of stall:
  * - `timer`: its own timer fired late, as when the whole machine is paused.
  * - `disk`: its own sync of one byte was slow.
+ * - `read`: its own uncached read was slow (Linux only). A brief stall of the disk can fall between two syncs, and still block the
+ *   page faults of every host on the machine.
  * - `cpu`: the test's worker or one of its descendants was runnable, but had to wait for a core (Linux only). Timers miss this,
  *   because Linux wakes an idle process promptly even on a saturated machine.
  *
@@ -20,7 +22,7 @@ export interface Period {
 }
 
 export interface Stall extends Period {
-  readonly cause: 'timer' | 'disk' | 'cpu';
+  readonly cause: 'timer' | 'disk' | 'read' | 'cpu';
   /** For `cpu`: the pid of the process that waited for a core, or the name of a core that waited for the hypervisor. */
   readonly starved?: number | string;
 }
