@@ -60,6 +60,7 @@ export class ControlGroup {
       for (const [file, value] of Object.entries(ownOfVersion1 === undefined ? version2 : version1))
         writeFileSync(path.join(this.#group, file), String(value));
     } catch (error) {
+      if (existsSync(this.#group)) rmdirSync(this.#group);
       throw new Error(`cannot limit ${controller} with a cgroup; run as root: ${(error as Error).message}`, { cause: error });
     }
   }

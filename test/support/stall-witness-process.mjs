@@ -2,6 +2,7 @@
  * The process of stall-witness.ts. On each tick, it sends its parent the stalls that it has found since the previous one.
  * Its only argument is a directory on the disk to watch.
  */
+import { randomBytes } from 'node:crypto';
 import { constants, readdirSync, readFileSync } from 'node:fs';
 import { open, rm, writeFile } from 'node:fs/promises';
 import { getPriority } from 'node:os';
@@ -15,7 +16,7 @@ const SYNC_EVERY_MS = 250;
 /** A gateway sheds a request that has waited this long for the requests before it. */
 const SLOW_SYNC_MS = 250;
 const READ_EVERY_MS = 25;
-/** A host that waits this long for a page fault counts as silent to its peers. */
+/** A host that waits this long for a page fault can count as silent to its peers. */
 const SLOW_READ_MS = 120;
 const BLOCK_BYTES = 4_096;
 /** A process is starved if it waits for a core for half of the time, as one of four busy processes on two cores does. */
@@ -90,19 +91,30 @@ async function watchSyncs() {
   });
 }
 
-/** Does nothing if the system or the file system cannot bypass its cache. */
-async function watchReads() {
-  if (constants.O_DIRECT === undefined) return;
+/** Returns a function that reads one block from the disk, or null if this system cannot bypass its cache. */
+async function uncachedRead() {
+  if (constants.O_DIRECT === undefined) return null;
   const name = scratchFile('reads');
-  await writeFile(name, Buffer.alloc(BLOCK_BYTES));
-  const file = await open(name, constants.O_RDONLY | constants.O_DIRECT).catch((error) => {
-    if (error.code !== 'EINVAL') throw error;
-  });
-  await rm(name);
-  if (file === undefined) return;
-  // O_DIRECT needs aligned memory, which a Buffer does not guarantee.
-  const block = new Uint8Array(new WebAssembly.Memory({ initial: 1 }).buffer, 0, BLOCK_BYTES);
-  await keepProbing({ cause: 'read', everyMs: READ_EVERY_MS, slowMs: SLOW_READ_MS }, () => file.read(block, { position: 0 }));
+  // A block of zeros may be stored as a hole.
+  await writeFile(name, randomBytes(BLOCK_BYTES));
+  let file;
+  try {
+    file = await open(name, constants.O_RDONLY | constants.O_DIRECT);
+    // O_DIRECT needs aligned memory, which a Buffer does not guarantee.
+    const block = new Uint8Array(new WebAssembly.Memory({ initial: 1 }).buffer, 0, BLOCK_BYTES);
+    await file.read(block, { position: 0 });
+    return () => file.read(block, { position: 0 });
+  } catch {
+    await file?.close();
+    return null;
+  } finally {
+    await rm(name);
+  }
+}
+
+async function watchReads() {
+  const readBlock = await uncachedRead();
+  if (readBlock !== null) await keepProbing({ cause: 'read', everyMs: READ_EVERY_MS, slowMs: SLOW_READ_MS }, readBlock);
 }
 
 async function watchCores() {

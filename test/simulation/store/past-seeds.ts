@@ -1,5 +1,5 @@
 /**
- * Seeds that once failed, with the cause. `npm test` runs all of them. Changing the simulator changes what a seed does, so an
+ * Seeds that once failed, with the cause. The long suite runs all of them. Changing the simulator changes what a seed does, so an
  * important schedule also needs its own test in found-schedules.spec.ts. Set `copiesSorted` if `simulate` does for that seed.
  */
 export const PAST_SEEDS: readonly {
