@@ -22,6 +22,7 @@ import { EventStreams } from './event-streams.js';
 import { FailureLog, type SentRequest } from './failure-log.js';
 import { type Levels, stillGrowing, trendsOf } from './leveling.js';
 import { LimitedHost } from './limited-host.js';
+import { warmUp } from './warm-up.js';
 import { dropFromCache } from '../control-group.js';
 
 const ZONES = ['a', 'b', 'c'];
@@ -138,6 +139,9 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
   const faults = new Faults(hosts, (seconds * 1_000) / 3, log);
   const windows: Window[] = [];
   const failures = new FailureLog(await StallWitness.start(), log);
+  // The measured host gets as many films as it will get during all the windows, in which every fourth request is an add.
+  const films = Math.ceil((count * seconds * perSecond) / 4 / hosts.length);
+  await warmUp({ host: hosts[0]!, users, films, timeoutMs: REQUEST_TIMEOUT_MS }, failures);
   const beganMs = performance.now();
   try {
     while (windows.length < count) {
