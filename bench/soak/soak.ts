@@ -22,7 +22,6 @@ import { EventStreams } from './event-streams.js';
 import { FailureLog, type SentRequest } from './failure-log.js';
 import { type Levels, stillGrowing, trendsOf } from './leveling.js';
 import { LimitedHost } from './limited-host.js';
-import { warmUp } from './warm-up.js';
 import { dropFromCache } from '../control-group.js';
 
 const ZONES = ['a', 'b', 'c'];
@@ -107,7 +106,6 @@ async function deploy(bench: Bench, hosts: readonly LimitedHost[], users: number
 
 interface Outcome {
   readonly windows: readonly Window[];
-  readonly warmUpFilms: number;
   readonly faults: number;
   readonly failures: readonly string[];
   readonly load: CheckedLoad;
@@ -127,13 +125,6 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
       (error: Error) => (log(error.message), 1),
     ),
   );
-
-  const failures = new FailureLog(await StallWitness.start(), log);
-  // The measured host gets as many films as it will get during all the windows, in which every fourth request is an add.
-  const warmUpFilms = Math.ceil((count * seconds * perSecond) / 4 / hosts.length);
-  log(`soak: warming up with ${warmUpFilms} films`);
-  await warmUp({ host: hosts[0]!, firstUser: users, films: warmUpFilms, timeoutMs: REQUEST_TIMEOUT_MS }, failures);
-
   // This file is outside the benchmark's directory, so that it outlasts an interrupted run.
   const samples = path.join(tmpdir(), `triptych-soak-${process.pid}.jsonl`);
   log(`soak: ${count} windows of ${seconds} s, recorded in ${samples}`);
@@ -146,6 +137,7 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
   const streams = new EventStreams(STREAMS, anyUrl);
   const faults = new Faults(hosts, (seconds * 1_000) / 3, log);
   const windows: Window[] = [];
+  const failures = new FailureLog(await StallWitness.start(), log);
   const beganMs = performance.now();
   try {
     while (windows.length < count) {
@@ -201,7 +193,7 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
     streams.stop();
   }
   await lookUpRemaining(load, anyUrl);
-  return { windows, warmUpFilms, faults: faults.started, failures: await failures.reasons(), load };
+  return { windows, faults: faults.started, failures: await failures.reasons(), load };
 }
 
 /** Injects one fault at a time. The first host is never killed, so that a leak in that host accumulates over the whole run. */
@@ -294,7 +286,7 @@ function progressText(windows: readonly Window[]): string {
     ${trends.map(({ growth }) => growth?.toFixed(2) ?? '-').join(' ')}; still growing: ${stillGrowing(trends).join(', ') || 'nothing'}`;
 }
 
-function findingOf({ size }: Bench, tableMb: number, { windows, warmUpFilms, faults, failures, load }: Outcome): Finding {
+function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures, load }: Outcome): Finding {
   const trends = trendsOf(windows);
   const growing = stillGrowing(trends);
   const last = windows.at(-1)!;
@@ -303,10 +295,10 @@ function findingOf({ size }: Bench, tableMb: number, { windows, warmUpFilms, fau
     what,
     ...quarters.map((quarter) => median(quarter.map(of))),
   ];
-  const summary = prose`After a warm-up, three hosts with ${size.soakMemoryMb} MB of memory and a ${tableMb} MB table served
-    ${size.soakPerSecond} requests per second for ${size.soakMinutes} minutes, through ${faults} faults.
+  const summary = prose`Three hosts with ${size.soakMemoryMb} MB of memory and a ${tableMb} MB table served ${size.soakPerSecond}
+    requests per second for ${size.soakMinutes} minutes, through ${faults} faults.
     ${growing.length === 0 ? 'Memory, file descriptors, disk use and p99 leveled off' : `These kept growing: ${growing.join(', ')}`}.
-    No request is retried; those in flight at a killed or frozen host are not counted. Lost adds: ${load.lost.length}.`;
+    No request is retried, and those in flight at a host that is killed or frozen are not counted. Lost adds: ${load.lost.length}.`;
   return {
     name: 'Soak',
     summary,
@@ -315,7 +307,6 @@ function findingOf({ size }: Bench, tableMb: number, { windows, warmUpFilms, fau
       summary,
       `${load.acknowledged} adds were acknowledged, and ${STREAMS} streams reported ${last.events} events.`,
       'Each value is the median of the windows in a quarter of the run. Memory, descriptors and disk are those of the host that is never killed.',
-      prose`That host first added and removed ${warmUpFilms} films, to fill its caches.`,
       ...load.lost.slice(0, 10).map((item) => `Lost: ${item}`),
     ].join('\n'),
     goals: [
