@@ -22,6 +22,19 @@ it.each<[string, (minute: number) => Partial<Levels>]>([
   expect(growingIn(change)).toEqual([]);
 });
 
+it.each([
+  [7, []],
+  [13, ['memory']],
+])('the verdict on a rise of %i percent does not depend on the phase of garbage collection', (percent, expected) => {
+  for (const period of [12, 13, 14])
+    for (let phase = 0; phase < period; phase++) {
+      // The second quarter has a mean of 270 MB, and the last begins an hour later.
+      const levelAt = (minute: number) => 270 * (1 + ((percent / 100) * (minute - 45)) / 60);
+      const garbageAt = (minute: number) => 80 * (((minute + phase) % period) / (period - 1) - 0.5);
+      expect(growingIn((minute) => ({ memoryMb: levelAt(minute) + garbageAt(minute) }))).toEqual(expected);
+    }
+});
+
 it('a measurement that could not be taken does not count as level', () => {
   expect(growingIn(() => ({ memoryMb: 0 }))).toEqual(['memory']);
 });

@@ -4,14 +4,22 @@ import { median } from '../report.js';
 /** With fewer than three values in a quarter, a single fault would decide its median. */
 const FEWEST_VALUES = 12;
 
+type Average = (values: readonly number[]) => number;
+
 /**
- * Returns the median of the last quarter relative to the median of the second quarter, or null if the series is too short.
+ * The average for memory, which is a sawtooth: full collections are about 13 minutes apart, and free a quarter of it. A quarter of
+ * the run holds two cycles and part of a third, and that part would move a median by several percent.
+ */
+export const midrange: Average = (values) => (Math.min(...values) + Math.max(...values)) / 2;
+
+/**
+ * Returns the average of the last quarter relative to that of the second quarter, or null if the series is too short.
  * The first quarter is skipped, because caches and heaps fill during it. Medians ignore the windows that a fault disturbed.
  */
-export function growthOf(values: readonly number[]): number | null {
+export function growthOf(values: readonly number[], average: Average = median): number | null {
   if (values.length < FEWEST_VALUES) return null;
   const quarter = Math.floor(values.length / 4);
-  return median(values.slice(-quarter)) / median(values.slice(quarter, 2 * quarter));
+  return average(values.slice(-quarter)) / average(values.slice(quarter, 2 * quarter));
 }
 
 /** The measurements of one window. Process metrics come from the host that is never restarted. */
@@ -29,13 +37,16 @@ export interface Trend {
 }
 
 export function trendsOf(windows: readonly Levels[]): Trend[] {
-  const trend = (what: string, level: keyof Levels, atMost: number): Trend => ({
+  const trend = (what: string, level: keyof Levels, atMost: number, average?: Average): Trend => ({
     what,
-    growth: growthOf(windows.map((window) => window[level])),
+    growth: growthOf(
+      windows.map((window) => window[level]),
+      average,
+    ),
     atMost,
   });
   return [
-    trend('memory', 'memoryMb', 1.1),
+    trend('memory', 'memoryMb', 1.1, midrange),
     trend('file descriptors', 'descriptors', 1.1),
     trend('disk per favorite', 'diskPerFavorite', 1.1),
     trend('p99', 'p99Ms', 1.5),

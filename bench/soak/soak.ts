@@ -20,7 +20,7 @@ import { anonymousBytes, cpuMicroseconds } from '../system-counters.js';
 import { CheckedLoad, type CheckedRequest } from './checked-load.js';
 import { EventStreams } from './event-streams.js';
 import { FailureLog, type SentRequest } from './failure-log.js';
-import { type Levels, stillGrowing, trendsOf } from './leveling.js';
+import { type Levels, midrange, stillGrowing, trendsOf } from './leveling.js';
 import { LimitedHost } from './limited-host.js';
 import { dropFromCache } from '../control-group.js';
 
@@ -291,9 +291,9 @@ function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures
   const growing = stillGrowing(trends);
   const last = windows.at(-1)!;
   const quarters = [0, 1, 2, 3].map((index) => windows.slice((index * windows.length) >> 2, ((index + 1) * windows.length) >> 2));
-  const row = (what: string, of: (window: Window) => number): (string | number)[] => [
+  const row = (what: string, of: (window: Window) => number, average = median): (string | number)[] => [
     what,
-    ...quarters.map((quarter) => median(quarter.map(of))),
+    ...quarters.map((quarter) => average(quarter.map(of))),
   ];
   const summary = prose`Three hosts with ${size.soakMemoryMb} MB of memory and a ${tableMb} MB table served ${size.soakPerSecond}
     requests per second for ${size.soakMinutes} minutes, through ${faults} faults.
@@ -306,7 +306,8 @@ function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures
     how: [
       summary,
       `${load.acknowledged} adds were acknowledged, and ${STREAMS} streams reported ${last.events} events.`,
-      'Each value is the median of the windows in a quarter of the run. Memory, descriptors and disk are those of the host that is never killed.',
+      'Each value is the median of the windows in a quarter of the run; for memory, it is halfway between the lowest and the highest.',
+      'Memory, descriptors and disk are those of the host that is never killed.',
       ...load.lost.slice(0, 10).map((item) => `Lost: ${item}`),
     ].join('\n'),
     goals: [
@@ -322,7 +323,7 @@ function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures
     ],
     table: [
       ['quarter', 1, 2, 3, 4],
-      row('private memory, MB', ({ memoryMb }) => memoryMb),
+      row('private memory, MB', ({ memoryMb }) => memoryMb, midrange),
       row('file descriptors', ({ descriptors }) => descriptors),
       row('disk per favorite, bytes', ({ diskPerFavorite }) => diskPerFavorite),
       row('p99, ms', ({ p99Ms }) => p99Ms),
