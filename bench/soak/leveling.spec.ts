@@ -35,6 +35,13 @@ it.each([
     }
 });
 
+it.each([
+  ['a burst in the second quarter', 45, 400],
+  ['a dip in the last quarter', 105, 0],
+])('%s does not hide growth of memory', (_, oddMinute, oddMb) => {
+  expect(growingIn((minute) => ({ memoryMb: minute === oddMinute ? oddMb : 150 + minute / 3 }))).toEqual(['memory']);
+});
+
 it('a measurement that could not be taken does not count as level', () => {
   expect(growingIn(() => ({ memoryMb: 0 }))).toEqual(['memory']);
 });

@@ -8,9 +8,13 @@ type Average = (values: readonly number[]) => number;
 
 /**
  * The average for memory, which is a sawtooth: full collections are about 13 minutes apart, and free a quarter of it. A quarter of
- * the run holds two cycles and part of a third, and that part would move a median by several percent.
+ * the run holds two cycles and part of a third, and that part would move a median by several percent. The lowest and the highest value are
+ * left out, so that one unusual window cannot hide growth.
  */
-export const midrange: Average = (values) => (Math.min(...values) + Math.max(...values)) / 2;
+export const midrange: Average = (values) => {
+  const sorted = values.toSorted((a, b) => a - b);
+  return (sorted.at(1)! + sorted.at(-2)!) / 2;
+};
 
 /**
  * Returns the average of the last quarter relative to that of the second quarter, or null if the series is too short.

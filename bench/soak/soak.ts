@@ -306,7 +306,7 @@ function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures
     how: [
       summary,
       `${load.acknowledged} adds were acknowledged, and ${STREAMS} streams reported ${last.events} events.`,
-      'Each value is the median of the windows in a quarter of the run; for memory, it is halfway between the lowest and the highest.',
+      'Each value is the median of the windows in a quarter of the run; for memory, the mean of the second lowest and second highest.',
       'Memory, descriptors and disk are those of the host that is never killed.',
       ...load.lost.slice(0, 10).map((item) => `Lost: ${item}`),
     ].join('\n'),
