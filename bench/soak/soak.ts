@@ -20,7 +20,7 @@ import { anonymousBytes, cpuMicroseconds } from '../system-counters.js';
 import { CheckedLoad, type CheckedRequest } from './checked-load.js';
 import { EventStreams } from './event-streams.js';
 import { FailureLog, type SentRequest } from './failure-log.js';
-import { type Levels, midrange, stillGrowing, trendsOf } from './leveling.js';
+import { type Levels, stillGrowing, trendsOf, trendsText, trimmedMidrange } from './leveling.js';
 import { LimitedHost } from './limited-host.js';
 import { dropFromCache } from '../control-group.js';
 
@@ -283,22 +283,21 @@ function progressText(windows: readonly Window[]): string {
   const trends = trendsOf(windows);
   return prose`soak, minute ${minute} (${fault ?? 'no fault'}, load average ${loadAverage}): ${memoryMb} MB, ${descriptors}
     descriptors, ${diskPerFavorite} bytes per favorite, p99 ${p99Ms} ms, ${failures} failed or cut off by the fault, ${lostAdds} lost; growth
-    ${trends.map(({ growth }) => growth?.toFixed(2) ?? '-').join(' ')}; still growing: ${stillGrowing(trends).join(', ') || 'nothing'}`;
+    of ${trendsText(trends)}; still growing: ${stillGrowing(trends).join(', ') || 'nothing'}`;
 }
 
 function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures, load }: Outcome): Finding {
   const trends = trendsOf(windows);
-  const growing = stillGrowing(trends);
   const last = windows.at(-1)!;
   const quarters = [0, 1, 2, 3].map((index) => windows.slice((index * windows.length) >> 2, ((index + 1) * windows.length) >> 2));
   const row = (what: string, of: (window: Window) => number, average = median): (string | number)[] => [
     what,
     ...quarters.map((quarter) => average(quarter.map(of))),
   ];
-  const summary = prose`Three hosts with ${size.soakMemoryMb} MB of memory and a ${tableMb} MB table served ${size.soakPerSecond}
+  const summary = prose`Three ${size.soakMemoryMb} MB hosts with a ${tableMb} MB table served ${size.soakPerSecond}
     requests per second for ${size.soakMinutes} minutes, through ${faults} faults.
-    ${growing.length === 0 ? 'Memory, file descriptors, disk use and p99 leveled off' : `These kept growing: ${growing.join(', ')}`}.
-    No request is retried, and those in flight at a host that is killed or frozen are not counted. Lost adds: ${load.lost.length}.`;
+    Last quarter relative to second: ${trendsText(trends)}.
+    No request is retried; those in flight at a killed or frozen host are excluded. Lost adds: ${load.lost.length}.`;
   return {
     name: 'Soak',
     summary,
@@ -323,7 +322,7 @@ function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures
     ],
     table: [
       ['quarter', 1, 2, 3, 4],
-      row('private memory, MB', ({ memoryMb }) => memoryMb, midrange),
+      row('private memory, MB', ({ memoryMb }) => memoryMb, trimmedMidrange),
       row('file descriptors', ({ descriptors }) => descriptors),
       row('disk per favorite, bytes', ({ diskPerFavorite }) => diskPerFavorite),
       row('p99, ms', ({ p99Ms }) => p99Ms),
