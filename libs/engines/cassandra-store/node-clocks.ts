@@ -4,7 +4,8 @@ import type { CqlSession } from './cql-session.js';
 import { translateError } from './driver-errors.js';
 
 const NODES_MAX = 5;
-const NOW = { query: "SELECT toTimestamp(now()) AS wall FROM system.local WHERE key = 'local'", parameters: [] };
+/** Not `now()`, which never goes back, and so stays ahead after a wrong clock has been corrected. */
+const NOW = { query: "SELECT currentTimestamp() AS wall FROM system.local WHERE key = 'local'", parameters: [] };
 
 /** Prefers nodes that are up, and takes the racks in turn, because the clocks of one rack can be wrong together. */
 export function nodeClocks(session: Pick<CqlSession, 'nodes' | 'execute'>, timeoutMs: number): Observable<number>[] {
