@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
+import { diskSpaceOf } from './disk-space.js';
 
 const MIB = 2 ** 20;
 export const BALLAST_BYTES = 16 * MIB;
@@ -36,8 +37,7 @@ export class Ballast {
    */
   releaseIfFull(keptBytes = 0, isFull = false): void {
     try {
-      const { bavail, frsize } = fs.statfsSync(this.directory);
-      if ((isFull || bavail * frsize < FULL_BELOW_BYTES) && this.#sizeBytes > keptBytes)
+      if ((isFull || diskSpaceOf(this.directory).freeBytes < FULL_BELOW_BYTES) && this.#sizeBytes > keptBytes)
         fs.truncateSync(this.#file, Math.max(keptBytes, Math.floor(this.#sizeBytes / 2)));
     } catch {
       // The next write reports what is wrong with the directory.

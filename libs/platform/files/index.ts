@@ -1,4 +1,5 @@
 export { Ballast, BALLAST_BYTES } from './ballast.js';
+export { diskSpaceOf } from './disk-space.js';
 export { tryLock } from './file-lock.js';
 export { processDirectory } from './process-directory.js';
 export { replaceFile, syncDirectory } from './replace-file.js';

@@ -29,6 +29,8 @@ const IDLE_LOOKS = 54;
 const STAGGER_LOOKS = 6;
 /** The longest delay, 24 days, which begins again with each full collection. A running process cannot turn the reducer off. */
 const POSTPONED_REDUCER = `--memory-reducer-delay-ms=${2 ** 31 - 1}`;
+/** Before Node 26, V8 lacks that flag, and would print an error. */
+const CAN_POSTPONE_REDUCER = Number.parseInt(process.versions.node, 10) >= 26;
 /** Trimming is repeated because V8 frees buffers gradually. Each call takes a few milliseconds. */
 const TRIM_EVERY_LOOKS = { quiet: 3, busy: 12 };
 
@@ -44,7 +46,7 @@ export function saveMemoryWhenIdle(activity: { readonly isIdle: boolean }, lookE
   let looks = randomInt(TRIM_EVERY_LOOKS.busy);
   let trim: (() => void) | null = null;
   // Changing a flag during startup would slow it down (v8-tuning.ts).
-  setTimeout(setFlagsFromString, lookEveryMs, POSTPONED_REDUCER).unref();
+  if (CAN_POSTPONE_REDUCER) setTimeout(setFlagsFromString, lookEveryMs, POSTPONED_REDUCER).unref();
   setInterval(() => {
     quietLooks = performance.eventLoopUtilization(last).utilization <= QUIET_SHARE ? quietLooks + 1 : 0;
     if (quietLooks === 0 || !activity.isIdle) {

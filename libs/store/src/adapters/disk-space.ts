@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { join } from 'node:path';
+import { diskSpaceOf } from '@app/files';
 import { isNoSpace } from '../ports/disk.js';
 
 const TRIAL_FILE = 'trial.tmp';
@@ -9,13 +10,6 @@ const TRIAL_BYTES = 128 * 1024;
 
 /** Returns the bytes available to this user on the directory's file system, ignoring quotas. */
 export const freeBytesIn = (directory: string): number => diskSpaceOf(directory).freeBytes;
-
-/** Returns the bytes in use on the directory's file system, and the bytes available to this user, as `df` does. */
-export function diskSpaceOf(directory: string): { readonly usedBytes: number; readonly freeBytes: number } {
-  // Block counts are in units of frsize. bsize is only the preferred transfer size, and is 256 times larger on some mounts.
-  const { blocks, bfree, bavail, frsize } = fs.statfsSync(directory);
-  return { usedBytes: (blocks - bfree) * frsize, freeBytes: bavail * frsize };
-}
 
 /** Tests whether the directory has less room than `neededBytes`, by writing a temporary file. */
 export function isOutOfSpace(directory: string, neededBytes = TRIAL_BYTES): boolean {

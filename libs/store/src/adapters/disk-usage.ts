@@ -1,8 +1,8 @@
 /** Measures the files of the store nodes that share a disk. A host's further workers are in `workers` in the first one's directory. */
 import fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { diskSpaceOf } from '@app/files';
 import type { DiskUsage, NodeFiles } from '../node/storage/disk-reserve.js';
-import { diskSpaceOf } from './disk-space.js';
 import { COPY_PREFIX, LIVE_FILE } from './lmdb-table.js';
 
 const WORKERS = 'workers';

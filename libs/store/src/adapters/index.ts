@@ -5,7 +5,7 @@ export { requireUnlocked } from './directory-lock.js';
 export { FullableDisk } from './fullable-disk.js';
 export { openLmdbEngine, type LmdbEngineOptions } from './lmdb-engine.js';
 export { decodePeerRequest, encodePeerReply, encodePeerRequest } from './peer-messages.js';
-export { diskSpaceOf, freeBytesIn } from './disk-space.js';
+export { freeBytesIn } from './disk-space.js';
 export { openOrSetAside, setAsideDirectories, type SetAside } from './open-or-set-aside.js';
 export { WirePeerTransport, type WirePeerTransportOptions } from './wire-peer-transport.js';
 export { RemoteNode, type CopiedFiles } from './remote-node.js';
