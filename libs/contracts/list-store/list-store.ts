@@ -60,6 +60,11 @@ export interface WriteRequest extends ListStoreRequest {
    * an existing item keeps its value.
    */
   readonly refreshAtMs?: number;
+  /**
+   * @internal How long the change has waited in a device's queue, in ms. A list with limits dates the item back by this age, but by
+   * at most half its expiry. Engines ignore it.
+   */
+  readonly ageMs?: number | undefined;
 }
 
 /** Everything needed to retry a write, through any gateway and at any time. */
@@ -113,6 +118,8 @@ export interface Achieved {
 export interface WriteReply extends RowReply {
   /** The item after the write, or null for a remove. */
   readonly item: Item | null;
+  /** @internal Set if the write's age put the item beyond its list's limits at once. */
+  readonly isDiscarded?: true;
 }
 
 /** Names the row that `ListStore.clear` empties, and an earlier attempt to resume. */
@@ -140,6 +147,8 @@ export interface WriteAllRequest extends ClearRequest {
   readonly remove?: readonly string[];
   /** @internal See `WriteRequest.refreshAtMs`. */
   readonly refreshAtMs?: number;
+  /** @internal See `WriteRequest.ageMs`. */
+  readonly ageMs?: number | undefined;
 }
 
 export type ItemResult =
@@ -147,7 +156,12 @@ export type ItemResult =
    * `item` is the item now in the row, or for `removed`, the item that was removed. `present` means that the row already had the
    * item. In a table with `siblings: 'latest'`, its value is replaced nevertheless.
    */
-  | { readonly result: 'added' | 'present' | 'removed'; readonly item: Item }
+  | {
+      readonly result: 'added' | 'present' | 'removed';
+      readonly item: Item;
+      /** @internal See `WriteReply.isDiscarded`. */
+      readonly isDiscarded?: true;
+    }
   | { readonly result: 'absent' }
   /** This add had no effect: LIST_FULL, STORE_VALUE_TOO_LARGE or RETRY_TOKEN_INVALID. The other items are not affected. */
   | { readonly result: 'rejected'; readonly error: TriptychError };

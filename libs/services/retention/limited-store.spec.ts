@@ -121,6 +121,22 @@ describe('[F40] a list with limits', () => {
     });
   });
 
+  it('dates a queued change by its age, and reports one that lands beyond the limits', () => {
+    const { list, clock } = listWith({ keepNewest: 2, expireAfterMs: 60_000 });
+    const aged = (item: string, ageMs: number) => {
+      list.options = { level: 'QUORUM', ageMs } as typeof list.options;
+      const reply = list.answer(list.write(item, list.add()));
+      list.options = { level: 'QUORUM' };
+      return [clock.wallMs() - reply.item!.writtenAtMs, reply.isDiscarded];
+    };
+    expect(aged('a', 3_600_000)).toEqual([30_000, undefined]);
+    list.added('b');
+    expect(aged('c', 5_000)).toEqual([5_000, undefined]);
+    expect(aged('d', 6_000)).toEqual([6_000, true]);
+    expect(aged('b', 9_000)).toEqual([0, undefined]);
+    expect(list.items()).toEqual(['b', 'c']);
+  });
+
   it('trims a row of several pages', () => {
     const { list, stored } = listWith({ keepNewest: 450 });
     list.answer(list.writeAll({ add: range(0, 260) }));

@@ -17,6 +17,7 @@ import {
   type ListReply,
   type ListStore,
   type ListStoreRequest,
+  type RowReply,
   sameOperation,
   UncertainBatch,
   UncertainWrite,
@@ -30,12 +31,16 @@ import { trim, type Trimmed } from './trim.js';
 
 export type LimitedStore = Pick<ListStore, 'write' | 'writeAll' | 'clear' | 'list' | 'get' | 'watch'>;
 
+type AgedRequest = ListStoreRequest & Pick<WriteRequest, 'ageMs'>;
+
 /** An add trims once the excess reaches a quarter of `keepNewest`, or at least this many items. */
 const EXCESS_MIN = 32;
 /** A list without `keepNewest` is trimmed by an add that would otherwise fail with LIST_FULL. */
 const ROW_ITEMS_MAX = 10_000;
 const DATED_ROWS_MAX = 1_000;
 const DATE_AHEAD_MAX_MS = 1_000;
+/** The writes that can overtake a younger change are concurrent with it. */
+const CHECKED_AGE_MIN_MS = 1_000;
 
 /** @throws InvariantViolation if the engine does not support limits */
 export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clock): LimitedStore {
@@ -43,7 +48,7 @@ export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clo
   assert(retention !== undefined, 'this store does not support lists with keepNewest or expireAfterMs');
   const time = new AgreedTime(retention, clock);
   const ports = { store, retention, limits, time, clock };
-  const { keepNewest = Infinity } = limits;
+  const { keepNewest = Infinity, expireAfterMs = Infinity } = limits;
   const trimAbove = Math.min(ROW_ITEMS_MAX, keepNewest + Math.max(EXCESS_MIN, keepNewest / 4));
   const lastDates = new Map<string, number>();
 
@@ -54,7 +59,8 @@ export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clo
     found.some((item) => item !== null && (total > keepNewest || expiresAtMs(item, limits) <= nowMs));
 
   /** Keeps the order of this process's writes to a row within one millisecond. */
-  const dateOf = (row: string, nowMs: number): number => {
+  const dateOf = ({ row, ageMs = 0 }: AgedRequest, nowMs: number): number => {
+    if (ageMs > 0) return Math.max(1, Math.round(nowMs - Math.min(ageMs, expireAfterMs / 2)));
     if (keepNewest === Infinity) return nowMs;
     const dateMs = Math.min(Math.max(nowMs, (lastDates.get(row) ?? 0) + 1), nowMs + DATE_AHEAD_MAX_MS);
     if (lastDates.size >= DATED_ROWS_MAX) lastDates.clear();
@@ -66,7 +72,7 @@ export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clo
    * Trims the row if the write needs that, and emits the fields to override in the write.
    * @param items the items that the write involves, or none if it involves all
    */
-  const prepare = (request: ListStoreRequest, items: readonly string[], context: CallContext) => {
+  const prepare = (request: AgedRequest, items: readonly string[], context: CallContext) => {
     const { table, row, seen } = request;
     const rowRequest = { table, row, seen, level: readLevelOf(request.level), fallback: readLevelOf(request.fallback) };
     // The write keeps the session as it was, so that it can report `tokenAhead` itself.
@@ -88,20 +94,48 @@ export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clo
         }),
       );
     return (items.length === 0 || items.length > ITEMS_AT_ONCE_MAX ? required$ : withTime(ifNeeded)).pipe(
-      concatMap((after) => withTime((nowMs) => of({ seen: after, refreshAtMs: dateOf(row, nowMs) }))),
+      concatMap((after) => withTime((nowMs) => of({ seen: after, refreshAtMs: dateOf(request, nowMs) }))),
     );
   };
+
+  /** Emits the names of the items that an aged write has put beyond the limits. The write has succeeded even if this read fails. */
+  const discardedBy = (
+    { table, row, ageMs = 0 }: AgedRequest,
+    { seen }: RowReply,
+    context: CallContext,
+  ): Observable<Set<string>> =>
+    keepNewest === Infinity || ageMs < CHECKED_AGE_MIN_MS
+      ? of(new Set<string>())
+      : trim(ports, { table, row, seen }, context).pipe(
+          map(({ excess }) => new Set(excess.map(({ item }) => item))),
+          catchError(() => of(new Set<string>())),
+        );
 
   return {
     write: (request, context) =>
       prepare(request, itemsOf(request), context).pipe(
         catchError((error: unknown) => failUnsent(request, error)),
         concatMap((overrides) => store.write({ ...request, ...overrides }, context)),
+        concatMap((reply) =>
+          discardedBy(request, reply, context).pipe(
+            map((discarded) => (discarded.has(request.item) ? { ...reply, isDiscarded: true as const } : reply)),
+          ),
+        ),
       ),
     writeAll: (request, context) =>
       prepare(request, [...(request.add ?? []).map(({ item }) => item), ...(request.remove ?? [])], context).pipe(
         catchError((error: unknown) => failUnsent(request, error)),
         concatMap((overrides) => store.writeAll({ ...request, ...overrides }, context)),
+        concatMap((reply) =>
+          discardedBy(request, reply, context).pipe(
+            map((discarded) => ({
+              ...reply,
+              results: reply.results.map((one) =>
+                'item' in one && discarded.has(one.item.item) ? { ...one, isDiscarded: true as const } : one,
+              ),
+            })),
+          ),
+        ),
       ),
     clear: (request, context) =>
       prepare(request, [], context).pipe(

@@ -24,6 +24,7 @@ export interface TrimPorts {
 export interface Trimmed extends RowReply {
   /** The items within the limits, in list order. */
   readonly kept: readonly Item[];
+  readonly excess: readonly Item[];
   /** Set if the eviction failed. */
   readonly failure?: unknown;
 }
@@ -46,13 +47,14 @@ export function trim(
     const { achieved } = weak ?? pages[0]!;
     const read = {
       kept: [...kept],
+      excess: items.filter((one) => !kept.has(one)),
       seen: pages.at(-1)!.seen,
       achieved: { ...achieved, fallback: achieved.fallback && request.fallback !== undefined },
     };
     if (kept.size === items.length || weak !== undefined) return of(read);
     // The caller needs time to finish, even if the eviction hangs.
     const until = { ...context, deadlineMs: (clock.monotonicMs() + context.deadlineMs) / 2 };
-    return retention.evict({ table, row, items: items.filter((one) => !kept.has(one)), seen: pages[0]!.seen }, until).pipe(
+    return retention.evict({ table, row, items: read.excess, seen: pages[0]!.seen }, until).pipe(
       // The eviction's `seen` may lack writes that a later page has shown.
       concatMap((reply) =>
         pages.length === 1 ? of(reply) : store.list({ table, row, level: 'QUORUM', limit: 1, seen: reply.seen }, until),
