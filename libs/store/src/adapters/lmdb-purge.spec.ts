@@ -153,6 +153,29 @@ it('a purge does not rename its copy over a file, because ext4 would first flush
   expect(isReplacing).toEqual([false]);
 });
 
+it.each([40, 700, 1_000, 1_500, 3_000])(
+  'neither a purge nor a recovery from its checkpoint makes a table larger, with values of %i bytes',
+  async (valueBytes) => {
+    const { directory, open } = dataDirectory();
+    const { engine } = open();
+    // Lists are written in no particular order, which fills pages to about two thirds.
+    const sorted = records(2_000, () => 'v'.repeat(valueBytes));
+    const scattered = sorted.map((_, at) => sorted[(at * 1_237) % sorted.length]!);
+    await write(engine, scattered);
+    const [content, usedBytes] = [contentOf(engine), engine.space!.usedTableBytes];
+    const table = join(directory, 'live.table');
+    await purge(engine);
+    const rewrittenBytes = engine.space!.usedTableBytes;
+    expect(rewrittenBytes).toBeLessThanOrEqual(usedBytes);
+    expect(fs.statSync(table).size).toBeLessThan(rewrittenBytes + 128 * 1024);
+    await close(engine);
+    fs.rmSync(table);
+    const recovered = open().engine;
+    expect(recovered.space!.usedTableBytes).toBeLessThanOrEqual(rewrittenBytes + 8 * 1024);
+    expect(contentOf(recovered)).toEqual(content);
+  },
+);
+
 it('a purge copies at most 64 KiB in a step', async () => {
   const table = new LmdbTables(dataDirectory().directory).create();
   table.apply(records(640, () => 'v'.repeat(1_024)));

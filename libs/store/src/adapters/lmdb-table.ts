@@ -30,6 +30,7 @@ const LSN_KEY = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 const FIRST_KEY = Buffer.alloc(1);
 /** Commits atomically before returning. See TransactionFlags in the lmdb package. */
 const SYNCHRONOUS_COMMIT = 2;
+const APPEND = { append: true };
 const COMMIT_ATTEMPTS = 3;
 /** Linux reserves space for up to 2 MiB of a write at once, so a write can end early while a smaller one would still fit. */
 const PARTIAL_WRITE_ROOM_BYTES = 4 * 2 ** 20;
@@ -111,6 +112,8 @@ class LmdbTable implements OrderedTable {
   readonly #held: number[] = [];
   #isShut = false;
   #wasFull = false;
+  /** A new table is filled in key order, from a checkpoint or another table, until it receives an LSN. */
+  #isFilling: boolean;
   readonly prefetcher = new PagePrefetcher({
     touch: (keys, done) => void (this.#isShut ? setImmediate(done) : this.#database.prefetch(keys, done)),
     majorFaults: () => process.resourceUsage().majorPageFault,
@@ -119,6 +122,7 @@ class LmdbTable implements OrderedTable {
 
   constructor(private readonly path: string) {
     this.#map.checkRoomFor(path);
+    this.#isFilling = !fs.existsSync(path);
     this.#database = open<Uint8Array, Uint8Array>({
       path,
       noSubdir: true,
@@ -170,7 +174,10 @@ class LmdbTable implements OrderedTable {
     this.#endReading();
     // LMDB prints each failed write to the standard error.
     if ((this.#wasFull &&= isOutOfSpace(dirname(this.path)))) throw noSpace();
-    this.#commit(mutations, lsn, COMMIT_ATTEMPTS);
+    // The sort is stable, so the last mutation of a key still wins.
+    const ordered = this.#isFilling ? mutations.toSorted((a, b) => Buffer.compare(a.key, b.key)) : mutations;
+    this.#commit(ordered, lsn, COMMIT_ATTEMPTS);
+    this.#isFilling &&= lsn === undefined;
     const copy = this.#copy;
     if (copy === null || copy.failure !== undefined) return;
     // Keys beyond the cursor would make the copy insert instead of append, which leaves its pages half empty.
@@ -190,7 +197,10 @@ class LmdbTable implements OrderedTable {
     try {
       database.transactionSync(() => {
         // In a synchronous transaction, `put` and `remove` take effect immediately and return settled promises.
-        for (const { key, value } of mutations) void (value === null ? database.remove(key) : database.put(key, value));
+        for (const { key, value } of mutations) {
+          if (value === null) void database.remove(key);
+          else if (!this.#append(key, value)) void database.put(key, value);
+        }
         if (lsn !== undefined) void database.put(LSN_KEY, encodeLsn(lsn));
       }, SYNCHRONOUS_COMMIT);
     } catch (error) {
@@ -203,6 +213,15 @@ class LmdbTable implements OrderedTable {
       if (code !== EIO || attempts === 1) throw error;
       this.#commit(mutations, lsn, attempts - 1);
     }
+  }
+
+  /**
+   * Returns false, and writes nothing, unless the key follows all others. An append starts a new page when the last one is full.
+   * A plain `put` would split that page, so a copy could be twice as large as its original, which the disk reserve must rule out.
+   */
+  #append(key: Uint8Array, value: Uint8Array): boolean {
+    // The package's types lack the result.
+    return this.#isFilling && (this.#database.putSync(key, value, APPEND) as unknown) === true;
   }
 
   get usedBytes(): number {
