@@ -5,6 +5,7 @@
  */
 export type Capability =
   | 'loop'
+  | 'xfs'
   | 'chromium'
   | 'postgres'
   | 'patroni'

@@ -1,5 +1,5 @@
 /**
- * A disk that can lose power, implemented as a loop-mounted ext4 image. SIGKILL alone leaves the page cache intact, so it cannot
+ * A disk that can lose power, implemented as a loop-mounted image. SIGKILL alone leaves the page cache intact, so it cannot
  * reveal a missing sync. To simulate power loss, the image is copied from below the page cache, and the copy, which lacks all
  * unsynced data, is mounted instead.
  */
@@ -8,7 +8,9 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-const IMAGE_MIB = 48;
+/** XFS has a minimum size. */
+const IMAGE_MIB = { ext4: 48, xfs: 300 };
+export type FileSystem = keyof typeof IMAGE_MIB;
 
 const run = (command: string, ...args: string[]) => execFileSync(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
 
@@ -24,11 +26,12 @@ export class LoopMachine {
     private readonly scratch: string,
     private readonly name: string,
     readonly mountPoint = path.join(scratch, name),
+    private readonly fileSystem: FileSystem = 'ext4',
   ) {
     this.#image = path.join(scratch, `${name}.img`);
     fs.mkdirSync(this.mountPoint, { recursive: true });
-    run('truncate', '-s', `${IMAGE_MIB}M`, this.#image);
-    run('mkfs.ext4', '-q', '-F', this.#image);
+    run('truncate', '-s', `${IMAGE_MIB[this.fileSystem]}M`, this.#image);
+    run(`mkfs.${fileSystem}`, '-q', this.#image);
     run('mount', '-o', 'loop', this.#image, this.mountPoint);
   }
 
@@ -52,7 +55,7 @@ export class LoopMachine {
    */
   failWriteBack(file: string): void {
     run('sync', '--file-system', this.mountPoint);
-    run('fallocate', '--length', `${IMAGE_MIB}M`, this.#image);
+    run('fallocate', '--length', `${IMAGE_MIB[this.fileSystem]}M`, this.#image);
     const extents = run('filefrag', '-v', '-b1024', file).toString();
     const lastKib = Number([...extents.matchAll(/^ *\d+: +\d+\.\. *\d+: +\d+\.\. *(\d+):/gm)].at(-1)![1]);
     const descriptor = fs.openSync(file, 'r+');
@@ -74,11 +77,11 @@ export class LoopMachine {
 }
 
 /** Returns why this machine cannot mount images, or null. */
-export function whyNoLoop(): string | null {
+export function whyNoLoop(fileSystem?: FileSystem): string | null {
   if (process.getuid?.() !== 0) return 'not root';
   const scratch = fs.mkdtempSync(path.join(tmpdir(), 'triptych-loop-'));
   try {
-    new LoopMachine(scratch, 'probe').unmount();
+    new LoopMachine(scratch, 'probe', undefined, fileSystem).unmount();
     return null;
   } catch (error) {
     return `cannot mount an image: ${(error as Error).message.split('\n')[0]}`;

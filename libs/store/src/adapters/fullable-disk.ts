@@ -23,8 +23,8 @@ export class FullableDisk implements Disk {
     this.disk.replace(name, bytes, durableBytes);
   }
 
-  freeBytes(): number {
-    return this.isFull ? 0 : this.disk.freeBytes();
+  freeBytes(enoughBytes?: number): number {
+    return this.isFull ? 0 : this.disk.freeBytes(enoughBytes);
   }
 
   append(name: string, bytes: Uint8Array, settled: Settled): void {

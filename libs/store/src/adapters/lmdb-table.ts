@@ -9,13 +9,12 @@ import fs from 'node:fs';
 import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
 import { open, type RootDatabase, type Transaction } from 'lmdb';
-import { diskSpaceOf } from '@app/files';
 import { ByteWriter } from '../core/codec/byte-writer.js';
 import type { Mutation } from '../core/codec/log-record.js';
 import type { Settled } from '../ports/disk.js';
 import type { OrderedTable, TableCache, TableFiles } from '../ports/ordered-table.js';
 import { MAX_KEY_BYTES, type KeyRange } from '../ports/storage-engine.js';
-import { isOutOfSpace } from './disk-space.js';
+import { freeBytesIn, isOutOfSpace } from './disk-space.js';
 import { MapSize } from './map-size.js';
 import { cacheOf, checkWriteBack } from './page-cache.js';
 import { PagePrefetcher } from './page-prefetcher.js';
@@ -329,7 +328,7 @@ const noSpace = (): Error =>
   Object.assign(new Error(`ENOSPC: no space left on device, write ${LIVE_FILE}`), { code: 'ENOSPC', syscall: 'write' });
 
 function requireRoom(directory: string, neededBytes: number): void {
-  if (diskSpaceOf(directory).freeBytes < neededBytes)
+  if (freeBytesIn(directory, neededBytes) < neededBytes)
     throw new Error(`rewriting ${LIVE_FILE} needs ${Math.ceil(neededBytes / 2 ** 20)} MiB of free disk space`);
 }
 

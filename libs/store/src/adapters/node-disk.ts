@@ -98,8 +98,8 @@ export class NodeDisk implements Disk {
     return fs.existsSync(this.#path(name)) && Buffer.compare(this.read(name, 0, bytes.length), bytes) === 0;
   }
 
-  freeBytes(): number {
-    return freeBytesIn(this.directory);
+  freeBytes(enoughBytes?: number): number {
+    return freeBytesIn(this.directory, enoughBytes);
   }
 
   /**

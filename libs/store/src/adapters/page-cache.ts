@@ -10,9 +10,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { TableCache } from '../ports/ordered-table.js';
 import { LOCK_FILE } from './directory-lock.js';
+import { XFS } from './disk-space.js';
 
 /** Names in /sys/fs, by the type that statfs reports. */
-const FILE_SYSTEMS: Readonly<Record<number, string>> = { 0xef53: 'ext4', 0x58465342: 'xfs' };
+const FILE_SYSTEMS: Readonly<Record<number, string>> = { 0xef53: 'ext4', [XFS]: 'xfs' };
 const { O_DSYNC, O_NOATIME, O_RDWR } = fs.constants;
 
 /** Identifies the page cache that holds a file of a data directory. Returns null if the system cannot identify it. */

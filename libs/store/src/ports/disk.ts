@@ -21,7 +21,8 @@ export interface Disk {
    *   truncate the file and rewrite only the remaining bytes, in place.
    */
   replace(name: string, bytes: Uint8Array, durableBytes?: number): void;
-  freeBytes(): number;
+  /** @param enoughBytes the disk may stop counting once it has found this much */
+  freeBytes(enoughBytes?: number): number;
   /** Returns an id that is stable for this directory on this device, and differs for a copy or another disk. */
   fingerprint(): string;
 

@@ -7,14 +7,16 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { openLmdbEngine } from '@app/store/adapters';
 import { SeededRandom, systemClock } from '@app/time';
 import { lacks } from '../../../support/capability.js';
-import { LoopMachine, whyNoLoop } from '../../../support/loop-machine.js';
+import { type FileSystem, LoopMachine, whyNoLoop } from '../../../support/loop-machine.js';
+import { diskUsageOf } from '../../../../libs/store/src/adapters/disk-usage.js';
 import { LmdbTables } from '../../../../libs/store/src/adapters/lmdb-table.js';
+import { type DiskLevel, hasRoom, reserveOf } from '../../../../libs/store/src/node/storage/disk-reserve.js';
 
 const KIB = 1024;
 
-function engineOnSmallDisk() {
+function engineOnSmallDisk(fileSystem?: FileSystem) {
   const scratch = fs.mkdtempSync(path.join(tmpdir(), 'triptych-full-'));
-  const machine = new LoopMachine(scratch, 'machine');
+  const machine = new LoopMachine(scratch, 'machine', undefined, fileSystem);
   const open = () => openLmdbEngine({ directory: machine.data, clusterId: 'c', nodeId: 'a1', clock: systemClock });
   const filler = path.join(machine.mountPoint, 'filler');
   const expected = new Map<string, string>();
@@ -130,5 +132,44 @@ describe.skipIf(lacks('loop', whyNoLoop()))('[S16] on a full disk', () => {
     expect(await reclaim()).toBeUndefined();
     expect(Math.max(...sizes())).toBeLessThan(500 * KIB);
     scene.expectIntact();
+  });
+});
+
+describe.each([
+  ['ext4', 'loop'],
+  ['xfs', 'xfs'],
+] as const)('[S16] on %s', (fileSystem, capability) => {
+  it.skipIf(lacks(capability, whyNoLoop(fileSystem)))('a node reaches its reserve gradually, and can still purge', async () => {
+    const { engine, machine } = engineOnSmallDisk(fileSystem);
+    const write = (keys: readonly number[], text: string | null): Promise<unknown> => {
+      const batch = keys.map((key) => ({
+        key: Buffer.from(`${Math.imul(key, 0x9e3779b1)}`),
+        value: text === null ? null : Buffer.alloc(1_500, text),
+      }));
+      return new Promise((resolve) => engine.write(batch, resolve));
+    };
+    const measure = () => reserveOf(diskUsageOf(machine.data)!, 'ok');
+    await write([0], 'secret');
+    let [before, largestDropBytes] = [measure(), 0];
+    const levels = new Set<DiskLevel>();
+    for (let first = 1; hasRoom(before.level); first += 100) {
+      await write(
+        upTo(100).map((at) => first + at),
+        'kept',
+      );
+      const after = measure();
+      levels.add(after.level);
+      largestDropBytes = Math.max(largestDropBytes, before.headroomBytes - after.headroomBytes);
+      before = after;
+    }
+    expect([...levels].slice(-2)).toEqual(['low', 'reserve']);
+    expect(largestDropBytes).toBeLessThan(before.marginBytes / 4);
+
+    engine.space!.spareBytes = before.marginBytes / 8;
+    await write([0], null);
+    for (let round = 0; round < 2; round++) expect(await new Promise((resolve) => engine.purge!(resolve))).toBeTypeOf('number');
+    const holding = () =>
+      fs.readdirSync(machine.data).filter((name) => fs.readFileSync(path.join(machine.data, name)).includes('secret'));
+    await expect.poll(holding).toEqual([]);
   });
 });

@@ -183,7 +183,7 @@ export class CheckpointWriter {
 /** Assumes that there is room if the system cannot report free space. A full disk then shows up as a failed write. */
 export function hasRoomFor(disk: Disk, bytes: number): boolean {
   try {
-    return disk.freeBytes() >= bytes;
+    return disk.freeBytes(bytes) >= bytes;
   } catch {
     return true;
   }
