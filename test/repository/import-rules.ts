@@ -164,6 +164,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'migration',
     'migration-control',
     'privacy',
+    'retention',
     'runtime',
     'services',
     'settings',

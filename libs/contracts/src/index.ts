@@ -10,6 +10,7 @@ export * from './follower-messages.js';
 export * from './ids.js';
 export { checkJsonDepth } from './json-depth.js';
 export { jsonErrorPosition, parseJson } from './json-text.js';
+export { replacesItem } from './replaces-item.js';
 export * from './store-messages.js';
 export { isSystemFile } from './system-files.js';
 export type * from './tracing.js';

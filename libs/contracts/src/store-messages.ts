@@ -161,7 +161,10 @@ export interface PrepareBatchReply extends RowReply {
 /** PREPARE for a batch of adds to one row, outside a session. If one add is rejected, all are. */
 export interface AddAllRequest extends RowKey {
   readonly level?: ConsistencyLevel;
-  /** 1 to ITEMS_AT_ONCE_MAX distinct items. New items are appended in this order. */
+  /**
+   * 1 to ITEMS_AT_ONCE_MAX distinct items. New items are appended in this order. In every table, an item with `writtenAtMs`
+   * replaces an existing one in place, unless that item's last write is later.
+   */
   readonly items: readonly NewItem[];
   /**
    * Adds nothing if a read at the request's level finds any of the items in the row. This saves the caller a separate read. It

@@ -78,7 +78,7 @@ describe('a copy from a file', () => {
     expect(isComplete(await run())).toBe(true);
     expect(films('ann').replace('x', '')).toBe('abc');
     expect(films('ann')).toContain('x');
-    expect(cluster.page('ann').items.find(({ item }) => item === 'b')!.writtenAtMs).toBe(Date.parse('2020-01-11'));
+    expect(cluster.page('ann').items.find(({ item }) => item === 'b')!.writtenAtMs).toBeGreaterThanOrEqual(NOW_MS);
   });
 
   it('compares each list if the nodes are of a release that ignores onlyIfNew', async () => {

@@ -1,14 +1,12 @@
 /**
  * Copies the lists of a file. Unlike a live source, a file cannot change during the copy, so a list that is new to the target needs
- * one write and no comparison. Any other list is compared and repaired, as in a migration, except that the target keeps the films
- * that the file lacks.
+ * one write and no comparison. Any other list is merged, and so is every list with limits.
  */
 import { pause } from '@app/circuit';
-import { ITEMS_AT_ONCE_MAX, type ListRequest } from '@app/contracts';
+import { ITEMS_AT_ONCE_MAX } from '@app/contracts';
 import {
   addCounts,
   type CopyCounts,
-  copyList,
   type CopyPorts,
   type CopyRound,
   countsOfCopied,
@@ -19,11 +17,11 @@ import {
   type TablePart,
 } from '@app/migration';
 import type { Clock } from '@app/time';
-import { asapScheduler, catchError, concatMap, from, mergeMap, type Observable, of, reduce, subscribeOn, tap } from 'rxjs';
+import { asapScheduler, catchError, concatMap, defer, from, mergeMap, type Observable, of, reduce, subscribeOn, tap } from 'rxjs';
+import { mergeList, type MergePorts } from './merge-list.js';
 import type { FileList, FileSource } from './sources/file-options.js';
-import { pageOf } from './sources/item-list.js';
 
-export interface FileCopyPorts extends Pick<CopyPorts, 'target' | 'context' | 'turn' | 'concurrency'> {
+export interface FileCopyPorts extends MergePorts, Pick<CopyPorts, 'turn' | 'concurrency'> {
   readonly clock: Clock;
 }
 
@@ -61,18 +59,16 @@ export function copyFile(source: FileSource, ports: FileCopyPorts): Observable<C
   return roundOf(copyGroup, partsOf([table], groupCount), GROUPS_AT_ONCE, ports.clock);
 }
 
-function copyFileList(table: string, list: FileList, { target, context }: FileCopyPorts): Observable<CopyCounts> {
+function copyFileList(table: string, list: FileList, ports: FileCopyPorts): Observable<CopyCounts> {
+  const { target, context, limit$ } = ports;
   const key = { table, row: list.row };
   const items = list.items();
-  const compare = (): Observable<CopyCounts> => {
-    const source = { list: (request: ListRequest) => of(pageOf(items, request)) };
-    return copyList({ source, target, context, keepsExtra: true }, key);
-  };
+  const merged$ = defer(() => mergeList(ports, key, of(items)));
   // A longer list takes several writes, whose order depends on the clocks of their coordinators and must be checked.
-  if (items.length > ITEMS_AT_ONCE_MAX) return compare();
+  if (items.length > ITEMS_AT_ONCE_MAX || limit$) return merged$;
   const added = items.map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
   return target.addAll({ ...key, level: 'QUORUM', items: added, onlyIfNew: true }, context()).pipe(
-    concatMap(({ isSkipped }) => (isSkipped === true ? compare() : of(countsOfCopied(items.length)))),
+    concatMap(({ isSkipped }) => (isSkipped === true ? merged$ : of(countsOfCopied(items.length)))),
     catchError((error: unknown) => of(countsOfFailed(key, error))),
   );
 }

@@ -78,6 +78,22 @@ it('reports what it imported', async () => {
   expect(said.at(-1)).toBe('4 lists found, 4 imported, 5 items updated');
 });
 
+it('keeps what users have written in the cluster, unless it follows the source', async () => {
+  clock.advance(HOUR_MS);
+  for (const item of ['alien', 'heat']) {
+    const operation = { kind: 'add', value: Buffer.from('own') } as const;
+    await firstValueFrom(target.write({ table: 'favorites', row: '1', item, operation }, context()));
+  }
+  const list$ = target.list({ table: 'favorites', row: '1', limit: 10 }, context());
+  const { items } = await firstValueFrom(list$);
+  begin(false);
+  await pass(5_000);
+  expect((await firstValueFrom(list$)).items).toEqual(items);
+  begin(true);
+  await pass(2_000);
+  expect((await firstValueFrom(list$)).items).toEqual([items[0]]);
+});
+
 describe('lists that devices continue to use', () => {
   it('get the films that are added during a copy of hours', async () => {
     begin(false, { perSecond: 1 / 3_600 });

@@ -1,14 +1,19 @@
 /** Adds the lists of a file, a Redis server or a Cassandra table to the serving store. */
 import type { OpenCqlSession } from '@app/cassandra-store';
+import type { RowKey } from '@app/contracts';
 import { openCassandra } from '@app/engines';
-import type { ListStore } from '@app/list-store';
-import { type Checkpoints, type CopyRound, isComplete, partsOf } from '@app/migration';
+import { type ListStore, readList } from '@app/list-store';
+import { type Checkpoints, type CopyCounts, type CopyRound, isComplete, partsOf } from '@app/migration';
 import { callContext, copyRounds, type JobPorts, pacedPorts, repeatRound } from '@app/migration-control';
+import { declaredRow } from '@app/privacy';
 import { unlessAborted } from '@app/runtime';
 import { counted } from '@app/terminal';
 import { repeat } from '@app/time';
-import { lastValueFrom } from 'rxjs';
+import { lastValueFrom, type Observable } from 'rxjs';
 import { copyFile } from './copy-file.js';
+import { importLimit, type Limit } from './import-limits.js';
+import { mergeList } from './merge-list.js';
+import { resultOf } from './result-of.js';
 import { catalogGenres } from './sources/catalog-genres.js';
 import { type OpenedSource, openSource, type SourceOptions } from './sources/open-source.js';
 
@@ -37,6 +42,9 @@ export interface ImportSummary {
   /** Totals over all finished rounds: the lists that were written to, and the items added, removed, rewritten or moved. */
   readonly copiedLists: number;
   readonly copiedItems: number;
+  /** Totals over all finished rounds: the items that were left out because their list has a later write, or by its limits. */
+  readonly outdatedItems: number;
+  readonly discardedItems: number;
   /** With `--deleted skip`: the number of rows that were marked as deleted. */
   readonly skippedRows?: number;
 }
@@ -56,6 +64,7 @@ export async function importLists(from: string, options: SourceOptions, ports: I
   try {
     opened.reading.forEach(output.print);
     const summary = await copyFrom(opened, options, ports);
+    if (options.dryRun && summary.isComplete) output.print('the file is valid; nothing was written');
     if (skipped === undefined) return summary;
     const skippedRows = [...skipped.values()].reduce((sum, count) => sum + count, 0);
     output.print(`skipped ${counted(skippedRows, 'row')} marked as deleted`);
@@ -67,34 +76,55 @@ export async function importLists(from: string, options: SourceOptions, ports: I
 }
 
 /** A list that already matches the source is found but not imported. */
-const describe = ({ lists, copied, items }: Pick<CopyRound, 'lists' | 'copied' | 'items'>): string =>
-  `${counted(lists, 'list')} found, ${copied} imported, ${counted(items, 'item')} updated`;
+const describe = ({ lists, copied, items, outdated, discarded }: CopyCounts): string =>
+  `${counted(lists, 'list')} found, ${copied} imported, ${counted(items, 'item')} updated` +
+  (outdated > 0 ? `, ${outdated} skipped because the list has a later write` : '') +
+  (discarded > 0 ? `, ${discarded} discarded by the list's limits` : '');
 
-function roundsOf({ source, table }: OpenedSource, importPorts: ImportPorts): AsyncGenerator<CopyRound> {
-  const ports = { ...importPorts, describe };
+const describeDryRun = ({ discarded }: CopyCounts): string =>
+  `${counted(discarded, 'item')} would be discarded by the list's limits`;
+
+function roundsOf(
+  { source, table }: OpenedSource,
+  { follow, dryRun }: SourceOptions,
+  limit$: Observable<Limit> | null,
+  importPorts: ImportPorts,
+): AsyncGenerator<CopyRound> {
+  const ports = { ...importPorts, describe: dryRun ? describeDryRun : describe };
   const { target } = ports;
-  if ('listsIn' in source)
-    return repeatRound(copyFile(source, { ...pacedPorts(ports), target }), source.groupCount, ROUND_PAUSE_MS, ports);
+  const copyPorts = { ...pacedPorts(ports), target, limit$, mirrors: follow, isDryRun: dryRun };
+  if ('listsIn' in source) return repeatRound(copyFile(source, copyPorts), source.groupCount, ROUND_PAUSE_MS, ports);
+  const copyList = (key: RowKey): Observable<CopyCounts> => mergeList(copyPorts, key, readList(source, key, copyPorts.context));
   return copyRounds(
-    { source, target, parts: partsOf([table], PARTS), checkpoints: memoryCheckpoints(), pauseMs: ROUND_PAUSE_MS },
+    { source, target, copyList, parts: partsOf([table], PARTS), checkpoints: memoryCheckpoints(), pauseMs: ROUND_PAUSE_MS },
     ports,
   );
 }
 
-async function copyFrom(opened: OpenedSource, { follow, dryRun }: SourceOptions, ports: ImportPorts): Promise<ImportSummary> {
-  const { clock, output } = ports;
-  const summary = { table: opened.table, isComplete: false, lists: 0, failedLists: 0, copiedLists: 0, copiedItems: 0 };
-  if (dryRun && 'listsIn' in opened.source) {
-    output.print('the file is valid; nothing was written');
+async function copyFrom(opened: OpenedSource, options: SourceOptions, ports: ImportPorts): Promise<ImportSummary> {
+  const { target, clock, output, signal } = ports;
+  const { follow, dryRun, declared } = options;
+  const counts = { lists: 0, failedLists: 0, copiedLists: 0, copiedItems: 0, outdatedItems: 0, discardedItems: 0 };
+  const summary = { table: opened.table, isComplete: false, ...counts };
+  // Only a declared list can have limits, and they are the same for every owner.
+  const anyRow = declared && declaredRow(declared.list, 'anyone');
+  const limit$ = anyRow
+    ? await resultOf(
+        importLimit(target, anyRow, clock, () => callContext(clock)),
+        signal,
+      )
+    : null;
+  if (dryRun && limit$ === null && 'listsIn' in opened.source)
     return { ...summary, isComplete: true, lists: opened.source.lists };
-  }
   let rounds = 0;
-  for await (const round of roundsOf(opened, ports)) {
+  for await (const round of roundsOf(opened, options, limit$, ports)) {
     summary.isComplete = isComplete(round);
     summary.lists = round.lists;
     summary.failedLists = round.left;
     summary.copiedLists += round.copied;
     summary.copiedItems += round.items;
+    summary.outdatedItems += round.outdated;
+    summary.discardedItems += round.discarded;
     if (!follow && (summary.isComplete || ++rounds === ROUNDS_MAX)) break;
     // Print an age, not a time of day, because the clocks of the source's writers may differ from this one.
     const ageSeconds = Math.ceil((clock.monotonicMs() - round.beganMs) / 1_000);

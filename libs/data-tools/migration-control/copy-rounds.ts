@@ -7,7 +7,7 @@ import { type Observable, tap } from 'rxjs';
 import { type JobPorts, pacedPorts, withoutLocalRows } from './job.js';
 import { ListsGone } from './lists-gone.js';
 
-export interface CopyJob extends Pick<CopyPorts, 'source' | 'target' | 'checkpoints'> {
+export interface CopyJob extends Pick<CopyPorts, 'source' | 'target' | 'checkpoints' | 'copyList'> {
   readonly parts: readonly TablePart[];
   /** The pause between two rounds, which limits the load: every round scans the whole source. */
   readonly pauseMs: number;

@@ -82,9 +82,9 @@ export interface Merge {
 
 export type Change =
   | Merge
-  | { readonly kind: 'put'; readonly item: Item }
   | { readonly kind: 'place'; readonly place: Place }
-  /** `stamp` replaces that of the mutation. */
+  /** The `stamp` of a change replaces that of the mutation. */
+  | { readonly kind: 'put'; readonly item: Item; readonly stamp?: number }
   | { readonly kind: 'remove'; readonly item: string; readonly stamp?: number }
   /** Deletes only the position. */
   | { readonly kind: 'unplace'; readonly item: string; readonly stamp: number }

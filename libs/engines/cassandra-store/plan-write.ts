@@ -1,5 +1,13 @@
 /** Pure functions that compute the mutation for a write from the current state of the row. */
-import { checkUpdate, type FieldChange, type Item, type Operation, TriptychError, withFields } from '@app/contracts';
+import {
+  checkUpdate,
+  type FieldChange,
+  type Item,
+  type Operation,
+  replacesItem,
+  TriptychError,
+  withFields,
+} from '@app/contracts';
 import type { Change, Mutation, RowCells, StoredItem } from './cells.js';
 import { generationOf } from './item-cells.js';
 import type { ListTable } from './list-table.js';
@@ -67,7 +75,33 @@ export function planAdd(
   inputs: WriteInputs,
 ): PlannedWrite {
   requireSize(item, operation.value);
+  if (inputs.importedFrom !== undefined && inputs.writtenAtMs !== undefined)
+    return planImport(item, operation, found, itemCount, inputs);
   return found === null ? planNew(item, operation, itemCount, inputs) : planExisting(found, operation, itemCount, inputs);
+}
+
+/**
+ * An imported item gets a low stamp instead of the current time, so that it loses to every write that the read has not shown: the
+ * lowest stamp that replaces the item that was found, or else its own date.
+ */
+function planImport(
+  item: string,
+  operation: Operation & { kind: 'add' },
+  found: StoredItem | null,
+  itemCount: number,
+  inputs: WriteInputs,
+): PlannedWrite {
+  const put = (result: Item, stamp: number): PlannedWrite => ({
+    mutation: mutationOf(inputs.stamp, itemCount + Number(found === null), [{ kind: 'put', item: result, stamp }]),
+    result,
+  });
+  if (found === null) {
+    const result = planNew(item, operation, itemCount, inputs).result!;
+    return put(result, Math.min(inputs.stamp, Math.max(inputs.importedFrom!, 1_000 * result.writtenAtMs)));
+  }
+  const writtenAtMs = dateOf(inputs.writtenAtMs, inputs.nowMs);
+  const result = { item, position: found.position, value: operation.value, writtenAtMs };
+  return replacesItem(result, found) ? put(result, generationOf(found) + 1) : { mutation: null, result: found };
 }
 
 function planExisting(

@@ -16,7 +16,7 @@ import {
 import { catchError, concatMap, defer, map, Observable, of, race, take } from 'rxjs';
 import { afterReading, type AtLevel, atLevels, type Levels, levelsOf, readTimeout } from './at-levels.js';
 import { batchRecord, clearRecord, repeatedBatch, repeatedClear } from './batch-record.js';
-import type { CellCall, Mutation, RowCells } from './cells.js';
+import type { CellCall, Change, Mutation, RowCells } from './cells.js';
 import type { ListTable } from './list-table.js';
 import { requireDistinct } from './page.js';
 import { planBatch, planClear, type PlannedBatch, type PlannedClear } from './plan-batch.js';
@@ -73,8 +73,41 @@ export function addAll(
       if (mutation === null) return of({ achieved: steps.achieved(read, readAt) });
       return steps
         .mutate(batch, mutation, levelsOf(batch), context)
-        .pipe(map(({ value, ...at }) => ({ achieved: steps.achieved(value, at) })));
+        .pipe(
+          concatMap(({ value, ...at }) =>
+            addOverTombstones(steps, batch, mutation, read, context).pipe(map(() => ({ achieved: steps.achieved(value, at) }))),
+          ),
+        );
     },
+  );
+}
+
+/** An earlier removal hides an imported item that has a lower stamp. Writes such items again, just above the head that was read. */
+function addOverTombstones(
+  steps: WriteSteps,
+  request: WriteAllRequest,
+  { head, changes }: Mutation,
+  read: RowCells,
+  context: CallContext,
+): Observable<unknown> {
+  const isIn = ({ items }: RowCells, name: string): boolean => items.some(({ item }) => item === name);
+  const stamp = read.head.stamp + 1;
+  const doubtful = changes.flatMap((change) =>
+    change.kind === 'put' && (change.stamp ?? stamp) < stamp && !isIn(read, change.item.item) ? change.item : [],
+  );
+  if (doubtful.length === 0) return of(null);
+  const names = doubtful.map(({ item }) => item);
+  return steps.read(request, names, levelsOf(request), context).pipe(
+    concatMap(({ value: now }) => {
+      const hidden = doubtful.filter(({ item }) => !isIn(now, item)).map((item): Change => ({ kind: 'put', item }));
+      const next = { stamp: steps.stamps.next(Math.max(head.stamp, now.head.stamp)), itemCount: null };
+      return hidden.length === 0
+        ? of(null)
+        : steps.mutate(request, { stamp, head: next, changes: hidden }, levelsOf(request), context);
+    }),
+    catchError((cause: Error) => {
+      throw new TriptychError('STORE_WRITE_UNCERTAIN', cause.message, {}, { cause });
+    }),
   );
 }
 
@@ -88,6 +121,8 @@ function withPlan<T>(
   apply: (planned: PlannedBatch, read: AtLevel<RowCells>) => Observable<T>,
 ): Observable<T> {
   const seen = decodeSeen(request.seen);
+  // Only some replicas may still have a tombstone that is older, so they would disagree on whether it hides the item.
+  const importedFrom = Math.max(1, Math.ceil(steps.oldestRepeated()));
   return steps.read(request, names, levelsOf(request), context).pipe(
     concatMap((found) => {
       const { value: read, level } = found;
@@ -98,7 +133,10 @@ function withPlan<T>(
           .inputs(table, request, read, isWhole, seen.pending, seen, level, context, names.length)
           .pipe(
             concatMap((inputs) =>
-              apply(planBatch(request, read, request.isImport ? { ...inputs, rewritesFound: false } : inputs), found),
+              apply(
+                planBatch(request, read, request.isImport ? { ...inputs, rewritesFound: false, importedFrom } : inputs),
+                found,
+              ),
             ),
           ),
       );

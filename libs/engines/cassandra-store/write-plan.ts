@@ -22,6 +22,8 @@ export interface WriteInputs {
   readonly writtenBeforeMs?: number | undefined;
   /** See `WriteRequest.refreshAtMs`. */
   readonly refreshAtMs?: number | undefined;
+  /** Set for `addAll`: the lowest stamp that a dated item may get (plan-write.ts). */
+  readonly importedFrom?: number;
   readonly mark: string;
   /** The positions of all items, if `needsPlaces` returned true. */
   readonly places: readonly Place[] | null;

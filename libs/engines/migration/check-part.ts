@@ -11,7 +11,7 @@ import { type CopyPorts, scanPart, type TablePart } from './copy-part.js';
 import type { ListDifference } from './list-difference.js';
 import { compareLists } from './repair-list.js';
 
-export interface CheckPorts extends Pick<CopyPorts, 'source' | 'context' | 'keepsExtra' | 'turn' | 'concurrency'> {
+export interface CheckPorts extends Pick<CopyPorts, 'source' | 'context' | 'turn' | 'concurrency'> {
   readonly target: CopyPorts['source'];
   readonly clock: Clock;
 }
@@ -43,8 +43,7 @@ export class ComparedRows {
 }
 
 /**
- * Emits the number of lists, and the lists that differ. Lists that only the target has are included unless `keepsExtra` is set.
- * Fails if a scan keeps failing.
+ * Emits the number of lists, and the lists that differ. Fails if a scan keeps failing.
  * @param compared shared by all parts of one check
  */
 export function checkPart(
@@ -58,11 +57,10 @@ export function checkPart(
       toArray(),
       retry({ count: ATTEMPTS_MAX, delay: () => pause(ports.clock, SETTLED_MS) }),
     );
-  return forkJoin([namesIn(ports.source), ports.keepsExtra ? of([]) : namesIn(ports.target)]).pipe(
+  return forkJoin([namesIn(ports.source), namesIn(ports.target)]).pipe(
     concatMap(([ours, theirs]) => {
       const [inSource, inTarget] = [new Set(ours), new Set(theirs)];
-      const isNew = (row: string): boolean =>
-        ports.keepsExtra === true || (inSource.has(row) && inTarget.has(row)) || compared.add(part.table, row);
+      const isNew = (row: string): boolean => (inSource.has(row) && inTarget.has(row)) || compared.add(part.table, row);
       const keys = [...new Set([...ours, ...theirs])].filter(isNew).map((row): RowKey => ({ table: part.table, row }));
       return differentIn(ports, keys).pipe(
         concatMap((seen) => stillDifferentIn(ports, seen)),

@@ -28,6 +28,8 @@ export interface CopyPorts extends ListCopyPorts {
   readonly turn: () => Observable<unknown>;
   /** The number of lists to copy concurrently. */
   readonly concurrency: number;
+  /** Copies one list, and never fails. Default: makes the target's list equal to the source's. */
+  readonly copyList?: (key: RowKey) => Observable<CopyCounts>;
 }
 
 export interface CopyCounts {
@@ -39,19 +41,34 @@ export interface CopyCounts {
   readonly copied: number;
   /** Items that were added, removed, rewritten or moved in the target. */
   readonly items: number;
+  /** Items that an import skipped because the target has a later write of them. */
+  readonly outdated: number;
+  /** Items that an import left out because they are beyond the limits of their list. */
+  readonly discarded: number;
   /** Lists left for the next round, because a store failed or their users kept changing them. */
   readonly left: number;
   /** One of the lists for which a store returned an error. */
   readonly failedList: { readonly key: RowKey; readonly error: unknown } | null;
 }
 
-export const NO_COPIES: CopyCounts = { lists: 0, changed: 0, copied: 0, items: 0, left: 0, failedList: null };
+export const NO_COPIES: CopyCounts = {
+  lists: 0,
+  changed: 0,
+  copied: 0,
+  items: 0,
+  outdated: 0,
+  discarded: 0,
+  left: 0,
+  failedList: null,
+};
 
 export const addCounts = (a: CopyCounts, b: CopyCounts): CopyCounts => ({
   lists: a.lists + b.lists,
   changed: a.changed + b.changed,
   copied: a.copied + b.copied,
   items: a.items + b.items,
+  outdated: a.outdated + b.outdated,
+  discarded: a.discarded + b.discarded,
   left: a.left + b.left,
   failedList: a.failedList ?? b.failedList,
 });
@@ -64,9 +81,10 @@ export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCoun
   return defer(() => {
     const saved = ports.checkpoints.load(part);
     const known = saved === null ? new KnownVersions() : KnownVersions.decode(saved);
+    const { copyList = (key: RowKey) => repairedCounts(ports, key) } = ports;
     const copy = (row: ScannedRow): Observable<CopyCounts> =>
       // This version was read before the copy, so any later change is detected in the next round.
-      copyList(ports, { table: part.table, row: row.row }).pipe(tap(({ left }) => left === 0 && known.set(row)));
+      copyList({ table: part.table, row: row.row }).pipe(tap(({ left }) => left === 0 && known.set(row)));
     return scanPart(ports.source, part, ports.context).pipe(
       concatMap(({ rows }) =>
         from(rows.filter((row) => !known.has(row))).pipe(
@@ -91,7 +109,7 @@ export function scanPart(scan: TableScan, part: TablePart, context: () => CallCo
 }
 
 /** Emits the counts for one changed list. Never fails: after an error, the list is retried in the next round. */
-export function copyList(ports: ListCopyPorts, key: RowKey): Observable<CopyCounts> {
+function repairedCounts(ports: ListCopyPorts, key: RowKey): Observable<CopyCounts> {
   return repairList(ports, key).pipe(
     map(({ found, isEqual }) => ({ ...countsOfCopied(found.steps.length), left: isEqual ? 0 : 1 })),
     catchError((error: unknown) => of(countsOfFailed(key, error))),

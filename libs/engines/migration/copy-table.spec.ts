@@ -131,8 +131,6 @@ describe('checking a copy', () => {
     expect(
       Object.fromEntries(different.map(({ key, difference }) => [key.row, [difference!.missing, difference!.extra]])),
     ).toEqual({ nobody: [[], ['ghost']], 'user-3': [['alien'], []], 'user-4': [[], ['extra']] });
-    ports = { ...ports, keepsExtra: true };
-    expect(await check()).toMatchObject({ lists: 41, different: [{ key: { row: 'user-3' } }] });
   });
 
   it('asks a busy store again, and says which lists it could not compare', async () => {

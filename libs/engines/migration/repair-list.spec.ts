@@ -73,18 +73,6 @@ describe('repairing a list', () => {
     expect(await contents(target)).toEqual(await contents(source));
   });
 
-  it('leaves items alone that only the target has, if asked to', async () => {
-    await add(source, 'abcde');
-    await add(target, 'xcyaz');
-    ports = { ...ports, keepsExtra: true };
-    expect((await mend()).found).toMatchObject({ missing: ['b', 'd', 'e'], extra: [], changed: ['c', 'a'] });
-    const names = (await contents(target)).map(([item]) => item).join('');
-    expect(names.split('').sort().join('')).toBe('abcdexyz');
-    expect(names.replaceAll(/[xyz]/g, '')).toBe('abcde');
-    expect(names.replaceAll(/[a-e]/g, '')).toBe('xyz');
-    expect((await mend()).found.steps).toEqual([]);
-  });
-
   it('repeats a write of unknown outcome as the same operation', async () => {
     await add(source, 'ab');
     await mend();

@@ -17,10 +17,6 @@ export interface ListCopyPorts {
   readonly target: Pick<ListStore, 'list' | 'write' | 'addAll'>;
   /** Returns the context for the next call. */
   readonly context: () => CallContext;
-  /**
-   * Whether to keep items that only the target has. Set it for a source that may be incomplete, such as a file. Default: false.
-   */
-  readonly keepsExtra?: boolean;
 }
 
 /** A list that still differs after this many passes is left for later. */
@@ -45,45 +41,41 @@ export function repairList(ports: ListCopyPorts, key: RowKey): Observable<Repair
         // passes, tolerate the two steps (a remove and an add) for each item that differs only in its date.
         const isEqual = difference.steps.length === (number > DATES_PASSES ? 2 * difference.redated.length : 0);
         if (isEqual || number === PASSES_MAX) return of({ found, isEqual });
-        return applySteps(ports, key, difference).pipe(concatMap(() => pass(number + 1, found)));
+        const appended = lastAdds(difference.steps);
+        const steps = difference.steps.slice(0, difference.steps.length - appended.length);
+        return applySteps(ports, key, steps, appended).pipe(concatMap(() => pass(number + 1, found)));
       }),
     );
   return defer(() => pass(1));
 }
 
-/**
- * Emits the current difference between the source and the target. With `keepsExtra`, additional items in the target are ignored.
- */
+/** Emits the current difference between the source and the target. */
 export function compareLists(
-  { source, target, context, keepsExtra }: Omit<ListCopyPorts, 'target'> & { readonly target: Pick<ListStore, 'list'> },
+  { source, target, context }: Omit<ListCopyPorts, 'target'> & { readonly target: Pick<ListStore, 'list'> },
   key: RowKey,
 ): Observable<ListDifference> {
   return readList(source, key, context).pipe(
-    concatMap((wanted) =>
-      readList(target, key, context).pipe(
-        map((present) => listDifference(wanted, keepsExtra ? commonItems(present, wanted) : present)),
-      ),
-    ),
+    concatMap((wanted) => readList(target, key, context).pipe(map((present) => listDifference(wanted, present)))),
   );
 }
 
-function commonItems(present: readonly Item[], wanted: readonly Item[]): Item[] {
-  const names = new Set(wanted.map(({ item }) => item));
-  return present.filter(({ item }) => names.has(item));
-}
-
 /**
- * Applies the steps and emits once. If a concurrent write invalidates a step, this stops early but still emits, because the next
- * pass finds the remaining differences.
+ * Applies the steps `before`, writes the `items` in batches, applies the steps `after`, and emits once. If a concurrent write
+ * invalidates a step, this stops early but still emits, because the next pass finds the remaining differences.
  */
-function applySteps(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference): Observable<unknown> {
-  const appended = lastAdds(steps);
-  const writes = steps.slice(0, steps.length - appended.length).map((step) => () => applyStep(ports, key, step));
-  for (const chunk of chunksOf(appended, ITEMS_AT_ONCE_MAX)) {
-    const items = chunk.map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
-    writes.push(() => ports.target.addAll({ ...key, level: 'QUORUM', items }, ports.context()));
-  }
-  return from(writes).pipe(
+export function applySteps(
+  ports: Omit<ListCopyPorts, 'source'>,
+  key: RowKey,
+  before: readonly ListStep[],
+  items: readonly Item[],
+  after: readonly ListStep[] = [],
+): Observable<unknown> {
+  const apply = (step: ListStep) => () => applyStep(ports, key, step);
+  const add = (chunk: readonly Item[]) => () => {
+    const added = chunk.map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
+    return ports.target.addAll({ ...key, level: 'QUORUM', items: added }, ports.context());
+  };
+  return from([...before.map(apply), ...chunksOf(items, ITEMS_AT_ONCE_MAX).map(add), ...after.map(apply)]).pipe(
     concatMap((write) => write()),
     catchError((error: unknown) => (isOvertaken(error) ? EMPTY : throwError(() => error))),
     toArray(),
@@ -105,7 +97,7 @@ function lastAdds(steps: readonly ListStep[]): Item[] {
   return items.reverse();
 }
 
-function applyStep({ target, context }: ListCopyPorts, key: RowKey, step: ListStep): Observable<unknown> {
+function applyStep({ target, context }: Omit<ListCopyPorts, 'source'>, key: RowKey, step: ListStep): Observable<unknown> {
   const write = (item: string, operation: Operation, writtenAtMs?: number): Observable<unknown> =>
     writeUntilCertain(
       target,

@@ -58,7 +58,7 @@ describe('import', () => {
     let json = '';
     child.stdout.on('data', (bytes: Buffer) => void (json += String(bytes)));
     expect(await ended).toBe(0);
-    const counts = { lists: 1, failedLists: 0, copiedLists: 1, copiedItems: 2 };
+    const counts = { lists: 1, failedLists: 0, copiedLists: 1, copiedItems: 2, outdatedItems: 0, discardedItems: 0 };
     expect(JSON.parse(json)).toEqual({ table: 'favorites', isComplete: true, ...counts });
   });
 

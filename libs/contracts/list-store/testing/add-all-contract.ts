@@ -45,6 +45,25 @@ export function addAllContract(clause: Clause): void {
   });
 
   for (const table of ['favorites', 'catalog']) {
+    clause(`replaces an item of ${table} in place with a dated one, unless that would make it older`, (list) => {
+      list.table = table;
+      list.answer(list.addAll(...['a', 'b', 'c'].map((item) => ({ item, writtenAtMs: 2_000 }))));
+      const [a, ...before] = list.itemsInFull();
+      list.answer(list.addAll(...['a', 'b', 'c'].map((item, at) => ({ item, writtenAtMs: 1_999 + at }))));
+      const [kept, ...replaced] = list.itemsInFull();
+      expect(kept).toEqual(a);
+      expect(replaced).toMatchObject(before.map(({ item, position }, at) => ({ item, position, writtenAtMs: 2_000 + at })));
+      for (const [at, { value }] of replaced.entries()) expect(value).not.toEqual(before[at]!.value);
+    });
+
+    clause(`adds an old item to ${table} after its removal`, (list) => {
+      list.table = table;
+      list.added('a');
+      list.answer(list.write('a', { kind: 'remove' }));
+      list.answer(list.addAll({ item: 'a', writtenAtMs: 1_000 }, { item: 'b', writtenAtMs: 1_000 }));
+      expect(list.itemsInFull()).toMatchObject(['a', 'b'].map((item) => ({ item, writtenAtMs: 1_000 })));
+    });
+
     clause(`adds to ${table} with onlyIfNew only if the row has none of the items`, (list) => {
       list.table = table;
       list.added('a', 'b', 'gone');

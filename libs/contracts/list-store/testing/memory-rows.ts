@@ -21,6 +21,7 @@ import {
   type ListRequest,
   type Operation,
   type Placement,
+  replacesItem,
   type RowKey,
   type RowRequest,
   TriptychError,
@@ -86,6 +87,8 @@ interface PrepareRequest extends RowRequest {
   readonly writtenAtMs?: number | undefined;
   readonly writtenBeforeMs?: number | undefined;
   readonly refreshAtMs?: number | undefined;
+  /** Whether an add replaces the value even in a set. */
+  readonly replaces?: boolean;
 }
 
 /** `delta` is null if there is nothing to change. `item` is the item after the write. */
@@ -150,7 +153,7 @@ export class MemoryRows {
         ? undefined
         : Math.max(request.refreshAtMs, present?.writtenAtMs ?? 0);
     const common = { id: ++this.#lastId, supersedes, item };
-    const replaces = operation.kind === 'add' && REPLACED_BY_ADD.has(request.table);
+    const replaces = operation.kind === 'add' && (request.replaces === true || REPLACED_BY_ADD.has(request.table));
     if (operation.kind === 'remove') {
       if (present !== undefined && row.adds.get(item)!.writtenAtMs >= (request.writtenBeforeMs ?? Infinity))
         return { delta: null, item: null };
@@ -232,7 +235,7 @@ export class MemoryRows {
   }
 
   /** Has no effect. Prepares the removals and then the adds, each as if the preceding ones had been applied. */
-  prepareBatch({ add = [], remove = [], ...request }: WriteAllRequest): PreparedBatch {
+  prepareBatch({ add = [], remove = [], ...request }: WriteAllRequest, isImport = false): PreparedBatch {
     const rowRequest = { table: request.table, row: request.row, seen: request.seen, refreshAtMs: request.refreshAtMs };
     const row = { ...this.#row(rowRequest), items: new Map(this.#row(rowRequest).items) };
     const deltas: Delta[] = [];
@@ -246,7 +249,8 @@ export class MemoryRows {
     const adds = add.map(({ item, value, writtenAtMs }): PreparedResult => {
       try {
         const result = row.items.has(item) ? 'present' : 'added';
-        const prepared = this.#prepare({ ...rowRequest, item, writtenAtMs, operation: { kind: 'add', value } }, row);
+        const replaces = isImport && writtenAtMs !== undefined;
+        const prepared = this.#prepare({ ...rowRequest, item, writtenAtMs, replaces, operation: { kind: 'add', value } }, row);
         if (prepared.delta !== null) deltas.push(decode(prepared.delta));
         row.items.set(item, prepared.item!);
         return { result, item: prepared.item! };
@@ -264,7 +268,10 @@ export class MemoryRows {
   prepareAll({ items, onlyIfNew, ...key }: AddAllRequest): Omit<PrepareAllReply, 'achieved'> {
     const found = this.get({ ...key, items: items.map(({ item }) => item) }); // also validates the names
     if (onlyIfNew === true && found.some((item) => item !== null)) return { deltas: [] };
-    const { results, deltas } = this.prepareBatch({ ...key, add: items });
+    const add = items.filter(
+      ({ value, writtenAtMs }, at) => writtenAtMs === undefined || !found[at] || replacesItem({ value, writtenAtMs }, found[at]),
+    );
+    const { results, deltas } = this.prepareBatch({ ...key, add }, true);
     for (const each of results) if (each.result === 'rejected') throw errorOf(each.error);
     return { deltas, ...(onlyIfNew === true && { areNew: true }) };
   }

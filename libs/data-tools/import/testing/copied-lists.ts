@@ -1,7 +1,7 @@
 /** Copies a source as `triptych import` does, into an in-memory store and into a simulated cluster. */
 import { setImmediate } from 'node:timers/promises';
-import type { CallContext } from '@app/contracts';
-import type { ListStore, TableScan } from '@app/list-store';
+import type { CallContext, RowKey } from '@app/contracts';
+import { type ListStore, readList, type TableScan } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { type CopyPorts, copyRound, isComplete, partsOf } from '@app/migration';
 import { TestCluster } from '@app/store/testing';
@@ -10,6 +10,8 @@ import { from, lastValueFrom, type Observable, of } from 'rxjs';
 import { expect } from 'vitest';
 import { clientOf } from '../../../store/store-client/testing/client-of-cluster.js';
 import { copyFile } from '../copy-file.js';
+import { mergeList } from '../merge-list.js';
+import type { LiveSource } from '../sources/live-source.js';
 import type { OpenedSource } from '../sources/open-source.js';
 
 export type Lists = Readonly<Record<string, readonly string[]>>;
@@ -44,7 +46,9 @@ export async function copied(source: OpenedSource['source'], target: Target, clo
     turn: () => of(null),
     concurrency: 2,
   };
-  const round$ = 'listsIn' in source ? copyFile(source, ports) : copyRound({ ...ports, source }, partsOf([table], PARTS), 2);
+  const copyList = (key: RowKey) => mergeList(ports, key, readList(source as LiveSource, key, context));
+  const round$ =
+    'listsIn' in source ? copyFile(source, ports) : copyRound({ ...ports, source, copyList }, partsOf([table], PARTS), 2);
   const round = await inVirtualTime(clock, round$);
   expect(round.failedParts).toEqual([]);
   expect(isComplete(round)).toBe(true);

@@ -70,9 +70,10 @@ export class MemoryCells implements Cells {
         }
         const name =
           change.kind === 'place' ? change.place.item : typeof change.item === 'string' ? change.item : change.item.item;
+        const own = ('stamp' in change ? change.stamp : undefined) ?? stamp;
         let row = partition.items.get(name);
         if (row === undefined) partition.items.set(name, (row = { fields: new Map(), removed: 0 }));
-        if (change.kind === 'remove') row.removed = Math.max(row.removed, change.stamp ?? stamp);
+        if (change.kind === 'remove') row.removed = Math.max(row.removed, own);
         else if (change.kind === 'unplace') {
           if (change.stamp >= (row.position?.stamp ?? 0)) row.position = { stamp: change.stamp, value: null };
         } else if (change.kind === 'merge') {
@@ -83,10 +84,10 @@ export class MemoryCells implements Cells {
           }
         } else {
           const { position } = change.kind === 'place' ? change.place : change.item;
-          if (stamp > (row.position?.stamp ?? 0)) row.position = { stamp, value: position };
+          if (own > (row.position?.stamp ?? 0)) row.position = { stamp: own, value: position };
         }
-        if (change.kind === 'put' && stamp > (row.value?.stamp ?? 0)) {
-          row.value = { stamp, value: { bytes: Uint8Array.from(change.item.value), writtenAtMs: change.item.writtenAtMs } };
+        if (change.kind === 'put' && own > (row.value?.stamp ?? 0)) {
+          row.value = { stamp: own, value: { bytes: Uint8Array.from(change.item.value), writtenAtMs: change.item.writtenAtMs } };
         }
       }
       return of({});

@@ -2,10 +2,11 @@
  * The part of a batch's PREPARE that follows its one read. Each item gets the delta that a single write would get
  * (delta-preparation.ts), so a batch needs no rules of its own in the row model, and replicas of any release can apply it.
  */
-import { assert, type PrepareBatchRequest, type PrepareRequest } from '@app/contracts';
+import { assert, type PrepareBatchRequest, type PrepareRequest, replacesItem } from '@app/contracts';
 import type { RowKnowledge } from '../../core/row/causal-map.js';
 import { hasFields, isCell, type LiveDelta } from '../../core/row/delta.js';
 import type { PreparedItem } from '../../core/row/prepared-batch.js';
+import { lastWrittenAtMs } from '../../core/row/refresh.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { RowStore } from '../rows/row-store.js';
 import { foundItem, listFull, type DeltaPreparation, type FoundItem } from './delta-preparation.js';
@@ -54,6 +55,8 @@ export class BatchPreparation {
     const adds = add.map(({ item, value, writtenAtMs }, at): PreparedItem => {
       const error = valueRejection(value) ?? (isHeld[at] || room-- > 0 ? null : listFull(schema));
       if (error !== null) return { outcome: { result: 'rejected', error }, delta: null };
+      if (resolved.isImport && writtenAtMs !== undefined)
+        return this.#imported({ table, row, item, writtenAtMs }, value, resolved, foundAt(at));
       // If a removal of the item is being written here, add the item again, even if the other replicas still show it.
       const found = isHeld[at] ? foundAt(at) : { ...foundAt(at), item: null };
       // Append a new item in batch order, even if a concurrent add of it has arrived since the read.
@@ -63,6 +66,28 @@ export class BatchPreparation {
       return { outcome: { result: found.item === null ? 'added' : 'present', item: prepared.item! }, delta: prepared.delta };
     });
     return [...adds, ...removals];
+  }
+
+  /** A dated item supersedes only what the quorum read found. Any other write stays beside it, so no import makes an item older. */
+  #imported(
+    dated: Omit<PrepareRequest, 'operation'> & { readonly writtenAtMs: number },
+    value: Uint8Array,
+    resolved: ResolvedRequest,
+    found: FoundItem,
+  ): PreparedItem {
+    const { item, versions } = found;
+    if (item !== null && !replacesItem({ ...dated, value }, { ...item, writtenAtMs: lastWrittenAtMs(versions) }))
+      return { outcome: { result: 'present', item }, delta: null };
+    const write: PrepareRequest = { ...dated, operation: { kind: 'add', value } };
+    const prepared = this.single.prepare(
+      write,
+      resolved,
+      pendingOf(write, resolved.seen),
+      { ...found, item: null },
+      versions,
+      true,
+    );
+    return { outcome: { result: item === null ? 'added' : 'present', item: prepared.item! }, delta: prepared.delta };
   }
 }
 

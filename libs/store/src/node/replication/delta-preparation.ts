@@ -167,7 +167,9 @@ export class DeltaPreparation {
     const date = readsItemFirst(resolved)
       ? Math.max(asked, ...superseded.map((earlier) => Math.min(earlier + 1, Number.MAX_SAFE_INTEGER)))
       : asked;
-    const stamp = refreshAtMs === undefined ? date : refreshReading(refreshAtMs, held, pending.delta);
+    // An import keeps its date after a move, but cannot make the item older even if this node's clock has rejected that date.
+    const atMs = resolved.isImport && writtenAtMs !== undefined ? physicalMs(asked) : refreshAtMs;
+    const stamp = atMs === undefined ? date : refreshReading(atMs, held, pending.delta);
     const delta: Delta = { item, dot, hlc: stamp, supersedes: dots, version };
     assert((version === null) === (operation.kind === 'remove'), 'a delta lacks a version exactly if it is a removal');
     assert(operation.kind !== 'move' || version?.facet === 'place', 'a move writes no cell (F13)');

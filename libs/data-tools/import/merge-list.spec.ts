@@ -1,0 +1,176 @@
+/** Imports into lists that their owners use, on every engine, in virtual time. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { CassandraListStore, MemoryCells } from '@app/cassandra-store/testing';
+import { FILM_TABLES, serviceContext } from '@app/contracts';
+import { type ListStore, readList } from '@app/list-store';
+import { MemoryListStore } from '@app/list-store/testing';
+import { withLastWrites } from '@app/migration';
+import { declaredRow, leaseLimits, storedValue } from '@app/privacy';
+import { limitedStore, type ListLimits } from '@app/retention';
+import { storedJson } from '@app/services';
+import { clientOf } from '@app/store-client/testing';
+import { testCluster } from '@app/store/testing';
+import { plainOutput } from '@app/terminal';
+import { SeededRandom, SimClock } from '@app/time';
+import { concatMap, from, type Observable, take } from 'rxjs';
+import { afterAll, describe, expect, it } from 'vitest';
+import { SlowCells } from '../../engines/cassandra-store/testing/slow-cells.js';
+import { slowStore } from '../../engines/migration/testing/slow-store.js';
+import { importLists } from './import-lists.js';
+import type { SourceOptions } from './sources/open-source.js';
+import { inVirtualTime } from './testing/copied-lists.js';
+
+const DAY_MS = 86_400_000;
+const MONTH = { expireAfterMs: 30 * DAY_MS };
+const tables = FILM_TABLES.map((table) => ({ ...table, addedLater: false, activatedByUse: false }));
+const directory = mkdtempSync(path.join(tmpdir(), 'triptych-merge-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+type Engine = () => { readonly store: ListStore; readonly clock: SimClock };
+const ENGINES: Record<string, Engine> = {
+  'the in-memory store': (clock = new SimClock()) => ({
+    clock,
+    store: slowStore(new MemoryListStore(clock), clock, new SeededRandom(1)),
+  }),
+  'the built-in engine': () => clientOf(testCluster({ tablesOf: () => tables })),
+  Cassandra: (clock = new SimClock(), random = new SeededRandom(1)) => ({
+    clock,
+    store: new CassandraListStore({ cells: new SlowCells(new MemoryCells(), clock, random), clock, random, tables }),
+  }),
+};
+
+async function open(engine: Engine, table: string, limits: ListLimits) {
+  const { store, clock } = engine();
+  const context = () => serviceContext('test', clock.monotonicMs() + 10_000);
+  const run = <T>(work$: Observable<T>): Promise<T> => inVirtualTime(clock, work$);
+  const list = { table, name: 'cart', declaredAs: 'cart', isShared: false, schema: { type: 'string' } };
+  await run(leaseLimits(store, list, limits, clock, context).pipe(take(1)));
+  const limited = limitedStore(store, limits, clock);
+  const said: string[] = [];
+  const beganMs = clock.wallMs();
+  return {
+    store,
+    clock,
+    run,
+    said,
+    /** The owner's own write. */
+    add: (item: string, owner = 'ann') =>
+      limited.write({ ...declaredRow(list, owner), item, operation: { kind: 'add', value: storedJson('"own"') } }, context()),
+    /** Each row is `owner item age [value]`, with the age in days. */
+    load(rows: readonly string[], options: SourceOptions = {}, target = store) {
+      const file = path.join(directory, 'cart.csv');
+      const lines = rows
+        .map((row) => row.split(' '))
+        .map(([owner, item, age, value = 'file']) => [owner, item, new Date(beganMs - Number(age) * DAY_MS).toJSON(), value]);
+      writeFileSync(file, ['user,item,date,value', ...lines].join('\n') + '\n');
+      const output = plainOutput((line) => said.push(line));
+      const ports = { target, clock, output, pace: { workers: 2 }, signal: new AbortController().signal };
+      return run(from(importLists(file, { order: 'rows', ...options, declared: { list, columns: {} } }, ports)));
+    },
+    /** Returns `item age value` for each stored item, even beyond the limits. */
+    stored: async (owner = 'ann') =>
+      (await run(readList(withLastWrites(store), declaredRow(list, owner), context))).map(
+        ({ item, writtenAtMs, value }) => `${item} ${Math.round((beganMs - writtenAtMs) / DAY_MS)} ${storedValue(value)}`,
+      ),
+  };
+}
+
+describe.each(Object.keys(ENGINES).flatMap((name) => ['user-sets', 'user-maps'].map((table) => [table, name])))(
+  'an import into %s on %s',
+  (table, name) => {
+    const engine = ENGINES[name]!;
+
+    it('leaves an item that was written after its date in the file', async () => {
+      const { run, add, load, stored, said } = await open(engine, table, MONTH);
+      for (const item of ['tea', 'jam']) await run(add(item));
+      const summary = await load(['ann tea 60', 'ann rye 3', 'ann jam 2']);
+      expect(await stored()).toEqual(['tea 0 own', 'rye 3 file', 'jam 0 own']);
+      expect(summary).toMatchObject({ isComplete: true, copiedItems: 1, outdatedItems: 2, discardedItems: 0 });
+      expect(said.at(-1)).toBe('1 list found, 1 imported, 1 item updated, 2 skipped because the list has a later write');
+    });
+
+    it('replaces an item in place if the file is as new or newer', async () => {
+      const { load, stored } = await open(engine, table, MONTH);
+      await load(['ann tea 9', 'ann jam 9', 'ann rye 9']);
+      // A move is no write of the item.
+      await load(['ann jam 9', 'ann tea 9', 'ann rye 9']);
+      await load(['ann jam 9 corrected', 'ann tea 4 later', 'ann rye 9']);
+      expect(await stored()).toEqual(['jam 9 corrected', 'tea 4 later', 'rye 9 file']);
+    });
+
+    it.each([
+      ['a new item', []],
+      ['an item that the file replaces', ['tea 25']],
+    ])('does not outdate a concurrent write of %s', async (_, before) => {
+      const { store, clock, add, load, stored } = await open(engine, table, MONTH);
+      const owners = Array.from({ length: 80 }, (_, at) => `owner-${at}`);
+      if (before.length > 0) await load(owners.map((owner) => `${owner} ${before[0]}`));
+      // Each owner writes at a different time after the import has first touched the list.
+      const waiting = new Map(owners.map((owner, at) => [`${owner}:cart`, { owner, delayMs: (at / 13) ** 2 }]));
+      let written = 0;
+      const race = ({ row }: { readonly row: string }): void => {
+        const { owner, delayMs } = waiting.get(row) ?? {};
+        if (waiting.delete(row)) clock.after(delayMs!, () => add('tea', owner).subscribe(() => written++));
+      };
+      const target: ListStore = {
+        ...withLastWrites(store, () => false),
+        list: (request, call) => (race(request), store.list(request, call)),
+        addAll: (request, call) => (race(request), store.addAll(request, call)),
+      };
+      const rows = owners.map((owner) => `${owner} tea 20`);
+      expect(await load(rows, {}, target)).toMatchObject({ isComplete: true });
+      clock.advance(1_000);
+      expect(written).toBe(owners.length);
+      // In a set, a write keeps the value that it finds.
+      for (const owner of owners)
+        expect((await stored(owner)).join()).toMatch(table === 'user-maps' ? /^tea 0 own$/ : /^tea 0 \w+$/);
+    });
+
+    it('counts the items beyond the limits, in a dry run too, and does not write them', async () => {
+      const { load, stored, said } = await open(engine, table, { ...MONTH, keepNewest: 2 });
+      const rows = ['ann a 40', 'ann b 3', 'ann c 4', 'ann d 2', 'bob a 31'];
+      expect(await load(rows, { dryRun: true })).toMatchObject({ isComplete: true, lists: 2, copiedItems: 0, discardedItems: 3 });
+      expect(said.at(-2)).toBe("3 items would be discarded by the list's limits");
+      expect(await stored()).toEqual([]);
+      expect(await load(rows)).toMatchObject({ isComplete: true, copiedLists: 1, copiedItems: 2, discardedItems: 3 });
+      expect(said.at(-1)).toBe("2 lists found, 1 imported, 2 items updated, 3 discarded by the list's limits");
+      expect([await stored(), await stored('bob')]).toEqual([['b 3 file', 'd 2 file'], []]);
+    });
+
+    it("does not push the owner's items out of a list with keepNewest", async () => {
+      const { clock, run, add, load, stored } = await open(engine, table, { keepNewest: 3 });
+      for (const item of ['tea', 'jam']) await run(add(item));
+      clock.advance(20_000);
+      const later = (seconds: number): number => -seconds / 86_400;
+      const summary = await load([`ann a ${later(11)}`, `ann b ${later(13)}`, `ann c ${later(12)}`]);
+      expect((await stored()).map((one) => one.split(' ')[0])).toEqual(['tea', 'jam', 'b']);
+      expect(summary).toMatchObject({ copiedItems: 1, discardedItems: 2 });
+    });
+  },
+);
+
+it('ends although the store replaces dates that are ahead of its clock', async () => {
+  const clock = new SimClock();
+  const behind: Engine = () => ({ clock, store: new MemoryListStore(clock.at(() => -DAY_MS)) });
+  const { load, stored } = await open(behind, 'user-sets', MONTH);
+  expect(await load(['ann tea 0'])).toMatchObject({ isComplete: true, copiedItems: 1 });
+  expect(await stored()).toEqual(['tea 1 file']);
+});
+
+it('ends although a follower trims each list after every write', async () => {
+  const limits = { keepNewest: 200 };
+  const { store, clock, load, stored } = await open(ENGINES['the in-memory store']!, 'user-sets', limits);
+  const follower = limitedStore(store, limits, clock);
+  const target: ListStore = {
+    ...withLastWrites(store, () => false),
+    addAll: (request, call) =>
+      store
+        .addAll(request, call)
+        .pipe(concatMap((reply) => follower.list({ ...request, limit: 1 }, call).pipe(concatMap(() => [reply])))),
+  };
+  const rows = Array.from({ length: 600 }, (_, at) => `ann item-${at} ${600 - at}`);
+  expect(await load(rows, {}, target)).toMatchObject({ isComplete: true, copiedItems: 200, discardedItems: 400 });
+  expect((await stored())[0]).toBe('item-400 200 file');
+});
