@@ -32,10 +32,11 @@ function preallocatedBytesIn(directory: string): number {
   let hasOldSegment = false;
   for (const name of fs.readdirSync(directory).sort().reverse()) {
     const isSegment = name.startsWith('log-');
-    const stats = isSegment && hasOldSegment ? undefined : fs.lstatSync(join(directory, name), { throwIfNoEntry: false });
+    if (isSegment && hasOldSegment) continue;
+    const stats = fs.lstatSync(join(directory, name), { throwIfNoEntry: false });
     if (!stats?.isFile()) continue;
     bytes += Math.max(0, stats.blocks * 512 - stats.size - stats.blksize);
-    hasOldSegment ||= isSegment && Date.now() - stats.mtimeMs > PREALLOCATION_LASTS_MS;
+    if (isSegment && Date.now() - stats.mtimeMs > PREALLOCATION_LASTS_MS) hasOldSegment = true;
   }
   return bytes;
 }
