@@ -8,7 +8,9 @@ it('a process reconnects to the last address of a name while DNS fails or hangs,
   const server = createServer((socket) => socket.end());
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const lookup = vi.spyOn(dns, 'lookup');
-  onTestFinished(() => (lookup.mockRestore(), void server.close()));
+  for (const method of ['resolve4', 'resolve6'] as const)
+    vi.spyOn(dns.promises.Resolver.prototype, method).mockRejectedValue({ code: 'ENOTFOUND' });
+  onTestFinished(() => (vi.restoreAllMocks(), void server.close()));
   const connects = (code: string): Promise<boolean> => {
     lookup.mockImplementation(((_: string, __: unknown, done: (...result: unknown[]) => void) => {
       if (code === 'found') setImmediate(done, null, [{ address: '127.0.0.1', family: 4 }]);
