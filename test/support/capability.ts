@@ -3,7 +3,10 @@
  * history. A test whose prerequisite is missing is skipped with a message, or fails if TRIPTYCH_REQUIRE lists the prerequisite
  * (for example `loop,chromium`, or `all`). CI lists everything that it installs, so it cannot skip a test unnoticed.
  */
+import { existsSync } from 'node:fs';
+
 export type Capability =
+  | 'linux'
   | 'loop'
   | 'xfs'
   | 'chromium'
@@ -19,6 +22,7 @@ export type Capability =
   | 'systemd'
   | 's3'
   | 'cassandra'
+  | 'faketime'
   | 'debian'
   | 'namespaces'
   | 'cgroups'
@@ -48,3 +52,6 @@ export function lacks(
   say(`skipped: ${line}`);
   return true;
 }
+
+/** Returns whether a file that only Linux provides, such as `/dev/full`, is missing. */
+export const lacksLinuxFile = (file: string): boolean => lacks('linux', existsSync(file) ? null : `there is no ${file}`);

@@ -1,9 +1,10 @@
 /** Runs the output in a real process. Node loads the file itself, because it has only syntax that Node can strip. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, existsSync, openSync } from 'node:fs';
+import { closeSync, openSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
+import { lacksLinuxFile } from '../../../test/support/capability.js';
 
 const lineOf = (number: number): string => `${number} ${'é'.repeat(500)}\n`;
 
@@ -44,7 +45,7 @@ it('a reader that keeps up gets every line', async () => {
   expect([droppedCount, await text(child.stdout!)]).toEqual([0, [0, 1, 2].map(lineOf).join('')]);
 });
 
-it.skipIf(!existsSync('/dev/full'))('a full disk costs lines, and nothing else', async () => {
+it.skipIf(lacksLinuxFile('/dev/full'))('a full disk costs lines, and nothing else', async () => {
   const full = openSync('/dev/full', 'w');
   onTestFinished(() => closeSync(full));
   expect((await logger(3, full)).droppedCount).toBe(3);

@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { lacksLinuxFile } from '../../../../test/support/capability.js';
 import { errorWith } from '../../../contracts/src/testing/error-with.js';
 import { NodeDisk } from './node-disk.js';
 
@@ -96,7 +97,7 @@ describe('a disk on a real directory', () => {
     expect(textOf('f')).toBe('anew');
   });
 
-  it('keeps few files open, however many it writes to', async () => {
+  it.skipIf(lacksLinuxFile('/proc/self/fd'))('keeps few files open, however many it writes to', async () => {
     const openFiles = () => fs.readdirSync('/proc/self/fd').filter((fd) => linkOf(fd).startsWith(directory)).length;
     const linkOf = (fd: string) => {
       try {
@@ -120,7 +121,7 @@ describe('a disk on a real directory', () => {
     expect(disk.list()).toEqual(expect.not.arrayContaining(['f.tmp']));
   });
 
-  it('cleans up after a replacement that does not fit on the disk', () => {
+  it.skipIf(lacksLinuxFile('/dev/full'))('cleans up after a replacement that does not fit on the disk', () => {
     disk.replace('f', Buffer.from('before'));
     fs.symlinkSync('/dev/full', join(directory, 'f.tmp'));
     expect(() => disk.replace('f', Buffer.from('after'))).toThrow(/ENOSPC/);
