@@ -51,6 +51,8 @@ interface Nodes {
   readonly isLean?: boolean;
   /** Downloaded if it is not cached. Default: the version that a local cluster runs. */
   readonly version?: string;
+  /** Additional variables for each node's process. */
+  readonly environment?: NodeJS.ProcessEnv;
 }
 
 /** Starts Cassandra, and resolves when its nodes can read from each other. */
@@ -61,6 +63,7 @@ export async function runCassandra({
   settings = {},
   isLean = true,
   version,
+  environment,
 }: Nodes = {}): Promise<RunningCassandra> {
   const jars = await fetchJars(process.env, plainOutput(console.log), version);
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-cassandra-'));
@@ -98,7 +101,7 @@ export async function runCassandra({
     const log = openSync(logFile, 'a');
     const child = spawn(found.java!, prepareNode(node, jars), {
       stdio: ['ignore', log, log],
-      env: { ...process.env, MALLOC_ARENA_MAX: '4' },
+      env: { ...process.env, MALLOC_ARENA_MAX: '4', ...environment },
     });
     closeSync(log);
     running.set(index, child);

@@ -23,13 +23,16 @@ import { HEAD, tableIn } from './schema.js';
 
 type Row = CqlRows['rows'][number];
 
-/** The columns to select from a table without and with the column `fields`. */
+/**
+ * The columns to select from a table without and with the column `fields`. A read repair copies only the selected cells, so every
+ * selection names all cells of a row, if only by their write times. It would otherwise leave a replica with part of an item.
+ */
 type Selection = readonly [plain: string, withFields: string];
 
-const SHARED = 'item, position, WRITETIME(value) AS written, stamp, item_count';
+const SHARED = 'item, position, WRITETIME(value) AS written, WRITETIME(written_at) AS dated, stamp, item_count';
 const WHOLE = `${SHARED}, value, written_at, WRITETIME(position) AS placed`;
 const ITEM: Selection = [WHOLE, `${WHOLE}, fields`];
-const PLACE: Selection = [SHARED, `${SHARED}, fields['${FALLBACK_POSITION}'] AS fallback`];
+const PLACE: Selection = [SHARED, `${SHARED}, fields['${FALLBACK_POSITION}'] AS fallback, MAXWRITETIME(fields) AS merged`];
 /** The head's `position` once the list has had an update. It tells a reader that the table has gained the column `fields`. */
 const HAS_FIELDS = 'fields';
 /** A page size that exceeds the maximum length of a list. */
@@ -103,8 +106,8 @@ export class CqlCells implements Cells {
   }
 
   readTable({ table, after, to, limit }: TokenRange, call: CellCall): Observable<readonly TableRow[]> {
-    // The head is the first row of each partition.
-    const query = `SELECT list, TOKEN(list) AS place, stamp FROM ${tableIn(this.keyspace, table)} WHERE TOKEN(list) > ? AND TOKEN(list) <= ? PER PARTITION LIMIT 1`;
+    // The head is the first row of each partition. All its cells are selected for the sake of read repair.
+    const query = `SELECT list, TOKEN(list) AS place, stamp, item_count, position FROM ${tableIn(this.keyspace, table)} WHERE TOKEN(list) > ? AND TOKEN(list) <= ? PER PARTITION LIMIT 1`;
     return this.#read({ query, parameters: [after, to] }, call, limit).pipe(
       map(({ rows }) =>
         rows.map(({ list, place, stamp }) => ({ row: String(list), token: BigInt(place as bigint), stamp: Number(stamp ?? 0) })),
@@ -211,12 +214,12 @@ const cellsOf = (read: CqlRows): RowCells => ({
   items: read.rows.flatMap((row) => itemOf(row) ?? []),
 });
 
-function itemOf({ item, position, placed, value, written_at: writtenAt, written, fields = null }: Row): StoredItem | null {
+function itemOf({ item, position, placed, value, written_at: writtenAt, written, dated, fields = null }: Row): StoredItem | null {
+  const stamp = Number(written);
+  // A narrower query, such as those of release 0.4.0, can repair a value without its date. The stamp is the best substitute.
+  const writtenAtMs = dated === null || Number(dated) < stamp ? Math.floor(stamp / 1_000) : (writtenAt as Date).getTime();
   return storedItem(String(item), {
-    value:
-      written === null
-        ? null
-        : { value: value as Uint8Array, writtenAtMs: (writtenAt as Date).getTime(), stamp: Number(written) },
+    value: written === null ? null : { value: value as Uint8Array, writtenAtMs, stamp },
     position: position as string | null,
     positionStamp: Number(placed),
     fields: fields as ItemCells['fields'],
