@@ -34,6 +34,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'libs/platform/runtime/idle-memory.e2e-spec.ts',
     'test/costs/list-costs.long-spec.ts',
     'test/system/applications/nest-conventions.long-spec.ts',
+    'test/system/applications/wish-mirror.long-spec.ts',
     'test/repository/site.long-spec.ts',
     'test/system/browser/local-regions.long-spec.ts',
     'test/system/browser/tv.long-spec.ts',

@@ -3,10 +3,13 @@ import { type ListEntry, type ListFollower, ListsModule } from '@triptych-queue/
 import pg from 'pg';
 import { Wishes } from './lists.js';
 
+/** The timeouts of a query start only once it has a connection, so waiting for one needs its own. */
+const TIMEOUTS = { connectionTimeoutMillis: 5_000, query_timeout: 10_000, statement_timeout: 5_000 };
+
 /** Needs the table `wishes (reader text PRIMARY KEY, books text[])`, and the variables PGHOST, PGUSER and so on. */
 @Injectable()
 export class WishMirror implements ListFollower {
-  private readonly pool = new pg.Pool({ query_timeout: 10_000, statement_timeout: 5_000 }).on('error', console.error);
+  private readonly pool = new pg.Pool(TIMEOUTS).on('error', console.error);
 
   reconcile(reader: string, wishes: readonly ListEntry<unknown>[]) {
     if (wishes.length === 0) return this.pool.query('DELETE FROM wishes WHERE reader = $1', [reader]);
