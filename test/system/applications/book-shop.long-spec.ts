@@ -2,12 +2,12 @@
  * Builds examples/book-shop from the packed tarball twice: as its own gateway, and inside a Nest 11 project on Express. Both run on
  * three hosts with access control, which are blocks of loopback ports. Each test continues where the previous one ended.
  */
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import supertest from 'supertest';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { freePortBlock } from '@app/local-cluster';
 import { systemClock } from '@app/time';
 import type { DrillReport } from '../../../apps/drill/src/report/drill-report.js';
@@ -63,6 +63,14 @@ const FAULTY_MAIN = `
     return next.handle();
   }
   await runGateway(AppModule, (app) => app.useGlobalInterceptors({ intercept }));`;
+
+const JOB = `
+  import { runGateway } from '@triptych-queue/triptych/nest';
+  import { AppModule } from './app.module.js';
+
+  const app = await runGateway(AppModule);
+  while (!(await fetch(await app.getUrl() + '/health/ready')).ok) await new Promise((resolve) => setTimeout(resolve, 100));
+  await app.close();`;
 
 let installed: InstalledPackage;
 let own: InstalledPackage;
@@ -348,6 +356,19 @@ describe('the book shop', { timeout: 400_000 }, () => {
     expect(answers.promises).toBe('broken');
     expect(figures['promises.addsLost']).toBeGreaterThan(0);
     await switchTo(own.project, 'book-shop@0.0.1');
+  });
+
+  it('a job that runs the gateway with a credential exits after closing it, even with a channel to its parent', async () => {
+    own.write('dist/job.js', JOB);
+    const invitation = await operate('invite', '--application', 'job', '--write', 'wishes,shelf,members,cart');
+    const port = await freePortBlock('127.0.0.1', 2);
+    const variables = {
+      ...{ TRIPTYCH_CREDENTIAL: /^triptych-\S+/m.exec(invitation)![0], TRIPTYCH_ZONE: 'a', TRIPTYCH_HOST: '127.0.0.1' },
+      ...{ TRIPTYCH_PORT_HTTP: `${port}`, TRIPTYCH_PORT_ADMIN: `${port + 1}` },
+    };
+    const job = fork('dist/job.js', { cwd: own.project, execArgv: [], env: { ...own.environment, ...VARIABLES, ...variables } });
+    onTestFinished(() => void job.kill('SIGKILL'));
+    await expect.poll(() => job.exitCode, { ...POLL, timeout: 60_000 }).toBe(0);
   });
 
   it('status and ok-to-stop judge the existing application by itself', async () => {

@@ -1,4 +1,11 @@
-import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy, Optional } from '@nestjs/common';
+import {
+  Inject,
+  Injectable,
+  type OnApplicationBootstrap,
+  type OnApplicationShutdown,
+  type OnModuleDestroy,
+  Optional,
+} from '@nestjs/common';
 import type { Logger } from 'pino';
 import { Subscription } from 'rxjs';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
@@ -20,7 +27,7 @@ import { WarmUp, WarmUpPage, WarmUpRoutes } from './warm-up.js';
 
 /** Warms up the gateway, keeps the search index current, sweeps erasures and limits, and measures the event loop's lag. */
 @Injectable()
-export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
+export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy, OnApplicationShutdown {
   readonly #running = new Subscription();
 
   constructor(
@@ -83,5 +90,10 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
 
   onModuleDestroy(): void {
     this.#running.unsubscribe();
+  }
+
+  /** Admission control needs the lag until the last request has drained. */
+  onApplicationShutdown(): void {
+    this.admission.eventLoopLag.stop();
   }
 }

@@ -50,6 +50,7 @@ export async function runGateway(
     if (stopEvent !== null) await exitBeforeListening(app, stopEvent);
     // An application that closes itself must be able to exit.
     app.getHttpServer().once('close', systemClock.activity.start());
+    process.channel?.unref();
     return app;
   } catch (error) {
     process.stderr.write(`${describeFailure(error)}\n`);
