@@ -21,7 +21,8 @@ async function scene(options = {}) {
     { method: 'GET', path: 'state', description: '', handle: () => ({ usesCassandra: true }) },
     { method: 'POST', path: 'cluster/user-data', description: '', handle: () => ({ name }) },
   ]);
-  const { agent: store } = await cluster.init('a', options);
+  const host = await cluster.init('a', options);
+  const store = host.agent;
   const call = <T>(method: AdminCall['method'], route: string, body?: object, at = 'a1'): Promise<T> =>
     store.call<T>(at, { method, path: route, timeoutMs: 20_000, ...(body && { body }) });
   const invite = (body: object = { write: ['wishes'] }, name = 'shop') =>
@@ -52,7 +53,7 @@ async function scene(options = {}) {
     );
     return agent;
   };
-  return { ...cluster, startGateway, store, call, invite, start, callAs };
+  return { ...cluster, startGateway, host, store, call, invite, start, callAs };
 }
 
 it('a credential is read as people save it, and no error repeats it', () => {
@@ -207,7 +208,19 @@ it('a replica logs that the cluster no longer knows its credential', async () =>
   const created = await invite();
   await start(created);
   store.state.set(change(`credential/${created.id}`, null));
-  await eventually(() => expect(warnings).toEqual([expect.stringContaining('does not know the credential')]));
+  await eventually(() =>
+    expect(warnings).toEqual([expect.stringMatching(/restored from a backup.*does not know the credential/)]),
+  );
+});
+
+it('a replica suggests a new credential only when it has met a cluster that it does not know', async () => {
+  const { invite, start, eventually, warnings, host, init } = await scene();
+  await start(await invite());
+  await host.stop();
+  await eventually(() => expect(warnings).toEqual([expect.stringContaining('ECONNREFUSED')]));
+  expect(warnings[0]).not.toContain('credential');
+  await init('restored', { address: host.agent.options.address });
+  await eventually(() => expect(warnings[1]).toContain('must issue a new credential'));
 });
 
 it("a gateway's audit entries cannot pass for an operator's, or displace them", async () => {

@@ -22,6 +22,8 @@ import { SYNC_TIMEOUT_MS, type SyncContext, waitAtMost } from '../sync/sync-cont
 const REPORT_EVERY_MS = 5_000;
 /** A store node that restarts, or has yet to learn of the credential, fails a few reports. */
 const WARN_AT_FAILURES = 10;
+const CANNOT_REPORT = 'cannot report to a store node; will retry';
+const RESTORE_ADVICE = 'A cluster that was restored from a backup must issue a new credential';
 const LEAVE_TIMEOUT_MS = 500;
 const USER_DATA_TIMEOUT_MS = 30_000;
 
@@ -33,8 +35,8 @@ export class ReplicaReports {
   #turn = 0;
   /** When each store node last responded, by its address. A failure deletes the entry. */
   readonly #reachedAtMs = new Map<string, number>();
-  /** The number of consecutive failures, by address. */
-  readonly #failures = new Map<string, number>();
+  /** The number of consecutive failures that need the same warning, by address. */
+  readonly #failures = new Map<string, { readonly warning: string; readonly count: number }>();
   readonly #inFlight = new Map<string, Promise<unknown>>();
 
   constructor(
@@ -105,17 +107,21 @@ export class ReplicaReports {
       return reply;
     } catch (error) {
       this.#reachedAtMs.delete(placeOf(store));
-      const failures = (this.#failures.get(placeOf(store)) ?? 0) + 1;
-      this.#failures.set(placeOf(store), failures);
-      if (failures === WARN_AT_FAILURES)
-        log.warn(
-          { address: placeOf(store), reason: (error as Error).message },
-          'cannot report to a store node; will retry. A cluster that was restored from a backup must issue a new credential',
-        );
+      const [warning, before] = [this.#warningFor(error), this.#failures.get(placeOf(store))];
+      const count = before?.warning === warning ? before.count + 1 : 1;
+      this.#failures.set(placeOf(store), { warning, count });
+      if (count === WARN_AT_FAILURES) log.warn({ address: placeOf(store), reason: (error as Error).message }, warning);
       if (error instanceof TriptychError && error.reasonCode === 'revoked')
         state.set(change(`removed/${client.key}`, { name, role: 'application' }));
       throw error;
     }
+  }
+
+  /** A restored cluster has new keys and no credentials. While any node still accepts this replica, the cause is another. */
+  #warningFor(error: unknown): string {
+    const isUnknown =
+      error instanceof NoResponse ? error.kind === 'untrusted' : (error as TriptychError).reasonCode === 'join-token-unknown';
+    return isUnknown && this.#reachedAtMs.size === 0 ? `${CANNOT_REPORT}. ${RESTORE_ADVICE}` : CANNOT_REPORT;
   }
 
   /** Begins with the node that responded last, and tries another only if the call was not received. */

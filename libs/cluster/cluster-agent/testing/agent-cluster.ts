@@ -45,7 +45,7 @@ export function agentCluster(routes: (agent: StoreAgent) => AdminRoute[] = () =>
   const log = {
     info() {},
     error: ({ err }: { err: unknown }) => console.error(err),
-    warn: (fields: object) => void warnings.push(JSON.stringify(fields)),
+    warn: (fields: object, message: string) => void warnings.push(`${message} ${JSON.stringify(fields)}`),
   };
   const running: TestProcess[] = [];
   onTestFinished(async () => {
