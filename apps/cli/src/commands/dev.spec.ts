@@ -15,6 +15,8 @@ it('says what a directory lacks before it starts a cluster', async () => {
   expect(await triptych(['dev', '--port', '0'])).toEqual(failure(1, 'has no nest-cli.json'));
   writeFileSync(path.join(project, 'nest-cli.json'), '{}');
   expect(await triptych(['dev', '--port', '0'])).toEqual(failure(1, 'run npm install'));
+  writeFileSync(path.join(project, '.pnp.cjs'), '');
+  expect(await triptych(['dev', '--port', '0'])).toEqual(failure(1, 'nodeLinker node-modules'));
   expect(await triptych(['start', '--port', '0', '--gateway', 'dist/main.js'])).toEqual(
     failure(2, 'build the application first'),
   );

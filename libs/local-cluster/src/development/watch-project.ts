@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs';
 import { findPackageJSON } from 'node:module';
 import path from 'node:path';
 import { CommandError, shellQuoted } from '@app/terminal';
+import { requireNodeModules } from '../require-node-modules.js';
 import type { ProjectTools } from './project-tools.js';
 
 const COMPILED = /^--enable-source-maps (.+?)(?:\.js)?$/;
@@ -54,6 +55,7 @@ function nestCliOf(directory: string): string {
   try {
     return path.join(findPackageJSON('@nestjs/cli', configuration)!, '../bin/nest.js');
   } catch (cause) {
+    requireNodeModules(directory);
     throw new CommandError('@nestjs/cli is not installed in this project: run npm install', { cause });
   }
 }

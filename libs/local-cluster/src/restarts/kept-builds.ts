@@ -16,6 +16,7 @@ import type { BuildsRecord, ClusterRecord } from '@app/cluster-admin';
 import { buildsAtStart } from './upgrade.js';
 import { CommandError } from '@app/terminal';
 import { type Entries, entriesIn } from '../supervisor/entries.js';
+import { requireNodeModules } from '../require-node-modules.js';
 
 const { cassandra: CASSANDRA, ...OWN_PROGRAMS } = entriesIn('apps');
 const PROGRAMS = Object.values(OWN_PROGRAMS);
@@ -71,6 +72,7 @@ export class KeptBuilds {
       fs.rmSync(this.#pathOf(release), { recursive: true, force: true });
       fs.renameSync(copy, this.#pathOf(release));
     } catch (error) {
+      requireNodeModules();
       throw new CommandError(`the build cannot be copied into ${this.directory}: ${(error as Error).message}`, { cause: error });
     }
     return release;
