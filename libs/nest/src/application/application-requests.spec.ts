@@ -178,6 +178,42 @@ describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name
     await http.get('/anonymous').expect(403);
   });
 
+  it.each([
+    [42, '42'],
+    [2n ** 60n, '1152921504606846976'],
+    [{ toHexString: () => '507f1f77bcf86cd799439011' }, '507f1f77bcf86cd799439011'],
+  ])('principalOf can name a user and a profile by the id of a database (%#)', async (id, user) => {
+    const principalOf = ({ headers }: any): any =>
+      headers.from ? { kind: 'device', name: 'parent', profiles: [id] } : { kind: 'device', name: id };
+    const { http } = await application(new Adapter(), { principalOf });
+    await http.put(`/${user}/emma`).expect(200);
+    await http.get(`/${user}`).set('From', 'parent').expect(200, ['emma']);
+    await http.get('/ann').expect(403);
+  });
+
+  it('a result of principalOf that is not a principal grants no access, and the log names the cause', async () => {
+    let result: unknown;
+    const error = vi.fn<(...parts: unknown[]) => void>();
+    const { http } = await application(new Adapter(), { principalOf: () => result as never }, (app) =>
+      app.useLogger({ log() {}, warn() {}, error }),
+    );
+    for (result of [null, '', false, 0]) await http.get('/ann').expect(403);
+    for (const [given, cause] of [
+      [Promise.resolve({ kind: 'device', name: 'bob' }), 'promise'],
+      ['bob', 'kind'],
+      [{ kind: 'user', name: 'bob' }, 'kind'],
+      [{ kind: 'device' }, 'name'],
+      [{ kind: 'device', name: { id: 1 } }, 'name'],
+      [{ kind: 'device', name: 2 ** 60 }, 'name'],
+      [{ kind: 'device', name: 'bob', profiles: 'joanna' }, 'profiles'],
+    ] as const) {
+      result = given;
+      error.mockClear();
+      await http.get('/ann').expect(500);
+      expect(String(error.mock.calls)).toMatch(new RegExp(`principalOf.*${cause}`));
+    }
+  });
+
   it('with enableCors, a browser can read the tokens', async () => {
     const { http } = await application(new Adapter(), {}, (app) => app.enableCors({ exposedHeaders: ['Link'] }));
     const { headers } = await http.get('/ann').set('Origin', 'https://shop.example');

@@ -8,7 +8,7 @@ import { TriptychError } from '@app/contracts';
 import { type TraceIdOf, traceIds } from '@app/http';
 import type { SealSecret } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
-import { ANYONE, NOBODY } from '../access/caller.js';
+import { ANYONE } from '../access/caller.js';
 import { RouteAccess } from '../access/route-access.js';
 import { RequestCounters, type RouteCounter } from '../admin/request-counters.js';
 import { SECRETS } from '../configuration/gateway-options.js';
@@ -29,6 +29,7 @@ import { ProtectedServices } from '../services/protected-services.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
 import { CLOCK, RANDOM } from '../tokens.js';
+import { givenPrincipal } from './given-principal.js';
 import { routeLongIds } from './long-ids.js';
 import { OperationInterceptor, withProblem } from './operation.interceptor.js';
 
@@ -88,7 +89,7 @@ export class ApplicationRequests implements RequestHost {
       (exchange.isWrite ? this.writes.readExpiry(exchange) : undefined);
     if (error !== undefined) throw error;
     const { principalOf } = this.options;
-    if (principalOf !== undefined) exchange.caller = { ...ANYONE, principal: principalOf(request) ?? NOBODY };
+    if (principalOf !== undefined) exchange.caller = { ...ANYONE, principal: givenPrincipal(principalOf(request)) };
     const context = this.contexts.create(exchange, request);
     this.counters.follow(exchange.response).route = this.#counter;
     return context;

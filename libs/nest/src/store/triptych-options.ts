@@ -33,8 +33,8 @@ export interface TriptychModuleOptions {
   readonly secretFile?: string | undefined;
   /**
    * Returns the caller of a request, or undefined if the caller is anonymous. It receives the request object of Express or
-   * Fastify when the request's context is first needed, which for `@Context()` is after the guards. Default: all callers are
-   * anonymous.
+   * Fastify when the request's context is first needed, which for `@Context()` is after the guards. An id that is an integer or
+   * an ObjectId is converted to a string. Default: all callers are anonymous.
    */
   readonly principalOf?: (request: any) => Principal | undefined;
   /** Default: Nest's logger. */
