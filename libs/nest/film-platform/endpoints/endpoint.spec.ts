@@ -291,3 +291,8 @@ describe('an endpoint', () => {
     expect(state).toMatchObject({ extraLoad: { calls: 1, retries: 0 }, filmLookups: { batches: 0 } });
   });
 });
+
+it('a path schema of another library is named as the reason why an endpoint is rejected', () => {
+  const inputs = { path: { '~standard': { vendor: 'valibot' } } as never };
+  expect(() => defineEndpoint({ ...greeting, inputs })).toThrow('must be a z.object of Zod 4');
+});

@@ -56,6 +56,10 @@ export function defineEndpoint<const I extends EndpointInputs, O>(endpoint: Endp
     .split('/')
     .filter((part) => part.startsWith(':'))
     .map((part) => part.slice(1));
+  assert(
+    named.length === 0 || inputs.path === undefined || 'shape' in inputs.path,
+    `the path schema of ${path} must be a z.object of Zod 4`,
+  );
   const taken = Object.keys(inputs.path?.shape ?? {});
   assert(!path.startsWith('/'), `the path of an endpoint must not start with a slash: ${path}`);
   assert(

@@ -69,7 +69,7 @@ export class ApplicationModule implements NestModule, OnModuleInit {
     // Unlike a gateway, the application keeps running, because it may have other work.
     agent?.expelled$.subscribe((reason) => log.error({ reason }, 'this process can no longer use the cluster'));
     // An application usually builds its OpenAPI document before it is initialized.
-    describeForSwagger(controllersIn(modules), log);
+    describeForSwagger(controllersIn(modules));
   }
 
   /** Nest calls this method in an HTTP application, just before it registers the routes. */

@@ -13,6 +13,7 @@ import {
   RETRY_TOKEN_HEADER,
   SESSION_TOKEN_HEADER,
 } from './documented-headers.js';
+import { asZodField } from './json-schema.js';
 
 export interface DocumentedRoute extends OperationOptions {
   readonly method: string;
@@ -132,7 +133,9 @@ function inputOf(operation: OperationHandler, place: keyof typeof PARAMETER_TYPE
   const whole = parameters.find(({ data, schema }) => data === undefined && schema !== undefined);
   if (whole !== undefined) return whole.schema;
   const unchecked = place === 'body' ? z.unknown() : place === 'path' ? z.string() : z.string().optional();
-  const named = parameters.flatMap(({ data, schema = unchecked }) => (data === undefined ? [] : [[data, schema] as const]));
+  const named = parameters.flatMap(({ data, schema = unchecked }) =>
+    data === undefined ? [] : [[data, asZodField(schema)] as const],
+  );
   return named.length === 0 ? undefined : z.object(Object.fromEntries(named));
 }
 
@@ -140,7 +143,9 @@ function inputOf(operation: OperationHandler, place: keyof typeof PARAMETER_TYPE
 function pathOf(operation: OperationHandler, url: string): z.ZodType | undefined {
   const { shape = {} } = (inputOf(operation, 'path') ?? {}) as Partial<z.ZodObject>;
   const names = [...url.matchAll(/:(\w+)/g)].map(([, name]) => name!);
-  return names.length === 0 ? undefined : z.object(Object.fromEntries(names.map((name) => [name, shape[name] ?? z.string()])));
+  return names.length === 0
+    ? undefined
+    : z.object(Object.fromEntries(names.map((name) => [name, asZodField(shape[name] ?? z.string())])));
 }
 
 /** Turns `BecauseYouLikedController` into `because-you-liked`. */

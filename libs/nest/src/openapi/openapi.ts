@@ -13,6 +13,7 @@ import {
   WRITE_EXPIRES_HEADER,
 } from './documented-headers.js';
 import { type DocumentedRoute, templateOf } from './documented-route.js';
+import { convertSchema, isRequired } from './json-schema.js';
 import { errorResponsesOf, PROBLEM_REFERENCE, PROBLEM_SCHEMA } from './openapi-errors.js';
 
 type Schemas = Record<string, SchemaObject>;
@@ -78,10 +79,7 @@ function operationOf(route: DocumentedRoute, isTagged: boolean, schemas: Schemas
       ...(isSafeMethod(method) ? [] : [WRITE_EXPIRES_HEADER, ...(isTagged ? CONDITION_HEADERS : [])]),
     ],
     ...(body && {
-      requestBody: {
-        required: !body.safeParse(undefined).success,
-        content: { 'application/json': { schema: schemaOf(body, 'input', schemas) } },
-      },
+      requestBody: { required: isRequired(body), content: { 'application/json': { schema: schemaOf(body, 'input', schemas) } } },
     }),
     responses: { ...(isCached ? { [status]: validated, 304: unchanged } : { [status]: success }), ...errorResponsesOf(route) },
   };
@@ -142,9 +140,9 @@ function parametersOf(fields: ZodType, place: 'path' | 'query', schemas: Schemas
 
 /** Converts a zod schema to OpenAPI. Any schemas that have an id are added to `schemas`. */
 function schemaOf(schema: ZodType, direction: 'input' | 'output', schemas: Schemas): SchemaObject {
-  const { definitions, ...own } = schema['~standard'].jsonSchema[direction]({ target: 'openapi-3.0' });
-  Object.assign(schemas, definitions);
-  return own;
+  const converted = convertSchema(schema, direction);
+  Object.assign(schemas, converted?.components);
+  return converted?.schema ?? {};
 }
 
 /**

@@ -1,12 +1,14 @@
 /** Serves Swagger UI at /docs, and the OpenAPI description at /docs/json. */
 import path from 'node:path';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { type OpenAPIObject, type OperationObject, SwaggerModule } from '@nestjs/swagger';
+import { type OpenAPIObject, type OperationObject, type SwaggerDocumentOptions, SwaggerModule } from '@nestjs/swagger';
 import type { FastifyInstance, RouteOptions } from 'fastify';
+import type { ZodType } from 'zod';
 import { servesRows } from '../access/route-access.js';
 import type { DocsOptions } from '../configuration/gateway-options.js';
 import { buildDirectory } from '../configuration/package-files.js';
 import { documentedRoute, plainRoute, templateOf } from './documented-route.js';
+import { convertSchema } from './json-schema.js';
 import { describe } from './openapi.js';
 import { withDecorators } from './swagger-decorators.js';
 
@@ -28,6 +30,10 @@ export function serveDocs(app: NestFastifyApplication, hasAccessControl: boolean
   SwaggerModule.setup('docs', app, document, { jsonDocumentUrl: 'docs/json', raw: ['json'], ui, ...pages });
 }
 
+/** Without a result, Swagger would call the schema's own converter, which may throw. If there is none, it uses the parameter's type. */
+const standardSchemaConverter: SwaggerDocumentOptions['standardSchemaConverter'] = (schema, { schemaType }) =>
+  convertSchema(schema, schemaType) ?? ('jsonSchema' in (schema as ZodType)['~standard'] ? { schema: {} } : undefined);
+
 function documentOf(
   app: NestFastifyApplication,
   routes: readonly RouteOptions[],
@@ -35,9 +41,13 @@ function documentOf(
   hasAccessControl: boolean,
 ): OpenAPIObject {
   const base = { openapi: '3.0.3', info };
-  const swagger = SwaggerModule.createDocument(app, base);
+  const swagger = SwaggerModule.createDocument(app, base, { standardSchemaConverter });
   // `@Operation` has its own default names, so its routes take only the names that a decorator gives.
-  const unnamed = SwaggerModule.createDocument(app, base, { operationIdFactory: () => '', autoTagControllers: false });
+  const unnamed = SwaggerModule.createDocument(app, base, {
+    standardSchemaConverter,
+    operationIdFactory: () => '',
+    autoTagControllers: false,
+  });
   const declared = routes.flatMap((route) => documentedRoute(route) ?? []);
   const plain = operationsIn(swagger).flatMap(({ url, method }) => {
     const isAt = (route: Pick<RouteOptions, 'url'> & { readonly method: string | string[] }): boolean =>

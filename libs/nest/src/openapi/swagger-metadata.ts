@@ -8,7 +8,6 @@ import { PROBLEM_JSON } from '@app/http';
 import { servesRows } from '../access/route-access.js';
 import { PATH, routesOf } from '../http/controller-routes.js';
 import { operationOf } from '../request/operation.js';
-import type { Log } from '../tokens.js';
 import { documentedRoute, templateOf } from './documented-route.js';
 import { describe } from './openapi.js';
 
@@ -16,17 +15,9 @@ import { describe } from './openapi.js';
 const SCHEMA_PREFIX = 'Triptych';
 const MODELS = 'swagger/apiExtraModels';
 
-export function describeForSwagger(controllers: readonly Type[], log: Log): void {
-  for (const controller of controllers) {
-    if (!servesRows(controller) || Reflect.hasMetadata(MODELS, controller)) continue;
-    try {
-      annotate(controller);
-    } catch (error) {
-      // The input of a value schema may have no JSON Schema, and the list works without one.
-      Reflect.defineMetadata('swagger/apiExcludeController', [true], controller);
-      log.warn({ controller: controller.name, reason: (error as Error).message }, 'these routes cannot be described in OpenAPI');
-    }
-  }
+export function describeForSwagger(controllers: readonly Type[]): void {
+  for (const controller of controllers)
+    if (servesRows(controller) && !Reflect.hasMetadata(MODELS, controller)) annotate(controller);
 }
 
 function annotate(controller: Type): void {

@@ -2,7 +2,7 @@
 import type { Observable } from 'rxjs';
 import type { z } from 'zod';
 import type { Served } from '@app/circuit';
-import type { CallContext } from '@app/contracts';
+import { assert, type CallContext } from '@app/contracts';
 import type { ServiceCall } from '../service.js';
 import type { MethodDeclaration, MethodKind, WithFallback } from './method-declaration.js';
 import type { ServicePolicy } from './service-policy.js';
@@ -85,7 +85,10 @@ export function defineService(name: string, methods: object, policy?: ServicePol
   const details: Record<string, MethodDeclaration> = {};
   for (const [key, method] of Object.entries(methods) as [string, MethodKind | MethodDeclaration][]) {
     kinds[key] = typeof method === 'string' ? method : method.kind;
-    if (typeof method !== 'string') details[key] = method;
+    if (typeof method === 'string') continue;
+    details[key] = method;
+    for (const part of ['request', 'reply'] as const)
+      assert(!method[part] || 'safeParse' in method[part], `the ${part} of ${name}.${key} needs a schema of Zod 4`);
   }
   return { name, methods: kinds, details, ...(policy && { policy }) };
 }

@@ -49,8 +49,8 @@ const Lookup = z.looseObject({
  * Declares a list that every user or group has. `storedAs` or the name, the kind and `shared` identify the stored data, so changing
  * any of them starts an empty list.
  * @param name 1 to 40 characters of a-z, 0-9 and -, starting with a letter
- * @throws InvariantViolation if the name is malformed or built in, if a map has no value schema, if the schema's output is not
- *   JSON, or if a limit is out of range
+ * @throws InvariantViolation if the name is malformed or built in, if a map has no value schema, if the schema is not from
+ *   Zod 4 or its output is not JSON, or if a limit is out of range
  */
 export function defineList(
   name: string,
@@ -112,6 +112,11 @@ function requireJsonOutput(name: string, value: z.ZodType): void {
   try {
     z.toJSONSchema(value);
   } catch (error) {
+    // The conversion visits every part of the schema, and reads fields that only Zod 4 has.
+    assert(
+      !(error instanceof TypeError),
+      `the value of the list ${name} needs a schema whose parts are all from Zod 4: run npm install zod@4 (${(error as Error).message})`,
+    );
     assert(
       false,
       `the values of the list ${name} are stored as JSON, so their schema must describe JSON: ${(error as Error).message}`,

@@ -1,6 +1,7 @@
 import { type Observable, throwError } from 'rxjs';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
+import { z as z3 } from 'zod/v3';
 import { TriptychError } from '@app/contracts';
 import type { ListStore, WriteFailure } from '@app/list-store';
 import { FakeServices, type Outcome } from '../testing/fake-services.js';
@@ -33,6 +34,13 @@ describe('defineList', () => {
     'rejects values that are not JSON (%#)',
     (value) => {
       expect(() => defineList('odd', { kind: 'map', value: value as z.ZodType })).toThrow('their schema must describe JSON');
+    },
+  );
+
+  it.each([z3.object({ count: z3.number() }), z.object({ count: z3.number() as never }), { '~standard': { vendor: 'valibot' } }])(
+    'asks for Zod 4 if the schema is from another library (%#)',
+    (value) => {
+      expect(() => defineList('odd', { kind: 'map', value: value as z.ZodType })).toThrow(/list odd.*Zod 4/);
     },
   );
 
