@@ -293,6 +293,6 @@ describe('an endpoint', () => {
 });
 
 it('a path schema of another library is named as the reason why an endpoint is rejected', () => {
-  const inputs = { path: { '~standard': { vendor: 'valibot' } } as never };
+  const inputs = { ...greeting.inputs, path: { '~standard': { vendor: 'valibot' } } as never };
   expect(() => defineEndpoint({ ...greeting, inputs })).toThrow('must be a z.object of Zod 4');
 });
