@@ -76,6 +76,8 @@ export interface Merge {
   /** The item after the change. */
   readonly item: Item;
   readonly fields: readonly FieldChange[];
+  /** With `keep`: the earlier fields that were written, as opposed to the defaults of a creation. */
+  readonly carried?: readonly FieldChange[];
   /** The write timestamp of the entries; at most the stamp of the mutation. */
   readonly generation: number;
 }

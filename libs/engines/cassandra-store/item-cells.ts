@@ -4,13 +4,14 @@
  *
  *     u:NAME            a field that an update wrote
  *     c:NAME            a field that the creation of the item wrote
+ *     k=NAME            a field that a refresh kept, which applies to the fallback, whichever write that comes from
  *     value, position   the fallback, which is used while the column of that name is null
  *
  * An entry has two times. Its write timestamp, the generation, decides which sets and removals outdate it (plan-update.ts). Its stamp
  * orders the updates. The stamp comes first in the entry's text, because Cassandra keeps the greater value if timestamps are equal.
  * A creation has keys of its own, because its generation may exceed that of a later update.
  */
-import { withFields } from '@app/contracts';
+import { type FieldChange, fieldsOfValue, withFields } from '@app/contracts';
 import type { ItemCells, Merge, StoredItem } from './cells.js';
 import { lastPosition } from './position.js';
 
@@ -28,9 +29,10 @@ const FALLBACK_VALUE = 'value';
 const STAMP_DIGITS = String(Number.MAX_SAFE_INTEGER).length;
 
 /** Returns the entries that a change writes. */
-export function entriesOf({ item, fields, generation, role }: Merge, stamp: number): Record<string, string> {
+export function entriesOf({ item, fields, carried = [], generation, role }: Merge, stamp: number): Record<string, string> {
   const times = `${String(stamp).padStart(STAMP_DIGITS, '0')} ${generation} ${item.writtenAtMs} `;
   const entries = fields.map(({ name, json }) => [`${role === 'create' ? 'c' : 'u'}:${name}`, times + (json ?? '')]);
+  entries.push(...carried.map(({ name, json }) => [`k=${name}`, times + (json ?? '')]));
   if (role !== 'update')
     entries.push(
       [FALLBACK_VALUE, times + Buffer.from(item.value).toString('base64')],
@@ -70,7 +72,10 @@ export function storedItem(item: string, cells: ItemCells): StoredItem | null {
   const fallback = entries.find(({ key }) => key === FALLBACK_VALUE);
   const base = value?.value ?? (fallback && Buffer.from(fallback.content, 'base64'));
   if (base === undefined) return null;
-  const latest = new Map(entries.filter(({ key }) => key[1] === ':').map(({ key, content }) => [key.slice(2), content || null]));
+  const kept = value ? [] : entries.filter(({ key }) => key[1] === '=');
+  const latest = new Map(
+    [...kept, ...entries.filter(({ key }) => key[1] === ':')].map(({ key, content }) => [key.slice(2), content || null]),
+  );
   const changes = [...latest.keys()].sort().map((name) => ({ name, json: latest.get(name) ?? null }));
   const highest = (time: 'stamp' | 'generation' | 'writtenAtMs', least = 0): number =>
     Math.max(least, ...entries.map((entry) => entry[time]));
@@ -83,6 +88,16 @@ export function storedItem(item: string, cells: ItemCells): StoredItem | null {
     stamp: fallback?.generation ?? value!.stamp,
     updated: { cells, generation: highest('generation', value?.stamp), stamp: highest('stamp', value?.stamp) },
   };
+}
+
+/** Returns the fields of an item that somebody has written. The others are the defaults of a creation. */
+export function writtenFields({ value, updated }: StoredItem): FieldChange[] {
+  const shown = fieldsOfValue(value);
+  if (updated === undefined || updated.cells.value !== null) return shown;
+  const keys = Object.keys(updated.cells.fields ?? {}).filter((key) => key[1] === ':' || key[1] === '=');
+  return [...new Set(keys.map((key) => key.slice(2)))].map(
+    (name) => shown.find((field) => field.name === name) ?? { name, json: null },
+  );
 }
 
 /** Returns the lowest stamp of a tombstone that deletes the item's value and all its fields. */

@@ -1,3 +1,4 @@
+import { forkJoin, map } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ListStoreDriver, objectIn, setOf, updateOf, upsertOf } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
@@ -95,6 +96,35 @@ describe('in a list with limits', () => {
     evictAll();
     right.answer(right.write('rice', operation, pending));
     expect(rice()).toMatchObject({ a: 1 });
+  });
+
+  it.each([
+    ['set', setOf({ quantity: 5 })],
+    ['upserted', upsertOf({ quantity: 5 }, {})],
+  ])("a field that was %s wins over the defaults of another datacenter's upsert", (_, first) => {
+    const clock = new SimClock();
+    const [here, there, merged] = [new MemoryCells(), new MemoryCells(), new MemoryCells()];
+    let isCut = false;
+    const datacenter = (own: MemoryCells, other: MemoryCells): ListStoreDriver => {
+      const cells: MemoryCells = Object.create(own);
+      for (const method of ['readRow', 'readItems', 'readPlaces'] as const)
+        Object.assign(cells, { [method]: own[method].bind(own) });
+      cells.write = (...call) =>
+        forkJoin([own, merged, ...(isCut ? [] : [other])].map((one) => one.write(...call))).pipe(map(([reply]) => reply!));
+      const store = new CassandraListStore({ cells, clock, random: new SeededRandom(1) });
+      const list = new ListStoreDriver({ store, clock, loseNextReply() {}, forgetSteps() {} }, []);
+      list.options.refreshAtMs = clock.wallMs();
+      return Object.assign(list, { table: 'user-maps' });
+    };
+    const [a, b] = [datacenter(here, there), datacenter(there, here)];
+    a.answer(a.write('tea', first));
+    isCut = true;
+    a.answer(a.write('tea', updateOf({ note: 1 })));
+    const { items, seen } = b.answer(b.page({ limit: 9 }));
+    b.answer(b.evict(items, seen));
+    b.answer(b.write('tea', upsertOf({ isGift: true }, { quantity: 1 })));
+    b.answer(b.write('tea', updateOf({ wrapped: true })));
+    expect(objectIn(datacenter(merged, merged).found('tea'))).toEqual({ quantity: 5, note: 1, isGift: true, wrapped: true });
   });
 
   it('an update does not survive a concurrent removal', () => {

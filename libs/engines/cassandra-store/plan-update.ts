@@ -5,7 +5,7 @@
  */
 import { checkUpdate, type Operation, TriptychError } from '@app/contracts';
 import type { Merge, StoredItem } from './cells.js';
-import { entriesOf, generationOf, storedItem } from './item-cells.js';
+import { entriesOf, generationOf, storedItem, writtenFields } from './item-cells.js';
 import type { PlannedWrite, WriteInputs } from './write-plan.js';
 
 /** Limits the entries of an item, because a deleted field keeps its entry until the next set. */
@@ -33,7 +33,8 @@ export function planUpdate(
   // A refresh must outlive an eviction, and an upsert must outlive a removal of the session that has not arrived yet.
   const keeps = refreshAtMs !== undefined || (defaults !== undefined && found.stamp <= overrides);
   const raised = Math.max(generation + 1, refreshAtMs === undefined ? 0 : stamp - REFRESH_LAG_US);
-  const written: Merge = { ...change, item: result, ...(keeps && { role: 'keep', generation: raised }) };
+  const carried = writtenFields(found).filter((field) => !fields.some(({ name }) => name === field.name));
+  const written: Merge = { ...change, item: result, ...(keeps && { role: 'keep', generation: raised, carried }) };
   return { mutation: { stamp, head: { stamp, itemCount: null }, changes: [written] }, result };
 }
 

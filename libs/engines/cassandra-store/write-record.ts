@@ -3,7 +3,7 @@
  * change and its stamp (write timestamp). The item itself is in the token's `result`. A retry reuses the stamp, which makes the
  * retry idempotent.
  */
-import { TriptychError } from '@app/contracts';
+import { fieldsOfValue, TriptychError } from '@app/contracts';
 import type { PendingWrite } from '@app/list-store';
 import type { Change, Mutation } from './cells.js';
 
@@ -60,7 +60,9 @@ function changesOf({ item, operation, result }: PendingWrite, { kind, generation
   const place: Change = { kind: 'place', place: { item, position: result.position } };
   if (kind === 'place') return [place];
   const merge = { kind: 'merge', role: kind, item: result, generation } as const;
-  return operation.kind === 'update' ? [{ ...merge, fields: operation.fields }] : [{ ...merge, fields: [] }, place];
+  if (operation.kind !== 'update') return [{ ...merge, fields: [] }, place];
+  // The token does not tell written fields from defaults, so a retry keeps both.
+  return [{ ...merge, fields: operation.fields, ...(kind === 'keep' && { carried: fieldsOfValue(result.value) }) }];
 }
 
 /** @throws TriptychError RETRY_TOKEN_INVALID */

@@ -1,5 +1,5 @@
 /** The dates of items in lists with limits, and the updates that refresh them (libs/services/retention/README.md). */
-import type { FieldChange } from '@app/contracts';
+import { type FieldChange, fieldsOfValue } from '@app/contracts';
 import { distinctDots, isAmong, type Dot } from '../causality/dot.js';
 import { physicalMs, readingAt } from '../causality/hybrid-logical-clock.js';
 import { hasSeen, type RowKnowledge, type ShownItem } from './causal-map.js';
@@ -9,6 +9,8 @@ import { followedBy } from './superseded-dots.js';
 
 /** A write that never arrives would otherwise be passed on by every later refresh. */
 const INHERITED_MAX = 32;
+/** More would not fit in a delta. A value begins with the fields that its schema names, and only those have defaults. */
+const SET_FIELDS_MAX = 100;
 
 /** A move does not count, because it is dated by the clock of one node. Neither does a removal. */
 const lastWriteOf = (deltas: readonly Delta[]): number =>
@@ -46,7 +48,12 @@ export function refreshingUpdate(
   const replaced = versions.filter(isCreation).filter(({ dot }) => !isNeeded(dot));
   const inherited = replaced.flatMap(followedBy).filter((dot) => !hasSeen(row, dot));
   const follows = distinctDots([...inherited.slice(-INHERITED_MAX), ...pending, cell.dot]);
-  const carried = fieldsOn(cell, versions)
+  const updated = fieldsOn(cell, versions);
+  // The defaults of a concurrent creation may be shown instead of this one's, so a value that was set must be carried as fields.
+  const set = (isCreation(cell) ? [] : fieldsOfValue(cell.version.value).slice(0, SET_FIELDS_MAX))
+    .filter((field) => !updated.some(({ name }) => name === field.name))
+    .map((field) => ({ ...field, dot: cell.dot, hlc: cell.hlc }));
+  const carried = [...set, ...updated]
     .filter((field) => !changes.some(({ name }) => name === field.name))
     .map((field) => ({ ...field, bases: [stamp.dot, cell.dot] }));
   const creation = { fields: changes, follows, ...(carried.length > 0 && { carried }) };
