@@ -178,7 +178,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'small-file-read-in-one-turn',
     breaks: 'S14: a checkpoint is read in pieces, measured by uncompressed size',
     file: 'libs/store/src/node/storage/checkpoint-file.ts',
-    find: '      if (stepBytes < STEP_BYTES) continue;\n',
+    find: '      if (stepBytes < knob(STEP_BYTES)) continue;\n',
     replace: '      if (stepBytes > 0) continue;\n',
     foundBy: 'libs/store/src/node/storage/checkpoint-file.spec.ts',
   },

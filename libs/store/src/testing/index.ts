@@ -10,3 +10,4 @@ export { INLINE_ROW_BYTES } from '../core/row/inline-items.js';
 export { NOTHING_KNOWN } from '../core/row/causal-map.js';
 export { ProcessClock } from './process-clock.js';
 export { encoded, extremeOf } from './extremes.js';
+export { withKnobs } from '../core/knob.js';

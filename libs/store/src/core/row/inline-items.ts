@@ -13,6 +13,7 @@ import { Buffer } from 'node:buffer';
 import { type Item, TriptychError } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
+import { knob } from '../knob.js';
 import { asItem, showItem, type SiblingRule } from './causal-map.js';
 import { isCell, type LiveDelta } from './delta.js';
 import { decodeVersions, encodeVersions } from './item-record.js';
@@ -83,7 +84,7 @@ export class InlineItems {
 
   /** Like `versions` for each item. The cost of many lookups is bounded by the row, which is decoded once. */
   versionsOfAll(items: readonly string[]): (readonly LiveDelta[])[] {
-    if (items.length <= SEARCHED_MAX) return items.map((item) => this.versions(item));
+    if (items.length <= knob(SEARCHED_MAX)) return items.map((item) => this.versions(item));
     const all = this.all();
     return items.map((item) => all.get(item) ?? NO_VERSIONS);
   }

@@ -7,6 +7,7 @@
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
+import { knob } from '../knob.js';
 import type { ShownItem } from './causal-map.js';
 import {
   decodeCreation,
@@ -126,7 +127,7 @@ export function encodeOrderEntry({ value, hlc }: ShownItem): Uint8Array {
   const writer = new ByteWriter();
   writer.u8(ENTRY_FORMAT);
   writer.varint(hlc);
-  if (value.length <= INLINE_VALUE_BYTES) {
+  if (value.length <= knob(INLINE_VALUE_BYTES)) {
     writer.u8(1);
     writer.bytes(value);
   } else writer.u8(0);

@@ -5,6 +5,7 @@
 import type { TimeCut } from '../../core/backup/time-cut.js';
 import { ByteWriter } from '../../core/codec/byte-writer.js';
 import type { Mutation } from '../../core/codec/log-record.js';
+import { knob } from '../../core/knob.js';
 import type { OrderedTable } from '../../ports/ordered-table.js';
 import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 import { readCheckpoint, type CheckpointFiles } from '../storage/checkpoint-file.js';
@@ -79,10 +80,10 @@ export function* recordsOf(table: Pick<OrderedTable, 'scan'>): Generator<SealedR
     const copies = new ByteWriter(PAGE_BYTES + PAGE_BYTES / 16);
     table.scan({ start, end: END_OF_KEYS }, (key, value) => {
       page.push({ key: copies.kept(key), value: copies.kept(value) });
-      return copies.length < PAGE_BYTES;
+      return copies.length < knob(PAGE_BYTES, 1_024);
     });
     yield* page;
-    if (copies.length < PAGE_BYTES) return;
+    if (copies.length < knob(PAGE_BYTES, 1_024)) return;
     start = Buffer.concat([page.at(-1)!.key, Buffer.of(0)]);
   }
 }

@@ -8,6 +8,7 @@
 import type { Subscription } from 'rxjs';
 import { assert, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
+import { knob } from '../../core/knob.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { firstTokenOfSlot, SLOT_COUNT, slotOf } from '../../core/ring/token-allocator.js';
 import { tokenOf } from '../../core/ring/token.js';
@@ -109,8 +110,8 @@ export class RowRelease {
       if (own[slot] === 1) continue;
       if (ranges++ === RANGES_AT_ONCE) return { keys, next: slot };
       const start = typeof from !== 'number' && slot === fromSlot ? from : firstTokenOfSlot(slot);
-      rows.rowsByToken(start, firstTokenOfSlot(end), (key) => keys.push(key) < ROWS_AT_ONCE);
-      if (keys.length === ROWS_AT_ONCE) return { keys, next: keys.at(-1)! };
+      rows.rowsByToken(start, firstTokenOfSlot(end), (key) => keys.push(key) < knob(ROWS_AT_ONCE, 2));
+      if (keys.length === knob(ROWS_AT_ONCE, 2)) return { keys, next: keys.at(-1)! };
     }
     return { keys, next: null };
   }

@@ -9,6 +9,7 @@
 import { Subscription } from 'rxjs';
 import { assert, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
+import { knob } from '../../core/knob.js';
 import { encodeShipment } from '../../core/regions/shipment.js';
 import type { LinkedRegion } from './linked-region.js';
 
@@ -79,7 +80,7 @@ export class Outbox {
    */
   add(key: RowKey, bytes: Uint8Array, lane: number): void {
     const counts = this.#counts;
-    if (counts.outboxBytes + sizeOf(bytes) > OUTBOX_BYTES) return void counts.droppedWrites++;
+    if (counts.outboxBytes + sizeOf(bytes) > knob(OUTBOX_BYTES, 1_024)) return void counts.droppedWrites++;
     counts.outboxWrites++;
     counts.outboxBytes += sizeOf(bytes);
     const queuedCount = this.#queue.push({ key, bytes, lane, queuedAtMs: this.clock.monotonicMs(), failures: 0 });
@@ -116,7 +117,8 @@ export class Outbox {
   /** Sends one message to each replica that the next writes are addressed to. */
   #sendBatch(): void {
     let [count, bytes] = [0, 0];
-    while (count < Math.min(this.#queue.length, BATCH_WRITES) && bytes < BATCH_BYTES) bytes += this.#queue[count++]!.bytes.length;
+    while (count < Math.min(this.#queue.length, BATCH_WRITES) && bytes < knob(BATCH_BYTES))
+      bytes += this.#queue[count++]!.bytes.length;
     const messages = Map.groupBy(this.#queue.splice(0, count), (entry) => this.#receiverOf(entry));
     let unsettled = messages.size;
     this.#batchesInFlight++;

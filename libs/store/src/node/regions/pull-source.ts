@@ -5,6 +5,7 @@
 import { TriptychError, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { sipHash128 } from '../../core/codec/sip-hash.js';
+import { knob } from '../../core/knob.js';
 import { decodeLeaves, encodeLeafRows } from '../../core/merkle/leaf-rows.js';
 import { slotOfLeaf } from '../../core/merkle/merkle-tree.js';
 import { answerQuestion, rangeHashes, unpackBits, type RangeHash } from '../../core/regions/range-diff.js';
@@ -93,7 +94,7 @@ export class PullSource {
     const slots = slotMap(leaves.map(slotOfLeaf));
     this.#checkVote(slots);
     const { tree } = this.ports;
-    const page = tree.list(leaves, request.after, null, ROWS_PER_LISTING);
+    const page = tree.list(leaves, request.after, null, knob(ROWS_PER_LISTING));
     const ranges = leaves.map((leaf) => ({ start: leaf, end: leaf + 1 }));
     const isIntact = tree.isComplete(ranges, request.after, page) && this.#isIntact(slots);
     return { kind: 'listed', rows: encodeLeafRows(page.rows), more: page.more, isIntact };
@@ -107,7 +108,7 @@ export class PullSource {
     let byteCount = 0;
     let isIntact = true;
     for (const { key, knowledge } of wanted) {
-      if (byteCount >= PULL_BYTES) break;
+      if (byteCount >= knob(PULL_BYTES)) break;
       let difference = null as Uint8Array | null;
       if (failureOf(() => (difference = this.#difference(key, knowledge, from))) !== undefined) isIntact = false;
       differences.push(difference);

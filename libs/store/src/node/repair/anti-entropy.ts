@@ -11,6 +11,7 @@
  */
 import { assert, type NodeId } from '@app/contracts';
 import { type Cancel, pollTimers, type Random, repeat } from '@app/time';
+import { knob } from '../../core/knob.js';
 import { decodeLeaves, encodeLeafRows } from '../../core/merkle/leaf-rows.js';
 import { answerDiff } from '../../core/merkle/merkle-diff.js';
 import { slotOfLeaf } from '../../core/merkle/merkle-tree.js';
@@ -81,7 +82,10 @@ export class AntiEntropy {
   readonly #counts = { rowsCompared: 0, rowsRepaired: 0, messages: 0, bytes: 0, rounds: 0, equalRounds: 0, failedRounds: 0 };
   readonly #pace: Pace;
   readonly #rowsPerPage = (): number =>
-    Math.min(this.settings.rowsPerPage ?? ROWS_PER_PAGE, this.ports.scheduler.isServing ? ROWS_PER_PAGE_WHILE_SERVING : Infinity);
+    Math.min(
+      this.settings.rowsPerPage ?? knob(ROWS_PER_PAGE),
+      this.ports.scheduler.isServing ? ROWS_PER_PAGE_WHILE_SERVING : Infinity,
+    );
 
   #nextRoundMs: number;
   #exchange: TreeExchange | null = null;

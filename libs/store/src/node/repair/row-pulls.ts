@@ -4,6 +4,7 @@
  * its context comes last, from one snapshot (row model, C7).
  */
 import { assert, type RowKey } from '@app/contracts';
+import { knob } from '../../core/knob.js';
 import { decodeLeafRows, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import { coversKnowledge } from '../../core/row/causal-map.js';
 import { decodeDifference, decodeKnowledge, encodeKnowledge } from '../../core/row/row-difference.js';
@@ -57,7 +58,7 @@ export class RowPulls {
   }
 
   #pullSome(): void {
-    while (this.#waiting.length > 0 && this.#pulling < PULLS_AT_ONCE) {
+    while (this.#waiting.length > 0 && this.#pulling < knob(PULLS_AT_ONCE)) {
       const { delayMs } = this.session;
       if (delayMs > 0) return this.session.after(delayMs, () => this.#pullSome());
       this.#pulling++;

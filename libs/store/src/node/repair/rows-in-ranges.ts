@@ -1,4 +1,5 @@
 import type { RowKey } from '@app/contracts';
+import { knob } from '../../core/knob.js';
 import type { LeafRange } from '../../core/merkle/leaf-ranges.js';
 import { firstTokenOf, leafOf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
@@ -22,9 +23,9 @@ export function* rowsInRanges(
     let from: bigint | RowKey | undefined = after !== null && start <= afterLeaf ? after : firstTokenOf(start);
     while (from !== undefined) {
       const keys: RowKey[] = [];
-      rows.rowsByToken(from, firstTokenOf(end), (key) => keys.push(key) < ROWS_PER_SCAN);
+      rows.rowsByToken(from, firstTokenOf(end), (key) => keys.push(key) < knob(ROWS_PER_SCAN, 2));
       yield* keys;
-      from = keys[ROWS_PER_SCAN - 1];
+      from = keys[knob(ROWS_PER_SCAN, 2) - 1];
     }
   }
 }

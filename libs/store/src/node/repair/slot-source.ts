@@ -3,6 +3,7 @@
  * can restart at any time. Each response says whether the source has a vote in the slots at that moment.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
+import { knob } from '../../core/knob.js';
 import { decodeRanges, encodeLeafHashes, type LeafRange, rangesOfSlots, slotsOfRanges } from '../../core/merkle/leaf-ranges.js';
 import { decodeLeafRows, encodeLeafRows, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import type { SharedTree } from '../../core/merkle/merkle-diff.js';
@@ -84,7 +85,7 @@ export class SlotSource {
     let more = false;
     const ranges = rangesOfSlots(slots);
     for (const key of rowsInRanges(this.ports.rows, ranges, request.after)) {
-      more = listed.length === ROWS_PER_ANSWER;
+      more = listed.length === knob(ROWS_PER_ANSWER);
       if (more) break;
       listed.push(this.ports.rows.listed(key));
     }
@@ -113,7 +114,7 @@ export class SlotSource {
         byteCount += row?.byteCount ?? 0;
         examined.push(row === null ? listed.at(-1)! : rows.listed(key, row.header));
       } else examined.push({ key, digest: theirs });
-      if (examined.length < ROWS_PER_ANSWER * share && byteCount < fullBytes) continue;
+      if (examined.length < knob(ROWS_PER_ANSWER) * share && byteCount < fullBytes) continue;
       last = key;
       break;
     }

@@ -6,6 +6,7 @@
  * receives only the rows that differ. The next page is requested while earlier pages are still being written.
  */
 import { assert, type RowKey } from '@app/contracts';
+import { knob } from '../../core/knob.js';
 import { encodeRanges, type LeafRange } from '../../core/merkle/leaf-ranges.js';
 import { encodeLeafRows } from '../../core/merkle/leaf-rows.js';
 import { leafOf } from '../../core/merkle/merkle-tree.js';
@@ -120,13 +121,13 @@ export class SlotStream {
 
   #nextWindow(): StreamRequestBody {
     const { rows, scheduler } = this.ports;
-    const heldPerWindow = scheduler.isServing ? HELD_PER_WINDOW_WHILE_SERVING : HELD_PER_WINDOW;
+    const heldPerWindow = scheduler.isServing ? HELD_PER_WINDOW_WHILE_SERVING : knob(HELD_PER_WINDOW);
     const candidates = this.#ranges.slice(0, RANGES_PER_WINDOW);
     const held: RowKey[] = [];
     let end = candidates.at(-1)!.end;
     for (const key of rowsInRanges(rows, candidates)) {
       const leaf = leafOf(tokenOf(key.table, key.row));
-      if (leaf >= end || held.length === HELD_MAX) break;
+      if (leaf >= end || held.length === knob(HELD_MAX)) break;
       if (held.push(key) === heldPerWindow) end = leaf + 1;
     }
     const window = candidates.filter(({ start }) => start < end).map((range) => ({ ...range, end: Math.min(range.end, end) }));

@@ -12,6 +12,7 @@
 import type { Subscription } from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
+import { knob } from '../../core/knob.js';
 import { decodeLeafRows, encodeLeaves, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import { MerkleDiff } from '../../core/merkle/merkle-diff.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
@@ -113,7 +114,7 @@ export class TreeExchange {
 
   #nextLeaves(): void {
     if (this.#leaves.length === 0) return this.#descend();
-    this.#listRows(this.#leaves.splice(0, LEAVES_PER_PAGE), null);
+    this.#listRows(this.#leaves.splice(0, knob(LEAVES_PER_PAGE)), null);
   }
 
   #listRows(leaves: readonly number[], after: RowKey | null): void {

@@ -1,6 +1,7 @@
 /** Stores hints on disk in one size-limited queue per target. Only totals are kept in memory; records are read in pages. */
 import { assert, type NodeId, type RowKey } from '@app/contracts';
 import { decodeHint, encodeHint, hintKey, hintRange, hlcOf, targetOf, type Hint } from '../../core/hints/hint-record.js';
+import { knob } from '../../core/knob.js';
 import type { Delta } from '../../core/row/delta.js';
 import { MAX_VALUE_BYTES, type Mutation, type StorageEngine } from '../../ports/storage-engine.js';
 import { rowId } from '../rows/row-records.js';
@@ -115,9 +116,9 @@ export class HintQueue {
     this.engine.scan(range, (recordKey, value) => {
       this.#count(targetOf(recordKey), 1, recordKey.length + (value?.length ?? 0));
       this.#countedTo = new Uint8Array(recordKey);
-      return ++visited < COUNTED_AT_ONCE;
+      return ++visited < knob(COUNTED_AT_ONCE, 2);
     });
-    if (visited < COUNTED_AT_ONCE) this.#countedTo = null;
+    if (visited < knob(COUNTED_AT_ONCE, 2)) this.#countedTo = null;
     return this.#countedTo === null;
   }
 

@@ -21,6 +21,7 @@ import { backoffMs, type Cancel, type Clock, type Random } from '@app/time';
 import { sameDot } from '../../core/causality/dot.js';
 import { physicalMs } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeHint, targetOf } from '../../core/hints/hint-record.js';
+import { knob } from '../../core/knob.js';
 import { hasSeen } from '../../core/row/causal-map.js';
 import { decodeDelta, type Delta } from '../../core/row/delta.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
@@ -185,7 +186,7 @@ export class HintedHandoff {
       if (node === undefined) return done();
       const target = this.#target(node);
       if (target.replay !== null || target.isRemoving) return later(BUSY_POLL_MS, () => discardFrom(nodes, after));
-      const page = queue.page(node, after, PAGE_MAX_COUNT, MESSAGE_MAX_BYTES);
+      const page = queue.page(node, after, knob(PAGE_MAX_COUNT), MESSAGE_MAX_BYTES);
       if (page.length === 0) return discardFrom(others, null);
       const next = (): void => later(0, () => discardFrom(nodes, page.at(-1)!.recordKey));
       const obsolete = page.filter(({ hint }) => hint === null || isObsolete(hint.key, decodeDelta(hint.delta)));
@@ -265,7 +266,7 @@ export class HintedHandoff {
   #readdress(target: TargetState): void {
     assert(target.replay === null && !target.isRemoving, 'one task at a time removes the hints of a target');
     const { view, applyLocally } = this.ports;
-    const page = this.#queue.page(target.node, null, PAGE_MAX_COUNT, MESSAGE_MAX_BYTES);
+    const page = this.#queue.page(target.node, null, knob(PAGE_MAX_COUNT), MESSAGE_MAX_BYTES);
     const replicas = page.map(({ hint }) => (hint === null ? [] : view.replicasOf(hint.key)));
     if (page.some(({ hint }, i) => hint !== null && replicas[i]!.length === 0)) return; // the replicas are not known yet
     if (page.length === 0) return;

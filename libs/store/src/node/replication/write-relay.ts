@@ -10,6 +10,7 @@ import { type NodeId, type RowKey, WRITE_BUDGET } from '@app/contracts';
 import { afterReading, type Cancel, type Clock, InFlightMap } from '@app/time';
 import type { ActorId } from '../../core/causality/dot.js';
 import { encodeHint } from '../../core/hints/hint-record.js';
+import { knob } from '../../core/knob.js';
 import { encodeDelta, type Delta } from '../../core/row/delta.js';
 import type { WriteTracking } from '../../ports/transport.js';
 import { backgroundCall, type SendToPeer } from '../ask-peer.js';
@@ -162,7 +163,8 @@ const relayCall = (clock: Clock) => ({ ...backgroundCall(clock, 'write-relay', R
 function* pagesOf(relayed: readonly Relayed[]): Generator<readonly Relayed[]> {
   for (let start = 0; start < relayed.length;) {
     let end = start;
-    for (let byteCount = 0; end < relayed.length && byteCount < MESSAGE_MAX_BYTES; end++) byteCount += relayed[end]!.bytes.length;
+    for (let byteCount = 0; end < relayed.length && byteCount < knob(MESSAGE_MAX_BYTES); end++)
+      byteCount += relayed[end]!.bytes.length;
     yield relayed.slice(start, end);
     start = end;
   }

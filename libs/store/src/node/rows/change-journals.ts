@@ -14,6 +14,7 @@ import {
   TriptychError,
 } from '@app/contracts';
 import type { Clock, Random } from '@app/time';
+import { knob } from '../../core/knob.js';
 import { leafOf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
 import type { RowStore } from './row-store.js';
@@ -72,7 +73,7 @@ export class ChangeJournals {
     part.rows.push(row);
     part.bytes += ENTRY_BYTES + row.length;
     this.#bytes += ENTRY_BYTES + row.length;
-    while (this.#bytes > MEMORY_BYTES) this.#trimLargest();
+    while (this.#bytes > knob(MEMORY_BYTES, 1_024)) this.#trimLargest();
     if (this.#isAbandoned(journal)) this.#dropAbandoned();
   }
 
@@ -130,7 +131,7 @@ export class ChangeJournals {
   }
 
   #scan({ table, suffix }: JournalRequest, firstLeaf: number, from: number): NonNullable<JournalPartReply['scan']> {
-    const page = this.rows.rowsOfLeaves(firstLeaf + from, SCAN_ROWS);
+    const page = this.rows.rowsOfLeaves(firstLeaf + from, knob(SCAN_ROWS, 2));
     const rows = page.rows
       .filter(({ key, leaf }) => leaf < firstLeaf + PART_LEAVES && key.table === table && key.row.endsWith(suffix))
       .map(({ key, leaf }) => {

@@ -7,6 +7,7 @@
  * Once the cache is full, a row is admitted only on its second read. With many users, most rows are read rarely. If their pages
  * were cached, they would evict hot pages, and would live just long enough for the garbage collector to copy them twice.
  */
+import { knob } from '../../core/knob.js';
 import type { RowHeader } from '../../core/row/row-header.js';
 import type { Page } from './row-records.js';
 
@@ -40,12 +41,12 @@ export class FirstPageCache {
       return kept.page;
     }
     const page = take();
-    const isFull = this.#items + page.items.length + 1 > ITEMS_MAX;
+    const isFull = this.#items + page.items.length + 1 > knob(ITEMS_MAX);
     if (isFull && kept === undefined && !this.#isSecondRead(id)) return page;
     this.forget(id);
     this.#pages.set(id, { header, limit, page, isUsed: false });
     this.#items += page.items.length + 1;
-    if (this.#items > ITEMS_MAX) this.#evict();
+    if (this.#items > knob(ITEMS_MAX)) this.#evict();
     return page;
   }
 
@@ -69,7 +70,7 @@ export class FirstPageCache {
    */
   #evict(): void {
     for (const [id, kept] of this.#pages) {
-      if (this.#items <= ITEMS_MAX) return;
+      if (this.#items <= knob(ITEMS_MAX)) return;
       if (kept.isUsed) {
         kept.isUsed = false;
         this.#pages.delete(id);

@@ -11,6 +11,7 @@ import { assert } from '@app/contracts';
 import { dotText, type Dot } from '../../core/causality/dot.js';
 import { ByteReader } from '../../core/codec/byte-reader.js';
 import { ByteWriter } from '../../core/codec/byte-writer.js';
+import { knob } from '../../core/knob.js';
 import { decodeDelta, encodeDelta, type Delta } from '../../core/row/delta.js';
 
 /** How many of a row's deltas a lookup examines, unless the caller allows more. */
@@ -37,7 +38,7 @@ export class RecentDeltas {
   /** @param deltas the deltas that changed the row; they must not be cached already */
   add(rowId: string, deltas: readonly Delta[]): void {
     for (const delta of deltas) {
-      if (this.#young.log.length >= GENERATION_BYTES) [this.#old, this.#young] = [this.#young, new Generation()];
+      if (this.#young.log.length >= knob(GENERATION_BYTES)) [this.#old, this.#young] = [this.#young, new Generation()];
       const { log, lastOf } = this.#young;
       const start = log.length;
       log.varint(lastOf.get(rowId) ?? NO_EARLIER);
@@ -47,12 +48,12 @@ export class RecentDeltas {
   }
 
   /** Returns up to the last `maxCount` deltas of the row, oldest first. */
-  of(rowId: string, maxCount = RECENT_COUNT): readonly Delta[] {
+  of(rowId: string, maxCount = knob(RECENT_COUNT)): readonly Delta[] {
     return [...this.#newestFirst(rowId, maxCount)].reverse();
   }
 
   /** Returns the deltas for the given dots, in the same order, or null if any is not among the last `maxCount`. */
-  find(rowId: string, dots: readonly Dot[], maxCount = RECENT_COUNT): Delta[] | null {
+  find(rowId: string, dots: readonly Dot[], maxCount = knob(RECENT_COUNT)): Delta[] | null {
     const found = new Array<Delta>(dots.length);
     const wanted = new Map(dots.map((dot, index) => [dotText(dot), index]));
     for (const delta of this.#newestFirst(rowId, maxCount)) {

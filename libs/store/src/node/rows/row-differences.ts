@@ -5,6 +5,7 @@
 import { BATCH_ITEMS_MAX, TriptychError, type ItemChange, type RowKey } from '@app/contracts';
 import { CausalContext } from '../../core/causality/causal-context.js';
 import { dotText, type Dot } from '../../core/causality/dot.js';
+import { knob } from '../../core/knob.js';
 import { hasSeen, type RowKnowledge, type SiblingRule } from '../../core/row/causal-map.js';
 import { encodeDelta, isCell, type Delta, type LiveDelta } from '../../core/row/delta.js';
 import { rowChanges } from '../../core/row/row-changes.js';
@@ -23,7 +24,7 @@ const deltasMaxCount = ({ itemCount }: RowHeader): number =>
   Math.max(RECENT_COUNT, Math.min(itemCount, BATCH_ITEMS_MAX + RECENT_COUNT));
 
 const fitInOneMessage = (deltas: readonly Delta[]): boolean =>
-  deltas.reduce((sum, delta) => sum + encodeDelta(delta).length, 0) <= DIFFERENCE_BYTES;
+  deltas.reduce((sum, delta) => sum + encodeDelta(delta).length, 0) <= knob(DIFFERENCE_BYTES, 1_024);
 
 export class RowDifferences {
   constructor(
@@ -90,7 +91,8 @@ export class RowDifferences {
         bytes += encodeDelta(version).length;
         // Each version is a complete operation, so the versions collected so far can be sent on their own. The context is sent
         // only with the final part.
-        if (bytes > DIFFERENCE_BYTES && versions.length > 0) return { kind: 'deltas', deltas: versions, isPartial: true };
+        if (bytes > knob(DIFFERENCE_BYTES, 1_024) && versions.length > 0)
+          return { kind: 'deltas', deltas: versions, isPartial: true };
         versions.push(version);
       }
     }

@@ -24,7 +24,7 @@ import {
   type ShownItem,
   type SiblingRule,
 } from '../../core/row/causal-map.js';
-import { type Delta, isCell, isUpdate, type LiveDelta } from '../../core/row/delta.js';
+import { type Delta, isCell, type LiveDelta } from '../../core/row/delta.js';
 import { INLINE_ROW_BYTES, InlineItems, type RowItems } from '../../core/row/inline-items.js';
 import type { LeafRow } from '../../core/merkle/leaf-rows.js';
 import { firstTokenOf, LEAF_COUNT, leafOf } from '../../core/merkle/merkle-tree.js';
@@ -263,10 +263,9 @@ export class RowStore {
     }
   }
 
-  /** Returns the absent items that have an update waiting for a pending write. Reads the whole row. @internal */
-  hiddenItems(key: RowKey): string[] {
-    const items = this.#readIntact(key, () => this.#records.items(key));
-    return [...items].filter(([, versions]) => !versions.some(isCell) && versions.some(isUpdate)).map(([item]) => item);
+  /** Returns the live versions of each item. Reads the whole row. @internal */
+  allVersions(key: RowKey): (readonly LiveDelta[])[] {
+    return [...this.#readIntact(key, () => this.#records.items(key)).values()];
   }
 
   neighbour(key: RowKey, at: Place, direction: 'before' | 'after'): Place | null {

@@ -1,4 +1,5 @@
 import type { RowKey } from '@app/contracts';
+import { knob } from '../../core/knob.js';
 import { rowOfRecordKey, ROWS_START } from '../../core/row/row-keys.js';
 import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 import { keysOf, type RecordReader } from './row-records.js';
@@ -15,7 +16,7 @@ export function* rowsIn(table: Pick<RecordReader, 'scan'>, only?: string, prefix
   let from: Uint8Array = only === undefined ? ROWS_START : Buffer.from(`${only}\0${prefix}`, 'latin1');
   const end = only === undefined ? END_OF_KEYS : Buffer.from(`${only}\x01`, 'latin1');
   // Start with one row, because many callers need no more.
-  for (let limit = 1; ; limit = Math.min(2 * limit, ROWS_A_SCAN_MAX)) {
+  for (let limit = 1; ; limit = Math.min(2 * limit, knob(ROWS_A_SCAN_MAX))) {
     const rows: RowKey[] = [];
     table.scan({ start: from, end }, (recordKey) => {
       const [key, last] = [rowOfRecordKey(recordKey), rows.at(-1)];

@@ -4,6 +4,7 @@
  */
 import { TriptychError, type Item, type RowKey } from '@app/contracts';
 import type { CausalContext } from '../../core/causality/causal-context.js';
+import { knob } from '../../core/knob.js';
 import type { Place } from './row-records.js';
 import type { RowStore } from './row-store.js';
 
@@ -42,7 +43,11 @@ export class WholeRow {
   readOn(): number {
     const { context } = this.rows.header(this.key);
     if (context !== this.context) this.#beginAgain(context);
-    const { items, more } = this.rows.page(this.key, this.#attempts > ATTEMPTS_IN_SLICES ? Infinity : SLICE_ITEMS, this.#last);
+    const { items, more } = this.rows.page(
+      this.key,
+      this.#attempts > ATTEMPTS_IN_SLICES ? Infinity : knob(SLICE_ITEMS),
+      this.#last,
+    );
     this.#addParts(items);
     this.#last = items.at(-1);
     this.isRead = !more;

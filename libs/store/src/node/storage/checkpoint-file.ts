@@ -28,6 +28,7 @@ import {
   type Group,
   type Mutation,
 } from '../../core/codec/log-record.js';
+import { knob } from '../../core/knob.js';
 import type { Compressor } from '../../ports/compressor.js';
 import type { Disk, ReadableFiles } from '../../ports/disk.js';
 import type { OrderedTable } from '../../ports/ordered-table.js';
@@ -241,7 +242,7 @@ export function* readCheckpoint(
       groupBytes += part.groupBytes;
       visit(group.mutations);
       stepBytes += part.groupBytes;
-      if (stepBytes < STEP_BYTES) continue;
+      if (stepBytes < knob(STEP_BYTES)) continue;
       stepBytes = 0;
       yield;
     }
