@@ -212,6 +212,16 @@ groups:
           description: For details, see the log of the process, or "problems" in its /admin/state.
           runbook: docs/reference/monitoring.md#problems
 
+      - alert: TriptychLimitWaiting
+        expr: triptych_problems{kind="limit"} > 0
+        for: 30m
+        labels:
+          severity: ticket
+        annotations:
+          summary: '{{ $labels.instance }} declares a stricter limit than its list applies'
+          description: The list keeps its items until you run "triptych lists tighten". "triptych status" prints the whole command.
+          runbook: docs/reference/monitoring.md#problems
+
       - alert: TriptychClockOffset
         expr: |
           abs(triptych_clock_seconds - timestamp(triptych_clock_seconds)

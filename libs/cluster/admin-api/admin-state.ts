@@ -125,6 +125,8 @@ export interface GatewayState extends CommonState {
   readonly application?: string | null;
   /** True for an existing application that embeds `TriptychModule`, and does not serve the REST API. */
   readonly isEmbedded?: boolean;
+  /** Absent in 0.4.0, whose processes delete by the limits that they declare themselves. */
+  readonly recordsLimits?: boolean;
   /** Also true during a migration. */
   readonly usesCassandra?: boolean;
   /** The runtime setting `drained`. */

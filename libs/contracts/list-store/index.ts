@@ -4,6 +4,7 @@ export type {
   AddAllReply,
   ClearReply,
   ClearRequest,
+  ClockProbe,
   LimitedClearRequest,
   EvictRequest,
   GetReply,
@@ -44,4 +45,5 @@ export { foreignCursorError, POSITIONS } from './foreign-cursor.js';
 export { type PackedResult, packResult, unpackResult } from './packed-results.js';
 export { chunksOf } from './chunks-of.js';
 export { LIST_PAGE_ITEMS, readList } from './read-list.js';
+export { byPlace, readRow, type WholeRow } from './read-row.js';
 export type { ChangeFeed, FeedPage, FeedRequest } from './change-feed.js';

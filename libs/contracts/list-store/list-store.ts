@@ -228,13 +228,17 @@ export interface EvictRequest extends RowKey {
   readonly seen: Uint8Array;
 }
 
+export interface ClockProbe {
+  readonly zone: string;
+  readonly isUp: boolean;
+  /** Asks the host for its wall clock, in ms since 1970. */
+  readonly wallMs$: Observable<number>;
+}
+
 /** What lists with limits need from an engine, besides `refreshAtMs` and `forLimits`. The engine does not know the limits. */
 export interface Retention {
-  /**
-   * Returns a probe for each of up to five hosts, which emits the host's wall clock in ms since 1970. There is a single probe only
-   * if the store has a single host, and none before the store is connected.
-   */
-  clocks(context: CallContext): readonly Observable<number>[];
+  /** Returns a probe for each host, or none before the store is connected. */
+  clocks(context: CallContext): readonly ClockProbe[];
   /**
    * Removes exactly the versions that the read showed, at QUORUM (F36). A later or concurrent write keeps its item, even if it is
    * pending in the session. Emits the session's new state. Fails like `writeAll`, and can be repeated at any time.

@@ -16,5 +16,5 @@ export { isSystemFile } from './system-files.js';
 export type * from './tracing.js';
 export * from './service-context.js';
 export * from './user-rows.js';
-export { checkUpdate, isJsonField, LIST_VALUE_MAX_BYTES, withFields } from './value-fields.js';
+export { checkUpdate, fieldsOfValue, isJsonField, LIST_VALUE_MAX_BYTES, withFields } from './value-fields.js';
 export { settleTimeMs, WRITE_BUDGET, writeTimeoutMs } from './write-budget.js';

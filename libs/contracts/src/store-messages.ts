@@ -230,6 +230,8 @@ export interface ListRequest extends RowRequest {
   readonly everyRegion?: true;
   /** @internal Dates each item by its last write, even if the value of an earlier, concurrent write is shown (F38). */
   readonly forLimits?: true;
+  /** @internal The `seen` of an earlier page of the same read. Asks for `changed`. */
+  readonly since?: Uint8Array;
 }
 
 export interface ListReply extends RowReply {
@@ -251,6 +253,11 @@ export interface ListReply extends RowReply {
   readonly knowsLimits?: true;
   /** @internal The absent items that have an update waiting for a pending write. Absent if there are none. */
   readonly hidden?: readonly string[];
+  /**
+   * @internal The items of the page that have a version which `since` lacks. The last page names those of the whole row. Absent if
+   * the engine cannot tell.
+   */
+  readonly changed?: readonly string[];
 }
 
 /** Maximum number of adds and removals in one batch. */

@@ -20,6 +20,8 @@ export const LIST_REGISTRY: RowKey = { table: SHARED_TABLE, row: 'declared-lists
 export const SHARED_LIST_REGISTRY: RowKey = { table: SHARED_TABLE, row: 'shared-lists' };
 /** Has an item `TABLE.STORED-NAME.OWNER.NAME` for each declaration, where OWNER is `user` or `group`. */
 export const LIST_DECLARATIONS: RowKey = { table: SHARED_TABLE, row: 'list-declarations' };
+/** Has an item `TABLE.STORED-NAME.OWNER.LIMITS` for each distinct limit with which a list has been declared. */
+export const LIST_LIMITS: RowKey = { table: SHARED_TABLE, row: 'list-limits' };
 
 export const LIST_NAME_PATTERN = /^[a-z][a-z0-9-]{0,39}$/;
 

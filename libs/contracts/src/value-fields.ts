@@ -18,6 +18,10 @@ export function withFields(value: Uint8Array, fields: readonly FieldChange[]): U
   return new TextEncoder().encode(`${String.fromCharCode(VERSION)}{${texts.join()}}`);
 }
 
+/** Returns the fields of a value, in its own order. Never throws. */
+export const fieldsOfValue = (value: Uint8Array): FieldChange[] =>
+  Array.from(membersOf(value), ([name, json]) => ({ name, json }));
+
 function membersOf(value: Uint8Array): Map<string, string> {
   try {
     const parsed: unknown = JSON.parse(new TextDecoder().decode(value.subarray(1)));

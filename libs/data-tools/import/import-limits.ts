@@ -1,8 +1,7 @@
 /** Decides which imported items fit into a list with limits. An import only fills free room, so it never causes an eviction. */
 import type { CallContext, Item, RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { limitedLists } from '@app/privacy';
-import { AgreedTime, limitsOfRow, withinLimits } from '@app/retention';
+import { AgreedTime, limitsOfRow, readLimits, withinLimits } from '@app/retention';
 import type { Clock } from '@app/time';
 import { map, type Observable } from 'rxjs';
 
@@ -20,7 +19,7 @@ export function importLimit(
   context: () => CallContext,
 ): Observable<Observable<Limit> | null> {
   const time = new AgreedTime(store.retention!, clock);
-  return limitedLists(store, time, context).pipe(
+  return readLimits(store, context, clock.wallMs()).pipe(
     map((lists) => {
       const limits = limitsOfRow(lists, key);
       return limits === undefined

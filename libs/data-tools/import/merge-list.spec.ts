@@ -7,14 +7,14 @@ import { FILM_TABLES, serviceContext } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { withLastWrites } from '@app/migration';
-import { declaredRow, leaseLimits, storedValue } from '@app/privacy';
-import { limitedStore, type ListLimits } from '@app/retention';
+import { declaredRow, storedValue } from '@app/privacy';
+import { fixedLimits, limitedStore, listIdOf, type ListLimits, recordLimits } from '@app/retention';
 import { storedJson } from '@app/services';
 import { clientOf } from '@app/store-client/testing';
 import { testCluster } from '@app/store/testing';
 import { plainOutput } from '@app/terminal';
 import { SeededRandom, SimClock } from '@app/time';
-import { concatMap, from, type Observable, take } from 'rxjs';
+import { concatMap, from, type Observable } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { SlowCells } from '../../engines/cassandra-store/testing/slow-cells.js';
 import { slowStore } from '../../engines/migration/testing/slow-store.js';
@@ -46,8 +46,8 @@ async function open(engine: Engine, table: string, limits: ListLimits) {
   const context = () => serviceContext('test', clock.monotonicMs() + 10_000);
   const run = <T>(work$: Observable<T>): Promise<T> => inVirtualTime(clock, work$);
   const list = { table, name: 'cart', declaredAs: 'cart', isShared: false, schema: { type: 'string' } };
-  await run(leaseLimits(store, list, limits, clock, context).pipe(take(1)));
-  const limited = limitedStore(store, limits, clock);
+  await run(recordLimits(store, listIdOf(declaredRow(list, 'any'))!, [limits], context));
+  const limited = limitedStore(store, fixedLimits(limits), clock);
   const said: string[] = [];
   const beganMs = clock.wallMs();
   return {
@@ -162,7 +162,7 @@ it('ends although the store replaces dates that are ahead of its clock', async (
 it('ends although a follower trims each list after every write', async () => {
   const limits = { keepNewest: 200 };
   const { store, clock, load, stored } = await open(ENGINES['the in-memory store']!, 'user-sets', limits);
-  const follower = limitedStore(store, limits, clock);
+  const follower = limitedStore(store, fixedLimits(limits), clock);
   const target: ListStore = {
     ...withLastWrites(store, () => false),
     addAll: (request, call) =>

@@ -1,6 +1,7 @@
 /** The steps of a live migration: backfill, check, shadow traffic, dual writes and cutover. See docs/operate/migrate.md. */
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
+import type { RowKey } from '@app/contracts';
 import type { ConfiguredEngine } from '@app/engines';
 import type { ListStore } from '@app/list-store';
 import {
@@ -16,7 +17,7 @@ import {
   STORE_ROW,
   withLastWrites,
 } from '@app/migration';
-import { publishedWithLimits } from '@app/privacy';
+import { isLimited, listIdOf, readLimits } from '@app/retention';
 import { unlessAborted } from '@app/runtime';
 import { CommandError, commandTo } from '@app/terminal';
 import type { Clock } from '@app/time';
@@ -194,7 +195,9 @@ export class Migration {
   /** Returns the serving store and the standby, as a copy or a check must read them. */
   async #stores(): Promise<[ListTarget, ListTarget]> {
     const [serving, standby] = [this.#serving, this.#standby];
-    const hasLimits = await lastValueFrom(publishedWithLimits(serving.store, () => callContext(this.ports.clock)));
+    const { clock } = this.ports;
+    const lists = await lastValueFrom(readLimits(serving.store, () => callContext(clock), clock.wallMs()));
+    const hasLimits = (key: RowKey): boolean => lists.get(listIdOf(key) ?? '')?.some(isLimited) === true;
     const viewOf = ({ store }: typeof serving): ListTarget => ({
       ...withLastWrites(store, hasLimits),
       scan: (request, context) => store.scan(request, context),

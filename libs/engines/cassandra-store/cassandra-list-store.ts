@@ -16,6 +16,7 @@ import {
 import type {
   AddAllReply,
   ClearReply,
+  ClockProbe,
   LimitedClearRequest,
   GetReply,
   ItemCount,
@@ -59,7 +60,7 @@ export interface CassandraListStoreOptions extends WriteStepsOptions {
   readonly watchPolicy?: WatchPolicy;
   readonly listCache?: ListCache | undefined;
   /** See `Retention.clocks`. Default: `clock` is the only one. */
-  readonly clocks?: (timeoutMs: number) => readonly Observable<number>[];
+  readonly clocks?: (timeoutMs: number) => readonly ClockProbe[];
 }
 
 export class CassandraListStore implements ListStore, TableScan {
@@ -69,7 +70,10 @@ export class CassandraListStore implements ListStore, TableScan {
   readonly #watches: RowWatches;
 
   readonly retention: Retention = {
-    clocks: (context) => this.#options.clocks?.(this.#leftMs(context)) ?? [defer(() => of(this.#options.clock.wallMs()))],
+    clocks: (context) =>
+      this.#options.clocks?.(this.#leftMs(context)) ?? [
+        { zone: '', isUp: true, wallMs$: defer(() => of(this.#options.clock.wallMs())) },
+      ],
     evict: (request, context) =>
       this.#writing(request, () => {
         this.#table(request);

@@ -124,7 +124,8 @@ export class TwoStores implements ListStore {
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
     return defer(() => {
       const side = this.#serving;
-      const asked = withoutForeignSession(side, request);
+      const { since, ...local } = withoutForeignSession(side, request);
+      const asked = since !== undefined && side.made(since) ? { ...local, since } : local;
       const { serving, writesBoth } = this.ports.plan.value;
       const other = writesBoth ? this.ports.sides[otherSide(serving)].store : null;
       return listAcrossCutover(side, other, asked, context).pipe(tap((reply) => this.shadow.read(request, reply)));

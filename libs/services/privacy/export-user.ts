@@ -8,8 +8,7 @@ import type { ListStore } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { erasedAt } from './erasure-records.js';
 import { rowsOfUser } from './list-registry.js';
-import { readerWithinLimits } from './published-limits.js';
-import { type NextContext, readStableRow } from './read-row.js';
+import { type NextContext, readCompleteRow, readerWithinLimits } from './read-row.js';
 import { subjectView } from './saved-files.js';
 import { storedValue } from './stored-value.js';
 import { coveringSubjects, distinctNameOf, partsOfRow } from './subjects.js';
@@ -45,7 +44,8 @@ const ENTRIES: Readonly<Record<(typeof BUILT_IN_LIST_TABLES)[number], (fields: F
  */
 export async function* exportUser(ports: ExportPorts, user: string): AsyncGenerator<string> {
   const { store, clock, context, level = 'QUORUM', external = {} } = ports;
-  const read = (key: RowKey): Promise<Item[]> => lastValueFrom(readStableRow(store, key, context, level));
+  const read = async (key: RowKey): Promise<readonly Item[]> =>
+    (await lastValueFrom(readCompleteRow(store, { ...key, level }, context))).items;
   const erasedAtMs = await lastValueFrom(erasedAt(store, user, context, { level }));
   const keys = await lastValueFrom(rowsOfUser(store, user, context));
   const head = {

@@ -18,7 +18,7 @@ export {
 } from './list-directory.js';
 export { registryOf, rowsOfUser } from './list-registry.js';
 export { registerStoredLists, scanRows } from './list-scan.js';
-export { leaseLimits, limitedLists, limitedListsIn, publishedWithLimits, readerWithinLimits } from './published-limits.js';
+export { readerWithinLimits } from './read-row.js';
 export { storedValue } from './stored-value.js';
 export { erasureView, parseErasures, parseUserIds, savedErasure, subjectView } from './saved-files.js';
 export {

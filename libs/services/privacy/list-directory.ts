@@ -34,12 +34,12 @@ export function isRowOfList(key: RowKey, list: StoredList): boolean {
   return found !== null && fullNameOf(found.list) === fullNameOf(list);
 }
 
-export const declarationItem = ({ table, name, isShared, declaredAs }: Required<NamedList>): string =>
+const declarationItem = ({ table, name, isShared, declaredAs }: Required<NamedList>): string =>
   [table, name, isShared ? 'group' : 'user', declaredAs].join('.');
 
 /**
  * Emits once a quorum has the declaration. Fails with the errors of a write.
- * @param lease see published-limits.ts
+ * @param lease see limit-leases.ts in libs/services/retention
  */
 export function publishList(
   store: Pick<ListStore, 'write'>,

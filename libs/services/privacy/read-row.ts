@@ -1,6 +1,8 @@
-import { concatMap, type Observable, of } from 'rxjs';
+import { concatMap, lastValueFrom, type Observable, of } from 'rxjs';
 import { type CallContext, type ConsistencyLevel, type Item, type RowKey, TriptychError } from '@app/contracts';
-import { LIST_PAGE_ITEMS, type ListStore, readList } from '@app/list-store';
+import { type ListStore, readRow, type WholeRow } from '@app/list-store';
+import { AgreedTime, limitsOfRow, readLimits, withinLimits } from '@app/retention';
+import type { Clock } from '@app/time';
 
 /** Returns the context of the next call to a store. */
 export type NextContext = () => CallContext;
@@ -13,19 +15,48 @@ export const inEveryRegion = (reader: RowReader): RowReader => ({
 
 const ATTEMPTS_MAX = 4;
 
+type WholeRowReader = Pick<ListStore, 'list' | 'get'>;
+
 /**
- * Like `readList`, but reads a row of several pages until two reads find the same items, so that a move cannot hide one. Fails
- * with STORE_READ_TIMEOUT if the row keeps changing.
+ * Reads a row so that a move cannot hide an item. On store nodes of 0.4.0, that takes a read during which the row does not change,
+ * or two that find the same items, and fails with STORE_READ_TIMEOUT if the row keeps changing.
  */
-export function readStableRow(store: RowReader, key: RowKey, context: NextContext, level: ConsistencyLevel): Observable<Item[]> {
-  const attempt = (number: number, earlier: readonly Item[]): Observable<Item[]> =>
-    readList(store, key, context, level).pipe(
-      concatMap((items) => {
+export function readCompleteRow(
+  store: WholeRowReader,
+  request: Parameters<typeof readRow>[1],
+  context: NextContext,
+): Observable<WholeRow> {
+  const attempt = (number: number, earlier: readonly Item[]): Observable<WholeRow> =>
+    readRow(store, request, context).pipe(
+      concatMap((whole) => {
+        const { items, isComplete } = whole;
         const isSame = items.length === earlier.length && items.every(({ item }, at) => item === earlier[at]!.item);
-        if (items.length < LIST_PAGE_ITEMS || isSame) return of(items);
+        if (isComplete || isSame) return of(whole);
         if (number < ATTEMPTS_MAX) return attempt(number + 1, items);
-        throw new TriptychError('STORE_READ_TIMEOUT', `the ${key.table} of ${key.row} kept changing during the read; try again`);
+        throw new TriptychError(
+          'STORE_READ_TIMEOUT',
+          `the ${request.table} of ${request.row} kept changing during the read; try again`,
+        );
       }),
     );
   return attempt(1, []);
+}
+
+/** Returns a function that reads the items of a row that are within its list's limits. It removes nothing. */
+export async function readerWithinLimits(
+  store: WholeRowReader,
+  clock: Clock,
+  context: NextContext,
+  level: ConsistencyLevel,
+): Promise<(key: RowKey) => Promise<readonly Item[]>> {
+  const { retention } = store as ListStore;
+  const time = retention && new AgreedTime(retention, clock);
+  const lists = time ? await lastValueFrom(readLimits(store, context, clock.wallMs())) : new Map();
+  return async ({ table, row }) => {
+    const limits = limitsOfRow(lists, { table, row });
+    if (limits === undefined) return (await lastValueFrom(readCompleteRow(store, { table, row, level }, context))).items;
+    const nowMs = await lastValueFrom(time!.now());
+    const { items, changed } = await lastValueFrom(readCompleteRow(store, { table, row, level, forLimits: true }, context));
+    return withinLimits(items, limits, nowMs, changed);
+  };
 }

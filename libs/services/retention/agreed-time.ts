@@ -1,31 +1,50 @@
 /**
- * The time by which items are dated and expire (F39). It is the median of the store's clocks, so one wrong clock cannot move it, not
- * even the clock of this process. Between measurements, and while they are inconclusive, it advances with the monotonic clock.
+ * The time by which items are dated and expire (F39). Each zone has one vote, because the hosts of a zone tend to share a time server.
+ * The time is the median of the votes, so one wrong zone cannot move it, and neither can the clock of this process. Between
+ * measurements, it advances with the monotonic clock.
  */
-import { catchError, defer, EMPTY, map, merge, type Observable, of, ReplaySubject, takeUntil } from 'rxjs';
+import { catchError, defer, EMPTY, map, merge, type Observable, of, race, ReplaySubject, takeUntil } from 'rxjs';
 import { pause } from '@app/circuit';
 import { serviceContext, TriptychError } from '@app/contracts';
-import type { Retention } from '@app/list-store';
+import type { ClockProbe, Retention } from '@app/list-store';
 import type { Clock } from '@app/time';
 
-/** The range of a clock's offset from this process's monotonic clock. Its width is the round trip. */
+/** Whole ms since 1970. The two times differ only while the zones that respond cannot outvote a wrong one. */
+export interface Now {
+  /** The time by which items are hidden and deleted. */
+  readonly earliestMs: number;
+  /** The time by which writes are dated. */
+  readonly latestMs: number;
+  /** False if fewer than two of several zones have responded. Nothing may then be deleted. */
+  readonly isConfirmed: boolean;
+}
+
+/** The range of a clock's offset from this process's monotonic clock. */
 interface Offset {
   readonly leastMs: number;
   readonly mostMs: number;
 }
 
 const MEASURE_EVERY_MS = 30_000;
+const MEASURE_IN_DOUBT_EVERY_MS = 1_000;
 const TIMEOUT_MS = 1_000;
-/** Two clocks that are this close need not wait for a third. */
+/** Clocks that are this close agree. */
 const CLOSE_MS = 250;
-/** If no third clock responds, two may differ by this much. */
-const APART_MAX_MS = 60_000;
+const HOSTS_PER_ZONE = 3;
+const HOSTS_OF_ONLY_ZONE = 5;
 
 export class AgreedTime {
-  #offsetMs: number | null = null;
-  #measuredAtMs = -Infinity;
+  /** The offsets of `Now`. Null until a clock has responded. */
+  #offset: Offset | null = null;
+  #isConfirmed = false;
+  /** The offset on which zones last agreed. It decides between two zones that disagree. */
+  #agreedMs: number | null = null;
+  /** Whether the monotonic clock may have stood still since then, as it does while the machine is suspended. */
+  #mayLag = false;
   #ownOffsetMs = 0;
-  /** Emits once the latest measurement has given a time. */
+  #dueAtMs = -Infinity;
+  #measuring$: Observable<unknown> | null = null;
+  /** Emits once the time is known. */
   #ready$: Observable<unknown> = of(null);
 
   constructor(
@@ -33,20 +52,33 @@ export class AgreedTime {
     private readonly clock: Clock,
   ) {}
 
-  /** Emits whole ms since 1970. Fails with STORE_QUORUM_UNAVAILABLE or STORE_TABLE_UNKNOWN until the clocks have agreed once. */
+  /** Emits the time by which items are hidden. Fails like `read`. */
   now(): Observable<number> {
+    return this.read().pipe(map(({ earliestMs }) => earliestMs));
+  }
+
+  /** Fails with STORE_QUORUM_UNAVAILABLE or STORE_TABLE_UNKNOWN until a store node has told the time. */
+  read(): Observable<Now> {
     return defer(() => {
-      const monotonicMs = this.clock.monotonicMs();
-      const ownOffsetMs = this.clock.wallMs() - monotonicMs;
-      // The monotonic clock stands still while the machine is suspended.
+      const { clock } = this;
+      const ownOffsetMs = clock.wallMs() - clock.monotonicMs();
       const hasJumped = Math.abs(ownOffsetMs - this.#ownOffsetMs) > CLOSE_MS;
-      if (hasJumped || monotonicMs - this.#measuredAtMs >= MEASURE_EVERY_MS) {
-        [this.#measuredAtMs, this.#ownOffsetMs] = [monotonicMs, ownOffsetMs];
-        const mustWait = hasJumped || this.#offsetMs === null;
+      const isGuess = !this.#isConfirmed && (this.#agreedMs === null || this.#mayLag);
+      if (hasJumped || (this.#measuring$ === null && (isGuess || clock.monotonicMs() >= this.#dueAtMs))) {
+        [this.#ownOffsetMs, this.#mayLag] = [ownOffsetMs, this.#mayLag || hasJumped];
+        const mustWait = hasJumped || this.#offset === null;
         const measured$ = this.#measure();
         if (mustWait) this.#ready$ = measured$;
       }
-      return this.#ready$.pipe(map(() => Math.round(this.clock.monotonicMs() + this.#offsetMs!)));
+      // A second zone may be back, and a write that it acknowledges must not be dated by a guess.
+      const isWorthWaiting = isGuess && this.#offset !== null && this.#measuring$ !== null;
+      return (isWorthWaiting ? race(this.#measuring$!, pause(clock, CLOSE_MS)) : this.#ready$).pipe(
+        map(() => ({
+          earliestMs: Math.round(clock.monotonicMs() + this.#offset!.leastMs),
+          latestMs: Math.round(clock.monotonicMs() + this.#offset!.mostMs),
+          isConfirmed: this.#isConfirmed,
+        })),
+      );
     });
   }
 
@@ -54,58 +86,92 @@ export class AgreedTime {
   #measure(): Observable<unknown> {
     const { clock } = this;
     const sentMs = clock.monotonicMs();
-    const probes = this.retention.clocks(serviceContext('clocks', sentMs + TIMEOUT_MS, 'read'));
-    const done$ = new ReplaySubject<null>();
-    const offsets: Offset[] = [];
+    const voters = votersIn(this.retention.clocks(serviceContext('clocks', sentMs + TIMEOUT_MS, 'read')));
+    const done$ = (this.#measuring$ = new ReplaySubject<null>());
+    const replies = voters.map((): Offset[] => []);
     const errors: unknown[] = [];
+    const votes = (): Offset[] => replies.flatMap((offsets) => (offsets.length === 0 ? [] : middleOf(offsets)[0]));
     const finish = (): void => {
       done$.next(null);
       done$.complete();
     };
-    const adopt = (apartMaxMs: number): void => {
-      if (offsets.length === 0 || (offsets.length === 1 && probes.length > 1)) return;
-      const { leastMs, mostMs } = medianOf(offsets);
-      if (offsets.length === 2 && mostMs - leastMs > apartMaxMs) return;
-      this.#offsetMs = Math.min(Math.max(this.#offsetMs ?? this.#ownOffsetMs, leastMs), mostMs);
-      finish();
-    };
-    const skip = (error: unknown): Observable<never> => {
-      errors.push(error);
-      return EMPTY;
-    };
-    const measuring = merge(...probes.map((probe$) => probe$.pipe(catchError(skip))))
+    const ask = (probe: ClockProbe, voter: number): Observable<unknown> =>
+      probe.wallMs$.pipe(
+        map((wallMs) => replies[voter]!.push({ leastMs: wallMs - clock.monotonicMs(), mostMs: wallMs - sentMs })),
+        catchError((error: unknown) => (errors.push(error), EMPTY)),
+      );
+    const measuring = merge(...voters.flatMap((hosts, voter) => hosts.map((host) => ask(host, voter))))
       .pipe(takeUntil(pause(clock, TIMEOUT_MS)))
       .subscribe({
-        next: (wallMs) => {
-          offsets.push({ leastMs: wallMs - clock.monotonicMs(), mostMs: wallMs - sentMs });
-          adopt(CLOSE_MS);
+        next: () => {
+          const cast = votes();
+          if (cast.length <= voters.length / 2 || !cast.every((vote) => cast.every((other) => agree(vote, other)))) return;
+          this.#count(cast, voters.length);
+          finish();
         },
         complete: () => {
-          adopt(APART_MAX_MS);
-          if (this.#offsetMs !== null) return finish();
-          this.#measuredAtMs = -Infinity;
-          done$.error(
-            errors.find((error) => (error as TriptychError).code === 'STORE_TABLE_UNKNOWN') ?? timeUnknown(offsets.length),
-          );
+          const isAgreed = this.#count(votes(), voters.length);
+          this.#dueAtMs = sentMs + (isAgreed ? MEASURE_EVERY_MS : MEASURE_IN_DOUBT_EVERY_MS);
+          if (this.#measuring$ === done$) this.#measuring$ = null;
+          const unsupported = errors.find((error) => (error as TriptychError).code === 'STORE_TABLE_UNKNOWN');
+          if (unsupported !== undefined && !this.#isConfirmed && this.#agreedMs === null) this.#offset = null;
+          if (this.#offset !== null) return finish();
+          done$.error(unsupported ?? timeUnknown());
         },
       });
     // A store in memory costs nothing to ask, and a test may advance its clock at any time.
-    if (measuring.closed && errors.length === 0) this.#measuredAtMs = -Infinity;
+    if (measuring.closed && errors.length === 0) this.#dueAtMs = -Infinity;
     return done$;
+  }
+
+  /** Adopts the time that the votes give, and returns whether it is beyond doubt. */
+  #count(votes: readonly Offset[], voterCount: number): boolean {
+    const [agreedMs, ownMs] = [this.#agreedMs, this.#agreedMs ?? this.#ownOffsetMs];
+    this.#isConfirmed = votes.length >= Math.min(2, Math.max(1, voterCount));
+    if (votes.length === 0) return false;
+    const [earlier, later] = middleOf(votes);
+    if (!this.#isConfirmed) {
+      this.#offset =
+        agreedMs !== null && !this.#mayLag ? exactly(agreedMs) : spanOf(exactly(ownMs), exactly(nearest(ownMs, later)));
+      return false;
+    }
+    const winner = agree(earlier, later)
+      ? spanOf(earlier, later)
+      : [earlier, later].find((vote) => agreedMs !== null && agree(vote, exactly(agreedMs)));
+    if (winner === undefined) {
+      this.#offset = { leastMs: nearest(ownMs, earlier), mostMs: nearest(ownMs, later) };
+      return false;
+    }
+    [this.#agreedMs, this.#mayLag] = [nearest(ownMs, winner), false];
+    this.#offset = exactly(this.#agreedMs);
+    return true;
   }
 }
 
-/** With an even number of clocks, the range spans the middle two. */
-function medianOf(offsets: readonly Offset[]): Offset {
-  const middle = Math.floor((offsets.length - 1) / 2);
-  return {
-    leastMs: offsets.map(({ leastMs }) => leastMs).sort((a, b) => a - b)[middle]!,
-    mostMs: offsets.map(({ mostMs }) => mostMs).sort((a, b) => b - a)[middle]!,
-  };
+/** Returns the hosts to ask, grouped by the vote that they cast together. In a cluster with one zone, each host has its own vote. */
+function votersIn(hosts: readonly ClockProbe[]): ClockProbe[][] {
+  const upFirst = hosts.toSorted((a, b) => Number(b.isUp) - Number(a.isUp));
+  const zones = [...Map.groupBy(upFirst, ({ zone }) => zone).values()];
+  if (zones.length === 1) return upFirst.slice(0, HOSTS_OF_ONLY_ZONE).map((host) => [host]);
+  return zones.map((zone) => zone.slice(0, HOSTS_PER_ZONE));
 }
 
-const timeUnknown = (alive: number): TriptychError =>
-  new TriptychError('STORE_QUORUM_UNAVAILABLE', 'a list with limits needs two store nodes whose clocks agree', {
-    needed: Math.max(2, alive + 1),
-    alive,
+/** Returns the two middle clocks, which are the same one if their number is odd. */
+function middleOf(offsets: readonly Offset[]): [Offset, Offset] {
+  const sorted = offsets.toSorted((a, b) => a.leastMs + a.mostMs - b.leastMs - b.mostMs);
+  return [sorted[Math.floor((sorted.length - 1) / 2)]!, sorted[Math.floor(sorted.length / 2)]!];
+}
+
+const exactly = (offsetMs: number): Offset => ({ leastMs: offsetMs, mostMs: offsetMs });
+const spanOf = (a: Offset, b: Offset): Offset => ({
+  leastMs: Math.min(a.leastMs, b.leastMs),
+  mostMs: Math.max(a.mostMs, b.mostMs),
+});
+const nearest = (offsetMs: number, { leastMs, mostMs }: Offset): number => Math.min(Math.max(offsetMs, leastMs), mostMs);
+const agree = (a: Offset, b: Offset): boolean => Math.max(a.leastMs - b.mostMs, b.leastMs - a.mostMs) <= CLOSE_MS;
+
+const timeUnknown = (): TriptychError =>
+  new TriptychError('STORE_QUORUM_UNAVAILABLE', 'a list with limits needs the time, but no store node responds', {
+    needed: 1,
+    alive: 0,
   });

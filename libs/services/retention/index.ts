@@ -1,5 +1,9 @@
 /** Lists that limit themselves, on any engine. libs/services/retention/README.md has the rules. */
 export { AgreedTime } from './agreed-time.js';
-export { limitedStore, type LimitedStore } from './limited-store.js';
-export { type LimitedList, limitsIn, limitsOfRow, limitsProblem, type ListLimits, withinLimits } from './limits.js';
+export { type Declaration, DeclaredLimits, type DeclaredList } from './declared-limits.js';
+export { limitsOfDeclaration } from './limit-leases.js';
+export { type LimitsByList, limitsIn, limitsOfRow, listIdOf, readLimits, recordLimits, tightenLimits } from './limit-record.js';
+export { fixedLimits, type LimitSource } from './limit-source.js';
 export { sweepLimitedLists } from './limit-sweep.js';
+export { limitedStore, type LimitedStore } from './limited-store.js';
+export { isLimited, limitsProblem, type ListLimits, sameLimits, widest, withinLimits } from './limits.js';

@@ -11,6 +11,7 @@ import {
   expand,
   from,
   ignoreElements,
+  map,
   type Observable,
   of,
   repeat,
@@ -21,18 +22,26 @@ import { type CallContext, type RowKey, serviceContext, SHARED_TABLE } from '@ap
 import { type ListStore, readList, type TableScan, type TableScanRequest } from '@app/list-store';
 import { type Clock, pollTimers, type Random } from '@app/time';
 import { AgreedTime } from './agreed-time.js';
-import { type LimitedList, limitsOfRow } from './limits.js';
-import { trim } from './trim.js';
+import { type LimitsByList, limitsOfRow, maintainRecord } from './limit-record.js';
+import type { KnownLimits } from './limit-source.js';
+import { isLimited, widest } from './limits.js';
+import { recordIsCurrent, trim } from './trim.js';
 
 export interface LimitSweepPorts {
   readonly store: ListStore;
   readonly engine: () => TableScan;
-  /** Emits the limits that are in force (F41). */
-  readonly lists: (time: AgreedTime, context: () => CallContext) => Observable<readonly LimitedList[]>;
   readonly clock: Clock;
   readonly random: Random;
   /** Called for the first failure in a part. Its rows are trimmed in the next pass. */
   readonly onFailure: (error: unknown) => void;
+}
+
+interface Part {
+  readonly table: string;
+  readonly part: number;
+  readonly everyMs: number;
+  /** Its name in the row of the sweep's progress. */
+  readonly item: string;
 }
 
 const PROGRESS: RowKey = { table: SHARED_TABLE, row: 'limit-sweep' };
@@ -53,7 +62,7 @@ export function sweepLimitedLists(ports: LimitSweepPorts): Observable<never> {
   if (retention === undefined) return EMPTY;
   const time = new AgreedTime(retention, clock);
   const context = (): CallContext => serviceContext('limits', clock.monotonicMs() + CALL_TIMEOUT_MS);
-  const lists$ = defer(() => ports.lists(time, context));
+  const lists$ = defer(() => maintainRecord(store, context, clock.wallMs()));
   const rest$ = pause(clock, REST_MS).pipe(ignoreElements());
 
   const sweepPart = (part: TableScanRequest): Observable<never> => {
@@ -63,18 +72,29 @@ export function sweepLimitedLists(ports: LimitSweepPorts): Observable<never> {
       hasFailed = true;
       return EMPTY;
     };
-    const trimRow = (key: RowKey, lists: readonly LimitedList[]): Observable<never> => {
-      const limits = limitsOfRow(lists, key);
-      if (limits === undefined) return EMPTY;
-      const trimmed$ = trim({ store, retention, limits, time, clock }, key, context()).pipe(
-        concatMap(({ failure }) => (failure === undefined ? EMPTY : report(failure))),
-        catchError(report),
+    let copy: { readonly lists: LimitsByList; readonly mayDelete: KnownLimits['mayDelete'] } | null = null;
+    const currentCopy$ = defer(() => {
+      if (copy?.mayDelete()) return of(copy);
+      const mayDelete = recordIsCurrent(clock);
+      return lists$.pipe(map((lists) => (copy = { lists, mayDelete })));
+    });
+    const trimRow = (key: RowKey): Observable<never> =>
+      currentCopy$.pipe(
+        concatMap(({ lists, mayDelete }) => {
+          const all = limitsOfRow(lists, key);
+          if (all === undefined) return EMPTY;
+          const trimmed$ = trim({ store, retention, time, clock }, { all, mayDelete }, key, context()).pipe(
+            concatMap(({ failure }) => (failure === undefined ? EMPTY : report(failure))),
+            catchError(report),
+          );
+          return concat(trimmed$, rest$);
+        }),
       );
-      return concat(trimmed$, rest$);
+    // The limits are read again for each page, so that the sweep soon follows a limit that was loosened.
+    const trimRows = (keys: readonly RowKey[]): Observable<never> => {
+      copy = null;
+      return from(keys).pipe(concatMap(trimRow));
     };
-    // The limits are read again for each page, so that the sweep soon stops applying a limit that was corrected.
-    const trimRows = (keys: readonly RowKey[]): Observable<never> =>
-      keys.length === 0 ? EMPTY : lists$.pipe(concatMap((lists) => from(keys).pipe(concatMap((key) => trimRow(key, lists)))));
     const sweepPage = (page: TableScanRequest): Observable<TableScanRequest> =>
       defer(() => ports.engine().scan(page, context())).pipe(
         retry({ count: SCAN_RETRIES, delay: () => pause(clock, CALL_TIMEOUT_MS) }),
@@ -90,11 +110,11 @@ export function sweepLimitedLists(ports: LimitSweepPorts): Observable<never> {
   };
 
   /** Emits once it has swept a part, and completes without a value if none is due. */
-  const sweepNext = (lists: readonly LimitedList[], nowMs: number): Observable<null> =>
+  const sweepNext = (parts: readonly Part[], nowMs: number): Observable<null> =>
     readList(store, PROGRESS, context).pipe(
       concatMap((records) => {
         const begun = new Map(records.map(({ item, value }) => [item, Number(Buffer.from(value).toString())]));
-        const due = partsOf(lists).filter(({ item, everyMs }) => Math.abs(nowMs - (begun.get(item) ?? Infinity)) >= everyMs);
+        const due = parts.filter(({ item, everyMs }) => Math.abs(nowMs - (begun.get(item) ?? Infinity)) >= everyMs);
         if (due.length === 0) return EMPTY;
         const { item, table, part } = due[Math.floor(random.fraction() * due.length)]!;
         const operation = { kind: 'add', value: Buffer.from(String(nowMs)) } as const;
@@ -104,7 +124,8 @@ export function sweepLimitedLists(ports: LimitSweepPorts): Observable<never> {
     );
 
   const next$ = lists$.pipe(
-    concatMap((lists) => (lists.length === 0 ? EMPTY : time.now().pipe(concatMap((nowMs) => sweepNext(lists, nowMs))))),
+    map(partsOf),
+    concatMap((parts) => (parts.length === 0 ? EMPTY : time.now().pipe(concatMap((nowMs) => sweepNext(parts, nowMs))))),
     // The gateway's readiness already reports that the store is unreachable.
     catchError(() => EMPTY),
   );
@@ -115,9 +136,10 @@ export function sweepLimitedLists(ports: LimitSweepPorts): Observable<never> {
   );
 }
 
-function partsOf(lists: readonly LimitedList[]) {
-  return [...Map.groupBy(lists, ({ table }) => table)].flatMap(([table, own]) => {
-    const everyMs = Math.max(POLL_MS, Math.min(PASS_EVERY_MS, ...own.map(({ limits }) => limits.expireAfterMs ?? Infinity)));
+function partsOf(lists: LimitsByList): Part[] {
+  const limited = [...lists].filter(([, all]) => all.every(isLimited));
+  return [...Map.groupBy(limited, ([list]) => list.split('.')[0]!)].flatMap(([table, own]) => {
+    const everyMs = Math.max(POLL_MS, Math.min(PASS_EVERY_MS, ...own.map(([, all]) => widest(all).expireAfterMs ?? Infinity)));
     return Array.from({ length: PARTS }, (_, part) => ({ table, part, everyMs, item: `${table}.${part}` }));
   });
 }

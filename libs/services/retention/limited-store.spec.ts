@@ -10,6 +10,7 @@ import { eraseUser, guardedStore } from '@app/privacy';
 import { SeededRandom, SimClock } from '@app/time';
 import { objectIn, setOf, updateOf, upsertOf } from '../../contracts/list-store/testing/field-operations.js';
 import { ListStoreDriver } from '../../contracts/list-store/testing/list-store-driver.js';
+import { fixedLimits } from './limit-source.js';
 import { limitedStore } from './limited-store.js';
 import type { ListLimits } from './limits.js';
 
@@ -32,7 +33,14 @@ function listWith(limits: ListLimits, table = 'user-sets') {
     const evict = memory.retention.evict.bind(null);
     memory.retention.evict = (...call) => (memory.failNext(error), evict(...call));
   };
-  return { list: over(limitedStore(memory, limits, clock)), stored: over(memory), over, clock, memory, failEvictions };
+  return {
+    list: over(limitedStore(memory, fixedLimits(limits), clock)),
+    stored: over(memory),
+    over,
+    clock,
+    memory,
+    failEvictions,
+  };
 }
 
 describe('[F40] a list with limits', () => {
@@ -57,7 +65,7 @@ describe('[F40] a list with limits', () => {
           engine === 'in memory'
             ? memory
             : new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1), tables: FILM_TABLES });
-        const list = over(limitedStore(store, limits, clock));
+        const list = over(limitedStore(store, fixedLimits(limits), clock));
         const watcher = isWatched && store === memory ? list.watch() : null;
         const dates = new Map<string, number>();
         let order: string[] = [];
@@ -192,7 +200,7 @@ describe('[F40] a list with limits', () => {
   ])('does not let the retry of %s bring back the value of an erased user', (_, operation) => {
     const { over, memory, clock } = listWith({}, 'user-maps');
     const store = guardedStore({ store: memory }, clock);
-    const list = Object.assign(over(limitedStore(store, { keepNewest: 5 }, clock)), { row: 'ann:cart' });
+    const list = Object.assign(over(limitedStore(store, fixedLimits({ keepNewest: 5 }), clock)), { row: 'ann:cart' });
     list.answer(list.write('tea', setOf({ note: 'private' })));
     const pending = list.lose('tea', operation, false);
     list.answer(eraseUser({ store, clock, random: new SeededRandom(1) }, 'ann', () => serviceContext('test', Infinity)));
@@ -202,7 +210,8 @@ describe('[F40] a list with limits', () => {
 
   it('needs an engine that supports limits', () => {
     const { memory, clock } = listWith({});
-    expect(() => limitedStore(Object.assign(memory, { retention: undefined }), { keepNewest: 1 }, clock)).toThrow(
+    const store = limitedStore(Object.assign(memory, { retention: undefined }), fixedLimits({ keepNewest: 1 }), clock);
+    expect(() => store.list({ table: 'user-sets', row: 'ann:history', limit: 1 }, serviceContext('test', Infinity))).toThrow(
       'does not support',
     );
   });

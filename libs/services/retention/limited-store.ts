@@ -2,7 +2,7 @@
  * Applies the limits of one list to a store. A row may hold items in excess of the limits, so that most adds evict nothing. Any
  * request whose result such an item could affect first trims the row (F40).
  */
-import { catchError, concatMap, map, type Observable, of } from 'rxjs';
+import { catchError, concatMap, isObservable, map, type Observable, of } from 'rxjs';
 import {
   assert,
   type CallContext,
@@ -13,6 +13,7 @@ import {
   TriptychError,
 } from '@app/contracts';
 import {
+  byPlace,
   type ClearRequest,
   type ListReply,
   type ListStore,
@@ -24,9 +25,10 @@ import {
   type WriteRequest,
 } from '@app/list-store';
 import type { Clock } from '@app/time';
-import { AgreedTime } from './agreed-time.js';
+import { AgreedTime, type Now } from './agreed-time.js';
+import type { KnownLimits, LimitSource } from './limit-source.js';
 import { watchWithinLimits } from './limited-watch.js';
-import { byPlace, expiresAtMs, type ListLimits } from './limits.js';
+import { expiresAtMs, isLimited, type ListLimits, widest } from './limits.js';
 import { trim, type Trimmed } from './trim.js';
 
 export type LimitedStore = Pick<ListStore, 'write' | 'writeAll' | 'clear' | 'list' | 'get' | 'watch'>;
@@ -42,27 +44,64 @@ const DATE_AHEAD_MAX_MS = 1_000;
 /** The writes that can overtake a younger change are concurrent with it. */
 const CHECKED_AGE_MIN_MS = 1_000;
 
-/** @throws InvariantViolation if the engine does not support limits */
-export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clock): LimitedStore {
+/** Chooses for each request whether limits apply. If they do, it throws an InvariantViolation unless the engine supports them. */
+export function limitedStore(store: LimitedStore, source: LimitSource, clock: Clock): LimitedStore {
+  let within: ((limits: KnownLimits) => LimitedStore) | undefined;
+  const choose = (limits: KnownLimits, isAdd: boolean): LimitedStore =>
+    // Adds already refresh while a limit waits, so that it does not evict the items in use once it takes effect.
+    (isAdd ? limits.all.some(isLimited) : limits.all.every(isLimited))
+      ? (within ??= storeWithin(store, source, clock))(limits)
+      : store;
+  const read = <T>(context: CallContext, call: (chosen: LimitedStore) => Observable<T>): Observable<T> => {
+    const limits = source.current(false, context);
+    return isObservable(limits) ? limits.pipe(concatMap((known) => call(choose(known, false)))) : call(choose(limits, false));
+  };
+  const write = <T>(
+    request: WriteRequest | ClearRequest,
+    isAdd: boolean,
+    context: CallContext,
+    call: (chosen: LimitedStore) => Observable<T>,
+  ): Observable<T> => {
+    const limits = source.current(true, context);
+    if (!isObservable(limits)) return call(choose(limits, isAdd));
+    return limits.pipe(
+      catchError((error: unknown) => failUnsent(request, error)),
+      concatMap((known) => call(choose(known, isAdd))),
+    );
+  };
+  return {
+    write: (request, context) => write(request, request.operation.kind === 'add', context, (one) => one.write(request, context)),
+    writeAll: (request, context) =>
+      write(request, Boolean(request.add?.length), context, (one) => one.writeAll(request, context)),
+    clear: (request, context) => write(request, false, context, (one) => one.clear(request, context)),
+    get: (request, context) => read(context, (one) => one.get(request, context)),
+    list: (request, context) => read(context, (one) => one.list(request, context)),
+    watch: (request, context) => read(context, (one) => one.watch(request, context)),
+  };
+}
+
+function storeWithin(store: LimitedStore, source: LimitSource, clock: Clock): (limits: KnownLimits) => LimitedStore {
   const { retention } = store as ListStore;
   assert(retention !== undefined, 'this store does not support lists with keepNewest or expireAfterMs');
   const time = new AgreedTime(retention, clock);
-  const ports = { store, retention, limits, time, clock };
-  const { keepNewest = Infinity, expireAfterMs = Infinity } = limits;
-  const trimAbove = Math.min(ROW_ITEMS_MAX, keepNewest + Math.max(EXCESS_MIN, keepNewest / 4));
+  const ports = { store, retention, time, clock };
   const lastDates = new Map<string, number>();
 
-  const withTime = <T>(use: (nowMs: number) => Observable<T>): Observable<T> => time.now().pipe(concatMap(use));
+  const withTime = <T>(use: (now: Now) => Observable<T>): Observable<T> => time.read().pipe(concatMap(use));
 
   /** @param total the number of items in the row, if it is known */
-  const mayBeExcess = (found: readonly (Item | null)[], nowMs: number, total = Infinity): boolean =>
-    found.some((item) => item !== null && (total > keepNewest || expiresAtMs(item, limits) <= nowMs));
+  const mayBeExcess = ({ all }: KnownLimits, found: readonly (Item | null)[], { earliestMs }: Now, total = Infinity): boolean =>
+    found.some(
+      (item) => item !== null && all.every((one) => total > (one.keepNewest ?? Infinity) || expiresAtMs(item, one) <= earliestMs),
+    );
 
   /** Keeps the order of this process's writes to a row within one millisecond. */
-  const dateOf = ({ row, ageMs = 0 }: AgedRequest, nowMs: number): number => {
-    if (ageMs > 0) return Math.max(1, Math.round(nowMs - Math.min(ageMs, expireAfterMs / 2)));
-    if (keepNewest === Infinity) return nowMs;
-    const dateMs = Math.min(Math.max(nowMs, (lastDates.get(row) ?? 0) + 1), nowMs + DATE_AHEAD_MAX_MS);
+  const dateOf = ({ all }: KnownLimits, { row, ageMs = 0 }: AgedRequest, { latestMs }: Now): number => {
+    const halfExpiryMs = Math.min(...all.map(({ expireAfterMs = Infinity }) => expireAfterMs / 2));
+    if (ageMs > 0) return Math.max(1, Math.round(latestMs - Math.min(ageMs, halfExpiryMs)));
+    if (all.every(({ keepNewest }) => keepNewest === undefined)) return latestMs;
+    const lastMs = lastDates.get(row) ?? 0;
+    const dateMs = lastMs >= latestMs && lastMs < latestMs + DATE_AHEAD_MAX_MS ? lastMs + 1 : latestMs;
     if (lastDates.size >= DATED_ROWS_MAX) lastDates.clear();
     lastDates.set(row, dateMs);
     return dateMs;
@@ -72,62 +111,71 @@ export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clo
    * Trims the row if the write needs that, and emits the fields to override in the write.
    * @param items the items that the write involves, or none if it involves all
    */
-  const prepare = (request: AgedRequest, items: readonly string[], context: CallContext) => {
+  const prepare = (
+    limits: KnownLimits,
+    request: AgedRequest & (WriteRequest | ClearRequest),
+    items: readonly string[],
+    context: CallContext,
+  ) => {
     const { table, row, seen } = request;
+    const { keepNewest = Infinity } = widest(limits.all);
+    const trimAbove = Math.min(ROW_ITEMS_MAX, keepNewest + Math.max(EXCESS_MIN, keepNewest / 4));
     const rowRequest = { table, row, seen, level: readLevelOf(request.level), fallback: readLevelOf(request.fallback) };
     // The write keeps the session as it was, so that it can report `tokenAhead` itself.
     const seenAfter = (reply: Trimmed): Uint8Array | undefined => (reply.achieved.tokenAhead ? seen : reply.seen);
-    const trimmed$ = trim(ports, rowRequest, context);
+    const trimmed$ = trim(ports, limits, rowRequest, context);
     const required$ = trimmed$.pipe(
       map((reply) => {
         if (reply.failure !== undefined) throw reply.failure;
         return seenAfter(reply);
       }),
     );
-    const ifNeeded = (nowMs: number): Observable<Uint8Array | undefined> =>
+    const ifNeeded = (now: Now): Observable<Uint8Array | undefined> =>
       store.get({ ...rowRequest, items: [...new Set(items)], forLimits: true }, context).pipe(
         concatMap(({ items: found, total, estimatedTotal = total ?? 0 }) => {
-          if (mayBeExcess(found, nowMs, total)) return required$;
+          if (mayBeExcess(limits, found, now, total)) return required$;
           return estimatedTotal + found.filter((one) => one === null).length > trimAbove
             ? trimmed$.pipe(map(seenAfter))
             : of(seen);
         }),
       );
-    return (items.length === 0 || items.length > ITEMS_AT_ONCE_MAX ? required$ : withTime(ifNeeded)).pipe(
-      concatMap((after) => withTime((nowMs) => of({ seen: after, refreshAtMs: dateOf(request, nowMs) }))),
+    const isWide = items.length === 0 || items.length > ITEMS_AT_ONCE_MAX;
+    return (limits.all.every(isLimited) ? (isWide ? required$ : withTime(ifNeeded)) : of(seen)).pipe(
+      concatMap((after) => withTime((now) => of({ seen: after, refreshAtMs: dateOf(limits, request, now) }))),
+      catchError((error: unknown) => failUnsent(request, error)),
     );
   };
 
   /** Emits the names of the items that an aged write has put beyond the limits. The write has succeeded even if this read fails. */
   const discardedBy = (
-    { table, row, ageMs = 0 }: AgedRequest,
+    limits: KnownLimits,
+    request: AgedRequest,
     { seen }: RowReply,
     context: CallContext,
-  ): Observable<Set<string>> =>
-    keepNewest === Infinity || ageMs < CHECKED_AGE_MIN_MS
-      ? of(new Set<string>())
-      : trim(ports, { table, row, seen }, context).pipe(
-          map(({ excess }) => new Set(excess.map(({ item }) => item))),
-          catchError(() => of(new Set<string>())),
-        );
+  ): Observable<Set<string>> => {
+    const { table, row, ageMs = 0 } = request;
+    if (ageMs < CHECKED_AGE_MIN_MS || limits.all.some(({ keepNewest }) => keepNewest === undefined)) return of(new Set<string>());
+    return trim(ports, limits, { table, row, seen }, context).pipe(
+      map(({ excess }) => new Set(excess.map(({ item }) => item))),
+      catchError(() => of(new Set<string>())),
+    );
+  };
 
-  return {
+  return (limits) => ({
     write: (request, context) =>
-      prepare(request, itemsOf(request), context).pipe(
-        catchError((error: unknown) => failUnsent(request, error)),
+      prepare(limits, request, itemsOf(request), context).pipe(
         concatMap((overrides) => store.write({ ...request, ...overrides }, context)),
         concatMap((reply) =>
-          discardedBy(request, reply, context).pipe(
+          discardedBy(limits, request, reply, context).pipe(
             map((discarded) => (discarded.has(request.item) ? { ...reply, isDiscarded: true as const } : reply)),
           ),
         ),
       ),
     writeAll: (request, context) =>
-      prepare(request, [...(request.add ?? []).map(({ item }) => item), ...(request.remove ?? [])], context).pipe(
-        catchError((error: unknown) => failUnsent(request, error)),
+      prepare(limits, request, [...(request.add ?? []).map(({ item }) => item), ...(request.remove ?? [])], context).pipe(
         concatMap((overrides) => store.writeAll({ ...request, ...overrides }, context)),
         concatMap((reply) =>
-          discardedBy(request, reply, context).pipe(
+          discardedBy(limits, request, reply, context).pipe(
             map((discarded) => ({
               ...reply,
               results: reply.results.map((one) =>
@@ -138,16 +186,13 @@ export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clo
         ),
       ),
     clear: (request, context) =>
-      prepare(request, [], context).pipe(
-        catchError((error: unknown) => failUnsent(request, error)),
-        concatMap(({ seen }) => store.clear({ ...request, seen }, context)),
-      ),
+      prepare(limits, request, [], context).pipe(concatMap(({ seen }) => store.clear({ ...request, seen }, context))),
     get: (request, context) =>
-      withTime((nowMs) =>
+      withTime((now) =>
         store.get({ ...request, forLimits: true }, context).pipe(
           concatMap((reply) => {
-            if (!mayBeExcess(reply.items, nowMs, reply.total)) return of(reply);
-            return trim(ports, request, context).pipe(
+            if (!mayBeExcess(limits, reply.items, now, reply.total)) return of(reply);
+            return trim(ports, limits, request, context, reply.items).pipe(
               map(({ kept, achieved, seen }) => {
                 const byName = new Map(kept.map((one) => [one.item, one]));
                 return { items: request.items.map((item) => byName.get(item) ?? null), achieved, seen };
@@ -157,18 +202,21 @@ export function limitedStore(store: LimitedStore, limits: ListLimits, clock: Clo
         ),
       ),
     list: (request, context) =>
-      withTime((nowMs) =>
+      withTime((now) =>
         store.list({ ...request, withTotal: true, forLimits: true }, context).pipe(
           concatMap((reply) => {
-            const { items, total = Infinity } = reply;
-            const mayCountExpired = request.withTotal && limits.expireAfterMs !== undefined && total > items.length;
-            if (total <= keepNewest && !mayCountExpired && !mayBeExcess(items, nowMs, total)) return of(reply);
-            return trim(ports, request, context).pipe(map((trimmed) => pageOf(trimmed, request, reply)));
+            const { items, more, total = Infinity } = reply;
+            const isBeyond = ({ keepNewest = Infinity, expireAfterMs }: ListLimits): boolean =>
+              total > keepNewest || (request.withTotal === true && expireAfterMs !== undefined && total > items.length);
+            // A caller that reads all pages could miss an item that a write moves first.
+            const needsRow = (request.whole && more) || limits.all.every(isBeyond);
+            if (!needsRow && !mayBeExcess(limits, items, now, total)) return of(reply);
+            return trim(ports, limits, request, context, items).pipe(map((trimmed) => pageOf(trimmed, request, reply)));
           }),
         ),
       ),
-    watch: (request, context) => watchWithinLimits(ports, request, context),
-  };
+    watch: (request, context) => watchWithinLimits({ ...ports, source }, request, context),
+  });
 }
 
 /** The read behind a write at SESSION needs a quorum, and reads have no level ANY. */

@@ -5,18 +5,19 @@
 import { catchError, concatMap, defer, EMPTY, filter, map, merge, type Observable, of, Subject, switchMap, tap } from 'rxjs';
 import { pause } from '@app/circuit';
 import type { CallContext, Item, ItemChange, WatchRequest } from '@app/contracts';
-import type { ListStore, RowEvent } from '@app/list-store';
-import { byPlace, expiresAtMs, withinLimits } from './limits.js';
+import { byPlace, type ListStore, type RowEvent } from '@app/list-store';
+import { currentLimits, type KnownLimits, type LimitSource } from './limit-source.js';
+import { expiresAtMs, withinLimits } from './limits.js';
 import { trim, type TrimPorts } from './trim.js';
 
-type Ports = TrimPorts & { readonly store: Pick<ListStore, 'watch'> };
+type Ports = TrimPorts & { readonly store: Pick<ListStore, 'watch'>; readonly source: LimitSource };
 
 const CALL_TIMEOUT_MS = 2_000;
 /** Timers cannot wait for weeks, and the agreed time may be corrected meanwhile. */
 const WAIT_MAX_MS = 3_600_000;
 
 export function watchWithinLimits(ports: Ports, request: WatchRequest, context: CallContext): Observable<RowEvent> {
-  const { store, limits, time, clock } = ports;
+  const { store, source, time, clock } = ports;
   const key = { table: request.table, row: request.row };
   const soon = (): CallContext => ({ ...context, deadlineMs: clock.monotonicMs() + CALL_TIMEOUT_MS });
 
@@ -54,23 +55,24 @@ export function watchWithinLimits(ports: Ports, request: WatchRequest, context: 
       });
     };
 
-    const step = (nowMs: number): Observable<RowEvent> => {
+    const step = (limits: KnownLimits, nowMs: number): Observable<RowEvent> => {
       isQueued = false;
       const [items, seenThen] = [[...row.values()], seen];
-      const within = new Set(withinLimits(items, limits, nowMs));
+      const within = new Set(withinLimits(items, limits.all, nowMs));
       const items$ = items.every((item) => within.has(item) !== hidden.has(item))
         ? of(items)
-        : trim(ports, key, soon()).pipe(
+        : trim(ports, limits, key, soon()).pipe(
             map(({ kept }) => corrected(items, kept)),
             catchError(() => of(items)),
           );
       return items$.pipe(
         concatMap((known): RowEvent[] => {
-          const [before, now] = [shown, withinLimits(known, limits, nowMs).sort(byPlace)];
+          const [before, now] = [shown, withinLimits(known, limits.all, nowMs).sort(byPlace)];
           shown = now;
           for (const item of known) hidden.add(item);
           for (const item of now) hidden.delete(item);
-          waits$.next(Math.min(...now.map((item) => expiresAtMs(item, limits))) - nowMs);
+          const expiries = now.flatMap((item) => limits.all.map((one) => expiresAtMs(item, one))).filter((atMs) => atMs > nowMs);
+          waits$.next(expiries.reduce((first, atMs) => Math.min(first, atMs), Infinity) - nowMs);
           if (before === null) return [{ kind: 'full', items: now, seen: seenThen }];
           const changes = changesBetween(before, now);
           return changes.length === 0 ? [] : [{ kind: 'changes', changes, seen: seenThen }];
@@ -87,7 +89,9 @@ export function watchWithinLimits(ports: Ports, request: WatchRequest, context: 
     return merge(expiries$, events$).pipe(
       filter(() => !isQueued),
       tap(() => (isQueued = true)),
-      concatMap(() => time.now().pipe(concatMap(step))),
+      concatMap(() =>
+        currentLimits(source, soon()).pipe(concatMap((limits) => time.now().pipe(concatMap((nowMs) => step(limits, nowMs))))),
+      ),
     );
   });
 }

@@ -1,20 +1,15 @@
-/** Decides which items of a list are within its limits. */
-import type { Item, RowKey } from '@app/contracts';
+/**
+ * Decides which items of a list are within its limits. A list can have been declared with several limits, and an item stays if any
+ * of them keeps it (F41).
+ */
+import type { Item } from '@app/contracts';
+import { byPlace } from '@app/list-store';
 
-/** The two options of `defineList`. */
+/** The two options of `defineList`. Without either, every item stays. */
 export interface ListLimits {
   readonly keepNewest?: number | undefined;
   readonly expireAfterMs?: number | undefined;
 }
-
-export interface LimitedList {
-  readonly table: string;
-  readonly limits: ListLimits;
-  readonly hasRow: (key: RowKey) => boolean;
-}
-
-export const limitsOfRow = (lists: readonly LimitedList[], key: RowKey): ListLimits | undefined =>
-  lists.find((list) => list.hasRow(key))?.limits;
 
 /** Half of what a row holds, which leaves room for the items that are not evicted yet. */
 const KEPT_MAX = 5_000;
@@ -22,9 +17,7 @@ const EXPIRY_MIN_MS = 1_000;
 /** A later date is from a wrong clock, in an import or from before the list had limits. */
 const AHEAD_MAX_MS = 120_000;
 
-/** Returns null if the options set no limit. */
-export const limitsIn = ({ keepNewest, expireAfterMs }: ListLimits): ListLimits | null =>
-  keepNewest === undefined && expireAfterMs === undefined ? null : { keepNewest, expireAfterMs };
+export const isLimited = ({ keepNewest, expireAfterMs }: ListLimits): boolean => (keepNewest ?? expireAfterMs) !== undefined;
 
 /** Returns why the limits are invalid, or null. */
 export function limitsProblem({ keepNewest = 1, expireAfterMs = EXPIRY_MIN_MS }: ListLimits): string | null {
@@ -35,24 +28,51 @@ export function limitsProblem({ keepNewest = 1, expireAfterMs = EXPIRY_MIN_MS }:
   return null;
 }
 
+/** Whether `wide` keeps every item that `narrow` keeps. */
+export const covers = (wide: ListLimits, narrow: ListLimits): boolean =>
+  (wide.keepNewest ?? Infinity) >= (narrow.keepNewest ?? Infinity) &&
+  (wide.expireAfterMs ?? Infinity) >= (narrow.expireAfterMs ?? Infinity);
+
+export const sameLimits = (a: ListLimits, b: ListLimits): boolean => covers(a, b) && covers(b, a);
+
+/** Whether one of the others keeps more, so that these limits have no effect. */
+export const isOverruled = (limits: ListLimits, all: readonly ListLimits[]): boolean =>
+  all.some((other) => covers(other, limits) && !covers(limits, other));
+
+/** Returns the strictest single limit that keeps whatever any of these keeps. */
+export function widest(all: readonly ListLimits[]): ListLimits {
+  const most = (option: keyof ListLimits): ListLimits => {
+    const value = Math.max(...all.map((limits) => limits[option] ?? Infinity));
+    return Number.isFinite(value) ? { [option]: value } : {};
+  };
+  return { ...most('keepNewest'), ...most('expireAfterMs') };
+}
+
 export const expiresAtMs = ({ writtenAtMs }: Item, { expireAfterMs = Infinity }: ListLimits): number =>
   writtenAtMs + expireAfterMs;
-
-type Place = Pick<Item, 'position' | 'item'>;
-const compareText = (a: string, b: string): number => Number(a > b) - Number(a < b);
-export const byPlace = (a: Place, b: Place): number => compareText(a.position, b.position) || compareText(a.item, b.item);
 
 /**
  * Returns the items to keep, in their given order. Items that are dated in the future do not count, because they would evict every
  * new item at once.
+ * @param all at least one
+ * @param uncounted the items that may not have been in the row together with the others. They neither evict nor are evicted by count.
  */
-export function withinLimits(items: readonly Item[], limits: ListLimits, nowMs: number): Item[] {
-  const { keepNewest = Infinity } = limits;
-  const unexpired = items.filter((item) => nowMs < expiresAtMs(item, limits));
-  if (unexpired.length <= keepNewest) return unexpired;
-  const newestFirst = unexpired
-    .filter(({ writtenAtMs }) => writtenAtMs <= nowMs + AHEAD_MAX_MS)
-    .sort((a, b) => b.writtenAtMs - a.writtenAtMs || byPlace(b, a));
-  const evicted = new Set(newestFirst.slice(keepNewest));
-  return unexpired.filter((item) => !evicted.has(item));
+export function withinLimits(
+  items: readonly Item[],
+  all: readonly ListLimits[],
+  nowMs: number,
+  uncounted: ReadonlySet<string> = new Set(),
+): Item[] {
+  const keptBy = (limits: ListLimits): Item[] => {
+    const { keepNewest = Infinity } = limits;
+    const unexpired = items.filter((item) => nowMs < expiresAtMs(item, limits));
+    if (unexpired.length <= keepNewest) return unexpired;
+    const newestFirst = unexpired
+      .filter(({ item, writtenAtMs }) => writtenAtMs <= nowMs + AHEAD_MAX_MS && !uncounted.has(item))
+      .sort((a, b) => b.writtenAtMs - a.writtenAtMs || byPlace(b, a));
+    const evicted = new Set(newestFirst.slice(keepNewest));
+    return unexpired.filter((item) => !evicted.has(item));
+  };
+  const kept = new Set(all.flatMap(keptBy));
+  return items.filter((item) => kept.has(item));
 }

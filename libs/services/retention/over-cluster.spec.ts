@@ -1,12 +1,14 @@
 /** Races, wrong clocks and costs, on simulated nodes of the built-in engine. */
-import { map } from 'rxjs';
+import { concatMap, map, type Observable, of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { FILM_TABLES, type Operation, PATTERNS } from '@app/contracts';
-import type { ListStore } from '@app/list-store';
+import { pause } from '@app/circuit';
+import { FILM_TABLES, type ListReply, type ListRequest, type Operation, PATTERNS } from '@app/contracts';
+import { chunksOf, type ListStore } from '@app/list-store';
 import { type TestCluster, testCluster, testRegions } from '@app/store/testing';
 import { clientOf } from '@app/store-client/testing';
-import { objectIn, setOf, updateOf } from '../../contracts/list-store/testing/field-operations.js';
+import { objectIn, setOf, updateOf, upsertOf } from '../../contracts/list-store/testing/field-operations.js';
 import { ListStoreDriver } from '../../contracts/list-store/testing/list-store-driver.js';
+import { fixedLimits } from './limit-source.js';
 import { limitedStore } from './limited-store.js';
 import type { ListLimits } from './limits.js';
 
@@ -20,7 +22,7 @@ function gatewayOf(cluster: TestCluster, limits: ListLimits, { table = 'user-set
   const list = over(
     limitedStore(
       store,
-      limits,
+      fixedLimits(limits),
       clock.at(() => cluster.skewOf(node)),
     ),
   );
@@ -65,6 +67,30 @@ describe('[F37] a refresh wins over a concurrent expiry', () => {
     expect(cluster.node('a1').rows.versions(list, 'tea')).toHaveLength(2);
     for (const commit of [early, late]) commit();
     expect(objectIn(list.found('tea'))).toEqual({ text, a: 1, b: 'late', c: 20 });
+  });
+
+  it('and its value wins over the defaults of an upsert in another region', () => {
+    const world = testRegions({ cluster: OPTIONS });
+    const [a, b] = world.clusters.map((cluster) => gatewayOf(cluster, { expireAfterMs: 20_000 }, { table: 'user-maps' }).list);
+    a!.answer(a!.write('tea', setOf({ quantity: 5, isGift: false })));
+    world.advance(5_000);
+    world.cut(world.names[0]!, world.names[1]!);
+    world.advance(5_000);
+    a!.answer(a!.write('tea', updateOf({ note: 1 })));
+    world.advance(12_000);
+    b!.answer(b!.write('tea', upsertOf({ isGift: true }, { quantity: 1 })));
+    a!.answer(a!.write('tea', updateOf({ note: 2 })));
+    world.heal();
+    world.advance(15_000);
+    for (const list of [a!, b!]) expect(objectIn(list.found('tea'))).toEqual({ quantity: 5, isGift: true, note: 2 });
+  });
+
+  it('with a value of as many fields as fit', () => {
+    const { list } = gatewayOf(testCluster(OPTIONS), { keepNewest: 5 }, { table: 'user-maps' });
+    const value = Object.fromEntries(Array.from({ length: 138 }, (_, at) => [at.toString(36), 0]));
+    list.answer(list.write('tea', setOf(value)));
+    for (const a of [1, 2]) list.answer(list.write('tea', updateOf({ a })));
+    expect(objectIn(list.found('tea'))).toEqual({ ...value, a: 2 });
   });
 
   it('[F38] in another region, and the later of two refreshes counts', () => {
@@ -131,16 +157,108 @@ describe.each([YEAR_MS, -YEAR_MS])('[F39] a host whose clock is off by %d ms', (
     ]);
   });
 
-  it('makes a new process wait for a third clock', () => {
+  it('deletes nothing while a new process cannot outvote it', () => {
     const cluster = testCluster(OPTIONS);
     gatewayOf(cluster, { expireAfterMs: 60_000 }).list.added('a');
     cluster.skew('a1', skewMs);
     const { list, transport } = gatewayOf(cluster, { expireAfterMs: 60_000 });
-    transport.stop('c1');
-    expect(list.failure(list.get('a')).message).toContain('clocks agree');
-    transport.goOn('c1');
-    expect(list.items()).toEqual(['a']);
+    transport.crash('c1');
+    list.added('b');
+    expect(list.items()).toEqual(['a', 'b']);
+    transport.start('c1');
+    cluster.advance(10_000);
+    expect(list.items()).toEqual(['a', 'b']);
   });
+});
+
+it("[F39] the clocks of one zone's two hosts delete nothing, although they respond first", () => {
+  const cluster = testCluster({ ...OPTIONS, nodesPerZone: 2 });
+  const limits = { expireAfterMs: 600_000 };
+  gatewayOf(cluster, limits).list.added('tea');
+  for (const node of ['a1', 'a2']) cluster.skew(node, 3_600_000);
+  const { list, stored, transport } = gatewayOf(cluster, limits);
+  const call = transport.call.bind(transport);
+  transport.call = (to, pattern, ...rest) =>
+    pause(cluster.clock, pattern === PATTERNS.ring && !to.node!.startsWith('a') ? 200 : 0).pipe(
+      concatMap(() => call(to, pattern, ...rest)),
+    );
+  expect([list.items(), stored.items()]).toEqual([['tea'], ['tea']]);
+});
+
+describe.each(['this release', '0.4.0'])('[F36] a row that changes between the pages of a read, on nodes of %s', (release) => {
+  const names = (count: number): string[] => Array.from({ length: count }, (_, at) => `i${at}`);
+
+  /** `change` runs once, just before the second page of a whole row is read. */
+  function changingList(limits: ListLimits, count: number, change: (other: ListStoreDriver) => Observable<unknown>) {
+    const cluster = testCluster(OPTIONS);
+    const { list, stored, transport } = gatewayOf(cluster, limits);
+    stored.options.refreshAtMs = cluster.clock.wallMs();
+    for (const add of chunksOf(names(count), 500)) stored.answer(stored.writeAll({ add }));
+    const other = gatewayOf(cluster, {}, { node: 'b1' }).stored;
+    other.options.refreshAtMs = cluster.clock.wallMs();
+    let change$: Observable<unknown> = change(other);
+    const call = transport.call.bind(transport);
+    transport.call = (to, pattern, payload, context) => {
+      const { after, whole } = payload as ListRequest;
+      const page$ = call(to, pattern, release === '0.4.0' ? { ...Object(payload), since: undefined } : payload, context);
+      if (pattern !== PATTERNS.list || after === undefined || !whole) return page$;
+      const before$ = change$;
+      change$ = of(null);
+      return before$.pipe(concatMap(() => page$));
+    };
+    return { list, count: (): number => other.answer(other.page({ limit: 1 })).total! };
+  }
+  const moveFirst = (item: string) => (other: ListStoreDriver) => other.write(item, { ...other.add(), placement: 'first' });
+
+  it('loses no item if it never exceeds its limit', () => {
+    const replace = (other: ListStoreDriver) => other.writeAll({ remove: ['i7'], add: ['new'] });
+    const { list, count } = changingList({ keepNewest: 600, expireAfterMs: YEAR_MS }, 600, replace);
+    expect(list.answer(list.page({ limit: 1, withTotal: true })).items).toMatchObject([{ item: 'i0' }]);
+    expect(count()).toBe(600);
+  });
+
+  it('shows an item that moves to the first page', () => {
+    const { list } = changingList({ keepNewest: 600 }, 610, moveFirst('i550'));
+    expect(list.found('i550')?.item).toBe('i550');
+  });
+
+  it('is trimmed all the same', () => {
+    const { list, count } = changingList({ keepNewest: 600 }, 610, (other) => other.write('new', other.add()));
+    list.found('i550');
+    expect(count()).toBe(release === '0.4.0' ? 611 : 601);
+    list.found('i550');
+    expect(count()).toBe(600);
+  });
+
+  it.runIf(release !== '0.4.0')('is read completely', () => {
+    const { list } = changingList({ keepNewest: 600 }, 600, moveFirst('i550'));
+    const { items, more } = list.answer(list.page({ limit: 500, whole: true }));
+    expect([items.length, items[0]!.item, more]).toEqual([600, 'i550', false]);
+  });
+});
+
+it('[F36] a read that merges replicas does not count an item whose removal it has missed', () => {
+  const { list, stored, transport } = gatewayOf(testCluster(OPTIONS), { keepNewest: 2 });
+  list.added('old', 'removed');
+  const [, removed] = list.itemsInFull();
+  list.answer(list.write('removed', { kind: 'remove' }));
+  list.added('new');
+  const call = transport.call.bind(transport);
+  let readsLeft = 2;
+  const merged = (page: ListReply): ListReply => ({
+    ...page,
+    items: page.items.toSpliced(1, 0, removed!),
+    total: 3,
+    achieved: { ...page.achieved, repaired: true },
+  });
+  transport.call = (to, pattern, ...rest) =>
+    call(to, pattern, ...rest).pipe(
+      map((reply) => (pattern === PATTERNS.list && readsLeft-- > 0 ? merged(reply as ListReply) : reply)),
+    );
+  expect([list.items(), stored.items()]).toEqual([
+    ['old', 'new'],
+    ['old', 'new'],
+  ]);
 });
 
 it('an add to a full list costs about as many calls as an add to an empty one', () => {

@@ -1,22 +1,26 @@
-/** The only code that removes items for a limit: it reads a whole row at a quorum, and evicts what that read found in excess (F36). */
-import { catchError, concatMap, defer, EMPTY, expand, map, type Observable, of, toArray } from 'rxjs';
+/**
+ * The only code that deletes items for a limit. It deletes only when it is sure (F36): by one state of the row that a quorum holds,
+ * a time that a second zone confirms, and a current copy of the list's limits. Otherwise it only hides the excess.
+ */
+import { catchError, concatMap, map, type Observable, of } from 'rxjs';
 import type { CallContext, ConsistencyLevel, Item } from '@app/contracts';
 import {
-  LIST_PAGE_ITEMS,
-  type ListReply,
+  byPlace,
   type ListStore,
   type ListStoreRequest,
+  readRow,
   type Retention,
   type RowReply,
+  type WholeRow,
 } from '@app/list-store';
 import type { Clock } from '@app/time';
-import type { AgreedTime } from './agreed-time.js';
-import { byPlace, type ListLimits, withinLimits } from './limits.js';
+import type { AgreedTime, Now } from './agreed-time.js';
+import type { KnownLimits } from './limit-source.js';
+import { withinLimits } from './limits.js';
 
 export interface TrimPorts {
-  readonly store: Pick<ListStore, 'list'>;
+  readonly store: Pick<ListStore, 'list' | 'get'>;
   readonly retention: Retention;
-  readonly limits: ListLimits;
   readonly time: AgreedTime;
   readonly clock: Clock;
 }
@@ -29,63 +33,94 @@ export interface Trimmed extends RowReply {
   readonly failure?: unknown;
 }
 
+const RECORD_VALID_MS = 60_000;
+
+/** Call this before the read of the record is sent. The monotonic clock alone would miss a suspension of the machine. */
+export function recordIsCurrent(clock: Clock): KnownLimits['mayDelete'] {
+  const [monotonicMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
+  return () => Math.max(clock.monotonicMs() - monotonicMs, clock.wallMs() - wallMs) < RECORD_VALID_MS;
+}
+
 export const isBelowQuorum = (level: ConsistencyLevel | undefined): boolean =>
   level === 'ANY' || level === 'ONE' || level === 'TWO' || level === 'SESSION';
 
-/** Fails like `ListStore.list`. If no quorum responds and the request accepts that, nothing is evicted. */
+/**
+ * Fails like `ListStore.list`. If no quorum responds and the request accepts that, nothing is evicted.
+ * @param found items that the request has just read. They stand in for those that an incomplete read misses.
+ */
 export function trim(
-  { store, retention, limits, time, clock }: TrimPorts,
+  { store, retention, time, clock }: TrimPorts,
+  limits: KnownLimits,
   request: ListStoreRequest,
   context: CallContext,
+  found: readonly (Item | null)[] = [],
 ): Observable<Trimmed> {
-  const { table, row } = request;
-  const evict = (pages: readonly ListReply[], nowMs: number): Observable<Trimmed> => {
-    // A concurrent move can show an item on two pages.
-    const items = [...new Map(pages.flatMap((page) => page.items).map((one) => [one.item, one])).values()].sort(byPlace);
-    const kept = new Set(withinLimits(items, limits, nowMs));
-    const weak = pages.find(({ achieved }) => isBelowQuorum(achieved.level));
-    const { achieved } = weak ?? pages[0]!;
-    const read = {
+  const { table, row, level = 'QUORUM', fallback } = request;
+  const levels = isBelowQuorum(level) ? ({ level: 'QUORUM', fallback: fallback ?? level } as const) : { level, fallback };
+  const read = (seen: Uint8Array | undefined): Observable<WholeRow> =>
+    readRow(store, { table, row, seen, ...levels, forLimits: true }, () => context);
+
+  // A read that merges replicas can hold an add without the removal that made room for it. A second read has that removal.
+  const confirmed = (first: WholeRow, { earliestMs }: Now): Observable<WholeRow> => {
+    const { achieved, seen } = first.replies[0]!;
+    if (achieved.repaired === false || isBelowQuorum(achieved.level)) return of(first);
+    const keptCount = (uncounted: ReadonlySet<string>): number =>
+      withinLimits(first.items, limits.all, earliestMs, uncounted).length;
+    if (keptCount(first.changed) === keptCount(new Set(first.items.map(({ item }) => item)))) return of(first);
+    return read(seen).pipe(map((second) => confirmedBy(first, second)));
+  };
+
+  const evict = ({ items, changed, replies }: WholeRow, now: Now): Observable<Trimmed> => {
+    const kept = new Set(withinLimits(items, limits.all, now.earliestMs, changed));
+    const weak = replies.find(({ achieved }) => isBelowQuorum(achieved.level));
+    const { achieved } = weak ?? replies[0]!;
+    const trimmed = {
       kept: [...kept],
       excess: items.filter((one) => !kept.has(one)),
-      seen: pages.at(-1)!.seen,
-      achieved: { ...achieved, fallback: achieved.fallback && request.fallback !== undefined },
+      seen: replies.at(-1)!.seen,
+      achieved: { ...achieved, fallback: achieved.fallback && fallback !== undefined },
     };
-    if (kept.size === items.length || weak !== undefined) return of(read);
+    const hasLostState = replies.slice(1).some((reply) => reply.achieved.tokenAhead);
+    const isSure = weak === undefined && !hasLostState && now.isConfirmed && limits.mayDelete();
+    if (trimmed.excess.length === 0 || !isSure) return of(trimmed);
     // The caller needs time to finish, even if the eviction hangs.
     const until = { ...context, deadlineMs: (clock.monotonicMs() + context.deadlineMs) / 2 };
-    return retention.evict({ table, row, items: read.excess, seen: pages[0]!.seen }, until).pipe(
+    return retention.evict({ table, row, items: trimmed.excess, seen: replies[0]!.seen }, until).pipe(
       // The eviction's `seen` may lack writes that a later page has shown.
       concatMap((reply) =>
-        pages.length === 1 ? of(reply) : store.list({ table, row, level: 'QUORUM', limit: 1, seen: reply.seen }, until),
+        Buffer.compare(replies[0]!.seen, trimmed.seen) === 0
+          ? of(reply)
+          : store.list({ table, row, level: 'QUORUM', limit: 1, seen: reply.seen }, until),
       ),
-      map(({ seen }) => ({ ...read, seen })),
-      catchError((failure: unknown) => of({ ...read, failure })),
+      map(({ seen }) => ({ ...trimmed, seen })),
+      catchError((failure: unknown) => of({ ...trimmed, failure })),
     );
   };
+
   // The time is taken first, so that a slow read does not expire an item that was refreshed during it.
-  return time
-    .now()
-    .pipe(concatMap((nowMs) => readPages(store, request, context).pipe(concatMap((pages) => evict(pages, nowMs)))));
+  return time.read().pipe(
+    concatMap((now) =>
+      read(request.seen).pipe(
+        concatMap((whole) => confirmed(whole, now)),
+        concatMap((whole) => evict(withMissed(whole, found), now)),
+      ),
+    ),
+  );
 }
 
-function readPages(
-  store: TrimPorts['store'],
-  { table, row, seen, level = 'QUORUM', fallback }: ListStoreRequest,
-  context: CallContext,
-): Observable<ListReply[]> {
-  const levels = isBelowQuorum(level) ? ({ level: 'QUORUM', fallback: fallback ?? level } as const) : { level, fallback };
-  const firstRequest = { table, row, seen, ...levels, limit: LIST_PAGE_ITEMS, whole: true, forLimits: true } as const;
-  const next = (page: ListReply): Observable<ListReply> => {
-    const last = page.items.at(-1);
-    if (!page.more || last === undefined) return EMPTY;
-    const after = { position: last.position, item: last.item };
-    // Only a first page can be linearizable.
-    const at = page.achieved.level === 'LINEARIZABLE' ? 'QUORUM' : page.achieved.level;
-    return store.list(
-      { ...firstRequest, after, seen: page.seen, level: at, ...(at === firstRequest.fallback && { fallback: undefined }) },
-      context,
-    );
-  };
-  return defer(() => store.list(firstRequest, context)).pipe(expand(next), toArray());
+/** Returns the second read, in which only the items that both reads have found alike count. */
+function confirmedBy(first: WholeRow, second: WholeRow): WholeRow {
+  const before = new Map(first.items.filter(({ item }) => !first.changed.has(item)).map((one) => [one.item, one]));
+  const isAlike = (one: Item): boolean =>
+    before.get(one.item)?.writtenAtMs === one.writtenAtMs && before.get(one.item)?.position === one.position;
+  const changed = new Set(second.items.filter((one) => !isAlike(one)).map(({ item }) => item));
+  return { ...second, changed, replies: [...first.replies, ...second.replies] };
+}
+
+function withMissed(whole: WholeRow, found: readonly (Item | null)[]): WholeRow {
+  if (whole.isComplete) return whole;
+  const names = new Set(whole.items.map(({ item }) => item));
+  const missed = found.filter((one) => one !== null).filter(({ item }) => !names.has(item));
+  const changed = new Set([...whole.changed, ...missed.map(({ item }) => item)]);
+  return { ...whole, items: [...whole.items, ...missed].sort(byPlace), changed };
 }

@@ -55,7 +55,7 @@ import { listWithTotal } from './count-items.js';
 import { requireLimits } from './knows-limits.js';
 import type { NodeHealth } from './node-health.js';
 import { asItIs, type AttemptStats, type Phase, ReplicaCalls, type ReplicatedListStoreOptions } from './replica-calls.js';
-import { clockProbes, evict } from './retention.js';
+import { clockProbes, evict, withChanged } from './retention.js';
 import type { RingView } from './ring-view.js';
 import { gatherScan } from './scan-gather.js';
 import { runWatch } from './watch-run.js';
@@ -142,7 +142,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
     const foreign = foreignCursorError(request, 'cassandra');
     if (foreign !== null) return throwError(() => foreign);
-    return listWithTotal((page) => this.#readAtLevels<ListReply>(this.#calls.phases.list, page, context), request);
+    const page$ = listWithTotal((page) => this.#readAtLevels<ListReply>(this.#calls.phases.list, page, context), request);
+    return request.since === undefined ? page$ : page$.pipe(map((page) => withChanged(page, request.since!)));
   }
 
   get(request: GetRequest & ListStoreRequest, context: CallContext): Observable<GetReply> {

@@ -1,35 +1,32 @@
 /** `Retention` for the built-in engine. An eviction is a batch of ordinary removals, so every release can apply it. */
 import { concatMap, defer, from, map, type Observable, reduce } from 'rxjs';
-import { type CallContext, PATTERNS, type RingMember, type RingReply } from '@app/contracts';
-import type { EvictRequest } from '@app/list-store';
+import { type CallContext, type ListReply, PATTERNS, type RingMember, type RingReply } from '@app/contracts';
+import type { ClockProbe, EvictRequest } from '@app/list-store';
 import { decodeSeen, type Delta, deltasOf, type Dot, encodeSeen, seenAfterWrites } from '@app/store';
 import { type BatchCalls, BatchRun, inParts } from './batch-run.js';
 import { limitsUnsupported } from './knows-limits.js';
 import { prepareBatch } from './prepare-batch.js';
 import type { StoreTransport } from './store-transport.js';
 
-const CLOCKS_MAX = 5;
-
-export function clockProbes(
-  members: readonly RingMember[],
-  transport: StoreTransport,
-  context: CallContext,
-): Observable<number>[] {
+export function clockProbes(members: readonly RingMember[], transport: StoreTransport, context: CallContext): ClockProbe[] {
   // The workers of a host share its clock.
-  const hosts = members.filter(({ workerOf }) => workerOf === undefined);
-  return [...Map.groupBy(hosts, ({ zone }) => zone).values()]
-    .flatMap((zone) => zone.map((host, turn) => ({ host, rank: turn + (transport.isDown(host) ? hosts.length : 0) })))
-    .sort((a, b) => a.rank - b.rank)
-    .slice(0, CLOCKS_MAX)
-    .map(({ host }) =>
-      defer(() => transport.call(host, PATTERNS.ring, {}, context) as Observable<RingReply>).pipe(
+  return members
+    .filter(({ workerOf }) => workerOf === undefined)
+    .map((host) => ({
+      zone: host.zone,
+      isUp: !transport.isDown(host),
+      wallMs$: defer(() => transport.call(host, PATTERNS.ring, {}, context) as Observable<RingReply>).pipe(
         map(({ wallMs }) => {
           if (wallMs === undefined) throw limitsUnsupported();
           return wallMs;
         }),
       ),
-    );
+    }));
 }
+
+/** A node of 0.4.0 does not name the changed items, but its context shows if there are none. */
+export const withChanged = (page: ListReply, since: Uint8Array): ListReply =>
+  page.changed === undefined && decodeSeen(page.seen).context.equals(decodeSeen(since).context) ? { ...page, changed: [] } : page;
 
 export function evict(
   calls: BatchCalls,

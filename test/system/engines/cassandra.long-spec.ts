@@ -220,7 +220,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       expect(items.map(objectIn)).toEqual([2, 1].map((count) => ({ count, done: true })));
 
       const retention = connection.store.retention!;
-      expect(await firstValueFrom(retention.clocks(context())[0]!)).toBeGreaterThanOrEqual(items[0]!.writtenAtMs);
+      expect(await firstValueFrom(retention.clocks(context())[0]!.wallMs$)).toBeGreaterThanOrEqual(items[0]!.writtenAtMs);
       await firstValueFrom(retention.evict({ ...cart, items, seen }, context()));
       const query = 'SELECT item FROM former.user_maps';
       expect(session!.execute({ query, parameters: [] }, { consistency: 'LOCAL_ONE', timeoutMs: 30_000 }).rows).toEqual([

@@ -142,8 +142,8 @@ describe.skipIf(isMissing)('a session with Cassandra', () => {
       const session = await sessionWithBoth();
       const daysAhead = (): Promise<number[]> =>
         Promise.all(
-          nodeClocks(session, 10_000).map(async (clock$) =>
-            Math.abs(Math.round(((await firstValueFrom(clock$)) - Date.now()) / DAY_MS)),
+          nodeClocks(session, 10_000).map(async ({ wallMs$ }) =>
+            Math.abs(Math.round(((await firstValueFrom(wallMs$)) - Date.now()) / DAY_MS)),
           ),
         );
       clock.setAhead(2 * DAY_MS);

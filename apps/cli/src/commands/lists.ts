@@ -1,16 +1,15 @@
 import { hostname } from 'node:os';
 import { Command } from '@commander-js/extra-typings';
-import { concatMap, lastValueFrom } from 'rxjs';
-import { type RowKey } from '@app/contracts';
-import { type Connection, type JobPorts, pacedPorts } from '@app/migration-control';
+import { lastValueFrom } from 'rxjs';
+import type { Connection } from '@app/migration-control';
 import { BUILT_IN_LISTS, fullNameOf, knownLists, partsOfRow, listsNamed, type NamedList } from '@app/privacy';
-import { concurrently } from '@app/runtime';
 import { CommandError, counted } from '@app/terminal';
 import { confirm } from '../confirm.js';
 import type { Context } from '../context.js';
 import { pacedCommand, runJob } from '../list-job.js';
 import { callContext, listNamed } from './list-options.js';
-import { liveRows, patiently } from './live-rows.js';
+import { forEachRow, patiently } from './live-rows.js';
+import { tighten } from './tighten.js';
 
 export function lists(context: Context): Command {
   const owners = pacedCommand('owners')
@@ -61,9 +60,10 @@ export function lists(context: Context): Command {
       });
     });
   return new Command('lists')
-    .summary("print a list's owners, or drop a list")
+    .summary("print a list's owners, tighten its limits, or drop it")
     .description('Works on one list of a running cluster, across all of its users or groups.')
     .addCommand(owners)
+    .addCommand(tighten(context))
     .addCommand(drop);
 }
 
@@ -76,20 +76,4 @@ async function listToDrop(engine: Connection['engine'], name: string): Promise<N
   // After a rename, the retired name still refers to the items that are in use.
   if (other === undefined || name === fullName) return list;
   throw new CommandError(`${name} has the same items as the list ${other.declaredAs}: to drop both, use the name ${fullName}`);
-}
-
-/** Visits the rows of the list that have items. */
-async function forEachRow(
-  engine: Connection['engine'],
-  list: NamedList,
-  ports: JobPorts,
-  visit: (key: RowKey) => unknown,
-): Promise<void> {
-  const { turn, concurrency } = pacedPorts(ports);
-  await concurrently(liveRows(engine, list, ports.signal), concurrency, async (key) => {
-    const page$ = turn().pipe(
-      concatMap(() => patiently(() => engine.store.list({ ...key, limit: 1, level: 'QUORUM' }, callContext()))),
-    );
-    if ((await lastValueFrom(page$)).items.length > 0) await visit(key);
-  });
 }

@@ -1,9 +1,10 @@
 /** Reads the rows of a running cluster, on either engine. */
-import { defer, type Observable, retry, throwError, timer } from 'rxjs';
+import { concatMap, defer, lastValueFrom, type Observable, retry, throwError, timer } from 'rxjs';
 import { type RowKey, TriptychError } from '@app/contracts';
 import type { TableScan } from '@app/list-store';
-import type { Connection } from '@app/migration-control';
+import { type Connection, type JobPorts, pacedPorts } from '@app/migration-control';
 import { isRowOfList, type NamedList, scanRows } from '@app/privacy';
+import { concurrently } from '@app/runtime';
 import { callContext, servingStore } from './list-options.js';
 
 const RETRIES = 10;
@@ -29,4 +30,20 @@ export async function* liveRows(
     signal.throwIfAborted();
     if (typeof of === 'string' || isRowOfList(key, of)) yield key;
   }
+}
+
+/** Visits the rows of the list that have items. */
+export async function forEachRow(
+  engine: Connection['engine'],
+  list: NamedList,
+  ports: JobPorts,
+  visit: (key: RowKey) => unknown,
+): Promise<void> {
+  const { turn, concurrency } = pacedPorts(ports);
+  await concurrently(liveRows(engine, list, ports.signal), concurrency, async (key) => {
+    const page$ = turn().pipe(
+      concatMap(() => patiently(() => engine.store.list({ ...key, limit: 1, level: 'QUORUM' }, callContext()))),
+    );
+    if ((await lastValueFrom(page$)).items.length > 0) await visit(key);
+  });
 }

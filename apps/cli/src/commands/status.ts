@@ -33,6 +33,7 @@ import {
 import { readDuration } from '@app/terminal';
 import type { Context } from '../context.js';
 import { connect, jsonOption, report, withClusterOptions } from '../options.js';
+import { earlierApplications } from './earlier-applications.js';
 
 export const status = (context: Context) =>
   withClusterOptions(new Command('status'))
@@ -96,7 +97,7 @@ async function readStatus(cluster: ClusterConnection) {
     readRegions(cluster),
   ]);
   const verdict = survivalVerdict(survey);
-  const problems = problemsOf(survey);
+  const problems = [...problemsOf(survey), ...(await earlierApplications(cluster, survey))];
   const lastBackupMs = lastBackupOf(survey);
   const backups = cluster.recordedBackups();
   const reports = trustedGateways(survey.record.processes).map(({ name }) => survey.gateways.get(name) ?? null);

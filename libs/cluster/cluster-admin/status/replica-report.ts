@@ -8,6 +8,7 @@ const Report = z.object({
   release: line.nullable(),
   application: line.nullable(),
   isEmbedded: z.boolean(),
+  recordsLimits: z.boolean().default(false),
   draining: z.boolean(),
   drained: z.boolean(),
   settingsVersion: z.int().nullable(),

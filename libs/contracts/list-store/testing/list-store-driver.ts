@@ -185,7 +185,7 @@ export class ListStoreDriver {
 
   /** Returns undefined if the store does not support lists with limits. */
   clocks(): number[] | undefined {
-    return this.#harness.store.retention?.clocks(this.#context()).map((probe$) => this.#settle(probe$).value!);
+    return this.#harness.store.retention?.clocks(this.#context()).map(({ wallMs$ }) => this.#settle(wallMs$).value!);
   }
 
   /** Starts a watch and waits for its first events. `until` is its deadline, in ms from now. */

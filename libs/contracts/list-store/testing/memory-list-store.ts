@@ -47,7 +47,7 @@ export class MemoryListStore implements ListStore, TableScan {
   delayMs = 0;
   /** @internal */
   readonly retention: Retention = {
-    clocks: () => [defer(() => of(this.clock.wallMs()))],
+    clocks: () => [{ zone: ZONE, isUp: true, wallMs$: defer(() => of(this.clock.wallMs())) }],
     evict: (request, context) =>
       this.#answer(request, context, (level) => {
         this.#rows.evict(request);
@@ -159,6 +159,7 @@ export class MemoryListStore implements ListStore, TableScan {
     return this.#answer(request, context, (level) => ({
       ...this.#rows.list(request),
       total: this.#rows.size(request),
+      ...(request.since && { changed: [...this.#rows.changedSince(request, request.since)] }),
       achieved: achieved(level),
       seen: this.#rows.seenAfter(request),
     }));

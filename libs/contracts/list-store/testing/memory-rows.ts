@@ -291,13 +291,14 @@ export class MemoryRows {
     });
   }
 
+  changedSince(key: RowKey, seen: Uint8Array): Set<string> {
+    const steps = this.#row(key).steps.slice(decodeSeen(seen).count);
+    return new Set(steps.map(({ item }) => item));
+  }
+
   /** Removes the items that have not changed since `seen`. */
   evict({ table, row, items, seen }: EvictRequest): void {
-    const changed = new Set(
-      this.#row({ table, row })
-        .steps.slice(decodeSeen(seen).count)
-        .map(({ item }) => item),
-    );
+    const changed = this.changedSince({ table, row }, seen);
     const remove = items.map(({ item }) => item).filter((item) => !changed.has(item));
     for (const delta of this.prepareBatch({ table, row, remove }).deltas) this.apply({ table, row }, delta);
   }

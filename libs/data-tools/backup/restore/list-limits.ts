@@ -1,9 +1,8 @@
 /** Keeps exports and restores from bringing back items that a list's limits have evicted or expired. */
 import { lastValueFrom } from 'rxjs';
-import { type Item, LIST_DECLARATIONS, type RowKey } from '@app/contracts';
+import { type Item, LIST_DECLARATIONS, LIST_LIMITS, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { limitedLists, limitedListsIn } from '@app/privacy';
-import { AgreedTime, limitsOfRow, withinLimits } from '@app/retention';
+import { AgreedTime, isLimited, limitsIn, limitsOfRow, readLimits, widest, withinLimits } from '@app/retention';
 import type { RestoredRows } from '@app/store/adapters';
 import { counted, type Output } from '@app/terminal';
 import { systemClock } from '@app/time';
@@ -14,7 +13,7 @@ import type { RowToFill } from './put-back.js';
 
 /** Returns a function that gives the items of a row as a read at the backup's time would have. */
 export function shownInBackup(rows: RestoredRows, atMs: number): (key: RowKey) => readonly Item[] {
-  const lists = limitedListsIn(rows.items(LIST_DECLARATIONS), atMs);
+  const lists = limitsIn(rows.items(LIST_LIMITS), rows.items(LIST_DECLARATIONS), atMs);
   return (key) => {
     const limits = limitsOfRow(lists, key);
     return limits === undefined ? rows.items(key) : withinLimits(rows.itemsForLimits(key), limits, atMs);
@@ -30,9 +29,9 @@ export interface LiveLimits {
 /** Reads the limits of the running cluster. Those in the backup may be the mistake that the restore undoes. */
 export async function liveLimits(store: ListStore, restored: RestoredState, output: Output): Promise<LiveLimits> {
   const time = new AgreedTime(store.retention!, systemClock);
-  const lists = await lastValueFrom(limitedLists(store, time, callContext));
-  const nowMs = lists.length === 0 ? 0 : await lastValueFrom(time.now());
-  const keepNewestOf = (key: RowKey): number | undefined => limitsOfRow(lists, key)?.keepNewest;
+  const lists = await lastValueFrom(readLimits(store, callContext, systemClock.wallMs()));
+  const nowMs = [...lists.values()].some((all) => all.every(isLimited)) ? await lastValueFrom(time.now()) : 0;
+  const keepNewestOf = (key: RowKey): number | undefined => widest(limitsOfRow(lists, key) ?? []).keepNewest;
   let evictions: Promise<WasEvicted> | undefined;
   let leftOut = 0;
   let mayUndoEvictions = false;
@@ -43,7 +42,7 @@ export async function liveLimits(store: ListStore, restored: RestoredState, outp
       const then = rows?.itemsForLimits(row.key) ?? row.items;
       const { items: present } = await readList(store, row.key);
       let missing = then.filter(({ item }) => row.wanted.has(item) && !present.has(item));
-      if (limits.keepNewest !== undefined && missing.length > 0) {
+      if (keepNewestOf(row.key) !== undefined && missing.length > 0) {
         const wasEvicted = await (evictions ??= loggedEvictions(restored, keepNewestOf, nowMs, output.warn));
         missing = missing.filter(({ item }) => !wasEvicted(row.key, item));
       }
@@ -51,7 +50,8 @@ export async function liveLimits(store: ListStore, restored: RestoredState, outp
       const items = then.filter(({ item }) => kept.has(item));
       const wanted = new Set(items.map(({ item }) => item).filter((item) => row.wanted.has(item)));
       // Without `rows`, the removals are from a period that the backup covers.
-      mayUndoEvictions ||= rows !== undefined && limits.keepNewest !== undefined && missing.some(({ item }) => kept.has(item));
+      mayUndoEvictions ||=
+        rows !== undefined && keepNewestOf(row.key) !== undefined && missing.some(({ item }) => kept.has(item));
       leftOut += row.wanted.size - wanted.size;
       return { ...row, items, wanted };
     },

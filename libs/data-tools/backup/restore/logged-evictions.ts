@@ -35,7 +35,7 @@ export async function loggedEvictions(
   for (const parts of Map.groupBy([...first, ...later], ({ node, directory }) => `${node} ${directory}`).values()) {
     const own = new Map<string, number>();
     const log = new RowReplay(first.includes(parts[0]!) ? rows : null, isLimited, (key, removed, held) => {
-      const kept = new Set(withinLimits(held, { keepNewest: keepNewestOf(key) }, nowMs));
+      const kept = new Set(withinLimits(held, [{ keepNewest: keepNewestOf(key) }], nowMs));
       for (const one of removed) own.set(idOf(key, one.item), kept.has(one) ? -1 : 1);
     });
     for (const [folder, chain] of Map.groupBy(parts, (part) => part.folder)) {

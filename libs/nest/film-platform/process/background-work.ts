@@ -11,7 +11,7 @@ import { Subscription } from 'rxjs';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { BUILT_IN_LIST_TABLES, mayUseList } from '@app/contracts';
 import type { GatewayConfiguration } from '@app/environment';
-import { limitedLists, sweepContinuously } from '@app/privacy';
+import { sweepContinuously } from '@app/privacy';
 import { sweepLimitedLists } from '@app/retention';
 import type { LocalNode } from '@app/store-client';
 import { type Clock, systemRandom } from '@app/time';
@@ -80,7 +80,6 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy, 
     const sweep$ = sweepLimitedLists({
       store,
       engine: () => connection.servingEngine!(),
-      lists: (time, context) => limitedLists(store, time, context),
       clock,
       random: systemRandom,
       onFailure: (err) => log.warn({ err }, 'could not trim some lists to their limits; will retry'),

@@ -52,6 +52,7 @@ export function adminState({
       release: process.release,
       application,
       isEmbedded,
+      recordsLimits: true,
       usesCassandra: connection.usesCassandra ?? false,
       zone: process.zone,
       tls: connection.tlsState(),

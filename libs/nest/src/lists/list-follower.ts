@@ -4,10 +4,11 @@ import { concatMap, from, isObservable, lastValueFrom, type Observable, of } fro
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { applicationOfReplica, assert, type FollowerLag, LIST_NAME_PATTERN, serviceContext } from '@app/contracts';
 import { Follower, type FollowerSource, ScanFeed } from '@app/followers';
-import { followableList, type ListEntry } from '@app/services';
+import { followableList, isListDeclaration, type ListEntry } from '@app/services';
 import { type Clock, systemRandom } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
+import { followedLimits } from './list-limits.js';
 
 /** Keeps something outside the store, such as a table or a search index, in step with a list. See `ListsModule.follow`. */
 export interface ListFollower<Value = unknown> {
@@ -69,7 +70,8 @@ export function followerProviders(
       for (const method of ['reconcile', 'knownOwners'] as const)
         assert(typeof handler[method] === 'function', `the follower ${name} needs the method ${method}`);
       const context = () => serviceContext('followers', clock.monotonicMs() + READ_TIMEOUT_MS);
-      const read = readerOf(connection.store, clock, connection.usesCassandra === true);
+      const limits = isListDeclaration(declaration) ? followedLimits(connection, clock, declaration) : undefined;
+      const read = readerOf(connection.store, clock, connection.usesCassandra === true, limits);
       let warnedAtMs = -Infinity;
       const running = new Follower<readonly ListEntry<unknown>[]>({
         name,

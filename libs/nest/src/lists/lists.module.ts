@@ -13,6 +13,7 @@ import { CLOCK } from '../tokens.js';
 import { CutoverCheck } from './cutover-check.js';
 import { declaredRoutes } from './declared-routes.js';
 import { listController, removeRoute } from './list.controller.js';
+import { servedLimits } from './list-limits.js';
 import { TableActivation } from './table-activation.js';
 import { followerProviders, type FollowerOptions } from './list-follower.js';
 
@@ -107,14 +108,15 @@ export class ListsModule {
       ServicesModule.forFeature({
         service,
         inject: [StoreConnection, CLOCK, ProtectedServices],
-        useFactory: ({ store, hostList }: StoreConnection, clock: Clock, { registry, ports }: ProtectedServices) => {
+        useFactory: (connection: StoreConnection, clock: Clock, { registry, ports }: ProtectedServices) => {
           const { name } = service.declaration;
           const onUnreadable = (): void => {
             if (registry.countUnreadable(name) === 1)
               ports.log.warn({ list: name }, 'a stored value does not fit the schema of its list, and is read as null');
           };
-          const list = storedList(service.declaration, store, clock, onUnreadable) as object;
-          return hostList?.(service.declaration, list) ?? list;
+          const limits = servedLimits(connection, clock, service.declaration) ?? undefined;
+          const list = storedList(service.declaration, connection.store, clock, onUnreadable, limits) as object;
+          return connection.hostList?.(service.declaration, list) ?? list;
         },
       }),
     );

@@ -3,20 +3,22 @@
  * activates these tables on first use, which requires every store node to be up. A zone might be down when the first user request
  * arrives. During a migration, both stores need the tables, because dual writes and the cutover use both.
  *
- * It then registers the lists for export and erasure. A list's first write would do that too, but would then need a quorum of the
- * shared table, whatever its own consistency level. It also publishes the declarations, for commands such as `import`.
+ * It then records the limits of the lists, publishes their declarations for commands such as `import`, and registers them for export
+ * and erasure. A list's first write would register it too, but would then need a quorum of the shared table, whatever its own
+ * consistency level.
  */
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
-import { concatMap, defer, EMPTY, map, mergeMap, retry, Subscription } from 'rxjs';
+import { concat, concatMap, defer, EMPTY, mergeMap, type Observable, retry, Subscription } from 'rxjs';
 import { pause } from '@app/circuit';
-import { DECLARED_LIST_TABLES, serviceContext, type TriptychError } from '@app/contracts';
+import { type CallContext, DECLARED_LIST_TABLES, serviceContext, type TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { leaseLimits, publishList, registryOf } from '@app/privacy';
-import { limitsIn } from '@app/retention';
+import { publishList, registryOf } from '@app/privacy';
+import { isLimited, listIdOf, recordLimits, widest } from '@app/retention';
 import { describeList, type ListDeclaration, listRow } from '@app/services';
 import type { Clock } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
+import { servedLimits } from './list-limits.js';
 
 const UNUSED_ROW = { table: DECLARED_LIST_TABLES.set, row: 'activation' };
 const TIMEOUT_MS = 2_000;
@@ -62,32 +64,47 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
       if (failures === WARN_AFTER_FAILURES) log.warn({ err }, warning);
       return pause(clock, RETRY_MS);
     };
-    const unlessDenied = ({ code, message }: TriptychError) => {
+    const activated$ = defer(() => store.list({ ...UNUSED_ROW, limit: 1, level: 'ONE' }, this.#context())).pipe(
+      retry({ delay }),
+      concatMap(() => this.#lists),
+      mergeMap((list) => this.#publish(list)),
+    );
+    this.#reading.add(activated$.subscribe());
+  }
+
+  /** Runs until it is unsubscribed. */
+  #publish(list: ListDeclaration): Observable<unknown> {
+    const { connection, clock, log } = this;
+    const { store } = connection;
+    const [key, context] = [listRow(list, UNUSED_ROW.row), (): CallContext => this.#context()];
+    const unlessDenied = ({ code, message }: TriptychError): Observable<unknown> => {
       if (code !== 'ACCESS_DENIED') return pause(clock, RETRY_MS);
       log.warn({ reason: message }, 'cannot use a declared list: create a credential that names it');
       return EMPTY;
     };
-    const unlessReadOnly = ({ code }: TriptychError) => (code === 'ACCESS_DENIED' ? EMPTY : pause(clock, RETRY_MS));
-    const context = () => serviceContext('lists', clock.monotonicMs() + TIMEOUT_MS);
-    const registry = registryOf(this.connection.store);
-    const publish = (list: ListDeclaration) => {
-      const [described, limits] = [describeList(list), limitsIn(list.list)];
-      // No other process shares the store of a test.
-      return limits === null && this.connection.servingEngine === undefined
-        ? publishList(this.connection.store, described, context)
-        : leaseLimits(this.connection.store, described, limits, clock, context);
+    const registered$ = registryOf(store).register(key, context);
+    const limits = servedLimits(connection, clock, list);
+    if (limits === null) {
+      const own = isLimited(list.list) ? [widest([list.list])] : [];
+      const published$ = publishList(store, describeList(list), context);
+      return concat(recordLimits(store, listIdOf(key)!, own, context), registered$, published$).pipe(
+        retry({ delay: unlessDenied }),
+      );
+    }
+    let hasWarned = false;
+    const onFailure = (err: unknown): void => {
+      if (hasWarned || (err as TriptychError).code !== 'ACCESS_DENIED') return;
+      hasWarned = true;
+      log.warn({ list: list.name, err }, 'cannot record the limits of a list; will retry');
     };
-    const activated$ = defer(() => store.list({ ...UNUSED_ROW, limit: 1, level: 'ONE' }, context())).pipe(
-      retry({ delay }),
-      concatMap(() => this.#lists),
-      concatMap((list) =>
-        registry.register(listRow(list, UNUSED_ROW.row), context).pipe(
-          retry({ delay: unlessDenied }),
-          map(() => list),
-        ),
-      ),
-      mergeMap((list) => publish(list).pipe(retry({ delay: unlessReadOnly }))),
-    );
-    this.#reading.add(activated$.subscribe());
+    // A reader writes no rows. If it registered a new list, the writer's limit would count as a change.
+    const checked$ = defer(() => (limits.isReadOnly ? store.list({ ...key, limit: 1, level: 'ONE' }, context()) : registered$));
+    return limits
+      .keep(onFailure)
+      .pipe(mergeMap((_, count) => (count === 0 ? checked$.pipe(retry({ delay: unlessDenied })) : EMPTY)));
+  }
+
+  #context(): CallContext {
+    return serviceContext('lists', this.clock.monotonicMs() + TIMEOUT_MS);
   }
 }

@@ -7,6 +7,7 @@ import { certificateProblem, slowdownFor } from '@app/wire';
 import type { AccessControl } from '../access/access-control.js';
 import type { RequestCounters } from '../admin/request-counters.js';
 import type { Admission } from '../http/admission.js';
+import { limitProblemsOf } from '../lists/list-limits.js';
 import type { ProtectedServices } from '../services/protected-services.js';
 import type { ClusterConnection } from '../store/cluster-connection.js';
 import { gatewayObservations } from './gateway-observations.js';
@@ -41,6 +42,7 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
     return [
       ...(detail === null ? [] : [{ kind: 'certificate', detail }]),
       ...secretCheck.problems(),
+      ...limitProblemsOf(connection),
       ...(gateway.access.problems?.() ?? []),
       ...(gateway.agent?.problems() ?? []),
     ];

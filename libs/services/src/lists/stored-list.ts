@@ -2,7 +2,7 @@
 import { catchError, concatMap, defer, type Observable } from 'rxjs';
 import { pause } from '@app/circuit';
 import { type CallContext, ID_PATTERN, TriptychError } from '@app/contracts';
-import { limitedStore, limitsIn } from '@app/retention';
+import { fixedLimits, limitedStore, type LimitSource } from '@app/retention';
 import type { Clock } from '@app/time';
 import { isoOf } from '../stored/written-at.js';
 import { listCalls, type ListFormat, type RowStore } from './list-calls.js';
@@ -18,8 +18,15 @@ const ACTIVATION = { retries: 6, pauseMs: 200 };
 /**
  * Implements a list. list-service.ts describes the methods and their errors.
  * @param onUnreadable called whenever a stored value does not fit the schema
+ * @param limits by default, only those of the declaration
  */
-export function storedList<S>(declaration: ListDeclaration<S>, store: RowStore, clock: Clock, onUnreadable?: () => void): S {
+export function storedList<S>(
+  declaration: ListDeclaration<S>,
+  store: RowStore,
+  clock: Clock,
+  onUnreadable?: () => void,
+  limits: LimitSource = fixedLimits(declaration.list),
+): S {
   const format: ListFormat<ListEntry<unknown>, typeof LIST_NAMES, { readonly value?: unknown }> = {
     names: LIST_NAMES,
     rowOf: (user) => listRow(declaration, checkId('user', user)),
@@ -32,8 +39,7 @@ export function storedList<S>(declaration: ListDeclaration<S>, store: RowStore, 
       writtenAt: isoOf(writtenAtMs),
     }),
   };
-  const limits = limitsIn(declaration.list);
-  const calls = listCalls(format, limits === null ? store : limitedStore(store, limits, clock));
+  const calls = listCalls(format, limitedStore(store, limits, clock));
   const methods = (Object.keys(declaration.methods) as ListMethod[]).map((method) => [
     method,
     (request: never, context: CallContext) =>

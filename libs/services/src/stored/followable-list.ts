@@ -1,8 +1,8 @@
 /** Presents declared and built-in lists to followers in the same way. */
 import { map, type Observable } from 'rxjs';
 import { assert, type CallContext, type FollowedList, type Item } from '@app/contracts';
-import { readList } from '@app/list-store';
-import { limitedStore, limitsIn } from '@app/retention';
+import { readRow } from '@app/list-store';
+import { limitedStore, type LimitSource } from '@app/retention';
 import type { Clock } from '@app/time';
 import type { RowStore } from '../lists/list-calls.js';
 import { isListDeclaration, listRow } from '../lists/list-declaration.js';
@@ -18,8 +18,9 @@ export interface FollowableList extends FollowedList {
   /**
    * Returns a function that reads an owner's whole list at QUORUM.
    * @param bypassesCache whether to bypass the cache in front of Cassandra
+   * @param limits set for a declared list
    */
-  readonly readerOf: (store: RowStore, clock: Clock, bypassesCache: boolean) => ReadOwner;
+  readonly readerOf: (store: RowStore, clock: Clock, bypassesCache: boolean, limits?: LimitSource) => ReadOwner;
 }
 
 const BUILT_IN_VALUES = new Map<string, (bytes: Uint8Array) => unknown>([
@@ -34,7 +35,6 @@ export function followableList(declaration: { readonly name: string }): Followab
   const decode = declared ? (bytes: Uint8Array) => decodeValue(declared, bytes) : BUILT_IN_VALUES.get(declaration?.name);
   assert(decode !== undefined, 'only declared lists, favorites, bookmarks and ratings can be followed');
   const { table, row: suffix } = declared ? listRow(declared, '') : { table: declaration.name, row: '' };
-  const limits = declared && limitsIn(declared.list);
   const entryOf = ({ item, value, writtenAtMs }: Item): ListEntry<unknown> => ({
     item,
     value: decode(value),
@@ -43,15 +43,11 @@ export function followableList(declaration: { readonly name: string }): Followab
   return {
     table,
     suffix,
-    readerOf(store, clock, bypassesCache) {
-      const rows = limits === null ? store : limitedStore(store, limits, clock);
-      const list: RowStore['list'] = (request, context) =>
-        rows.list(bypassesCache ? { ...request, forLimits: true } : request, context);
+    readerOf(store, clock, bypassesCache, limits) {
+      const rows = limits === undefined ? store : limitedStore(store, limits, clock);
+      const options = { level: 'QUORUM', ...(bypassesCache && { forLimits: true as const }) } as const;
       return (owner, context) =>
-        readList({ list }, { table, row: owner + suffix }, context).pipe(
-          // An item that is moved during the read can be on two pages.
-          map((items) => [...new Map(items.map((one) => [one.item, one])).values()].map(entryOf)),
-        );
+        readRow(rows, { table, row: owner + suffix, ...options }, context).pipe(map(({ items }) => items.map(entryOf)));
     },
   };
 }

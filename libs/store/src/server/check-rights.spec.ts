@@ -1,5 +1,7 @@
 /** test/system/rights checks every message against real hosts. */
 import { expect, it } from 'vitest';
+import type { Operation } from '@app/contracts';
+import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
 import { checkRights } from './check-rights.js';
 
 const RIGHTS = { read: [], write: ['favorites'] };
@@ -14,6 +16,21 @@ it('lets an application look up only its own declarations', () => {
   const [own, other] = ['user-maps.cart.user.basket', 'user-maps.notes.user.cart'];
   expect(get([own])).not.toThrow();
   for (const items of [[other], [own, other], [], [[own]], own, null]) expect(get(items)).toThrow(/may not read|does not allow/);
+});
+
+it('lets an application read the record of limits, and only add to it for a list that it may write', () => {
+  const key = { table: 'catalog', row: 'list-limits' };
+  const rights = { read: ['notes'], write: ['cart'] };
+  const write = (item: string, operation: Operation) => () =>
+    checkRights('store.prepare', PREPARE.encodeRequest({ ...key, item, operation }), rights);
+  const add = { kind: 'add', value: new Uint8Array(0) } as const;
+  expect(() => checkRights('store.list', LIST.encodeRequest({ ...key, limit: 9 }), rights)).not.toThrow();
+  expect(write('user-maps.cart.user.3-ever', add)).not.toThrow();
+  expect(write('user-maps.notes.user.3-ever', add)).toThrow('does not allow');
+  expect(write('user-maps.cart.user.all-ever', { kind: 'remove' })).toThrow('may only register');
+  expect(() => checkRights('store.commit', COMMIT.encodeRequest({ ...key, delta: new Uint8Array(1) }), rights)).toThrow(
+    'may not write',
+  );
 });
 
 it("lets a reader follow only its lists, and use only its own followers' progress", () => {

@@ -10,6 +10,7 @@ import {
   type JournalRequest,
   type GetRequest,
   LIST_DECLARATIONS,
+  LIST_LIMITS,
   LIST_REGISTRY,
   listOfRow,
   type ListRights,
@@ -28,10 +29,10 @@ import { checkJournal } from '../node/input/client-requests.js';
 
 /** The rows that every process reads, by table. None of them holds a user's list. */
 const COMMON_ROWS: ReadonlyMap<string, RegExp> = new Map([
-  // The settings, the catalog, the probe for partitions, and what a writer needs to respect erasures.
+  // The settings, the catalog, the probe for partitions, and what a writer needs to respect limits and erasures.
   [
     SHARED_TABLE,
-    /^(?:settings|films(?:\.\d+)?|film-stamps|top-rated|loaded|genre\..+|probe-.+|declared-lists|shared-lists|open-erasures\.\d+)$/,
+    /^(?:settings|films(?:\.\d+)?|film-stamps|top-rated|loaded|genre\..+|probe-.+|declared-lists|shared-lists|list-limits|open-erasures\.\d+)$/,
   ],
   // Empty rows that are read at startup. A user's id has no colon.
   ['favorites', /^(?:warm-up|first-read):/],
@@ -79,7 +80,7 @@ export function checkRights(pattern: string, payload: unknown, rights: ListRight
 export const isCommonRow = ({ table, row }: RowKey): boolean => COMMON_ROWS.get(table)?.test(row) === true;
 
 export const isListRegistry = ({ table, row }: RowKey): boolean =>
-  [LIST_REGISTRY, SHARED_LIST_REGISTRY, LIST_DECLARATIONS].some((key) => table === key.table && row === key.row);
+  [LIST_REGISTRY, SHARED_LIST_REGISTRY, LIST_DECLARATIONS, LIST_LIMITS].some((key) => table === key.table && row === key.row);
 
 function keyOf(request: unknown): RowKey {
   checkRowKey(request as RowKey);
@@ -112,10 +113,10 @@ function checkDeclarationRead(rights: ListRights, { items }: GetRequest): void {
 function checkRegistration(rights: ListRights, { row, item, operation }: PrepareRequest): void {
   checkItem(item);
   const table = Object.values(DECLARED_LIST_TABLES).find((name) => item.startsWith(`${name}.`));
-  const isDeclaration = row === LIST_DECLARATIONS.row;
+  const isDeclaration = row === LIST_DECLARATIONS.row || row === LIST_LIMITS.row;
   const list = table && (isDeclaration ? declaredList(item) : item.slice(table.length + 1));
   if (operation?.kind !== 'add' || !list || isBuiltInList(list)) throw denied('Applications may only register their lists.');
-  // A schema decides what an import writes, so a reader may not replace it.
+  // A schema decides what an import writes, and a limit what is deleted, so a reader may publish neither.
   requireList(rights, isDeclaration ? 'write' : 'read', list);
 }
 

@@ -1,13 +1,14 @@
 /**
  * Adds an application's list to the registry from which export and erasure find a user's lists. The node commits the add itself, and
  * tells the caller that there is nothing to commit. If an application could send deltas for that row, it could remove the entries of
- * other teams, and their lists would then survive an erasure. Declarations are published in the same way.
+ * other teams, and their lists would then survive an erasure. Declarations and limits are added in the same way.
  */
 import { concatMap, defer, EMPTY, expand, finalize, type Observable, reduce } from 'rxjs';
 import {
   type CallContext,
   type Item,
   LIST_DECLARATIONS,
+  LIST_LIMITS,
   type ListReply,
   type PrepareReply,
   type PrepareRequest,
@@ -19,31 +20,27 @@ import { writeForCaller } from './write-for-caller.js';
 type Node = Pick<StoreNode, 'list' | 'prepare' | 'commit'>;
 
 /**
- * A credential names its lists, which bounds its entries in the registry. A declaration also has a name of the application's choice,
- * so without this limit, one application could fill the row for all. Concurrent declarations can reach it once at each replica.
+ * A credential names its lists, which bounds its entries in the registry. A declaration or a limit also has a name of the
+ * application's choice, so without this maximum, one application could fill the row for all. Concurrent declarations can reach it once at each replica.
  */
 const NAMES_PER_LIST_MAX = 16;
 const PAGE = 100;
 const declaring = new WeakMap<Node, Set<PrepareRequest>>();
 
-/** Fails with the errors of a write, or with ACCESS_DENIED if a list has been declared under too many names. */
+/** Fails with the errors of a write, or with ACCESS_DENIED if a list has been declared with too many names or limits. */
 export function registerList(node: Node, request: PrepareRequest, context: CallContext): Observable<PrepareReply> {
-  if (request.row !== LIST_DECLARATIONS.row) return add(node, request, context);
+  const { table, row } = request;
+  if (row !== LIST_DECLARATIONS.row && row !== LIST_LIMITS.row) return add(node, request, context);
   return defer(() => {
     const inFlight = declaring.get(node) ?? new Set();
     declaring.set(node, inFlight.add(request));
     const [, list] = request.item.split('.');
     const namesIn = (items: readonly Pick<Item, 'item'>[]): string[] =>
       items.flatMap(({ item }) => (item.split('.')[1] === list ? item : []));
-    const pending = namesIn([...inFlight]);
+    const pending = namesIn([...inFlight].filter((other) => other.row === row));
     const page = (last?: Item): Observable<ListReply> =>
       node.list(
-        {
-          ...LIST_DECLARATIONS,
-          level: 'QUORUM',
-          limit: PAGE,
-          ...(last && { after: { position: last.position, item: last.item } }),
-        },
+        { table, row, level: 'QUORUM', limit: PAGE, ...(last && { after: { position: last.position, item: last.item } }) },
         context,
       );
     return defer(page).pipe(
@@ -52,7 +49,8 @@ export function registerList(node: Node, request: PrepareRequest, context: CallC
       concatMap((stored) => {
         if (stored.includes(request.item) || new Set([...stored, ...pending]).size <= NAMES_PER_LIST_MAX)
           return add(node, request, context);
-        throw new TriptychError('ACCESS_DENIED', `the list ${list} has already been declared under ${NAMES_PER_LIST_MAX} names`);
+        const how = row === LIST_LIMITS.row ? `with ${NAMES_PER_LIST_MAX} different limits` : `under ${NAMES_PER_LIST_MAX} names`;
+        throw new TriptychError('ACCESS_DENIED', `the list ${list} has already been declared ${how}`);
       }),
       finalize(() => inFlight.delete(request)),
     );

@@ -112,6 +112,7 @@ const list: Case<ListRequest, ListReply> = {
     everyRegion: fc.constant(undefined),
     forLimits: fc.constant(undefined),
     withHidden: fc.constant(undefined),
+    since: fc.constant(undefined),
   }),
   reply: messageOf<ListReply>({
     ...rowReply,
@@ -122,6 +123,7 @@ const list: Case<ListRequest, ListReply> = {
     total: fc.constant(undefined),
     knowsLimits: fc.constant(undefined),
     hidden: fc.constant(undefined),
+    changed: fc.constant(undefined),
     fromEnd: fc.constant(undefined),
   }),
 };

@@ -63,7 +63,13 @@ export const LATER_FIELDS = {
     .add(2, 'before', writePlace, (reader) => readPlace(reader)!)
     .add(3, 'everyRegion', writeTrue, readTrue)
     .add(4, 'forLimits', writeTrue, readTrue)
-    .add(5, 'withHidden', writeTrue, readTrue),
+    .add(5, 'withHidden', writeTrue, readTrue)
+    .add(
+      6,
+      'since',
+      (writer, seen) => writer.bytes(seen),
+      (reader) => reader.bytes(),
+    ),
   listReply: new OptionalFields<ListReply>()
     .add(1, 'fromEnd', writeTrue, readTrue)
     .add(
@@ -78,7 +84,8 @@ export const LATER_FIELDS = {
       'hidden',
       (writer, items) => writer.string(items.join(' ')),
       (reader) => reader.string().split(' '),
-    ),
+    )
+    .add(5, 'changed', writeNames, (reader) => reader.list(() => reader.string())),
 };
 
 /**
@@ -212,6 +219,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         everyRegion: undefined,
         forLimits: undefined,
         withHidden: undefined,
+        since: undefined,
       }),
     ),
   encodeReply: (reply, version = null) => {
@@ -237,6 +245,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         total: undefined,
         knowsLimits: undefined,
         hidden: undefined,
+        changed: undefined,
       }),
     ),
 };

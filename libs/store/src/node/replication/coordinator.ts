@@ -27,15 +27,17 @@ import type {
   PrepareRequest,
   RowKey,
 } from '@app/contracts';
+import type { CausalContext } from '../../core/causality/causal-context.js';
 import { readingAt } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeSeen, seenAfterPrepare, seenAfterRead } from '../../core/causality/seen-row.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { operationAddsData } from '../../core/row/adds-data.js';
-import { encodeDelta, isCell, type LiveDelta } from '../../core/row/delta.js';
+import { encodeDelta, isCell, isUpdate, type LiveDelta } from '../../core/row/delta.js';
 import { deltasOf, encodeBatch } from '../../core/row/prepared-batch.js';
 import { lastWrittenAtMs } from '../../core/row/refresh.js';
 import { namesOf } from '../../core/row/row-names.js';
 import { endingWith } from '../../core/row/superseded-dots.js';
+import { decodeRequestSeen } from '../input/client-state.js';
 import { BatchPreparation, type BatchRead } from './batch-preparation.js';
 import type { ClientCall } from './client-call.js';
 import { Commits } from './commits.js';
@@ -86,17 +88,21 @@ export class Coordinator {
     const key = namesOf(request);
     const readPage = (): Page =>
       request.fromEnd ? rows.lastPage(key, request.limit, request.before) : rows.page(key, request.limit, request.after, wanted);
-    let readValue: () => Page & Pick<ListReply, 'hidden'> = readPage;
+    let readValue: () => Page & Pick<ListReply, 'hidden' | 'changed'> = readPage;
     if (request.forLimits) readValue = () => this.#withLastWrites(key, readPage());
     else if (request.withHidden && resolved.schema.siblings === 'latest')
       readValue = () => this.#withHidden(key, readPage(), isNextPage);
+    if (request.since !== undefined) {
+      const [read, since] = [readValue, decodeRequestSeen(request.since).context];
+      readValue = () => this.#withChanged(key, read(), since);
+    }
     this.#reads.read(call, key, resolved, resolved.level, context, readValue, (answer) => {
       const { achieved, seen } = replyOf(this.#basisOf(resolved, answer));
-      const { items, more, lookedTo, fromEnd, hidden } = answer.value;
+      const { items, more, lookedTo, fromEnd, hidden, changed } = answer.value;
       const total = answer.row.itemCount;
       if (request.forLimits) return call.answer({ ...answer.value, total, achieved, seen, knowsLimits: true });
       call.answer(
-        lookedTo === undefined && fromEnd === undefined && hidden === undefined
+        (lookedTo ?? fromEnd ?? hidden ?? changed) === undefined
           ? { items, more, total, achieved, seen }
           : { ...answer.value, total, achieved, seen },
       );
@@ -212,8 +218,24 @@ export class Coordinator {
 
   /** The last page repeats the search, because a concurrent removal may have hidden an item since the first. */
   #withHidden(key: RowKey, page: Page, isNextPage: boolean): Page & Pick<ListReply, 'hidden'> {
-    const hidden = isNextPage && page.more ? [] : this.ports.rows.hiddenItems(key);
+    const hidden =
+      isNextPage && page.more
+        ? []
+        : this.ports.rows
+            .allVersions(key)
+            .filter(isWaiting)
+            .map((versions) => versions[0]!.item);
     return hidden.length === 0 ? page : { ...page, hidden };
+  }
+
+  /** The last page covers the whole row, because an item may have moved to a page that was read earlier. */
+  #withChanged<Read extends Page>(key: RowKey, page: Read, since: CausalContext): Read & Pick<ListReply, 'changed'> {
+    const { rows } = this.ports;
+    if (since.covers(rows.header(key).context)) return { ...page, changed: [] };
+    const names = page.items.map(({ item }) => item);
+    const items = page.more ? rows.versionsOfAll(key, names) : rows.allVersions(key);
+    const isChanged = (versions: readonly LiveDelta[]): boolean => versions.some(({ dot }) => !since.has(dot));
+    return { ...page, changed: items.filter(isChanged).map((versions) => versions[0]!.item) };
   }
 
   #withLastWrites<Read extends Pick<GetReply, 'items'>>(key: RowKey, read: Read): Read {
@@ -280,3 +302,6 @@ export class Coordinator {
  */
 const readsForPlacement = (placement: Placement, { schema, level }: ResolvedRequest): boolean =>
   typeof placement === 'object' || !mayBeSloppy(schema, level);
+
+/** Whether an absent item has an update that waits for a pending write. */
+const isWaiting = (versions: readonly LiveDelta[]): boolean => !versions.some(isCell) && versions.some(isUpdate);
