@@ -4,7 +4,8 @@ import type { Mutant } from './mutant.js';
 const CONTRACT_SPEC = 'libs/store/store-client/list-store-over-cluster.spec.ts';
 const CLUSTER_SPEC = 'libs/services/retention/over-cluster.spec.ts';
 const STORE_SPEC = 'libs/services/retention/limited-store.spec.ts';
-const SWEEP_SPEC = 'libs/services/retention/limit-sweep.spec.ts';
+const RECORD_SPEC = 'libs/services/retention/limit-record.spec.ts';
+const TIME_SPEC = 'libs/services/retention/agreed-time.spec.ts';
 const SEEDS = 'test/simulation/mutants/limit-seeds.ts';
 
 export const LIMIT_MUTANTS: readonly Mutant[] = [
@@ -20,7 +21,7 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     name: 'limits-evicts-after-weak-read',
     breaks: 'F36: only a quorum read can evict',
     file: 'libs/services/retention/trim.ts',
-    find: ' || weak !== undefined',
+    find: 'weak === undefined && ',
     replace: '',
     foundBy: CLUSTER_SPEC,
   },
@@ -60,8 +61,8 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     name: 'limits-expires-by-own-clock',
     breaks: 'F39: a process does not trust its own clock',
     file: 'libs/services/retention/agreed-time.ts',
-    find: 'Math.round(this.clock.monotonicMs() + this.#offsetMs!)',
-    replace: 'this.clock.wallMs()',
+    find: 'Math.round(clock.monotonicMs() + this.#offset!.leastMs)',
+    replace: 'clock.wallMs()',
     foundBy: SEEDS,
   },
   {
@@ -73,18 +74,10 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     foundBy: CLUSTER_SPEC,
   },
   {
-    name: 'limits-trusts-two-distant-clocks',
-    breaks: 'F39: two clocks must agree',
-    file: 'libs/services/retention/agreed-time.ts',
-    find: 'adopt(APART_MAX_MS)',
-    replace: 'adopt(Infinity)',
-    foundBy: CLUSTER_SPEC,
-  },
-  {
     name: 'limits-removal-uncovers-excess',
     breaks: 'F40: a write to an existing item trims first',
     file: 'libs/services/retention/limited-store.ts',
-    find: 'if (mayBeExcess(found, nowMs, total)) return required$;',
+    find: 'if (mayBeExcess(limits, found, now, total)) return required$;',
     replace: '',
     foundBy: STORE_SPEC,
   },
@@ -97,22 +90,6 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     foundBy: CLUSTER_SPEC,
   },
   {
-    name: 'limits-end-with-the-application',
-    breaks: 'F41: the last published limits stand',
-    file: 'libs/services/privacy/published-limits.ts',
-    find: ' || stands(one, all)',
-    replace: '',
-    foundBy: SWEEP_SPEC,
-  },
-  {
-    name: 'limits-outlive-their-canary',
-    breaks: 'F41: a process without limits renews its declaration too',
-    file: 'libs/services/privacy/published-limits.ts',
-    find: '{}).pipe(renew)',
-    replace: '{})',
-    foundBy: SWEEP_SPEC,
-  },
-  {
     name: 'limits-restore-undoes-evictions',
     breaks: 'F31: a restore leaves out evicted items',
     file: 'libs/data-tools/backup/restore/logged-evictions.ts',
@@ -122,11 +99,83 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     test: 'tells evicted',
   },
   {
-    name: 'limits-lease-never-ends',
-    breaks: 'F41: published limits lapse beside an older release',
-    file: 'libs/services/privacy/published-limits.ts',
-    find: '< LEASE_MS',
+    name: 'limits-counts-over-pages',
+    breaks: 'F36: only the items of one state count',
+    file: 'libs/services/retention/trim.ts',
+    find: 'now.earliestMs, changed)',
+    replace: 'now.earliestMs)',
+    foundBy: SEEDS,
+  },
+  {
+    name: 'limits-misses-moved-item',
+    breaks: 'F36: a whole row includes the items that move during the read',
+    file: 'libs/contracts/list-store/read-row.ts',
+    find: '!items.has(item)',
+    replace: 'false',
+    foundBy: CLUSTER_SPEC,
+  },
+  {
+    name: 'limits-counts-merged-read',
+    breaks: 'F36: a read that merges replicas is repeated',
+    file: 'libs/services/retention/trim.ts',
+    find: 'achieved.repaired === false',
+    replace: 'true',
+    foundBy: CLUSTER_SPEC,
+  },
+  {
+    name: 'limits-set-value-as-defaults',
+    breaks: 'F37: a refresh carries a value that was set',
+    file: 'libs/store/src/core/row/refresh.ts',
+    find: '[...set, ...updated]',
+    replace: '[...updated]',
+    foundBy: CLUSTER_SPEC,
+  },
+  {
+    name: 'limits-hosts-vote',
+    breaks: 'F39: each zone has one vote',
+    file: 'libs/services/retention/agreed-time.ts',
+    find: 'zones.length === 1',
+    replace: 'true',
+    foundBy: TIME_SPEC,
+  },
+  {
+    name: 'limits-deletes-by-one-zone',
+    breaks: 'F39: one zone cannot confirm the time',
+    file: 'libs/services/retention/trim.ts',
+    find: 'now.isConfirmed && ',
+    replace: '',
+    foundBy: CLUSTER_SPEC,
+  },
+  {
+    name: 'limits-canary-tightens',
+    breaks: 'F41: an item stays if any declared limit keeps it',
+    file: 'libs/services/retention/declared-limits.ts',
+    find: 'distinct([...all, ...own])',
+    replace: '[this.declaration.limits]',
+    foundBy: SEEDS,
+  },
+  {
+    name: 'limits-deletes-by-stale-record',
+    breaks: 'F41: only a current copy of the record deletes',
+    file: 'libs/services/retention/trim.ts',
+    find: '< RECORD_VALID_MS',
     replace: '< Infinity',
-    foundBy: SWEEP_SPEC,
+    foundBy: RECORD_SPEC,
+  },
+  {
+    name: 'limits-add-ignores-waiting-limit',
+    breaks: 'F41: adds refresh while a limit waits',
+    file: 'libs/services/retention/limited-store.ts',
+    find: 'limits.all.some(isLimited)',
+    replace: 'limits.all.every(isLimited)',
+    foundBy: RECORD_SPEC,
+  },
+  {
+    name: 'limits-import-replaces-newer',
+    breaks: 'F38: an import makes no item older',
+    file: 'libs/contracts/src/replaces-item.ts',
+    find: ': imported.writtenAtMs > stored.writtenAtMs',
+    replace: ': true',
+    foundBy: CONTRACT_SPEC,
   },
 ];

@@ -55,8 +55,12 @@ export const MACHINE_FAULTS: readonly Fault[] = [
     name: 'clock jump',
     lastsMs: [0, 0],
     begin: ({ cluster, random, profile }, victim) => {
-      if (profile?.hasLimits && cluster.nodes.some((node) => node !== victim && cluster.skewOf(node) !== 0)) return null;
-      cluster.skew(victim, (random.fraction() - 0.5) * 2 * random.pick([1_000, 3_600_000, 30 * 24 * 3_600_000]));
+      const { zone } = cluster.memberOf(victim);
+      const isInZone = (node: string): boolean => cluster.memberOf(node).zone === zone;
+      if (profile?.hasLimits && cluster.nodes.some((node) => !isInZone(node) && cluster.skewOf(node) !== 0)) return null;
+      const skewMs = (random.fraction() - 0.5) * 2 * random.pick([1_000, 3_600_000, 30 * 24 * 3_600_000]);
+      // The hosts of a zone share a time server.
+      for (const node of profile?.hasLimits ? cluster.nodes.filter(isInZone) : [victim]) cluster.skew(node, skewMs);
       return NOTHING_TO_UNDO;
     },
   },

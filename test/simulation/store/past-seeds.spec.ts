@@ -8,10 +8,10 @@ import { ORDINARY } from './habits.js';
 import { PAST_SEEDS } from './past-seeds.js';
 import { runSeeds, type SeedReport, type SeedRun } from './seed-pool.js';
 
-const RUNS = PAST_SEEDS.map(({ seed, found, isErratic, copiesSorted = false }) => ({
+const RUNS = PAST_SEEDS.map(({ seed, found, isErratic, copiesSorted = false, shrinksSizes = false }) => ({
   seed,
   found,
-  options: { copiesSorted, ...(!isErratic && { habits: ORDINARY }) },
+  options: { copiesSorted, shrinksSizes, ...(!isErratic && { habits: ORDINARY }) },
 }));
 
 const reports = new Map<SeedRun, SeedReport>();

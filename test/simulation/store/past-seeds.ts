@@ -1,12 +1,14 @@
 /**
  * Seeds that once failed, with the cause. The long suite runs all of them. Changing the simulator changes what a seed does, so an
- * important schedule also needs its own test in found-schedules.spec.ts. Set `copiesSorted` if `simulate` does for that seed.
+ * important schedule also needs its own test in found-schedules.spec.ts. Set `copiesSorted` and `shrinksSizes` if `simulate`
+ * does for that seed.
  */
 export const PAST_SEEDS: readonly {
   readonly seed: number;
   readonly found: string;
   readonly isErratic?: true;
   readonly copiesSorted?: true;
+  readonly shrinksSizes?: true;
 }[] = [
   { seed: 35, found: 'a node that could not start because its disk failed was never started again' },
   {

@@ -4,7 +4,7 @@
  * gateway's store client down to the bytes on the simulated disk, and a seed always produces the same run, message for message.
  * The profile (seed-profile.ts), devices and faults are biased towards rare cases.
  */
-import { testCluster } from '@app/store/testing';
+import { testCluster, withKnobs } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
 import { restoreInto } from '../../../libs/store/src/testing/test-backup.js';
 import { Backups, type RestorePoint } from './backups.js';
@@ -57,7 +57,7 @@ export type SimulationOptions = Partial<
     | 'isSloppy'
     | 'lists'
     | 'deviceCount'
-  > & { hasRegions: boolean }
+  > & { hasRegions: boolean; shrinksSizes: boolean }
 >;
 
 /** Devices also add many films in one request. */
@@ -126,8 +126,17 @@ function optionsOf(seed: number, given: SimulationOptions): SimulationOptions {
   return seed % 2 === 0 ? { ...options, editingUsers: [UPSERTING_USER] } : options;
 }
 
-/** @param given overrides for the seed's profile */
-export function simulate(seed: number, given: SimulationOptions = {}): SimulationResult {
+/** @param overrides for the seed's profile */
+export function simulate(seed: number, overrides: SimulationOptions = {}): SimulationResult {
+  const { shrinksSizes = seed > LAST_UNMIXED_SEED && seed % 20 >= 10, ...given } = overrides;
+  if (!shrinksSizes) return simulateProfile(seed, given);
+  const random = new SeededRandom(Math.imul(seed, 214_013));
+  const sizes = new Map<number, number>();
+  const sizeFor = (size: number): number => sizes.get(size) ?? sizes.set(size, random.pick([size, 1, 2, 3])).get(size)!;
+  return withKnobs(sizeFor, () => simulateProfile(seed, given));
+}
+
+function simulateProfile(seed: number, given: SimulationOptions): SimulationResult {
   // Planted bugs rely on the schedules of the first seeds.
   const { copiesSorted = seed > 1_000 && seed % 3 !== 0 } = given;
   const options = { ...optionsOf(seed, given), copiesSorted };

@@ -115,7 +115,11 @@ class RegionSimulation {
       this.#leavers = new Leavers(survivor);
       this.#leavers.begin(this.#regions.filter((region) => region !== survivor));
     }
-    if (this.#profile.hasLimits) this.#limited = new LimitedLists(this.#regions.filter((region) => region !== doomed));
+    if (this.#profile.hasLimits)
+      this.#limited = new LimitedLists(
+        this.#regions.filter((region) => region !== doomed),
+        true,
+      );
     if (this.#profile.hasFollowers) this.#mirrors = new Mirrors(this.#regions.filter((region) => region !== doomed));
     for (const region of this.#regions) region.beginFaults();
     const backedUp = random.pick(this.#regions);
