@@ -14,7 +14,7 @@ import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { systemClock, systemRandom } from '@app/time';
 import { allowEverything } from '@app/nest/access/policy';
 import { ApplicationModule } from '@app/nest/application/application.module';
-import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '@app/nest/tokens';
+import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, DEFAULT_CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '@app/nest/tokens';
 import { ClusterConnection } from '@app/nest/store/cluster-connection';
 import { StoreConnection } from '@app/nest/store/store-connection';
 import {
@@ -41,7 +41,8 @@ function fromOptions<T>(
 }
 
 const ENVIRONMENT: readonly (FactoryProvider | ValueProvider)[] = [
-  { provide: CLOCK, useValue: systemClock },
+  { provide: DEFAULT_CLOCK, useValue: systemClock },
+  { provide: CLOCK, useExisting: DEFAULT_CLOCK },
   { provide: RANDOM, useValue: systemRandom },
   { provide: CIRCUIT_MACHINE, useValue: 'opossum' },
   fromOptions(LOG, ({ log }) => log ?? nestLog()),

@@ -3,6 +3,8 @@ import type { ZoneId } from '@app/contracts';
 
 /** Injects a `Clock`. Use it for timers, so that tests can run in virtual time. */
 export const CLOCK = Symbol.for('triptych.clock');
+/** @internal The value of `CLOCK`, unless a test overrides that token. */
+export const DEFAULT_CLOCK = Symbol.for('triptych.default-clock');
 /** Injects a `Random`. */
 export const RANDOM = Symbol.for('triptych.random');
 /** Injects a `Log`. */

@@ -3,6 +3,8 @@
  * with the FIN or RST that followed it. Node dispatches the request first, and reads the hang-up in a later turn of the event loop.
  */
 import { Socket } from 'node:net';
+// An application's tests may replace the global function.
+import { setImmediate } from 'node:timers';
 
 /** Stops waiting for a client that keeps sending. A turn reads 64 KiB or more, if that much has arrived. */
 const TURNS_MAX = 16;

@@ -15,9 +15,11 @@ import type { Authenticator, Caller } from '@app/nest/access/caller';
 import { ownLists } from '@app/nest/access/policy';
 import { isUserId } from '@app/nest/access/user-ids';
 import { CONFIGURATION, SECRETS } from '@app/nest/configuration/gateway-options';
+import { Drain, DRAIN_LIMITS } from '@app/nest/http/drain';
 import { gatewayOf } from '@app/nest/process/create-gateway';
 import { StoreConnection } from '@app/nest/store/store-connection';
-import { ACCESS_POLICY } from '@app/nest/tokens';
+import { ACCESS_POLICY, CLOCK, DEFAULT_CLOCK } from '@app/nest/tokens';
+import { testClock } from './test-clock.js';
 
 export const TEST_SECRETS = [{ id: 'k1', key: Buffer.from('a cluster secret of 32 bytes ...') }];
 
@@ -63,6 +65,10 @@ export function createTestGateway(
   { fakes, accessControl, environment, configure }: TestGatewayOptions = {},
 ): Promise<NestFastifyApplication> {
   builder.overrideProvider(SECRETS).useValue(TEST_SECRETS);
+  builder.overrideProvider(DEFAULT_CLOCK).useValue(testClock);
+  // The grace period would not end while a test's timers stand still.
+  const factory = (clock: Clock): Drain => new Drain(clock, { ...DRAIN_LIMITS, graceMs: 0 });
+  builder.overrideProvider(Drain).useFactory({ factory, inject: [CLOCK] });
   if (accessControl === true) {
     builder.overrideProvider(AccessControl).useValue({ authenticator: unsignedTokens, unavailableReason: () => null });
     builder.overrideProvider(ACCESS_POLICY).useValue(ownLists);

@@ -3,7 +3,9 @@ import type { TestingModuleBuilder } from '@nestjs/testing';
 import { PLACEMENT, type Placement } from '@app/nest/application/placement';
 import { SECRETS } from '@app/nest/configuration/gateway-options';
 import { StoreConnection } from '@app/nest/store/store-connection';
+import { DEFAULT_CLOCK } from '@app/nest/tokens';
 import { connectionTo, TEST_SECRETS, type TestGatewayOptions } from './create-test-gateway.js';
+import { testClock } from './test-clock.js';
 
 const NOWHERE: Placement = {
   connection: { seeds: [], clusterId: 'test', zone: 'zone-a', name: 'gateway-a', secretFile: undefined },
@@ -21,5 +23,6 @@ export function withMemoryStore(
 ): TestingModuleBuilder {
   builder.overrideProvider(PLACEMENT).useValue(NOWHERE);
   builder.overrideProvider(SECRETS).useValue(TEST_SECRETS);
+  builder.overrideProvider(DEFAULT_CLOCK).useValue(testClock);
   return builder.overrideProvider(StoreConnection).useValue(connectionTo(fakes));
 }

@@ -8,6 +8,8 @@
  */
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+// An application's tests may replace the global function.
+import { setImmediate } from 'node:timers';
 import type { Cors, TraceIdOf } from '@app/http';
 import type { Authenticator } from '../access/caller.js';
 import type { FairUse } from '../access/fair-use.js';

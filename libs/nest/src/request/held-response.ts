@@ -3,6 +3,8 @@
  * EventSource reconnects after every 200. If a denial ends the stream, the client gets the error instead.
  */
 import type { ServerResponse } from 'node:http';
+// An application's tests may replace the global function.
+import { setImmediate } from 'node:timers';
 import { defer, finalize, type Observable, tap } from 'rxjs';
 import { refusalOf } from '@app/http';
 import { sendProblem } from './response-head.js';
