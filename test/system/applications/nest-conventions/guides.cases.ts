@@ -9,7 +9,8 @@ import { Controller, Get, Param, Put } from '@nestjs/common';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
 import { Context, FavoritesService, type RequestContext } from '@triptych-queue/triptych/nest';
-import { withMemoryStore } from '@triptych-queue/triptych/nest/testing';
+import { FakeServices, withMemoryStore } from '@triptych-queue/triptych/nest/testing';
+import { systemClock } from '@triptych-queue/triptych/services';
 import { map } from 'rxjs';
 import { ClusterModule } from './cluster.module.js';
 import { FavoritesGraphModule } from './favorites-graph.js';
@@ -70,6 +71,16 @@ it('tutorial: moves an item from the cart to the saved items', async () => {
   await using gateway = await gatewayWith({ imports: [ShopModule] });
   await checkSavingForLater(gateway.send);
 });
+
+for (const write of ['saved.add', 'cart.remove'])
+  it(`tutorial: the item stays in the cart if ${write} fails`, async () => {
+    const fakes = new FakeServices(systemClock);
+    await using gateway = await gatewayWith({ imports: [ShopModule] }, { fakes });
+    await gateway.send('PUT /v1/users/ann/cart/emma', { body: { value: { quantity: 2 } } });
+    fakes.failing(write);
+    assert.equal((await gateway.send('PUT /v1/users/ann/save-for-later/emma', { body: {} })).status, 503);
+    assert.equal((await gateway.send('GET /v1/users/ann/cart/emma')).status, 200);
+  });
 
 it("existing applications: serves the tutorial's lists, each only to its owner", async (test) => {
   const module = await withMemoryStore(Test.createTestingModule({ imports: [ClusterModule] })).compile();
