@@ -1,6 +1,7 @@
 import {
   ConfigurableModuleBuilder,
   type DynamicModule,
+  type ExistingProvider,
   type FactoryProvider,
   Global,
   Logger,
@@ -14,7 +15,17 @@ import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { systemClock, systemRandom } from '@app/time';
 import { allowEverything } from '@app/nest/access/policy';
 import { ApplicationModule } from '@app/nest/application/application.module';
-import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, DEFAULT_CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '@app/nest/tokens';
+import {
+  ACCESS_POLICY,
+  CIRCUIT_MACHINE,
+  CLOCK,
+  DEFAULT_CLOCK,
+  LOG,
+  type Log,
+  ProcessName,
+  RANDOM,
+  TRACING,
+} from '@app/nest/tokens';
 import { ClusterConnection } from '@app/nest/store/cluster-connection';
 import { StoreConnection } from '@app/nest/store/store-connection';
 import {
@@ -40,7 +51,7 @@ function fromOptions<T>(
   return { provide, useFactory, inject: [TRIPTYCH_OPTIONS] };
 }
 
-const ENVIRONMENT: readonly (FactoryProvider | ValueProvider)[] = [
+const ENVIRONMENT: readonly (ExistingProvider | FactoryProvider | ValueProvider)[] = [
   { provide: DEFAULT_CLOCK, useValue: systemClock },
   { provide: CLOCK, useExisting: DEFAULT_CLOCK },
   { provide: RANDOM, useValue: systemRandom },

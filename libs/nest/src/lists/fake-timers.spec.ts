@@ -32,23 +32,27 @@ async function application(): Promise<INestApplication> {
 }
 
 describe.each([{ create: gateway }, { create: application }])('the $create.name with the in-memory store', ({ create }) => {
-  it.each(['before', 'after'])('serves, expires and closes if the timers are replaced %s it starts', async (when) => {
-    onTestFinished(() => void vi.useRealTimers());
-    if (when === 'before') vi.useFakeTimers();
-    const app = await create();
-    if (when === 'after') vi.useFakeTimers();
-    await app.listen(0, '127.0.0.1');
-    const url = await app.getUrl();
-    const http = supertest(url);
-    await http.put('/v1/users/ann/recent/emma').expect(200);
-    expect((await http.get('/seen').expect(200)).body.found).toMatchObject([{ item: 'emma' }]);
-    expect((await http.get('/v1/users/ann/recent?sort=added').expect(200)).body.total).toBe(1);
+  it.each(['before', 'after'])(
+    'serves, expires and closes if the timers are replaced %s it starts',
+    async (when) => {
+      onTestFinished(() => void vi.useRealTimers());
+      if (when === 'before') vi.useFakeTimers();
+      const app = await create();
+      if (when === 'after') vi.useFakeTimers();
+      await app.listen(0, '127.0.0.1');
+      const url = await app.getUrl();
+      const http = supertest(url);
+      await http.put('/v1/users/ann/recent/emma').expect(200);
+      expect((await http.get('/seen').expect(200)).body.found).toMatchObject([{ item: 'emma' }]);
+      expect((await http.get('/v1/users/ann/recent?sort=added').expect(200)).body.total).toBe(1);
 
-    const stream = (await fetch(`${url}/v1/users/ann/recent/events`)).body!.pipeThrough(new TextDecoderStream());
-    for await (const text of stream) if (text.includes('emma')) break;
+      const stream = (await fetch(`${url}/v1/users/ann/recent/events`)).body!.pipeThrough(new TextDecoderStream());
+      for await (const text of stream) if (text.includes('emma')) break;
 
-    vi.advanceTimersByTime(61_000);
-    await http.get('/v1/users/ann/recent/emma').expect(404);
-    await app.close();
-  }, 5_000);
+      vi.advanceTimersByTime(61_000);
+      await http.get('/v1/users/ann/recent/emma').expect(404);
+      await app.close();
+    },
+    5_000,
+  );
 });
