@@ -68,8 +68,8 @@ export const ERRORS = {
   /** The item is not in the list or the catalog. Action: Add the item, or reload. */
   ITEM_NOT_FOUND: { applied: 'no', breaker: 'ignores', about: 'request' },
   /**
-   * A custom service or controller reported a conflict (status 409, or 412 from a service). Action: Reload, and send a new
-   * request.
+   * A custom service or controller reported a conflict (status 409, or 412 from a service), or a change was made before its list
+   * was erased (`erasedAt`). Action: Reload, and send a new request.
    */
   REQUEST_CONFLICT: { applied: 'no', breaker: 'ignores', about: 'request' },
   /**

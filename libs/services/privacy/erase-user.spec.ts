@@ -321,6 +321,32 @@ describe('a retry token', () => {
     expect(user.items()).toEqual([]);
   });
 
+  it('of an imported item is rejected after an erasure', () => {
+    const { store, user } = inMemory();
+    const dated = { writtenAtMs: user.clock.wallMs() - 1 };
+    store.loseNextReply(false);
+    const { pending } = failureOf<WriteFailure>(() => user.add('alien', dated));
+    user.erase();
+    user.sweep();
+    expect(() => user.add('alien', { ...dated, pending })).toThrow('the user was erased');
+    expect(user.items()).toEqual([]);
+  });
+
+  it('is rejected if the change is older than an erasure that its first attempt missed', () => {
+    const { store, user } = inMemory();
+    user.erase();
+    user.clock.advance(600_000);
+    store.loseNextReply(false);
+    const { pending } = failureOf<WriteFailure>(() => user.add('alien'));
+    store.loseNextReply(false);
+    const uncertain = failureOf<UncertainBatch>(() => user.run(user.store.writeAll(batch, user.context())));
+    const ageMs = 700_000;
+    expect(() => user.add('alien', { pending, ageMs })).toThrow('the user was erased');
+    expect(() => user.run(user.store.writeAll({ ...batch, pending: uncertain.pending, ageMs }, user.context()))).toThrow(
+      'was erased',
+    );
+  });
+
   it('from well after an erasure works, and survives a failure of the check', () => {
     const { store, user } = inMemory();
     user.erase();

@@ -1,9 +1,11 @@
 /**
  * Applies the rules that export and erasure need from every writer. An add that finds an existing item is
- * checked afterwards (repeated-adds.ts). Three kinds of write need a preliminary step:
+ * checked afterwards (repeated-adds.ts). Four kinds of write need a preliminary step:
  *
  * - The first write to a declared list in this process registers the list (list-registry.ts).
- * - The retry of a write that can add its item is rejected if its user has been erased since the first attempt.
+ * - The retry of a write that can add its item is rejected if its user has been erased since the first attempt. The date of
+ *   an imported item stands in for the time of that attempt.
+ * - A write with an age is rejected if its user has been erased since the change was made.
  * - An add with an explicit date, as in an import, first sweeps its user's open erasures. It also closes those of an older release,
  *   whose sweep would remove it as old data.
  */
@@ -34,6 +36,8 @@ import { subjectOfRow } from './subjects.js';
 /** The state of a pending batch is prefixed with the time of the first attempt. */
 const TIME_BYTES = 6;
 
+type AgedRequest = ListStoreRequest & Pick<WriteRequest, 'ageMs'>;
+
 export interface GuardOptions {
   /** Whether writes share their reads of the open erasures (recent-erasures.ts). Not for gateways. Default: false. */
   readonly sharesErasureReads?: boolean;
@@ -54,11 +58,15 @@ export function guardedStore(
     return mayBeOpen$.pipe(concatMap((mayBeOpen) => (mayBeOpen ? closeErasuresOf(stores, user, key, context) : of(null))));
   };
 
+  /** Returns when a device made the change, or Infinity if the request has no age. */
+  const madeAtMs = ({ ageMs }: AgedRequest): number => (ageMs ? clock.wallMs() - ageMs : Infinity);
+
   /** Fails without a `pending`, because the caller's own write has not been sent. */
-  const prepare = (key: RowKey, isDated: boolean, context: CallContext): Observable<unknown> =>
+  const prepare = (key: AgedRequest, isDated: boolean, context: CallContext): Observable<unknown> =>
     registry
       .register(key, () => context)
       .pipe(
+        concatMap(() => (key.ageMs ? rejectIfOlder(store, key, madeAtMs(key), context) : of(null))),
         concatMap(() => (isDated ? closeErasures(key, context) : of(null))),
         catchError((error: unknown) => throwError(() => notSent(error))),
       );
@@ -72,13 +80,14 @@ export function guardedStore(
     const { pending, operation, writtenAtMs, seen } = request;
     const isDated = writtenAtMs !== undefined;
     const mayAdd =
-      operation.kind === 'add' || (operation.kind === 'update' && (operation.defaults ?? request.refreshAtMs) !== undefined);
-    const firstAttempt = mayAdd && !isDated && pending && sameOperation(pending.operation, operation) && pending.result;
+      operation.kind === 'add' ||
+      (operation.kind === 'update' && (operation.defaults ?? request.refreshAtMs ?? request.ageMs) !== undefined);
+    const firstAttempt = mayAdd && pending && sameOperation(pending.operation, operation) && pending.result;
     const ready$ = firstAttempt
-      ? rejectIfErased(store, request, firstAttempt.writtenAtMs, context).pipe(
+      ? rejectIfErased(store, request, Math.min(firstAttempt.writtenAtMs, writtenAtMs ?? madeAtMs(request)), context).pipe(
           stillUnknown((error) => new UncertainWrite('STORE_WRITE_UNCERTAIN', error.message, error.details, pending, seen)),
         )
-      : prepare(request, isDated && pending === undefined, context);
+      : prepare(request, isDated, context);
     return ready$.pipe(concatMap(() => (firstAttempt ? store.write(request, context) : send(request, context))));
   };
 
@@ -91,7 +100,7 @@ export function guardedStore(
     let ready$: Observable<unknown> = of(null);
     if (add.length > 0 && pending === undefined) ready$ = prepare(request, hasDates(add), context);
     if (add.length > 0 && pending !== undefined) {
-      ready$ = rejectIfErased(store, request, time.readUIntBE(0, TIME_BYTES), context).pipe(
+      ready$ = rejectIfErased(store, request, Math.min(time.readUIntBE(0, TIME_BYTES), madeAtMs(request)), context).pipe(
         stillUnknown((error) => new UncertainBatch('STORE_WRITE_UNCERTAIN', error.message, error.details, pending, seen)),
       );
     }
@@ -105,7 +114,7 @@ export function guardedStore(
   const guarded: ListStore = {
     retention: store.retention,
     write: (request, context) =>
-      request.pending === undefined && request.writtenAtMs === undefined && !registry.lacks(request)
+      request.pending === undefined && request.writtenAtMs === undefined && !request.ageMs && !registry.lacks(request)
         ? send(request, context)
         : write(request, context),
     writeAll: (request, context) => defer(() => writeAll(request, context)),
@@ -142,13 +151,28 @@ function closeErasuresOf(stores: UserStores, user: string, key: RowKey, context:
   );
 }
 
-/** The two times may come from different clocks, so a write that began shortly after the erasure is rejected too. */
-function rejectIfErased(store: ListStore, request: ListStoreRequest, beganMs: number, context: CallContext): Observable<unknown> {
+function lastErasure(store: ListStore, request: ListStoreRequest, context: CallContext): Observable<number | null> {
   const user = subjectOfRow(request);
   if (user === null) return of(null);
   // A write that does not need a quorum must not fail because no quorum is available.
   const needsQuorum = request.fallback === undefined && request.level !== 'ONE' && request.level !== 'ANY';
-  return erasedAt(store, user, () => context, { level: 'QUORUM', ...(!needsQuorum && { fallback: 'ONE' }) }).pipe(
+  return erasedAt(store, user, () => context, { level: 'QUORUM', ...(!needsQuorum && { fallback: 'ONE' }) });
+}
+
+/** It allows for no clock skew, because the device drops a rejected change, and has already checked for an earlier erasure. */
+function rejectIfOlder(store: ListStore, request: ListStoreRequest, madeAtMs: number, context: CallContext): Observable<unknown> {
+  return lastErasure(store, request, context).pipe(
+    map((erasedAtMs) => {
+      if (erasedAtMs === null || madeAtMs > erasedAtMs) return null;
+      const erasedAt = new Date(erasedAtMs).toISOString();
+      throw new TriptychError('REQUEST_CONFLICT', 'the list was erased after this change was made', { erasedAt });
+    }),
+  );
+}
+
+/** The two times may come from different clocks, so a write that began shortly after the erasure is rejected too. */
+function rejectIfErased(store: ListStore, request: ListStoreRequest, beganMs: number, context: CallContext): Observable<unknown> {
+  return lastErasure(store, request, context).pipe(
     map((erasedAtMs) => {
       if (erasedAtMs === null || beganMs > erasedAtMs + CLOCK_SKEW_MAX_MS) return null;
       throw retryInvalid('the user was erased, so this write cannot be retried: read the list to see whether it took effect');

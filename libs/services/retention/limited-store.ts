@@ -152,11 +152,12 @@ function storeWithin(store: LimitedStore, source: LimitSource, clock: Clock): (l
     request: AgedRequest,
     { seen }: RowReply,
     context: CallContext,
-  ): Observable<Set<string>> => {
+  ): Observable<Pick<Set<string>, 'has'>> => {
     const { table, row, ageMs = 0 } = request;
     if (ageMs < CHECKED_AGE_MIN_MS || limits.all.some(({ keepNewest }) => keepNewest === undefined)) return of(new Set<string>());
     return trim(ports, limits, { table, row, seen }, context).pipe(
-      map(({ excess }) => new Set(excess.map(({ item }) => item))),
+      // A stream of the list may have evicted the item before this read.
+      map(({ kept }) => ({ has: (name: string) => !kept.some(({ item }) => item === name) })),
       catchError(() => of(new Set<string>())),
     );
   };
@@ -179,7 +180,9 @@ function storeWithin(store: LimitedStore, source: LimitSource, clock: Clock): (l
             map((discarded) => ({
               ...reply,
               results: reply.results.map((one) =>
-                'item' in one && discarded.has(one.item.item) ? { ...one, isDiscarded: true as const } : one,
+                'item' in one && one.result !== 'removed' && discarded.has(one.item.item)
+                  ? { ...one, isDiscarded: true as const }
+                  : one,
               ),
             })),
           ),

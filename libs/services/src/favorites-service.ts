@@ -35,6 +35,8 @@ export interface AddFavorite extends FavoriteWrite {
   /** By default, a new film goes last, and an existing film keeps its position. */
   readonly position?: Placement;
   readonly device?: string;
+  /** @internal See `WriteRequest.ageMs`. */
+  readonly ageMs?: number | undefined;
 }
 
 export type FavoriteReply = ReplyMetadata & { readonly favorite: Favorite };
@@ -48,6 +50,8 @@ export interface FavoritesBatch extends FavoritesClear {
   /** Applied before the adds. */
   readonly remove?: readonly string[];
   readonly device?: string;
+  /** @internal See `WriteRequest.ageMs`. */
+  readonly ageMs?: number | undefined;
 }
 
 export type FavoriteResult = { readonly film: string } &

@@ -50,7 +50,7 @@ export function writeAllSingly(
   context: CallContext,
 ): Observable<FavoritesBatchReply> {
   return defer(() => {
-    const { user, add = [], remove = [], device, level, fallback, seen, pending } = request;
+    const { user, add = [], remove = [], device, level, fallback, seen, pending, ageMs } = request;
     const key = { ...favoritesRow(user), add: add.map((item) => ({ item, value: NO_VALUE })), remove, pending };
     const films = batchItems(key);
     const resumed = progressOf(key);
@@ -67,7 +67,7 @@ export function writeAllSingly(
         const adds = add.map(
           (film, at): Step =>
             (common) =>
-              service.add({ ...common, level, fallback, film, device }, context).pipe(
+              service.add({ ...common, level, fallback, film, device, ...(ageMs && { ageMs }) }, context).pipe(
                 tap(({ favorite }) => {
                   results[at] = { film, result: results[at]!.result === 'present' ? 'present' : 'added', favorite };
                 }),

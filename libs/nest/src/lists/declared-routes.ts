@@ -29,6 +29,11 @@ const Upsert = z
   .nullish()
   .describe('Creates an absent item from the defaults. `fields` must then include every required field that has no default.');
 
+const IsDiscarded = z
+  .boolean()
+  .optional()
+  .describe('True in the response to a write whose `Write-Age` put the item beyond the limits. The item is not in the list.');
+
 interface NewEntry {
   readonly itemId: string;
   readonly value?: unknown;
@@ -58,7 +63,7 @@ export function declaredRoutes(
     ...(value && { value: z.nullable(value).describe('Null if the stored value no longer fits the schema.') }),
     writtenAt: z.iso.datetime({ precision: 3 }),
   });
-  const entry = fields.meta({ id: `${title}Entry` });
+  const entry = fields.extend({ isDiscarded: IsDiscarded }).meta({ id: `${title}Entry` });
   const body = z.strictObject({ ...(value && { value }), position: Position.nullish() });
   const error = isSet ? `${name} is a set, whose values cannot be replaced: use add` : `${name} is a map`;
   const query = z.object({
@@ -69,7 +74,10 @@ export function declaredRoutes(
     title: `${title}List`,
     names: LIST_NAMES,
     notFound: 'this item is not in the list',
-    viewOf: ({ item: itemId, value, writtenAt }) => (list.value ? { itemId, value, writtenAt } : { itemId, writtenAt }),
+    viewOf({ item: itemId, value, writtenAt, isDiscarded }) {
+      const view = list.value ? { itemId, value, writtenAt } : { itemId, writtenAt };
+      return isDiscarded ? { ...view, isDiscarded } : view;
+    },
     dateOf: ({ writtenAt }) => writtenAt,
     checkBody: value && losslessBody(value),
     writeOf: ({ value, position }) => ({ value, position: position ?? undefined }),

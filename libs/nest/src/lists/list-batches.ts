@@ -7,6 +7,7 @@ import { CONSISTENCY_HEADER, SESSION_TOKEN_HEADER } from '../openapi/documented-
 import type { RequestContext } from '../request/request-context.js';
 import type { BatchBody } from './batch-schemas.js';
 import { idFieldOf, type ListRoutes, type WithId } from './list-routes.js';
+import { ageIn } from './write-age.js';
 
 /** Room for the longest retry token, and for 500 of the longest ids in indented JSON. */
 export const BATCH_BODY_MAX_BYTES = BATCH_TOKEN_MAX_LENGTH + 96 * 1024;
@@ -23,6 +24,8 @@ export const BATCH_OPERATION = {
     'take effect only once. The URL must not have a trailing slash or a query.',
   headers: [SESSION_TOKEN_HEADER, CONSISTENCY_HEADER],
   destructive: true,
+  refusals: [409],
+  takesAge: true,
   bodyMaxBytes: BATCH_BODY_MAX_BYTES,
   weight: weightOf,
 } as const;
@@ -49,7 +52,7 @@ export function writeBatch(
   if (ids.length === 0) return of({ results: [] });
   const add = [...new Map(body.add?.map((one) => [idOf(one), one])).values()];
   return list
-    .writeAll({ user, ...routes.batchOf!({ ...body, add }), remove: [...new Set(body.remove)] }, context)
+    .writeAll({ user, ...routes.batchOf!({ ...body, add }), remove: [...new Set(body.remove)], ...ageIn(context) }, context)
     .pipe(map(({ results }) => ({ results: resultsOf(routes, ids, results) })));
 }
 

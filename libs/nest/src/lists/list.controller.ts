@@ -39,7 +39,6 @@ import { SchemaPipe } from '../request/schema.pipe.js';
 import { StoreConnection } from '../store/store-connection.js';
 import type { BatchBody } from './batch-schemas.js';
 import { BATCH_OPERATION, writeBatch } from './list-batches.js';
-import { withErasure } from './list-erasure.js';
 import { clientEventsOf } from './list-events.js';
 import {
   idFieldOf,
@@ -50,6 +49,8 @@ import {
   SERVES_LIST,
   type WithId,
 } from './list-routes.js';
+import { withQueueFields } from './queue-fields.js';
+import { ageIn } from './write-age.js';
 
 type ListPath = z.output<typeof UserPath>;
 type ItemPath = ListPath & WithId;
@@ -102,7 +103,7 @@ class ListController {
       details,
     };
     const read$ = this.pages.read(source, query, context);
-    const page$ = query.erasure ? read$.pipe(withErasure(this.connection.store, source.row, context)) : read$;
+    const page$ = query.erasure ? read$.pipe(withQueueFields(this.routes, this.connection.store, source.row, context)) : read$;
     if (query.include === undefined) return page$;
     return page$.pipe(switchMap((page) => details!.of(page.items, context).pipe(map((included) => ({ ...page, ...included })))));
   }
@@ -143,7 +144,7 @@ class ListController {
 
   put(path: ItemPath, body: object, context: RequestContext): Observable<object> {
     const request = { user: path.userId, [this.routes.names.item]: path[this.idField], ...this.routes.writeOf(body) };
-    return this.list[this.putMethod](request, context).pipe(this.entryView);
+    return this.list[this.putMethod]({ ...request, ...ageIn(context) }, context).pipe(this.entryView);
   }
 
   remove(path: ItemPath, context: RequestContext): Observable<void> {
@@ -152,7 +153,8 @@ class ListController {
 
   patch(path: ItemPath, { position, fields, upsert }: PatchBody, context: RequestContext): Observable<object> {
     const target = { user: path.userId, [this.routes.names.item]: path[this.idField] };
-    if (fields) return this.list.update({ ...target, fields, ...(upsert && { upsert }) }, context).pipe(this.entryView);
+    if (fields)
+      return this.list.update({ ...target, fields, ...(upsert && { upsert }), ...ageIn(context) }, context).pipe(this.entryView);
     return this.list.move({ ...target, position: position! }, context).pipe(this.entryView);
   }
 }
@@ -176,9 +178,19 @@ const routeTable = (item: string): readonly Route[] => [
   { name: 'change', http: Post(), inputs: ['listPath', 'body', 'context'], options: BATCH_OPERATION },
   { name: 'watch', http: Get('events'), inputs: ['listPath', 'query', 'context', 'reply'], options: EVENTS_OPERATION },
   { name: 'get', http: Get(item), inputs: ['itemPath', 'query', 'context'], options: { refusals: [404], cache: 'private' } },
-  { name: 'put', http: Put(item), inputs: ['itemPath', 'body', 'context', 'query'], options: { refusals: [409] } },
+  {
+    name: 'put',
+    http: Put(item),
+    inputs: ['itemPath', 'body', 'context', 'query'],
+    options: { refusals: [409], takesAge: true },
+  },
   { name: 'remove', http: Delete(item), inputs: ['itemPath', 'context'], options: { output: null } },
-  { name: 'patch', http: Patch(item), inputs: ['itemPath', 'body', 'context', 'query'], options: { refusals: [404, 409] } },
+  {
+    name: 'patch',
+    http: Patch(item),
+    inputs: ['itemPath', 'body', 'context', 'query'],
+    options: { refusals: [404, 409], takesAge: true },
+  },
 ];
 
 /** Returns the controller of one list. */

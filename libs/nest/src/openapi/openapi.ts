@@ -2,6 +2,7 @@
 import type { OpenAPIObject, OperationObject, ParameterObject, ResponseObject, SchemaObject } from '@nestjs/swagger';
 import type { ZodType } from 'zod';
 import { EVENT_STREAM, isSafeMethod } from '@app/http';
+import { WRITE_AGE_HEADER } from '../lists/write-age.js';
 import { isPublic } from '../http/routed-path.js';
 import {
   CACHE_HEADERS,
@@ -77,6 +78,7 @@ function operationOf(route: DocumentedRoute, isTagged: boolean, schemas: Schemas
       ...TRACE_HEADERS,
       // Generated clients take their arguments in this order, so a new header goes last.
       ...(isSafeMethod(method) ? [] : [WRITE_EXPIRES_HEADER, ...(isTagged ? CONDITION_HEADERS : [])]),
+      ...(route.takesAge ? [WRITE_AGE_HEADER] : []),
     ],
     ...(body && {
       requestBody: { required: isRequired(body), content: { 'application/json': { schema: schemaOf(body, 'input', schemas) } } },

@@ -16,7 +16,7 @@ export const ItemListQuery = Page.extend({
     'Returns these entries in the given order, omitting any that are not in the list. `limit` is ignored. ' +
       'Cannot be combined with `cursor`, `sort`, `order` or a filter.',
   ),
-  erasure: z.enum(['latest']).optional().describe('Adds `erasedAt` to the page.'),
+  erasure: z.enum(['latest']).optional().describe('Adds `erasedAt` and `isLimited` to the page.'),
 });
 
 export type ListQuery = Omit<z.output<typeof ItemListQuery>, 'sort'> & { readonly sort?: ListOrder['sort'] };
@@ -35,5 +35,7 @@ const ErasedAt = z.iso
   .nullish()
   .describe('With `erasure=latest`: when the list or its owner was last erased, or null if never.');
 
+const IsLimited = z.boolean().optional().describe('With `erasure=latest`: whether the list evicts or expires its items.');
+
 /** The fields of a page besides its `items`. */
-export const PAGE_FIELDS = { nextCursor: NextCursor, total: Total, erasedAt: ErasedAt };
+export const PAGE_FIELDS = { nextCursor: NextCursor, total: Total, erasedAt: ErasedAt, isLimited: IsLimited };

@@ -29,6 +29,8 @@ export interface OperationOptions extends RoutePolicy {
    * that is not an id (400), and a request that a web page from another origin sends without a CORS preflight (403).
    */
   readonly destructive?: true;
+  /** @internal Documents that the route reads `Write-Age`. */
+  readonly takesAge?: true;
   /** The size limit of the request body, in bytes. A larger body results in 413. Default: 8 KiB. */
   readonly bodyMaxBytes?: number;
   /**

@@ -58,17 +58,17 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
   const { names, rowOf, checkItem, encode, entryOf, whereOf, operationToSend } = format;
 
   const write = (request: ItemWrite, asked: Operation, context: CallContext): Observable<WriteReply> => {
-    const { user, [names.item]: item, level, fallback, seen, pending } = request;
+    const { user, [names.item]: item, level, fallback, seen, pending, ageMs } = request;
     const { table, row } = rowOf(user);
     checkItem?.(item);
     if ('placement' in asked) rejectOwnNeighbour(item, asked.placement);
-    const first = { table, row, level, fallback, seen, item, operation: asked };
+    const first = { table, row, level, fallback, seen, item, operation: asked, ...(ageMs && { ageMs }) };
     if (!pending) return store.write(first, context);
     return store.write({ ...first, operation: operationToSend?.(asked, pending.operation) ?? asked, pending }, context);
   };
-  const entryReply = ({ achieved, seen, item }: WriteReply): ReplyOf<object> => {
+  const entryReply = ({ achieved, seen, item, isDiscarded }: WriteReply): ReplyOf<object> => {
     assert(item !== null, 'the store replies to every write but a removal with the item');
-    return { achieved, seen, [names.entry]: entryOf(item)! };
+    return { achieved, seen, [names.entry]: marked(entryOf(item)!, isDiscarded) };
   };
   const add = (request: ItemWrite, placement: Placement | undefined, context: CallContext): Observable<ReplyOf<object>> =>
     deferMap(() => {
@@ -102,12 +102,12 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
     remove: (request, context) => deferMap(() => write(request, { kind: 'remove' }, context), metadataOf),
     writeAll: (request, context) =>
       defer(() => {
-        const { remove = [] } = request;
+        const { remove = [], ageMs } = request;
         const added = (request.add ?? []).map((one) => ({ item: one[names.item], value: encode(one) }));
         const items = [...added.map(({ item }) => item), ...remove];
         if (checkItem) items.forEach(checkItem);
         return store
-          .writeAll({ ...rowRequestOf(request), add: added, remove }, context)
+          .writeAll({ ...rowRequestOf(request), add: added, remove, ...(ageMs && { ageMs }) }, context)
           .pipe(
             map((reply) => ({
               ...metadataOf(reply),
@@ -129,8 +129,10 @@ function resultOf({ names, entryOf }: ListFormat, item: string, one: ItemResult)
   const id = { [names.item]: item };
   if (one.result === 'absent') return { ...id, result: one.result };
   if (one.result === 'rejected') return { ...id, result: one.result, error: { code: one.error.code, detail: one.error.message } };
-  return { ...id, result: one.result, [names.entry]: entryOf(one.item)! };
+  return { ...id, result: one.result, [names.entry]: marked(entryOf(one.item)!, one.isDiscarded) };
 }
+
+const marked = (entry: object, isDiscarded: true | undefined): object => (isDiscarded ? { ...entry, isDiscarded } : entry);
 
 function eventOf({ names, entryOf }: ListFormat, event: RowEvent): EventOf<object> {
   const { seen } = event;

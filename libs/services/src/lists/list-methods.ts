@@ -35,12 +35,14 @@ export type PlaceholderNames = { readonly [Name in keyof ListNames]: `<${Name}>`
 
 type Field<Name extends string, Value> = Readonly<Record<Name, Value>>;
 type Owner = Field<'user', string>;
+/** See `WriteRequest.ageMs`. */
+type Aged = { readonly ageMs?: number | undefined };
 type Placed<Entry> = Entry & { readonly position: string };
 
 export type WithItem<Names extends ListNames = PlaceholderNames> = Field<Names['item'], string>;
-export type ItemWrite<Names extends ListNames = PlaceholderNames> = Omit<ListWrite, 'item'> & WithItem<Names>;
+export type ItemWrite<Names extends ListNames = PlaceholderNames> = Omit<ListWrite, 'item'> & WithItem<Names> & Aged;
 type Lookup<Names extends ListNames> = Owner & ConsistencyOptions & Field<Names['items'], readonly string[]>;
-type Batch<Add> = ListClear & { readonly add?: readonly Add[]; readonly remove?: readonly string[] };
+type Batch<Add> = ListClear & Aged & { readonly add?: readonly Add[]; readonly remove?: readonly string[] };
 
 export interface FieldsUpdate {
   readonly fields: object;

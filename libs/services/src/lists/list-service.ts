@@ -10,6 +10,8 @@ export interface ListEntry<Value> {
   readonly value: Value | null;
   /** When the value was written or last updated: ISO 8601, UTC, with milliseconds. */
   readonly writtenAt: string;
+  /** @internal Set in the reply to a write whose age put the item beyond the list's limits. */
+  readonly isDiscarded?: true;
 }
 
 /** An entry with its position. Sort the list by `position` and then `item`, comparing both as ASCII. */
