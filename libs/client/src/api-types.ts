@@ -40,6 +40,8 @@ export interface BookmarksPage {
   readonly total: number | null;
   /** With `erasure=latest`: when the list or its owner was last erased, or null if never. */
   readonly erasedAt?: string | null;
+  /** With `erasure=latest`: whether the list evicts or expires its items. */
+  readonly isLimited?: boolean;
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
@@ -138,6 +140,8 @@ export interface FavoritesPage {
   readonly total: number | null;
   /** With `erasure=latest`: when the list or its owner was last erased, or null if never. */
   readonly erasedAt?: string | null;
+  /** With `erasure=latest`: whether the list evicts or expires its items. */
+  readonly isLimited?: boolean;
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
@@ -283,6 +287,8 @@ export interface RatingsPage {
   readonly total: number | null;
   /** With `erasure=latest`: when the list or its owner was last erased, or null if never. */
   readonly erasedAt?: string | null;
+  /** With `erasure=latest`: whether the list evicts or expires its items. */
+  readonly isLimited?: boolean;
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }

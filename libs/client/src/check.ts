@@ -19,13 +19,14 @@ export function checkNumber(value: unknown, what: string, min: number, max: numb
   return value;
 }
 
-export function checkPosition(position: AddFavorite['position'], noun: string): void {
-  if (position === 'first' || position === 'last') return;
+/** Returns a copy of the position. */
+export function checkPosition(position: AddFavorite['position'], noun: string): NonNullable<AddFavorite['position']> {
+  if (position === 'first' || position === 'last') return position;
   const { before, after } = Object(position) as { readonly before?: unknown; readonly after?: unknown };
   if ((before === undefined) === (after === undefined)) {
     throw mistake(`position must be 'first', 'last', { before: ${noun} } or { after: ${noun} }, not ${shown(position)}`);
   }
-  checkId(before === undefined ? after : before, noun);
+  return before === undefined ? { after: checkId(after, noun) } : { before: checkId(before, noun) };
 }
 
 /**
@@ -111,11 +112,8 @@ function checkUrls(gateways: unknown): string[] {
   return gateways.map((gateway: unknown) => {
     try {
       // A page may refer to its own server as '/'.
-      const { href, protocol, username, search, hash } = new platform.URL(
-        String(gateway),
-        platform.location && platform.location.href,
-      );
-      if (/^https?:$/.test(protocol) && username + search + hash === '') return href.replace(/\/+$/, '');
+      const { href } = new platform.URL(String(gateway), platform.location && platform.location.href);
+      if (/^https?:\/\/[^/?#@\s]+(\/[^?#\s]*)?$/i.test(href)) return href.replace(/\/+$/, '');
     } catch {
       // Reported below.
     }

@@ -81,6 +81,22 @@ describe('a bearer token', () => {
     expect(sent).toHaveLength(8);
   });
 
+  it.each([
+    ['GET', [200, 200], 4],
+    ['POST', [403, 200], 3],
+  ] as const)('is asked for again after a 403, with which a guard rejects a custom %s', async (method, statuses, count) => {
+    let valid = 'first';
+    const { http, sent } = scene(
+      ({ headers }) => new Response('{}', { status: headers['authorization'] === `Bearer ${valid}` ? 200 : 403 }),
+      () => valid,
+    );
+    const ask = () => new Promise((resolve) => http.send(0, { ...GET, method, redirect: 'manual' }, resolve));
+    await ask();
+    valid = 'second';
+    expect([await ask(), await ask()]).toMatchObject(statuses.map((status) => ({ status })));
+    expect(sent).toHaveLength(count);
+  });
+
   it('that cannot be had means that nothing was sent, and is asked for again', async () => {
     let attempts = 0;
     const { sent, ask } = scene(accepts('t'), () => {

@@ -36,6 +36,8 @@ export interface Asked {
   readonly isBatch?: boolean;
   /** The item of an add or a removal that a batch can serve. The call resolves with that item's result. */
   readonly item?: string | undefined;
+  /** When the user made a delayed change, on the monotonic clock. */
+  readonly madeMs?: number | undefined;
 }
 
 /** A call that has not ended. */
@@ -165,6 +167,7 @@ export function fly(
       const levels = isWrite ? consistency : session.levelsOf(asked, consistency);
       if (levels) headers['consistency'] = levels;
       if (isWrite) headers['write-expires'] = String(times.after(gateway, Math.min(timeoutMs, deadlineMs - sentMs)));
+      if (sentMs > asked.madeMs!) headers['write-age'] = String(Math.floor(sentMs - asked.madeMs!));
       if (prefetch) headers['priority'] = 'u=5';
       const json = JSON.stringify(inBody ? { ...(body as object), retryToken: inBody } : body);
       return { method, path: path + (asked.query || ''), headers, body: json, redirect };

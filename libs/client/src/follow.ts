@@ -13,6 +13,7 @@ import { FollowedList, idOf, isSameList, type Listed, type ListUpdate, type Upda
 import { noteFailure, noteSuccess } from './core/gateways.js';
 import { openEventStream } from './event-stream.js';
 import { type CallEnvironment, POLICY } from './flight.js';
+import { cloneOf } from './outcome.js';
 import type { AbortSignalLike } from './platform.js';
 import { newSignal } from './signal.js';
 import { callSafely } from './status-board.js';
@@ -21,6 +22,8 @@ import { callSafely } from './status-board.js';
 const STEP_MS = 100;
 /** A stream counts as dead if the client's own write does not appear within this time, unless a long event is still arriving. */
 const SHOWN_MS = 3_000;
+/** A stream that has not opened in this time may be buffered, so the first list is also read without it. */
+const FIRST_LIST_MS = 1_000;
 /** Delay before reconnecting, unless the server specifies one. */
 const RETRY_MS = 1_000;
 /** The pause after each round in which all gateways failed. */
@@ -90,7 +93,27 @@ export function makeFollow(
   const show = ({ items, changes }: Update): void => {
     if (changes ? changes.length === 0 : shown && isSameList(shown, items)) return;
     shown = items;
-    tellAll(({ listener }) => listener({ items, changes }));
+    tellAll(({ listener }) => listener(cloneOf({ items, changes })));
+  };
+
+  const showPolled = (items: readonly Listed[]): void => {
+    followers.forEach(({ onStep }) => onStep && onStep(null, { items, changes: null }));
+    show({ items, changes: null });
+  };
+
+  /** Shows the first list while a stream is still opening. The result must be called when the stream opens or ends. */
+  const readMeanwhile = (): Cancel => {
+    const { signal, abort } = newSignal();
+    const read = async (writesBefore = writes): Promise<void> => {
+      const items = await readList({ signal, include: included });
+      if (!signal.aborted) return writes === writesBefore ? showPolled(items) : read();
+    };
+    if (!shown)
+      signal.addEventListener(
+        'abort',
+        clock.after(FIRST_LIST_MS, () => void read().catch(() => {})),
+      );
+    return abort;
   };
 
   const endWait = (item: string): void => {
@@ -121,6 +144,7 @@ export function makeFollow(
     if (token) headers['session-token'] = token;
     let isLive = false;
     let cancelStep: Cancel = () => {};
+    const cancelRead = readMeanwhile();
     const showStep = (): void => {
       const update = list.update();
       (update.changes || []).forEach((change) => endWait(idOf(change)));
@@ -134,6 +158,7 @@ export function makeFollow(
       { method: 'GET', path: eventsPath, headers },
       {
         opened(answered) {
+          cancelRead();
           isLive = true;
           streaming = gateway;
           noteSuccess(board.gateways[gateway]!);
@@ -154,6 +179,7 @@ export function makeFollow(
           else cancelStep = clock.after(STEP_MS, showStep);
         },
         ended(end, retryMs) {
+          cancelRead();
           cancelStep();
           streamLeft();
           if (end === 'unreadable') {
@@ -176,6 +202,7 @@ export function makeFollow(
       },
     );
     const own = (cancel = () => {
+      cancelRead();
       cancelStep();
       streamLeft();
       close();
@@ -202,9 +229,7 @@ export function makeFollow(
           // A poll has no event id to resume from, so the next stream starts with the whole list.
           list = new FollowedList();
           board.following(listPath, 'polling');
-          if (signal.aborted) return;
-          followers.forEach(({ onStep }) => onStep && onStep(null, { items, changes: null }));
-          show({ items, changes: null });
+          if (!signal.aborted) showPolled(items);
         }),
       (error: ClientError) =>
         then(() => {
@@ -274,7 +299,8 @@ export function makeFollow(
     else if (shown) {
       const items = shown;
       clock.after(0, () => {
-        if (followers.has(follower) && shown === items) callSafely(clock, () => listener({ items, changes: null }));
+        if (followers.has(follower) && shown === items)
+          callSafely(clock, () => listener({ items: cloneOf(items), changes: null }));
       });
     }
     return leave;

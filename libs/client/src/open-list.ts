@@ -113,8 +113,7 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
     : async (item, options) => (await getMany([item], options))[0] || null;
 
   const put = async (item: string, value: unknown, options: AddOptions = {}, query?: string): Promise<Listed> => {
-    const { position } = options;
-    if (position !== undefined) checkPosition(position, noun);
+    const position = options.position === undefined ? undefined : checkPosition(options.position, noun);
     return write('PUT', item, options, shape.addBody(position, checkValue(value), device), query);
   };
 
@@ -123,10 +122,7 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
     set: (item, value, options) => put(item, value, options, shape.setQuery),
     update: async (item, fields, options) => write('PATCH', item, options, checkUpdate(fields, options)),
     remove: async (item, options) => void (await write('DELETE', item, options)),
-    async move(item, position, options) {
-      checkPosition(position, noun);
-      return write('PATCH', item, options, { position });
-    },
+    move: async (item, position, options) => write('PATCH', item, options, { position: checkPosition(position, noun) }),
     batch: async ({ add = [], remove = [] }, options) =>
       (await writeAll<BatchResponse>(batchOf(path, shape.batchBody(add.map(newItem), remove.map(checked), device)), options))
         .results,

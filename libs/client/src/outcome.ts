@@ -79,6 +79,9 @@ const problemOf = (details: { readonly code: ClientErrorCode; readonly detail: s
   details,
 });
 
+/** Returns a deep copy for the application, which may change it in place. */
+export const cloneOf = <Value>(value: Value): Value => value && JSON.parse(JSON.stringify(value));
+
 /** Returns undefined if the body is not valid JSON. */
 export function parsed(body: string): unknown {
   try {

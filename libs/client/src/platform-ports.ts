@@ -4,6 +4,7 @@ import { fetchHttp } from './fetch-http.js';
 import type { ClientOptions } from './interfaces.js';
 import { type ClientStorage, platform } from './platform.js';
 import type { ClientPorts } from './ports.js';
+import { tokenHolder } from './token-holder.js';
 
 /** A timer with a longer delay overflows and fires immediately. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
@@ -14,7 +15,9 @@ const LONGEST_DELAY_MS = 2 ** 31 - 1;
  */
 export const BROWSER_CALLS_MAX = 4;
 
-export function platformPorts(urls: readonly string[], { fetch, token, storage }: ClientOptions): ClientPorts {
+export function platformPorts(urls: readonly string[], options: ClientOptions & { readonly account?: string }): ClientPorts {
+  const { fetch, token, storage, user, account = user } = options;
+  const holder = token && (user === 'me' || account !== user) ? tokenHolder(token, options.account) : undefined;
   const { document } = platform;
   if (!fetch && !platform.fetch) throw mistake('this platform has no `fetch`: pass one');
   const clock: ClientPorts['clock'] = {
@@ -26,7 +29,8 @@ export function platformPorts(urls: readonly string[], { fetch, token, storage }
   };
   return {
     // Browsers throw unless `fetch` is called as a method of the global object.
-    http: fetchHttp(urls, fetch || ((url, init) => platform.fetch!(url, init)), clock, token),
+    http: fetchHttp(urls, fetch || ((url, init) => platform.fetch!(url, init)), clock, holder ? holder.token : token),
+    holder,
     callsMax: platform.location ? BROWSER_CALLS_MAX : Infinity,
     clock,
     random: () => Math.random(),

@@ -7,7 +7,9 @@ export interface Platform {
   /** Added in Chromium 66. Without it, requests cannot be cancelled and their responses are ignored instead. */
   readonly AbortController?: new () => { readonly signal: AbortSignalLike; abort(): void };
   readonly TextDecoder: new () => { decode(bytes?: Uint8Array, options?: { readonly stream: boolean }): string };
-  readonly URL: new (url: string, base?: string) => ParsedUrl;
+  /** In React Native, it does not validate, and its other getters throw. */
+  readonly URL: new (url: string, base?: string) => { readonly href: string };
+  atob(base64: string): string;
   readonly performance: { now(): number };
   /** Accessing this property throws if the user has disabled storage. */
   readonly localStorage?: ClientStorage;
@@ -25,14 +27,6 @@ interface PageDocument {
   readonly hidden: boolean;
   addEventListener(type: 'visibilitychange', listener: () => void): void;
   removeEventListener(type: 'visibilitychange', listener: () => void): void;
-}
-
-interface ParsedUrl {
-  readonly href: string;
-  readonly protocol: string;
-  readonly username: string;
-  readonly search: string;
-  readonly hash: string;
 }
 
 /** The subset of `AbortSignal` that the client uses. */

@@ -1,6 +1,7 @@
 /** The client's ports: HTTP, time, randomness and storage. platform-ports.ts implements them, and tests use scripted versions. */
 import type { Cancel, ClientClock, HttpPort, HttpRequest, HttpResult } from './core/index.js';
 import type { ClientStorage } from './platform.js';
+import type { TokenHolder } from './token-holder.js';
 
 export interface StreamHandlers {
   /** Called for a response with status 200. */
@@ -16,6 +17,8 @@ export interface ClientPorts {
     /** Like `send`, but streams the response. */
     open(gateway: number, request: HttpRequest, handlers: StreamHandlers): Cancel;
   };
+  /** Set if the token, rather than `user`, says whose changes these are. */
+  readonly holder?: TokenHolder | undefined;
   /** Maximum number of calls in flight, apart from writes to the list. */
   readonly callsMax: number;
   readonly clock: ClientClock;

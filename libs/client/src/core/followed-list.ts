@@ -24,6 +24,8 @@ export interface Listed extends Partial<Favorite & Bookmark & Rating> {
   readonly itemId?: string;
   readonly writtenAt?: string;
   readonly value?: unknown;
+  /** Only in the response to a write with an age. */
+  readonly isDiscarded?: boolean;
 }
 
 export type WithId = Pick<Listed, 'filmId' | 'itemId'>;

@@ -1,6 +1,7 @@
 /** A change to any list. */
 import { idOf, type WithId } from '../core/followed-list.js';
 import { shapeOf, splitKey } from '../list-shape.js';
+import { cloneOf } from '../outcome.js';
 import type { ListChange, QueuedChange } from './interfaces.js';
 
 /** `list` is the list's key. A release without groups rejects a group's key, instead of writing to the user's own list. */
@@ -32,7 +33,7 @@ export function changeOf(change: AnyChange): AnyChange {
 /** Returns a change as the application sees it. */
 export function publicChange(change: AnyChange): QueuedChange {
   const [list, group] = splitKey(change.list);
-  return { ...changeOf(change), list, ...(group && { group }) } as QueuedChange;
+  return cloneOf({ ...changeOf(change), list, ...(group && { group }) }) as QueuedChange;
 }
 
 /** Whether the change leaves the rest of the item as it is. */

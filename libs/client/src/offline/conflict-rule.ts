@@ -5,6 +5,7 @@
 import { idOf, type Listed, valueOf, writeOf } from '../core/followed-list.js';
 import { parsed } from '../outcome.js';
 import { type AnyChange, isItemwise } from './change.js';
+import type { Dating } from './change-ages.js';
 
 /** An entry has a `position` only if it came from the event stream. */
 export type Placed = Listed & { readonly position?: string | undefined };
@@ -21,6 +22,8 @@ export interface ListState {
   readonly version: string | null;
   /** When the list or its owner was last erased, or null if never. Absent if the gateway did not say. */
   readonly erasedAt?: string | null | undefined;
+  /** Whether the list evicts or expires its items. Absent if the gateway does not accept the age of a change. */
+  readonly isLimited?: boolean | undefined;
 }
 
 /** Identifies one version of an item's entry. */
@@ -52,6 +55,10 @@ export interface Entry extends AnyChange {
   readonly listBase: ListStamp | null;
   /** Whether the change was held, and then queued again. Its `onlineMs` is then older than its `base` and `listBase`. */
   readonly wasHeld?: boolean;
+  /** Absent if the device's date cannot tell the change's age. */
+  readonly dating?: Dating | undefined;
+  /** Whether a check has found the item as expected in a list with limits, from which earlier changes of the queue may evict it. */
+  readonly isEvictable?: boolean | undefined;
   readonly doubt: Doubt;
   /** Whether an attempt to send the change may have taken effect. */
   readonly wasSent: boolean;
@@ -122,17 +129,18 @@ export function doubtOf({ list, listBase }: Entry, now: ListState, stamp: ListSt
 /**
  * - `send`: nobody else has changed the item.
  * - `unsure`: there is no evidence of another change, but one cannot be ruled out.
- * - `done`: the server already has the result.
+ * - `refresh`: the item already looks like the result. Send the change because it also dates the item, but do not move the item.
+ * - `done`: the server already has the result of a move or a removal, which date nothing.
  * - `changed` and `unknown`: hold the change back, for that reason.
  */
-export type Decision = 'send' | 'unsure' | 'done' | 'changed' | 'unknown';
+export type Decision = 'send' | 'unsure' | 'refresh' | 'done' | 'changed' | 'unknown';
 
 /**
  * @param theirs the item's entry on the server
- * @param isInPlace for a move, whether the item is already at the requested position
+ * @param isInPlace for an add or a move, whether the item is already at the requested position
  */
 export function decide(
-  { type, value, fields, upsert, base, isBlind, doubt }: Entry,
+  { type, value, fields, upsert, base, isBlind, doubt, isEvictable, listBase }: Entry,
   theirs: Placed | null,
   isInPlace: boolean,
 ): Decision {
@@ -140,7 +148,9 @@ export function decide(
   const different = isBlind && !base ? 'unknown' : 'changed';
   if (!theirs || !now) {
     if (type === 'remove') return 'done';
-    if (base || type === 'move' || (fields && !upsert)) return different;
+    if (type === 'move' || (fields && !upsert)) return different;
+    // Without a `listBase`, this device has written to the list since the user saw it.
+    if (base) return isEvictable && !listBase ? 'unsure' : different;
     return doubt === NONE ? 'send' : doubt === LIKELY ? 'unknown' : 'unsure';
   }
   const isSame = !!base && base.written === now.written;
@@ -149,16 +159,16 @@ export function decide(
     const differsFrom = (other: Readonly<Record<string, unknown>>) => (name: string) =>
       JSON.stringify([Object(theirs.value)[name]]) !== JSON.stringify([other[name]]);
     const left = Object.keys(fields).filter(differsFrom(fields));
-    if (left.length === 0) return 'done';
+    if (left.length === 0) return 'refresh';
     // Another device has created the item too. A field that differs may hold its value, or only a default.
     if (upsert && !base) return left.some(differsFrom({})) ? 'unsure' : 'send';
     if (!base || left.some(differsFrom(fieldsIn(base)))) return different;
     // An item that was added again looks like one that was both moved and updated.
     return !isSame && base.position && now.position && base.position !== now.position ? 'unknown' : 'send';
   }
-  if (type === 'add' && !isSame) return 'done';
-  if (type === 'set' ? JSON.stringify(valueOf(theirs)) === JSON.stringify(value) && !isSame : type !== 'remove' && isInPlace)
-    return 'done';
+  if (type === 'move' && isInPlace) return 'done';
+  if (type === 'add' && (!isSame || isInPlace)) return 'refresh';
+  if (type === 'set' && !isSame && JSON.stringify(valueOf(theirs)) === JSON.stringify(value)) return 'refresh';
   // A new value does not conflict with a move. An item that was added again has a new position.
   if (type === 'move' && theirs.itemId && base && base.position && base.position === now.position) return 'send';
   if (!isSame) return different;

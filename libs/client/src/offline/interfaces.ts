@@ -46,7 +46,7 @@ export interface Conflict<Other extends ListChange = never> {
    * - `changed`: another device has changed the film since this device last saw it.
    * - `unknown`: the client cannot rule that out. The change is always held if it would replace an entry that the device had never
    *   read, or if the list has been written to without a visible difference. Otherwise, `whenUnsure` decides.
-   * - `rejected`: the change cannot be applied; see `code` and `isErased`.
+   * - `rejected`: the change cannot be applied; see `code`, `isErased` and `isDiscarded`.
    */
   readonly reason: 'changed' | 'unknown' | 'rejected';
   /** False if the change is dropped, or held back until `resolve` is called. True if it has taken effect, and this is only a notice. */
@@ -57,6 +57,8 @@ export interface Conflict<Other extends ListChange = never> {
   readonly code?: ClientError['code'];
   /** Set instead of `code` if the user, the group or the list has been erased. The change is dropped, and `resolve` has no effect. */
   readonly isErased?: true;
+  /** Set instead of `code` if the list keeps only items that are newer than the change. The change is dropped, like an erased one. */
+  readonly isDiscarded?: true;
 }
 
 /** The options of `createOfflineClient`: those of `createClient`, a required `onConflict`, and the queue's storage and limit. */

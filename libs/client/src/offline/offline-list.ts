@@ -13,7 +13,7 @@ import type { FollowOptions } from '../follow.js';
 import type { ListOptions } from '../interfaces.js';
 import { type ListShape, shapeOf } from '../list-shape.js';
 import type { ListMethods, Page } from '../open-list.js';
-import { entryIn } from '../outcome.js';
+import { cloneOf, entryIn } from '../outcome.js';
 import type { AnyChange } from './change.js';
 import type { KnownLists, Reading } from './known-lists.js';
 import type { ListCopy } from './list-copy.js';
@@ -36,14 +36,17 @@ export type QueuedRead = <Result, Options extends CallOptions>(
 
 export function offlineList(parts: ClientParts, queued: QueueParts, readQueued: QueuedRead, name: string): ListMethods {
   const list = new DeviceList(parts, queued, readQueued, name);
-  return {
+  const calls: Omit<ListMethods, 'follow'> = {
     ...queuedWrites(list),
     ...directWrites(list),
     ...lookups(list),
     list: pagedRead(list),
     all: (given) => readAll(list, given),
-    follow: (listener, given) => follow(list, listener, given),
   };
+  // A result shares its values with the device's copy and the queue, which must not see the application's edits.
+  for (const [method, call] of Object.entries(calls) as [string, (...args: unknown[]) => Promise<unknown>][])
+    Object.assign(calls, { [method]: (...args: unknown[]) => call(...args).then(cloneOf) });
+  return { ...calls, follow: (listener, given) => follow(list, listener, given) };
 }
 
 /** The three sources of a list's contents: the gateways, the device's copy and the queue. */
@@ -118,10 +121,10 @@ function queuedWrites(list: DeviceList): Pick<ListMethods, AnyChange['type']> {
     given?: CallOptions,
   ): Promise<Listed> => {
     checkId(item, noun);
-    if (fields.position !== undefined || type === 'move') checkPosition(fields.position, noun);
+    const position = fields.position !== undefined || type === 'move' ? checkPosition(fields.position, noun) : undefined;
     const value = 'value' in fields ? checkValue(fields.value) : undefined;
     if (given && given.signal && given.signal.aborted) throw new ClientError('ABORTED', 'the change was cancelled');
-    const change = await list.queued.enqueue({ list: list.name, type, itemId: item, ...fields, value });
+    const change = await list.queued.enqueue({ list: list.name, type, itemId: item, ...fields, position, value });
     if (type === 'set') return entryOf(change, list.parts.device);
     const base = list.wholeCopy() || list.partialCopy();
     const isItem = (entry: Listed): boolean => idOf(entry) === item;
@@ -273,7 +276,7 @@ function follow(list: DeviceList, listener: (update: Update) => void, given: Fol
     const items = base && withChanges(base, list.changes(), parts.device);
     if (!items || (last && isSameList(last, items))) return;
     last = items;
-    listener({ items, changes: null });
+    listener({ items: cloneOf(items), changes: null });
   };
   const stops = [queued.onChange(update), remote.follow(() => {}, given), parts.ports.clock.after(0, update)];
   const stop = (): void => {

@@ -4,16 +4,17 @@ import { ClientError, mistake } from '../client-error.js';
 import { idOf } from '../core/followed-list.js';
 import type { Cancel } from '../core/index.js';
 import { FILM_LISTS, splitKey } from '../list-shape.js';
-import { parsed } from '../outcome.js';
+import { cloneOf, parsed } from '../outcome.js';
 import { newSignal } from '../signal.js';
 import { callSafely } from '../status-board.js';
 import { type AnyChange, changeOf, isItemwise, publicChange } from './change.js';
+import { ChangeAges, isJump } from './change-ages.js';
 import { type Entry, type ListStamp, type ListState, listStampOf, NONE, stampOf } from './conflict-rule.js';
 import type { Conflict, OfflineOptions, OfflineQueue, QueueStatus } from './interfaces.js';
 import { KnownLists } from './known-lists.js';
 import { type ListCopy, openListCopy } from './list-copy.js';
 import type { OfflinePorts } from './ports.js';
-import { changesToKeep, withEntry, withoutConflict } from './queue-edits.js';
+import { changesToKeep, withEach, withEntry, withoutConflict } from './queue-edits.js';
 import { type AnyConflict, EMPTY } from './queue-state.js';
 import { openQueueStore } from './queue-store.js';
 import type { RunEnvironment } from './send-run.js';
@@ -23,10 +24,11 @@ const CHANGES_MAX = 1_000;
 
 export type NewChange = Omit<AnyChange, 'id' | 'madeAt'>;
 
-const publicConflict = (conflict: AnyConflict): Conflict => ({ ...conflict, change: publicChange(conflict.change) }) as Conflict;
+const publicConflict = (conflict: AnyConflict): Conflict =>
+  ({ ...conflict, change: publicChange(conflict.change), theirs: cloneOf(conflict.theirs) }) as Conflict;
 
 /** Any other conflict is only reported. */
-const isHeld = ({ isApplied, isErased }: AnyConflict): boolean => !isApplied && !isErased;
+const isHeld = ({ isApplied, isErased, isDiscarded }: AnyConflict): boolean => !isApplied && !isErased && !isDiscarded;
 
 export interface QueueParts {
   readonly queue: OfflineQueue;
@@ -37,7 +39,7 @@ export interface QueueParts {
   readonly isLoaded: () => boolean;
   /** Returns the queued changes, with the keys of their lists. */
   readonly changes: () => readonly AnyChange[];
-  /** Resolves once the change is stored. Rejects with QUEUE_FULL or STORAGE_FAILED. */
+  /** Resolves once the change is stored or, if it cannot be, sent. Rejects with QUEUE_FULL or STORAGE_FAILED. */
   readonly enqueue: (change: NewChange) => Promise<AnyChange>;
   /** Reads what other windows have queued. */
   readonly reload: () => Promise<unknown>;
@@ -70,6 +72,9 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   const { signal } = closing;
   const listeners = new Set<() => void>();
   const madeMs = new Map<string, number>();
+  const ages = new ChangeAges(clock, parts.times, offline);
+  /** The changes that could not be stored, until they leave the queue. */
+  const unstored = new Set<string>();
   const listStamps = new WeakMap<ListState, ListStamp>();
   let told = new Set<string>();
   let count = 0;
@@ -88,6 +93,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     for (const conflict of conflicts) {
       const { id } = conflict.change;
       if (signal.aborted || before.has(id)) continue;
+      unstored.delete(id);
       tell(() => onConflict(publicConflict(conflict)));
       if (!isHeld(conflict)) void store.record((state) => withoutConflict(state, id));
     }
@@ -132,14 +138,25 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   });
 
   const sent: RunEnvironment['sent'] = (entry, item, mayHaveRaced) => {
+    unstored.delete(entry.id);
     if (item !== undefined) copyOf(entry.list).acknowledge({ ...changeOf(entry), entry: item || undefined });
     if (onSent) void Promise.resolve().then(() => tell(() => onSent(publicChange(entry), mayHaveRaced)));
   };
 
+  /** After a restart, nothing would show the jump. */
+  const forgetJumpedDates = (): void => {
+    const { changes } = store.state;
+    if (changes.length === 0) ages.forget();
+    const ids = new Set(changes.filter((entry) => ages.hasJumped(entry)).map(({ id }) => id));
+    if (ids.size > 0) void store.record((state) => withEach(state, ({ id }) => ids.has(id) && { dating: undefined }));
+  };
+
   const sender = makeSender({
-    ...{ parts, store, key, window, madeMs, signal, sent, knownOf, whenUnsure, offline },
+    ...{ parts, store, key, window, madeMs, ages, signal, sent, knownOf, whenUnsure, offline },
+    person: account === user ? user : undefined,
     ended(error) {
       if (error && error.advice !== 'retry') report(error);
+      forgetJumpedDates();
       notify();
     },
   });
@@ -150,6 +167,43 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     notify();
     send();
   });
+
+  if (ports.holder) {
+    ports.holder.adopt = async (first) => {
+      await loaded;
+      const { holder, changes, conflicts } = store.state;
+      // An identity provider may change a person's subject, which must not lock out a person who has nothing to send.
+      if (holder && changes.length + conflicts.length > 0) return holder;
+      if (holder !== first) await store.record((state) => ({ ...state, holder: first }));
+      return first;
+    };
+    // Someone else may sign in before the first request.
+    ports.holder.token().catch(() => {});
+  }
+
+  const flush = async (): Promise<void> => {
+    await loaded;
+    // A run that is about to fail may have started before the network came back.
+    await sender.idle();
+    await sender.send();
+  };
+
+  /** Sends a change that is only in memory, and takes it back if it does not leave the queue. */
+  const sendUnstored = async (id: string, { message }: ClientError, withdraw: () => void): Promise<void> => {
+    unstored.add(id);
+    const isSent = await flush().then(
+      () => true,
+      () => !unstored.has(id),
+    );
+    unstored.delete(id);
+    if (isSent) return;
+    const queued = (): Entry | undefined => store.state.changes.find((entry) => entry.id === id);
+    const applied = Object(queued()).wasSent ? 'unknown' : 'no';
+    withdraw();
+    await store.record((state) => (state.resumable && state.resumable.ids.includes(id) ? { ...state, resumable: null } : state));
+    // A later attempt may have stored the change.
+    if (!queued()) throw new ClientError('STORAGE_FAILED', message, { applied });
+  };
 
   const enqueue = async (asked: NewChange, held?: Partial<Entry>): Promise<AnyChange> => {
     const { known } = copyOf(asked.list);
@@ -171,6 +225,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
         ...[...knowns.values()].map((each) => each.onlineMs),
         Date.parse(store.state.erasedAt!) || 0,
       ),
+      dating: ages.made(change.id, store.state.skewMs),
       doubt: NONE,
       wasSent: false,
       isUnsure: false,
@@ -178,24 +233,33 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     };
     if (!sender.isDelayed) madeMs.set(entry.id, clock.monotonicMs());
     let isFull = false;
-    const saved = store.save((state) => {
+    let isWithdrawn = false;
+    const saved = store.record((state) => {
+      if (isWithdrawn) return state;
       const next = withEntry(state, entry, changesMax);
       isFull = next === state;
       return next;
     });
     notify();
-    await saved;
-    if (isFull) throw new ClientError('QUEUE_FULL', `the offline queue already holds ${changesMax} changes`);
-    send();
+    const failure = await saved;
+    if ((isWithdrawn = isFull)) throw new ClientError('QUEUE_FULL', `the offline queue already holds ${changesMax} changes`);
+    if (failure) await sendUnstored(entry.id, failure, () => (isWithdrawn = true));
+    else send();
     return change;
   };
 
   const stops = [
     ports.onWake(() => {
       void eachCopy((known) => known.save());
+      forgetJumpedDates();
       send();
     }),
-    board.listen((_, activity) => activity && activity.type === 'following' && isLoaded && send()),
+    board.listen((_, activity) => {
+      ages.measureSkew();
+      const { skewMs } = ages;
+      if (skewMs !== undefined && isJump(skewMs - store.state.skewMs!)) void store.record((state) => ({ ...state, skewMs }));
+      if (activity && activity.type === 'following' && isLoaded) send();
+    }),
     // This window takes over if the other one is closed before it has sent its changes.
     offline.onStored(key, () => void reload().then(() => sender.isDelayed || send())),
   ];
@@ -226,12 +290,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       tell(update);
       return onChange(update);
     },
-    async flush() {
-      await loaded;
-      // A run that is about to fail may have started before the network came back.
-      await sender.idle();
-      await sender.send();
-    },
+    flush,
     async resolve({ change }, keep) {
       if (keep !== 'mine' && keep !== 'theirs') throw mistake(`expected 'mine' or 'theirs', not ${String(keep)}`);
       await reload();
@@ -240,13 +299,14 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       const { list, later, madeAt, onlineMs = 0 } = held.change;
       // An erasure is compared with the time of the original change.
       const original = { onlineMs, madeAt, wasHeld: true };
-      if (keep === 'mine') await Promise.all(changesToKeep({ ...change, list, later }).map((each) => enqueue(each, original)));
+      if (keep === 'mine')
+        await Promise.all(changesToKeep({ ...cloneOf(change), list, later }).map((each) => enqueue(each, original)));
       // A change that is queued again as a whole has replaced its conflict.
-      if (keep !== 'mine' || later !== undefined) await store.save((state) => withoutConflict(state, change.id));
+      if (keep !== 'mine' || later !== undefined) await store.record((state) => withoutConflict(state, change.id));
     },
     async discard() {
       await loaded;
-      await store.record(({ erasedAt, lists }) => ({ ...EMPTY, erasedAt, lists }));
+      await store.record(({ erasedAt, lists, holder, skewMs }) => ({ ...EMPTY, erasedAt, lists, holder, skewMs }));
       await sender.idle();
       await deleteCopies((known) => known.clear());
       await offline.storage.removeItem(`${key}.damaged`);

@@ -15,7 +15,7 @@ function entryAfter(known: Listed | undefined, change: ShownChange, device?: str
   const written = entry || entryOf(change, device);
   if (!known) return written;
   // A response can be older than the list, which may have merged it with other updates.
-  if (fields && entry) return known.writtenAt! >= entry.writtenAt! ? known : entry;
+  if (entry && (fields || type === 'add')) return known.writtenAt! < entry.writtenAt! ? entry : known;
   if (fields) return known.value ? { ...known, value: { ...known.value, ...fields } } : known;
   return type !== 'set' || isSameList([known], [written]) || (entry && known.writtenAt! > entry.writtenAt!) ? known : written;
 }

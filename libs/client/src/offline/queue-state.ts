@@ -35,6 +35,10 @@ export interface QueueState {
   readonly erasedAt: string | null;
   /** The declared lists of which the device may have a copy, so that `discard` also finds those that are not open. */
   readonly lists: readonly string[];
+  /** Whose token the changes need (token-holder.ts), if that is known. */
+  readonly holder?: string | undefined;
+  /** The last known `ChangeAges.skewMs`, for changes that are made after a restart, until a gateway responds. */
+  readonly skewMs?: number | undefined;
 }
 
 export const EMPTY: QueueState = {
@@ -73,6 +77,8 @@ export function readQueue(text: string | null | undefined): { readonly state: Qu
       sender: Array.isArray(stored.sender) ? stored.sender : null,
       erasedAt: typeof stored.erasedAt === 'string' ? stored.erasedAt : null,
       lists: Array.isArray(stored.lists) ? stored.lists : [],
+      holder: typeof stored.holder === 'string' ? stored.holder : undefined,
+      skewMs: typeof stored.skewMs === 'number' ? stored.skewMs : undefined,
     },
     isDamaged: changes.length < stored.changes.length || conflicts.length < stored.conflicts.length,
   };

@@ -20,15 +20,13 @@ export type Edit = (state: QueueState) => QueueState;
 export interface QueueStore {
   /** The stored state, with the edits that have not been saved. */
   readonly state: QueueState;
-  /** Saves an edit. Rejects with STORAGE_FAILED, and undoes the edit, if it cannot be saved. */
-  save(edit: Edit): Promise<void>;
   /**
-   * Like `save`, but keeps an edit that cannot be saved, and saves it with the next one. The queue can then drain even if storage
-   * is full.
+   * Saves an edit. One that cannot be saved is kept, and saved with the next one, so the queue can drain even if storage is full.
+   * @returns STORAGE_FAILED in that case
    */
-  record(edit: Edit): Promise<void>;
+  record(edit: Edit): Promise<ClientError | null>;
   /** Reads what other windows have saved. */
-  reload(): Promise<void>;
+  reload(): Promise<unknown>;
 }
 
 export interface QueueStoreHooks {
@@ -85,6 +83,22 @@ export function openQueueStore(ports: OfflinePorts, key: string, hooks: QueueSto
     hooks.report(new ClientError('STORAGE_FAILED', `the stored queue was damaged, and changes may be lost: see ${key}.damaged`));
   };
 
+  /** Edits whose changes have come and gone are merged, because they would pile up for as long as the storage is full. */
+  const toKeep = (edits: readonly Unsaved[]): Unsaved[] => {
+    const result = applied(edits);
+    if ([stored, result].some(({ changes, conflicts, sender }) => sender || changes.length + conflicts.length > 0))
+      return edits.filter(({ isKept }) => isKept);
+    const { erasedAt, lists, holder, skewMs } = result;
+    const edit: Edit = (latest) => ({
+      ...latest,
+      erasedAt: erasedAt || latest.erasedAt,
+      holder: holder || latest.holder,
+      skewMs,
+      lists: [...new Set([...latest.lists, ...lists])],
+    });
+    return [{ edit, isKept: true, settle() {} }];
+  };
+
   const saveAll = async (): Promise<void> => {
     isSaving = true;
     while (isDue) {
@@ -99,17 +113,17 @@ export function openQueueStore(ports: OfflinePorts, key: string, hooks: QueueSto
         continue;
       }
       if (edits.length === 0) take(edits);
-      unsaved = [...edits.filter(({ isKept }) => error && isKept), ...unsaved.slice(edits.length)];
+      unsaved = [...(error ? toKeep(edits) : []), ...unsaved.slice(edits.length)];
       state = applied(unsaved);
-      edits.forEach(({ isKept, settle }) => settle(isKept ? null : error));
+      edits.forEach(({ settle }) => settle(error));
       hooks.changed();
     }
     isSaving = false;
   };
 
-  const add = (edit: Edit, isKept: boolean): Promise<void> =>
-    new Promise((resolve, reject) => {
-      unsaved.push({ edit, isKept, settle: (error) => (error ? reject(error) : resolve()) });
+  const add = (edit: Edit, isKept: boolean): Promise<ClientError | null> =>
+    new Promise((settle) => {
+      unsaved.push({ edit, isKept, settle });
       state = edit(state);
       isDue = true;
       if (!isSaving) void saveAll();
@@ -119,8 +133,7 @@ export function openQueueStore(ports: OfflinePorts, key: string, hooks: QueueSto
     get state() {
       return state;
     },
-    save: (edit) => add(edit, false),
     record: (edit) => add(edit, true),
-    reload: () => add((same) => same, false).catch(() => {}),
+    reload: () => add((same) => same, false),
   };
 }

@@ -24,14 +24,14 @@ export async function readListState(parts: ClientParts, name: string, options: A
   const { methods, path } = parts.listOf(name);
   const atQuorum = { ...options, consistency: 'quorum' } as const;
   // A stream may start from one stale replica, but never from a state older than its session.
-  const { items, erasedAt }: Omit<ListState, 'version'> = await parts
+  const { items, erasedAt, isLimited }: Omit<ListState, 'version'> = await parts
     .ask<Omit<ListState, 'version'>>({ method: 'GET', path: `${path}?limit=1&erasure=latest` }, atQuorum)
     .catch((error: ClientError) => {
       // A gateway of an earlier release rejects the parameter.
       if (error.status !== 400) throw error;
       return methods.list(atQuorum);
     });
-  if (shapeOf(name).isItemwise) return { items, erasedAt, version: null };
+  if (shapeOf(name).isItemwise) return { items, erasedAt, isLimited, version: null };
   const streamed = await new Promise<ListState | null>((resolve) => {
     const list = new FollowedList();
     const { token } = session;
@@ -56,5 +56,5 @@ export async function readListState(parts: ClientParts, name: string, options: A
     const cancelTimer = ports.clock.after(STREAM_MS, end);
     running.add(end);
   });
-  return { ...(streamed || { items: await methods.all(atQuorum), version: null }), erasedAt };
+  return { ...(streamed || { items: await methods.all(atQuorum), version: null }), erasedAt, isLimited };
 }

@@ -12,6 +12,7 @@ import { batchOf } from '../list-writes.js';
 import { type BatchResponse, type BatchResult, entryIn } from '../outcome.js';
 import type { AbortSignalLike } from '../platform.js';
 import { isItemwise } from './change.js';
+import type { ChangeAges } from './change-ages.js';
 import {
   decide,
   type Decision,
@@ -41,6 +42,8 @@ import { readListState } from './read-list-state.js';
 const PROMPT_MS = 1_000;
 /** How long a read of the list serves as the check for delayed changes. */
 const CHECK_MS = 2_000;
+/** A proxy's CORS rules may lack `Write-Age`, which looks like a network failure. After this many, one run sends no ages. */
+const UNANSWERED_MAX = 2;
 
 export interface RunEnvironment extends Pick<OfflineOptions, 'whenUnsure'> {
   readonly parts: ClientParts;
@@ -48,6 +51,9 @@ export interface RunEnvironment extends Pick<OfflineOptions, 'whenUnsure'> {
   readonly signal: AbortSignalLike;
   /** When this window queued each change, on the monotonic clock. Changes that a failure has delayed are omitted. */
   readonly madeMs: ReadonlyMap<string, number>;
+  readonly ages: ChangeAges;
+  /** The id of the person who makes the changes, if it is known. */
+  readonly person: string | undefined;
   readonly state: () => QueueState;
   /** Saves an edit. Rejects if this window may no longer send. */
   readonly step: (edit: Edit) => Promise<void>;
@@ -67,6 +73,17 @@ const isRejection = ({ advice, code }: ClientError): boolean =>
 const isListRejected = (list: string, { code }: ClientError): boolean =>
   !FILM_LISTS.has(list) && /^(ROUTE_UNKNOWN|ITEM_NOT_FOUND|ACCESS_DENIED)$/.test(code);
 
+const isDating = ({ type }: Entry): boolean => type !== 'move' && type !== 'remove';
+
+const REJECTED = conflictOf('rejected', false, null);
+const ERASED = { ...REJECTED, isErased: true } as const;
+const DISCARDED = { ...REJECTED, isDiscarded: true } as const;
+
+const rejected = (entry: Entry, { code }: { readonly code: string }): Ending => ({
+  entry,
+  conflict: { ...REJECTED, code: code as ClientError['code'] },
+});
+
 export class SendRun {
   /** The last check of each list, with the changes sent since. */
   private readonly lists = new Map<string, ListState>();
@@ -75,13 +92,17 @@ export class SendRun {
   /** Changes whose doubt has been assessed in this run, before its own writes hid the evidence. */
   private readonly assessed = new Set<string>();
   private hasBatches = true;
+  private readonly sendsAges: boolean;
   /** The time spent on checking resolved changes. If it delayed them, a slow network could hold them again each time. */
   private erasureChecksMs = 0;
   /** Each gateway is tried once. A retry after a pause is a delayed change, and needs a check. */
   private readonly options: AskOptions;
 
   constructor(private readonly environment: RunEnvironment) {
-    this.options = { triesMax: 1, signal: environment.signal };
+    const { ages, signal } = environment;
+    this.options = { triesMax: 1, signal };
+    this.sendsAges = ages.unansweredCount < UNANSWERED_MAX;
+    if (!this.sendsAges) ages.unansweredCount = 0;
   }
 
   /** Rejects with the error that interrupted the run. */
@@ -125,7 +146,8 @@ export class SendRun {
   private async checkLists(first: Entry): Promise<void> {
     const { parts, state, step } = this.environment;
     const entries = state().changes.filter(({ id }) => !this.assessed.has(id));
-    const doubts = new Map<string, number>();
+    const findings = new Map<string, Partial<Entry>>();
+    const denials = new Map<string, ClientError>();
     const names = new Set([first, ...entries].map(({ list }) => list));
     for (const name of names) {
       const own = entries.filter((entry) => entry.list === name);
@@ -135,12 +157,13 @@ export class SendRun {
       } catch (error) {
         // A list that the gateways lack, or that the user may no longer read, must not block the changes to other lists.
         if (!isListRejected(name, error as ClientError)) throw error;
+        if (this.mayBeWrongToken(error as ClientError)) {
+          denials.set(name, error as ClientError);
+          continue;
+        }
         // An erased group may have no members left.
         await this.dropErased(name, (error as ClientError).details['erasedAt'] as string | undefined);
-        return this.reject(
-          state().changes.filter((entry) => entry.list === name),
-          error as ClientError,
-        );
+        return this.rejectList(name, error as ClientError);
       }
       let { erasedAt } = list;
       // With gateways of an earlier release, only the export reveals an erasure, and only that of the whole user.
@@ -154,12 +177,24 @@ export class SendRun {
       }
       await this.dropErased(name, erasedAt);
       const stamp = listStampOf(list);
-      own.forEach((entry) => doubts.set(entry.id, Math.max(entry.doubt, doubtOf(entry, list, stamp))));
+      const ids = new Set(list.items.map(idOf));
+      for (const entry of own) {
+        const doubt = Math.max(entry.doubt, doubtOf(entry, list, stamp)) as Doubt;
+        findings.set(
+          entry.id,
+          list.isLimited && (!entry.base || ids.has(idOf(entry))) ? { doubt, isEvictable: true } : { doubt },
+        );
+      }
       this.lists.set(name, list);
     }
-    await step((before) => withEach(before, ({ id }) => doubts.has(id) && { doubt: doubts.get(id) as Doubt }));
+    for (const [name, error] of denials) {
+      // Unless the token works for another list, the changes wait for a new token.
+      if (denials.size === names.size) throw error;
+      await this.rejectList(name, error);
+    }
+    await step((before) => withEach(before, ({ id }) => findings.get(id) || false));
     entries.forEach(({ id }) => this.assessed.add(id));
-    names.forEach((name) => this.checkedMs.set(name, this.nowMs()));
+    names.forEach((name) => denials.has(name) || this.checkedMs.set(name, this.nowMs()));
   }
 
   private async dropErased(name: string, erasedAt: ListState['erasedAt']): Promise<void> {
@@ -170,7 +205,7 @@ export class SendRun {
           before.erasedAt! > erasedAt ? before : { ...before, erasedAt },
           before.changes
             .filter((entry) => entry.list === name && isErased(entry, erasedAt, offline.now(), parts.times.lastMs))
-            .map((entry) => ({ entry, conflict: { ...conflictOf('rejected', false, null), isErased: true } })),
+            .map((entry) => ({ entry, conflict: ERASED })),
         ),
       );
     }
@@ -212,8 +247,18 @@ export class SendRun {
       return this.end([{ entry: first, conflict: conflictOf(decision, false, theirs) }]);
     }
 
-    const group = [{ ...first, isUnsure: decision === 'unsure' }];
-    for (const entry of this.hasBatches && isPlain(first) ? changes.slice(1, shapeOf(first.list).batchMax) : []) {
+    const isRefresh = decision === 'refresh';
+    const isLimited = !isPrompt && this.lists.get(first.list)!.isLimited;
+    // An item that is in place still needs its position if it has been evicted since the check.
+    const position = isLimited && shows(this.itemsOf(first), first) ? first.position : undefined;
+    const group = [
+      isRefresh
+        ? { ...first, position, isUnsure: first.isUnsure && first.wasSent }
+        : { ...first, isUnsure: decision === 'unsure' },
+    ];
+    // A request has one age, and a batch removes before it adds. In a list with limits, either could change what is evicted.
+    const mayCombine = this.hasBatches && isPlain(first) && !isRefresh && !isLimited;
+    for (const entry of mayCombine ? changes.slice(1, shapeOf(first.list).batchMax) : []) {
       if (entry.list !== first.list || !isPlain(entry) || group.some((each) => idOf(each) === idOf(entry))) break;
       if (isPrompt ? !this.isPrompt(entry) || this.mayBeErased(entry) : !this.assessed.has(entry.id)) break;
       const next = isPrompt ? 'send' : this.decide(entry, this.checked(entry));
@@ -222,16 +267,20 @@ export class SendRun {
     }
     // Only a batch reports what it found, which reveals a change that arrived after the check.
     const isBatch = this.hasBatches && isPlain(first) && (group.length > 1 || !isPrompt);
-    await this.send(group, { ids: group.map(({ id }) => id), isBatch, device: parts.device, retryToken: '' }, isPrompt, theirs);
+    await this.send(
+      group,
+      { ids: group.map(({ id }) => id), isBatch, device: parts.device, retryToken: '' },
+      isPrompt,
+      theirs,
+      isRefresh,
+    );
   }
 
-  /** Ends a change whose result the server already has. */
+  /** Ends a move or a removal whose result the server already has. */
   private skip(entry: Entry, theirs: Placed | null): Promise<void> {
-    const isOurs = entry.wasSent && !(entry.type === 'add' && this.isForeign(theirs, this.environment.parts.device));
+    const isOurs = entry.wasSent;
     this.environment.sent(entry, undefined, isOurs);
     const conflict = isOurs && entry.isUnsure ? conflictOf('unknown', true, null) : undefined;
-    if (entry.fields)
-      return this.end([{ entry, conflict, written: stampAfterUpdate(entry, theirs!), isGuess: !!entry.upsert && !entry.base }]);
     return this.end([{ entry, conflict, written: isOurs ? stampOf(theirs) : undefined, isGuess: true }]);
   }
 
@@ -255,26 +304,41 @@ export class SendRun {
   }
 
   /** @param theirs the checked entry of a single change */
-  private async send(group: readonly Entry[], request: Resumable, isPrompt: boolean, theirs: Placed | null): Promise<void> {
-    const { parts, state, step, sent } = this.environment;
+  private async send(
+    group: readonly Entry[],
+    request: Resumable,
+    isPrompt: boolean,
+    theirs: Placed | null,
+    isRefresh = false,
+  ): Promise<void> {
+    const { parts, ages, state, step, sent } = this.environment;
     const byId = new Map(group.map((entry) => [entry.id, entry]));
     const update = (fields: (entry: Entry) => Partial<Entry>): Promise<void> =>
       step((before) => withEach(before, ({ id }) => byId.has(id) && fields(byId.get(id)!)));
-    await update(({ isUnsure }) => ({ isUnsure, wasSent: true }));
+    await update(({ isUnsure, position }) => ({ isUnsure, position, wasSent: true }));
     // In the meantime, a change may have been replaced, or undone because it could not be saved.
     if (!group.every(({ id }, at) => Object(state().changes[at]).id === id)) return;
 
     const onToken = (retryToken: string): void =>
       void step((before) => ({ ...before, resumable: { ...request, retryToken } })).catch(() => {});
+    const dated = !isPrompt && this.sendsAges && this.lists.get(group[0]!.list)!.isLimited !== undefined && group.find(isDating);
+    const madeMs = dated ? ages.timeOf(dated) : undefined;
+    const startMs = this.nowMs();
     let response: BatchResponse | Listed;
     try {
-      response = await parts.ask(this.requestOf(group, request), { ...this.options, onToken }, request.retryToken || null);
+      response = await parts.ask(
+        { ...this.requestOf(group, request), madeMs },
+        { ...this.options, onToken },
+        request.retryToken || null,
+      );
     } catch (thrown) {
       const error = thrown as ClientError;
+      if (dated) ages.unansweredCount = error.status || /timed out/.test(error.message) ? 0 : ages.unansweredCount + 1;
       if (error.applied === 'no') await update(({ wasSent }) => ({ wasSent }));
-      // One invalid value rejects a whole batch, so send its changes one by one.
-      const isInvalid = group.length > 1 && /^(REQUEST_INVALID|STORE_VALUE_TOO_LARGE)$/.test(error.code);
+      // One invalid value or erased change rejects a whole batch, so send its changes one by one.
+      const isInvalid = group.length > 1 && /^(REQUEST_INVALID|REQUEST_CONFLICT|STORE_VALUE_TOO_LARGE)$/.test(error.code);
       if (isInvalid || (error.status === 405 && request.isBatch)) this.hasBatches = false;
+      else if (error.status === 409 && error.details['erasedAt']) await this.end([{ entry: group[0]!, conflict: ERASED }]);
       else if (error.code === 'NEIGHBOUR_NOT_FOUND' && group[0]!.type !== 'move') await update(() => ({ position: undefined }));
       else if (error.code !== 'RETRY_TOKEN_INVALID') return this.reject(group, error);
       // Another device has removed this item since the first attempt.
@@ -283,6 +347,8 @@ export class SendRun {
       return step((before) => ({ ...before, resumable: null }));
     }
 
+    if (dated) ages.unansweredCount = 0;
+    if (group.some(isDating)) ages.sent(group[0]!, dated ? madeMs! : startMs, this.nowMs() - startMs);
     const endings = group.map((entry): Ending => {
       const { type, base } = entry;
       const id = idOf(entry);
@@ -291,18 +357,27 @@ export class SendRun {
         : { entry: response as Listed };
       const { result, error } = one;
       const found = entryIn(one) || null;
-      if (error) return { entry, conflict: { ...conflictOf('rejected', false, null), code: error.code as ClientError['code'] } };
+      if (error) return rejected(entry, error);
+      if (found && found.isDiscarded) return { entry, conflict: DISCARDED, written: null };
       const item = type === 'remove' ? null : found;
-      const isKnown = !!found && !!base && stampOf(found)!.written === base.written;
-      const isTheirs =
-        !isKnown && (type === 'move' || result === 'present' || (type === 'add' && this.isForeign(item, request.device)));
       const checked = request.isBatch ? this.checked(entry) : theirs;
+      const isBase = (other: Placed | null): boolean => !!other && !!base && stampOf(other)!.written === base.written;
+      // In a list with limits, the result of an add has a new date.
+      const isKnown = isBase(found) || (type === 'add' && !!entry.itemId && (isPrompt ? !!base : isBase(checked)));
+      const isForeign = type === 'add' && this.isForeign(item, request.device);
+      // The item that a refresh finds may come from an earlier attempt whose response was lost.
+      const mayBeOurs = isRefresh && entry.wasSent && !isKnown;
+      const isTheirs = !isKnown && (isForeign || (!mayBeOurs && (type === 'move' || result === 'present' || isRefresh)));
       const items = withChanges(this.itemsOf(entry), [{ ...entry, entry: item || undefined }]);
       const placed = entry.fields && checked ? { ...item, position: checked.position } : item!;
-      this.lists.set(entry.list, { items: items.map((each) => (idOf(each) === id ? placed : each)), version: null });
+      this.lists.set(entry.list, {
+        ...this.lists.get(entry.list),
+        items: items.map((each) => (idOf(each) === id ? placed : each)),
+        version: null,
+      });
       sent(entry, request.retryToken ? undefined : item, !this.isPrompt(entry));
       // An earlier attempt whose response was lost may have added the item.
-      const hadNoEffect = result === 'present' && (isKnown || this.isForeign(item, request.device));
+      const hadNoEffect = result === 'present' && (isKnown || isForeign);
       const conflict =
         result === 'removed' && !isPrompt && !isKnown
           ? conflictOf('changed', true, found)
@@ -312,7 +387,7 @@ export class SendRun {
       // This device's own move is no sign that the item was added again.
       const seen = base && type === 'move' && entry.itemId ? { written: base.written } : base;
       // The user has not seen the other fields of an item that another device created.
-      const isGuess = !!entry.upsert && !base && !!checked;
+      const isGuess = entry.fields ? !!entry.upsert && !base && !!checked : mayBeOurs;
       return {
         entry,
         conflict,
@@ -338,8 +413,21 @@ export class SendRun {
   }
 
   private async reject(group: readonly Entry[], error: ClientError): Promise<void> {
-    if (!isRejection(error) && group.some(({ list }) => !isListRejected(list, error))) throw error;
-    await this.end(group.map((entry) => ({ entry, conflict: { ...conflictOf('rejected', false, null), code: error.code } })));
+    // Only a check can tell a wrong token from a forbidden list.
+    if (this.mayBeWrongToken(error) || (!isRejection(error) && !isListRejected(group[0]!.list, error))) throw error;
+    await this.end(group.map((entry) => rejected(entry, error)));
+  }
+
+  /** Whether access may be denied only because the token has expired, or is another person's. */
+  private mayBeWrongToken({ code, advice, details }: ClientError): boolean {
+    const { person } = this.environment;
+    const isOthers = !!person && (details['principal'] || person) !== person;
+    return code === 'ACCESS_DENIED' && !details['erasedAt'] && (advice === 'sign-in' || isOthers);
+  }
+
+  private rejectList(name: string, error: ClientError): Promise<void> {
+    const { changes } = this.environment.state();
+    return this.end(changes.filter(({ list }) => list === name).map((entry) => rejected(entry, error)));
   }
 
   private end(endings: readonly Ending[]): Promise<void> {

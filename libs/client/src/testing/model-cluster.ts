@@ -6,7 +6,7 @@ import type { StreamHandlers } from '../ports.js';
 type Placed = Favorite & { readonly position: string };
 type Result = readonly [status: number, body?: object];
 
-/** A write that changed something. */
+/** A write that changed more than a date. */
 export interface Effect {
   readonly by: string;
   readonly list: string;
@@ -154,9 +154,12 @@ export class ModelCluster {
   }
 
   #mark(list: string, filmId: string, value: object | null, by: string): void {
-    if (value) this.marks[list]!.set(filmId, { filmId, ...value, at: this.#now() });
-    else if (!this.marks[list]!.delete(filmId)) return;
-    this.effects.push({ by, list, filmId, type: value ? 'set' : 'remove' });
+    const marks = this.marks[list]!;
+    const content = (): string => JSON.stringify({ ...marks.get(filmId), at: null });
+    const before = content();
+    if (value) marks.set(filmId, { filmId, ...value, at: this.#now() });
+    else marks.delete(filmId);
+    if (content() !== before) this.effects.push({ by, list, filmId, type: value ? 'set' : 'remove' });
   }
 
   #find(film: string): Favorite | undefined {
