@@ -9,7 +9,7 @@ import { isComplete } from '@app/migration';
 import { guardedStore } from '@app/privacy';
 import { favorites, TestCluster } from '@app/store/testing';
 import { SimClock } from '@app/time';
-import { defer, finalize, NEVER, of, throwError } from 'rxjs';
+import { defer, finalize, NEVER, of, tap, throwError } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { clientOf } from '../../store/store-client/testing/client-of-cluster.js';
 import { copyFile } from './copy-file.js';
@@ -121,6 +121,13 @@ describe('a copy from a file', () => {
     let calls = 0;
     target.addAll = (request, context) => (++calls <= 8 ? addAll(request, context) : UNAVAILABLE$);
     expect(await run()).toMatchObject({ lists: 3_000, copied: 8, left: 2_992, failedParts: [] });
+  });
+
+  it('reports its counts after each list', async () => {
+    const { rounds, run } = await open(users(3));
+    const counts: number[] = [];
+    await run(rounds().pipe(tap(({ lists }) => counts.push(lists))));
+    expect([...new Set(counts)]).toEqual([0, 1, 2, 3]);
   });
 
   it('keeps few lists in flight while the store is slow, and stops when unsubscribed', async () => {

@@ -5,7 +5,6 @@
 import { pause } from '@app/circuit';
 import { ITEMS_AT_ONCE_MAX } from '@app/contracts';
 import {
-  addCounts,
   type CopyCounts,
   type CopyPorts,
   type CopyRound,
@@ -17,7 +16,19 @@ import {
   type TablePart,
 } from '@app/migration';
 import type { Clock } from '@app/time';
-import { asapScheduler, catchError, concatMap, defer, from, mergeMap, type Observable, of, reduce, subscribeOn, tap } from 'rxjs';
+import {
+  asapScheduler,
+  catchError,
+  concatMap,
+  defer,
+  from,
+  mergeMap,
+  type Observable,
+  of,
+  startWith,
+  subscribeOn,
+  tap,
+} from 'rxjs';
 import { mergeList, type MergePorts } from './merge-list.js';
 import type { FileList, FileSource } from './sources/file-options.js';
 
@@ -50,8 +61,8 @@ export function copyFile(source: FileSource, ports: FileCopyPorts): Observable<C
       );
     return from(before?.left ?? lists.keys()).pipe(
       mergeMap(copy, listsAtOnce),
-      reduce(addCounts, { ...NO_COPIES, lists: lists.length }),
-      tap(() => finished.set(group, { listCount: lists.length, left })),
+      startWith({ ...NO_COPIES, lists: before ? lists.length - before.left.length : 0 }),
+      tap({ complete: () => finished.set(group, { listCount: lists.length, left }) }),
     );
   };
   // A group can finish without any I/O. The pause unwinds the stack, and lets the event loop handle connections and signals.

@@ -16,26 +16,33 @@ export interface CopyJob extends Pick<CopyPorts, 'source' | 'target' | 'checkpoi
 export interface RoundPorts extends JobPorts {
   /** Describes the counts of a round, except `left`. The default wording suits a migration. */
   readonly describe?: (counts: CopyCounts) => string;
+  /** Returns the number of lists in the source. Without it, progress is measured in parts. */
+  readonly listCount?: () => number;
 }
 
 /** Prints and yields each finished round, until the caller leaves the loop or the signal is aborted. */
 export function copyRounds({ parts, pauseMs, ...job }: CopyJob, ports: RoundPorts): AsyncGenerator<CopyRound> {
   const copyPorts = { ...job, ...pacedPorts(ports), source: withoutLocalRows(job.source) };
-  return repeatRound(copyRound(copyPorts, parts, ports.pace.workers), parts.length, pauseMs, ports);
+  return repeatRound(copyRound(copyPorts, parts, ports.pace.workers), pauseMs, ports);
 }
 
 /** Like `copyRounds`, for any copy. Each subscription to `round$` is one round. */
 export async function* repeatRound(
   round$: Observable<CopyRound>,
-  parts: number,
   pauseMs: number,
-  { clock, output, signal, describe = describeCopy }: RoundPorts,
+  { clock, output, signal, describe = describeCopy, listCount }: RoundPorts,
 ): AsyncGenerator<CopyRound> {
   const countsText = (counts: CopyCounts): string =>
     `${describe(counts)}${counts.left === 0 ? '' : `, ${counts.left} left for later`}`;
   for (let isFirst = true; ; isFirst = false) {
-    const progress = output.progress({ label: 'copying lists', unit: 'parts', total: parts });
-    const shown$ = round$.pipe(tap((round) => progress.update({ done: round.partsDone, detail: countsText(round) })));
+    const progress = output.progress({ label: 'copying lists', unit: listCount ? 'lists' : 'parts' });
+    const show = (round: CopyRound): void =>
+      progress.update({
+        done: listCount ? round.lists : round.partsDone,
+        total: listCount?.() ?? round.parts,
+        detail: countsText(round),
+      });
+    const shown$ = round$.pipe(tap(show));
     const round = await lastUnlessAborted(shown$, signal).finally(progress.end);
     if (round === null) return;
     if (isFirst || round.copied > 0 || !isComplete(round)) roundLines(round, countsText(round)).forEach(output.print);

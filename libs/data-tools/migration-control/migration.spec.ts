@@ -237,7 +237,7 @@ describe('a copy', () => {
   it('reports its progress, resumes from its checkpoints, and shows in the status', async () => {
     add('old', 'alien');
     const shares: number[] = [];
-    const progress: Output['progress'] = ({ total }) => ({ update: ({ done }) => shares.push(done! / total!), end: () => {} });
+    const progress: Output['progress'] = () => ({ update: ({ done, total }) => shares.push(done! / total!), end: () => {} });
     const [first, second] = [command({ progress }), command()];
     const startMs = cluster.clock.wallMs();
     for (const { migration } of [first, second]) expect(await finish(migration.copy({ once: true }))).toBe(true);

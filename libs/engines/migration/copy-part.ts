@@ -4,7 +4,7 @@
  */
 import type { CallContext, RowKey } from '@app/contracts';
 import type { ListStore, ScannedRow, TableScan, TableScanReply } from '@app/list-store';
-import { catchError, concatMap, defer, EMPTY, expand, from, map, mergeMap, type Observable, of, reduce, tap } from 'rxjs';
+import { catchError, concatMap, defer, EMPTY, expand, from, map, mergeMap, type Observable, of, startWith, tap } from 'rxjs';
 import { KnownVersions } from './known-versions.js';
 import { type ListCopyPorts, repairList } from './repair-list.js';
 
@@ -74,7 +74,7 @@ export const addCounts = (a: CopyCounts, b: CopyCounts): CopyCounts => ({
 });
 
 /**
- * Emits the counts at the end. Fails only if the scan fails. A list that cannot be copied is counted, and is retried in the next
+ * Emits counts as it goes, whose sum is that of the part. Fails only if the scan fails. A list that cannot be copied is counted, and is retried in the next
  * round.
  */
 export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCounts> {
@@ -82,21 +82,24 @@ export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCoun
     const saved = ports.checkpoints.load(part);
     const known = saved === null ? new KnownVersions() : KnownVersions.decode(saved);
     const { copyList = (key: RowKey) => repairedCounts(ports, key) } = ports;
+    let hasChanged = false;
     const copy = (row: ScannedRow): Observable<CopyCounts> =>
       // This version was read before the copy, so any later change is detected in the next round.
-      copyList({ table: part.table, row: row.row }).pipe(tap(({ left }) => left === 0 && known.set(row)));
+      copyList({ table: part.table, row: row.row }).pipe(
+        tap(({ left }) => {
+          hasChanged = true;
+          if (left === 0) known.set(row);
+        }),
+      );
     return scanPart(ports.source, part, ports.context).pipe(
-      concatMap(({ rows }) =>
-        from(rows.filter((row) => !known.has(row))).pipe(
+      concatMap(({ rows }) => {
+        const changed = rows.filter((row) => !known.has(row));
+        return from(changed).pipe(
           mergeMap((row) => ports.turn().pipe(concatMap(() => copy(row))), ports.concurrency),
-          reduce(addCounts, { ...NO_COPIES, lists: rows.length }),
-        ),
-      ),
-      reduce(addCounts, NO_COPIES),
-      map((counts) => {
-        if (counts.changed > 0) ports.checkpoints.save(part, known.encode());
-        return counts;
+          startWith({ ...NO_COPIES, lists: rows.length - changed.length }),
+        );
       }),
+      tap({ complete: () => hasChanged && ports.checkpoints.save(part, known.encode()) }),
     );
   });
 }
@@ -116,10 +119,17 @@ function repairedCounts(ports: ListCopyPorts, key: RowKey): Observable<CopyCount
   );
 }
 
-export const countsOfCopied = (items: number): CopyCounts => ({ ...NO_COPIES, changed: 1, copied: items > 0 ? 1 : 0, items });
+export const countsOfCopied = (items: number): CopyCounts => ({
+  ...NO_COPIES,
+  lists: 1,
+  changed: 1,
+  copied: items > 0 ? 1 : 0,
+  items,
+});
 
 export const countsOfFailed = (key: RowKey, error: unknown): CopyCounts => ({
   ...NO_COPIES,
+  lists: 1,
   changed: 1,
   left: 1,
   failedList: { key, error },

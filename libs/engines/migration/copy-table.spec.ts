@@ -100,9 +100,10 @@ describe('copying tables', () => {
     expect([await listOf(target, 'user-3'), await listOf(target, 'new-user')]).toEqual([['brazil'], ['contact']]);
   });
 
-  it('tells how far it is, part by part', async () => {
+  it('tells how far it is, list by list', async () => {
     const seen = await lastValueFrom(copyRound(ports, parts, 2).pipe(toArray()));
-    expect(seen.map(({ partsDone }) => partsDone)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8]);
+    expect([...new Set(seen.map(({ partsDone }) => partsDone))]).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8]);
+    expect(new Set(seen.map(({ copied }) => copied)).size).toBe(1 + 41);
     expect(isComplete(seen[3]!)).toBe(false);
   });
 
