@@ -163,6 +163,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'list-store',
     'migration',
     'migration-control',
+    'nest',
     'privacy',
     'retention',
     'runtime',

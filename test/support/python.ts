@@ -1,4 +1,4 @@
-/** The Python environment that .ci/run creates from python-requirements.txt, for tests of clients in other languages. */
+/** The Python environment that .ci/run creates from python-requirements.txt, for cqlsh and for clients in other languages. */
 import { execFile, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -10,7 +10,7 @@ export const PYTHON = path.join(VENV, 'bin/python');
 
 /** Why the environment cannot be used, or null. */
 export const NO_PYTHON: string | null =
-  spawnSync(PYTHON, ['-c', 'import openapi_python_client, requests']).status === 0
+  spawnSync(PYTHON, ['-c', 'import cqlshlib, openapi_python_client, requests']).status === 0
     ? null
     : `run python3 -m venv ${VENV} && ${VENV}/bin/pip install -r test/support/python-requirements.txt`;
 

@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
 import { aFilm, catalogWrites } from '@app/services/testing';
-import { plainOutput } from '@app/terminal';
+import { plainOutput, streamOutput } from '@app/terminal';
 import { type Clock, SimClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -48,10 +48,9 @@ const films = async (member: number): Promise<string[]> =>
 
 function begin(
   follows: boolean,
-  { perSecond = Infinity, shown = clock }: { readonly perSecond?: number; readonly shown?: Clock } = {},
+  { perSecond = Infinity, shown = clock as Clock, output = plainOutput((line) => said.push(line)) } = {},
 ): void {
   const pace = { listsPerSecond: perSecond, workers: 2 };
-  const output = plainOutput((line) => said.push(line));
   const ports = { target, clock: shown, openCql: async () => table, pace, signal: ending.signal, output };
   running = importLists('cassandra://db/shop/favorites', { follow: follows }, ports).then(
     ({ isComplete }) => (isComplete ? 0 : 1),
@@ -76,6 +75,18 @@ it('reports what it imported', async () => {
   await pass(5_000);
   expect(await running).toBe(0);
   expect(said.at(-1)).toBe('4 lists found, 4 imported, 5 items updated');
+});
+
+it('shows progress with each list', async () => {
+  for (let member = 5; member <= 400; member++) add(member, 'alien');
+  const shown: string[] = [];
+  const stream = { write: (text: string) => shown.push(text) };
+  begin(false, { perSecond: 2, output: streamOutput(stream, stream, clock) });
+  await pass(11_000);
+  expect(shown.filter((line) => line.startsWith('copying'))).toEqual([
+    expect.stringMatching(/^copying lists: 2% 1[01]\/400 lists, .* 1[01] imported/),
+    expect.stringMatching(/^copying lists: 5% 2[01]\/400 lists, .* 2[01] imported/),
+  ]);
 });
 
 it('keeps what users have written in the cluster, unless it follows the source', async () => {

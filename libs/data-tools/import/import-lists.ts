@@ -54,16 +54,25 @@ export async function importLists(from: string, options: SourceOptions, ports: I
   const { target, clock, output, signal, openCql = openCassandra } = ports;
   const genres$ = catalogGenres(target, () => callContext(clock));
   const genreOf = await unlessAborted(lastValueFrom(genres$), signal);
+  // Only a declared list can have limits, and they are the same for every owner.
+  const anyRow = options.declared && declaredRow(options.declared.list, 'anyone');
+  const limit$ = anyRow
+    ? await resultOf(
+        importLimit(target, anyRow, clock, () => callContext(clock)),
+        signal,
+      )
+    : null;
+  const declared = options.declared && { ...options.declared, hasLimits: limit$ !== null };
   const progress = output.progress({ label: 'reading the source' });
   const skipped = options.deleted === 'skip' ? new Map<string, number>() : undefined;
-  const opening = openSource(from, { ...options, skipped }, { clock, genreOf, openCql, signal, print: output.print });
+  const opening = openSource(from, { ...options, declared, skipped }, { clock, genreOf, openCql, signal, print: output.print });
   const opened = await unlessAborted(opening, signal).finally(progress.end);
   // A failed refresh keeps the previous genres.
   const refreshGenres = (): void => void genres$.subscribe({ error: () => {} });
   const stopRefreshing = repeat(clock, () => GENRE_REFRESH_MS, refreshGenres);
   try {
     opened.reading.forEach(output.print);
-    const summary = await copyFrom(opened, options, ports);
+    const summary = await copyFrom(opened, options, limit$, ports);
     if (options.dryRun && summary.isComplete) output.print('the file is valid; nothing was written');
     if (skipped === undefined) return summary;
     const skippedRows = [...skipped.values()].reduce((sum, count) => sum + count, 0);
@@ -90,10 +99,10 @@ function roundsOf(
   limit$: Observable<Limit> | null,
   importPorts: ImportPorts,
 ): AsyncGenerator<CopyRound> {
-  const ports = { ...importPorts, describe: dryRun ? describeDryRun : describe };
+  const ports = { ...importPorts, describe: dryRun ? describeDryRun : describe, listCount: () => source.lists };
   const { target } = ports;
   const copyPorts = { ...pacedPorts(ports), target, limit$, mirrors: follow, isDryRun: dryRun };
-  if ('listsIn' in source) return repeatRound(copyFile(source, copyPorts), source.groupCount, ROUND_PAUSE_MS, ports);
+  if ('listsIn' in source) return repeatRound(copyFile(source, copyPorts), ROUND_PAUSE_MS, ports);
   const copyList = (key: RowKey): Observable<CopyCounts> => mergeList(copyPorts, key, readList(source, key, copyPorts.context));
   return copyRounds(
     { source, target, copyList, parts: partsOf([table], PARTS), checkpoints: memoryCheckpoints(), pauseMs: ROUND_PAUSE_MS },
@@ -101,19 +110,16 @@ function roundsOf(
   );
 }
 
-async function copyFrom(opened: OpenedSource, options: SourceOptions, ports: ImportPorts): Promise<ImportSummary> {
-  const { target, clock, output, signal } = ports;
-  const { follow, dryRun, declared } = options;
+async function copyFrom(
+  opened: OpenedSource,
+  options: SourceOptions,
+  limit$: Observable<Limit> | null,
+  ports: ImportPorts,
+): Promise<ImportSummary> {
+  const { clock, output } = ports;
+  const { follow, dryRun } = options;
   const counts = { lists: 0, failedLists: 0, copiedLists: 0, copiedItems: 0, outdatedItems: 0, discardedItems: 0 };
   const summary = { table: opened.table, isComplete: false, ...counts };
-  // Only a declared list can have limits, and they are the same for every owner.
-  const anyRow = declared && declaredRow(declared.list, 'anyone');
-  const limit$ = anyRow
-    ? await resultOf(
-        importLimit(target, anyRow, clock, () => callContext(clock)),
-        signal,
-      )
-    : null;
   if (dryRun && limit$ === null && 'listsIn' in opened.source)
     return { ...summary, isComplete: true, lists: opened.source.lists };
   let rounds = 0;

@@ -50,6 +50,7 @@ async function open(engine: Engine, table: string, limits: ListLimits) {
   const limited = limitedStore(store, fixedLimits(limits), clock);
   const said: string[] = [];
   const beganMs = clock.wallMs();
+  const dateOf = (age?: string): string => (age ? new Date(beganMs - Number(age) * DAY_MS).toJSON() : '');
   return {
     store,
     clock,
@@ -58,13 +59,13 @@ async function open(engine: Engine, table: string, limits: ListLimits) {
     /** The owner's own write. */
     add: (item: string, owner = 'ann') =>
       limited.write({ ...declaredRow(list, owner), item, operation: { kind: 'add', value: storedJson('"own"') } }, context()),
-    /** Each row is `owner item age [value]`, with the age in days. */
+    /** Each row is `owner item age [value] [age of the last view]`, with the ages in days. */
     load(rows: readonly string[], options: SourceOptions = {}, target = store) {
       const file = path.join(directory, 'cart.csv');
       const lines = rows
         .map((row) => row.split(' '))
-        .map(([owner, item, age, value = 'file']) => [owner, item, new Date(beganMs - Number(age) * DAY_MS).toJSON(), value]);
-      writeFileSync(file, ['user,item,date,value', ...lines].join('\n') + '\n');
+        .map(([owner, item, age, value = 'file', viewed]) => [owner, item, dateOf(age), value, dateOf(viewed)]);
+      writeFileSync(file, ['user,item,date,value,last_viewed_at', ...lines].join('\n') + '\n');
       const output = plainOutput((line) => said.push(line));
       const ports = { target, clock, output, pace: { workers: 2 }, signal: new AbortController().signal };
       return run(from(importLists(file, { order: 'rows', ...options, declared: { list, columns: {} } }, ports)));
@@ -157,6 +158,12 @@ it('ends although the store replaces dates that are ahead of its clock', async (
   const { load, stored } = await open(behind, 'user-sets', MONTH);
   expect(await load(['ann tea 0'])).toMatchObject({ isComplete: true, copiedItems: 1 });
   expect(await stored()).toEqual(['tea 1 file']);
+});
+
+it('dates the items of a set with limits by their last refresh', async () => {
+  const { load, stored } = await open(ENGINES['the in-memory store']!, 'user-sets', MONTH);
+  await load(['ann tea 45 file 1', 'ann jam 20']);
+  expect(await stored()).toEqual(['tea 1 file', 'jam 20 file']);
 });
 
 it('ends although a follower trims each list after every write', async () => {

@@ -13,11 +13,14 @@ import { defer, firstValueFrom, lastValueFrom, of } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { openCqlSession } from '../../../libs/engines/cassandra-driver/driver.js';
 import { cassandraSource } from '../../../libs/data-tools/import/sources/cassandra-source.js';
+import { expectRoundTrip } from '../../../libs/data-tools/import/testing/round-trip.js';
 import { runOn } from '../../../apps/cli/src/testing/cluster-commands.js';
 import { type BlockingSession, blockingSession } from '../../support/blocking-session.js';
 import { lacks } from '../../support/capability.js';
 import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../../support/cassandra.js';
 import { eventually, localCluster } from '../../support/local-cluster.js';
+import { NO_PYTHON } from '../../support/python.js';
+import { exportedByCqlsh } from './cqlsh-export.js';
 
 const KEYSPACE = 'contract';
 /** The oldest version that the docs accept. The tests in test/system/engines run the version of a local cluster. */
@@ -170,6 +173,14 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       } finally {
         source.close();
       }
+    }
+  });
+
+  it.skipIf(lacks('python', NO_PYTHON))('a table that cqlsh exports is imported as it was written', async () => {
+    for (const { header, lines, schema, values } of exportedByCqlsh(cassandra!.contactPoints[0]!, session!)) {
+      await expectRoundTrip(header + lines.join(''), schema, 'cqlsh', values, '--order rows');
+      // A single row fits the most dialects, so it tests the detection.
+      for (const [at, line] of lines.entries()) await expectRoundTrip(header + line, schema, 'cqlsh', [values[at]]);
     }
   });
 

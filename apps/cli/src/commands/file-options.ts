@@ -22,7 +22,7 @@ export const escapesOption = () =>
 export const decimalOption = () =>
   choice('--decimal <separator>', 'the decimal separator in numbers such as 1,234', ['comma', 'point']);
 export const duplicatesOption = () =>
-  choice('--duplicates <keep>', 'keep the later of two entries for the same film', ['latest']);
+  choice('--duplicates <keep>', 'keep the later of two entries for the same item', ['latest']);
 export const exactIdsOption = () => new Option('--exact-ids', 'accept ids exactly as written, even 1.0 and null');
 
 /** Returns the parser of a repeatable `--column FIELD=NAME`. */

@@ -34,7 +34,7 @@ import { groupOption, listNamed, ownerOf } from './list-options.js';
 const PERSONAL_ONLY = PERSONAL_FIELDS.filter((field) => !(FIELDS as readonly string[]).includes(field));
 
 const DECLARED_FIELDS = ['user', 'group', 'item', 'date', 'order', 'value'];
-const NOT_PERSONAL = ['duplicates', 'deleted', 'exactIds', 'between', 'listsPerSecond'] as const;
+const NOT_PERSONAL = ['duplicates', 'deleted', 'exactIds', 'encodeIds', 'between', 'listsPerSecond'] as const;
 
 const flagOf = (option: string): string => `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
 
@@ -82,8 +82,9 @@ export function importSyntax() {
     .addOption(choice('--order <by>', 'how to order lists that have no position column', ['rows', 'dates']))
     .addOption(duplicatesOption())
     .addOption(choice('--deleted <action>', 'what to do with rows that a column such as deleted_at marks', ['skip', 'keep']))
-    .option('--undated <date>', 'the date for films that have none, such as 2024-12-31')
+    .option('--undated <date>', 'the date for items that have none, such as 2024-12-31')
     .addOption(exactIdsOption())
+    .option('--encode-ids', 'convert the ids of owners and items, such as URLs, as encodeId does')
     .option('--key-pattern <pattern>', 'the Redis keys that hold the lists, such as favorites:{user}')
     .addOption(choice('--scores <meaning>', 'treat the scores of Redis sorted sets as positions, not dates', ['order']))
     .option('--skip-other-keys', 'skip Redis keys whose user part is not a valid id')

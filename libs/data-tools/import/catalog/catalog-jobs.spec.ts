@@ -121,6 +121,17 @@ describe('a catalog file', () => {
       [{ id: '71', title: "'71", genre: 'War', genres: ['War', "Children's"] }],
     ],
     [
+      'with collections of Cassandra and arrays of PostgreSQL',
+      `title,genres\nA,"{'Crime', 'War, Cold'}"\nB,['Children''s']\nC,"{Crime,""Film Noir""}"\nD,{}\n`,
+      '',
+      [
+        { id: 'a', title: 'A', genre: 'Crime', genres: ['Crime', 'War, Cold'] },
+        { id: 'b', title: 'B', genre: "Children's" },
+        { id: 'c', title: 'C', genre: 'Crime', genres: ['Crime', 'Film Noir'] },
+        { id: 'd', title: 'D' },
+      ],
+    ],
+    [
       'with nested values',
       '{"m":{"t":300},"directors":[{"name":"A"},"B"],"big":12345678901234567890,"length":"long","poster":"p/1.png","x":1}',
       '--column title=m.t --custom length --ignore x --ignore m --poster-base https://cdn.example/',
@@ -177,7 +188,7 @@ describe('a catalog file', () => {
       /line 2: "externalIds" must be a JSON object/,
     ],
     ['title,year\nA, B,1999\n', '', /line 2: 3 values, but the header has 2 names/],
-    ['A,1999\ntitle,year\nB,1999\n', '', /line 1: "A,1999" looks like a film, but is above the header/],
+    ['A,1999\ntitle,year\nB,1999\n', '', /line 1: "A,1999" looks like data, but is above the header/],
     ['title\nA\n', '--ignore plot', /has no column "plot", which --ignore names/],
     ['title,year\n', '--replace', /has no films: to empty the catalog, use/],
     ['{"movies":[{"title":"A"}],"shows":[{"title":"B"}]}', '--replace', /"shows" is a second array of records/],

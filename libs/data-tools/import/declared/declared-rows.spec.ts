@@ -21,10 +21,8 @@ const Count = z.object({ count: z.int().min(1) });
 it.each(['cart.csv', 'cart-quoted.csv', 'cart.tsv', 'cart.jsonl'])(
   "PostgreSQL's %s keeps its dates, order and types",
   async (name) => {
-    const { items, reading } = await imported(
-      readFileSync(new URL(`../testing/postgres/${name}`, import.meta.url), 'utf8'),
-      Line,
-    );
+    const file = readFileSync(new URL(`../testing/postgres/${name}`, import.meta.url), 'utf8');
+    const { items, reading } = await imported(file, Line);
     const rice = {
       quantity: 2.5,
       unit: 'kg',
@@ -35,13 +33,16 @@ it.each(['cart.csv', 'cart-quoted.csv', 'cart.tsv', 'cart.jsonl'])(
       shop: { name: 'Jo "B"' },
       dueAt: '2031-05-01T10:00:00.000Z',
     };
+    const updatedAt = '2025-01-01T00:00:00.000Z';
     const piece = { unit: 'piece', isTicked: true };
     expect(items).toEqual([
-      ['jones@cart', 'tea', '2024-07-06T20:15:00.000Z', { ...piece, quantity: 1, note: null, code: '12', tags: [] }],
-      ['smith@cart', 'milk', '2024-03-17T08:00:00.000Z', { ...piece, quantity: 1200, note: '', code: 'Käse' }],
-      ['smith@cart', 'rice', '2024-01-05T13:04:05.123Z', rice],
+      ['jones@cart', 'tea', updatedAt, { ...piece, quantity: 1, note: null, code: '12', tags: [] }],
+      ['smith@cart', 'milk', updatedAt, { ...piece, quantity: 1200, note: '', code: 'Käse' }],
+      ['smith@cart', 'rice', updatedAt, rice],
     ]);
-    expect(reading).toContain('ignored columns: "id", "updated_at"');
+    expect(reading).toContain('ignored columns: "id"');
+    const created = (await imported(file, Line, '--column date=created_at')).items.map(([, , date]) => date);
+    expect(created).toEqual(['2024-07-06T20:15:00.000Z', '2024-03-17T08:00:00.000Z', '2024-01-05T13:04:05.123Z']);
   },
 );
 

@@ -3,8 +3,9 @@
  * (list-layout.ts). A record of Triptych's own export already has the stored form, and is taken as it is.
  */
 import { ID_PATTERN } from '@app/contracts';
+import { mappedUserId } from '@app/nest/access/user-ids';
 import { isRowOfList, partsOfRow, qualifiedNameOf } from '@app/privacy';
-import { openCsv, withoutTextMarks } from '../sources/csv-reader.js';
+import { openCsv, unmarkedId, withoutTextMarks } from '../sources/csv-reader.js';
 import type { Cell } from '../sources/csv-records.js';
 import { type FieldRow, type FieldRows, SKIPPED, within } from '../sources/field-rows.js';
 import type { DeclaredTarget, FileOptions } from '../sources/file-options.js';
@@ -17,6 +18,7 @@ import { entriesIn, isExportedLine, isOwnersExport } from '../sources/own-export
 import { VALUE_MAX_BYTES } from '../sources/scratch-record.js';
 import { quoted, SourceError } from '../sources/source-error.js';
 import type { TextFile } from '../sources/text-file.js';
+import { lastWriteColumns, lastWriteIn } from './last-write.js';
 import { type Columns, limited, ListLayout } from './list-layout.js';
 
 const NOTES_MAX = 20;
@@ -25,6 +27,12 @@ const NOTES_MAX = 20;
 interface Exported {
   readonly owner: string;
   readonly entries: readonly JsonObject[];
+}
+
+interface RowLayout {
+  readonly columns: Columns;
+  /** The indexes of the columns that may date a later write. */
+  readonly changes: readonly number[];
 }
 
 export class DeclaredRows implements FieldRows {
@@ -60,26 +68,25 @@ export class DeclaredRows implements FieldRows {
         return columns && Object.keys(named).every((field) => field in columns) ? columns : null;
       },
       meaningOf: (cell, field) => this.#layout.meaningOf(cell, field!),
+      isText: (field) => this.#layout.isText(field),
       isData: (cells, columns) => needed.every((field) => ID_PATTERN.test(cells[columns[field]!]!.trim())),
     });
     const { cells: names, columns } = table;
     for (const note of table.notes) this.#note(note);
-    this.#describe(names, columns);
+    const layout = this.#describe(names, columns);
     // Spaces are part of a text, unless the header shows that one follows every separator.
     const isSpaced = table.line > 0 && names.slice(1).every((name) => name.startsWith(' '));
-    yield* table.batches((cells, line) =>
-      this.#tableRow(names, isSpaced ? cells.map(withoutLeadingSpace) : cells, columns, line),
-    );
+    yield* table.batches((cells, line) => this.#tableRow(names, isSpaced ? cells.map(withoutLeadingSpace) : cells, layout, line));
   }
 
   async *#json(): AsyncGenerator<Iterable<FieldRow>> {
-    const reader = new JsonReader(this.target.columns, (keys) => ({ columns: this.#columnsOfKeys(keys) }));
+    const reader = new JsonReader(this.target.columns, (keys) => this.#layoutOfKeys(keys));
     const rowsOf = (object: JsonObject, line: number): FieldRow[] => {
       if (isOwnersExport(object)) return this.#exportedRows(this.#inOwnersExport(object), line);
       if (isExportedLine(object)) return this.#exportedRows(this.#inExportedLine(object), line);
       const flat = reader.withNamedPaths(object);
       const keys = Object.keys(flat);
-      const row = this.#tableRow(keys, Object.values(flat), reader.layoutOf(keys).columns, line);
+      const row = this.#tableRow(keys, Object.values(flat), reader.layoutOf(keys), line);
       return row === null ? [] : [row];
     };
     for await (const { object, line } of reader.records(this.file, this.options))
@@ -87,14 +94,13 @@ export class DeclaredRows implements FieldRows {
   }
 
   /** @throws SourceError if a required field has no key */
-  #columnsOfKeys(keys: readonly string[]): Columns {
+  #layoutOfKeys(keys: readonly string[]): RowLayout {
     const columns = this.#layout.columnsOf(keys, this.target.columns);
     if (columns === null)
       throw new SourceError(
         `no ${this.#layout.needed.join(' and ')} among ${keys.slice(0, 10).map(quoted).join(', ')}: name the keys, for example --column item=id`,
       );
-    this.#describe(keys, columns);
-    return columns;
+    return this.#describe(keys, columns);
   }
 
   /** Reads the export of all lists of a user or a group. Returns null if the list has the other kind of owner. */
@@ -135,18 +141,28 @@ export class DeclaredRows implements FieldRows {
   }
 
   /** Returns null if the row's owner is not imported. */
-  #tableRow(names: readonly string[], cells: readonly unknown[], columns: Columns, line: number): FieldRow | null {
+  #tableRow(names: readonly string[], cells: readonly unknown[], { columns, changes }: RowLayout, line: number): FieldRow | null {
+    const { exactIds, encodeIds } = this.options;
     const textAt = (field: string, kind: string): string | undefined => {
       const at = columns[field];
       if (at === undefined) return undefined;
-      const text = bare(textIn(cells[at], names[at]!, kind));
-      return this.options.exactIds ? text : withoutTextMarks(text);
+      const text = textIn(cells[at], names[at]!, kind);
+      if (kind !== 'id') return exactIds ? bare(text) : withoutTextMarks(bare(text));
+      return encodeIds && isJson(this.file) ? text : unmarkedId(bare(text), this.options);
     };
-    const user = textAt(this.#layout.ownerField, 'id') ?? this.target.owner!;
-    if (!this.#isWanted(user)) return null;
+    const named = textAt(this.#layout.ownerField, 'id');
+    const user = named ?? this.target.owner!;
+    if (!this.#isWanted((encodeIds && mappedUserId(named)) || user)) return null;
     if (!isImported(names, cells, columns, this.options)) return SKIPPED;
     const texts = { user, date: textAt('date', 'date'), item: textAt('item', 'id'), order: textAt('order', 'order') };
-    return { line, texts, value: (options) => this.#layout.valueOf(cells, columns, options, isJson(this.file)) };
+    const lastWrites = changes.flatMap((at) => lastWriteIn(cells[at]));
+    return {
+      line,
+      texts,
+      lastWrites,
+      hasStoredOwner: named === undefined,
+      value: (options) => this.#layout.valueOf(cells, columns, options, isJson(this.file)),
+    };
   }
 
   #isWanted(id: string): boolean {
@@ -155,14 +171,19 @@ export class DeclaredRows implements FieldRows {
     return owner === id;
   }
 
-  /** Records how the columns are read, for the report to the user. */
-  #describe(names: readonly string[], columns: Columns): void {
+  /** Completes the layout, and records how the columns are read, for the report to the user. */
+  #describe(names: readonly string[], columns: Columns): RowLayout {
+    const changes = lastWriteColumns(names, this.target).filter((at) => at !== columns['date']);
+    for (const at of changes)
+      this.#note(`a later date in ${quoted(names[at]!)} is the item's last write, unless you add --column date=NAME`);
+    const used = [...Object.values(columns), ...changes];
     for (const [field, at] of Object.entries(columns)) this.names[field] = names[at!]!;
-    const ignored = names.filter((name, at) => name.trim() !== '' && !Object.values(columns).includes(at));
+    const ignored = names.filter((name, at) => name.trim() !== '' && !used.includes(at));
     if (ignored.length > 0) this.#note(`ignored columns: ${ignored.map(quoted).join(', ')}`);
     if (this.#layout.schema['x-partial'] && !this.target.declaration)
       this.#note('not checked: rules such as refine. A value that breaks one is read as null; to check them, add --declaration');
     for (const field of this.#layout.missingIn(columns)) this.#note(`no column for ${field}`);
+    return { columns, changes };
   }
 
   #note(note: string): void {

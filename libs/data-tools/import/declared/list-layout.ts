@@ -9,7 +9,7 @@ import type { DeclaredTarget } from '../sources/file-options.js';
 import { isMissing, type RecordOptions } from '../sources/item-record.js';
 import { located, quoted, SourceError } from '../sources/source-error.js';
 import { type ColumnsOf, type NamesOf, placesOf, plainName, unclear, Vocabulary } from '../sources/vocabulary.js';
-import { fieldsOf, textMeaning, typedValue, type ValueField } from './typed-value.js';
+import { fieldsOf, takesText, textMeaning, typedValue, type ValueField } from './typed-value.js';
 import { resolvedSchema, type Schema, validatorOf } from './value-schema.js';
 
 const withIds = (names: string): string => names.replaceAll(/\w+/g, '$& $&id');
@@ -86,9 +86,16 @@ export class ListLayout {
   /** See `CsvRule`. */
   meaningOf(cell: Cell, field: string): Cell {
     if (!isMissing(cell)) return cell;
-    return field.startsWith('value')
-      ? textMeaning(cell, this.#fields.get(field) ?? { schema: this.schema, isRequired: true })
-      : null;
+    return field.startsWith('value') ? textMeaning(cell, this.#typeOf(field)) : null;
+  }
+
+  /** See `CsvRule`. */
+  isText(field: string): boolean {
+    return field.startsWith('value') && takesText(this.#typeOf(field));
+  }
+
+  #typeOf(field: string): ValueField {
+    return this.#fields.get(field) ?? { schema: this.schema, isRequired: true };
   }
 
   /** Returns a record's value as JSON. @throws SourceError unless it fits the schema */

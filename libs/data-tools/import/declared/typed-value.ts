@@ -5,8 +5,9 @@ import { readDate } from '../sources/date-order.js';
 import { bare, booleanOf, isMissing, numberIn, type RecordOptions } from '../sources/item-record.js';
 import { isNested } from '../sources/json-reader.js';
 import { JsonNumber, keepDigits } from '../sources/json-records.js';
-import { textIn, WRAPPER } from '../sources/json-rows.js';
+import { textIn, timestampIn, WRAPPER } from '../sources/json-rows.js';
 import { quoted, SourceError } from '../sources/source-error.js';
+import { cqlLiteral } from './cql-literal.js';
 import { type Schema, validatorOf } from './value-schema.js';
 
 export interface ValueField {
@@ -57,6 +58,8 @@ function newKind(schema: Schema) {
   return { first, only, date, takes, isOnly, takesText, fits, fields: fieldsOf(schema), absent };
 }
 
+export const takesText = ({ schema }: ValueField): boolean => kindOf(schema).takesText;
+
 /** Returns the text that a field makes of a blank cell or a placeholder, or null if it makes none. */
 export function textMeaning(cell: string | null | undefined, { schema, isRequired }: ValueField): string | null {
   const { first, takesText, absent } = kindOf(schema);
@@ -77,6 +80,12 @@ export function typedValue(cell: unknown, field: ValueField, options: RecordOpti
       ? null
       : (typedValue(value, { schema: (schema || ANY) as Schema, isRequired: true }, { ...options, decimal: 'point' }, !isText) ??
         null);
+  const isCql = options.dialect?.startsWith('cqlsh') === true;
+  // Cassandra stores an empty collection as null.
+  if (cell === undefined && !isJson && field.isRequired && absent === undefined && isOnly('array', 'object')) {
+    if (isCql) return takes('array') ? [] : {};
+    throw new SourceError('a blank cell does not fit the schema: if it is an empty collection of Cassandra, add --dialect cqlsh');
+  }
   if (cell === undefined) return textMeaning(cell, field) ?? absent;
   if (cell === null && field.isRequired && !takes('null')) throw new SourceError("NULL does not fit the list's schema");
   if (cell === null) return field.isRequired ? null : absent;
@@ -84,12 +93,21 @@ export function typedValue(cell: unknown, field: ValueField, options: RecordOpti
     const digits = textIn(cell, 'value', 'id');
     return isOnly('boolean') || isOnly('string') ? asText(digits) : unrounded(Number(digits), digits);
   }
+  // An empty set and an empty map are both written as {}.
+  if (isCql && Array.isArray(cell) && cell.length === 0 && isOnly('object')) return {};
   if (Array.isArray(cell)) return cell.map((one, at) => inner(one, only.prefixItems?.[at] ?? only.items));
   if (isNested(cell)) {
     const entries = Object.entries(cell);
+    const time = takes('object') ? null : timestampIn(cell);
+    if (time !== null) return asText(time);
     if (takes('object') || entries.length !== 1 || !WRAPPER.test(entries[0]![0]))
       return Object.fromEntries(
-        entries.map(([key, one]) => [key, inner(one, fields.get(key)?.schema ?? only.additionalProperties)]),
+        entries.map(([key, one]) => {
+          const known = fields.get(key);
+          // A user-defined type has every field, so null stands for a missing one.
+          if (isCql && one === null && known) return [key, typedValue(null, known, options, true)];
+          return [key, inner(one, known?.schema ?? only.additionalProperties)];
+        }),
       );
     const text = textIn(cell, 'value', 'id');
     return asText(('$date' in cell && new Date(Number(text)).toJSON()) || text);
@@ -104,6 +122,8 @@ export function typedValue(cell: unknown, field: ValueField, options: RecordOpti
   if (isOnly('string')) return text;
   if (isNumber) return unrounded(numberIn('value', text, options.decimal), text);
   if (isOnly('boolean')) return booleanOf(text) ?? reject(text, 'is not a boolean: expected true, false, t, f, yes, no, 1 or 0');
+  const literal = isOnly('array', 'object') ? collectionIn(text, options) : undefined;
+  if (literal !== undefined) return typedValue(literal, field, { ...options, dialect: 'cqlsh', decimal: 'point' }, true);
   if (isOnly('array') && !text.startsWith('[')) return postgresArray(text).map((one) => inner(one, first.items, true));
   if (text.split(/[[{]/).length > LIST_VALUE_MAX_BYTES) reject(text, `has more than ${LIST_VALUE_MAX_BYTES} bytes`);
   let parsed: unknown;
@@ -116,6 +136,23 @@ export function typedValue(cell: unknown, field: ValueField, options: RecordOpti
   return takesText && !takes('object') && (typeof value === 'string' || !fits(value)) ? cell : value;
 }
 
+const JSON_OR_ARRAY = /^\{(?![^]*(?:'|: ))|^\[(?:[-+\d.e[\], ]|true|false|null)*$/;
+
+/**
+ * Returns undefined unless the text is a literal of cqlsh.
+ * @throws SourceError if its meaning depends on the program that wrote it
+ */
+function collectionIn(text: string, { dialect = 'csv' }: RecordOptions): unknown {
+  if (dialect !== 'csv') return dialect.startsWith('cqlsh') ? cqlLiteral(text) : undefined;
+  // JSON, and an array without apostrophes or keys, mean the same to every program.
+  const literal = JSON_OR_ARRAY.test(text) ? undefined : cqlLiteral(text);
+  if (literal === undefined) return undefined;
+  // PostgreSQL puts an element with a space in double quotes.
+  const mayBeArray = text[0] === '{' && !/[ \t\r\n]/.test(text.replaceAll(/"(?:[^"\\]|\\[^])*"/g, ''));
+  if (!mayBeArray && !text.includes('\\')) return literal;
+  return reject(text, 'depends on the format: add --dialect cqlsh or --dialect postgres-csv or --dialect postgres-text');
+}
+
 function reject(text: string, cause: string): never {
   throw new SourceError(`${quoted(text)} ${cause}`);
 }
@@ -124,8 +161,9 @@ function reject(text: string, cause: string): never {
 function unrounded(number: number, text: string): number {
   const digitsOf = (any: string): string =>
     /[1-9](?:\d*[1-9])?/.exec(any.normalize('NFKC').replaceAll(/e.*|\D/gi, ''))?.[0] ?? '';
-  // Some programs print a fraction with 17 digits, such as 0.10000000000000001.
-  const spellings = [String(number), ...(Number.isInteger(number) ? [] : [number.toPrecision(17)])];
+  // Some programs print a fraction with 17 digits or more, such as 0.10000000000000001.
+  const precision = Math.min(Math.max(digitsOf(text).length, 17), 100);
+  const spellings = [String(number), ...(Number.isInteger(number) ? [] : [number.toPrecision(precision)])];
   if (spellings.some((one) => digitsOf(one) === digitsOf(text))) return number;
   return reject(text, `would be rounded to ${number}: store it as a string, or round it in the export`);
 }

@@ -38,7 +38,7 @@ export async function cassandraSource(url: string, options: LiveOptions, open: O
     const content = await CassandraTable.open(session, keyspace, table, options.columns ?? {});
     if (options.table === undefined) rejectUnclearTable(`the table ${quoted(table)}`, content.columns);
     if (options.order !== undefined && content.columns.order !== undefined) throw orderWithoutEffect();
-    return await liveSource(listsOf(session, content, table, options));
+    return await liveSource(listsOf(session, content, table, options), options);
   } catch (error) {
     await session.close();
     throw error;

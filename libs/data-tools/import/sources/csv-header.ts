@@ -120,7 +120,7 @@ function headerIn<F extends string>(
   if (lost === undefined) return header;
   const text = quoted(lost.cells.join(separator));
   throw new SourceError(
-    `${file.name}, line ${lost.line}: ${text} looks like a film, but is above the header in line ${line}: move or delete it`,
+    `${file.name}, line ${lost.line}: ${text} looks like data, but is above the header in line ${line}: move or delete it`,
   );
 }
 

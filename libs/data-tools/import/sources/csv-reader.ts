@@ -2,9 +2,9 @@
 import { type Header, headerOf, type HeaderRule } from './csv-header.js';
 import { type Cell, type CsvRecord, CsvScanner } from './csv-records.js';
 import { detectDialect } from './detect-dialect.js';
-import { type CsvOptions, dialectsFor } from './dialects.js';
+import { type CsvOptions, type DialectName, dialectsFor } from './dialects.js';
 import { within } from './field-rows.js';
-import { bare } from './item-record.js';
+import { bare, type RecordOptions } from './item-record.js';
 import { quoted, SourceError } from './source-error.js';
 import { nameOf, type TextFile, textOf } from './text-file.js';
 import type { NamesOf } from './vocabulary.js';
@@ -15,6 +15,8 @@ export interface CsvRule<F extends string> extends HeaderRule<F> {
   /** Limits the detection of the dialect. */
   readonly rowsMax?: number;
   readonly isOwn?: (names: readonly string[]) => boolean;
+  /** Whether a field is free text, which a spreadsheet may have marked as in `="007"`. */
+  isText?(field: F): boolean;
   /** Returns the same value for all cells that are imported alike, such as NULL and an empty text in a column of numbers. */
   meaningOf(cell: Cell, field: F | undefined): Cell;
 }
@@ -27,6 +29,8 @@ export interface CsvTable<F extends string> extends Header<F> {
    */
   batches<Row>(convert: (cells: readonly Cell[], line: number) => Row | null): AsyncGenerator<Iterable<Row>>;
 }
+
+const TEXT_FORMULA = /^="((?:[^"]|"")*)"$/;
 
 /** @throws SourceError if the columns or the dialect cannot be identified */
 export async function openCsv<F extends string>(
@@ -42,8 +46,15 @@ export async function openCsv<F extends string>(
   const identifying = rule.importsAll ? imported : rule.needed.map((field) => columns[field]!);
   const repeatsHeader = headerTest(names, imported, identifying, options.exactIds === true);
   const isOwn = options.dialect === undefined && options.escapes !== 'backslash' && rule.isOwn?.(names.map(bare));
-  const resultOf = (cells: readonly Cell[]): Cell[] => imported.map((at) => rule.meaningOf(cells[at], fields.get(at)));
-  const comparison = { file, header, resultOf, rowsMax: rule.rowsMax ?? Infinity };
+  const texts = new Set([...fields].flatMap(([at, field]) => (rule.isText?.(field) ? at : [])));
+  /** In any other dialect, the marks are part of the text. */
+  const cellAt = (cells: readonly Cell[], at: number, dialect: DialectName): Cell => {
+    const marked = dialect === 'csv' && texts.has(at) && TEXT_FORMULA.exec(cells[at] ?? '');
+    return marked ? marked[1]!.replaceAll('""', '"') || undefined : cells[at];
+  };
+  const resultOf = (cells: readonly Cell[], dialect: DialectName): Cell[] =>
+    imported.map((at) => rule.meaningOf(cellAt(cells, at, dialect), fields.get(at)));
+  const comparison = { file, header, resultOf, rowsMax: rule.rowsMax ?? Infinity, isChosen: options.dialect !== undefined };
   const dialect = isOwn ? 'csv' : await detectDialect(dialectsFor(separator, options), comparison);
 
   function cellsOf({ cells, line, written }: CsvRecord): Cell[] | null {
@@ -52,9 +63,12 @@ export async function openCsv<F extends string>(
       const help = `put values that contain ${quoted(separator)} in quotes`;
       throw new SourceError(`${cells.length} values, but the header has ${names.length} names: ${help}`);
     }
-    const texts = names.map((_, at) => cells[at] && (rule.importsAll || fields.has(at) ? textOf : nameOf)(cells[at]));
-    if (imported.every((at) => bare(texts[at] ?? '') === '')) return null;
-    if (cells.length >= names.length || /[\r\n]$/.test(written) || imported.every((at) => at < cells.length - 1)) return texts;
+    const decoded = names.map((_, at) => {
+      const cell = cellAt(cells, at, dialect);
+      return cell && (rule.importsAll || fields.has(at) ? textOf : nameOf)(cell);
+    });
+    if (imported.every((at) => bare(decoded[at] ?? '') === '')) return null;
+    if (cells.length >= names.length || /[\r\n]$/.test(written) || imported.every((at) => at < cells.length - 1)) return decoded;
     const cause = `its last row has only ${cells.length} of ${names.length} values`;
     throw new SourceError(`the file seems to be truncated: ${cause}. If it is complete, end it with a line break`);
   }
@@ -92,6 +106,10 @@ function headerTest(header: readonly string[], imported: readonly number[], iden
 /** Removes the marks in `="007"` and `'007` that stop a spreadsheet from reformatting a value. */
 export const withoutTextMarks = (text: string): string =>
   text[0] === '=' || text[0] === "'" ? text.replace(/^="(.*)"$/, '$1').replace(/^'/, '') : text;
+
+/** An id that is encoded can be any text, so its apostrophe is a mark only before a number. */
+export const unmarkedId = (text: string, { exactIds, encodeIds }: Pick<RecordOptions, 'exactIds' | 'encodeIds'>): string =>
+  exactIds || (encodeIds && /^'.*\D/s.test(text)) ? text : withoutTextMarks(text);
 
 /** Returns whether `all` contains each key at least as often as `keys` does. */
 function isAmong(keys: readonly string[], all: readonly string[]): boolean {

@@ -28,7 +28,7 @@ export const CONTROLS: Readonly<Record<string, string>> = { 0: '\0', b: '\b', f:
 export class CsvScanner {
   /** The spellings of NULL so far. */
   readonly nulls = new Set<string>();
-  /** The last line with a quote that is readable, although the dialect would have doubled or escaped it; 0 if there is none. */
+  /** The last line with a quote that is readable, although the dialect would have escaped or omitted it; 0 if there is none. */
   strayQuoteLine = 0;
   readonly #dialect: Dialect;
   readonly #quotedText: RegExp;
@@ -124,10 +124,16 @@ export class CsvScanner {
   }
 
   #unescaped(text: string, isQuoted: boolean): string {
-    const { escapes } = this.#dialect;
+    const { escapes, escapesTwice } = this.#dialect;
     if (escapes === undefined) return isQuoted ? text.replaceAll('""', '"') : text;
+    if (!escapesTwice) return this.#withoutEscapes(text, this.separator + escapes);
+    if (isQuoted && !text.includes(this.separator)) this.strayQuoteLine = this.#line;
+    return this.#withoutEscapes(this.#withoutEscapes(text, '"'), escapes.replace('"', ''));
+  }
+
+  #withoutEscapes(text: string, escapes: string): string {
     return text.replaceAll(/\\(x[0-9a-f]{2}|[^x]?)/g, (escape, name: string) => {
-      if (name === '' || !`\\${this.separator}${escapes}`.includes(name[0]!))
+      if (name === '' || !`\\${escapes}`.includes(name[0]!))
         throw new SourceError(`${quoted(escape)} is not a valid escape in ${this.name}: choose another --dialect`);
       if (name.length === 1) return CONTROLS[name] ?? name;
       return Buffer.from(String.fromCharCode(Number.parseInt(name.slice(1), 16))).toString('latin1');

@@ -3,7 +3,7 @@
  */
 import { ID_PATTERN } from '@app/contracts';
 import { columnsOf, type Field } from './columns.js';
-import { type CsvRule, openCsv, withoutTextMarks } from './csv-reader.js';
+import { type CsvRule, openCsv, unmarkedId } from './csv-reader.js';
 import { looksLikeDate } from './date-order.js';
 import { type FieldRows, SKIPPED } from './field-rows.js';
 import type { FileOptions } from './file-options.js';
@@ -18,6 +18,7 @@ const LISTS: CsvRule<Field> = {
   advice: "For one person's list from IMDb, Letterboxd or Netflix, add --user NAME.",
   columnsOf,
   meaningOf: (cell) => (isMissing(cell) ? null : cell),
+  isText: (field) => field === 'device',
   isData: (cells, { user, film, date }) =>
     [user!, film!].every((at) => ID_PATTERN.test(cells[at]!.trim())) && (date === undefined || looksLikeDate(cells[date]!)),
 };
@@ -36,7 +37,7 @@ export async function csvTable(file: TextFile, options: FileOptions): Promise<Fi
     const content = bare(text);
     if (field === 'device' && isPlaceholder(content)) return noted('', 'placeholders in the device column are ignored');
     if (field !== 'user' && field !== 'film') return content;
-    return noted(options.exactIds ? content : withoutTextMarks(content), 'spaces and spreadsheet marks around ids are removed');
+    return noted(unmarkedId(content, options), 'spaces and spreadsheet marks around ids are removed');
   };
   return {
     names: Object.fromEntries(fields.map(([field, at]) => [field, names[at]!])),

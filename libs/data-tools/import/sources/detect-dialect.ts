@@ -10,9 +10,11 @@ interface Comparison {
   readonly file: TextFile;
   readonly header: Header<string>;
   /** Returns what the import takes from a row. */
-  readonly resultOf: (cells: readonly Cell[]) => readonly Cell[];
+  readonly resultOf: (cells: readonly Cell[], dialect: DialectName) => readonly Cell[];
   /** Later rows are not examined. */
   readonly rowsMax: number;
+  /** Whether the user has chosen these dialects, so that the first of those that fit equally well is right. */
+  readonly isChosen: boolean;
 }
 
 /** All dialects agree on a record that has no backslash, quote, NULL, bare return or empty cell. */
@@ -43,7 +45,7 @@ class Reading {
           // Plain TSV has one spelling of NULL, and no empty text.
           if (this.name === 'tsv' && scanner.nulls.size > 1) this.fit = 'loose';
           if (cells.length !== header.cells.length || scanner.strayQuoteLine === line) this.fit = 'loose';
-          if (DISPUTED.test(written)) yield { record, result: JSON.stringify([line, resultOf(cells)]) };
+          if (DISPUTED.test(written)) yield { record, result: JSON.stringify([line, resultOf(cells, this.name)]) };
         }
       }
       // Without its word for NULL, this dialect is plain CSV.
@@ -62,17 +64,20 @@ class Reading {
 export async function detectDialect(names: readonly DialectName[], comparison: Comparison): Promise<DialectName> {
   if (names.length === 1) return names[0]!;
   const digests = new Map<Reading, string>();
-  const { separator } = comparison.header;
+  const { header, resultOf, isChosen } = comparison;
+  const { separator } = header;
   // With commas or semicolons, a file is standard CSV unless it has a backslash or NULL.
   let mayLackQuotes = '\t|'.includes(separator);
   let isDisputed = false;
+  const hasMarks = ({ cells, written }: CsvRecord): boolean =>
+    written.includes('="') && resultOf(cells, 'csv').join() !== resultOf(cells, 'tsv').join();
   for (const name of names) {
     if (!DIALECTS[name].hasQuotes && !mayLackQuotes) continue;
     const [reading, digest] = [new Reading(name, comparison), createHash('sha256')];
     for await (const { record, result } of reading.rows()) {
       digest.update(result);
       mayLackQuotes ||= name === 'csv' && record.written.includes('\\');
-      isDisputed ||= mayLackQuotes || /\\|NULL/.test(record.written);
+      isDisputed ||= mayLackQuotes || /\\|NULL/.test(record.written) || hasMarks(record);
     }
     isDisputed ||= reading.fit === 'none';
     if (!isDisputed) return name;
@@ -81,6 +86,7 @@ export async function detectDialect(names: readonly DialectName[], comparison: C
     digests.set(reading, digest.digest('hex'));
   }
   const { exact, loose = [] } = Object.groupBy(digests.keys(), ({ fit }) => fit);
+  if (isChosen) return (exact ?? loose)[0]?.name ?? names[0]!;
   if (exact === undefined && loose[0]?.name !== names[0]) return names[0]!;
   const groups = [...Map.groupBy(exact ?? loose, (reading) => digests.get(reading)).values()];
   if (groups.length === 1) return groups[0]![0]!.name;

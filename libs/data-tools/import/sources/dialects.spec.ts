@@ -1,4 +1,4 @@
-/** Writes tables by the rules of each program. import-postgres.long-spec.ts does the same with a real server. */
+/** Writes tables by the rules of each program. import-postgres.long-spec.ts and cassandra.long-spec.ts use the real ones. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
@@ -14,23 +14,26 @@ const rfc4180 = (text: string): string => (/^(\\N)?$|[",;\t\r\n]/.test(text) ? q
 const named = (character: string): string =>
   character === '\0' ? '\\0' : character === '\v' ? '\\v' : JSON.stringify(character).slice(1, -1);
 const prefixed = (character: string): string => (character === '\0' ? '\\0' : `\\${character}`);
-function cqlsh(text: string): string {
+/** Formats a text as cqlsh displays it. Python's CSV writer then escapes `escaped`, and quotes for `special`. */
+const cqlsh = (escaped: RegExp, special: RegExp) => (text: string) => {
   const hex = (character: string): string => `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`;
-  const escaped = text.replaceAll(/["\\\n\r\t]/g, named).replaceAll(/[\p{Cc}\u00a0]/gu, hex);
-  return /^$|,/.test(text) ? `"${escaped}"` : escaped;
-}
+  const shown = text.replaceAll(/[\\\n\r\t]/g, named).replaceAll(/[\p{Cc}\u00a0]/gu, hex);
+  const written = shown.replaceAll(escaped, prefixed);
+  return special.test(shown) ? `"${written}"` : written;
+};
 
 /** `unwritable` matches the texts that the format itself cannot represent. */
 it.each<[dialect: string, separator: string, end: string, none: string, write: (text: string) => string, unwritable?: RegExp]>([
-  ['csv', ',', '\r\n', '', rfc4180],
-  ['csv', '\t', '\r\n', '', rfc4180],
+  ['csv', ',', '\r\n', '', rfc4180, /^=".*"$/],
+  ['csv', '\t', '\r\n', '', rfc4180, /^=".*"$/],
   ['csv-null', ';', '\n', 'NULL', (text) => (text === 'NULL' ? quote(text) : rfc4180(text))],
   ['tsv', '\t', '\n', '\\N', (text) => text, /^(\\N)?$|[\t\r\n]/],
   ['postgres-text', '\t', '\n', '\\N', (text) => text.replaceAll(/[\\\b\f\n\r\t\v]/g, named)],
   ['mysql-text', '\t', '\n', '\\N', (text) => text.replaceAll(/[\\\t\n\0]/g, prefixed)],
   ['mysql-csv', ',', '\n', '\\N', (text) => `"${text.replaceAll(/[\\"\n\0]/g, prefixed)}"`],
   ['mysql-batch', '\t', '\n', 'NULL', (text) => text.replaceAll(/[\\\t\n\0]/g, named), /^NULL$/],
-  ['cqlsh', ',', '\r\n', '', cqlsh],
+  ['cqlsh', ',', '\r\n', '', cqlsh(/["\\]/g, /,/), /^$/],
+  ['cqlsh-single', ',', '\r\n', '', cqlsh(/"/g, /[,\\]/), /^$/],
 ])('every cell of %s with %j is imported as it was written', (...[dialect, separator, end, none, write, unwritable]) => {
   const text = fc.oneof({ arbitrary: awkwardText, weight: 20 }, { arbitrary: fc.constant('\0'), weight: 1 });
   const cell = fc.option(text.filter((one) => !unwritable?.test(one)));
@@ -74,6 +77,36 @@ it.each([
   await expect(importedValues(tableOf(separator, ['plain', ...cells]), Note)).rejects.toThrow(
     new RegExp(`line 3: [^]*--dialect csv [^]*--dialect ${other} `),
   );
+});
+
+it.each([
+  [String.raw`a\\nb C:\\\\new`, 'a\nb C:\\new'],
+  [String.raw`"a\nb C:\\new"`, 'a\nb C:\\new'],
+  [String.raw`"C:\\new"`, 'C:\\new'],
+])('--dialect cqlsh reads %s from any version of Python', async (cell, value) => {
+  expect(await importedValues(tableOf(',', [cell]), Note, '--dialect cqlsh')).toEqual([value]);
+});
+
+it.each<[string, unknown, dialect?: string]>([
+  [`"{'gift', 'red, large'}"`, ['gift', 'red, large']],
+  [`"['it''s', '']"`, ["it's", '']],
+  [`{'gift'}`, ['gift'], 'cqlsh'],
+  [`{'gift'}`, ["'gift'"], 'postgres-csv'],
+  [`"{'a,b'}"`, ["'a", "b'"], 'postgres-csv'],
+])('the collection %s is %j', async (cell, value, dialect) => {
+  const read = (flags = '') => importedValues(tableOf(',', [cell]), z.array(z.string()), flags);
+  if (dialect) await expect(read()).rejects.toThrow(`--dialect ${dialect}`);
+  expect(await read(dialect && `--dialect ${dialect}`)).toEqual([value]);
+});
+
+it("a spreadsheet's marks are removed from texts, but a database may have stored them", async () => {
+  const file = tableOf(',', [quote('="9780000000002"'), quote('=""')]);
+  await expect(importedValues(file, Note)).rejects.toThrow(/line 2: .*--dialect csv .*--dialect postgres-csv/);
+  expect(await importedValues(file, Note, '--dialect csv')).toEqual(['9780000000002', null]);
+  expect(await importedValues(file, Note, '--dialect postgres-csv')).toEqual(['="9780000000002"', '=""']);
+  expect(await importedValues(tableOf(',', [quote('="007"')]), z.int())).toEqual([7]);
+  const devices = await importedFile('user,film,date,device\nu,a,2024-01-01,="007"\n', '--dialect csv');
+  expect(devices.lists).toEqual({ u: ['a 2024-01-01 007'] });
 });
 
 it('dialects may disagree where the result is the same', async () => {

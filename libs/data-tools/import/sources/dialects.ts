@@ -5,6 +5,8 @@ export interface Dialect {
   readonly hasQuotes: boolean;
   /** The characters that can follow a backslash, besides a backslash and the separator. Absent if backslashes are text. */
   readonly escapes?: string;
+  /** Whether each backslash of an escaped text is escaped again, as by cqlsh on Python 3.10 and later (CASSANDRA-21131). */
+  readonly escapesTwice?: true;
   /** The ways to write NULL, always without quotes. */
   readonly nulls: readonly string[];
   /** Whether a value can contain a carriage return that is neither quoted nor escaped. */
@@ -18,7 +20,8 @@ export const DIALECTS = {
   tsv: { hasQuotes: false, nulls: ['', '\\N'], separators: '\t' },
   'postgres-csv': { hasQuotes: true, nulls: [''], separators: ',;|' },
   'postgres-text': { hasQuotes: false, escapes: 'bfnrtv', nulls: ['\\N'] },
-  cqlsh: { hasQuotes: true, escapes: '"nrtx', nulls: ['', '\\N'] },
+  cqlsh: { hasQuotes: true, escapes: '"nrtx', escapesTwice: true, nulls: [''] },
+  'cqlsh-single': { hasQuotes: true, escapes: '"nrtx', nulls: ['', '\\N'] },
   'mysql-csv': { hasQuotes: true, escapes: '"0\r\n', nulls: ['', '\\N'] },
   'mysql-text': { hasQuotes: false, escapes: '0\r\n', nulls: ['\\N'], hasBareReturns: true },
   'mysql-batch': { hasQuotes: false, escapes: '0nt', nulls: ['NULL'], hasBareReturns: true, separators: '\t' },
@@ -38,7 +41,8 @@ export interface CsvOptions {
 
 /** Returns the dialects that the options allow, most common first. */
 export function dialectsFor(separator: string, { dialect, escapes: style }: CsvOptions): DialectName[] {
-  if (dialect !== undefined) return [dialect];
+  // The same cqlsh writes either, depending on the version of Python.
+  if (dialect !== undefined) return dialect === 'cqlsh' ? ['cqlsh', 'cqlsh-single'] : [dialect];
   return (style === 'none' ? (['csv', 'tsv'] as const) : DIALECT_NAMES).filter((name) => {
     const { escapes, separators = separator }: Dialect = DIALECTS[name];
     return separators.includes(separator) && (style !== 'backslash' || escapes !== undefined);

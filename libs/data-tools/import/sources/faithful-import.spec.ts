@@ -170,7 +170,7 @@ describe('a file is rejected with the cause:', () => {
       'user,film,device\nu,a,"TV\nv,b,"Phone"\n',
       /line 2: a quote \("\) is opened here/,
     ],
-    ['backslashes with two meanings', 'user,film,device\nu,a,HOME\\tv\n', /line 2: .* --dialect csv .* --dialect cqlsh /],
+    ['backslashes with two meanings', 'user,film,device\nu,a,HOME\\tv\n', /line 2: .* --dialect csv .* --dialect cqlsh-single /],
     ['a header besides --header', 'user_id,movie_id\nu,a\n', /line 1: .* is a header/, '--header user,film'],
     ['rows above the header', 'v,b\nuser,film\nu,a\n', /line 1: .* above the header/],
     ['a marked id with --exact-ids', "user,film\n'u,a\n", /is not a valid id/, '--exact-ids'],

@@ -9,6 +9,10 @@ export interface FieldRow {
   readonly line: number;
   /** Whether the ids come from Triptych, so that none is a placeholder or a reformatted number. */
   readonly isExact?: boolean;
+  /** Whether the owner comes from the command line, and so is already encoded. */
+  readonly hasStoredOwner?: boolean;
+  /** Dates on which the item was written again. */
+  readonly lastWrites?: readonly string[];
   /** Returns the value of an item in a declared list, or of an exported favorite, as JSON. @throws SourceError */
   readonly value?: ((options: RecordOptions) => string) | undefined;
 }

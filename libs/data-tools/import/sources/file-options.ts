@@ -10,6 +10,7 @@ import type { ListTable, RecordOptions } from './item-record.js';
 export interface DeclaredTarget {
   readonly list: NamedList;
   readonly declaration?: ListDeclaration | undefined;
+  readonly hasLimits?: boolean;
   /** The only owner to import, or the owner of all records if the file names none. */
   readonly owner?: string | undefined;
   /** The values of `--column`. */
@@ -20,7 +21,7 @@ export interface FileOptions
   extends
     CsvOptions,
     Pick<ListOptions, 'order' | 'takesLatest' | 'genreOf'>,
-    Pick<RecordOptions, 'dates' | 'decimal' | 'deleted' | 'skipped' | 'scale' | 'round'> {
+    Pick<RecordOptions, 'dates' | 'decimal' | 'deleted' | 'encodeIds' | 'skipped' | 'scale' | 'round'> {
   /** The current time, in ms since 1970. */
   readonly nowMs: number;
   /** Default: favorites, provided that the file has no seconds or stars. */

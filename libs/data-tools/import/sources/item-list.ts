@@ -41,7 +41,7 @@ export function listOf(records: readonly ItemRecord[], options: ListOptions): It
 
 export function itemsOf(records: readonly ItemRecord[], { table, genreOf, undatedMs }: Omit<ListOptions, 'place'>): Item[] {
   const kind = MARKS[table];
-  return records.map(({ item, atMs, value, isJson }, at) => ({
+  return records.map(({ item, atMs, changedMs, value, isJson }, at) => ({
     item,
     position: String(at).padStart(5, '0'),
     value: isJson
@@ -49,7 +49,7 @@ export function itemsOf(records: readonly ItemRecord[], { table, genreOf, undate
       : kind === null
         ? addedFrom(value as string | null, genreOf?.(item) ?? null)
         : encodeMark(kind, value as number),
-    writtenAtMs: atMs ?? undatedMs,
+    writtenAtMs: changedMs ?? atMs ?? undatedMs,
   }));
 }
 
@@ -65,17 +65,19 @@ function addedFrom(device: string | null, genre: string | null): Uint8Array {
   return value;
 }
 
+const lastWriteOf = ({ atMs, changedMs }: ItemRecord): number => changedMs ?? atMs ?? Infinity;
+
 function eachOnce(records: readonly ItemRecord[], { takesLatest, declared, place }: ListOptions): ItemRecord[] {
   const items = new Map<string, ItemRecord>();
   for (const record of records) {
     const other = items.get(record.item);
     if (other === undefined) items.set(record.item, record);
     else if (takesLatest) {
-      if ((record.atMs ?? Infinity) < (other.atMs ?? Infinity)) continue;
+      if (lastWriteOf(record) < lastWriteOf(other)) continue;
       // Delete first, so that the item takes the position of the later record.
       items.delete(record.item);
       items.set(record.item, record);
-    } else if (record.atMs !== other.atMs || record.order !== other.order || record.value !== other.value) {
+    } else if (lastWriteOf(record) !== lastWriteOf(other) || record.order !== other.order || record.value !== other.value) {
       throw new SourceError(
         `${place(other)} and ${place(record)} have the ${nounOf({ declared })} ${quoted(record.item)} of ${quoted(record.user)} with different data: correct one of them, or keep the later one with --duplicates latest`,
       );
@@ -107,7 +109,7 @@ export function inOrder<T extends ItemRecord>(items: T[], { table, order, undate
 }
 
 export const orderWithoutEffect = (): SourceError =>
-  new SourceError('--order has no effect, because the films have positions: remove the option, or the position column');
+  new SourceError('--order has no effect, because the source has positions: remove the option, or the position column');
 
 /** Returns a hash of the list's content. */
 export function versionOf(items: readonly Item[]): string {

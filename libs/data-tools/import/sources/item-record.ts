@@ -1,9 +1,11 @@
 /** Parses the text fields of one record, and rejects values that the services would not accept. */
 import { FILM_TABLES, ID_PATTERN } from '@app/contracts';
+import { encodeId } from '@app/nest/access/user-ids';
 import type { NamedList } from '@app/privacy';
 import { BOOKMARKS, type MarkKind, RATINGS } from '@app/services';
 import type { Field } from './columns.js';
 import { type OrderOptions, readDate } from './date-order.js';
+import type { DialectName } from './dialects.js';
 import { type DecimalSign, numberOf } from './number-text.js';
 import { quoted, SourceError } from './source-error.js';
 import { type StarOptions, starsOf } from './stars.js';
@@ -16,6 +18,8 @@ export interface ItemRecord {
   readonly item: string;
   /** The date in ms since 1970, or null if the record has none. */
   readonly atMs: number | null;
+  /** The date of a later write of the item, if the record has one. `atMs` then only orders the list. */
+  readonly changedMs?: number;
   /** The item's position in the list, or null if the record has none. Positions may start at any number. */
   readonly order: number | null;
   /** The device of a favorite, the seconds of a bookmark, the stars of a rating, or JSON. */
@@ -34,6 +38,8 @@ export interface RecordOptions extends OrderOptions, StarOptions {
   readonly declared?: { readonly list: NamedList } | undefined;
   /** The time zone of dates that have none. Default: UTC. */
   readonly timeZone?: TimeZone | undefined;
+  /** The value of `--dialect`. */
+  readonly dialect?: DialectName | undefined;
   /** The decimal separator, which decides how 1,234 is read. */
   readonly decimal?: DecimalSign | undefined;
   /** What to do with rows that are marked as deleted. Default: reject them. */
@@ -42,6 +48,8 @@ export interface RecordOptions extends OrderOptions, StarOptions {
   readonly skipped?: Map<string, number> | undefined;
   /** Whether to accept ids that look like placeholders or reformatted numbers. */
   readonly exactIds?: boolean | undefined;
+  /** Whether to convert the ids of owners and items with `encodeId`. */
+  readonly encodeIds?: boolean | undefined;
   /**
    * The current time, in ms since 1970. A live source passes a function, so that films added during a long import are not
    * rejected as future-dated.
@@ -96,13 +104,25 @@ export const booleanOf = (text: string): boolean | null => TRUE.test(text) || (F
 export function recordOf(texts: FieldTexts, line: number, options: RecordOptions): ItemRecord {
   const noun = nounOf(options);
   return {
-    user: idOf(options.declared?.list.isShared ? 'group' : 'user', texts.user, options),
-    item: idOf(noun, texts[noun], options),
+    user: storedIdOf(options.declared?.list.isShared ? 'group' : 'user', texts.user, options),
+    item: storedIdOf(noun, texts[noun], options),
     atMs: dateMsOf(given(texts.date), options),
     order: placeOf(given(texts.order), options),
     value: valueOf(texts, options),
     line,
   };
+}
+
+const NOT_VALID = 'is not a valid id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -';
+const ROUNDED = /^\d[.,]\d+e\+\d+$/i;
+export const ENCODE_HELP = 'If your application converts such ids with encodeId, add --encode-ids';
+
+/** @throws SourceError */
+function storedIdOf(what: 'user' | 'group' | 'film' | 'item', id: string | undefined, options: RecordOptions): string {
+  if (!id || ID_PATTERN.test(id) || (NOTHING.test(id) && !options.exactIds) || ROUNDED.test(id))
+    return options.encodeIds ? encodeId(idOf(what, id, options)) : idOf(what, id, options);
+  if (options.encodeIds && id.isWellFormed()) return encodeId(id);
+  throw new SourceError(`the ${what} ${quoted(id)} ${NOT_VALID}. ${ENCODE_HELP}`);
 }
 
 /** @throws SourceError */
@@ -115,10 +135,7 @@ export function idOf(
   if (!exactIds && NOTHING.test(id))
     throw new SourceError(`no ${what}: ${quoted(id)} looks like a placeholder (if it is an id, use --exact-ids)`);
   if (!ID_PATTERN.test(id)) {
-    const isRounded = /^\d[.,]\d+e\+\d+$/i.test(id);
-    const cause = isRounded
-      ? 'is a number that a spreadsheet has rounded: export it again as text'
-      : 'is not a valid id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -';
+    const cause = ROUNDED.test(id) ? 'is a number that a spreadsheet has rounded: export it again as text' : NOT_VALID;
     throw new SourceError(`the ${what} ${quoted(id)} ${cause}`);
   }
   if (!exactIds && /^\d+(?:\.\d+)+$/.test(id))
@@ -130,11 +147,17 @@ export function idOf(
 
 function dateMsOf(text: string | undefined, options: RecordOptions): number | null {
   if (text === undefined) return null;
+  const ms = pastDateMs(text, options);
+  if (ms < 0) throw new SourceError(`the date ${quoted(text)} is before 1970`);
+  return ms;
+}
+
+/** @throws SourceError */
+export function pastDateMs(text: string, options: RecordOptions): number {
   const { timeZone, nowMs } = options;
   const wallMs = typeof nowMs === 'number' ? nowMs : nowMs();
   const date = readDate(text, options, wallMs);
   const ms = date.hasZone || timeZone === undefined ? date.ms : timeZone.toUtc(date.ms);
-  if (ms < 0) throw new SourceError(`the date ${quoted(text)} is before 1970`);
   if (ms > wallMs + AHEAD_MAX_MS)
     throw new SourceError(
       `the date ${quoted(text)} is in the future: this machine's clock shows ${new Date(wallMs).toISOString()}`,

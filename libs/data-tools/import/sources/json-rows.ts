@@ -84,6 +84,8 @@ function listColumnsOf(keys: readonly string[], named: NamedColumns): Columns {
 /** The wrappers in which MongoDB exports a single value. */
 export const WRAPPER: RegExp = /^\$(?:date|oid|uuid|number(?:Int|Long|Double|Decimal))$/;
 
+const TIMESTAMP_KEYS = ['_seconds', 'seconds', '_nanoseconds', 'nanoseconds', 'nanos'];
+
 /** In these fields, a number keeps its digits as written. */
 const TEXT_FIELDS: ReadonlySet<string> = new Set(['user', 'film', 'device', 'id', 'title', 'original-title', 'profile']);
 
@@ -96,8 +98,22 @@ export function textIn(value: unknown, key: string, field: string): string {
     return TEXT_FIELDS.has(field) ? source : unambiguous(String(Number(source)));
   }
   if (typeof value === 'object') {
+    const time = field === 'date' ? timestampIn(value) : null;
+    if (time !== null) return time;
     const inner = Object.entries(value).find(([name]) => name === field || WRAPPER.test(name));
     if (inner !== undefined) return textIn(inner[1], key, field);
   }
-  throw new SourceError(`${quoted(key)} is ${quoted(JSON.stringify(value))}: expected a string or a number`);
+  const [inner] = typeof value === 'object' && !Array.isArray(value) ? Object.keys(value) : [];
+  const help = inner === undefined ? '' : `. Name a nested key by its path, as in --column FIELD=${key}.${inner}`;
+  throw new SourceError(`${quoted(key)} is ${quoted(JSON.stringify(value))}: expected a string or a number${help}`);
+}
+
+/** Converts a timestamp of Firestore or Protocol Buffers, such as {"_seconds": 1, "_nanoseconds": 0}, to ISO 8601. */
+export function timestampIn(value: object): string | null {
+  const [, seconds, nanos = ''] =
+    /^\{"_?seconds":"?(-?\d{1,11})"?(?:,"_?nano(?:second)?s":(\d{1,9}))?\}$/.exec(JSON.stringify(value, TIMESTAMP_KEYS)) ?? [];
+  if (seconds === undefined || Object.keys(value).some((key) => !TIMESTAMP_KEYS.includes(key))) return null;
+  return new Date(1_000 * Number(seconds))
+    .toISOString()
+    .replace('.000', `.${nanos.padStart(9, '0').replace(/(?:000){1,2}$/, '')}`);
 }

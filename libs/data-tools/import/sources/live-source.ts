@@ -17,6 +17,7 @@ import {
   type TableScanRequest,
 } from '@app/list-store';
 import { ListsGone } from '@app/migration-control';
+import { encodeId } from '@app/nest/access/user-ids';
 import { defer, from, map, type Observable, of } from 'rxjs';
 import type { LiveOptions } from './file-options.js';
 import { listOf, groupOf, itemsOf, type ListOptions, pageOf, versionOf } from './item-list.js';
@@ -44,6 +45,8 @@ export interface LiveLists {
 }
 
 export interface LiveSource extends Pick<ListStore, 'list'>, TableScan {
+  /** The number of lists that have been seen so far. */
+  readonly lists: number;
   readonly reading: readonly string[];
   close(): void;
 }
@@ -67,13 +70,16 @@ const SAMPLE = 20;
  * every option has matched some data.
  * @throws SourceError
  */
-export async function liveSource(lists: LiveLists): Promise<LiveSource> {
+export async function liveSource(
+  lists: LiveLists,
+  { encodeIds = false }: Pick<LiveOptions, 'encodeIds'> = {},
+): Promise<LiveSource> {
   let unused: SourceError | null = null;
   for await (const users of lists.users()) {
     for (const page of chunksOf(users, PAGE_LISTS)) {
       await lists.read(page);
       unused = lists.unusedOption?.() ?? null;
-      if (unused === null) return new ReadInRounds(lists, new Set(users).size);
+      if (unused === null) return new ReadInRounds(lists, new Set(users).size, encodeIds);
     }
   }
   throw unused ?? new SourceError(`there are no lists in ${lists.place}`);
@@ -82,13 +88,13 @@ export async function liveSource(lists: LiveLists): Promise<LiveSource> {
 interface Round {
   readonly parts: number;
   readonly started: Set<number>;
-  /** All users seen so far, grouped by part and sorted. */
+  /** The rows of all users seen so far, grouped by part and sorted. */
   readonly users: Promise<readonly (readonly string[])[]>;
 }
 
 class ReadInRounds implements LiveSource {
-  /** All users seen so far. */
-  readonly #seen = new Set<string>();
+  /** All users seen so far, by the name of their row. */
+  readonly #seen = new Map<string, string>();
   /** The highest number of lists that have existed at the same time. */
   #peak: number;
   /** A sample of the users who had a list when the round began. */
@@ -96,27 +102,32 @@ class ReadInRounds implements LiveSource {
   #round: Round | null = null;
 
   constructor(
-    private readonly lists: LiveLists,
+    private readonly source: LiveLists,
     atFirst: number,
+    private readonly encodesIds: boolean,
   ) {
     this.#peak = atFirst;
   }
 
+  get lists(): number {
+    return this.#seen.size;
+  }
+
   get reading(): readonly string[] {
-    return this.lists.reading;
+    return this.source.reading;
   }
 
   list({ table, row, limit, after }: ListRequest): Observable<ListReply> {
-    const items$ = table === this.lists.table ? defer(() => from(this.#read([row]))) : of([[]]);
+    const items$ = table === this.source.table ? defer(() => from(this.#read([row]))) : of([[]]);
     return items$.pipe(map(([items]) => pageOf(items!, { limit, ...(after && { after }) })));
   }
 
   scan({ table, part, parts, after }: TableScanRequest): Observable<TableScanReply> {
-    return table === this.lists.table ? defer(() => from(this.#page(part, parts, after))) : of({ rows: [], next: null });
+    return table === this.source.table ? defer(() => from(this.#page(part, parts, after))) : of({ rows: [], next: null });
   }
 
   close(): void {
-    this.lists.close();
+    this.source.close();
   }
 
   async #page(part: number, parts: number, after = ''): Promise<TableScanReply> {
@@ -140,26 +151,26 @@ class ReadInRounds implements LiveSource {
 
   async #findUsers(parts: number): Promise<string[][]> {
     const found = new Set<string>();
-    for await (const users of this.lists.users()) for (const user of users) found.add(user);
-    if (2 * found.size < this.#peak) throw new ListsGone(found.size, this.#peak, this.lists.place);
+    for await (const users of this.source.users()) for (const user of users) found.add(user);
+    if (2 * found.size < this.#peak) throw new ListsGone(found.size, this.#peak, this.source.place);
     this.#peak = Math.max(this.#peak, found.size);
     this.#sample = [...found].slice(0, SAMPLE);
-    for (const user of found) this.#seen.add(user);
+    for (const user of found) this.#seen.set(this.encodesIds ? encodeId(user) : user, user);
     const byPart = Array.from({ length: parts }, (): string[] => []);
-    for (const user of this.#seen) byPart[groupOf(user, parts)]!.push(user);
+    for (const row of this.#seen.keys()) byPart[groupOf(row, parts)]!.push(row);
     for (const users of byPart) users.sort();
     return byPart;
   }
 
-  async #read(users: readonly string[]): Promise<readonly (readonly Item[])[]> {
-    const lists = await this.lists.read(users);
+  async #read(rows: readonly string[]): Promise<readonly (readonly Item[])[]> {
+    const lists = await this.source.read(rows.map((row) => this.#seen.get(row) ?? row));
     if (lists.some((items) => items.length === 0) && !(await this.#sampleSurvives()))
-      throw new SourceError(`the lists in ${this.lists.place} disappeared while they were being read`);
+      throw new SourceError(`the lists in ${this.source.place} disappeared while they were being read`);
     return lists;
   }
 
   async #sampleSurvives(): Promise<boolean> {
-    const present = await Promise.all(this.#sample.map((user) => this.lists.has(user)));
+    const present = await Promise.all(this.#sample.map((user) => this.source.has(user)));
     return 2 * present.filter(Boolean).length >= present.length;
   }
 }

@@ -91,6 +91,8 @@ export function checkSource(from: string, options: SourceOptions, nowMs: number)
   if (forStars !== undefined && (options.declared || (options.table ?? 'ratings') !== 'ratings'))
     throw new UsageError(`--${forStars} applies only to ratings`);
   if (kind !== 'Redis') return;
+  if (options.encodeIds && options.skipOtherKeys)
+    throw new UsageError('--skip-other-keys cannot be used with --encode-ids, which accepts every key');
   if (options.keyPattern === undefined)
     throw new UsageError('name the keys that hold the lists, with {user} in place of the user: --key-pattern favorites:{user}');
   if (options.column?.user !== undefined)

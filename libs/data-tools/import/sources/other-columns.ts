@@ -10,7 +10,7 @@ import type { ColumnsOf } from './vocabulary.js';
 export const DELETION_MARK: RegExp =
   /(?:^|\.(?!delete(?:\.|$)))[_ ]*(?:is|date|soft)?[-_ ]?(?:deleted?|deletion|del(?=[-_ ]?flag)|removed|discarded)[-_ ]?(?:at|on|date|time|timestamp|ts|flag)?(?:[-_ ]?utc)? *(?:\.|$)/i;
 /** What a live row has in a column that cannot be NULL. `Buffer` is the type of a bit that Node has written as JSON. */
-const NEVER = /^(?:(?:000[01]|9999)-\d\d-|1970-01-01|(?:-?infinity|0\.0+|Buffer)$)/i;
+export const NEVER: RegExp = /^(?:(?:000[01]|9999)-\d\d-|1970-01-01|(?:-?infinity|0\.0+|Buffer)$)/i;
 
 const isSet = (text: string): boolean => !isMissing(text) && booleanOf(text) !== false && !NEVER.test(text);
 

@@ -52,12 +52,12 @@ describe('CSV', () => {
     fc.array(awkward, { maxLength: 4 }).map((cells) => ['id', ...cells]),
     { maxLength: 5 },
   );
-  const WRITERS: Readonly<Record<'csv' | 'cqlsh', (cell: string, separator: string) => string>> = {
+  const WRITERS: Readonly<Record<'csv' | 'cqlsh-single', (cell: string, separator: string) => string>> = {
     csv: (cell, separator) => (/["\r\n]/.test(cell) || cell.includes(separator) ? `"${cell.replaceAll('"', '""')}"` : cell),
-    cqlsh: (cell, separator) => (cell.includes(separator) ? JSON.stringify(cell) : JSON.stringify(cell).slice(1, -1)),
+    'cqlsh-single': (cell, separator) => (cell.includes(separator) ? JSON.stringify(cell) : JSON.stringify(cell).slice(1, -1)),
   };
 
-  it.each(['csv', 'cqlsh'] as const)('in the dialect "%s" is read as it was written, wherever chunks end', (dialect) =>
+  it.each(['csv', 'cqlsh-single'] as const)('in the dialect "%s" is read as it was written, wherever chunks end', (dialect) =>
     fc.assert(
       fc.asyncProperty(
         tables,
@@ -92,7 +92,7 @@ describe('CSV', () => {
     fc.assert(
       fc.asyncProperty(
         fc.array(awkward, { minLength: 1, maxLength: 3 }),
-        fc.constantFrom('csv', 'cqlsh'),
+        fc.constantFrom('csv', 'cqlsh-single'),
         async (texts, dialect) => {
           const devices = texts.map((text) => `<${text}>`);
           const csv = `user,film,device\n${devices.map((device, at) => `u,f${at},${WRITERS[dialect](device, ',')}\n`).join('')}`;

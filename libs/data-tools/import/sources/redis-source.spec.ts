@@ -1,4 +1,5 @@
 /** With a real Redis server. */
+import { encodeId } from '@app/nest/access/user-ids';
 import { Redis } from 'ioredis';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -160,12 +161,19 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
     [
       'a user that is not a valid id',
       (to) => to.rpush('favorites:ann:old', 'a'),
-      /^the key "favorites:ann:old" has "ann:old" as its user.* --skip-other-keys$/,
+      /^the key "favorites:ann:old" has "ann:old" as its user.* --skip-other-keys\. .* --encode-ids$/,
     ],
     ['a key without a user', async () => {}, /--key-pattern must contain \{user\} exactly once/, { keyPattern: 'favorites' }],
   ])('rejects %s', async (_, fill, message, options) => {
     await fill(redis);
     expect(await refusal(options)).toMatch(message);
+  });
+
+  it('encodes the ids of users and films if asked to', async () => {
+    await redis.zadd('favorites:oidc|5521', seconds('2022-01-01'), 'imdb:1');
+    expect(await copiedLists(await open({ encodeIds: true }))).toEqual({
+      [encodeId('oidc|5521')]: [plain(encodeId('imdb:1'), '2022-01-01')],
+    });
   });
 
   it('skips other keys if asked to', async () => {

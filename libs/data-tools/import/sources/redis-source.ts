@@ -5,7 +5,7 @@
 import { type Item, ID_PATTERN, TriptychError } from '@app/contracts';
 import type { Redis } from 'ioredis';
 import { counted } from '@app/terminal';
-import type { ListTable } from './item-record.js';
+import { ENCODE_HELP, type ListTable } from './item-record.js';
 import { type LiveLists, liveSource, type LiveSource } from './live-source.js';
 import { LIST_MAX_ENTRIES } from './record-limits.js';
 import { KeyPattern } from './redis-key.js';
@@ -34,7 +34,7 @@ export async function redisSource(url: string, options: RedisOptions): Promise<L
   const pattern = new KeyPattern(options.keyPattern);
   const redis = await connectRedis(url, options.print);
   try {
-    return await liveSource(new RedisKeys(redis, pattern, lists, options));
+    return await liveSource(new RedisKeys(redis, pattern, lists, options), options);
   } catch (error) {
     redis.disconnect();
     throw error;
@@ -68,17 +68,18 @@ class RedisKeys implements LiveLists {
   async *users(): AsyncGenerator<string[]> {
     let cursor = '0';
     const skipped = new Set<string>();
+    const isUser = (user: string): boolean => (this.options.encodeIds ? user !== '' : ID_PATTERN.test(user));
     do {
       const [next, keys] = await this.redis.scan(cursor, 'MATCH', this.pattern.glob, 'COUNT', SCAN_COUNT).catch(unavailable);
       const users = keys.map((key) => this.pattern.userOf(key));
-      const other = users.find((user) => !ID_PATTERN.test(user));
+      const other = users.find((user) => !isUser(user));
       if (other !== undefined && this.options.skipOtherKeys !== true) {
         throw new SourceError(
-          `the key ${quoted(this.pattern.keyOf(other))} has ${quoted(other)} as its user, which is not a valid id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -. If such keys are not lists, skip them with --skip-other-keys`,
+          `the key ${quoted(this.pattern.keyOf(other))} has ${quoted(other)} as its user, which is not a valid id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -. If such keys are not lists, skip them with --skip-other-keys. ${ENCODE_HELP}`,
         );
       }
-      for (const user of users) if (!ID_PATTERN.test(user)) skipped.add(user);
-      yield other === undefined ? users : users.filter((user) => ID_PATTERN.test(user));
+      for (const user of users) if (!isUser(user)) skipped.add(user);
+      yield other === undefined ? users : users.filter(isUser);
       cursor = next;
     } while (cursor !== '0');
     const [example] = skipped;

@@ -2,10 +2,12 @@
  * The encoding of a validated item record in the temporary file. Numbers are binary, because formatting and parsing them would cost
  * about as much as reading the source again.
  *
- *     date, position, line, numeric value    four doubles; NaN stands for null, and an infinite value marks the text as JSON
+ *     date, position, line, numeric value    four doubles; NaN stands for null
  *     lengths of the user and the item       one byte each
  *     length of the text                     two bytes
  *     text                                   the user, the item and any device or value, in UTF-8
+ *
+ * A text value is JSON if it has a number too. That number is the date of a later write, or infinite if there is none.
  */
 import type { ItemRecord } from './item-record.js';
 
@@ -19,11 +21,12 @@ export const maxBytesOf = ({ value }: ItemRecord): number =>
   TEXT + 2 * 128 + (typeof value === 'string' ? Math.min(3 * value.length, VALUE_MAX_BYTES) : 0);
 
 /** Returns the offset after the record. The buffer must have room for `maxBytesOf(record)` at `at`. */
-export function writeRecord({ user, item, atMs, order, value, isJson, line }: ItemRecord, buffer: Buffer, at: number): number {
+export function writeRecord(record: ItemRecord, buffer: Buffer, at: number): number {
+  const { user, item, atMs, changedMs = Infinity, order, value, isJson, line } = record;
   buffer.writeDoubleLE(atMs ?? NaN, at + DATE);
   buffer.writeDoubleLE(order ?? NaN, at + ORDER);
   buffer.writeDoubleLE(line, at + LINE);
-  buffer.writeDoubleLE(typeof value === 'number' ? value : isJson ? Infinity : NaN, at + NUMBER);
+  buffer.writeDoubleLE(typeof value === 'number' ? value : isJson ? changedMs : NaN, at + NUMBER);
   buffer[at + USER_LENGTH] = user.length;
   buffer[at + ITEM_LENGTH] = item.length;
   const textBytes = buffer.write(user + item + (typeof value === 'string' ? value : ''), at + TEXT);
@@ -42,13 +45,14 @@ export function readRecords(block: Buffer, visit: (record: ItemRecord) => void):
     const text = block.toString('utf8', at + TEXT, end);
     const userEnd = block[at + USER_LENGTH]!;
     const itemEnd = userEnd + block[at + ITEM_LENGTH]!;
+    const [number, hasText] = [numberAt(at + NUMBER), itemEnd < text.length];
     visit({
       user: text.slice(0, userEnd),
       item: text.slice(userEnd, itemEnd),
       atMs: numberAt(at + DATE),
       order: numberAt(at + ORDER),
-      value: itemEnd < text.length ? text.slice(itemEnd) : numberAt(at + NUMBER),
-      ...(numberAt(at + NUMBER) === Infinity && { isJson: true }),
+      value: hasText ? text.slice(itemEnd) : number,
+      ...(hasText && number !== null && { isJson: true, ...(number < Infinity && { changedMs: number }) }),
       line: numberAt(at + LINE)!,
     });
     at = end;

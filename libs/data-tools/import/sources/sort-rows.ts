@@ -4,7 +4,7 @@ import { DAY_ORDERS, type DayOrder } from './date-text.js';
 import { type FieldRow, type FieldRows, SKIPPED, within } from './field-rows.js';
 import type { FileOptions } from './file-options.js';
 import { groupOf } from './item-list.js';
-import { bare, type ItemRecord, type ListTable, recordOf, type RecordOptions } from './item-record.js';
+import { bare, type ItemRecord, type ListTable, pastDateMs, recordOf, type RecordOptions } from './item-record.js';
 import type { GroupedScratch } from './grouped-scratch.js';
 import { ErrorCollector } from './error-collector.js';
 import { quoted } from './source-error.js';
@@ -84,11 +84,14 @@ export class RowParser {
   }
 
   /** @throws SourceError with the file name and line number */
-  recordOf({ texts, line, isExact, value }: FieldRow): ItemRecord {
-    const options = isExact ? { ...this.#recordOptions, exactIds: true } : this.#recordOptions;
+  recordOf({ texts, line, isExact, hasStoredOwner, value, lastWrites = [] }: FieldRow): ItemRecord {
+    const options = isExact ? { ...this.#recordOptions, exactIds: true, encodeIds: false } : this.#recordOptions;
     return within(this.file, line, () => {
       const record = recordOf(texts, line, options);
-      return value ? { ...record, value: value(options), isJson: true } : record;
+      if (value === undefined) return record;
+      const changedMs = Math.max(...lastWrites.map((text) => pastDateMs(text, options)));
+      const user = hasStoredOwner ? texts.user! : record.user;
+      return { ...record, user, value: value(options), isJson: true, ...(changedMs > (record.atMs ?? 0) && { changedMs }) };
     });
   }
 

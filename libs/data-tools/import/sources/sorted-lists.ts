@@ -34,7 +34,7 @@ export async function sortedLists(
       if (list.length < records.length) withRepeats.add(group);
       lists++;
       films += list.length;
-      for (const { atMs } of list) if (atMs === null) undated++;
+      for (const { atMs, changedMs = atMs } of list) if (changedMs === null) undated++;
       if (list[0]!.order === null) unplaced++;
     }
   }

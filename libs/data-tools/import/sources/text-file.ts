@@ -35,8 +35,10 @@ const FOREIGN: readonly (readonly [start: string, help: string])[] = [
   ['fd377a58', 'is compressed: decompress it with xz -d'],
   ['425a68', 'is compressed: decompress it with bzip2 -d'],
 ];
-const SQL =
-  /^(?:\s|--.*\r?\n)*?(?:-- .*(?:SQL|MariaDB).* [Dd]ump|\/\*M?!\d|PRAGMA |(?:CREATE|DROP) TABLE |INSERT INTO |COPY .* FROM stdin)/;
+/** What can precede the first statement that only a dump has: comments, commands of psql, and statements on a line of their own. */
+const SQL_PREAMBLE = String.raw`\s|--.*\r?\n|/\*(?:[^*]|\*(?!/))*\*/;?|\\[a-z].*\r?\n|(?:BEGIN|START|SET|USE|SELECT|CREATE|DROP|ALTER|LOCK|TRUNCATE|DELETE)\b[^;]*;(?=\s)`;
+const SQL_DUMP = String.raw`-- .*(?:SQL|MariaDB).* dump|/\*M?!\d|PRAGMA \w+ ?[=;(]|(?:CREATE|DROP) TABLE |(?:INSERT|REPLACE) (?:\w+ ){0,2}INTO |COPY .* FROM stdin`;
+const SQL = new RegExp(`^(?:${SQL_PREAMBLE})*?(?:${SQL_DUMP})`, 'i');
 const SAMPLE_BYTES = 4_096;
 
 /**
