@@ -25,6 +25,8 @@ it.each([
   { from: 1, count: 2, flags: ['--limits', '--regions'] },
   { from: 1, count: 3, flags: ['--followers'] },
   { from: 1_001, count: 60, flags: [] },
+  // These shrink the sizes of pages and caches.
+  { from: 10_010, count: 10, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',
   { timeout: 40 * 60_000 },

@@ -248,6 +248,7 @@ tests:
       - { series: 'triptych_worker_restarts_total{job="triptych", instance="a1", worker="2"}', values: '0+1x600' }
       - { series: 'triptych_membership_strangers{job="triptych", instance="a1"}', values: '1x600' }
       - { series: 'triptych_problems{job="triptych", instance="gateway-a", kind="secret"}', values: '1x600' }
+      - { series: 'triptych_problems{job="triptych", instance="shop-1", kind="limit"}', values: '1x600' }
       - { series: 'triptych_problems{job="triptych", instance="a1", kind="handshake"}', values: '0x600' }
       - { series: 'triptych_tls_certificate_expiry_timestamp_seconds{job="triptych", instance="a1"}', values: '2000000x600' }
     promql_expr_test:
@@ -263,6 +264,7 @@ tests:
           - { labels: '{alertname="TriptychWorkerRestarts", instance="a1"}', value: 1 }
           - { labels: '{alertname="TriptychStrangers", instance="a1"}', value: 1 }
           - { labels: '{alertname="TriptychProblem", instance="gateway-a"}', value: 1 }
+          - { labels: '{alertname="TriptychLimitWaiting", instance="shop-1"}', value: 1 }
           - { labels: '{alertname="TriptychCertificate", instance="a1"}', value: 1 }
 
   - name: only the host whose clock differs from the others raises a ticket, even if Prometheus has another time

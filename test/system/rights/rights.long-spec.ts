@@ -33,7 +33,7 @@ const OTHER_LISTS = [
   'user-maps smith@notes',
   'user-sets ann:favorites',
 ];
-const COMMON = ['settings', 'films.3', 'film-stamps', 'declared-lists', 'shared-lists', 'open-erasures.1'].map(
+const COMMON = ['settings', 'films.3', 'film-stamps', 'declared-lists', 'shared-lists', 'list-limits', 'open-erasures.1'].map(
   (row) => `catalog ${row}`,
 );
 const INTERNAL = [
@@ -196,11 +196,12 @@ describe('the threat model', { timeout: 300_000 }, () => {
       Promise.all([
         register(`user-sets.${list}`, 'shared-lists'),
         register(`user-sets.${list}.group.wishes`, 'list-declarations'),
+        register(`user-sets.${list}.group.all-ever`, 'list-limits'),
       ]);
     expect(await Promise.all(['wishes', 'prices', 'notes'].map(publish))).toEqual([
-      [true, true],
-      [true, false],
-      [false, false],
+      [true, true, true],
+      [true, false, false],
+      [false, false, false],
     ]);
   });
 
