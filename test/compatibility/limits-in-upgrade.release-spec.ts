@@ -63,7 +63,7 @@ it.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))('a list keeps its limi
 
   former.write('app.js', FORMER_APPLICATION);
   const variables = { TRIPTYCH_CREDENTIAL: credential, TRIPTYCH_ZONE: 'a' };
-  const formerApplication = hosts.start(variables, path.join(former.project, 'app.js'));
+  const formerApplication = hosts.start(variables, process.execPath, path.join(former.project, 'app.js'));
   await expect.poll(formerApplication.output, POLL).toContain('written');
   await expect.poll(() => newCommand('status'), POLL).toMatch(/shop runs 0\.4\.0.*history/s);
 

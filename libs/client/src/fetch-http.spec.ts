@@ -1,7 +1,8 @@
 import { SimClock } from '@app/time';
 import { describe, expect, it } from 'vitest';
 import type { HttpResult } from './core/index.js';
-import { fetchHttp, type TokenSource } from './fetch-http.js';
+import { fetchHttp } from './fetch-http.js';
+import type { TokenSource } from './token-holder.js';
 import type { FetchInit } from './platform.js';
 
 const GET = { method: 'GET', path: '/v1/films', headers: { consistency: 'one' } } as const;

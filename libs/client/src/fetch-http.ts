@@ -2,13 +2,7 @@
 import type { Cancel, ClientClock, HttpAnswer, HttpRequest, HttpResult } from './core/index.js';
 import { type FetchLike, type FetchResponse, platform } from './platform.js';
 import type { ClientPorts, StreamHandlers } from './ports.js';
-import { ANOTHER_HOLDER } from './token-holder.js';
-
-/**
- * Returns the bearer token, or nothing if there is none. Called before the first request, and again if the token is rejected or
- * does not arrive within 5 seconds.
- */
-export type TokenSource = () => string | null | undefined | Promise<string | null | undefined>;
+import { ANOTHER_HOLDER, type TokenSource } from './token-holder.js';
 
 const TOKEN_MS = 5_000;
 

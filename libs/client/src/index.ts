@@ -25,7 +25,7 @@ export type {
 } from './interfaces.js';
 export type { List, ListEntry, ListPage, ListResult } from './list.js';
 export type { Change, ListUpdate } from './core/followed-list.js';
-export type { TokenSource } from './fetch-http.js';
+export type { TokenSource } from './token-holder.js';
 export type { FollowOptions, ListListener } from './follow.js';
 export type { AbortSignalLike, ClientStorage, FetchLike } from './platform.js';
 export type { Activity, ClientStatus, GatewayStatus, StatusListener } from './status.js';

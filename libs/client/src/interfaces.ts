@@ -20,7 +20,7 @@ import type {
 } from './api-types.js';
 import type { AddOptions, CallOptions, PageOptions } from './call-options.js';
 import type { List } from './list.js';
-import type { TokenSource } from './fetch-http.js';
+import type { TokenSource } from './token-holder.js';
 import type { FollowOptions, ListListener } from './follow.js';
 import type { ClientStorage, FetchLike } from './platform.js';
 import type { ClientStatus, StatusListener } from './status.js';

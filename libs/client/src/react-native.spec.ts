@@ -52,7 +52,7 @@ it.each([
   ['a proxy buffers the stream', { body: { getReader() {} } }],
 ])('`follow` shows the list after a second if %s', async (_, body) => {
   const client = createClient(network(body).options);
-  const listener = vi.fn();
+  const listener = vi.fn<(update: unknown) => void>();
   client.favorites.follow(listener);
   await vi.advanceTimersByTimeAsync(1_100);
   expect(listener.mock.calls).toMatchObject([[{ items: [{ filmId: 'heat' }] }]]);

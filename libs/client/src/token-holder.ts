@@ -4,9 +4,14 @@
  * The claims need no verification, because they only keep a request from being sent.
  */
 import type { HttpAnswer } from './core/index.js';
-import type { TokenSource } from './fetch-http.js';
 import { parsed } from './outcome.js';
 import { platform } from './platform.js';
+
+/**
+ * Returns the bearer token, or nothing if there is none. Called before the first request, and again if the token is rejected or
+ * does not arrive within 5 seconds.
+ */
+export type TokenSource = () => string | null | undefined | Promise<string | null | undefined>;
 
 /** Stands in for the response to a request that was not sent. */
 export const ANOTHER_HOLDER: HttpAnswer = {

@@ -60,7 +60,7 @@ async function open(engine: Engine, table: string, limits: ListLimits) {
     add: (item: string, owner = 'ann') =>
       limited.write({ ...declaredRow(list, owner), item, operation: { kind: 'add', value: storedJson('"own"') } }, context()),
     /** Each row is `owner item age [value] [age of the last view]`, with the ages in days. */
-    load(rows: readonly string[], options: SourceOptions = {}, target = store) {
+    load: (rows: readonly string[], options: SourceOptions = {}, target = store) => {
       const file = path.join(directory, 'cart.csv');
       const lines = rows
         .map((row) => row.split(' '))
@@ -73,7 +73,7 @@ async function open(engine: Engine, table: string, limits: ListLimits) {
     /** Returns `item age value` for each stored item, even beyond the limits. */
     stored: async (owner = 'ann') =>
       (await run(readList(withLastWrites(store), declaredRow(list, owner), context))).map(
-        ({ item, writtenAtMs, value }) => `${item} ${Math.round((beganMs - writtenAtMs) / DAY_MS)} ${storedValue(value)}`,
+        ({ item, writtenAtMs, value }) => `${item} ${Math.round((beganMs - writtenAtMs) / DAY_MS)} ${String(storedValue(value))}`,
       ),
   };
 }

@@ -23,6 +23,7 @@ it("the admin state has the gateway's identity, readiness, requests served and s
   expect(route.handle(undefined, {}, TOKEN_CALLER)).toEqual({
     gateway: 'gateway-a',
     usesCassandra: false,
+    recordsLimits: true,
     followers: [],
     wallMs: expect.any(Number),
     release: '0.1.0-5f1c09a',

@@ -187,7 +187,7 @@ describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name
       headers.from ? { kind: 'device', name: 'parent', profiles: [id] } : { kind: 'device', name: id };
     const { http } = await application(new Adapter(), { principalOf });
     await http.put(`/${user}/emma`).expect(200);
-    await http.get(`/${user}`).set('From', 'parent').expect(200, ['emma']);
+    expect((await http.get(`/${user}`).set('From', 'parent')).body).toEqual(['emma']);
     await http.get('/ann').expect(403);
   });
 

@@ -10,10 +10,11 @@ const ADDRESS = '192.0.2.7';
 const SET_UP = `
   ip link set lo up
   mount -t tmpfs none /mnt
+  cd /mnt
   [ ! -d /run/nscd ] || mount -t tmpfs none /run/nscd
-  printf 'hosts: dns files\\n' > /mnt/nsswitch.conf
-  printf 'nameserver 127.0.0.1\\nsearch shop.test\\n' > /mnt/resolv.conf
-  for file in nsswitch.conf resolv.conf; do mount --bind /mnt/$file /etc/$file; done
+  printf 'hosts: dns files\\n' > nsswitch.conf
+  printf 'nameserver 127.0.0.1\\nsearch shop.test\\n' > resolv.conf
+  for file in nsswitch.conf resolv.conf; do mount --bind $file /etc/$file; done
   exec "$@"`;
 
 it.skipIf(lacks('namespaces', whyNoNamespaces())).each(['b.shop.test', 'b'])(
