@@ -61,6 +61,8 @@ it.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))('a list keeps its limi
       .lists.history.map(({ itemId }: { itemId: string }) => itemId)
       .join('');
 
+  const nest = ['common', 'core'].map((name) => `@nestjs/${name}@12`);
+  await former.run('npm', 'install', '--no-audit', '--no-fund', ...nest, 'reflect-metadata');
   former.write('app.js', FORMER_APPLICATION);
   const variables = { TRIPTYCH_CREDENTIAL: credential, TRIPTYCH_ZONE: 'a' };
   const formerApplication = hosts.start(variables, process.execPath, path.join(former.project, 'app.js'));

@@ -18,7 +18,7 @@ it('[F41] a stricter limit deletes nothing until the command that status names',
     vi.stubEnv('TRIPTYCH_CREDENTIAL', credential).stubEnv('TRIPTYCH_ZONE', 'a');
     const note = (...parts: unknown[]): void => void warnings.push(JSON.stringify(parts));
     const imports = [
-      TriptychModule.forRoot({ log: { info() {}, warn: note, error: note } }),
+      TriptychModule.forRoot({ log: { debug() {}, info() {}, warn: note, error: note } }),
       ListsModule.forFeature({ service: History, routes: false }),
     ];
     const app = await Test.createTestingModule({ imports }).compile();
