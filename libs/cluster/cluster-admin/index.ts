@@ -78,7 +78,7 @@ export {
   UNKNOWN_REQUEST,
   type UpgradeCommand,
 } from './supervisor-protocol.js';
-export { type ClusterChoice, connectCluster, dataDirectoryOf, openCluster } from './open-cluster.js';
+export { type ClusterChoice, connectCluster, dataDirectoryOf, describeChoice, openCluster } from './open-cluster.js';
 export { Contexts } from './remote/contexts.js';
 export { addContext } from './remote/credentials.js';
 export { followerLine, followerStatusOf } from './status/follower-status.js';

@@ -3,7 +3,6 @@ import { triptych } from '../testing/triptych.js';
 
 it.each([
   ['catalog remove', /give their ids, --file FILE or --all/],
-  ['catalog remove --all', /confirm with --yes/],
   ['catalog remove --all --yes heat-1995', /--all cannot be used with ids/],
   ['catalog remove a/b', /"a\/b" is not a film id/],
   ['catalog export --json --format csv', /--json cannot be used with --format csv/],

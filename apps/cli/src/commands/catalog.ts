@@ -4,7 +4,7 @@ import { Command, Option } from '@commander-js/extra-typings';
 import { ID_PATTERN } from '@app/contracts';
 import { CATALOG_FIELDS, type CatalogPorts, exportCatalog, importCatalog, loadSamples, removeFilms } from '@app/import';
 import { counted, UsageError } from '@app/terminal';
-import { confirm } from '../confirm.js';
+import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { type JobOptions, rejectConflicts, runJob } from '../list-job.js';
 import { jsonOption, report, withClusterOptions } from '../options.js';
@@ -23,6 +23,7 @@ import {
 const editCommand = (name: string) =>
   withClusterOptions(new Command(name))
     .option('--dry-run', 'report what would change, and change nothing')
+    .addOption(yesOption())
     .addOption(jsonOption());
 
 /** Records the command in the audit log, unless the command changes nothing. */
@@ -80,9 +81,11 @@ export function catalog(context: Context): Command {
       },
     );
 
-  const importFile = catalogImportSyntax().action((file, options) =>
-    run(audited('import', options), (ports) => importCatalog(file, options, ports)),
-  );
+  const importFile = catalogImportSyntax().action(async (file, options) => {
+    if (options.replace)
+      await confirm(context, options, `removes all films and fields that are not in ${file}`, 'if the cluster is named');
+    return run(audited('import', options), (ports) => importCatalog(file, options, ports));
+  });
 
   const exportFile = withClusterOptions(new Command('export'))
     .summary('write the catalog as CSV or JSON')
@@ -117,20 +120,15 @@ export function catalog(context: Context): Command {
     .argument('[ids...]', 'the ids of films')
     .option('--file <file>', 'a file with one id on each line, or with an id column')
     .addOption(new Option('--all', 'remove every film').conflicts('file'))
-    .option('--yes', 'do not ask for confirmation of --all')
-    .action(async (ids, { file, all, yes, ...options }) => {
+    .action(async (ids, { file, all, ...options }) => {
       const invalid = ids.find((id) => !ID_PATTERN.test(id));
       if (invalid !== undefined)
         throw new UsageError(`${JSON.stringify(invalid)} is not a film id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
       if (all && ids.length > 0) throw new UsageError('--all cannot be used with ids');
       if (!all && ids.length === 0 && file === undefined)
         throw new UsageError('name the films to remove: give their ids, --file FILE or --all');
-      if (all && !yes && !options.dryRun)
-        await confirm({
-          question: 'Remove every film from the catalog?',
-          risk: '--all removes every film from the catalog',
-          declined: 'nothing was removed',
-        });
+      if (all) await confirm(context, options, 'removes every film from the catalog');
+      else await confirm(context, options, 'removes the named films from the catalog', 'if the cluster is named');
       return run(audited(all ? 'remove --all' : 'remove', options), (ports) =>
         removeFilms(all ? 'all' : { ids, file }, options, ports),
       );
@@ -140,7 +138,10 @@ export function catalog(context: Context): Command {
     .summary('add the sample films')
     .description('Adds the sample films to the catalog. They overwrite films with the same ids.')
     .option('--replace', 'remove all other films')
-    .action((options) => run(audited('samples', options), (ports) => loadSamples(options, ports)));
+    .action(async (options) => {
+      if (options.replace) await confirm(context, options, 'replaces the whole catalog with the sample films');
+      return run(audited('samples', options), (ports) => loadSamples(options, ports));
+    });
 
   const group = new Command('catalog')
     .summary('import, export and remove films')

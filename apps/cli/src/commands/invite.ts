@@ -1,6 +1,7 @@
 import { Command, Option } from '@commander-js/extra-typings';
 import type { Grant } from '@app/admin-api';
 import { readDuration, UsageError } from '@app/terminal';
+import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { connect, withClusterOptions } from '../options.js';
 import { inviteApplication, listNames } from './invite-application.js';
@@ -39,10 +40,15 @@ export const invite = (context: Context) =>
         'keepSessions',
       ]),
     )
+    .addOption(yesOption())
     .action(
       async ({ expires, role, operator, readOnly, application, read, write, privacy, keepSessions, revoke, ...options }) => {
         if (readOnly && operator === undefined) throw new UsageError('--read-only needs --operator');
         const flags = { read, write, privacy, keepSessions, revoke };
+        if (application && revoke) {
+          const credentials = revoke === 'all' ? 'all credentials' : `the credential ${revoke}`;
+          await confirm(context, options, `revokes ${credentials} of ${application}, and disconnects their replicas`, 'always');
+        }
         if (application !== undefined)
           return inviteApplication(await connect(options, context), application, flags, context.output);
         if (Object.values(flags).some((value) => value !== undefined))

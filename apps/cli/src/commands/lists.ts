@@ -4,7 +4,7 @@ import { lastValueFrom } from 'rxjs';
 import type { Connection } from '@app/migration-control';
 import { BUILT_IN_LISTS, fullNameOf, knownLists, partsOfRow, listsNamed, type NamedList } from '@app/privacy';
 import { CommandError, counted } from '@app/terminal';
-import { confirm } from '../confirm.js';
+import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { pacedCommand, runJob } from '../list-job.js';
 import { callContext, listNamed } from './list-options.js';
@@ -25,15 +25,9 @@ export function lists(context: Context): Command {
   const drop = pacedCommand('drop')
     .description('remove the items of all owners from a declared list; if it is interrupted, run it again')
     .argument('<list>', 'the name of the list')
-    .option('--yes', 'do not ask for confirmation')
-    .action(async (name, { yes, ...options }) => {
-      const risk = `dropping ${name} removes the items of all its owners, and only a backup can restore them`;
-      if (!yes)
-        await confirm({
-          question: `Remove the items of all owners from ${name}? Only a backup can restore them.`,
-          risk,
-          declined: 'nothing was removed',
-        });
+    .addOption(yesOption())
+    .action(async (name, options) => {
+      await confirm(context, options, `removes the items of all owners from ${name}. Only a backup can restore them`);
       const jobOptions = {
         reportsAs: `lists-${hostname()}-${process.pid}`,
         audit: { action: `drop list ${name}`.slice(0, 100) },

@@ -8,6 +8,7 @@ import {
   readMembers,
 } from '@app/cluster-admin';
 import { UsageError } from '@app/terminal';
+import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { connect, jsonOption, report, withClusterOptions } from '../options.js';
 
@@ -42,11 +43,19 @@ export function members(context: Context): Command {
     .action((zone, options) => send({ kind: 'add', zone }, options));
   change('remove', "move a store node's rows to the other nodes, and then stop or revoke the node")
     .argument('<node>', `${NODE}; in production, you can also name a gateway`)
-    .action((node, options) => send({ kind: 'remove', node }, options));
+    .addOption(yesOption())
+    .action(async (node, options) => {
+      await confirm(context, options, `removes ${node} from the cluster permanently`, 'always');
+      return send({ kind: 'remove', node }, options);
+    });
   change('replace', 'replace a store node with a new one in the same zone')
     .argument('<node>', NODE)
     .option('--with <node>', 'in production: a running store node to use instead of a newly invited host')
-    .action((node, options) => send({ kind: 'replace', node, with: options.with }, options));
+    .addOption(yesOption())
+    .action(async (node, options) => {
+      await confirm(context, options, `replaces ${node}, and removes it from the cluster permanently`, 'always');
+      return send({ kind: 'replace', node, with: options.with }, options);
+    });
   change('drain', "move a store node's rows to the other nodes, but keep it as a member")
     .argument('<node>', NODE)
     .action((node, options) => send({ kind: 'drain', node }, options));
@@ -54,7 +63,12 @@ export function members(context: Context): Command {
     .argument('<node>', NODE)
     .argument('<weight>', 'a number above 0; a new node has weight 1', readWeight)
     .action((node, weight, options) => send({ kind: 'weight', node, weight }, options));
-  change('cancel', 'cancel the membership change in progress').action((options) => send({ kind: 'cancel' }, options));
+  change('cancel', 'cancel the membership change in progress')
+    .addOption(yesOption())
+    .action(async (options) => {
+      await confirm(context, options, 'cancels the membership change, and removes any node that the change was adding', 'always');
+      return send({ kind: 'cancel' }, options);
+    });
   subcommand('history', 'list past membership changes')
     .addOption(jsonOption())
     .action(async ({ json, ...choice }) => {

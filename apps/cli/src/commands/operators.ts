@@ -1,6 +1,7 @@
 import { Command } from '@commander-js/extra-typings';
 import { ADMIN_API, type AuditEntry, callTo } from '@app/admin-api';
 import { tableOf } from '@app/terminal';
+import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { connect, jsonOption, report, withClusterOptions } from '../options.js';
 import { runJob } from '../list-job.js';
@@ -29,7 +30,9 @@ export function operators(context: Context): Command {
   withClusterOptions(group.command('revoke'))
     .description("revoke an operator's credential and unused join tokens")
     .argument('<name>', 'the name of an operator')
+    .addOption(yesOption())
     .action(async (name, options) => {
+      await confirm(context, options, `revokes the credential of the operator ${name}`, 'always');
       const cluster = await connect(options, context);
       await cluster.call(callTo(ADMIN_API.revokeOperator, { parameters: { name }, timeoutMs }));
       context.output.print(`The credential of ${name} is revoked.`);

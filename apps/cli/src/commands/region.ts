@@ -9,7 +9,7 @@ import {
   unlinkGoneRegion,
   unlinkRegion,
 } from '@app/cluster-admin';
-import { confirm } from '../confirm.js';
+import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { connect, jsonOption, report, withClusterOptions } from '../options.js';
 import { dns, drain } from './region-dns.js';
@@ -42,20 +42,22 @@ export function region(context: Context): Command {
   subcommand('unlink', 'wait for the last writes of a drained region, and remove its link to this region')
     .argument('<other>', `${OTHER}; with --gone, the name of the region`)
     .option('--gone', 'the other region is permanently lost: remove the link without waiting for its writes')
-    .option('--yes', 'with --gone: do not ask for confirmation')
-    .action(async (other, { gone, yes, ...choice }) => {
-      const cluster = await connect(choice, context);
-      if (!gone) return unlinkRegion(cluster, await open(other), output);
-      await unlinkGoneRegion(cluster, other, output, async (risk) => {
-        if (!yes) await confirm({ question: `${risk}.`, risk, declined: `${other} is still linked` });
-      });
+    .addOption(yesOption())
+    .action(async (other, { gone, ...choice }) => {
+      const effect = `removes the link to ${other}`;
+      if (gone)
+        return unlinkGoneRegion(await connect(choice, context), other, output, (risk) =>
+          confirm(context, choice, `${effect}. ${risk}`),
+        );
+      await confirm(context, choice, `${effect}, whose later writes stay there`, 'always');
+      return unlinkRegion(await connect(choice, context), await open(other), output);
     });
   subcommand('serve', 'let a joining region serve clients when no other region remains to link to')
-    .option('--yes', 'do not ask for confirmation')
-    .action(async ({ yes, ...choice }) =>
-      serveRegion(await connect(choice, context), output, async (risk) => {
-        if (!yes) await confirm({ question: `${risk}.`, risk, declined: 'the region is still joining' });
-      }),
+    .addOption(yesOption())
+    .action(async (choice) =>
+      serveRegion(await connect(choice, context), output, (risk) =>
+        confirm(context, choice, `lets the region serve clients. ${risk}`),
+      ),
     );
   return group.addCommand(dns(context)).addCommand(drain(context));
 }

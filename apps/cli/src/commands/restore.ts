@@ -7,6 +7,7 @@ import { startConfiguration, storeConfiguration } from '@app/environment';
 import { restoreCluster } from '@app/local-cluster';
 import { IDENTITY_FILE } from '@app/store';
 import { commandTo, shellQuoted, UsageError } from '@app/terminal';
+import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { readUser, withClusterOptions } from '../options.js';
 import { atOption, clusterOf, fromOption, keyFileOf, keyFileOption, readTable, timeOf } from './backup-options.js';
@@ -52,10 +53,14 @@ export const restore = (context: Context) =>
     .option('--zones <n>', 'zones of a new local cluster, 1 to 9 (default: as in the backup)')
     .option('--nodes-per-zone <n>', 'store nodes per zone of a new local cluster, 1 to 9 (default: as in the backup)')
     .addOption(new Option('--cancel', 'stop waiting for a restore, and serve empty lists').conflicts(NOT_WITH_CANCEL))
+    .addOption(yesOption())
     .action(async (options) => {
       const { from, at = null, keyFile, list, table, withRemoved = false, undoRemovals, dryRun = false, data } = options;
       const { environment, output } = context;
-      if (options.cancel) return cancelRestore(await clusterOf(options, context), output);
+      if (options.cancel) {
+        await confirm(context, options, 'stops waiting for a restore, and serves empty lists', 'if the cluster is named');
+        return cancelRestore(await clusterOf(options, context), output);
+      }
       if (from === undefined) throw new UsageError('--from <dir> is required');
       const source = {
         backup: from,
@@ -86,6 +91,7 @@ export const restore = (context: Context) =>
         throw new UsageError('--zones and --nodes-per-zone apply only to the restore of a whole local cluster');
       if (target === 'store-node') return restoreStore(source, storeConfiguration(environment), output);
       if (target === 'running') {
+        await confirm(context, options, effectOf(scope, overwrites, from), 'if the cluster is named');
         const connection = await clusterOf(options, context, { wire: true });
         if (scope) return restoreLists(connection, { ...source, scope, isDryRun: dryRun, overwrites }, output);
         await waitForWorkers(connection, output);
@@ -114,6 +120,16 @@ async function targetOf(
   if (!cluster.hasCredential) return 'store-node';
   const dataDirectory = await cluster.stoppedDirectory();
   return dataDirectory === null ? 'running' : { dataDirectory };
+}
+
+function effectOf(scope: RestoreScope | undefined, overwrites: boolean, from: string): string {
+  if (scope === undefined) return `restores all lists from ${from}, and serves none until it is complete`;
+  const { table, list, owner } = scope;
+  const lists = list === undefined ? `the lists${table === undefined ? '' : ` in the table ${table}`}` : `the list ${list}`;
+  const selection = `${lists} of ${owner === undefined ? 'all owners' : `${owner.isGroup ? 'group ' : ''}${owner.id}`}`;
+  return scope.kind === 'lost writes'
+    ? `replays lost adds and removals from ${from} in ${selection}`
+    : `puts removed items ${overwrites ? 'and earlier values ' : ''}from ${from} back into ${selection}, even if they were removed on purpose`;
 }
 
 function removalsBetween(times: readonly string[]): RestoreScope {

@@ -7,6 +7,7 @@ import {
   rotateTokenSecret,
 } from '@app/cluster-admin';
 import { CommandError, UsageError } from '@app/terminal';
+import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { connect, withClusterOptions } from '../options.js';
 
@@ -27,8 +28,11 @@ export const rotate = (context: Context) =>
     )
     .addArgument(new Argument('<key>', 'the key to replace').choices(['token-secret', 'credential', 'ca', 'all'] as const))
     .option('--retire', 'with token-secret: stop accepting the old secrets, instead of creating a new secret')
+    .addOption(yesOption())
     .action(async (key, options) => {
       if (options.retire && key !== 'token-secret') throw new UsageError('--retire applies only to token-secret');
+      if (options.retire)
+        await confirm(context, options, 'invalidates all tokens and cursors that the old secrets signed', 'always');
       const cluster = await connect(options, context);
       if (options.retire) return retireTokenSecrets(cluster, context.output);
       for (const rotation of key === 'all' ? Object.values(ROTATIONS) : [ROTATIONS[key]]) {

@@ -45,7 +45,7 @@ it.each([
   expect(await change('no', setting, '--yes')).toEqual({ code: 0, errors: [], isChanged: true });
   expect(await change(null, setting)).toEqual({
     code: 0,
-    errors: [expect.stringContaining(`with ${setting}, `)],
+    errors: [expect.stringMatching(/^Target: /), expect.stringContaining(`with ${setting}, `)],
     isChanged: true,
   });
 });

@@ -21,7 +21,7 @@ export const settings = (context: Context) =>
     .option('--at <time>', 'show the settings that were in effect at this time', readAt)
     .addOption(new Option('--history', 'list all changes').conflicts('at'))
     .addOption(jsonOption())
-    .action(async (args, { unset, reason, yes, at, history, json, ...options }) => {
+    .action(async (args, { unset, reason, at, history, json, ...options }) => {
       const isChange = unset !== undefined || args.length > 1 || args.some((arg) => arg.includes('='));
       if (isChange && (at !== undefined || history)) throw new UsageError('--at and --history cannot be combined with a change');
       if (!isChange && reason !== undefined) throw new UsageError('--reason requires a change: NAME=VALUE or --unset');
@@ -30,12 +30,10 @@ export const settings = (context: Context) =>
       const set = isChange ? readChanges(args, unset) : {};
       for (const name of await unknownApplicationsIn(cluster, set))
         context.output.warn(`the cluster has no credential for an application named ${name}, so its limit has no effect yet`);
-      if (isChange && !yes)
-        for (const { detail: risk } of await risksOf(cluster, set, (await cluster.status()).replicationFactor)) {
-          // Scripts for earlier releases pass no --yes, and may be draining a region in an emergency.
-          if (!process.stdin.isTTY) context.output.warn(risk);
-          else await confirm({ question: `Warning: ${risk}.`, risk, declined: 'no setting was changed' });
-        }
+      // With --yes, a change does not depend on reading the cluster's state, which may fail in an emergency.
+      const risks = isChange && !options.yes ? await risksOf(cluster, set, (await cluster.status()).replicationFactor) : [];
+      if (risks.length > 0)
+        await confirm(context, options, `puts the cluster at risk: ${risks.map(({ detail }) => detail).join('; ')}`, 'always');
       const { result, lines } = await (isChange
         ? changeSettings(cluster, { set, reason })
         : history

@@ -15,7 +15,7 @@ import {
 } from '@app/retention';
 import { CommandError, counted, UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
-import { confirm } from '../confirm.js';
+import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { pacedCommand, runJob } from '../list-job.js';
 import { callContext, listNamed } from './list-options.js';
@@ -36,8 +36,8 @@ export const tighten = (context: Context) =>
     .argument('<list>', 'the name of the list')
     .option('--keep-newest <n>', 'the declared keepNewest', wholeNumber('--keep-newest'))
     .option('--expire-after-ms <ms>', 'the declared expireAfterMs', wholeNumber('--expire-after-ms'))
-    .option('--yes', 'do not ask for confirmation')
-    .action(async (name, { keepNewest, expireAfterMs, yes, ...options }) => {
+    .addOption(yesOption())
+    .action(async (name, { keepNewest, expireAfterMs, ...options }) => {
       const limits = { keepNewest, expireAfterMs };
       if (!isLimited(limits)) throw new UsageError('pass --keep-newest, --expire-after-ms or both, as the list declares them');
       let effect: string | null = null;
@@ -47,12 +47,7 @@ export const tighten = (context: Context) =>
         return true;
       });
       if (effect === null) return;
-      if (!yes)
-        await confirm({
-          question: 'Only a backup can restore deleted items.',
-          risk: 'only a backup can restore the items that a limit deletes',
-          declined: 'the limit was not changed',
-        });
+      await confirm(context, options, `deletes the items of ${name} beyond ${described(limits)}. Only a backup can restore them`);
       const audit = { action: `tighten list ${name} to ${described(limits)}`.slice(0, 100) };
       await runJob(context, { ...options, audit }, async ({ engine }, { output }) => {
         const list = idOf(await listNamed(engine, name));

@@ -21,7 +21,7 @@ import {
 } from '@app/privacy';
 import { CommandError, counted, UsageError } from '@app/terminal';
 import { systemClock, systemRandom } from '@app/time';
-import { confirm } from '../confirm.js';
+import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { type JobOptions, runJob } from '../list-job.js';
 import { jsonOption, report, withClusterOptions } from '../options.js';
@@ -61,13 +61,13 @@ export function users(context: Context): Command {
     .option('--file <file>', 'also erase the ids in this file, one per line; - reads standard input')
     .option('--group', 'the ids are those of groups: erase their shared lists')
     .option('--list <name>', 'erase only this list')
-    .option('--yes', 'do not ask for confirmation')
+    .addOption(yesOption())
     .addOption(jsonOption())
-    .action(async (given, { file, yes, ...options }) => {
+    .action(async (given, { file, ...options }) => {
       const ids = [...new Set([...given.map(readUser), ...(file === undefined ? [] : await readIds(file))])];
       if (ids.length === 0)
         throw new UsageError(file === undefined ? 'specify a user id, or pass --file' : `${file} has no user ids`);
-      if (!yes) await confirmErasure(ids, options);
+      await confirm(context, options, effectOfErasure(ids, options));
       const noun = nounOf(options);
       const part = options.list === undefined ? '' : `the list ${options.list} of `;
       const jobOptions = {
@@ -154,13 +154,9 @@ function saveTo(file: string, text: string): void {
   }
 }
 
-function confirmErasure(ids: readonly string[], selection: Selection): Promise<void> {
+function effectOfErasure(ids: readonly string[], selection: Selection): string {
   const { group, list } = selection;
   const owners = ids.length <= 5 ? `${group ? 'group ' : ''}${ids.join(', ')}` : counted(ids.length, nounOf(selection));
   const who = list === undefined ? owners : `${owners} in the list ${list}`;
-  return confirm({
-    question: `Erase all data of ${who}? This cannot be undone.`,
-    risk: `erasing ${who} cannot be undone`,
-    declined: 'nothing was erased',
-  });
+  return `erases all data of ${who}, which cannot be undone`;
 }

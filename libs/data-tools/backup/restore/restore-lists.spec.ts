@@ -17,7 +17,7 @@ const textOf = (ms: number): string => new Date(ms).toISOString();
 async function run(cluster: WireCluster, ...args: string[]): Promise<string[]> {
   const { code, lines, errors } = await triptych(args, cluster.environment);
   if (code !== 0) throw new Error(errors.join('\n'));
-  return [...errors, ...lines];
+  return [...errors.filter((line) => !/^(Target:|This command) /.test(line)), ...lines];
 }
 const restore = (cluster: WireCluster, ...args: string[]): Promise<string[]> =>
   run(cluster, 'restore', '--from', cluster.in('backup'), ...args);
