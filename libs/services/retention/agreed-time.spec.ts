@@ -34,6 +34,7 @@ function timeOf(hosts: [string, number | null][], ownHours = 0) {
 describe('[F39] the agreed time', () => {
   it.each<[string, string, number, unknown[]]>([
     ['gives each zone one vote', 'a1 a1 a1 b0 c0', 1, [0, 0, true]],
+    ['waits for the majority within a zone', 'a1 b1 c0 a0 b0 c0 a0 b0 c0', 1, [0, 0, true]],
     ['counts hosts in a single zone', 'a1 a0 a0', 1, [0, 0, true]],
     ['trusts a single host', 'a1', 0, [1, 1, true]],
     ['takes the median if no two zones agree', 'a1 b0 c-1', 1, [0, 0, true]],

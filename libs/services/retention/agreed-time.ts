@@ -91,6 +91,9 @@ export class AgreedTime {
     const replies = voters.map((): Offset[] => []);
     const errors: unknown[] = [];
     const votes = (): Offset[] => replies.flatMap((offsets) => (offsets.length === 0 ? [] : middleOf(offsets)[0]));
+    // The first host of a zone to respond may be the one whose clock is wrong.
+    const isSettled = (offsets: readonly Offset[], voter: number): boolean =>
+      offsets.length > voters[voter]!.filter(({ isUp }) => isUp).length / 2 && allAgree(offsets);
     const finish = (): void => {
       done$.next(null);
       done$.complete();
@@ -104,8 +107,8 @@ export class AgreedTime {
       .pipe(takeUntil(pause(clock, TIMEOUT_MS)))
       .subscribe({
         next: () => {
-          const cast = votes();
-          if (cast.length <= voters.length / 2 || !cast.every((vote) => cast.every((other) => agree(vote, other)))) return;
+          const cast = replies.filter(isSettled).map((offsets) => middleOf(offsets)[0]);
+          if (cast.length <= voters.length / 2 || !allAgree(cast)) return;
           this.#count(cast, voters.length);
           finish();
         },
@@ -169,6 +172,7 @@ const spanOf = (a: Offset, b: Offset): Offset => ({
 });
 const nearest = (offsetMs: number, { leastMs, mostMs }: Offset): number => Math.min(Math.max(offsetMs, leastMs), mostMs);
 const agree = (a: Offset, b: Offset): boolean => Math.max(a.leastMs - b.mostMs, b.leastMs - a.mostMs) <= CLOSE_MS;
+const allAgree = (offsets: readonly Offset[]): boolean => offsets.every((a) => offsets.every((b) => agree(a, b)));
 
 const timeUnknown = (): TriptychError =>
   new TriptychError('STORE_QUORUM_UNAVAILABLE', 'a list with limits needs the time, but no store node responds', {

@@ -127,7 +127,8 @@ export class DeclaredList implements LimitSource {
   isReadOnly: boolean;
   readonly #id: string;
   #known: KnownLimits | null = null;
-  #hasRecord = false;
+  /** The list's part of the last record that could be read. */
+  #recorded: readonly ListLimits[] = [];
   /** Whether the limits have been recorded at least once, or cannot be. */
   #isSettled: boolean;
   #hasFailed = false;
@@ -190,6 +191,7 @@ export class DeclaredList implements LimitSource {
 
   #apply(copy: RecordCopy): Observable<unknown> {
     const recorded = copy.lists?.get(this.#id) ?? [];
+    if (recorded.length > 0) this.#recorded = recorded;
     if (recorded.length > 0 && (copy.isOnQuorum || this.#known === null)) this.#adopt(recorded, copy);
     if (!copy.isOnQuorum) throw unconfirmed();
     const { limits } = this.declaration;
@@ -200,9 +202,8 @@ export class DeclaredList implements LimitSource {
     return this.isReadOnly || (isRenewed && isPublished) ? of(null) : this.#renew();
   }
 
-  #adopt(all: readonly ListLimits[], { lists, isOnQuorum, isCurrent }: RecordCopy): void {
+  #adopt(all: readonly ListLimits[], { isOnQuorum, isCurrent }: RecordCopy): void {
     const own = this.isReadOnly && all.length > 0 ? [] : [this.declaration.limits];
-    this.#hasRecord ||= lists !== null;
     this.#known = { all: distinct([...all, ...own]), mayDelete: isOnQuorum && !this.isReadOnly ? isCurrent : NEVER_DELETE };
   }
 
@@ -215,18 +216,23 @@ export class DeclaredList implements LimitSource {
         map((reply) => reply?.items.filter((one) => one !== null) ?? []),
       );
     const isCurrent = recordIsCurrent(process.clock);
-    return forkJoin([
-      lookUp(owner === 'group' ? SHARED_LIST_REGISTRY : LIST_REGISTRY, `${table}.${name}`),
-      lookUp(LIST_DECLARATIONS, `${this.#id}.${declaration.name}`),
-    ]).pipe(
+    // The list's table rejects reads while a restore is pending, which may still register the list.
+    const restored$ = this.#isSettled ? of([]) : lookUp(declaration.key, 'any');
+    return restored$.pipe(
+      concatMap(() =>
+        forkJoin([
+          lookUp(owner === 'group' ? SHARED_LIST_REGISTRY : LIST_REGISTRY, `${table}.${name}`),
+          lookUp(LIST_DECLARATIONS, `${this.#id}.${declaration.name}`),
+        ]),
+      ),
       concatMap(([registered, declarations]) =>
         process.read().pipe(
           concatMap((copy) => {
+            if (!copy.isOnQuorum) throw unconfirmed();
             // A node of 0.4.0 can still deny the read after another has allowed it.
-            if (!copy.isOnQuorum || (copy.lists === null && this.#hasRecord)) throw unconfirmed();
-            const recorded = copy.lists?.get(this.#id) ?? [];
+            const recorded = copy.lists === null ? this.#recorded : (copy.lists.get(this.#id) ?? []);
             const isNew = recorded.length + registered.length + declarations.length === 0;
-            const leased = isNew ? [] : leasedLimits(declarations, recorded.length > 0, process.clock.wallMs());
+            const leased = isNew ? [] : leasedLimits(declarations, copy.lists === null ? [] : recorded, process.clock.wallMs());
             return this.#record(copy, recorded, [...recorded, ...leased]).pipe(
               tap(() => this.#adopt([...recorded, ...leased], { ...copy, isCurrent })),
             );
@@ -243,9 +249,12 @@ export class DeclaredList implements LimitSource {
     const all = [...earlier, limits];
     const written =
       copy.lists === null ? [] : distinct([...missingIn(recorded, all), ...(isOverruled(limits, all) ? [limits] : [])]);
-    const recorded$ = recordLimits(store, this.#id, written, context).pipe(
+    const recorded$ = unlessDenied(recordLimits(store, this.#id, written, context)).pipe(
       tap(() => written.length > 0 && this.process.forget()),
-      concatMap(() => publish!(leaseOf(all, clock.wallMs()), context)),
+      // Without `isInForce`, others add the lease to the record.
+      concatMap((reply) =>
+        publish!({ ...leaseOf(all, clock.wallMs()), isInForce: copy.lists !== null && reply !== null }, context),
+      ),
     );
     return unlessDenied(recorded$).pipe(
       tap((reply) => {

@@ -3,7 +3,7 @@
  * and its sweep applies the last lease. An upgrade starts from these leases, and keeps publishing them for that sweep.
  */
 import type { Item } from '@app/contracts';
-import { limitsProblem, type ListLimits, widest } from './limits.js';
+import { covers, limitsProblem, type ListLimits, widest } from './limits.js';
 
 export interface Lease extends ListLimits {
   /** In ms since 1970. */
@@ -50,11 +50,15 @@ export function limitsOfDeclaration(declaration: Pick<Item, 'value'>): ListLimit
  * Returns the limits that the leases of a registered list add to its record. For a list without a record, these are the limits in force.
  * @param declarations one for each name that the list has had
  */
-export function leasedLimits(declarations: readonly Item[], hasRecord: boolean, nowMs: number): ListLimits[] {
+export function leasedLimits(declarations: readonly Item[], recorded: readonly ListLimits[], nowMs: number): ListLimits[] {
   const isRunning = ({ writtenAtMs }: Item): boolean => Math.abs(nowMs - writtenAtMs) < LEASE_MS;
-  if (hasRecord) return declarations.filter((one) => isRunning(one) && !leaseIn(one).isInForce).map(limitsOfDeclaration);
   const lastMs = Math.max(...declarations.map(({ writtenAtMs }) => writtenAtMs));
   const last = declarations.filter(({ writtenAtMs }) => lastMs - writtenAtMs < LEASE_MS);
+  // The last lease can be newer than the record after a rollback.
+  const isLooser = (one: Item): boolean =>
+    last.includes(one) && !recorded.some((limits) => covers(limits, limitsOfDeclaration(one)));
+  if (recorded.length > 0)
+    return declarations.filter((one) => !leaseIn(one).isInForce && (isRunning(one) || isLooser(one))).map(limitsOfDeclaration);
   const hasLapsed = (one: Item): boolean => {
     const { renewedAtMs = NaN, sinceMs = NaN, isInForce } = leaseIn(one);
     const followsOlder = declarations.some((other) => leaseIn(other).followsOlder);

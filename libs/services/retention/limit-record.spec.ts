@@ -1,5 +1,5 @@
 /** Processes with different declarations, and the sweep, over one store in memory. */
-import { type Observable, throwError } from 'rxjs';
+import { defer, NEVER, type Observable, of, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { LIST_DECLARATIONS, LIST_LIMITS, type RowKey, serviceContext, TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
@@ -277,6 +277,18 @@ describe('[F41] the sweep of an upgraded host', () => {
     expect(stored.items()).toEqual([]);
   });
 
+  it('follows a limit that was loosened after a rollback, even if its application has stopped', () => {
+    const { start, publishAsBefore, stored, clock, sweep } = cluster();
+    start(HOUR).stop();
+    clock.advance(HOUR_MS);
+    publishAsBefore(DAY);
+    stored.added('tea');
+    clock.advance(2 * HOUR_MS);
+    sweep();
+    clock.advance(10 * MINUTE_MS);
+    expect(stored.items()).toEqual(['tea']);
+  });
+
   it('follows a looser limit of 0.4.0 until the command', () => {
     const { start, publishAsBefore, sweep, clock, tighten } = cluster();
     const app = start(HOUR);
@@ -290,4 +302,58 @@ describe('[F41] the sweep of an upgraded host', () => {
     clock.advance(5 * MINUTE_MS);
     expect([app.items(), app.isWaiting()]).toEqual([[], false]);
   });
+});
+
+it.each<[string, (method: string, count: number) => boolean]>([
+  ['for a while, and then only its writes', (method, count) => count < 4 || (count < 8 && method === 'write')],
+  ['from the second read on', (_, count) => count > 0],
+  ['after a rollback', (_, count) => count > 9],
+])('[F41] a process keeps evicting if store nodes of 0.4.0 deny it the record %s', (_, isDenied) => {
+  for (const isRecorded of [false, true]) {
+    const { start, publishAsBefore, stored, clock } = cluster();
+    publishAsBefore({ keepNewest: 1 });
+    if (isRecorded) start({ keepNewest: 1 }).stop();
+    let count = 0;
+    const app = start(
+      { keepNewest: 1 },
+      { fault: (method, { row }) => row === LIST_LIMITS.row && isDenied(method, count++) && DENIED },
+    );
+    clock.advance(HOUR_MS);
+    app.added('a', 'b');
+    expect([app.items(), stored.items()]).toEqual([['b'], ['b']]);
+  }
+});
+
+it('[F41] a list is not new while a restore may still bring it back', () => {
+  const { start, stored, clock, memory } = cluster();
+  let isPending = true;
+  const app = start({ keepNewest: 1 }, { fault: (_, { table }) => isPending && table === KEY.table && DOWN });
+  registryOf(memory).register(KEY, context).subscribe();
+  stored.added('a', 'b', 'c');
+  isPending = false;
+  clock.advance(MINUTE_MS);
+  expect([app.items(), app.isWaiting()]).toEqual([['a', 'b', 'c'], true]);
+});
+
+it('[F40] an expired item that can only be hidden is absent for a move', () => {
+  const { start, stored, clock } = cluster();
+  let isDown = false;
+  const app = start(HOUR, { fault: (_, { row }) => isDown && row === LIST_LIMITS.row && DOWN });
+  app.added('a');
+  isDown = true;
+  clock.advance(2 * HOUR_MS);
+  expect(app.failure(app.write('a', { kind: 'move', placement: 'first' })).code).toBe('ITEM_NOT_FOUND');
+  expect(stored.items()).toEqual(['a']);
+});
+
+it('[F39] an item is only hidden while one zone of two tells the time', () => {
+  const { start, stored, clock, memory } = cluster();
+  vi.spyOn(memory.retention, 'clocks').mockReturnValue([
+    { zone: 'a', isUp: true, wallMs$: defer(() => of(clock.wallMs())) },
+    { zone: 'b', isUp: false, wallMs$: NEVER },
+  ]);
+  const app = start(HOUR);
+  app.added('a');
+  clock.advance(2 * HOUR_MS);
+  expect([app.items(), stored.items()]).toEqual([[], ['a']]);
 });

@@ -54,7 +54,7 @@ export function limitsIn(record: readonly Item[], declarations: readonly Item[],
   const all = new Map(recordedIn(record));
   for (const [list, items] of Map.groupBy(declarations, listOfItem)) {
     const recorded = all.get(list) ?? [];
-    all.set(list, distinct([...recorded, ...leasedLimits(items, recorded.length > 0, nowMs)]));
+    all.set(list, distinct([...recorded, ...leasedLimits(items, recorded, nowMs)]));
   }
   return all;
 }

@@ -127,6 +127,8 @@ function storeWithin(store: LimitedStore, source: LimitSource, clock: Clock): (l
     const required$ = trimmed$.pipe(
       map((reply) => {
         if (reply.failure !== undefined) throw reply.failure;
+        if (reply.isOnlyHidden && 'operation' in request && reply.excess.some(({ item }) => needsItem(request, item)))
+          throw new TriptychError('ITEM_NOT_FOUND', 'the item is beyond the limits of its list');
         return seenAfter(reply);
       }),
     );
@@ -225,6 +227,10 @@ function storeWithin(store: LimitedStore, source: LimitSource, clock: Clock): (l
 /** The read behind a write at SESSION needs a quorum, and reads have no level ANY. */
 const readLevelOf = (level: ConsistencyLevel | undefined): ConsistencyLevel | undefined =>
   level === 'SESSION' ? 'QUORUM' : level === 'ANY' ? 'ONE' : level;
+
+/** Whether a first attempt fails unless the list has this item. */
+const needsItem = ({ item, operation, pending }: WriteRequest, name: string): boolean =>
+  item === name && !pending && (operation.kind === 'move' || (operation.kind === 'update' && operation.defaults === undefined));
 
 function itemsOf({ item, operation }: WriteRequest): string[] {
   const placement = operation.kind === 'remove' ? undefined : operation.placement;

@@ -29,6 +29,8 @@ export interface Trimmed extends RowReply {
   /** The items within the limits, in list order. */
   readonly kept: readonly Item[];
   readonly excess: readonly Item[];
+  /** Set if the excess stays in the row, because it is not sure. */
+  readonly isOnlyHidden?: true;
   /** Set if the eviction failed. */
   readonly failure?: unknown;
 }
@@ -82,7 +84,8 @@ export function trim(
     };
     const hasLostState = replies.slice(1).some((reply) => reply.achieved.tokenAhead);
     const isSure = weak === undefined && !hasLostState && now.isConfirmed && limits.mayDelete();
-    if (trimmed.excess.length === 0 || !isSure) return of(trimmed);
+    if (trimmed.excess.length === 0) return of(trimmed);
+    if (!isSure) return of({ ...trimmed, isOnlyHidden: true });
     // The caller needs time to finish, even if the eviction hangs.
     const until = { ...context, deadlineMs: (clock.monotonicMs() + context.deadlineMs) / 2 };
     return retention.evict({ table, row, items: trimmed.excess, seen: replies[0]!.seen }, until).pipe(

@@ -144,7 +144,7 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     file: 'libs/services/retention/trim.ts',
     find: 'now.isConfirmed && ',
     replace: '',
-    foundBy: CLUSTER_SPEC,
+    foundBy: RECORD_SPEC,
   },
   {
     name: 'limits-canary-tightens',
