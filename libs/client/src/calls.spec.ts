@@ -16,7 +16,9 @@ const gatewaysOf = ({ sent }: ScriptedGateways) => sent.map(({ gateway }) => gat
 
 describe('a call', () => {
   it('sends the name of the device, and stays with a gateway that is well', async () => {
-    const gateways = new ScriptedGateways(() => answer(200, FAVORITE), { device: 'TV' });
+    const gateways = new ScriptedGateways(({ method }) => (method === 'PUT' ? answer(200, FAVORITE) : answer(204, '')), {
+      device: 'TV',
+    });
     expect(await gateways.settle(gateways.client.favorites.add('heat-1995'))).toEqual(FAVORITE);
     await gateways.settle(gateways.client.favorites.remove('heat-1995'));
     expect(gateways.sent).toMatchObject([
@@ -75,8 +77,8 @@ describe('a call', () => {
       (at: ScriptedGateways): Promise<unknown> => at.client.favorites.list(),
       (at: ScriptedGateways) => at.client.favorites.add('heat-1995'),
     ]) {
-      const gateways = new ScriptedGateways(() => answer(200, PAGE, {}, 1_800));
-      expect(await gateways.settle(call(gateways))).toEqual(PAGE);
+      const gateways = new ScriptedGateways(() => answer(200, {}, {}, 1_800));
+      await expect(gateways.settle(call(gateways))).resolves.toBeDefined();
     }
   });
 

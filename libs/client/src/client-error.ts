@@ -7,7 +7,7 @@ export type ClientErrorCode =
   | ErrorCode
   /** No gateway responded before the deadline. */
   | 'UNREACHABLE'
-  /** The response is not a gateway's, for example because of a wrong URL, a captive portal or an interceptor that renames fields. */
+  /** The response is not the call's result, for example because of a wrong URL, a captive portal or an interceptor that renames fields. */
   | 'NOT_A_GATEWAY'
   /** The call was aborted by its signal or by `close()`. The error's name is `AbortError`. */
   | 'ABORTED'

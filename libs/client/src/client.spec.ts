@@ -38,7 +38,7 @@ describe('the client agrees with the API about', () => {
 
 describe('each call', () => {
   it('has its route', async () => {
-    const gateways = new ScriptedGateways(() => answer(200, { items: [] }));
+    const gateways = new ScriptedGateways(() => answer(200));
     const { favorites, bookmarks, ratings, films, ...client } = gateways.client;
     const calls: [() => Promise<unknown>, string, object?][] = [
       [() => favorites.add('f', { position: { before: 'g' } }), 'PUT /v1/users/ann/favorites/f', { position: { before: 'g' } }],
@@ -125,10 +125,17 @@ describe('each call', () => {
 });
 
 it('asks for many films in URLs of a usual length, and for none without a request', async () => {
-  const gateways = new ScriptedGateways(({ path }) => answer(200, { items: decodeURIComponent(path).split('=')[1]!.split(',') }));
+  const gateways = new ScriptedGateways(({ path }) =>
+    answer(200, {
+      items: decodeURIComponent(path)
+        .split('=')[1]!
+        .split(',')
+        .map((id) => ({ id })),
+    }),
+  );
   const { films } = gateways.client;
   const ids = Array.from({ length: 120 }, (_, at) => `film-${at}`);
-  expect(await gateways.settle(films.getMany(ids))).toEqual(ids);
+  expect(await gateways.settle(films.getMany(ids))).toEqual(ids.map((id) => ({ id })));
   expect(gateways.sent).toHaveLength(3);
   expect([await gateways.settle(films.getMany([])), await gateways.settle(films.search('')), gateways.sent.length]).toEqual([
     [],

@@ -141,8 +141,7 @@ export function fly(
   const flight: Flight = { asked, machine: call, leave };
   tickets.forEach((ticket) => (ticket.flight = flight));
 
-  const request = `${method} ${path}`;
-  const tell = board.begin(request);
+  const tell = board.begin(`${method} ${path}`);
   const report = (type: Activity['type'], attempt: Attempt, result?: HttpResult, verdict?: Verdict): void =>
     tell(type, call.attempts.indexOf(attempt) + 1, attempt, result, verdict);
   const failed = (mayBeDelivered: boolean): void => {
@@ -204,8 +203,7 @@ export function fly(
       if (call.attempts.length === 0) return;
       isEnded = true;
       if (!answer && (!failure || failure.verdict.next !== 'stop')) board.failed();
-      // Only `client.request` sets `redirect`.
-      const outcome = outcomeOf(call, request, HINT, !redirect);
+      const outcome = outcomeOf(call, asked, HINT);
       isGarbled = !!answer && !!outcome.code;
       ended(outcome);
     },

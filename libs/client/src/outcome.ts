@@ -2,7 +2,7 @@
 import type { FavoriteResult } from './api-types.js';
 import type { ClientErrorCode } from './client-error.js';
 import { idOf, type Listed, type WithId } from './core/followed-list.js';
-import { type Call, payloadOf } from './core/index.js';
+import { type Call, type HttpRequest, payloadOf } from './core/index.js';
 
 export type Outcome =
   /** `value` is undefined for a response without a body. */
@@ -14,17 +14,26 @@ export type Outcome =
       readonly details?: Readonly<Record<string, unknown>>;
     };
 
-/**
- * @param request for example `GET /v1/films`
- * @param hint appended to the message if no gateway responded
- * @param isBuiltIn whether the route is one whose response the client knows
- */
-export function outcomeOf(
-  { answer, failure }: Pick<Call, 'answer' | 'failure'>,
-  request: string,
-  hint: string,
-  isBuiltIn: boolean,
-): Outcome {
+interface SentRequest extends Pick<HttpRequest, 'method' | 'path' | 'redirect'> {
+  readonly body?: unknown;
+  readonly isBatch?: boolean;
+}
+
+/** Whether a response is the result of this request. Another route of the same application can respond with any success. */
+function isResultOf({ method, path, body, isBatch }: SentRequest, status: number, payload: unknown): boolean {
+  const { results = [], removed, erasedAt } = Object(payload);
+  const { add = [], remove = [], clear } = Object(body);
+  if (method === 'DELETE') return status === 204;
+  if (!payload || method === 'GET') return !!payload;
+  if (method !== 'POST') return path.endsWith(`/${idOf(payload as Listed)}`);
+  if (!isBatch) return !!erasedAt;
+  const ids = Array.from(results, idOf);
+  return clear ? removed >= 0 : [...add, ...remove].every((item) => ids.includes(item.itemId || item));
+}
+
+/** @param hint appended to the message if no gateway responded */
+export function outcomeOf({ answer, failure }: Pick<Call, 'answer' | 'failure'>, sent: SentRequest, hint: string): Outcome {
+  const request = `${sent.method} ${sent.path}`;
   const result = answer || (failure && failure.result);
   if (!result || result.kind !== 'answer') {
     const reason = (result && result.reason) || 'timed out';
@@ -33,12 +42,12 @@ export function outcomeOf(
   const { status, headers, body } = result;
   const value = parsed(body);
   if (answer) {
-    if (isBuiltIn && value) {
+    // Only `client.request` sets `redirect`.
+    if (!sent.redirect) {
       const payload = payloadOf(value);
-      if (payload) return { code: null, value: payload };
-      // Every built-in route sends this header. The stub of a test may respond with any body.
-      if (headers['trace-id'])
-        return { code: 'NOT_A_GATEWAY', message: `an interceptor or a proxy changed the response to ${request}`, status };
+      if (isResultOf(sent, status, payload)) return { code: null, value: payload };
+      const message = `another route, an interceptor or a proxy changed the response to ${request}`;
+      return { code: 'NOT_A_GATEWAY', message, status };
     }
     // A custom route may respond with text.
     if (/^text\//.test(headers['content-type']!)) return { code: null, value: body };
@@ -55,8 +64,8 @@ export function outcomeOf(
 
 /** Returns the outcome of one add or removal, given the response to its batch. */
 export function outcomeOfItem(batch: unknown, item: string): Outcome {
-  const result = Object((Object(batch).results || []).find((each: Listed) => idOf(each) === item));
-  return result.error ? problemOf(result.error, 409) : { code: null, value: entryIn(result) };
+  const result = (batch as BatchResponse).results.find((each) => idOf(each) === item)!;
+  return result.error ? problemOf(result.error as Parameters<typeof problemOf>[0], 409) : { code: null, value: entryIn(result) };
 }
 
 /** The result of a batch for one item of any list. */

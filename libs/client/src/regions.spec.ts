@@ -37,7 +37,7 @@ describe('a client with gateways in several regions', () => {
 
   it('takes its session and retry tokens to the other region, and returns when its own has recovered', async () => {
     let own = answer(200, PAGE, { 'session-token': 'seen' });
-    const { scripted, client, read, tried } = device((host) => (host.startsWith('eu') ? own : answer(200, PAGE)));
+    const { scripted, client, read, tried } = device((host) => (host.startsWith('eu') ? own : answer(200)));
     await read();
     own = problem(504, 'STORE_WRITE_TIMEOUT', { 'retry-token': 'same' });
     await scripted.settle(client.favorites.add('heat-1995'));

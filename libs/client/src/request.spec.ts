@@ -14,7 +14,9 @@ const failingOnce = (reply: Reply) =>
 
 describe('a request to a custom route', () => {
   it('has the session, the query, the headers and the body, and follows no redirect', async () => {
-    const gateways = new ScriptedGateways(() => answer(201, [1], { ...OURS, 'session-token': 's1' }));
+    const gateways = new ScriptedGateways(({ method }) =>
+      method === 'GET' ? answer(200, {}, { 'session-token': 's1' }) : answer(201, [1]),
+    );
     const { client } = gateways;
     await gateways.settle(client.home());
     const options = { query: { 'a b': 'c&d', none: null }, headers: { 'X-Team': 'tv' }, body: { text: 'hi' } };
@@ -185,10 +187,10 @@ it('a repeated read is conditional, and a 304 returns the earlier body with the 
   const gateways = new ScriptedGateways(({ headers }, _gateway, attempt) =>
     headers['if-none-match'] === '"1"' && attempt < 4
       ? answer(304, '', { etag: '"1"', 'session-token': `s${attempt}` })
-      : answer(200, { items: [attempt] }, { etag: `"${attempt}"` }),
+      : answer(200, { items: [], total: attempt }, { etag: `"${attempt}"` }),
   );
-  const read = async () => (await gateways.settle(gateways.client.favorites.list())).items;
-  expect([await read(), await read(), await read(), await read()]).toEqual([[1], [1], [1], [4]]);
+  const read = async () => (await gateways.settle(gateways.client.favorites.list())).total;
+  expect([await read(), await read(), await read(), await read()]).toEqual([1, 1, 1, 4]);
   expect(gateways.sent.map(({ request }) => [request.cache, request.headers])).toEqual([
     ['no-cache', {}],
     [undefined, { 'if-none-match': '"1"' }],

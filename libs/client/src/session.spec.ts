@@ -80,7 +80,7 @@ function tokensThatNameWrites(options: { readonly stored?: string } = {}) {
       const token = { 'session-token': [...known].join('.') };
       if (film === 'unsure' && method === 'PUT') return problem(504, 'STORE_WRITE_TIMEOUT', token);
       gateways.clock.after(afterMs - 1, () => void acknowledged.push(...names));
-      return answer(200, { filmId: film }, token, afterMs);
+      return answer(200, {}, token, afterMs);
     },
     {},
     options.stored === undefined ? {} : { storage: { getItem: () => options.stored!, setItem() {}, removeItem() {} } },

@@ -27,6 +27,34 @@ describe.each(STRANGERS)('a server that responds %s', (_, reply) => {
   });
 });
 
+describe.each<[string, Reply]>([
+  ['201 without a body', answer(201, '')],
+  ['200 with a text', answer(200, 'saved', { 'content-type': 'text/html' })],
+  ['200 with JSON of its own', answer(200, { ok: true })],
+  ['200 with another item', answer(200, { itemId: 'other' })],
+  ['200 with the results of other items', answer(200, { results: [{ itemId: 'other', result: 'added' }] })],
+])("an application's own route that responds %s", (_, reply) => {
+  it('fails every write, with an unknown outcome', async () => {
+    const gateways = new ScriptedGateways(() => reply);
+    const cart = gateways.client.list('cart');
+    const calls = [
+      ...['a', 'b', 'c'].map((item) => cart.add(item)),
+      cart.move('a', 'first'),
+      cart.remove('a'),
+      cart.batch({ remove: ['a'] }),
+      cart.clear(),
+      gateways.client.eraseUser(),
+    ];
+    const outcomes = await gateways.settle(Promise.allSettled(calls));
+    expect(outcomes).toMatchObject(calls.map(() => ({ reason: { code: 'NOT_A_GATEWAY', applied: 'unknown' } })));
+  });
+});
+
+it('an empty response is not the result of a read', async () => {
+  const gateways = new ScriptedGateways(() => answer(200, ''));
+  await expect(gateways.settle(gateways.client.ratings.get('a'))).rejects.toMatchObject({ code: 'NOT_A_GATEWAY' });
+});
+
 it('a login page is not an event stream', async () => {
   const gateways = new ScriptedGateways(() => 'never');
   gateways.client.favorites.follow(() => {});

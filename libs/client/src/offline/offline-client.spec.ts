@@ -3,7 +3,7 @@ import type { HttpAnswer } from '../core/index.js';
 import { Device, World } from '../testing/offline-devices.js';
 import { OURS } from '../testing/scripted-gateways.js';
 import { createOfflineClient, type OfflineClient, type QueueStorage } from './index.js';
-import { platformOfflinePorts } from './ports.js';
+import { type OfflinePorts, platformOfflinePorts } from './ports.js';
 
 const KEY = 'triptych.queue.ann';
 
@@ -127,6 +127,45 @@ describe('changes made offline', () => {
     await world.settle(erased);
     await world.advance(20_000);
     expect([list(), tv.shown, [...tv.stored.values()].join()]).toEqual(['', '', expect.not.stringMatching(/secret|stars/)]);
+  });
+
+  it.each([false, true])('survive an erasure that fails (locks: %s)', async (hasLocks) => {
+    const { world, tv, reconnect, list, told } = await offline({ hasLocks });
+    await tv.client.favorites.add('x');
+    await expect(world.settle(tv.client.eraseUser())).rejects.toMatchObject({ code: 'UNREACHABLE' });
+    await reconnect();
+    expect([list(), told()]).toEqual(['abcx', []]);
+  });
+
+  it('are not sent after an erasure whose response was lost', async () => {
+    const { world, tv, reconnect, list, told } = await offline();
+    await tv.client.favorites.add('secret');
+    await world.advance(300);
+    tv.onWrite = () => 'response-lost';
+    const erased = tv.client.eraseUser();
+    tv.setOnline(true);
+    await expect(world.settle(erased)).rejects.toMatchObject({ applied: 'unknown' });
+    await reconnect();
+    expect([list(), told()]).toEqual(['', ['erased']]);
+  });
+
+  it("to a group's list survive the user's erasure", async () => {
+    const { world, tv } = await offline();
+    await world.settle(tv.client.list('shelf', { group: 'smith' }).add('emma'));
+    await world.advance(300);
+    const erased = tv.client.eraseUser().then(() => tv.client.queue.status.changes);
+    tv.setOnline(true);
+    expect(await world.settle(erased)).toMatchObject([{ itemId: 'emma' }]);
+  });
+
+  it("stay queued while an application's own route takes their batch", async () => {
+    const { world, tv, reconnect } = await offline();
+    const respond = world.cluster.respond.bind(world.cluster);
+    world.cluster.respond = (request) =>
+      request.method === 'POST' ? { kind: 'answer', status: 201, headers: OURS, body: '' } : respond(request);
+    await Promise.all([tv.client.favorites.add('x'), tv.client.favorites.add('y')]);
+    await reconnect();
+    expect([tv.client.queue.status.changes.length, tv.acknowledged, tv.errors[0]?.code]).toEqual([2, [], 'NOT_A_GATEWAY']);
   });
 });
 
@@ -440,6 +479,41 @@ describe('the storage', () => {
     });
     for (const [at, film] of ['w', 'x', 'y', 'z'].entries()) await world.settle(windows[at % 2]!.client.favorites.add(film));
     expect(windows[1]!.client.queue.status.changes.map(({ filmId }) => filmId)).toEqual(['w', 'x', 'y', 'z']);
+  });
+
+  it("loses nothing if two windows without locks overwrite each other's write", async () => {
+    const world = new World();
+    const windows = [0, 1].map(() => ({ copy: new Map<string, string>(), pendingCount: 0, onStored() {} }));
+    // As in Chromium, a window ignores the others' writes until its own has come back from the browser process.
+    const devices = windows.map((own) => {
+      const setItem = (key: string, value: string): void => {
+        own.copy.set(key, value);
+        if (key !== KEY) return;
+        own.pendingCount++;
+        world.clock.after(20, () => {
+          own.pendingCount--;
+          for (const other of windows.filter((each) => each !== own && each.pendingCount === 0)) {
+            other.copy.set(key, value);
+            other.onStored();
+          }
+        });
+      };
+      const portsOver = (): OfflinePorts => ({
+        storage: { getItem: (key) => own.copy.get(key), setItem, removeItem() {} },
+        lock: null,
+        isLocked: () => false,
+        onStored: (_key, listener) => ((own.onStored = listener), () => {}),
+        now: () => new Date(0).toISOString(),
+      });
+      return new Device(world, { portsOver });
+    });
+    await world.advance(500);
+    for (const device of devices) device.setOnline(false);
+    await Promise.all([devices[0]!.client.favorites.add('x'), devices[1]!.client.favorites.add('y')]);
+    await world.advance(10_000);
+    for (const device of devices) device.setOnline(true);
+    await world.advance(20_000);
+    expect(world.cluster.effects.map(({ filmId }) => filmId).sort()).toEqual(['x', 'y']);
   });
 
   it('keeps the queues of different people apart', async () => {

@@ -21,7 +21,7 @@ const isOutage = ({ advice, code }: ClientError): boolean =>
 export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, options: OfflineOptions): OfflineClient {
   const { client } = parts;
   const queueParts = openOfflineQueue(parts, offline, options);
-  const { queue, loaded, copyOf, reload, erased, close } = queueParts;
+  const { queue, loaded, copyOf, reload, erase, close } = queueParts;
 
   const read: QueuedRead = async (given, remote, local = () => undefined) => {
     await Promise.all([loaded, reload()]);
@@ -95,13 +95,7 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
       const items = [...first.reverse(), ...page.items.filter(({ filmId }) => !own.has(filmId))];
       return { ...page, items: items.slice(0, given && given.limit) };
     },
-    async eraseUser(given) {
-      // A failure of the storage must not prevent the erasure.
-      await queue.discard().catch(() => {});
-      const erasure = await client.eraseUser(given);
-      await erased(erasure.erasedAt);
-      return erasure;
-    },
+    eraseUser: (given) => erase(() => client.eraseUser(given)),
     close() {
       close();
       client.close();

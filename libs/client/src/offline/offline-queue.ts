@@ -1,4 +1,5 @@
 /** Connects the stored queue, the known lists and the sender, and notifies the application. */
+import type { Erasure } from '../api-types.js';
 import type { ClientParts } from '../client.js';
 import { ClientError, mistake } from '../client-error.js';
 import { idOf } from '../core/followed-list.js';
@@ -14,7 +15,7 @@ import type { Conflict, OfflineOptions, OfflineQueue, QueueStatus } from './inte
 import { KnownLists } from './known-lists.js';
 import { type ListCopy, openListCopy } from './list-copy.js';
 import type { OfflinePorts } from './ports.js';
-import { changesToKeep, withEach, withEntry, withoutConflict } from './queue-edits.js';
+import { changesToKeep, withEach, withEndings, withEntry, withoutConflict } from './queue-edits.js';
 import { type AnyConflict, EMPTY } from './queue-state.js';
 import { openQueueStore } from './queue-store.js';
 import type { RunEnvironment } from './send-run.js';
@@ -45,8 +46,8 @@ export interface QueueParts {
   readonly reload: () => Promise<unknown>;
   /** Calls `listener` whenever the queue or the known list may have changed. */
   readonly onChange: (listener: () => void) => Cancel;
-  /** Records this device's own erasure, so that later changes do not conflict with it. */
-  readonly erased: (erasedAt: string) => Promise<void>;
+  /** Sends nothing while `erasure` runs. Only if it succeeds, deletes the user's earlier changes and the stored lists. */
+  readonly erase: (erasure: () => Promise<Erasure>) => Promise<Erasure>;
   readonly close: () => void;
 }
 
@@ -132,6 +133,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       tellConflicts();
     },
     newId,
+    monotonicMs: () => clock.monotonicMs(),
     pause: (durationMs) => new Promise((resolve) => clock.after(durationMs, resolve)),
     makeRoom: () => deleteCopies((known) => known.unsave()),
     report,
@@ -317,14 +319,29 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     ...{ queue, copyOf, loaded, enqueue, reload, onChange },
     isLoaded: () => isLoaded,
     changes: () => store.state.changes,
-    async erased(erasedAt) {
-      await deleteCopies((known, list) => {
+    erase: (erasure) =>
+      sender.whilePaused(async () => {
+        const earlier = new Set(store.state.changes.map(({ id }) => id));
+        const result = await erasure();
         // Erasing a user does not change the lists of their groups.
-        if (!splitKey(list)[1] && known.followed && known.followed.items.length > 0) known.sawList({ items: [], version: null });
-        return known.clear();
-      }).catch(() => {});
-      await store.record((state) => ({ ...state, erasedAt }));
-    },
+        const isOwn = (list: string): boolean => !splitKey(list)[1];
+        await store.record((state) => ({
+          ...withEndings(
+            state,
+            state.changes.filter(({ id, list }) => earlier.has(id) && isOwn(list)).map((entry) => ({ entry })),
+          ),
+          conflicts: state.conflicts.filter(({ change }) => !isOwn(change.list)),
+          // Later changes must not conflict with this device's own erasure.
+          erasedAt: result.erasedAt,
+        }));
+        await deleteCopies((known, list) => {
+          if (isOwn(list) && known.followed && known.followed.items.length > 0) known.sawList({ items: [], version: null });
+          return known.clear();
+        })
+          .then(() => offline.storage.removeItem(`${key}.damaged`))
+          .catch(() => {});
+        return result;
+      }),
     close() {
       void eachCopy((known) => known.save());
       closing.abort();

@@ -26,6 +26,8 @@ export interface AnyConflict extends Omit<Conflict, 'change' | 'theirs'> {
 export interface QueueState {
   /** Identifies the write that stored this state. Empty if no revision has been stored. */
   readonly revision: string;
+  /** The last revision of each window that this state includes. Absent if an earlier release, or a window with locks, wrote it. */
+  readonly lineage?: readonly string[] | undefined;
   readonly changes: readonly Entry[];
   readonly conflicts: readonly AnyConflict[];
   readonly resumable: Resumable | null;
@@ -71,6 +73,7 @@ export function readQueue(text: string | null | undefined): { readonly state: Qu
   return {
     state: {
       revision: typeof stored.revision === 'string' ? stored.revision : '',
+      lineage: Array.isArray(stored.lineage) ? stored.lineage : undefined,
       changes: changes.map((entry) => ({ onlineMs: Date.parse(stored.erasedAt) || 0, ...entry })),
       conflicts,
       resumable: canResume ? stored.resumable : null,

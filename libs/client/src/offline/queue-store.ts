@@ -6,6 +6,9 @@
  * sees the previous holder's write. After a window overwrites a revision of the queue, it therefore holds a second lock,
  * named after the old revision, for a few seconds. If another window reads a revision whose lock is held, that window's copy is
  * stale, so it reads again.
+ *
+ * Without locks, two windows can overwrite the same revision, and one of the writes is lost. Each state therefore names the last
+ * revision of each window that it includes. A window that misses a recent write of its own applies those edits again.
  */
 import { ClientError } from '../client-error.js';
 import type { OfflinePorts } from './ports.js';
@@ -14,6 +17,7 @@ import { EMPTY, type QueueState, readQueue, textOf } from './queue-state.js';
 /** How long a write may take to become visible in the other windows. */
 const PROPAGATION_MS = 5_000;
 const READ_AGAIN_MS = 5;
+const WINDOWS_MAX = 20;
 
 export type Edit = (state: QueueState) => QueueState;
 
@@ -31,8 +35,9 @@ export interface QueueStore {
 
 export interface QueueStoreHooks {
   changed(): void;
-  /** Returns an id that no window has used before. */
+  /** Returns an id that no window has used before, as `WINDOW.NUMBER`. */
   newId(): string;
+  monotonicMs(): number;
   pause(durationMs: number): Promise<void>;
   /** Frees some storage, if possible. */
   makeRoom(): Promise<unknown>;
@@ -45,6 +50,14 @@ interface Unsaved {
   readonly settle: (error: ClientError | null) => void;
 }
 
+interface Written {
+  readonly revision: string;
+  readonly edits: readonly Unsaved[];
+  readonly atMs: number;
+}
+
+const windowOf = (revision: string): string => revision.replace(/\.\d+$/, '');
+
 export function openQueueStore(ports: OfflinePorts, key: string, hooks: QueueStoreHooks): QueueStore {
   const { storage, isLocked } = ports;
   let stored = EMPTY;
@@ -52,6 +65,8 @@ export function openQueueStore(ports: OfflinePorts, key: string, hooks: QueueSto
   let unsaved: Unsaved[] = [];
   let isSaving = false;
   let isDue = false;
+  /** This window's writes without a lock, oldest first. */
+  let written: Written[] = [];
 
   const applied = (edits: readonly Unsaved[]): QueueState => edits.reduce((before, { edit }) => edit(before), stored);
 
@@ -69,15 +84,20 @@ export function openQueueStore(ports: OfflinePorts, key: string, hooks: QueueSto
     if (await isLocked(replaced)) return;
     take(edits);
     stored = read.state;
-    const result = applied(edits);
+    const { lineage } = stored;
+    written = written.filter(({ atMs }) => lineage && hooks.monotonicMs() - atMs < PROPAGATION_MS);
+    const overwritten = written.slice(written.findIndex(({ revision }) => lineage!.includes(revision)) + 1);
+    const result = applied(([] as Unsaved[]).concat(...overwritten.map((each) => each.edits), edits));
     if (result === stored && !read.isDamaged) return;
-    const edited = { ...result, revision: hooks.newId() };
+    const { lock } = ports;
+    const revision = hooks.newId();
+    const others = (lineage || []).filter((each) => windowOf(each) !== windowOf(revision));
+    const edited = { ...result, revision, lineage: lock ? undefined : [...others, revision].slice(-WINDOWS_MAX) };
     const put = async (at: string, value: string): Promise<unknown> => storage.setItem(at, value);
     await put(key, textOf(edited)).catch(() => hooks.makeRoom().then(() => put(key, textOf(edited))));
     stored = edited;
-    const { lock } = ports;
-    if (lock)
-      await new Promise<void>((isHeld) => void lock(replaced, () => (isHeld(), hooks.pause(PROPAGATION_MS))).catch(isHeld));
+    if (!lock) written.push({ revision, edits, atMs: hooks.monotonicMs() });
+    else await new Promise<void>((isHeld) => void lock(replaced, () => (isHeld(), hooks.pause(PROPAGATION_MS))).catch(isHeld));
     if (!read.isDamaged) return;
     await put(`${key}.damaged`, String(text)).catch(() => {});
     hooks.report(new ClientError('STORAGE_FAILED', `the stored queue was damaged, and changes may be lost: see ${key}.damaged`));

@@ -29,12 +29,15 @@ export interface Sender {
   send(): Promise<void>;
   /** Resolves when no run is in progress. */
   idle(): Promise<void>;
+  /** Interrupts the current run, and runs a task while no window sends. The remaining changes are then delayed. */
+  whilePaused<Result>(task: () => Promise<Result>): Promise<Result>;
 }
 
 export function makeSender(environment: SenderEnvironment): Sender {
   const { parts, store, key, window, offline, madeMs, signal, ended } = environment;
   const { clock } = parts.ports;
   let current: Promise<void> | null = null;
+  let paused: Promise<unknown> | null = null;
   let failures = 0;
   let steps = 0;
   let cancelTimer: Cancel = () => {};
@@ -46,7 +49,7 @@ export function makeSender(environment: SenderEnvironment): Sender {
   const step = async (edit: Edit): Promise<void> => {
     const sender = [window, ++steps] as const;
     await store.record((state) => (isOurs(state) ? { ...edit(state), sender } : edit(state)));
-    if (signal.aborted || !isOurs()) throw stopped();
+    if (signal.aborted || paused || !isOurs()) throw stopped();
   };
 
   /** Waits until no other window is sending. */
@@ -68,7 +71,7 @@ export function makeSender(environment: SenderEnvironment): Sender {
     }
   };
 
-  const run = async (): Promise<void> => {
+  const asSender = async <Result>(task: () => Promise<Result>): Promise<Result> => {
     const beat = (): void => {
       cancelTimer = clock.after(HEARTBEAT_MS, () => {
         beat();
@@ -78,17 +81,23 @@ export function makeSender(environment: SenderEnvironment): Sender {
     try {
       await claim();
       if (!offline.lock) beat();
-      if (isOurs()) await new SendRun({ ...environment, state: () => store.state, step }).run();
+      return await task();
     } finally {
       cancelTimer();
       await store.record((state) => (isOurs(state) ? { ...state, sender: null } : state));
     }
   };
 
+  const exclusively = <Result>(task: () => Promise<Result>): Promise<Result> =>
+    offline.lock ? offline.lock(`${key}.sender`, () => asSender(task)) : asSender(task);
+  const run = async (): Promise<void> => {
+    if (isOurs()) await new SendRun({ ...environment, state: () => store.state, step }).run();
+  };
+
   const sendAll = async (): Promise<void> => {
     cancelTimer();
     try {
-      do await (offline.lock ? offline.lock(`${key}.sender`, run) : run());
+      do await exclusively(run);
       while (store.state.changes.length > 0);
     } catch (error) {
       current = null;
@@ -103,13 +112,29 @@ export function makeSender(environment: SenderEnvironment): Sender {
     madeMs.clear();
     ended(null);
   };
-  const send = (): Promise<void> => (signal.aborted ? Promise.reject(stopped()) : (current = current || sendAll()));
+  const send = (): Promise<void> =>
+    signal.aborted ? Promise.reject(stopped()) : paused ? paused.then(send) : (current = current || sendAll());
+  const idle: Sender['idle'] = async () => void (current && (await current.catch(() => {})));
 
   return {
     get isDelayed() {
       return failures > 0;
     },
     send,
-    idle: async () => void (current && (await current.catch(() => {}))),
+    idle,
+    whilePaused(task) {
+      const result = (paused || idle()).then(() => {
+        cancelTimer();
+        madeMs.clear();
+        return exclusively(task);
+      });
+      const resume = (): void => {
+        if (paused !== pause) return;
+        paused = null;
+        send().catch(() => {});
+      };
+      const pause: Promise<void> = (paused = result.then(resume, resume));
+      return result;
+    },
   };
 }

@@ -2,6 +2,7 @@
 import { SimClock } from '@app/time';
 import { clientOver } from '../client.js';
 import type { Cancel, HttpRequest, HttpResult } from '../core/index.js';
+import { isGateway } from '../core/verdict.js';
 import type { Client, ClientOptions } from '../interfaces.js';
 import { BROWSER_CALLS_MAX } from '../platform-ports.js';
 import type { ClientPorts, StreamHandlers } from '../ports.js';
@@ -88,7 +89,8 @@ export class ScriptedGateways {
     const sent: Sent = { gateway, request, atMs: this.clock.monotonicMs(), isCancelled: false };
     this.sent.push(sent);
     const reply = this.reply(request, gateway, this.sent.length);
-    const cancel = reply === 'never' ? (): void => {} : this.clock.after(reply.afterMs, () => done(reply.result));
+    const cancel =
+      reply === 'never' ? (): void => {} : this.clock.after(reply.afterMs, () => done(completed(reply.result, request)));
     return () => {
       sent.isCancelled = true;
       cancel();
@@ -100,6 +102,18 @@ export class ScriptedGateways {
     this.streams.push(stream);
     return () => void (stream.isCancelled = true);
   }
+}
+
+/** Turns a gateway's 200 with the body `{}` into the least result that the request can have. */
+function completed(result: HttpResult, { method, path, body = '{}', redirect }: HttpRequest): HttpResult {
+  if (result.kind !== 'answer' || result.status !== 200 || result.body !== '{}' || !isGateway(result.headers) || redirect)
+    return result;
+  if (method === 'DELETE') return { ...result, status: 204, body: '' };
+  const { add = [], remove = [] } = JSON.parse(body);
+  const results = [...add, ...remove].map((item) => ({ filmId: item.itemId ?? item, result: 'absent' }));
+  const posted = path.endsWith('/erase') ? { erasedAt: new Date(0) } : { results, removed: 0 };
+  const entry = { filmId: path.split('?')[0]!.split('/').pop() };
+  return { ...result, body: JSON.stringify(method === 'GET' ? { items: [] } : method === 'POST' ? posted : entry) };
 }
 
 /** Chained promises need several microtask turns to settle. */

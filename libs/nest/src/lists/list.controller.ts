@@ -233,11 +233,6 @@ function addRoute({ prototype }: Type, { name, http, inputs, options }: Route, r
   applyDecorators(described, http)(prototype, name, Object.getOwnPropertyDescriptor(prototype, name));
 }
 
-/** Undoes `addRoute`. Call it before the application is initialized. */
-export function removeRoute({ prototype }: Type, name: RouteName): void {
-  delete prototype[name];
-}
-
 /**
  * A query or a body without a schema is not read. The pipes are explicit, because an existing application has no global pipe for schemas,
  * and Nest 11 has no `schema` option.

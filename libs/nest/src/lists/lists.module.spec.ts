@@ -1,4 +1,15 @@
-import { Controller, Module, type ModuleMetadata, Post } from '@nestjs/common';
+import {
+  All,
+  Controller,
+  type ControllerOptions,
+  Delete,
+  Module,
+  type ModuleMetadata,
+  Post,
+  Put,
+  type Type,
+} from '@nestjs/common';
+import { RouterModule } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
 import { firstValueFrom, map, throwError } from 'rxjs';
 import supertest from 'supertest';
@@ -225,20 +236,40 @@ describe('the routes of a list', () => {
   });
 });
 
-it("an application's own POST route replaces the batch route of a list", async () => {
-  @Controller('v1/users/:userId')
-  class OwnController {
-    @Post('/notes/')
-    create(): string {
-      return 'mine';
+describe("an application's own route", () => {
+  const moduleWith = (route: MethodDecorator, options: ControllerOptions = { path: 'v1/users' }): Type => {
+    @Controller(options)
+    class OwnController {
+      @route
+      write(): string {
+        return 'mine';
+      }
     }
-  }
-  @Module({ controllers: [OwnController] })
-  class OwnModule {}
-  const { http } = await start({ imports: [ListsModule.forFeature(notes, seen), OwnModule] });
-  await http.post(MAP).expect(201, 'mine');
-  expect((await http.get('/docs/json').expect(200)).text).not.toContain('changeNotesEntries');
-  await http.post('/v1/users/ann/seen').send({ clear: true }).expect(200);
+    @Module({ controllers: [OwnController] })
+    class OwnModule {}
+    return OwnModule;
+  };
+
+  it.each([
+    ['POST /v1/users/:userId/notes', Post(':id/notes/')],
+    ['POST /v1/users/:userId/notes', Post('me/notes')],
+    ['POST /v1/users/:userId/notes', All(':id/notes')],
+    ['PUT /v1/users/:userId/notes/:itemId', Put(':id/notes/:note')],
+    ['DELETE /v1/users/:userId/notes/:itemId', Delete(':id/notes/:note')],
+  ])('prevents the start if it would receive %s', async (named, route) => {
+    await expect(start({ imports: [ListsModule.forFeature(notes, seen), moduleWith(route)] })).rejects.toThrow(
+      new RegExp(`OwnController has the route ${named},.*another path.*routes: false`),
+    );
+  });
+
+  it('may be below a list, below another prefix, or at a list without routes', async () => {
+    const prefixed = moduleWith(Post(':userId/notes'));
+    const own = [moduleWith(Post(':userId/notes/print')), moduleWith(Post(':userId/seen')), prefixed];
+    const router = RouterModule.register([{ path: 'old', module: prefixed }]);
+    const { http } = await start({ imports: [ListsModule.forFeature(notes, { service: seen, routes: false }), ...own, router] });
+    for (const path of [`${MAP}/print`, '/v1/users/ann/seen', `/old${MAP}`]) await http.post(path).expect(201, 'mine');
+    expect((await http.post(MAP).send({ clear: true })).body).toEqual({ removed: 0 });
+  });
 });
 
 it('an endpoint writes to a list that has no routes', async () => {

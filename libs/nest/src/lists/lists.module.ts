@@ -1,19 +1,27 @@
-import { type DynamicModule, Inject, Module, type ModuleMetadata, type Provider, RequestMethod, type Type } from '@nestjs/common';
+import {
+  type DynamicModule,
+  Inject,
+  Module,
+  type ModuleMetadata,
+  type NestModule,
+  type Provider,
+  type Type,
+} from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { assert } from '@app/contracts';
 import { clientOf, isListDeclaration, type ListDeclaration, type ServiceDeclaration, storedList } from '@app/services';
 import type { Clock } from '@app/time';
 import { AccessControl, isOpen } from '../access/access-control.js';
 import { forKnownCallers, SERVES_SHARED_LIST, type SharedListPolicy } from '../access/shared-lists.js';
-import { controllersIn, routesOf } from '../http/controller-routes.js';
 import { ProtectedServices } from '../services/protected-services.js';
 import { ServicesModule } from '../services/services.module.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK } from '../tokens.js';
 import { CutoverCheck } from './cutover-check.js';
 import { declaredRoutes } from './declared-routes.js';
-import { listController, removeRoute } from './list.controller.js';
+import { listController } from './list.controller.js';
 import { servedLimits } from './list-limits.js';
+import { requireOwnWriteRoutes } from './route-collisions.js';
 import { TableActivation } from './table-activation.js';
 import { followerProviders, type FollowerOptions } from './list-follower.js';
 
@@ -38,20 +46,17 @@ const CONTROLLERS = Symbol('the controllers of lists');
 
 /** Holds the controllers of one `forFeature` call. */
 @Module({})
-class ListRoutesModule {
-  /**
-   * Lets an application keep its own `POST /v1/users/:userId/NAME`. Declared lists were released without the batch route, and Fastify would
-   * not start with both. `forFeature` cannot decide this, because Nest has not found the application's controllers by then.
-   */
-  constructor(@Inject(CONTROLLERS) lists: readonly Type[], modules: ModulesContainer) {
-    const others = controllersIn(modules).filter((controller) => !lists.includes(controller));
-    const taken = new Set(others.flatMap(postPathsOf));
-    for (const list of lists) if (postPathsOf(list).some((path) => taken.has(path))) removeRoute(list, 'change');
+class ListRoutesModule implements NestModule {
+  constructor(
+    @Inject(CONTROLLERS) private readonly lists: readonly Type[],
+    private readonly modules: ModulesContainer,
+  ) {}
+
+  /** Nest calls this once it knows every controller's path, and before Fastify would reject a duplicate without a remedy. */
+  configure(): void {
+    requireOwnWriteRoutes(this.lists, this.modules);
   }
 }
-
-const postPathsOf = (controller: Type): string[] =>
-  routesOf(controller).flatMap(({ method, path }) => (method === RequestMethod.POST ? [path] : []));
 
 /** Holds the policy of one shared list. */
 @Module({})
