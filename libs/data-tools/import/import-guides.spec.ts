@@ -12,9 +12,9 @@ it('the file of docs/operate/import.md needs no options', async () => {
   expect(lists).toEqual({ ann: ['alien-1979 2024-01-05T13:04:00Z Living room TV', 'heat-1995 2024-01-06T20:15:00Z Phone'] });
 });
 
-it('the file of docs/operate/catalog.md needs no options, and its unknown column becomes a custom field', async () => {
+it('the file of docs/operate/catalog.md has one custom field', async () => {
   const bench = new FilmBench();
-  await bench.importCatalog(csvIn('docs/operate/catalog.md'));
+  await bench.importCatalog(csvIn('docs/operate/catalog.md'), '--custom shelf');
   expect(await bench.films()).toMatchObject([
     {
       id: 'heat-1995',

@@ -49,7 +49,7 @@ export const catalogImportSyntax = () =>
       `the column or JSON path that holds a field (${CATALOG_FIELDS.join(', ')}); repeatable`,
       columnParser(CATALOG_FIELDS),
     )
-    .option('--custom <name>', 'keep a column as a custom field, even if its name is recognized; repeatable', repeatable)
+    .option('--custom <name>', 'publish a column as a custom field, which every device can read; repeatable', repeatable)
     .option('--ignore <name>', 'omit a column; repeatable', repeatable)
     .option('--poster-base <url>', 'the URL to which poster paths are relative', readPosterBase)
     .addOption(

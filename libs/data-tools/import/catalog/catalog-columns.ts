@@ -53,9 +53,13 @@ export function isAmong(names: readonly string[] = []): (name: string) => boolea
   return (name) => plain.size > 0 && plain.has(plainName(name) || name);
 }
 
+/** Like `isAmong`, for the key of a custom field. The names may have the prefix `custom.`. */
+export const isKeyAmong = (names: readonly string[] = []): ((key: string) => boolean) =>
+  isAmong(names.map((name) => (memberOf(name)?.[0] === 'custom' ? memberOf(name)![1] : name)));
+
 /** @param unmapped the columns that must not be mapped to a field, even if their names are recognized */
 export function catalogFile(unmapped: readonly string[]): FilmFileRule<CatalogField> {
-  const isUnmapped = isAmong(unmapped);
+  const isUnmapped = isAmong(unmapped.filter((name) => memberOf(name) === null));
   return {
     needed: ['title'],
     examples: { column: '--column title=Movie_Name --column year=meta.year', header: 'id,title,year,genre' },

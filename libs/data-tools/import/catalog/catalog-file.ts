@@ -8,7 +8,7 @@ import { columnsLine, type Layout } from '../records/named-record.js';
 import { ErrorCollector } from '../sources/error-collector.js';
 import { within } from '../sources/field-rows.js';
 import { quoted, SourceError } from '../sources/source-error.js';
-import { type CatalogField, catalogFile, isAmong } from './catalog-columns.js';
+import { type CatalogField, catalogFile, isKeyAmong, memberOf } from './catalog-columns.js';
 import { filmOfRecord, type ValueOptions } from './film-of-record.js';
 import { planOf, type RecordPlan } from './record-plan.js';
 
@@ -35,6 +35,8 @@ export interface CatalogFile {
   readonly rows: readonly FilmRow[];
   /** Whether the file is a JSON object with a single film. Such a file may be a saved error response. */
   readonly isOneObject: boolean;
+  /** For each custom field with a value, except a release date, the name by which `--custom` and `--ignore` refer to it. */
+  readonly customFields: ReadonlyMap<string, string>;
   /** Lines that tell the user how the file was interpreted. */
   readonly reading: readonly string[];
 }
@@ -57,7 +59,6 @@ export async function readCatalogFile(
   const { custom = [], ignore = [] } = options;
   const file = await openFilmFile(name, catalogFile([...custom, ...ignore]), options, signal);
   const errors = new ErrorCollector(ERRORS_SHOWN);
-  const isIgnored = isAmong(ignore);
   const plans = new Map<Layout<CatalogField>, RecordPlan>();
   const films = new DistinctFilms(options.duplicates !== undefined);
   let count = 0;
@@ -66,7 +67,7 @@ export async function readCatalogFile(
       if (++count > limits.films)
         throw new SourceError(`${file.name} has more than ${limits.films} films, which is the limit for a catalog`);
       const { layout, line } = record;
-      const plan = plans.get(layout) ?? planOf(layout, isIgnored);
+      const plan = plans.get(layout) ?? planOf(layout, ignore);
       plans.set(layout, plan);
       errors.collect(() => within(file, line, () => films.add({ ...filmOfRecord(record, plan, options), line, plan })));
       if (films.bytes > limits.bytes)
@@ -80,12 +81,21 @@ export async function readCatalogFile(
   }
   errors.raise();
   for (const [option, names] of Object.entries({ custom, ignore })) {
-    const absent = names.find((one) => ![...plans.keys()].some((layout) => layout.names.some(isAmong([one]))));
+    const absent = names.find((one) => ![...plans.keys()].some((layout) => mayHave(layout, one)));
     if (absent !== undefined) throw new SourceError(`${file.name} has no column ${quoted(absent)}, which --${option} names`);
   }
   const { rows } = films;
   const keys = new Set<string>();
-  for (const { film } of rows) for (const key in film.custom) keys.add(key);
+  const customFields = new Map<string, string>();
+  const columns = new Set(
+    [...plans].flatMap(([{ names }, plan]) => plan.custom.flatMap(([at, key]) => (names[at] === key ? key : []))),
+  );
+  for (const { film, plan } of rows) {
+    for (const key in film.custom) {
+      keys.add(key);
+      if (key !== plan.releasedKey) customFields.set(key, columns.has(key) ? key : `custom.${key}`);
+    }
+  }
   const more = keys.size > KEYS_SHOWN ? ` and ${keys.size - KEYS_SHOWN} more` : '';
   const reading = [
     `${counted(rows.length, 'film')} in ${file.name}`,
@@ -96,9 +106,17 @@ export async function readCatalogFile(
   return {
     name: file.name,
     rows,
+    customFields,
     isOneObject: file.beginsWithObject && count === 1,
     reading: reading.filter((line) => typeof line === 'string'),
   };
+}
+
+function mayHave({ names, columns }: Layout<CatalogField>, name: string): boolean {
+  const [parent, key] = memberOf(name) ?? [];
+  if (parent !== 'custom') return isKeyAmong(names)(name);
+  // It can also be a key within the column `custom`, or that of an unnamed column, which ends with the column's number.
+  return columns.custom !== undefined || isKeyAmong(names)(key!) || / \d+$/.test(name);
 }
 
 /** Two records are the same film if they have the same id or, without ids, share an external id or are identical. */

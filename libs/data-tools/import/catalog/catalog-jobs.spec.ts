@@ -36,6 +36,7 @@ const TMDB = {
   ],
   total_pages: 1,
 };
+const TMDB_FIELDS = '--custom genre_ids --custom vote_average --custom adult';
 const SHEET =
   'Our films\n\nName;Release Year;Genre;Directed by;Runtime;IMDb Rating;IMDb ID;Shelf;\n Ran ;1.985;Action, Drama;N/A;2h 42m;8,2;89881;007;x\n;;;;;;;;\n';
 
@@ -53,7 +54,7 @@ describe('a catalog file', () => {
     [
       'of IMDb',
       IMDB,
-      '',
+      '--custom titleType',
       [
         {
           id: 'tt0000101',
@@ -82,7 +83,7 @@ describe('a catalog file', () => {
     [
       'of TMDB',
       TMDB,
-      '',
+      TMDB_FIELDS,
       [
         {
           id: '11',
@@ -99,7 +100,7 @@ describe('a catalog file', () => {
     [
       'of a spreadsheet',
       SHEET,
-      '',
+      "--custom Shelf --custom 'custom.column 9'",
       [
         {
           id: 'ran-1985',
@@ -134,7 +135,7 @@ describe('a catalog file', () => {
     [
       'with nested values',
       '{"m":{"t":300},"directors":[{"name":"A"},"B"],"big":12345678901234567890,"length":"long","poster":"p/1.png","x":1}',
-      '--column title=m.t --custom length --ignore x --ignore m --poster-base https://cdn.example/',
+      '--column title=m.t --custom length --custom big --ignore x --ignore m --poster-base https://cdn.example/',
       [
         {
           id: '300',
@@ -154,7 +155,7 @@ describe('a catalog file', () => {
     [
       'with columns of the same name',
       'title,note 4,note,note\nA,1,2,3\n',
-      '',
+      "--custom note --custom 'note 4' --custom 'custom.note 4 4'",
       [{ id: 'a', title: 'A', custom: { 'note 4': '1', note: '2', 'note 4 4': '3' } }],
     ],
     [
@@ -258,14 +259,14 @@ describe('a catalog file', () => {
 describe('an import', () => {
   it("adds IMDb's ratings to the films of IMDb", async () => {
     const bench = new FilmBench();
-    await bench.importCatalog(IMDB);
+    await bench.importCatalog(IMDB, '--ignore titleType');
     expect(await bench.importCatalog('tconst\taverageRating\tnumVotes\ntt0000102\t6.5\t1200\n')).toMatchObject({ changed: 1 });
     expect((await bench.films())[1]).toMatchObject({ title: '"Open', imdbRating: 6.5, imdbVotes: 1200 });
   });
 
   it("does not take another source's average rating for IMDb's, or IMDb's ids of people for names", async () => {
     const bench = new FilmBench();
-    await bench.importCatalog('id,title,averageRating\ntt0000101,A,4.5\n');
+    await bench.importCatalog('id,title,averageRating\ntt0000101,A,4.5\n', '--custom averageRating');
     await expect(bench.importCatalog('tconst\tdirectors\ntt0000101\tnm0000007,nm0000008\n')).rejects.toThrow(
       'directors: "nm0000007,nm0000008" has IMDb ids instead of names',
     );
@@ -274,13 +275,16 @@ describe('an import', () => {
 
   it('reads a runtime or an IMDb rating of 0 as unknown', async () => {
     const bench = new FilmBench();
-    await bench.importCatalog([{ ...TMDB.results[0], runtime: 0, imdb_rating: 0, tomatometer: 0 }]);
+    await bench.importCatalog([{ ...TMDB.results[0], runtime: 0, imdb_rating: 0, tomatometer: 0 }], TMDB_FIELDS);
     expect(await bench.films()).toMatchObject([{ runtimeMinutes: null, imdbRating: null, rottenTomatoes: 0 }]);
   });
 
   it('changes only the columns that the file has, and --replace makes the catalog equal to the file', async () => {
     const bench = new FilmBench();
-    await bench.importCatalog('id,title,year,director,shelf,box\na,A,1990,X,1,2\nb,B,1991,,,\nc,C,1992,,,\n');
+    await bench.importCatalog(
+      'id,title,year,director,shelf,box\na,A,1990,X,1,2\nb,B,1991,,,\nc,C,1992,,,\n',
+      '--custom shelf --custom box',
+    );
     const update = 'id,title,director,shelf\na,A,,\nb,B,,\nd,D,,\n';
     expect(await bench.importCatalog(update, '--dry-run')).toMatchObject({
       added: 1,
@@ -348,6 +352,40 @@ describe('an import', () => {
       expect(new Set(await bench.films())).toEqual(new Set(await whole.films()));
     }
     expect(failures).toBeGreaterThan(2);
+  });
+});
+
+describe('a field that is new to the catalog', () => {
+  const customOf = async (bench: FilmBench): Promise<unknown[]> => (await bench.films()).map(({ custom }) => custom);
+  /** Returns the options that the error message gives for publishing the fields, and for leaving them out. */
+  const remedies = (bench: FilmBench, file: string): Promise<string[]> =>
+    bench.importCatalog(file).then(
+      () => [],
+      ({ message }: Error) => Array.from(message.matchAll(/, add (.*)/g), ([, options]) => options!),
+    );
+
+  it('is published only if it is named, and then needs no option', async () => {
+    const bench = new FilmBench();
+    const file = 'id,title,shelf,license_fee,unused\na,A,B12,900,\n';
+    expect(await remedies(bench, file)).toEqual(['--custom shelf --custom license_fee', '--ignore shelf --ignore license_fee']);
+    await expect(bench.importCatalog(file, '--custom shelf --replace')).rejects.toThrow('1 field that the catalog does not have');
+    expect(await bench.ids()).toEqual([]);
+    await bench.importCatalog(file, '--custom shelf --ignore license_fee');
+    await bench.importCatalog('id,title,shelf\nb,B,C3\n');
+    expect(await customOf(bench)).toEqual([{ shelf: 'B12' }, { shelf: 'C3' }]);
+  });
+
+  it.each(['csv', 'json'] as const)('is named in a %s export as the message says', async (format) => {
+    const custom = { title: 'other', year: 7, 'list price': '9', audio: ['en'], '€': 1 };
+    const [original, published, omitted] = [new FilmBench(), new FilmBench(), new FilmBench()];
+    const put = [checkFilm({ id: 'a', title: 'A', year: 1999, custom }).film!];
+    await lastValueFrom(editCatalog(original.store, { put }, () => callContext(original.clock)));
+    const file = await original.exported(format);
+    const [publish, omit] = await remedies(published, file);
+    await published.importCatalog(file, publish);
+    expect(await published.films()).toEqual(put);
+    await omitted.importCatalog(file, omit);
+    expect((await omitted.films()).map(known)).toEqual([{ id: 'a', title: 'A', year: 1999 }]);
   });
 });
 
@@ -528,7 +566,7 @@ describe('an import into a filled catalog', () => {
     ['id,title,Fee\na,A,900\n', '--ignore fee --replace'],
   ])('warns that an ignored column is still stored, and its advice works: %#', async (content, options) => {
     const bench = new FilmBench();
-    await bench.importCatalog('id,title,Fee\na,A,900\n');
+    await bench.importCatalog('id,title,Fee\na,A,900\n', '--custom fee');
     expect(bench.said).toContain('custom fields, which devices can read: "Fee"');
     await bench.importCatalog('id,title,Fee\na,A,900\n', '--ignore fee');
     expect(warnings(bench)).toEqual([expect.stringContaining('devices can still read "fee" in 1 film')]);

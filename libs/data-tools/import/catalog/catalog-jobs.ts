@@ -3,7 +3,7 @@ import { type CallContext, TriptychError } from '@app/contracts';
 import { type CatalogChanges, type CatalogEdit, editCatalog, type Film, loadSampleFilms, readCatalog } from '@app/films';
 import type { ListStore } from '@app/list-store';
 import { callContext, type JobPorts } from '@app/migration-control';
-import { CommandError, counted } from '@app/terminal';
+import { CommandError, counted, shellQuoted } from '@app/terminal';
 import type { Observable } from 'rxjs';
 import { type PatientStore, patientStore } from '../patient-store.js';
 import { BYTE_ORDER_MARK } from '../records/spreadsheet-text.js';
@@ -12,6 +12,7 @@ import { resultOf } from '../result-of.js';
 import { ErrorCollector } from '../sources/error-collector.js';
 import { within } from '../sources/field-rows.js';
 import { quoted, SourceError } from '../sources/source-error.js';
+import { isKeyAmong } from './catalog-columns.js';
 import { type CatalogFile, type CatalogFileOptions, contentKey, readCatalogFile } from './catalog-file.js';
 import { csvLines, jsonLines } from './catalog-text.js';
 import { warningsOf } from './catalog-warnings.js';
@@ -64,11 +65,28 @@ export async function importCatalog(name: string, options: CatalogImport, ports:
       `${file.name} is a JSON object with only one film, ${quoted(file.rows[0]!.film.title)}: if that film is to replace the whole catalog, save it as a JSON array`,
     );
   }
-  file.reading.forEach(output.print);
   const catalog = await catalogOf(ports);
+  rejectUnnamedFields(file, catalog, options);
+  file.reading.forEach(output.print);
   const put = filmsToPut(file, catalog, options);
   warningsOf(file, put, catalog, options).forEach(output.print);
   return edit((store, job, context) => editCatalog(store, { ...job, put }, context), options, ports);
+}
+
+/** Every device can read a custom field, and a column that is new to the catalog may be internal. */
+function rejectUnnamedFields({ name, customFields }: CatalogFile, catalog: readonly Film[], { custom }: CatalogImport): void {
+  const known = new Set(catalog.flatMap((film) => Object.keys(film.custom ?? {})));
+  const isNamed = isKeyAmong(custom);
+  const unnamed = [...customFields].flatMap(([key, column]) => (known.has(key) || isNamed(key) ? [] : shellQuoted(column)));
+  if (unnamed.length === 0) return;
+  const flags = (option: string): string => unnamed.map((column) => `${option} ${column}`).join(' ');
+  throw new SourceError(
+    [
+      `${name} has ${counted(unnamed.length, 'field')} that the catalog does not have yet. Choose for each field:`,
+      `to let every device read it, add ${flags('--custom')}`,
+      `to leave it out, add ${flags('--ignore')}`,
+    ].join('\n'),
+  );
 }
 
 function filmsToPut(file: CatalogFile, catalog: readonly Film[], { replace, namesakes }: CatalogImport): Film[] {

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Film } from '@app/films';
 import { csvLine, textCell } from '../records/spreadsheet-text.js';
+import { bare } from '../sources/item-record.js';
 import { unambiguous } from '../sources/number-text.js';
 import { OWN_COLUMNS } from './catalog-columns.js';
 import { namesIn } from './film-values.js';
@@ -81,5 +82,5 @@ function memberCells(object: Readonly<Record<string, unknown>> | undefined, keys
 function genresCell(genres: readonly string[] | undefined): string {
   if (genres === undefined) return '';
   const joined = genres.join('|');
-  return !joined.startsWith('[') && isDeepStrictEqual(namesIn(joined), genres) ? textCell(joined) : JSON.stringify(genres);
+  return !/^[[{]/.test(bare(joined)) && isDeepStrictEqual(namesIn(joined), genres) ? textCell(joined) : JSON.stringify(genres);
 }

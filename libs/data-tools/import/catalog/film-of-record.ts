@@ -175,7 +175,9 @@ function externalIdsOf(row: Row, plan: RecordPlan, id: string | null): Record<st
 }
 
 function customOf(row: Row, plan: RecordPlan): Record<string, Json> {
-  const entries = entriesOf(row, 'custom').map(([key, value]) => [key, customValueOf(value)] as const);
+  const entries = entriesOf(row, 'custom')
+    .filter(([key]) => !plan.ignores(key))
+    .map(([key, value]) => [key, customValueOf(value)] as const);
   for (const [at, key] of plan.custom) {
     const value = row.layout.isCsv ? cellText(row.values[at] as string) : customValueOf(row.values[at]);
     if (value !== '' || !row.layout.isCsv) entries.push([key, value]);

@@ -1,5 +1,7 @@
 /** Parses the values of a film in the formats that catalogs commonly use. `checkFilm` validates ranges and lengths. */
 import type { Json } from '@app/films';
+import { cqlLiteral } from '../declared/cql-literal.js';
+import { postgresArray } from '../declared/typed-value.js';
 import { bare, isPlaceholder, numberIn } from '../sources/item-record.js';
 import { JsonNumber, objectIn } from '../sources/json-records.js';
 import { isNested } from '../sources/json-reader.js';
@@ -36,14 +38,17 @@ export const tmdbGenres = (ids: unknown): string[] =>
 const PYTHON_STRING = /(?:['"](\w+)['"]: ?(?=['"]))?(?:'([^']*)'|"([^"]*)")(:)?/g;
 
 /**
- * Reads a list of names: an array of strings or of objects with a `name`, such an array as JSON or Python text, or text with
- * separators. `Thriller/Suspense` is one name.
+ * Reads a list of names: an array of strings or of objects with a `name`, such an array as JSON, Python, cqlsh or
+ * PostgreSQL text, or text with separators. `Thriller/Suspense` is one name.
  * @throws SourceError
  */
 export function namesIn(value: unknown): string[] {
   if (Array.isArray(value)) return value.flatMap(nameIn);
   if (typeof value !== 'string') return nameIn(value);
   const text = bare(value);
+  const collection = /^[[{]'/.test(text) ? cqlLiteral(text) : undefined;
+  if (Array.isArray(collection)) return namesIn(collection);
+  if (text.startsWith('{') && text.endsWith('}')) return namesIn(postgresArray(text));
   if (text.startsWith('[') && text.endsWith(']')) {
     const parsed = jsonIn(text);
     if (parsed !== undefined) return namesIn(parsed);

@@ -3,7 +3,7 @@ import type { Film } from '@app/films';
 import { ID_SYSTEMS } from '../records/film-identity.js';
 import type { Layout } from '../records/named-record.js';
 import { plainName } from '../sources/vocabulary.js';
-import { type CatalogField, memberOf } from './catalog-columns.js';
+import { type CatalogField, isAmong, isKeyAmong, memberOf } from './catalog-columns.js';
 
 /** A column, by its index, and the key under which its values are stored. */
 type Member = readonly [at: number, key: string];
@@ -11,6 +11,10 @@ type Member = readonly [at: number, key: string];
 export interface RecordPlan {
   readonly custom: readonly Member[];
   readonly externalIds: readonly Member[];
+  /** The custom field that keeps the release date, if there is one. */
+  readonly releasedKey: string | undefined;
+  /** Whether `--ignore` names a custom field. */
+  readonly ignores: (key: string) => boolean;
   /** Whether the record comes from TMDB, whose `id` is also an external id. */
   readonly isTmdb: boolean;
   /** The index of TMDB's `genre_ids`, or -1. */
@@ -38,7 +42,8 @@ const PROPERTIES: Readonly<Partial<Record<CatalogField, readonly (keyof Film)[]>
 
 const TMDB_KEYS: ReadonlySet<string> = new Set(['posterpath', 'backdroppath', 'genreids', 'voteaverage']);
 
-export function planOf({ names, columns, isCsv, isOwn }: Layout<CatalogField>, isIgnored: (name: string) => boolean): RecordPlan {
+export function planOf({ names, columns, isCsv, isOwn }: Layout<CatalogField>, ignore: readonly string[]): RecordPlan {
+  const [isIgnored, ignores] = [isAmong(ignore), isKeyAmong(ignore)];
   // A film has only a year, so the release date is also kept as a custom field.
   const used = new Set(Object.values({ ...columns, released: -1 }));
   const members = { custom: new Map<string, number>(), externalIds: new Map<string, number>() };
@@ -47,7 +52,7 @@ export function planOf({ names, columns, isCsv, isOwn }: Layout<CatalogField>, i
     const [parent, key] = memberOf(name) ?? ['custom', name];
     let unique = key;
     while (isCsv && (unique === '' || members[parent].has(unique))) unique = `${unique || 'column'} ${at + 1}`;
-    members[parent].set(unique, at);
+    if (parent !== 'custom' || !ignores(unique)) members[parent].set(unique, at);
   }
   const listed = (keys: ReadonlyMap<string, number>): Member[] => [...keys].map(([key, at]) => [at, key]);
   const plain = names.map(plainName);
@@ -55,6 +60,8 @@ export function planOf({ names, columns, isCsv, isOwn }: Layout<CatalogField>, i
   return {
     custom: listed(members.custom),
     externalIds: listed(members.externalIds),
+    releasedKey: [...members.custom].find(([, at]) => at === columns.released)?.[0],
+    ignores,
     isTmdb:
       !isOwn &&
       columns.tmdb === undefined &&

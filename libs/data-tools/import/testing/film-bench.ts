@@ -45,11 +45,11 @@ export class FilmBench {
     return path.join(this.#directory, name);
   }
 
-  /** @param options command-line options, separated by spaces */
+  /** @param options command-line options, separated by spaces; a word may be in single quotes */
   importCatalog(content: string | Buffer | object, options = ''): Promise<CatalogSummary> {
     const given = catalogImportSyntax()
       .exitOverride()
-      .parse(['file', ...options.split(' ').filter(Boolean)], { from: 'user' })
+      .parse(['file', ...Array.from(options.matchAll(/'(.*?)'|\S+/gs), ([word, inQuotes]) => inQuotes ?? word)], { from: 'user' })
       .opts();
     return this.#run(() => importCatalog(this.file(content), given, this.ports));
   }
