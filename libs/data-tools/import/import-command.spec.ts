@@ -45,9 +45,10 @@ it("the application's own schema checks and transforms each value", async () => 
     expect.stringMatching(/line 3: .*ends too early\n.*line 4: .*room/),
   ]);
   expect(await cluster.list('user-maps', 'ann:stays')).toEqual([]);
-  expect(await run(valid, DECLARED)).toEqual([0, expect.not.stringContaining('not checked')]);
+  expect(await run(valid, '--list stays')).toEqual([1, expect.stringMatching(/^[^\n]*refine.*add --declaration FILE[^\n]*$/)]);
+  expect(await cluster.list('user-maps', 'ann:stays')).toEqual([]);
+  expect(await run(valid, DECLARED)).toEqual([0, expect.stringContaining('1 imported')]);
   expect(await cluster.list('user-maps', 'ann:stays')).toEqual(['a=\u0001{"from":1,"to":2,"room":"B7"}']);
-  expect(await run(valid, '--list stays --dry-run')).toEqual([0, expect.stringMatching(/not checked: .*--declaration/)]);
 });
 
 it.each([
@@ -60,7 +61,7 @@ it.each([
   // The order of day and month takes a second pass over the rows.
   ['user,film,date,deleted\nann,a,1/2/2024,t\nann,b,1/2/2024,f\nann,c,13/2/2024,f\n', '--once'],
   ['{"user":"bob","film":"a","deleted":true}\n{"user":"bob","film":"b"}\n', '--once'],
-  ['user,item,from,to,room,deleted\nbob,a,,,,t\nbob,b,1,2,B7,f\n', '--list stays --dry-run'],
+  ['user,item,from,to,room,deleted\nbob,a,,,,t\nbob,b,1,2,B7,f\n', `${DECLARED} --dry-run`],
 ])('the deleted row of %j is counted', async (text, flags) => {
   const [, output] = await run(text, `${flags} --deleted skip --json`);
   expect(output).toMatch(/"skippedRows": ?1\b[^]*skipped 1 row marked as deleted/);

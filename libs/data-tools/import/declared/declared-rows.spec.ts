@@ -49,7 +49,7 @@ it.each(['cart.csv', 'cart-quoted.csv', 'cart.tsv', 'cart.jsonl'])(
 it.each<[string, z.ZodType | undefined, string, unknown[]]>([
   ['group,item\ns,a', undefined, '', [null]],
   ['group,item,value\ns,a,007', z.string(), '', ['007']],
-  ['group,item,value\ns,a,aB', z.string().regex(/^[a-z]+$/i), '', ['aB']],
+  ['group,item,value\ns,a,aB', z.string().regex(/^[a-z]+$/i), '--declaration lists.js', ['aB']],
   ['group,item,value\ns,a,none', z.enum(['none', 'all']).nullable(), '', ['none']],
   ['group,item,value\ns,a,"{1.250,NULL}"', z.array(z.number().nullable()), '', [[1.25, null]]],
   ['group,item,data\ns,a,"{""count"": 2}"', Count, '--column value=data', [{ count: 2 }]],

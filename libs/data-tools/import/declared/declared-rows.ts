@@ -171,8 +171,9 @@ export class DeclaredRows implements FieldRows {
     return owner === id;
   }
 
-  /** Completes the layout, and records how the columns are read, for the report to the user. */
+  /** Completes the layout, and records how the columns are read, for the report to the user. @throws SourceError */
   #describe(names: readonly string[], columns: Columns): RowLayout {
+    this.#layout.checkSchema();
     const changes = lastWriteColumns(names, this.target).filter((at) => at !== columns['date']);
     for (const at of changes)
       this.#note(`a later date in ${quoted(names[at]!)} is the item's last write, unless you add --column date=NAME`);
@@ -180,8 +181,6 @@ export class DeclaredRows implements FieldRows {
     for (const [field, at] of Object.entries(columns)) this.names[field] = names[at!]!;
     const ignored = names.filter((name, at) => name.trim() !== '' && !used.includes(at));
     if (ignored.length > 0) this.#note(`ignored columns: ${ignored.map(quoted).join(', ')}`);
-    if (this.#layout.schema['x-partial'] && !this.target.declaration)
-      this.#note('not checked: rules such as refine. A value that breaks one is read as null; to check them, add --declaration');
     for (const field of this.#layout.missingIn(columns)) this.#note(`no column for ${field}`);
     return { columns, changes };
   }

@@ -78,6 +78,15 @@ export class ListLayout {
     return columns && { ...columns, ...ofValue };
   }
 
+  /** @throws SourceError if a value could pass the check here, and then be read as null */
+  checkSchema(): void {
+    if (this.#declaration || !this.schema['x-partial']) return;
+    const { name, declaredAs = name } = this.#list;
+    throw new SourceError(
+      `the schema of ${declaredAs} has rules that only its declaration can check, such as refine or trim: add --declaration FILE, where FILE is the compiled module that exports the list, such as dist/lists.js`,
+    );
+  }
+
   /** Returns the fields of the value that have no column. */
   missingIn(columns: Columns): string[] {
     return 'value' in columns ? [] : [...this.#fields.keys()].filter((field) => !(field in columns));
@@ -122,8 +131,7 @@ export class ListLayout {
       if (this.#declaration) return Buffer.from(encodeValue(this.#declaration, value && JSON.parse(json))).toString('utf8', 1);
       const issue = (this.#validator ??= validatorOf(schema as Schema)).safeParse(JSON.parse(json)).error?.issues[0];
       if (issue === undefined) return json;
-      const help = this.schema['x-partial'] ? ' (for an exact check, add --declaration)' : '';
-      throw new Error(`${['value', ...issue.path].join('.')} does not fit the list's schema in ${json}: ${issue.message}${help}`);
+      throw new Error(`${['value', ...issue.path].join('.')} does not fit the list's schema in ${json}: ${issue.message}`);
     } catch (error) {
       throw new SourceError((error as Error).message);
     }

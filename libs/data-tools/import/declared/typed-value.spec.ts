@@ -53,28 +53,29 @@ it('rejects deep JSON in a cell without exhausting the stack', () =>
   expect(importedValues(csv('['.repeat(3_000) + ']'.repeat(3_000)), z.json())).rejects.toThrow('more than 1024 bytes'));
 
 describe('an import accepts what the declared schema accepts:', () => {
-  const Tree: z.ZodType = z.object({ url: z.httpUrl(), children: z.lazy(() => z.array(Tree)).optional() });
+  const Tree: z.ZodType = z.object({ url: z.string().regex(/^https:/), children: z.lazy(() => z.array(Tree)).optional() });
   const [web, ftp] = ['https://example.com', 'ftp://example.com'];
+  const guid = '11111111-1111-1111-1111-111111111111';
   it.each<[string, z.ZodType, valid: unknown, invalid: unknown]>([
-    ['guid', z.guid(), '11111111-1111-1111-1111-111111111111', '1'],
+    ['guid', z.guid(), guid, '1'],
     ['uuid', z.uuidv4(), '11111111-1111-4111-8111-111111111111', '11111111-1111-1111-8111-111111111111'],
-    ['emoji', z.emoji(), '😀', 'a'],
-    ['httpUrl', z.httpUrl().describe('link').default(web), web, ftp],
-    ['hex', z.hex(), 'ff', 'fg'],
     ['time', z.iso.time(), '09:30', '25:00'],
     ['offset', z.iso.datetime({ offset: true }), '2027-02-01T09:30:00+01:00', 'soon'],
-    ['httpUrl host', z.httpUrl(), 'HTTP://ü.example.com:80', 'http://localhost/a.b'],
     ['metadata', z.string().min(1).meta({ format: 'email' }), 'a', ''],
-    ['ipv6', z.ipv6(), '::ffff:1.2.3.4', '1'],
     ['a narrowed reference', z.object({ a: z.int().meta({ id: 'Int' }).max(3) }), { a: 3 }, { a: 4 }],
     ['recursion', Tree, { url: web, children: [{ url: web }] }, { url: web, children: [{ url: ftp }] }],
-    ['record', z.record(z.emoji(), z.httpUrl()), { '😀': web }, { a: web }],
+    ['record', z.record(z.guid(), z.string().regex(/^https:/)), { [guid]: web }, { a: web }],
     ['enum keys', z.record(z.enum(['a', 'b']), z.int()), { a: 1, b: 2 }, { a: 1 }],
-    ['tuple', z.tuple([z.httpUrl(), z.int().optional()]), [web], [web, 1, 2]],
-    ['array', z.array(z.emoji()).min(1), ['😀'], []],
+    ['tuple', z.tuple([z.string().regex(/^https:/), z.int().optional()]), [web], [web, 1, 2]],
+    ['array', z.array(z.guid()).min(1), [guid], []],
     ['strict', z.strictObject({ a: z.int() }), { a: 1 }, { a: 1, b: 1 }],
-    ['union', z.union([z.httpUrl(), z.literal('')]), '', ftp],
-    ['intersection', z.object({ a: z.httpUrl() }).and(z.object({ b: z.int() })), { a: web, b: 1 }, { a: ftp, b: 1 }],
+    ['union', z.union([z.string().regex(/^https:/), z.literal('')]), '', ftp],
+    [
+      'intersection',
+      z.object({ a: z.string().regex(/^https:/) }).and(z.object({ b: z.int() })),
+      { a: web, b: 1 },
+      { a: ftp, b: 1 },
+    ],
   ])('%s', async (_, schema, valid, invalid) => {
     expect([valid, invalid].map((value) => schema.safeParse(value).success)).toEqual([true, false]);
     expect(await importedValues(json(JSON.stringify(valid)), schema, UNDATED)).toEqual([valid]);
@@ -97,6 +98,11 @@ describe('an import accepts what the declared schema accepts:', () => {
       'aÄ',
       'a1',
     ],
+    ['emoji', z.emoji(), '😀', 'a'],
+    ['httpUrl', z.httpUrl().describe('link').default(web), web, ftp],
+    ['hex', z.hex(), 'ff', 'fg'],
+    ['httpUrl host', z.httpUrl(), 'HTTP://ü.example.com:80', 'http://localhost/a.b'],
+    ['ipv6', z.ipv6(), '::ffff:1.2.3.4', '1'],
     ['trim', z.string().trim().min(1).max(2), 'ab', ' '],
     ['email', z.email({ pattern: z.regexes.unicodeEmail }), 'ü@example.com', 'ü'],
     ['refine', z.array(z.int().refine((number) => number % 2 === 0)), [2], [1]],
@@ -108,15 +114,11 @@ describe('an import accepts what the declared schema accepts:', () => {
       { a: 1, n: 1 },
       { n: 0.5 },
     ],
-  ])('%s with --declaration, and otherwise says that it could not check', async (_, schema, valid, invalid) => {
+  ])('%s with --declaration, and otherwise asks for that option', async (_, schema, valid, invalid) => {
     const read = (value: unknown) => importedValues(json(JSON.stringify(value)), schema, '--declaration lists.js');
     expect(await read(valid)).toEqual([schema.parse(valid)]);
     await expect(read(invalid)).rejects.toThrow('line 1: the value for cart is invalid');
-    expect((await importedCart(json(JSON.stringify(valid)), schema)).reading.join()).toContain('not checked');
-  });
-
-  it('without a warning if the description is complete', async () => {
-    expect((await importedCart(json('[1]'), z.array(z.int().min(1)).max(2))).reading.join()).not.toContain('not checked');
+    await expect(importedCart(json(JSON.stringify(valid)), schema)).rejects.toThrow('add --declaration');
   });
 
   it('in the description of an earlier release', () => {
