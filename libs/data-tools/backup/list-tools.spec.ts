@@ -119,7 +119,7 @@ it.concurrent('a dump is imported, and both kinds of export import again unchang
   await declare(defineList('cart', CART));
   await run(`import ${DUMP} --list cart --dry-run`);
   expect(await run('lists owners cart')).toEqual([]);
-  await run(`import ${DUMP} --list cart`);
+  await run(`import ${DUMP} --list cart --column date=created_at`);
   const lines = await exported();
   expect(lines.slice(1).map((line) => JSON.parse(line))).toEqual([
     { row: 'smith@cart', item: 'milk', writtenAt: '2024-03-17T08:00:00.000Z', value: { quantity: 1200, isTicked: true } },
@@ -143,7 +143,10 @@ it.concurrent('a dump is imported, and both kinds of export import again unchang
   await run('import ./smith --list basket');
   expect(await exported()).toEqual(lines.slice(1));
   await expect(run('import ./lines')).rejects.toThrow('add --list cart');
-  expect(JSON.parse((await run('import ./lines --list basket --json')).join(''))).toMatchObject({ lists: 2, copiedItems: 1 });
+  expect(JSON.parse((await run('import ./lines --list basket --force --json')).join(''))).toMatchObject({
+    lists: 2,
+    copiedItems: 1,
+  });
   expect(await exported()).toEqual(lines);
 
   await run('lists drop shelf --yes');
@@ -166,7 +169,7 @@ it.concurrent('exported favorites import again unchanged, and an unknown name ac
   ]) {
     writeFileSync(cluster.in('file'), (await run(...command)).lines.join('\n'));
     for (const film of ['alien', 'brazil']) await cluster.remove(film);
-    expect(await run('import', cluster.in('file'), '--list', 'favorites')).toMatchObject({ code: 0 });
+    expect(await run('import', cluster.in('file'), '--list', 'favorites', '--force')).toMatchObject({ code: 0 });
     expect(await cluster.list()).toEqual(before);
   }
   expect((await run('lists', 'owners', 'nothing')).errors.join()).toContain('there is no list "nothing"');
@@ -292,6 +295,9 @@ it.concurrent('a set and a map that are stored under one name are exported, impo
   await run('restore --user smith --erasures ./saved');
   expect(await sizes()).toEqual([0, 1]);
   writeFileSync(cluster.in('all'), JSON.stringify(all));
+  expect((await run('import ./all --list saved')).join()).toContain('1 skipped as undated or older than an erasure');
+  const later = JSON.stringify(all).replaceAll(/(?<="writtenAt":")[^"]+/g, new Date(Date.now() + 1_000).toISOString());
+  writeFileSync(cluster.in('all'), later);
   await run('import ./all --list saved');
   expect(await sizes()).toEqual([1, 1]);
 

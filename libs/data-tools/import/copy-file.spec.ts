@@ -151,7 +151,17 @@ describe('a copy from a file of many groups', () => {
     const read: number[] = [];
     const items = () => [{ item: 'a', position: '0', value: Uint8Array.of(1), writtenAtMs: 1 }];
     const listsIn = (group: number) => (read.push(group), [{ row: String(group), items }]);
-    const source: FileSource = { table: 'favorites', lists: 0, films: 0, reading: [], groupCount, listsIn, close: () => {} };
+    const source: FileSource = {
+      table: 'favorites',
+      lists: 0,
+      films: 0,
+      identity: '',
+      newestMs: 0,
+      reading: [],
+      groupCount,
+      listsIn,
+      close: () => {},
+    };
     const addAll = store.addAll.bind(store);
     store.addAll = (request, context) => (down.has(request.row) ? UNAVAILABLE$ : addAll(request, context));
     const context = () => serviceContext('test', clock.monotonicMs() + 10_000);

@@ -1,6 +1,7 @@
 /**
  * Copies the lists of a file. Unlike a live source, a file cannot change during the copy, so a list that is new to the target needs
- * one write and no comparison. Any other list is merged, and so is every list with limits.
+ * one write and no comparison. Any other list is merged, and so is every list with limits, and every list
+ * that has been erased or imported from this file before.
  */
 import { pause } from '@app/circuit';
 import { ITEMS_AT_ONCE_MAX } from '@app/contracts';
@@ -71,15 +72,18 @@ export function copyFile(source: FileSource, ports: FileCopyPorts): Observable<C
 }
 
 function copyFileList(table: string, list: FileList, ports: FileCopyPorts): Observable<CopyCounts> {
-  const { target, context, limit$ } = ports;
+  const { target, context, limit$, earlier, isDryRun, erasedAt = () => of(null) } = ports;
   const key = { table, row: list.row };
   const items = list.items();
   const merged$ = defer(() => mergeList(ports, key, of(items)));
   // A longer list takes several writes, whose order depends on the clocks of their coordinators and must be checked.
-  if (items.length > ITEMS_AT_ONCE_MAX || limit$) return merged$;
+  if (items.length > ITEMS_AT_ONCE_MAX || limit$ || earlier?.hasSameSource || isDryRun) return merged$;
   const added = items.map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
-  return target.addAll({ ...key, level: 'QUORUM', items: added, onlyIfNew: true }, context()).pipe(
+  const added$ = defer(() => target.addAll({ ...key, level: 'QUORUM', items: added, onlyIfNew: true }, context())).pipe(
     concatMap(({ isSkipped }) => (isSkipped === true ? merged$ : of(countsOfCopied(items.length)))),
+  );
+  return erasedAt(key).pipe(
+    concatMap((erasedAtMs) => (erasedAtMs === null ? added$ : merged$)),
     catchError((error: unknown) => of(countsOfFailed(key, error))),
   );
 }

@@ -2,10 +2,11 @@
 import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
+import { eraseUser } from '@app/privacy';
 import { aFilm, catalogWrites } from '@app/services/testing';
 import { plainOutput, streamOutput } from '@app/terminal';
-import { type Clock, SimClock } from '@app/time';
-import { firstValueFrom } from 'rxjs';
+import { type Clock, SeededRandom, SimClock } from '@app/time';
+import { defer, firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { importLists } from './import-lists.js';
 import { TableOfMembers } from './testing/table-of-members.js';
@@ -89,20 +90,74 @@ it('shows progress with each list', async () => {
   ]);
 });
 
-it('keeps what users have written in the cluster, unless it follows the source', async () => {
+it('keeps what users have written in the cluster, even if it follows the source', async () => {
   clock.advance(HOUR_MS);
   for (const item of ['alien', 'heat']) {
     const operation = { kind: 'add', value: Buffer.from('own') } as const;
     await firstValueFrom(target.write({ table: 'favorites', row: '1', item, operation }, context()));
   }
-  const list$ = target.list({ table: 'favorites', row: '1', limit: 10 }, context());
+  const list$ = defer(() => target.list({ table: 'favorites', row: '1', limit: 10 }, context()));
   const { items } = await firstValueFrom(list$);
   begin(false);
   await pass(5_000);
   expect((await firstValueFrom(list$)).items).toEqual(items);
   begin(true);
   await pass(2_000);
-  expect((await firstValueFrom(list$)).items).toEqual([items[0]]);
+  expect((await firstValueFrom(list$)).items).toEqual(items);
+  table.lists.get(1)!.delete('alien');
+  await pass(10_000);
+  expect((await firstValueFrom(list$)).items).toEqual(items);
+});
+
+describe('an import that follows its source', () => {
+  const remove = (member: number, item: string) =>
+    firstValueFrom(target.write({ table: 'favorites', row: String(member), item, operation: { kind: 'remove' } }, context()));
+  async function stop(): Promise<void> {
+    ending.abort();
+    await running;
+    ending = new AbortController();
+  }
+
+  it('counts its removals, also of what left the source while it was stopped', async () => {
+    for (const film of ['heat', 'ran']) add(1, film);
+    begin(true);
+    await pass(10_000);
+    table.lists.get(1)!.delete('heat');
+    await pass(10_000);
+    expect(said).toContain('4 lists found, 1 imported, 0 items updated, 1 removed');
+    await stop();
+    table.lists.get(1)!.delete('ran');
+    begin(true);
+    await pass(10_000);
+    expect(await films(1)).toEqual(['alien']);
+  });
+
+  it('does not bring back what a user has removed, and stops at that when it is started again', async () => {
+    begin(true);
+    await pass(10_000);
+    await remove(1, 'alien');
+    add(1, 'heat');
+    await pass(10_000);
+    expect(await films(1)).toEqual(['heat']);
+    await stop();
+    begin(true);
+    await pass(10_000);
+    expect([await running, await films(1)]).toEqual([1, ['heat']]);
+    expect(said.at(-1)).toMatch(/^withheld 1 item .* --force$/);
+  });
+
+  it('notices an erasure, and copies only later items of that user', async () => {
+    begin(true);
+    await pass(10_000);
+    const beforeErasure = new Date(clock.wallMs());
+    await firstValueFrom(eraseUser({ store: target, clock, random: new SeededRandom(1) }, '1', context));
+    await pass(1_000);
+    table.lists.get(1)!.set('ran', beforeErasure);
+    add(1, 'heat');
+    await pass(10_000);
+    expect(await films(1)).toEqual(['heat']);
+    expect(said).toContain('4 lists found, 1 imported, 1 item updated, 2 skipped as undated or older than an erasure');
+  });
 });
 
 describe('lists that devices continue to use', () => {

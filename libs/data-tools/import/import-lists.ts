@@ -3,19 +3,23 @@ import type { OpenCqlSession } from '@app/cassandra-store';
 import type { RowKey } from '@app/contracts';
 import { openCassandra } from '@app/engines';
 import { type ListStore, readList } from '@app/list-store';
-import { type Checkpoints, type CopyCounts, type CopyRound, isComplete, partsOf } from '@app/migration';
+import { addCounts, type Checkpoints, type CopyCounts, type CopyRound, isComplete, NO_COPIES, partsOf } from '@app/migration';
 import { callContext, copyRounds, type JobPorts, pacedPorts, repeatRound } from '@app/migration-control';
-import { declaredRow } from '@app/privacy';
-import { unlessAborted } from '@app/runtime';
+import { declaredRow, ErasureTimes, subjectOfRow } from '@app/privacy';
+import { lastUnlessAborted, unlessAborted } from '@app/runtime';
 import { counted } from '@app/terminal';
 import { repeat } from '@app/time';
 import { lastValueFrom, type Observable } from 'rxjs';
 import { copyFile } from './copy-file.js';
+import { ImportRecords } from './earlier-imports.js';
+import { FollowedLists } from './followed-lists.js';
 import { importLimit, type Limit } from './import-limits.js';
-import { mergeList } from './merge-list.js';
+import { mergeList, type MergePorts } from './merge-list.js';
+import { patientStore } from './patient-store.js';
 import { resultOf } from './result-of.js';
 import { catalogGenres } from './sources/catalog-genres.js';
 import { type OpenedSource, openSource, type SourceOptions } from './sources/open-source.js';
+import { ERASED } from './user-changes.js';
 
 const PARTS = 16;
 /** Without `follow`, the import fails after this many incomplete rounds. */
@@ -34,7 +38,7 @@ export interface ImportPorts extends JobPorts {
 /** `triptych import --json` prints these fields. */
 export interface ImportSummary {
   readonly table: string;
-  /** Whether the last finished round copied everything. */
+  /** Whether the last finished round copied everything, and no item was withheld. */
   readonly isComplete: boolean;
   /** The number of lists that the last finished round found in the source, and how many of them it could not copy. */
   readonly lists: number;
@@ -42,9 +46,14 @@ export interface ImportSummary {
   /** Totals over all finished rounds: the lists that were written to, and the items added, removed, rewritten or moved. */
   readonly copiedLists: number;
   readonly copiedItems: number;
+  /** How many of those items `--follow` removed. */
+  readonly removedItems: number;
   /** Totals over all finished rounds: the items that were left out because their list has a later write, or by its limits. */
   readonly outdatedItems: number;
   readonly discardedItems: number;
+  /** Totals over all finished rounds: the items that were left out because of an erasure, or that need `--force`. */
+  readonly erasedItems: number;
+  readonly withheldItems: number;
   /** With `--deleted skip`: the number of rows that were marked as deleted. */
   readonly skippedRows?: number;
 }
@@ -73,7 +82,7 @@ export async function importLists(from: string, options: SourceOptions, ports: I
   try {
     opened.reading.forEach(output.print);
     const summary = await copyFrom(opened, options, limit$, ports);
-    if (options.dryRun && summary.isComplete) output.print('the file is valid; nothing was written');
+    if (options.dryRun && summary.isComplete) output.print('the source is valid; nothing was written');
     if (skipped === undefined) return summary;
     const skippedRows = [...skipped.values()].reduce((sum, count) => sum + count, 0);
     output.print(`skipped ${counted(skippedRows, 'row')} marked as deleted`);
@@ -84,24 +93,44 @@ export async function importLists(from: string, options: SourceOptions, ports: I
   }
 }
 
-/** A list that already matches the source is found but not imported. */
-const describe = ({ lists, copied, items, outdated, discarded }: CopyCounts): string =>
-  `${counted(lists, 'list')} found, ${copied} imported, ${counted(items, 'item')} updated` +
-  (outdated > 0 ? `, ${outdated} skipped because the list has a later write` : '') +
-  (discarded > 0 ? `, ${discarded} discarded by the list's limits` : '');
+function leftOut({ outdated, discarded, erased, withheld }: CopyCounts): string[] {
+  return [
+    outdated > 0 && `${outdated} skipped because the list has a later write`,
+    erased > 0 && `${erased} ${ERASED}`,
+    withheld > 0 && `${withheld} withheld`,
+    discarded > 0 && `${discarded} discarded by the list's limits`,
+  ].filter((part) => part !== false);
+}
 
-const describeDryRun = ({ discarded }: CopyCounts): string =>
-  `${counted(discarded, 'item')} would be discarded by the list's limits`;
+/** A list that already matches the source is found but not imported. */
+function describe(counts: CopyCounts): string {
+  const { lists, copied, items, removed } = counts;
+  const changes = [`${counted(items - removed, 'item')} updated`, ...(removed > 0 ? [`${removed} removed`] : [])];
+  return [`${counted(lists, 'list')} found`, `${copied} imported`, ...changes, ...leftOut(counts)].join(', ');
+}
+
+const describeDryRun = (counts: CopyCounts): string =>
+  [`dry run: ${counted(counts.lists, 'list')} found`, ...leftOut(counts)].join(', ');
 
 function roundsOf(
-  { source, table }: OpenedSource,
-  { follow, dryRun }: SourceOptions,
-  limit$: Observable<Limit> | null,
+  { source, table, undatedMs }: OpenedSource,
+  { follow, dryRun, force }: SourceOptions,
+  found: Pick<MergePorts, 'limit$' | 'earlier'>,
   importPorts: ImportPorts,
 ): AsyncGenerator<CopyRound> {
   const ports = { ...importPorts, describe: dryRun ? describeDryRun : describe, listCount: () => source.lists };
-  const { target } = ports;
-  const copyPorts = { ...pacedPorts(ports), target, limit$, mirrors: follow, isDryRun: dryRun };
+  const { target, clock } = ports;
+  const erasures = new ErasureTimes(target, clock, () => callContext(clock));
+  const copyPorts = {
+    ...pacedPorts(ports),
+    ...found,
+    target,
+    undatedMs,
+    force,
+    erasedAt: (key: RowKey) => erasures.of(subjectOfRow(key)!),
+    followed: follow ? new FollowedLists() : undefined,
+    isDryRun: dryRun,
+  };
   if ('listsIn' in source) return repeatRound(copyFile(source, copyPorts), ROUND_PAUSE_MS, ports);
   const copyList = (key: RowKey): Observable<CopyCounts> => mergeList(copyPorts, key, readList(source, key, copyPorts.context));
   return copyRounds(
@@ -116,27 +145,43 @@ async function copyFrom(
   limit$: Observable<Limit> | null,
   ports: ImportPorts,
 ): Promise<ImportSummary> {
-  const { clock, output } = ports;
-  const { follow, dryRun } = options;
-  const counts = { lists: 0, failedLists: 0, copiedLists: 0, copiedItems: 0, outdatedItems: 0, discardedItems: 0 };
-  const summary = { table: opened.table, isComplete: false, ...counts };
-  if (dryRun && limit$ === null && 'listsIn' in opened.source)
-    return { ...summary, isComplete: true, lists: opened.source.lists };
-  let rounds = 0;
-  for await (const round of roundsOf(opened, options, limit$, ports)) {
-    summary.isComplete = isComplete(round);
-    summary.lists = round.lists;
-    summary.failedLists = round.left;
-    summary.copiedLists += round.copied;
-    summary.copiedItems += round.items;
-    summary.outdatedItems += round.outdated;
-    summary.discardedItems += round.discarded;
-    if (!follow && (summary.isComplete || ++rounds === ROUNDS_MAX)) break;
+  const { target, clock, output, signal } = ports;
+  const { follow, dryRun, declared } = options;
+  const { source, table, identity } = opened;
+  const list = declared ? `${table} ${declaredRow(declared.list, 'anyone').row}` : table;
+  const records = new ImportRecords(patientStore(target, clock), list, identity, () => callContext(clock));
+  const earlier = await resultOf(records.earlier(), signal);
+  let [total, rounds] = [NO_COPIES, 0];
+  let last: CopyRound | undefined;
+  for await (const round of roundsOf(opened, options, { limit$, earlier }, ports)) {
+    [total, last] = [addCounts(total, round), round];
+    if (isComplete(round) && !dryRun) {
+      const recorded = lastUnlessAborted(records.record('listsIn' in source ? source.newestMs : round.beganWallMs), signal);
+      // While the import follows its source, the next round repeats the write.
+      await (follow ? recorded.catch(() => {}) : recorded);
+    }
+    if (follow ? total.withheld > 0 && isComplete(round) : isComplete(round) || ++rounds === ROUNDS_MAX) break;
     // Print an age, not a time of day, because the clocks of the source's writers may differ from this one.
     const ageSeconds = Math.ceil((clock.monotonicMs() - round.beganMs) / 1_000);
-    if (summary.isComplete) output.print(`copied: everything up to ${ageSeconds} s ago`);
+    if (isComplete(round)) output.print(`copied: everything up to ${ageSeconds} s ago`);
   }
-  return summary;
+  if (total.withheld > 0)
+    output.print(
+      `withheld ${counted(total.withheld, 'item')} that users may have removed, moved or changed in the cluster: to overwrite such changes, repeat the command with --force`,
+    );
+  return {
+    table,
+    isComplete: last !== undefined && isComplete(last) && total.withheld === 0,
+    lists: last?.lists ?? 0,
+    failedLists: last?.left ?? 0,
+    copiedLists: total.copied,
+    copiedItems: total.items,
+    removedItems: total.removed,
+    outdatedItems: total.outdated,
+    discardedItems: total.discarded,
+    erasedItems: total.erased,
+    withheldItems: total.withheld,
+  };
 }
 
 /** Keeps checkpoints only in memory, because the list versions that they record are valid only while the source is open. */

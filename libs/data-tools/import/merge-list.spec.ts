@@ -1,5 +1,5 @@
 /** Imports into lists that their owners use, on every engine, in virtual time. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { CassandraListStore, MemoryCells } from '@app/cassandra-store/testing';
@@ -7,7 +7,7 @@ import { FILM_TABLES, serviceContext } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { withLastWrites } from '@app/migration';
-import { declaredRow, storedValue } from '@app/privacy';
+import { declaredRow, eraseUser, storedValue } from '@app/privacy';
 import { fixedLimits, limitedStore, listIdOf, type ListLimits, recordLimits } from '@app/retention';
 import { storedJson } from '@app/services';
 import { clientOf } from '@app/store-client/testing';
@@ -50,7 +50,7 @@ async function open(engine: Engine, table: string, limits: ListLimits) {
   const limited = limitedStore(store, fixedLimits(limits), clock);
   const said: string[] = [];
   const beganMs = clock.wallMs();
-  const dateOf = (age?: string): string => (age ? new Date(beganMs - Number(age) * DAY_MS).toJSON() : '');
+  const dateOf = (age?: string): string => (age && age !== '-' ? new Date(beganMs - Number(age) * DAY_MS).toJSON() : '');
   return {
     store,
     clock,
@@ -59,13 +59,16 @@ async function open(engine: Engine, table: string, limits: ListLimits) {
     /** The owner's own write. */
     add: (item: string, owner = 'ann') =>
       limited.write({ ...declaredRow(list, owner), item, operation: { kind: 'add', value: storedJson('"own"') } }, context()),
-    /** Each row is `owner item age [value] [age of the last view]`, with the ages in days. */
+    remove: (item: string) => run(limited.write({ ...declaredRow(list, 'ann'), item, operation: { kind: 'remove' } }, context())),
+    erase: (subject: string) => run(eraseUser({ store, clock, random: new SeededRandom(2) }, subject, context)),
+    /** Each row is `owner item age [value] [age of the last view]`, with the ages in days, or `-` for no date. */
     load: (rows: readonly string[], options: SourceOptions = {}, target = store) => {
       const file = path.join(directory, 'cart.csv');
       const lines = rows
         .map((row) => row.split(' '))
         .map(([owner, item, age, value = 'file', viewed]) => [owner, item, dateOf(age), value, dateOf(viewed)]);
       writeFileSync(file, ['user,item,date,value,last_viewed_at', ...lines].join('\n') + '\n');
+      utimesSync(file, new Date(), new Date(clock.wallMs()));
       const output = plainOutput((line) => said.push(line));
       const ports = { target, clock, output, pace: { workers: 2 }, signal: new AbortController().signal };
       return run(from(importLists(file, { order: 'rows', ...options, declared: { list, columns: {} } }, ports)));
@@ -96,7 +99,7 @@ describe.each(Object.keys(ENGINES).flatMap((name) => ['user-sets', 'user-maps'].
       const { load, stored } = await open(engine, table, MONTH);
       await load(['ann tea 9', 'ann jam 9', 'ann rye 9']);
       // A move is no write of the item.
-      await load(['ann jam 9', 'ann tea 9', 'ann rye 9']);
+      await load(['ann jam 9', 'ann tea 9', 'ann rye 9'], { force: true });
       await load(['ann jam 9 corrected', 'ann tea 4 later', 'ann rye 9']);
       expect(await stored()).toEqual(['jam 9 corrected', 'tea 4 later', 'rye 9 file']);
     });
@@ -129,11 +132,56 @@ describe.each(Object.keys(ENGINES).flatMap((name) => ['user-sets', 'user-maps'].
         expect((await stored(owner)).join()).toMatch(table === 'user-maps' ? /^tea 0 own$/ : /^tea 0 \w+$/);
     });
 
+    it('withholds what a user has removed since an earlier import, also from a later dump, unless it is forced', async () => {
+      const { load, remove, stored, said } = await open(engine, table, MONTH);
+      const rows = ['ann tea 9', 'ann jam 8'];
+      await load(rows);
+      expect(await load(rows)).toMatchObject({ isComplete: true, copiedItems: 0 });
+      await remove('jam');
+      expect(await load([...rows, 'ann rye 7', 'bob jam 9'])).toMatchObject({ isComplete: false, withheldItems: 1 });
+      expect(said.at(-1)).toMatch(/^withheld 1 item .* --force$/);
+      expect([await stored(), await stored('bob')]).toEqual([['tea 9 file', 'rye 7 file'], ['jam 9 file']]);
+      await remove('tea');
+      expect(await load(rows)).toMatchObject({ isComplete: false, withheldItems: 2, copiedItems: 0 });
+      expect(await load(rows, { force: true })).toMatchObject({ isComplete: true, copiedItems: 2 });
+    });
+
+    it('adds the older items of an unrelated file, and does not reorder a list when it is repeated', async () => {
+      const { load, stored } = await open(engine, table, MONTH);
+      await load(['ann tea 3', 'ann jam 2']);
+      expect(await load(['ann rye 9'])).toMatchObject({ isComplete: true });
+      expect(await load(['ann jam 2', 'ann tea 3'])).toMatchObject({ isComplete: false, withheldItems: 1 });
+      expect(await stored()).toEqual(['tea 3 file', 'jam 2 file', 'rye 9 file']);
+    });
+
+    it("does not take a file's modification time for the date of a write", async () => {
+      const { clock, run, add, load, stored } = await open(engine, table, MONTH);
+      await run(add('tea'));
+      clock.advance(1_000);
+      expect(await load(['ann tea -'])).toMatchObject({ isComplete: false, withheldItems: 1 });
+      expect(await stored()).toEqual(['tea 0 own']);
+    });
+
+    it.each(['ann', 'ann/cart', `ann/${table}.cart`])(
+      'skips what is undated or older than the erasure of %s',
+      async (subject) => {
+        const { clock, load, erase, stored, said } = await open(engine, table, MONTH);
+        for (const erased of [subject, 'bob/notes', '@bob']) await erase(erased);
+        clock.advance(2 * DAY_MS);
+        const rows = ['ann tea 3', 'ann jam -', 'ann rye -1', 'bob tea 3'];
+        const options = { undated: new Date(clock.wallMs()).toISOString(), force: true };
+        expect(await load(rows, { ...options, dryRun: true })).toMatchObject({ erasedItems: 2, copiedItems: 0 });
+        expect(await load(rows, options)).toMatchObject({ isComplete: true, erasedItems: 2, copiedItems: 2 });
+        expect(said.at(-1)).toBe('2 lists found, 2 imported, 2 items updated, 2 skipped as undated or older than an erasure');
+        expect([await stored(), await stored('bob')]).toEqual([['rye -1 file'], ['tea 3 file']]);
+      },
+    );
+
     it('counts the items beyond the limits, in a dry run too, and does not write them', async () => {
       const { load, stored, said } = await open(engine, table, { ...MONTH, keepNewest: 2 });
       const rows = ['ann a 40', 'ann b 3', 'ann c 4', 'ann d 2', 'bob a 31'];
       expect(await load(rows, { dryRun: true })).toMatchObject({ isComplete: true, lists: 2, copiedItems: 0, discardedItems: 3 });
-      expect(said.at(-2)).toBe("3 items would be discarded by the list's limits");
+      expect(said.at(-2)).toBe("dry run: 2 lists found, 3 discarded by the list's limits");
       expect(await stored()).toEqual([]);
       expect(await load(rows)).toMatchObject({ isComplete: true, copiedLists: 1, copiedItems: 2, discardedItems: 3 });
       expect(said.at(-1)).toBe("2 lists found, 1 imported, 2 items updated, 3 discarded by the list's limits");

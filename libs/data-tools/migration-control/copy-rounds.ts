@@ -45,7 +45,8 @@ export async function* repeatRound(
     const shown$ = round$.pipe(tap(show));
     const round = await lastUnlessAborted(shown$, signal).finally(progress.end);
     if (round === null) return;
-    if (isFirst || round.copied > 0 || !isComplete(round)) roundLines(round, countsText(round)).forEach(output.print);
+    const hasNews = round.copied + round.erased + round.withheld > 0;
+    if (isFirst || hasNews || !isComplete(round)) roundLines(round, countsText(round)).forEach(output.print);
     yield round;
     await lastUnlessAborted(pause(clock, pauseMs), signal);
   }

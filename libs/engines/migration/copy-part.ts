@@ -45,6 +45,12 @@ export interface CopyCounts {
   readonly outdated: number;
   /** Items that an import left out because they are beyond the limits of their list. */
   readonly discarded: number;
+  /** How many of the `items` an import removed. */
+  readonly removed: number;
+  /** Items that an import skipped because their list was erased. */
+  readonly erased: number;
+  /** Items that an import did not write or move, because that could undo a user's change. */
+  readonly withheld: number;
   /** Lists left for the next round, because a store failed or their users kept changing them. */
   readonly left: number;
   /** One of the lists for which a store returned an error. */
@@ -58,6 +64,9 @@ export const NO_COPIES: CopyCounts = {
   items: 0,
   outdated: 0,
   discarded: 0,
+  removed: 0,
+  erased: 0,
+  withheld: 0,
   left: 0,
   failedList: null,
 };
@@ -69,6 +78,9 @@ export const addCounts = (a: CopyCounts, b: CopyCounts): CopyCounts => ({
   items: a.items + b.items,
   outdated: a.outdated + b.outdated,
   discarded: a.discarded + b.discarded,
+  removed: a.removed + b.removed,
+  erased: a.erased + b.erased,
+  withheld: a.withheld + b.withheld,
   left: a.left + b.left,
   failedList: a.failedList ?? b.failedList,
 });

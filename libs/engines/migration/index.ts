@@ -2,7 +2,7 @@
 export { GatewaysBehind, PlanChanges } from './change-plan.js';
 export { checkPart, type ComparedList, ComparedRows } from './check-part.js';
 export type { Checkpoints, CopyCounts, CopyPorts, TablePart } from './copy-part.js';
-export { countsOfCopied, countsOfFailed, NO_COPIES } from './copy-part.js';
+export { addCounts, countsOfCopied, countsOfFailed, NO_COPIES } from './copy-part.js';
 export { copyRound, type CopyRound, isComplete, partsOf, roundOf } from './copy-table.js';
 export { CUTOVER_MARK, isUnmarkedCutover } from './cutover-mark.js';
 export { GatewayReporter, type GatewayReport, readReports, SILENT_MS } from './gateway-reports.js';

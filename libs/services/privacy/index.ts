@@ -3,6 +3,7 @@ export { eraseUser, eraseUsers, type ErasingSession } from './erase-user.js';
 export { backupRowsOfUser, ErasedInBackup, erasuresIn } from './erased-in-backup.js';
 export { erasedAt, type ListedErasure, listErasures, listSweeps } from './erasure-records.js';
 export { type Erasure, isErasureRow, isOpenErasureRow, type SweptErasure } from './erasure-rows.js';
+export { ErasureTimes } from './erasure-times.js';
 export { exportUser } from './export-user.js';
 export { guardedStore, type GuardOptions } from './guarded-store.js';
 export {

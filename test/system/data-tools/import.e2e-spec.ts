@@ -59,7 +59,8 @@ describe('import', () => {
     child.stdout.on('data', (bytes: Buffer) => void (json += String(bytes)));
     expect(await ended).toBe(0);
     const counts = { lists: 1, failedLists: 0, copiedLists: 1, copiedItems: 2, outdatedItems: 0, discardedItems: 0 };
-    expect(JSON.parse(json)).toEqual({ table: 'favorites', isComplete: true, ...counts });
+    const none = { removedItems: 0, erasedItems: 0, withheldItems: 0 };
+    expect(JSON.parse(json)).toEqual({ table: 'favorites', isComplete: true, ...counts, ...none });
   });
 
   it("checks values with an application's compiled module, and exits although that module keeps a timer", async () => {
@@ -131,7 +132,11 @@ describe('import', () => {
 
     expect(await json('catalog', 'samples')).toMatchObject({ total: expect.toSatisfy((total) => total > 3_000) });
     const films = file('films.csv', 'Title;Year;Genres;Shelf\nAlien;1979;Horror|Sci-Fi;007\nRan;1985;Drama;\n');
-    expect(await json('catalog', 'import', films, '--replace')).toMatchObject({ added: 1, changed: 1, total: 2 });
+    expect(await json('catalog', 'import', films, '--custom', 'Shelf', '--replace')).toMatchObject({
+      added: 1,
+      changed: 1,
+      total: 2,
+    });
     const { body } = await patientRequest(() => cluster.at('a').get('/v1/films/alien-1979'));
     expect(body).toMatchObject({ genre: 'Horror', custom: { Shelf: '007' } });
 

@@ -162,7 +162,7 @@ export function testBookShop(cassandra: () => RunningCassandra): void {
     expect(await triptych('lists owners cart')).toContain('smith');
     shop.write('cart.jsonl', await triptych('export --list cart'));
     expect(await triptych('lists drop cart --yes')).toContain('Removed 20 items');
-    await triptych('import cart.jsonl --list cart');
+    await triptych('import cart.jsonl --list cart --force');
     expect(await cart()).toEqual(before);
     await triptych('users erase --group smith --yes');
     expect(await triptych('export user-maps')).toBe('');

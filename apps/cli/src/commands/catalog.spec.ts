@@ -10,7 +10,7 @@ it.each([
   ['catalog export o.csv.gz', /cannot write a \.gz file/],
   ['catalog import f --column plot=x', /expected FIELD=NAME/],
   ['catalog import f --poster-base cdn', /expected an http or https URL/],
-  ['import f --dry-run', /--dry-run needs --user/],
+  ['import f --report r', /--report needs --user/],
   ['import f --column title=Name', /--column title needs --user/],
   ['import f --user ann --column device=x', /--column device does not apply with --user/],
   ['import f --user ann --table bookmarks', /not bookmarks/],

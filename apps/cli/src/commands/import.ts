@@ -34,7 +34,7 @@ import { groupOption, listNamed, ownerOf } from './list-options.js';
 const PERSONAL_ONLY = PERSONAL_FIELDS.filter((field) => !(FIELDS as readonly string[]).includes(field));
 
 const DECLARED_FIELDS = ['user', 'group', 'item', 'date', 'order', 'value'];
-const NOT_PERSONAL = ['duplicates', 'deleted', 'exactIds', 'encodeIds', 'between', 'listsPerSecond'] as const;
+const NOT_PERSONAL = ['duplicates', 'deleted', 'exactIds', 'encodeIds', 'between', 'listsPerSecond', 'force'] as const;
 
 const flagOf = (option: string): string => `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
 
@@ -50,12 +50,17 @@ export function importSyntax() {
   const command = pacedCommand('import')
     .summary('import lists from a file, Redis or Cassandra')
     .description(
-      'Adds items to any list of a running cluster. A file is validated before anything is written. With --user and a built-in list, ' +
+      'Adds items to any list of a running cluster, and removes none without --follow. A file is validated before anything is written. With --user and a built-in list, ' +
         "the file is one person's list from IMDb, Letterboxd, Netflix or Trakt, whose films are looked up in the catalog.",
     )
     .argument('<source>', 'a CSV or JSON file, or a redis://, rediss:// or cassandra:// URL')
-    .option('--follow', 'keep copying changes from Redis or Cassandra until you stop the command')
+    .option('--follow', 'keep copying changes from Redis or Cassandra, including removals, until you stop the command')
     .addOption(new Option('--once', 'exit as soon as all lists have been copied (default)').conflicts('follow'))
+    .option(
+      '--force',
+      'also import the items that users may have removed, moved or changed in the cluster, unless they were erased',
+    )
+    .addOption(new Option('--dry-run', 'report what would be left out, and change nothing').conflicts('follow'))
     .addOption(jsonOption())
     .optionsGroup('Source options:')
     .addOption(choice('--table <table>', 'the table to import into', ['favorites', 'bookmarks', 'ratings']))
@@ -93,7 +98,6 @@ export function importSyntax() {
     .option('--profile <name>', 'the profile to import from a file with several (default: the one named after the user)')
     .option('--thumbs <stars>', 'the stars for a thumb down, a thumb up and two thumbs up, such as 1,4,5', readThumbs)
     .option('--report <file>', 'write the list as a CSV file in which you can choose the films that were not found')
-    .option('--dry-run', 'with --user or a declared list: report what would be imported, and change nothing')
     // Commander's own error would repeat the arguments, and a URL may contain a password.
     .allowExcessArguments()
     .hook('preAction', ({ args }) => {
@@ -108,7 +112,7 @@ export const importCommand = (context: Context) =>
     const options = { ...given, ...(table && { table }) };
     const { list: name, user, json, column = {} } = options;
     const job = { ...options, reportsAs: `import-${hostname()}-${process.pid}` };
-    const personal = (['profile', 'thumbs', 'report', 'dryRun'] as const).find((option) => options[option] !== undefined);
+    const personal = (['profile', 'thumbs', 'report'] as const).find((option) => options[option] !== undefined);
     const run = (optionsOf: (engine: Connection['engine']) => Promise<Parameters<typeof importLists>[1]>): Promise<void> =>
       runJob(context, job, async ({ engine }, ports) => {
         const summary = await importLists(source, await optionsOf(engine), { ...ports, target: engine.store });
@@ -116,8 +120,7 @@ export const importCommand = (context: Context) =>
         return summary.isComplete;
       });
     if (name !== undefined && table === undefined) {
-      if (personal !== undefined && personal !== 'dryRun')
-        throw new UsageError(`--${personal} does not apply to a declared list`);
+      if (personal !== undefined) throw new UsageError(`--${personal} does not apply to a declared list`);
       const owner = ownerOf(options);
       return run(async (engine) => {
         const list = await listNamed(engine, name, owner?.isGroup);

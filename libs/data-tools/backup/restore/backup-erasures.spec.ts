@@ -85,7 +85,7 @@ it.concurrent('an export uses the records of the cluster, of a saved file and of
   await expect(exported(cluster, ['--erasures', cluster.in('missing')])).rejects.toThrow('cannot be used');
 
   const csv = cluster.in('new.csv');
-  fs.writeFileSync(csv, 'user,film,added\nann,imported,2001-01-01\n');
+  fs.writeFileSync(csv, `user,film,added\nann,imported,${new Date(Date.now() + 1_000).toISOString()}\n`);
   await run({ ...cluster.environment, TRIPTYCH_DATA: cluster.in('import') }, 'import', csv);
   const latest = textOf(await cluster.backUp());
   const { items, errors } = expected('the restore point');

@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { readFilms } from '@app/films';
 import { callContext } from '@app/migration-control';
+import { eraseUser } from '@app/privacy';
 import { encodeAddedFrom } from '@app/services';
+import { SeededRandom } from '@app/time';
 import fc from 'fast-check';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -24,7 +26,7 @@ fargo-tv,Fargo,2014,,60622,TV Series,
 
 async function withCatalog(): Promise<FilmBench> {
   const bench = new FilmBench();
-  await bench.importCatalog(CATALOG);
+  await bench.importCatalog(CATALOG, '--custom type --custom originalTitle');
   return bench;
 }
 
@@ -278,7 +280,10 @@ it('a file of many users is rejected if two columns could hold the rating', asyn
 
 it('an episode in the catalog is not a film, although its media type is video', async () => {
   const bench = new FilmBench();
-  await bench.importCatalog('id,title,year,MediaType,Type\nepisode,Ran,1985,Video,Episode\nfilm,Ran,1985,Video,Movie\n');
+  await bench.importCatalog(
+    'id,title,year,MediaType,Type\nepisode,Ran,1985,Video,Episode\nfilm,Ran,1985,Video,Movie\n',
+    '--custom MediaType --custom Type',
+  );
   await bench.importList('title,year,type\nRan,1985,movie\n', '--undated 2023-01-01');
   expect(await bench.list()).toEqual(['film 2023-01-01']);
 });
@@ -429,4 +434,17 @@ describe('a list that the person already has', () => {
     expect(await bench.importList(IMDB_RATINGS, '--round down')).toMatchObject({ added: 0, changed: 1, unchanged: 1 });
     expect(await bench.list('ratings')).toEqual(['ran 2023-05-01 4', 'brazil 2024-01-01 1']);
   });
+});
+
+it('skips the films that are undated or older than an erasure of the person', async () => {
+  const bench = new FilmBench();
+  const { store, clock } = bench;
+  await bench.importCatalog('id,title\nran,Ran\nheat,Heat\nfargo,Fargo\n');
+  await lastValueFrom(eraseUser({ store, clock, random: new SeededRandom(1) }, 'ann', () => callContext(clock)));
+  clock.advance(60_000);
+  const now = new Date(clock.wallMs()).toISOString();
+  const file = `title,date\nRan,2020-01-01\nHeat,\nFargo,${now}\n`;
+  for (const options of ['--dry-run', `--undated ${now}`])
+    expect(await bench.importList(file, options)).toMatchObject({ found: 3, added: 1, unchanged: 0, erased: 2 });
+  expect(await bench.list()).toEqual([expect.stringMatching(/^fargo /)]);
 });

@@ -3,6 +3,7 @@ import type { Item } from '@app/contracts';
 import { genreIdOf, readCatalog } from '@app/films';
 import { type ListStore, readList } from '@app/list-store';
 import { callContext, type JobPorts } from '@app/migration-control';
+import { ErasureTimes, subjectOfRow } from '@app/privacy';
 import { CommandError, counted, UsageError } from '@app/terminal';
 import { patientStore } from '../patient-store.js';
 import { haveOtherIds } from '../records/film-identity.js';
@@ -11,6 +12,7 @@ import { resultOf } from '../result-of.js';
 import { itemsOf } from '../sources/item-list.js';
 import { maxItemsOf } from '../sources/item-record.js';
 import { checkSource, kindOf, type SourceOptions } from '../sources/open-source.js';
+import { ERASED, isErased } from '../user-changes.js';
 import { additionsOf, addToList } from './add-to-list.js';
 import { FilmFinder } from './film-finder.js';
 import { type Match, reportOf, type Unmatched, unmatchedLine, unmatchedOf } from './match-report.js';
@@ -27,12 +29,14 @@ export interface PersonalSummary {
   readonly user: string;
   readonly table: PersonalList['table'];
   readonly isDryRun: boolean;
-  /** The number of distinct films that were found in the catalog. It is the sum of the next three counts. */
+  /** The number of distinct films that were found in the catalog. It is the sum of the next four counts. */
   readonly found: number;
   readonly added: number;
   /** Ratings that replaced an older rating. */
   readonly changed: number;
   readonly unchanged: number;
+  /** Films that were skipped because the list was erased. */
+  readonly erased: number;
   readonly missing: readonly Unmatched[];
   readonly ambiguous: readonly Unmatched[];
 }
@@ -68,7 +72,12 @@ export async function importPersonal(
 
   const key = { table, row: user };
   const stored = new Map((await resultOf(readList(target, key, context), signal)).map((item) => [item.item, item]));
-  const wanted = wantedItems(table, matches);
+  const erasedAtMs = await resultOf(new ErasureTimes(target, clock, context).of(subjectOfRow(key)!), signal);
+  const found = wantedItems(table, matches).length;
+  const wanted = wantedItems(
+    table,
+    matches.filter(({ entry }) => !isErased({ writtenAtMs: entry.atMs, isUndated: !entry.isDated }, erasedAtMs)),
+  );
   // Ratings are in date order, so they are always appended.
   const additions = additionsOf(
     wanted.map(({ item }) => item),
@@ -89,10 +98,11 @@ export async function importPersonal(
     );
 
   const counts = {
-    found: wanted.length,
+    found,
     added: additions.length,
     changed: changes.length,
     unchanged: wanted.length - additions.length - changes.length,
+    erased: found - wanted.length,
   };
   const summary = {
     user,
@@ -151,13 +161,14 @@ const replaces = (imported: Item, stored: Item | undefined): boolean =>
   stored !== undefined && imported.writtenAtMs >= stored.writtenAtMs && Buffer.compare(imported.value, stored.value) !== 0;
 
 function summaryLines(summary: PersonalSummary, matches: readonly Match[], report: string | undefined): string[] {
-  const { user, table, isDryRun, found, added, changed, unchanged, missing, ambiguous } = summary;
+  const { user, table, isDryRun, found, added, changed, unchanged, erased, missing, ambiguous } = summary;
   const byTitle = matches.filter(({ finding }) => finding.status === 'found' && finding.by === 'title').length;
   const repeated = matches.length - missing.length - ambiguous.length - found;
   const counts = [
     `${added} added`,
     table === 'ratings' && `${changed} changed`,
     `${unchanged} unchanged`,
+    erased > 0 && `${erased} ${ERASED}`,
     `${missing.length} not in the catalog`,
     `${ambiguous.length} ambiguous`,
   ];

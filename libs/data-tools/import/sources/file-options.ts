@@ -1,9 +1,8 @@
-import type { Item } from '@app/contracts';
 import type { NamedList } from '@app/privacy';
 import type { ListDeclaration } from '@app/services';
 import type { NamedColumns } from './columns.js';
 import type { CsvOptions } from './dialects.js';
-import type { ListOptions } from './item-list.js';
+import type { ImportedItem, ListOptions } from './item-list.js';
 import type { ListTable, RecordOptions } from './item-record.js';
 
 /** The declared list that receives a file. Its records are read like favorites, with the owner as their `user`. */
@@ -44,13 +43,17 @@ export type LiveOptions = Omit<FileOptions, 'nowMs'> & Pick<RecordOptions, 'nowM
 export interface FileList {
   readonly row: string;
   /** Returns at least one item, in list order. */
-  items(): Item[];
+  items(): ImportedItem[];
 }
 
 export interface FileSource {
   readonly table: string;
   readonly lists: number;
   readonly films: number;
+  /** Equal for files with the same owners and items, whatever their names, formats and values. */
+  readonly identity: string;
+  /** The latest date in the file, in ms since 1970, or 0 if it has none. */
+  readonly newestMs: number;
   /** Lines that tell the user how the file was interpreted. */
   readonly reading: readonly string[];
   /** The lists are divided into groups that fit in memory. */

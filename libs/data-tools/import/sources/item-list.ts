@@ -7,6 +7,11 @@ import { placeOf } from '@app/settings';
 import { type ItemRecord, type ListTable, MARKS, maxItemsOf, nounOf, type RecordOptions } from './item-record.js';
 import { quoted, SourceError } from './source-error.js';
 
+export interface ImportedItem extends Item {
+  /** Set if the source has no date for the item, so that `writtenAtMs` is a default. */
+  readonly isUndated?: boolean;
+}
+
 export interface ListOptions extends Pick<RecordOptions, 'declared'> {
   readonly table: ListTable;
   /**
@@ -39,7 +44,10 @@ export function listOf(records: readonly ItemRecord[], options: ListOptions): It
   return items;
 }
 
-export function itemsOf(records: readonly ItemRecord[], { table, genreOf, undatedMs }: Omit<ListOptions, 'place'>): Item[] {
+export function itemsOf(
+  records: readonly ItemRecord[],
+  { table, genreOf, undatedMs }: Omit<ListOptions, 'place'>,
+): ImportedItem[] {
   const kind = MARKS[table];
   return records.map(({ item, atMs, changedMs, value, isJson }, at) => ({
     item,
@@ -50,6 +58,7 @@ export function itemsOf(records: readonly ItemRecord[], { table, genreOf, undate
         ? addedFrom(value as string | null, genreOf?.(item) ?? null)
         : encodeMark(kind, value as number),
     writtenAtMs: changedMs ?? atMs ?? undatedMs,
+    ...((changedMs ?? atMs) === null && { isUndated: true }),
   }));
 }
 

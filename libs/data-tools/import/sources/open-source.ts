@@ -29,11 +29,16 @@ export interface SourceOptions extends Omit<
   readonly skipOtherKeys?: boolean;
   readonly follow?: boolean;
   readonly dryRun?: boolean;
+  readonly force?: boolean;
 }
 
 export interface OpenedSource {
   readonly source: FileSource | LiveSource;
   readonly table: string;
+  /** Equal for imports from the same source. It has no credentials. */
+  readonly identity: string;
+  /** The value of `--undated`, in ms since 1970. */
+  readonly undatedMs: number | undefined;
   /** Lines that tell the user how the source was interpreted. */
   readonly reading: readonly string[];
 }
@@ -118,7 +123,12 @@ export async function openSource(from: string, options: SourceOptions, ports: So
     undatedMs: undated === undefined ? undefined : readUndated(undated, clock.wallMs()),
   };
   const table = chosen ?? 'favorites';
-  const live = (source: LiveSource): OpenedSource => ({ source, table, reading: source.reading });
+  const { undatedMs } = common;
+  const live = (source: LiveSource): OpenedSource => {
+    const { host, pathname, searchParams } = new URL(from);
+    const identity = [host, pathname, searchParams.get('db'), keyPattern].join(' ');
+    return { source, table, identity, undatedMs, reading: source.reading };
+  };
   switch (kindOf(from)) {
     case 'Redis':
       return live(await redisSource(from, { ...common, keyPattern, print }));
@@ -128,7 +138,7 @@ export async function openSource(from: string, options: SourceOptions, ports: So
     case 'files': {
       const source = await fileSource(withHome(from), { ...common, nowMs: clock.wallMs(), signal });
       const size = `${counted(source.films, nounOf(options))} in ${counted(source.lists, 'list')}`;
-      return { source, table: source.table, reading: [size, ...source.reading] };
+      return { source, table: source.table, identity: source.identity, undatedMs, reading: [size, ...source.reading] };
     }
   }
 }

@@ -1,5 +1,6 @@
 /** Serves the lists of a file from its groups on disk. */
 import { setImmediate } from 'node:timers/promises';
+import { crc32 } from 'node:zlib';
 import { declaredRow } from '@app/privacy';
 import { counted } from '@app/terminal';
 import type { FileOptions, FileSource } from './file-options.js';
@@ -24,7 +25,7 @@ export async function sortedLists(
   /** The groups in which a list has several records for one film. Other groups are not checked for duplicates again. */
   const withRepeats = new Set<number>();
   const errors = new ErrorCollector();
-  let [lists, films, undated, unplaced] = [0, 0, 0, 0];
+  let [lists, films, undated, unplaced, checksum, newestMs] = [0, 0, 0, 0, 0, 0];
   for (let group = 0; group < scratch.groupCount; group++) {
     // Yield to the event loop so that signals are handled. A large file takes minutes.
     await setImmediate();
@@ -34,7 +35,12 @@ export async function sortedLists(
       if (list.length < records.length) withRepeats.add(group);
       lists++;
       films += list.length;
-      for (const { atMs, changedMs = atMs } of list) if (changedMs === null) undated++;
+      const ofOwner = crc32(`${list[0]!.user} `);
+      for (const { item, atMs, changedMs = atMs } of list) {
+        checksum = (checksum + crc32(item, ofOwner)) % 2 ** 48;
+        if (changedMs === null) undated++;
+        else newestMs = Math.max(newestMs, changedMs);
+      }
       if (list[0]!.order === null) unplaced++;
     }
   }
@@ -52,7 +58,18 @@ export async function sortedLists(
         items: () => itemsOf((withRepeats.has(group) ? listOf : inOrder)(records, options), options),
       }));
   const table = declared?.list.table ?? options.table;
-  return { table, lists, films, reading, groupCount: scratch.groupCount, listsIn, close: () => scratch.close() };
+  const identity = `${films} ${checksum}`;
+  return {
+    table,
+    lists,
+    films,
+    identity,
+    newestMs,
+    reading,
+    groupCount: scratch.groupCount,
+    listsIn,
+    close: () => scratch.close(),
+  };
 }
 
 function recordsIn(scratch: GroupedScratch, group: number): Map<string, ItemRecord[]> {
