@@ -21,6 +21,7 @@ import { WireCluster } from './testing/wire-cluster.js';
 const CART = { kind: 'map', shared: true, value: z.object({ quantity: z.number(), isTicked: z.boolean() }) } as const;
 const DUMP = 'libs/data-tools/import/testing/postgres/cart.csv';
 const ROWS = ['smith@shelf', 'smith@members', 'jones@shelf', 'jones@members', 'smith:notes', 'smith:wishes'];
+const ALL_LISTS = '--list shelf --list members --list notes --list wishes';
 
 /** Writes the rows as an earlier release does, without registering their lists. */
 async function toolsOf(cluster: WireCluster) {
@@ -62,8 +63,8 @@ it.concurrent('every partial restore can name a list and a group', async ({ clus
   for (const [flags, rows] of [
     [`${undo} --group smith --list shelf`, ['smith@shelf']],
     [`${undo} --list books`, ['smith@shelf', 'jones@shelf']],
-    [`${undo} --user smith`, ['smith:notes', 'smith:wishes']],
-    [`--at ${from} --group smith`, ['smith@shelf', 'smith@members']],
+    [`${undo} --user smith --list notes --list wishes`, ['smith:notes', 'smith:wishes']],
+    [`--at ${from} --group smith --list shelf --list members`, ['smith@shelf', 'smith@members']],
     [`--at ${from} --user smith --list notes`, ['smith:notes']],
     [`--at ${from} --table user-sets --list members`, []],
     [`--at ${from} --table user-sets --list members --group smith`, []],
@@ -78,6 +79,28 @@ it.concurrent('every partial restore can name a list and a group', async ({ clus
   await expect(run('restore --group smiht')).rejects.toThrow('no group smiht');
   await expect(run('restore --group smith --list notes')).rejects.toThrow('notes belongs to users');
   await expect(run(`restore ${undo} --list shlef`)).rejects.toThrow(/no list "shlef": choose one of .*shelf/);
+});
+
+it.concurrent('a restore changes a declared list only if it is named, because it may decide access', async ({ cluster }) => {
+  const { run, write, backUp, having } = await toolsOf(cluster);
+  await cluster.add('alien');
+  const from = await backUp();
+  await write('remove');
+  await cluster.remove('alien');
+  const undo = ['restore', '--from', cluster.in('backup'), '--undo-removals', from, await backUp()];
+  const { code, lines, errors } = await triptych(undo, cluster.environment);
+  expect(lines).toEqual([
+    'favorites: changed 1 item of 1 user',
+    'members: left out 2 items of 2 groups',
+    'notes: left out 1 item of 1 user',
+    'shelf: left out 2 items of 2 groups',
+    'wishes: left out 1 item of 1 user',
+    '1 item put back, in 1 list',
+  ]);
+  expect([code, errors.at(-1)]).toEqual([1, expect.stringMatching(/: --list members --list notes --list shelf --list wishes$/)]);
+  for (const flags of ['--group smith', '--user smith', '--table user-sets --with-removed'])
+    await expect(run(`restore --at ${from} ${flags}`)).rejects.toThrow('restored only if you name it');
+  expect([await having(), await cluster.list()]).toEqual([[], ['alien']]);
 });
 
 it.concurrent('a group, or one list of an owner, stays erased after every kind of restore', async ({ cluster }) => {
@@ -103,7 +126,7 @@ it.concurrent('a group, or one list of an owner, stays erased after every kind o
   await run('restore --table user-sets --with-removed');
   await write('add', 'new');
   await write('remove', 'new');
-  await run(`restore --undo-removals ${from} ${await backUp()}`);
+  await run(`restore ${ALL_LISTS} --undo-removals ${from} ${await backUp()}`);
   expect([await having(), await having('b'), await having('new')]).toEqual([kept, kept, ROWS]);
 
   await run(`restore --at ${from} --data ./whole`, {}).then((lines) => expect(lines.join()).toMatch(/1 erased group/));
@@ -200,7 +223,7 @@ it.concurrent('an undo restores the merged upserts of an item, without the value
   await clear();
   await Promise.all([upsert({ c: 1 }), upsert({ d: 1 })]);
   await clear();
-  await run(`restore --undo-removals ${empty} ${await backUp()}`);
+  await run(`restore --list cart --undo-removals ${empty} ${await backUp()}`);
   expect(await cart()).toBe('milka1b1 ricea0c1d1');
 });
 
@@ -212,7 +235,7 @@ it.concurrent('updated items keep their fields and order in an import and an und
   const end = await backUp();
   for (const command of [
     'import ./smith --list cart',
-    ...[empty, filled].map((from) => `restore --undo-removals ${from} ${end}`),
+    ...[empty, filled].map((from) => `restore --list cart --undo-removals ${from} ${end}`),
   ]) {
     await run(command);
     expect([command, await cart()]).toEqual([command, 'ricea2b1 milka1b1']);
@@ -250,7 +273,11 @@ it.concurrent('--table replays lost updates, and keeps the fields and values wri
   await cluster.write('tea', setOf({ a: 5 }), SMITHS);
   // This read also fills the node's cache of first pages.
   expect(await cart()).toBe('ricea2b4 milka1b1 teaa5');
-  expect(await run('restore --table user-maps')).toEqual(['2 items put back, in 1 list']);
+  await expect(run('restore --table user-maps')).rejects.toThrow('--list cart');
+  expect(await run('restore --table user-maps --list cart')).toEqual([
+    'cart: changed 2 items of 1 group',
+    '2 items put back, in 1 list',
+  ]);
   expect(await cart()).toBe('ricea3b4 milka3b3 teaa5');
   await update('milk', { a: 6 });
   expect(await cart()).toBe('ricea3b4 milka6b3 teaa5');
@@ -292,7 +319,8 @@ it.concurrent('a set and a map that are stored under one name are exported, impo
 
   await run('lists drop user-maps.notes --yes');
   await run('users erasures --save ./saved');
-  await run('restore --user smith --erasures ./saved');
+  await expect(run('restore --user smith --erasures ./saved')).rejects.toThrow(/: --list user-maps.notes$/);
+  await run('restore --user smith --list saved --list user-maps.notes --erasures ./saved');
   expect(await sizes()).toEqual([0, 1]);
   writeFileSync(cluster.in('all'), JSON.stringify(all));
   expect((await run('import ./all --list saved')).join()).toContain('1 skipped as undated or older than an erasure');
@@ -311,11 +339,11 @@ it.concurrent('a set and a map that are stored under one name are exported, impo
 it.concurrent('a restore reports the values that it keeps, and undoes overwrites on request', async ({ cluster }) => {
   const { run, filled, cart } = await cartOf(cluster);
   await cluster.write('milk', setOf({ a: 9 }), SMITHS);
-  const restore = `restore --group smith --at ${filled}`;
+  const restore = `restore --group smith --list cart --at ${filled}`;
   await expect(run(restore)).rejects.toThrow(/kept the current value of 2 items.*--overwrite/);
   expect(await run(`${restore} --overwrite --dry-run`)).toContain('user-maps of smith@cart: would overwrite rice');
   expect(await cart()).toBe('ricea2b1 milka9');
-  expect(await run(`${restore} --overwrite`)).toEqual(['0 items put back and 2 overwritten, in 1 list']);
+  expect(await run(`${restore} --overwrite`)).toContain('0 items put back and 2 overwritten, in 1 list');
   expect(await cart()).toBe('ricea1b1 milka1b1');
   expect(await run(restore)).toEqual(['0 items put back, in 0 lists']);
 });
@@ -328,10 +356,10 @@ it.concurrent('a restore does not readmit an erased member', async ({ cluster })
   await run('users erase bob --yes');
   const undo = `restore --undo-removals ${from} ${await backUp()}`;
   await write('remove');
-  await run(`restore --group smith --at ${from}`);
+  await run(`restore --group smith --list shelf --list members --at ${from}`);
   expect([await having(), await having('bob')]).toEqual([['smith@shelf', 'smith@members'], []]);
   await expect(run(`${undo} --list members`)).rejects.toThrow('skipped bob, which is the id of an erased user');
-  await run(undo);
+  await run(`${undo} ${ALL_LISTS}`);
   expect(await having('bob')).toEqual(['smith:notes', 'smith:wishes']);
 });
 
@@ -369,14 +397,14 @@ it.concurrent('neither a whole restore nor a replay of lost writes readmits an e
   for (const { node } of cluster.members) await cluster.stopNode(node);
   await cluster.restoreNodes(staleMs);
   await cluster.startAll();
-  await run('restore --table user-sets --erasures ./saved');
+  await run(`restore ${ALL_LISTS} --table user-sets --erasures ./saved`);
   expect(await having('bob')).toEqual(['smith:notes', 'smith:wishes']);
 });
 
 it.concurrent('a repeated drop or restore succeeds, and says that it did nothing', async ({ cluster }) => {
   const { run, backUp } = await toolsOf(cluster);
   await backUp();
-  for (const command of ['lists drop shelf --yes', `restore --group smith --from ${cluster.in('backup')}`]) {
+  for (const command of ['lists drop shelf --yes', `restore --group smith --list shelf --from ${cluster.in('backup')}`]) {
     const once = () => triptych(command.split(' '), { TRIPTYCH_ZONE: 'a', ...cluster.environment });
     expect((await once()).errors.join()).not.toContain('nothing');
     const { code, errors } = await once();
@@ -398,10 +426,14 @@ it.concurrent('a replaced catalog is restored', async ({ cluster }) => {
       .sort();
   const [from, to] = [await replace('a,Alien\nb,Brazil'), await replace('a,Wrong')];
   const stamps = await cluster.list('catalog', 'film-stamps');
-  expect(await run(`restore --table catalog --undo-removals ${from} ${to}`)).toEqual(['1 item put back, in 1 list']);
+  expect(await run(`restore --table catalog --undo-removals ${from} ${to}`)).toEqual([
+    'catalog: changed 1 item',
+    '1 item put back, in 1 list',
+  ]);
   expect(await titles()).toEqual(['Brazil', 'Wrong']);
   expect(await cluster.list('catalog', 'film-stamps')).not.toEqual(stamps);
   expect(await run(`restore --table catalog --with-removed --overwrite --at ${from}`)).toEqual([
+    'catalog: changed 1 item',
     '0 items put back and 1 overwritten, in 1 list',
   ]);
   expect(await titles()).toEqual(['Alien', 'Brazil']);

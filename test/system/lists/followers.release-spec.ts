@@ -182,7 +182,7 @@ it.skipIf(lacks('postgres', whyNoPostgres()))(
     await hosts.operate(`backup --to ${backup}`);
     await patientFetch(`${urlOf('eve')}/ulysses`, { method: 'DELETE' });
     await expect.poll(mirrored, POLL).not.toHaveProperty('eve');
-    await hosts.operate(`restore --from ${backup} --user eve`);
+    await hosts.operate(`restore --from ${backup} --user eve --list wishes`);
     await expect.poll(mirrored, POLL).toEqual(backedUp);
     await hosts.operate('lists drop wishes --yes');
     await expect.poll(mirrored, POLL).toEqual({});

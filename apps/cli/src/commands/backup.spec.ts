@@ -38,6 +38,7 @@ describe('the backup commands', () => {
     );
     await cluster.remove('alien');
     expect(await run(`restore --from ${backup} --user ann`, { ...environment, TRIPTYCH_BACKUP_KEY: key })).toEqual([
+      'favorites: changed 1 item of 1 user',
       '1 item put back, in 1 list',
     ]);
     // The restore returns once two of the three nodes have the film, so b1 may receive it later.

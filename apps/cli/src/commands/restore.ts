@@ -44,7 +44,11 @@ export const restore = (context: Context) =>
     .addOption(erasuresOption())
     .addOption(new Option('--user <user>', "put back the items of this user's lists").argParser(readUser))
     .addOption(groupOption("put back the items of this group's shared lists"))
-    .option('--list <name>', 'restore only this list')
+    .option(
+      '--list <name>',
+      'restore only this list; repeatable, and required for a declared list',
+      (name, names: string[] | undefined) => [...(names ?? []), name],
+    )
     .option('--table <table>', 'replay the adds and removals that this table has lost', readTable)
     .option('--with-removed', 'with --table or --list: put back every item that the backup has, even if it was removed since')
     .option('--overwrite', 'with --user, --group or --with-removed: also restore the values that have changed since')
@@ -83,7 +87,7 @@ export const restore = (context: Context) =>
       const scope: RestoreScope | undefined =
         (undoRemovals ?? owner ?? list ?? table) === undefined
           ? undefined
-          : { ...(undoRemovals ? removalsBetween(undoRemovals) : { kind }), table, list, owner };
+          : { ...(undoRemovals ? removalsBetween(undoRemovals) : { kind }), table, lists: list, owner };
       if (dryRun && !scope) throw new UsageError('--dry-run needs --user, --group, --list, --table or --undo-removals');
 
       const target = scope ? 'running' : await targetOf(options, context);
@@ -124,8 +128,8 @@ async function targetOf(
 
 function effectOf(scope: RestoreScope | undefined, overwrites: boolean, from: string): string {
   if (scope === undefined) return `restores all lists from ${from}, and serves none until it is complete`;
-  const { table, list, owner } = scope;
-  const lists = list === undefined ? `the lists${table === undefined ? '' : ` in the table ${table}`}` : `the list ${list}`;
+  const { table, lists: names, owner } = scope;
+  const lists = names?.join(', ') ?? table ?? 'the lists';
   const selection = `${lists} of ${owner === undefined ? 'all owners' : `${owner.isGroup ? 'group ' : ''}${owner.id}`}`;
   return scope.kind === 'lost writes'
     ? `replays lost adds and removals from ${from} in ${selection}`

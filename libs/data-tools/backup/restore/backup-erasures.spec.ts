@@ -44,7 +44,7 @@ it.concurrent('no restore of lists puts back what was erased, but new data of th
   const before = textOf(await cluster.backUp());
   await cluster.write('note', { kind: 'remove' }, notes);
   // The restore registers the list, which is how the erasure learns of it.
-  await restore(cluster, '--user', 'ann');
+  await restore(cluster, '--user', 'ann', '--list', 'notes');
   await cluster.add('added-since');
   await cluster.write('alien', { kind: 'remove' }, BOB);
   const middle = textOf(await cluster.backUp());

@@ -14,8 +14,8 @@ import { hasOwner, type RowFilter, selectRows } from './row-selection.js';
 export function exportTable(filter: string | RowFilter, source: BackupSource, output: Output): Promise<void> {
   return withBackup(source, output, async (rows, { applied, atMs }) => {
     const itemsOf = shownInBackup(rows, atMs);
-    const selected = await selectRows(rows, typeof filter === 'string' ? { table: filter } : filter);
-    const owner = typeof filter === 'string' ? undefined : filter.owner;
+    const { table, list, owner }: RowFilter = typeof filter === 'string' ? { table: filter } : filter;
+    const selected = await selectRows(rows, { table, lists: list === undefined ? undefined : [list], owner });
     if (owner && !hasOwner(rows, owner)) throw new CommandError(`the backup has no list of ${owner.id} at that time`);
     for (const line of applied.lines(selected.among(applied.erased.leftOut))) output.warn(line);
     const progress = output.progress({ label: 'exporting', unit: 'lists', total: await selected.count() });

@@ -31,6 +31,7 @@ export interface Removals {
    * that period are not found.
    */
   readonly gap: string | null;
+  readonly selected: RowSelection;
   /** The state at the start of the range. */
   readonly restored: RestoredState;
   readonly applied: BackupErasures;
@@ -61,7 +62,14 @@ export async function withRemovals(
       const { leftOut } = erased;
       const found = { rows: written.rows, items: (key: RowKey) => erased.without(key, written.items(key), later.applied.erased) };
       const restored = { rows: before, backup: earlier, isSelected: selected.has };
-      await use({ rows: removedBetween(before, after, found, selected), gap, restored, applied: later.applied, leftOut });
+      await use({
+        rows: removedBetween(before, after, found, selected),
+        selected,
+        gap,
+        restored,
+        applied: later.applied,
+        leftOut,
+      });
     });
   });
 }

@@ -13,11 +13,14 @@ const NOTHING_LOST = expect.stringMatching(
 const WAIT = { timeout: 30_000, interval: 10 };
 
 const textOf = (ms: number): string => new Date(ms).toISOString();
-/** Returns the warnings, followed by the result. Throws if the command fails. */
+/** Returns the warnings, followed by the result, without the target and the line of each list. Throws if the command fails. */
 async function run(cluster: WireCluster, ...args: string[]): Promise<string[]> {
   const { code, lines, errors } = await triptych(args, cluster.environment);
   if (code !== 0) throw new Error(errors.join('\n'));
-  return [...errors.filter((line) => !/^(Target:|This command) /.test(line)), ...lines];
+  return [
+    ...errors.filter((line) => !/^(Target:|This command) /.test(line)),
+    ...lines.filter((line) => !/^\w+: (would change|changed) /.test(line)),
+  ];
 }
 const restore = (cluster: WireCluster, ...args: string[]): Promise<string[]> =>
   run(cluster, 'restore', '--from', cluster.in('backup'), ...args);
@@ -89,9 +92,13 @@ it.concurrent('declared lists are exported, restored with --user and --undo-remo
 
   const exported = await run(cluster, 'export', 'user-maps', '--from', cluster.in('backup'), '--at', textOf(fromMs));
   expect(JSON.parse(exported.at(-1)!)).toMatchObject({ row: 'ann:notes', item: 'alien', value: 'seen' });
-  expect(await restore(cluster, '--user', 'ann', '--at', textOf(fromMs))).toEqual(['2 items put back, in 2 lists']);
+  expect(await restore(cluster, '--user', 'ann', '--list=hidden', '--list=notes', '--at', textOf(fromMs))).toEqual([
+    '2 items put back, in 2 lists',
+  ]);
   expect(await lists()).toEqual([stored, stored, []]);
-  expect(await restore(cluster, '--undo-removals', textOf(fromMs), textOf(toMs))).toEqual(['1 item put back, in 1 list']);
+  expect(await restore(cluster, '--list=hidden', '--undo-removals', textOf(fromMs), textOf(toMs))).toEqual([
+    '1 item put back, in 1 list',
+  ]);
 
   for (const { node } of cluster.members) await cluster.stopNode(node);
   await cluster.restoreNodes(fromMs);
@@ -113,7 +120,7 @@ it.concurrent('--user waits for the cluster to activate the tables of declared l
   await vi.waitFor(() => cluster.list(), WAIT);
 
   expect(cluster.nodes.get('a1')!.node.members.status().features.active).toEqual([]);
-  expect(await restore(cluster, '--user', 'ann')).toEqual(['1 item put back, in 1 list']);
+  expect(await restore(cluster, '--user', 'ann', '--list=hidden')).toEqual(['1 item put back, in 1 list']);
 });
 
 it.concurrent('--undo-removals works beside a continuous backup: it waits for the next run, and `backup` can be run too', async ({
@@ -232,7 +239,7 @@ it.concurrent('exports and restores respect the limit of a list, and undo one th
   await declare(cluster, 1);
   for (const item of 'abc') await cluster.write(item, { kind: 'remove' }, key);
   const undo = ['--list', 'history', '--undo-removals', textOf(fromMs), textOf(await cluster.backUp())];
-  expect(await restore(cluster, '--user', 'ann', '--at', textOf(fromMs))).toContain(
+  expect(await restore(cluster, '--list=history', '--user', 'ann', '--at', textOf(fromMs))).toContain(
     "left out 3 items beyond a list's current keepNewest or expireAfterMs",
   );
   await declare(cluster, 3);
@@ -242,7 +249,7 @@ it.concurrent('exports and restores respect the limit of a list, and undo one th
   // An item that is newer than the backup has evicted b.
   await cluster.write('e', { kind: 'add', value: Buffer.from('1') }, key);
   await cluster.write('b', { kind: 'remove' }, key);
-  await restore(cluster, '--user', 'ann', '--at', textOf(fromMs));
+  await restore(cluster, '--list=history', '--user', 'ann', '--at', textOf(fromMs));
   expect(await list()).toEqual(['c=1', 'd=1', 'e=1']);
 });
 
@@ -272,6 +279,8 @@ it.concurrent.for([1, 3_000])('[F31] a restore tells evicted from removed items 
   expect([await itemsOf('ann'), await itemsOf('bob')]).toEqual(['b', 'ab']);
 
   await declare(cluster, 3);
-  expect(await restore(cluster, '--user', 'ann', '--at', from)).toContainEqual(expect.stringContaining('evicted after 20'));
+  expect(await restore(cluster, '--list=history', '--user', 'ann', '--at', from)).toContainEqual(
+    expect.stringContaining('evicted after 20'),
+  );
   expect(await itemsOf('ann')).toBe('ab');
 });

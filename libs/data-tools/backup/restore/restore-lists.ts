@@ -13,15 +13,16 @@ import type { BackupSource } from './choose-restore-point.js';
 import { erasuresOfCluster, unlessErasedSince } from './live-erasures.js';
 import { callContext, ListChanges, type ChangeOptions, type Rows } from './list-changes.js';
 import { type LiveLimits, liveLimits } from './list-limits.js';
+import { ListOutcomes, mayDecideAccess } from './list-outcomes.js';
 import type { RestoredState } from './logged-evictions.js';
 import { putBack, wholeRow } from './put-back.js';
 import { withBackup } from './read-backup.js';
 import { withRemovals } from './removed-between.js';
 import { repairRow, type RepairedStore } from './repair-row.js';
-import { hasOwner, type RowFilter, type RowSelection, selectRows } from './row-selection.js';
+import { hasOwner, type ListsFilter, type RowSelection, selectRows } from './row-selection.js';
 
 /** What to restore. Times are in ms since 1970. */
-export type RestoreScope = RowFilter &
+export type RestoreScope = ListsFilter &
   ({ readonly kind: 'items' | 'lost writes' } | { readonly kind: 'removals'; readonly fromMs: number; readonly toMs: number });
 
 export interface ListRestoreRequest extends BackupSource {
@@ -42,13 +43,14 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     return [{ ...(await erasuresOfCluster(cluster)), isOtherCluster: true }, ...ofOrigin];
   };
   const source = { ...request, erasuresOfOrigin };
-  const live = scope.list === undefined ? [] : await listsOfCluster(cluster);
+  const live = await listsOfCluster(cluster);
+  const common = { cluster, isDryRun, output, areListsNamed: scope.lists !== undefined };
   const select = (rows: RestoredRows): Promise<RowSelection> => selectRows(rows, scope, live);
   if (scope.kind === 'removals') {
-    return withRemovals({ ...source, ...scope, select }, output, async ({ rows, gap, restored, applied, leftOut }) => {
+    return withRemovals({ ...source, ...scope, select }, output, async ({ rows, selected, gap, restored, applied, leftOut }) => {
       const erased = applied.erased.latest;
       let hasRemovals = false;
-      await change({ cluster, isDryRun, output, erased, restored }, rows, async (store, row, options, limits) => {
+      await change({ ...common, erased, restored, nameOf: selected.nameOf }, rows, async (store, row, options, limits) => {
         hasRemovals = true;
         return putBack(store, await limits.apply(row), { ...options, erased });
       });
@@ -68,11 +70,11 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     const { atMs, applied } = backup;
     const { latest: erased, leftOut } = applied.erased;
     const selected = await select(rows);
-    const target = { cluster, isDryRun, output, erased, restored: { rows, backup, isSelected: selected.has } };
+    const target = { ...common, erased, nameOf: selected.nameOf, restored: { rows, backup, isSelected: selected.has } };
     for (const line of applied.lines(selected.among(leftOut))) output.print(line);
     const asOf = `as of ${timeOf(atMs)}`;
     if (scope.kind === 'items' && (await selected.count((key) => rows.items(key).length > 0)) === 0) {
-      const cause = `the backup has no items for ${scope.owner?.id ?? scope.list ?? scope.table} ${asOf}`;
+      const cause = `the backup has no items for ${scope.owner?.id ?? scope.lists?.join(', ') ?? scope.table} ${asOf}`;
       // Leaving out erased data is the correct result.
       if (!(await selected.count((key) => coveringSubjects(subjectOfRow(key) ?? '').some((one) => leftOut.has(one)))))
         throw new CommandError(cause);
@@ -123,6 +125,9 @@ interface Target {
   /** The time of each user's latest erasure, as far as it has been applied to the backup. */
   readonly erased: ReadonlyMap<string, number>;
   readonly restored: RestoredState;
+  /** Whether `--list` selects the rows. */
+  readonly areListsNamed: boolean;
+  readonly nameOf: RowSelection['nameOf'];
   /** The number of lists, if it is known. */
   readonly total?: number;
   /** Printed if the restore completes without any change. */
@@ -130,11 +135,12 @@ interface Target {
 }
 
 async function change<Row extends { readonly key: RowKey }>(
-  { cluster, isDryRun, output, erased, restored: state, total, ifUnchanged }: Target,
+  { cluster, isDryRun, output, erased, restored: state, areListsNamed, nameOf, total, ifUnchanged }: Target,
   rows: Rows<Row>,
   changeRow: (store: RepairedStore, row: Row, options: ChangeOptions, limits: LiveLimits) => Promise<void>,
 ): Promise<void> {
   const changes = new ListChanges(isDryRun, output);
+  const lists = new ListOutcomes(nameOf, isDryRun);
   const connection = connectListStore(cluster);
   const progress = output.progress({ label: 'restoring', unit: 'lists', total });
   let done = 0;
@@ -142,8 +148,10 @@ async function change<Row extends { readonly key: RowKey }>(
     await whenReadable(connection);
     const { store } = connection;
     const limits = await liveLimits(store, state, output);
-    await changes.apply(rows, async (row, options) => {
+    await changes.apply(rows, async (row, counting) => {
       progress.update({ done: done++, detail: changes.summary });
+      if (!areListsNamed && mayDecideAccess(row.key)) return changeRow(store, row, lists.leavingOut(), limits);
+      const options = lists.recording(counting);
       if (isDryRun) return changeRow(store, row, options, limits);
       await lastValueFrom(registryOf(store).register(row.key, callContext));
       await unlessErasedSince(store, row.key, erased, async () => {
@@ -158,7 +166,7 @@ async function change<Row extends { readonly key: RowKey }>(
       });
     });
     limits.report();
-    if (changes.isEmpty && changes.omissions === '') {
+    if (changes.isEmpty && changes.omissions === '' && lists.remedy === null) {
       // A script may repeat a restore, so this is not a failure.
       if (ifUnchanged === undefined) output.warn('there was nothing to restore, so no list was changed');
       else output.print(ifUnchanged);
@@ -168,14 +176,16 @@ async function change<Row extends { readonly key: RowKey }>(
   } finally {
     progress.end();
     connection.close();
-    output.print(changes.summary);
+    for (const line of [...lists.lines, changes.summary]) output.print(line);
   }
-  if (changes.omissions !== '' && changes.isEmpty) throw new CommandError(`restored nothing: ${changes.omissions}`);
-  if (changes.omissions !== '') output.warn(changes.omissions);
-  if (changes.fullLists > 0)
-    throw new CommandError(
-      `${counted(changes.fullLists, 'list has', 'lists have')} no room for all restored items; the others are complete`,
-    );
+  const { omissions, isEmpty, fullLists } = changes;
+  if (omissions !== '' && !isEmpty) output.warn(omissions);
+  const failures = [
+    omissions !== '' && isEmpty && `restored nothing: ${omissions}`,
+    fullLists > 0 && `${counted(fullLists, 'list has', 'lists have')} no room for all restored items; the others are complete`,
+    lists.remedy,
+  ].filter(Boolean);
+  if (failures.length > 0) throw new CommandError(failures.join('\n'));
 }
 
 /** Makes the gateways read a row of films again. */

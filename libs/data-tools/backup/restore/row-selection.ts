@@ -9,6 +9,7 @@ import {
   fullNameOf,
   isRowOfList,
   isRowOfSubject,
+  listsNamed,
   partsOfRow,
   type NamedList,
   type Owner,
@@ -25,11 +26,18 @@ export interface RowFilter {
   readonly owner?: Owner | undefined;
 }
 
+/** Like `RowFilter`, but a row may be in any of several lists. */
+export interface ListsFilter extends Omit<RowFilter, 'list'> {
+  readonly lists?: readonly string[] | undefined;
+}
+
 export interface RowSelection {
   readonly tables: readonly string[];
   readonly has: (key: RowKey) => boolean;
   /** Yields the selected rows, including empty ones. */
   readonly keys: () => AsyncGenerator<RowKey>;
+  /** Returns the name that selects the row's list with `--list`, or the table's name for a row of the catalog. */
+  readonly nameOf: (key: RowKey) => string;
   readonly count: (matches?: (key: RowKey) => boolean) => Promise<number>;
   /** Returns those subjects of erasures that concern the selected owner. */
   readonly among: (subjects: ReadonlySet<string>) => ReadonlySet<string>;
@@ -41,18 +49,23 @@ export interface RowSelection {
  */
 export async function selectRows(
   rows: RestoredRows,
-  { table, list: name, owner }: RowFilter,
+  { table, lists: names, owner }: ListsFilter,
   live: readonly NamedList[] = [],
 ): Promise<RowSelection> {
-  const list = name === undefined ? undefined : chooseList([...live, ...(await listsIn(rows))], name, owner);
-  if (list && table !== undefined && list.table !== table)
+  const known = [...live, ...(await listsIn(rows))];
+  const lists = names?.map((name) => {
+    const list = chooseList(known, name, owner);
+    if (table === undefined || list.table === table) return list;
     throw new CommandError(`the list ${name} is in the table ${list.table}, not ${table}`);
+  });
   if (owner) requireOwner(rows, owner);
-  const only = table ?? list?.table;
-  const tables = only ? [only] : USER_TABLES;
+  const only = table === undefined ? lists && [...new Set(lists.map((list) => list.table))] : [table];
+  const tables = only ?? USER_TABLES;
   const subject = owner && subjectOf(owner);
   const has = (key: RowKey): boolean =>
-    (only === undefined || key.table === only) && (!list || isRowOfList(key, list)) && (!subject || isRowOfSubject(key, subject));
+    (!only || only.includes(key.table)) &&
+    (!lists || lists.some((list) => isRowOfList(key, list))) &&
+    (!subject || isRowOfSubject(key, subject));
   async function* keys(): AsyncGenerator<RowKey> {
     const sources = subject ? [backupRowsOfUser(rows, subject)] : tables.map((one) => rows.rowsOf(one));
     for (const source of sources) for await (const key of inTurns(source)) if (has(key)) yield key;
@@ -61,6 +74,7 @@ export async function selectRows(
     tables,
     has,
     keys,
+    nameOf: (key) => uniqueNameOf(key, known),
     async count(matches = () => true) {
       let count = 0;
       for await (const key of keys()) if (matches(key)) count++;
@@ -68,6 +82,15 @@ export async function selectRows(
     },
     among: (subjects) => new Set([...subjects].filter((one) => !subject || coveringSubjects(one).includes(subject))),
   };
+}
+
+function uniqueNameOf(key: RowKey, known: readonly NamedList[]): string {
+  const list = partsOfRow(key)?.list;
+  if (list === undefined) return key.table;
+  const fullName = fullNameOf(list);
+  const name = listsNamed(known, fullName)[0]?.declaredAs ?? list.name;
+  const named = new Set(listsNamed(known, name).map(fullNameOf));
+  return named.size === 1 ? name : fullName;
 }
 
 function chooseList(lists: readonly NamedList[], name: string, owner: Owner | undefined): NamedList {
