@@ -1,5 +1,14 @@
 export { backupMetrics, isBehind, reportLines } from './create/backup-report.js';
-export { endSchedule, readSchedule, scheduleLines, setSchedule } from './create/backup-schedule.js';
+export {
+  endSchedule,
+  FOREVER_MS,
+  missingRetention,
+  readSchedule,
+  requireExistingBackup,
+  retentionLines,
+  scheduleLines,
+  setSchedule,
+} from './create/backup-schedule.js';
 export { probeLocation } from './create/probe-location.js';
 export { runBackup } from './create/run-backup.js';
 export { Backup, readSecret } from './format/backup.js';

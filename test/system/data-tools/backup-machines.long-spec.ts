@@ -68,7 +68,10 @@ it('a cluster in production is backed up while it serves, and restored node by n
   await write(untilServed);
   // Requests continue while a continuous backup runs.
   const port = String(await freePortBlock('127.0.0.1', 1));
-  const continuous = runMachinesProgram([...command, '--every', '5s'], { ...settings, TRIPTYCH_PORT_METRICS: port });
+  const continuous = runMachinesProgram([...command, '--every', '5s', '--keep', 'forever'], {
+    ...settings,
+    TRIPTYCH_PORT_METRICS: port,
+  });
   const covered = async (): Promise<boolean> =>
     /covered_timestamp_seconds\{.*\} [1-9]/.test(
       await fetch(`http://127.0.0.1:${port}/metrics`).then(

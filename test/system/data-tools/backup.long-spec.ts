@@ -119,7 +119,7 @@ async function followSchedule(films: number): Promise<void> {
       300_000,
       `${node} completes a backup`,
     );
-  await run('backup', 'schedule', '--to', to, '--every', '5s', '--key-file', key);
+  await run('backup', 'schedule', '--to', to, '--every', '5s', '--keep', 'forever', '--key-file', key);
   await completedOn('a1');
   await run('process', 'kill', 'a1');
   await completedOn('b1');

@@ -44,7 +44,7 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
     }
     await triptych(a, 'backup', '--to', 'backup');
     const scheduled = path.join(laptop.directory, 'scheduled');
-    await triptych(a, 'backup', 'schedule', '--to', scheduled, '--every', '1h', '--key-file', 'backup.key');
+    await triptych(a, 'backup', 'schedule', '--to', scheduled, '--every', '1h', '--keep', '30d', '--key-file', 'backup.key');
     const lastRun = async () => JSON.parse((await start(a, 'backup', 'schedule', '--json').ended).stdout).lastRun;
     await expect.poll(lastRun, { ...POLL, interval: 2_000 }).toMatchObject({ failure: null });
     expect(readdirSync(scheduled)).toEqual(expect.arrayContaining(['a1-000001', 'b1-000001', 'c1-000001']));

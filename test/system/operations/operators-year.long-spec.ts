@@ -245,7 +245,7 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     devices.gateways.push(urlOf('a.example'), urlOf('b.example'));
     devices.recorded.start();
     await expectWritesThrough('a', 'b', 'c');
-    const schedule = 'triptych backup schedule --to /backup/films --every 15m';
+    const schedule = 'triptych backup schedule --to /backup/films --every 15m --keep 30d';
     await guide.task('Schedule backups', () => guide.run(laptop, schedule, { '15m': '15s' }));
   });
 

@@ -119,6 +119,8 @@ describe('the backup commands', () => {
     ],
     ['backup --to x --mb-per-second fast', {}, /--mb-per-second is "fast": expected a number/],
     ['backup --to x --keep long', {}, /--keep is "long": expected a duration/],
+    ['backup --to x --every 1m', {}, /need a retention.*--keep forever/],
+    ['backup schedule --to x --every 1m', {}, /need a retention.*--keep forever/],
     ['backup --to x --every 1s', {}, /--every is "1s": expected at least 5s/],
     ['backup --to x --key-file=', {}, /--key-file is "": expected a local path/],
     ['export favorites --at 2026-12-01T00:00:00Z', {}, /need --from <dir>/],

@@ -1,9 +1,20 @@
 import { Command, Option } from '@commander-js/extra-typings';
-import { endSchedule, probeLocation, readSchedule, runBackup, scheduleLines, setSchedule } from '@app/backup';
+import {
+  endSchedule,
+  FOREVER_MS,
+  missingRetention,
+  probeLocation,
+  readSchedule,
+  requireExistingBackup,
+  runBackup,
+  scheduleLines,
+  setSchedule,
+} from '@app/backup';
 import { SHORTEST_BACKUP_INTERVAL_MS } from '@app/cluster-agent';
 import { backupLocation } from '@app/environment';
 import { releaseIn } from '@app/runtime';
-import { readDuration, UsageError } from '@app/terminal';
+import { durationText, readDuration, UsageError } from '@app/terminal';
+import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { jsonOption, report, withClusterOptions } from '../options.js';
 import { clusterOf, keyFileOf, keyFileOption } from './backup-options.js';
@@ -15,9 +26,7 @@ const withBackupOptions = (command: Command, every: string) =>
   withClusterOptions(
     command
       .option('--to <dir>', 'the backup: a directory, or s3://BUCKET/PREFIX', (text) => backupLocation(text, '--to'))
-      .option('--keep <duration>', 'retention period, such as 30d (default: keep everything)', (text) =>
-        readDuration('--keep', text),
-      )
+      .option('--keep <duration>', 'retention period, such as 30d, or forever; required with --every', readKeep)
       .option('--every <duration>', `${every}; at least 5s`, readInterval)
       .addOption(keyFileOption())
       .option('--mb-per-second <n>', 'rate limit for copying and verifying files', readRate, MB_PER_SECOND),
@@ -43,6 +52,7 @@ export const backup = (context: Context) =>
       const { to, keep: keepMs = null, every: everyMs = null, mbPerSecond, probe } = options;
       if (to === undefined) throw new UsageError('--to <dir> is required');
       const request = { to, keyFile: keyFileOf(options.keyFile, context), keepMs, everyMs, bytesPerSecond: mbPerSecond * 1e6 };
+      if (everyMs !== null && keepMs === null) await requireExistingBackup(to, context.output);
       // Lower the CPU priority, so that the backup does not slow down a store node on the same host. A probe is short and has a
       // timeout, which it would exceed at that priority on a busy host.
       if (probe === undefined) context.lowerPriority?.();
@@ -55,21 +65,29 @@ const schedule = (context: Context) =>
   withBackupOptions(new Command('schedule'), 'the interval between backups')
     .summary('show, set or end the backup schedule')
     .description(
-      'With --to and --every, makes the store nodes back up the cluster. Every store node needs write access to the location. ' +
+      'With --to, --every and --keep, makes the store nodes back up the cluster. Every store node needs write access to the location. ' +
         'Without options, shows the schedule, and exits with code 1 if its last run failed or is overdue.',
     )
     .addOption(
       new Option('--off', 'end the schedule, and keep the backup').conflicts(['to', 'every', 'keep', 'keyFile', 'mbPerSecond']),
     )
+    .addOption(yesOption())
     .addOption(jsonOption())
     .action(async (options, command) => {
       const { to, every: everyMs, keep: keepMs = null, keyFile, mbPerSecond, off, json } = options;
       const isSetting =
         (to ?? everyMs ?? keepMs ?? keyFile) !== undefined || command.getOptionValueSource('mbPerSecond') === 'cli';
       if (isSetting && (to === undefined || everyMs === undefined)) throw new UsageError('a schedule needs --to and --every');
+      if (isSetting && keepMs === null) throw missingRetention();
+      if (off) await confirm(context, options, 'ends the scheduled backups', 'if the cluster is named');
       const cluster = await clusterOf(options, context);
       if (off) await endSchedule(cluster);
-      if (to !== undefined && everyMs !== undefined) {
+      if (to !== undefined && everyMs !== undefined && keepMs !== null) {
+        const { schedule: earlier } = await readSchedule(cluster);
+        if (earlier?.to === to && keepMs < (earlier.keepMs ?? FOREVER_MS)) {
+          const effect = `deletes the restore points in ${to} that are older than ${durationText(keepMs)}, which cannot be undone`;
+          await confirm(context, options, effect, 'if the cluster is named');
+        }
         const request = { to, keyFile: keyFileOf(keyFile, context), keepMs, everyMs, bytesPerSecond: mbPerSecond * 1e6 };
         await setSchedule(cluster, request, context.output);
       }
@@ -77,6 +95,8 @@ const schedule = (context: Context) =>
       report(context, json, result, scheduleLines(result));
       if (result.problem !== null) context.exitCode = 1;
     });
+
+const readKeep = (text: string): number => (text === 'forever' ? FOREVER_MS : readDuration('--keep', text));
 
 function readInterval(text: string): number {
   const ms = readDuration('--every', text);

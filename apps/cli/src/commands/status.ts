@@ -1,5 +1,5 @@
 import { Command } from '@commander-js/extra-typings';
-import { reportLines } from '@app/backup';
+import { readSchedule, reportLines, retentionLines } from '@app/backup';
 import {
   cacheLines,
   cacheStatusOf,
@@ -34,6 +34,8 @@ import { readDuration } from '@app/terminal';
 import type { Context } from '../context.js';
 import { connect, jsonOption, report, withClusterOptions } from '../options.js';
 import { earlierApplications } from './earlier-applications.js';
+
+const SCHEDULE_TIMEOUT_MS = 2_000;
 
 export const status = (context: Context) =>
   withClusterOptions(new Command('status'))
@@ -91,10 +93,11 @@ async function checkCluster<T extends { readonly verdict: Verdict }>(
 
 /** Sends all requests at once, so that a zone that drops packets costs only one timeout. */
 async function readStatus(cluster: ClusterConnection) {
-  const [survey, members, view] = await Promise.all([
+  const [survey, members, view, scheduled] = await Promise.all([
     surveyCluster(cluster),
     readMembers(cluster).catch(() => null),
     readRegions(cluster),
+    readSchedule(cluster, SCHEDULE_TIMEOUT_MS).catch(() => null),
   ]);
   const verdict = survivalVerdict(survey);
   const problems = [...problemsOf(survey), ...(await earlierApplications(cluster, survey))];
@@ -127,6 +130,7 @@ async function readStatus(cluster: ClusterConnection) {
     ...(cache?.zones.flatMap(cacheLines) ?? []),
     ...(lastBackupMs === undefined ? [] : [lastBackupLine(lastBackupMs, Date.now())]),
     ...reportLines(backups, Date.now()),
+    ...retentionLines(scheduled?.schedule ?? null),
     ...problemLines(problems).filter((line) => !verdict.findings.some(({ detail }) => detail === line)),
     ...verdictLines(verdict, 'verdict: '),
   ];

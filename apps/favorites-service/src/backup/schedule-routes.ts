@@ -33,11 +33,14 @@ export function scheduleRoutes(agent: StoreAgent, process: Pick<BackupProcess, '
     }),
     adminRoute(ADMIN_API.setBackupSchedule, {
       description:
-        'Sets the backup schedule, once every running store node has checked the location. The body has `to` and `everyMs`, ' +
-        'and optionally `keepMs`, `bytesPerSecond` and `key` (64 hexadecimal digits). Returns `{"unchecked": [...]}` with ' +
+        'Sets the backup schedule, once every running store node has checked the location. The body has `to`, `everyMs` and `keepMs`, ' +
+        'and optionally `bytesPerSecond` and `key` (64 hexadecimal digits). Returns `{"unchecked": [...]}` with ' +
         'the store nodes that did not respond.',
       body: ScheduleRequest,
       async handle(schedule) {
+        // The schema accepts null, because a store node of an earlier release may send it in a probe.
+        if (schedule.keepMs === null)
+          throw new TriptychError('REQUEST_INVALID', 'a schedule needs a retention: add keepMs, or --keep to the command');
         const unchecked = await checkLocation(agent, schedule);
         await agent.write({ 'backup-schedule': { ...schedule, sinceMs: agent.clock.wallMs() } });
         return { unchecked };

@@ -4,7 +4,7 @@ export interface BackupSchedule {
   /** An absolute path, or s3://BUCKET/PREFIX. */
   readonly to: string;
   readonly everyMs: number;
-  /** The retention period; null to keep everything. */
+  /** The retention period; null if an earlier release set the schedule without one, which keeps everything. */
   readonly keepMs: number | null;
   readonly bytesPerSecond: number;
   /** 64 hexadecimal digits; null for an unencrypted backup. */

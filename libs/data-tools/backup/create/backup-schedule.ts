@@ -2,13 +2,24 @@
 import { readFileSync } from 'node:fs';
 import { ADMIN_API, callTo, type ScheduleReport } from '@app/admin-api';
 import type { ClusterConnection } from '@app/cluster-admin';
-import { durationText, type Output } from '@app/terminal';
+import { commandTo, durationText, type Output, shellQuoted, UsageError } from '@app/terminal';
 import { checkKeyFile } from '../format/backup.js';
 import { readOrCreateKey } from '../format/backup-key.js';
 import { timeOf } from '../format/restore-point.js';
+import { pointNumbersOf } from '../format/restore-point-files.js';
+import { readerOf } from '../storage/storage-at.js';
 import type { BackupRequest } from './create-restore-point.js';
 
 type Cluster = Pick<ClusterConnection, 'call'>;
+
+/**
+ * `--keep forever`. In a schedule, null means that no retention was chosen. This is the longest duration that `--keep` accepts, so
+ * store nodes of earlier releases can run the schedule too.
+ */
+export const FOREVER_MS = 999_999 * 86_400_000;
+
+const KEEP_FLAGS = '--keep 30d, another duration, or --keep forever';
+const NO_RETENTION = "backups have no retention, so they keep everything, including erased users' items";
 
 const CALL_TIMEOUT_MS = 10_000;
 /** The cluster checks the location on one store node first, and then on all others in parallel. Each step can take 45 s. */
@@ -36,17 +47,43 @@ export async function setSchedule(
 export const endSchedule = (cluster: Cluster): Promise<unknown> =>
   cluster.call(callTo(ADMIN_API.endBackupSchedule, { timeoutMs: CALL_TIMEOUT_MS }));
 
-export const readSchedule = (cluster: Cluster): Promise<ScheduleReport> =>
-  cluster.call(callTo(ADMIN_API.backupSchedule, { timeoutMs: CALL_TIMEOUT_MS }));
+export const readSchedule = (cluster: Cluster, timeoutMs: number = CALL_TIMEOUT_MS): Promise<ScheduleReport> =>
+  cluster.call(callTo(ADMIN_API.backupSchedule, { timeoutMs }));
 
 export function scheduleLines({ schedule, lastRun, problem }: ScheduleReport): string[] {
   if (schedule === null) return ['The cluster has no backup schedule.'];
   const { to, everyMs, keepMs, isEncrypted } = schedule;
-  const retention = keepMs === null ? 'keeping everything' : `keeping ${durationText(keepMs)}`;
+  const retention = (keepMs ?? FOREVER_MS) === FOREVER_MS ? 'keeping everything' : `keeping ${durationText(keepMs!)}`;
   const coveredMs = lastRun?.coveredMs ?? null;
   return [
     `The cluster backs up to ${to} every ${durationText(everyMs)}, ${retention}, ${isEncrypted ? 'with' : 'without'} encryption.`,
     coveredMs === null ? 'No run has completed yet.' : `The backup is complete up to ${timeOf(coveredMs)}.`,
+    ...retentionLines(schedule),
     ...(problem === null ? [] : [`PROBLEM: ${problem}`]),
   ];
 }
+
+/** Asks for a retention if an earlier release has set the schedule without one. */
+export function retentionLines(schedule: ScheduleReport['schedule']): string[] {
+  if (schedule === null || schedule.keepMs !== null) return [];
+  const { to, everyMs, isEncrypted } = schedule;
+  const flags = ['--to', shellQuoted(to), '--every', durationText(everyMs), ...(isEncrypted ? ['--key-file', 'FILE'] : [])];
+  return [`${NO_RETENTION}: run ${commandTo('backup', 'schedule', ...flags)} with ${KEEP_FLAGS}`];
+}
+
+/**
+ * For `backup --every` without `--keep`. An existing backup continues, so that an upgrade never stops backups.
+ * @throws UsageError if the backup is new
+ */
+export async function requireExistingBackup(to: string, output: Output): Promise<void> {
+  // A location that cannot be read is left to the run, which retries.
+  const isNew = await pointNumbersOf(readerOf(to)).then(
+    (numbers) => numbers.length === 0,
+    () => false,
+  );
+  if (isNew) throw missingRetention();
+  output.warn(`${NO_RETENTION}: add ${KEEP_FLAGS}`);
+}
+
+export const missingRetention = (): UsageError =>
+  new UsageError(`regular backups need a retention, because they keep erased users' items until it ends: add ${KEEP_FLAGS}`);
