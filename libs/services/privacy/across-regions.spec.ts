@@ -3,6 +3,7 @@ import { type TestCluster, testRegions } from '@app/store/testing';
 import { clientOf } from '../../store/store-client/testing/client-of-cluster.js';
 import { openErasures } from './erasure-records.js';
 import { sweepEngine, sweepErasure } from './dated-sweep.js';
+import { applyMissedErasures } from './missed-erasures.js';
 import { FAVORITES, sessionWith, TestUser } from './testing/test-user.js';
 
 function userInTwoRegions() {
@@ -36,6 +37,17 @@ describe('an erasure in a store with two regions', () => {
     inUs.erase();
     world.advance(60_000);
     expect([inUs.items(), inEu.items()]).toEqual([[], []]);
+  });
+
+  it('is applied by date to a region that has missed it', () => {
+    const [{ inUs }, { inEu }] = [userInTwoRegions(), userInTwoRegions()];
+    inEu.fill('old');
+    const erasure = { user: 'ann', erasedAtMs: inEu.clock.wallMs() };
+    inEu.fill('new');
+    expect(inEu.run(applyMissedErasures(inEu.store, [erasure], inEu.context))).toBe(1);
+    expect(inEu.items()).toEqual(Array(5).fill('new'));
+    const known = inUs.erase();
+    expect(inUs.run(applyMissedErasures(inUs.store, [known], inUs.context))).toBe(0);
   });
 
   it('keeps a film that is added again in a region that is cut off, and reports it', () => {

@@ -19,6 +19,7 @@ export {
 } from './list-directory.js';
 export { registryOf, rowsOfUser } from './list-registry.js';
 export { registerStoredLists, scanRows } from './list-scan.js';
+export { applyMissedErasures } from './missed-erasures.js';
 export { readerWithinLimits } from './read-row.js';
 export { storedValue } from './stored-value.js';
 export { erasureView, parseErasures, parseUserIds, savedErasure, subjectView } from './saved-files.js';

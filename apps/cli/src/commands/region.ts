@@ -1,5 +1,7 @@
 import { Command } from '@commander-js/extra-typings';
+import { lastValueFrom } from 'rxjs';
 import {
+  type ClusterChoice,
   type ClusterConnection,
   linkRegions,
   openCluster,
@@ -9,9 +11,14 @@ import {
   unlinkGoneRegion,
   unlinkRegion,
 } from '@app/cluster-admin';
+import { applyMissedErasures, type Erasure, listErasures, partsOfSubject } from '@app/privacy';
+import { counted } from '@app/terminal';
 import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
+import { runJob } from '../list-job.js';
 import { connect, jsonOption, report, withClusterOptions } from '../options.js';
+import { callContext, registerAll } from './list-options.js';
+import { patiently } from './live-rows.js';
 import { dns, drain } from './region-dns.js';
 
 const OTHER = 'the name of a context, or the path of a data directory, which must contain a slash';
@@ -22,8 +29,8 @@ export function region(context: Context): Command {
     .summary('link, drain and unlink regions, and show their watermarks')
     .description('Each region is a cluster. Linked regions replicate all lists to each other, and each serves reads and writes.');
   const subcommand = (name: string, description: string) => withClusterOptions(group.command(name).description(description));
-  const open = (other: string): Promise<ClusterConnection> =>
-    openCluster(other.includes('/') ? { data: other } : { context: other }, environment);
+  const choiceOf = (other: string): ClusterChoice => (other.includes('/') ? { data: other } : { context: other });
+  const open = (other: string): Promise<ClusterConnection> => openCluster(choiceOf(other), environment);
 
   subcommand('status', 'show the drain status, links and watermarks of this region')
     .addOption(jsonOption())
@@ -38,7 +45,11 @@ export function region(context: Context): Command {
     });
   subcommand('link', 'link this region and all the others to each other, and wait until a new region has copied the rows')
     .argument('<other...>', OTHER)
-    .action(async (others, choice) => linkRegions(await Promise.all([connect(choice, context), ...others.map(open)]), output));
+    .action(async (others, choice) => {
+      const choices = [choice, ...others.map(choiceOf)];
+      const beforeRelink = (from: number, to: number): Promise<void> => passErasures(context, choices[from]!, choices[to]!);
+      return linkRegions(await Promise.all([connect(choice, context), ...others.map(open)]), output, { beforeRelink });
+    });
   subcommand('unlink', 'wait for the last writes of a drained region, and remove its link to this region')
     .argument('<other>', `${OTHER}; with --gone, the name of the region`)
     .option('--gone', 'the other region is permanently lost: remove the link without waiting for its writes')
@@ -60,4 +71,21 @@ export function region(context: Context): Command {
       ),
     );
   return group.addCommand(dns(context)).addCommand(drain(context));
+}
+
+/** Keeps a link from bringing back the users who were erased in one region while the other was unlinked. */
+async function passErasures(context: Context, from: ClusterChoice, to: ClusterChoice): Promise<void> {
+  let erasures: readonly Erasure[] = [];
+  await runJob(context, { data: from.data, context: from.context, workers: 1 }, async ({ engine }) => {
+    erasures = await lastValueFrom(patiently(() => listErasures(engine.store, callContext)));
+    return true;
+  });
+  if (erasures.length === 0) return;
+  await runJob(context, { data: to.data, context: to.context, workers: 1 }, async ({ engine }, { output }, cluster) => {
+    if (erasures.some(({ user }) => partsOfSubject(user).isGroup)) await registerAll(engine);
+    const count = await lastValueFrom(patiently(() => applyMissedErasures(engine.store, erasures, callContext)));
+    if (count > 0)
+      output.print(`Applied ${counted(count, 'erasure')} that ${(await readRegionStatus(cluster)).name} had missed.`);
+    return true;
+  });
 }

@@ -21,16 +21,30 @@ interface Region {
   readonly description: ClusterDescription;
 }
 
+export interface LinkOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Called for each direction between two serving regions that are not linked yet, with their indexes. Rejects to cancel. */
+  readonly beforeRelink?: (from: number, to: number) => Promise<void>;
+}
+
 /**
  * Links every pair of the regions. Then waits until each joining region has a watermark for all others (G9), and lets it serve.
  * @throws CommandError with the reason. If the regions are incompatible, nothing has been changed.
  */
-export async function linkRegions(clusters: readonly RegionConnection[], output: Output, signal?: AbortSignal): Promise<void> {
+export async function linkRegions(
+  clusters: readonly RegionConnection[],
+  output: Output,
+  { signal, beforeRelink }: LinkOptions = {},
+): Promise<void> {
   for (const cluster of clusters) await waitForWorkers(cluster, output);
   const regions = await Promise.all(clusters.map(describe));
   const problem = linkProblem(regions);
   if (problem !== null) throw new CommandError(problem);
   const pairs = regions.flatMap((own) => regions.flatMap((other) => (other === own ? [] : [{ own, other }])));
+  for (const { own, other } of pairs) {
+    if (isJoining(own) || isJoining(other) || (hasLink(own, other) && hasLink(other, own))) continue;
+    await beforeRelink?.(regions.indexOf(own), regions.indexOf(other));
+  }
   for (const { own, other } of pairs) await trust(own, other);
   // Exchange keys first, so that a blocked port is detected before the link makes rollback impossible.
   for (const region of regions) await shareKeys(region);
@@ -77,6 +91,8 @@ async function serveAfterCopy(cluster: RegionConnection, output: Output, linkCou
 }
 
 const isJoining = ({ view }: Region): boolean => view.state === 'joining';
+
+const hasLink = (from: Region, to: Region): boolean => from.view.links.some(({ clusterId }) => clusterId === to.view.clusterId);
 
 async function describe(cluster: RegionConnection): Promise<Region> {
   const view = await requireRegions(cluster);

@@ -70,10 +70,6 @@ export async function unlinkGoneRegion(
   await confirm(`${name} ${link.reachable ? 'is still reachable, and its' : 'is unreachable, and its'} later writes may be lost`);
   await removeLink(cluster, own, name);
   output.print(`Unlinked ${name} from ${own.name}.`);
-  output.print(
-    `If ${name} is ever linked again with its data, the writes that had not crossed will appear here. They can include the ` +
-      'lists of users who have been erased since, so repeat those erasures afterwards.',
-  );
 }
 
 const linkIn = ({ links }: RegionsView, { clusterId }: RegionsView): LinkView | undefined =>

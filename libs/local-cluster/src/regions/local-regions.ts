@@ -156,7 +156,7 @@ async function joinRegions(regions: readonly ClusterConnection[], output: Output
   const isNew = (at: number): boolean => views[at]?.state !== 'serving';
   const linked = regions.filter((_, at) => at === 0 || isNew(at) || (lists(0, at) && lists(at, 0)));
   if (linked.length === 1) return;
-  await linkRegions(linked, output, signal).catch((error: Error) => {
+  await linkRegions(linked, output, { signal }).catch((error: Error) => {
     if (signal.aborted || regions.some((_, at) => isNew(at))) throw error;
     output.warn(`warning: the regions may not reach each other if their ports have changed: ${error.message}`);
   });
