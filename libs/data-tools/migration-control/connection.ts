@@ -30,6 +30,8 @@ export interface Connection {
   readonly engine: Pick<ConfiguredEngine, 'store' | 'migration' | 'sides'>;
   readonly settings: Pick<LiveSettings, 'current' | 'version' | 'changes'>;
   readonly replicationFactor: number;
+  /** The command's release, if it is known. */
+  readonly release?: string | null;
   readonly directory: string;
   /** Calls `recordEngines` with the current settings, overridden by `change`. */
   readonly record: (change?: Partial<MigrationSettings>) => void;
@@ -56,7 +58,7 @@ export async function withConnection<T>(options: ConnectOptions, use: (connectio
     await unlessAborted(loadSettings(engine, settings, signal), signal);
     // Record the current state now, because an older release or a killed command may have taken a step without recording it.
     record();
-    return await use({ engine, settings, replicationFactor: configuration.replicationFactor, directory, record });
+    return await use({ engine, settings, replicationFactor: configuration.replicationFactor, release, directory, record });
   } finally {
     await lastValueFrom(onErrorResumeNext(engine.migration?.leave() ?? EMPTY), { defaultValue: null });
     following.unsubscribe();

@@ -38,6 +38,7 @@ function command({
     engine: { store: migrating.store, migration: migrating, sides: cluster.sides as Record<Side, ListEngine> },
     settings,
     replicationFactor: 3,
+    release: '0.9.0-abc',
     directory,
     record: (change) => {
       const { writesBoth, serving } = { ...settings.current.migration, ...change };
@@ -105,6 +106,17 @@ describe('a cutover', () => {
     expect(await finish(command().migration.cutOver('new'))).toBe(true);
     for (const key of keys)
       expect(cluster.run(readList(cluster.sides.new.store, key, context))).toMatchObject([{ item: 'alien' }, { item: 'brazil' }]);
+  });
+
+  it('is rejected, like a copy and a check, once a gateway has a later release than the command', async () => {
+    cluster.open('same', { release: '0.9.0-def' });
+    await turnOnDualWrites();
+    cluster.open('later', { release: '0.10.0' });
+    const { migration } = command();
+    const check = () => migration.check({ report: path.join(directory, 'report'), repair: false });
+    for (const step of [() => migration.copy({ once: true }), check, () => migration.cutOver('new')])
+      await expect(finish<unknown>(step())).rejects.toThrow('later runs release 0.10.0');
+    expectPlans({ serving: 'old', holdsWrites: false });
   });
 
   it('is accepted by a gateway with declared lists, and completes a backfill that omitted them', async () => {

@@ -28,7 +28,7 @@ import type { Connection } from './connection.js';
 import { acquireCopyLease, COPYING, type CopyLease, isCopying } from './copy-lease.js';
 import { copyRounds } from './copy-rounds.js';
 import { callContext, type JobPorts, type ListTarget, MIGRATED_PARTS } from './job.js';
-import { requireDualWrites, requireSameRouting } from './safety-rules.js';
+import { requireCurrentRelease, requireDualWrites, requireSameRouting } from './safety-rules.js';
 import { laggingGateways, type MigrationStatus } from './status.js';
 
 const ROUND_PAUSE_MS = 1_000;
@@ -194,6 +194,8 @@ export class Migration {
 
   /** Returns the serving store and the standby, as a copy or a check must read them. */
   async #stores(): Promise<[ListTarget, ListTarget]> {
+    const error = requireCurrentRelease(this.connection.release, await firstValueFrom(this.#reports()));
+    if (error !== null) throw error;
     const [serving, standby] = [this.#serving, this.#standby];
     const { clock } = this.ports;
     const lists = await lastValueFrom(readLimits(serving.store, () => callContext(clock), clock.wallMs()));

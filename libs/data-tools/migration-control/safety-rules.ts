@@ -1,5 +1,5 @@
 /** The conditions under which a migration step could lose writes. Each rule returns the error for the step, or null if it is safe. */
-import type { MigrationPlan, Side } from '@app/migration';
+import type { GatewayReport, MigrationPlan, Side } from '@app/migration';
 import type { LiveSettings } from '@app/settings';
 import { CommandError, commandTo } from '@app/terminal';
 
@@ -32,4 +32,16 @@ export function requireServingSource(source: Side, { serving }: MigrationPlan, h
   if (serving !== source) return new CommandError('copying has stopped because devices are now served by the other store');
   if (!hasLeaseLapsed) return null;
   return new CommandError('this command was paused or offline for so long that it may have missed a cutover: start it again');
+}
+
+/** A gateway of a later release may store data that this command would neither copy nor compare. */
+export function requireCurrentRelease(own: string | null | undefined, reports: readonly GatewayReport[]): CommandError | null {
+  const versionOf = (release: string): string => /^[\d.]*/.exec(release)![0];
+  const later = reports.find(
+    ({ release }) => own && release && versionOf(release).localeCompare(versionOf(own), 'en', { numeric: true }) > 0,
+  );
+  if (later === undefined) return null;
+  return new CommandError(
+    `${later.gateway} runs release ${later.release}, so this command of release ${own} could skip lists: use the command of that release`,
+  );
 }

@@ -34,6 +34,8 @@ export interface GatewayReport {
   readonly version: number | null;
   /** True if no write is in flight under an earlier plan, and the gateway does not block the step (cutover-mark.ts). */
   readonly isSettled: boolean;
+  /** Absent for release 0.4.0 and earlier. */
+  readonly release?: string | undefined;
   /** A heartbeat that changes with every report. */
   readonly beat: number;
 }
@@ -42,7 +44,7 @@ export interface ReportingPorts {
   readonly gateway: string;
   readonly store: Pick<ListStore, 'write'>;
   readonly clock: Clock;
-  readonly state: () => Pick<GatewayReport, 'version' | 'isSettled'>;
+  readonly state: () => Pick<GatewayReport, 'version' | 'isSettled' | 'release'>;
   /**
    * Called when a report has been stored. `hasLapsed` is true if this is the first report, or if the lease has expired since the
    * previous report.
@@ -72,8 +74,8 @@ export class GatewayReporter {
     // A step of the migration waits less than a second for this gateway, so it must keep watching the settings.
     clock.activity?.note();
     const beganMs = clock.monotonicMs();
-    const { isSettled, version } = state();
-    const value = Buffer.from(JSON.stringify({ version, isSettled, beat: beganMs + this.#beat++ }));
+    const { isSettled, version, release } = state();
+    const value = Buffer.from(JSON.stringify({ version, isSettled, release, beat: beganMs + this.#beat++ }));
     this.#call = store
       .write({ ...REPORTS, item: gateway, operation: { kind: 'add', value }, level: 'QUORUM' }, callBy(gateway, clock))
       .subscribe({

@@ -18,6 +18,7 @@ import { TwoStores } from './two-stores.js';
 
 export interface MigratingStorePorts extends Pick<MigrationPorts, 'sides'> {
   readonly gateway: string;
+  readonly release?: string | undefined;
   readonly settings: Pick<LiveSettings, 'current' | 'version' | 'take'>;
   readonly clock: Clock;
   readonly random: Random;
@@ -59,7 +60,11 @@ export class MigratingStore {
       gateway,
       store: this.store.unheld,
       clock,
-      state: () => ({ version: settings.version, isSettled: this.store.isSettled && !this.#blocksSteps() }),
+      state: () => ({
+        version: settings.version,
+        isSettled: this.store.isSettled && !this.#blocksSteps(),
+        release: ports.release,
+      }),
       onArrival: (hasLapsed) => {
         if (hasLapsed) this.#leave();
         this.#join();

@@ -58,6 +58,7 @@ export function configuredEngine(
   const sides = { old, new: next };
   const engine = migratingEngine(sides, {
     gateway: reportsAs ?? nodeId,
+    release: own.release,
     settings,
     clock: systemClock,
     random: systemRandom,

@@ -53,7 +53,11 @@ export class SimulatedMigration {
   /** @param sides pass the stores swapped to simulate a later migration in the opposite direction */
   open(
     gateway: string,
-    { isReporting = true, sides = this.sides }: { readonly isReporting?: boolean; readonly sides?: Sides } = {},
+    {
+      isReporting = true,
+      sides = this.sides,
+      release,
+    }: { readonly release?: string; readonly isReporting?: boolean; readonly sides?: Sides } = {},
   ): RunningGateway {
     const { clock, random } = this;
     const link = new Link(clock);
@@ -66,6 +70,7 @@ export class SimulatedMigration {
       clock,
       random,
       isReporting,
+      release,
     });
     const following = followSettings(settings, { store: migrating.store, clock }).subscribe();
     const kill = (): void => {
