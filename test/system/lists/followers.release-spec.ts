@@ -195,7 +195,7 @@ it.skipIf(lacks('postgres', whyNoPostgres()))(
     await hosts.remove();
     hosts = new LoopbackHosts(root);
     await hosts.create();
-    await hosts.operate(`restore --from ${backup}`);
+    await hosts.operate(`restore --from ${backup} --yes`);
     start('mirror.js', await hosts.operate(INVITE_MIRROR), database);
     await expect.poll(mirrored, POLL).toEqual(backedUp);
   },

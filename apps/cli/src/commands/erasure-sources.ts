@@ -63,6 +63,8 @@ export function erasuresOfOrigin(context: Context, chosen: ClusterChoice = {}): 
       }
     }
     for (const failure of failures) context.output.warn(failure);
+    if (isChosen && found.length === 0)
+      throw new CommandError('erased users could be included: to export without those records, omit --data and --context');
     return found;
   };
 }

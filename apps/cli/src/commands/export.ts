@@ -47,7 +47,11 @@ export const exportCommand = (context: Context) =>
       const source = { backup: from, atMs: at, keyFile: keyFileOf(keyFile, context), erasures: savedErasures(erasures) };
       return exportTable(
         filter,
-        { ...source, erasuresOfOrigin: erasuresOfOrigin(context, { data, context: name }) },
+        {
+          ...source,
+          onIncomplete: () => void (context.exitCode = 1),
+          erasuresOfOrigin: erasuresOfOrigin(context, { data, context: name }),
+        },
         context.output,
       );
     });

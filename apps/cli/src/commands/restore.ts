@@ -1,13 +1,14 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { Command, Option } from '@commander-js/extra-typings';
+import { ADMIN_API, callTo } from '@app/admin-api';
 import { cancelRestore, restoreLists, restoreRunningCluster, restoreStore, type RestoreScope } from '@app/backup';
 import { type ClusterChoice, openCluster, waitForWorkers } from '@app/cluster-admin';
 import { startConfiguration, storeConfiguration } from '@app/environment';
 import { restoreCluster } from '@app/local-cluster';
 import { IDENTITY_FILE } from '@app/store';
 import { commandTo, shellQuoted, UsageError } from '@app/terminal';
-import { confirm, yesOption } from '../confirm.js';
+import { confirm, type ConfirmedChoice, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { readUser, withClusterOptions } from '../options.js';
 import { atOption, clusterOf, fromOption, keyFileOf, keyFileOption, readTable, timeOf } from './backup-options.js';
@@ -72,6 +73,7 @@ export const restore = (context: Context) =>
         keyFile: keyFileOf(keyFile, context),
         erasures: savedErasures(options.erasures),
         erasuresOfOrigin: erasuresOfOrigin(context),
+        onIncomplete: () => void (context.exitCode = 1),
       };
       if (withRemoved && (table ?? list) === undefined) throw new UsageError('--with-removed needs --table or --list');
       const owner = ownerOf(options);
@@ -95,7 +97,8 @@ export const restore = (context: Context) =>
         throw new UsageError('--zones and --nodes-per-zone apply only to the restore of a whole local cluster');
       if (target === 'store-node') return restoreStore(source, storeConfiguration(environment), output);
       if (target === 'running') {
-        await confirm(context, options, effectOf(scope, overwrites, from), 'if the cluster is named');
+        if (scope) await confirm(context, options, effectOf(scope, overwrites, from), 'if the cluster is named');
+        else await confirmWholeRestore(context, options, from);
         const connection = await clusterOf(options, context, { wire: true });
         if (scope) return restoreLists(connection, { ...source, scope, isDryRun: dryRun, overwrites }, output);
         await waitForWorkers(connection, output);
@@ -126,8 +129,19 @@ async function targetOf(
   return dataDirectory === null ? 'running' : { dataDirectory };
 }
 
-function effectOf(scope: RestoreScope | undefined, overwrites: boolean, from: string): string {
-  if (scope === undefined) return `restores all lists from ${from}, and serves none until it is complete`;
+/** The removal of an absent item leaves no record, so nothing shows whether devices have used a cluster that serves empty lists. */
+async function confirmWholeRestore(context: Context, choice: ConfirmedChoice, from: string): Promise<void> {
+  const cluster = await openCluster(choice, context.environment);
+  const found = await cluster.call(callTo(ADMIN_API.restore, { timeoutMs: 5_000 })).catch(() => null);
+  const effect = `restores all lists from ${from}`;
+  // A cluster with a restore point has received its rows already, so the command only continues or repeats that restore.
+  if (found?.state && (found.state !== 'done' || found.point !== undefined))
+    return confirm(context, choice, effect, 'if the cluster is named');
+  const risk = 'Unless the cluster was created with --await-restore, any item that a device has removed in it comes back';
+  return confirm(context, choice, `${effect}. ${risk}`);
+}
+
+function effectOf(scope: RestoreScope, overwrites: boolean, from: string): string {
   const { table, lists: names, owner } = scope;
   const lists = names?.join(', ') ?? table ?? 'the lists';
   const selection = `${lists} of ${owner === undefined ? 'all owners' : `${owner.isGroup ? 'group ' : ''}${owner.id}`}`;

@@ -14,6 +14,8 @@ import { connect, withClusterOptions } from '../options.js';
 /** Resolves to null, or to the reason why the rotation does not apply to this cluster. */
 type Rotation = (cluster: ClusterConnection, context: Context) => Promise<string | null>;
 
+const NO_CA = 'the cluster has no CA, because TLS between processes is off';
+
 const ROTATIONS = {
   'token-secret': (cluster, { output }) => rotateTokenSecret(cluster, output).then(() => null),
   ca: rotateCa,
@@ -40,12 +42,14 @@ export const rotate = (context: Context) =>
         if (reason === null) continue;
         if (key !== 'all') throw new CommandError(reason);
         context.output.print(`Skipped: ${reason}.`);
+        // Every other reason leaves an old key in use.
+        if (reason !== NO_CA) context.exitCode = 1;
       }
     });
 
 async function rotateCa(cluster: ClusterConnection, { output }: Context): Promise<string | null> {
   const issuer = await certificateIssuer(cluster);
-  if (issuer === 'none') return 'the cluster has no CA, because TLS between processes is off';
+  if (issuer === 'none') return NO_CA;
   if (issuer === 'user')
     return (
       'the certificates in TRIPTYCH_TLS_DIR come from your own CA. To replace it without restarts, add the new CA to ca.crt ' +

@@ -76,10 +76,10 @@ export function retentionLines(schedule: ScheduleReport['schedule']): string[] {
  * @throws UsageError if the backup is new
  */
 export async function requireExistingBackup(to: string, output: Output): Promise<void> {
-  // A location that cannot be read is left to the run, which retries.
+  // A location that exists but cannot be read is left to the run, which retries.
   const isNew = await pointNumbersOf(readerOf(to)).then(
     (numbers) => numbers.length === 0,
-    () => false,
+    ({ cause }: Error) => (cause as NodeJS.ErrnoException | undefined)?.code === 'ENOENT',
   );
   if (isNew) throw missingRetention();
   output.warn(`${NO_RETENTION}: add ${KEEP_FLAGS}`);

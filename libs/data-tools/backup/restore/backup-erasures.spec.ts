@@ -129,14 +129,7 @@ it.concurrent('an export reads the records of a stopped host, and says that they
   for (const { node } of cluster.members) await cluster.stopNode(node);
   const [host, port] = [cluster.in('host'), await freePortBlock('127.0.0.1', 6)];
   await run({}, 'init', '--no-auth', '--zone=a', '--advertise=127.0.0.1', `--port=${port}`, `--data=${host}`);
-  expect(await exported(cluster, ['--data', host])).toEqual({
-    items: ['ann alien', 'bob alien'],
-    errors: [
-      expect.stringContaining('records of the cluster'),
-      expect.stringContaining('records of the host'),
-      mayInclude(before),
-    ],
-  });
+  await expect(exported(cluster, ['--data', host])).rejects.toThrow(/records of the cluster.*records of the host.*omit --data/s);
 
   // The host takes over the rows of a1.
   const { clusterId, name, dataDirectory } = storeNodesOfHost(host)[0]!;

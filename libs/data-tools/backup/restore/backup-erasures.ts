@@ -66,6 +66,7 @@ async function readNewer(opened: OpenedBackup, scratch: string, warn: (line: str
       warn(
         `cannot read the erasure records of ${name}, so users who were erased by then may be included: ${(error as Error).message}`,
       );
+      if (!opened.knowsLaterErasures) opened.onIncomplete?.();
     } finally {
       rmSync(scratch, { recursive: true, force: true });
     }

@@ -26,7 +26,7 @@ export interface Choice {
 type Pair = readonly [RestorePoint, RestorePoint | undefined];
 type ChainFiles = Pick<ArchivedChain, 'folder' | 'names'>;
 
-export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
+export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'>, Pick<BackupSource, 'onIncomplete'> {
   readonly files: BackupReader;
   /** Returns the chains, ready to be read. Chains in a bucket are downloaded into `scratch`, one at a time. */
   readonly chainsIn: (scratch: string) => ArchivedChain[];
@@ -76,6 +76,8 @@ export interface BackupSource {
   readonly isExact?: boolean;
   /** The option that supplied the time, for the advice in error messages. Default: `--at`. */
   readonly timeOption?: string;
+  /** Called after a warning that a row or some erasure records cannot be read. Everything else is still read. */
+  readonly onIncomplete?: (() => void) | undefined;
   /** Erasure records to apply, in addition to those in the backup. */
   readonly erasures?: readonly ErasureSource[];
   /** Reads the erasure records of the cluster that was backed up, if that cluster still exists. */
@@ -115,12 +117,12 @@ export async function openBackup(source: BackupSource, warn: (line: string) => v
     );
   }
   const knowsLaterErasures = later.some(({ isPartial }) => !isPartial);
-  return opened(choice, { files, cipher, points, erasures, knowsLaterErasures }, warn);
+  return opened(choice, { files, cipher, points, erasures, knowsLaterErasures, onIncomplete: source.onIncomplete }, warn);
 }
 
 async function opened(
   { canLack, chains, ...chosen }: Choice,
-  backup: Pick<OpenedBackup, 'files' | 'cipher' | 'points' | 'erasures' | 'knowsLaterErasures'>,
+  backup: Pick<OpenedBackup, 'files' | 'cipher' | 'points' | 'erasures' | 'knowsLaterErasures' | 'onIncomplete'>,
   warn: (line: string) => void,
 ): Promise<OpenedBackup> {
   const { files, cipher, points } = backup;

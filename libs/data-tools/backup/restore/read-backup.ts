@@ -119,6 +119,7 @@ async function merge<T>(opened: OpenedBackup, directory: string, output: Output,
     // Without the records of erasures, a restore would bring erased data back.
     if (table === SHARED_TABLE && row.includes('erasures')) throw new CommandError(`the backup cannot be restored: ${problem}`);
     output.warn(`${problem}; the row is left out, and stays in the backup`);
+    opened.onIncomplete?.();
   };
   try {
     return await work({ tables: FILM_TABLES, onMerged, onSkipped, onDamaged: opened.leaveOut });

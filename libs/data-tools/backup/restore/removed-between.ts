@@ -16,7 +16,10 @@ import { readNumbered } from '../format/read-restore-points.js';
 import { readerOf } from '../storage/storage-at.js';
 import { type RowSelection, selectRows } from './row-selection.js';
 
-export interface RemovalWindow extends Pick<BackupSource, 'backup' | 'keyFile' | 'erasures' | 'erasuresOfOrigin'> {
+export interface RemovalWindow extends Pick<
+  BackupSource,
+  'backup' | 'keyFile' | 'erasures' | 'erasuresOfOrigin' | 'onIncomplete'
+> {
   /** In ms since 1970. */
   readonly fromMs: number;
   readonly toMs: number;
@@ -53,9 +56,9 @@ export async function withRemovals(
   const exactly = { isExact: true, timeOption: '--undo-removals' };
   await withBackup({ ...window, ...exactly, atMs: window.toMs }, output, async (after, later) => {
     const selected = await (window.select?.(after) ?? selectRows(after, {}));
-    const { backup, keyFile, fromMs: atMs } = window;
+    const { backup, keyFile, onIncomplete, fromMs: atMs } = window;
     const erasures = later.applied.sources.map((source) => ({ ...source, isLatestPoint: true as const }));
-    return withBackup({ backup, keyFile, erasures, ...exactly, atMs }, output, async (before, earlier) => {
+    return withBackup({ backup, keyFile, onIncomplete, erasures, ...exactly, atMs }, output, async (before, earlier) => {
       const written = new RemovedItems(before, after, selected.tables);
       const gap = await searchLogs(written, earlier.point, later, output.warn);
       const { erased } = earlier.applied;
