@@ -123,7 +123,7 @@ it.concurrent('an export finishes an erasure that was interrupted before the bac
 it.concurrent('an export reads the records of a stopped host, and says that they may be incomplete', async ({ cluster }) => {
   await cluster.add('alien');
   await cluster.write('alien', ADD, BOB);
-  const before = textOf(await cluster.backUp());
+  await cluster.backUp();
   await erase(cluster);
   await expect.poll(() => cluster.filmsOn('a1'), { timeout: 10_000 }).toEqual([]);
   for (const { node } of cluster.members) await cluster.stopNode(node);
