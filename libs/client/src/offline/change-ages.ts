@@ -7,16 +7,13 @@
  */
 import type { ClientClock } from '../core/index.js';
 import type { GatewayTimes } from '../gateway-times.js';
-import type { Entry } from './conflict-rule.js';
+import type { Dating, Entry } from './conflict-rule.js';
 import type { OfflinePorts } from './ports.js';
 
 /** A smaller difference may come from the network's delay. */
 const JUMP_MS = 5_000;
 /** The fraction by which a clock may run too fast or too slow. */
 const DRIFT = 1e-4;
-
-/** A change's date on the device, and the skew of that date, both in ms. */
-export type Dating = readonly [deviceMs: number, skewMs: number];
 
 export const isJump = (differenceMs: number, overMs = 0): boolean => !(Math.abs(differenceMs) <= JUMP_MS + overMs * DRIFT);
 

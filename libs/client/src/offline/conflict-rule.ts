@@ -5,7 +5,9 @@
 import { idOf, type Listed, valueOf, writeOf } from '../core/followed-list.js';
 import { parsed } from '../outcome.js';
 import { type AnyChange, isItemwise } from './change.js';
-import type { Dating } from './change-ages.js';
+
+/** A change's date on the device, and the skew of that date, both in ms. */
+export type Dating = readonly [deviceMs: number, skewMs: number];
 
 /** An entry has a `position` only if it came from the event stream. */
 export type Placed = Listed & { readonly position?: string | undefined };
