@@ -1,5 +1,5 @@
 import { SeededRandom, SimClock } from '@app/time';
-import { expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectCassandraStore } from './connect-cassandra-store.js';
 import type { CqlNode, CqlSession } from './cql-session.js';
 import { COLUMNS } from './schema.js';
@@ -54,6 +54,7 @@ it('uses a keyspace with too few copies, and says how to add one', async () => {
     ['system_schema.columns', columns],
     ['system_schema.keyspaces', [{ replication: { class: 'NetworkTopologyStrategy', eu: '2', us: '3' } }]],
     ['system_schema.tables', [{ gc_grace_seconds: 864_000 }]],
+    ['system_views.settings', [{ value: 'group' }]],
   ];
   const session: CqlSession = {
     execute: async ({ query }) => ({
@@ -122,6 +123,7 @@ it.each<[string, Record<string, object | Error>, boolean, RegExp[]]>([
 ])('starts, and warns about %s', async (_, keyspaces, hasPassword, expected) => {
   const rowsFor = (query: string, replication: object | Error | undefined): Record<string, unknown>[] => {
     if (replication instanceof Error) throw replication;
+    if (query.includes('.settings')) return [{ value: 'group' }];
     if (query.includes('.columns')) {
       return Object.entries(COLUMNS).map(([column_name, type]) => ({ table_name: 'favorites', column_name, type }));
     }
@@ -152,4 +154,62 @@ it.each<[string, Record<string, object | Error>, boolean, RegExp[]]>([
   expect(warnings).toEqual(expected.map((message) => expect.stringMatching(message)));
   expect(connection.state().warning).toBe(warnings.join('\n') || null);
   connection.close();
+});
+
+describe('the commit log', () => {
+  const UNAUTHORIZED = Object.assign(new Error('no SELECT permission'), { code: 0x2100 });
+  const TIMED_OUT = new Error('timed out');
+
+  async function connect(syncs: (string | Error)[], durability?: 'periodic') {
+    const rowsFor = (query: string, node: number): Record<string, unknown>[] => {
+      if (query.includes('.columns'))
+        return Object.entries(COLUMNS).map(([column_name, type]) => ({ table_name: 'favorites', column_name, type }));
+      if (!query.includes('.settings')) return [{ replication: BY_RACK }];
+      if (syncs[node] instanceof Error) throw syncs[node];
+      return [{ value: syncs[node] }];
+    };
+    const session: CqlSession = {
+      execute: async ({ query }, { node = '0' }) => ({
+        rows: rowsFor(query, Number(node.at(-1))),
+        hasMore: false,
+        coordinator: null,
+        isHedged: false,
+      }),
+      batch: () => Promise.reject(new Error('nothing is written')),
+      nodes: () => syncs.map((_, at) => ({ address: `10.0.0.${at}`, rack: `zone-${at}`, isUp: true })),
+      close: async () => {},
+    };
+    const [clock, warnings] = [new SimClock(), [] as string[]];
+    const connection = connectCassandraStore({
+      ...{ contactPoints: [], datacenter: 'eu', rack: 'zone-0', keyspace: 'films', createsSchema: false, replicationFactor: 3 },
+      ...{ clock, open: async () => session, warn: (text) => warnings.push(text), ...(durability && { durability }) },
+      tables: [{ name: 'favorites', siblings: 'earliest', maxItemsPerRow: 10 }],
+    });
+    onTestFinished(() => connection.close());
+    await turns();
+    return { connection, warnings, retry: () => (clock.advance(1_000), turns()) };
+  }
+
+  it.each<[string | Error, RegExp]>([
+    ['periodic', /is periodic on 10.0.0.2, .*commitlog_sync: group.*TRIPTYCH_CASSANDRA_DURABILITY=periodic/],
+    [UNAUTHORIZED, /GRANT SELECT ON system_views.settings.*TRIPTYCH_CASSANDRA_DURABILITY=periodic/],
+  ])('keeps the store unavailable while one node reports %s', async (sync, remedy) => {
+    const syncs = ['group', 'batch', sync];
+    const { connection, warnings, retry } = await connect(syncs);
+    await retry();
+    expect([connection.obstacle()?.message, ...warnings]).toEqual([expect.stringMatching(remedy), expect.stringMatching(remedy)]);
+    syncs[2] = 'group';
+    await retry();
+    expect(connection.ready()).toBe(true);
+  });
+
+  it('may be periodic if the operator has chosen that', async () => {
+    const { connection } = await connect(['group', 'periodic', UNAUTHORIZED], 'periodic');
+    expect([connection.ready(), connection.state().commitLogSync]).toEqual([true, 'periodic']);
+  });
+
+  it('must be known for at least one node', async () => {
+    expect((await connect([TIMED_OUT, 'group', 'group'])).connection.ready()).toBe(true);
+    expect((await connect([TIMED_OUT, TIMED_OUT, TIMED_OUT])).connection.ready()).toBe(false);
+  });
 });

@@ -8,6 +8,7 @@ import { type Cancel, type Clock, type Random, systemClock, systemRandom } from 
 import { defer, throwError } from 'rxjs';
 import { CassandraListStore } from './cassandra-list-store.js';
 import type { Cells } from './cells.js';
+import { durabilityError, readCommitLogSyncs, weakestOf } from './commit-log-sync.js';
 import { type CellCounts, CqlCells, NO_CALLS } from './cql-cells.js';
 import type { CqlSession, CqlSessionOptions, OpenCqlSession } from './cql-session.js';
 import { datacenterTagOf } from './datacenter-sessions.js';
@@ -15,7 +16,7 @@ import { translateError } from './driver-errors.js';
 import type { ListCache } from './list-cache.js';
 import type { ListTable } from './list-table.js';
 import { nodeClocks } from './node-clocks.js';
-import { createSchema, readColumns, readDurability, readRemovalsKeptMs, readReplication } from './prepare-keyspace.js';
+import { createSchema, readColumns, readRemovalsKeptMs, readReplication } from './prepare-keyspace.js';
 import { copiesElsewhere, copiesIn, copiesMissing, loginsAtRisk, racksIgnored } from './replication.js';
 import { absentTables, schemaProblem, tablesWithFields } from './schema.js';
 
@@ -29,6 +30,8 @@ export interface CassandraConnectionOptions extends CqlSessionOptions {
   readonly replicationFactor: number;
   /** Whether to create the keyspace and tables if they are missing. */
   readonly createsSchema: boolean;
+  /** With `commit`, the default, the store stays unavailable unless the nodes sync each write before they acknowledge it. */
+  readonly durability?: 'commit' | 'periodic';
   readonly tables?: readonly ListTable[];
   readonly listCache?: ListCache | undefined;
   readonly clock?: Clock;
@@ -54,7 +57,7 @@ export interface CassandraState {
   readonly replicationFactor: number | null;
   readonly nodes: readonly CassandraNode[];
   /**
-   * Cassandra's `commitlog_sync`, or null if unknown. With `periodic`, a simultaneous crash of all nodes loses the last few
+   * The weakest `commitlog_sync` of the nodes, or null if unknown. With `periodic`, a simultaneous crash of all nodes loses the last few
    * seconds of writes.
    */
   readonly commitLogSync: string | null;
@@ -127,6 +130,12 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
           'STORE_TABLE_UNKNOWN',
           `Cassandra: the keyspace ${keyspace} has no replicas in the data centre ${options.datacenter}`,
         );
+      const syncs = await readCommitLogSyncs(session);
+      const notDurable = options.durability === 'periodic' ? null : durabilityError(syncs, options.credentials?.user);
+      if (notDurable !== null) {
+        if (syncs.size > 0 && notDurable.message !== failure.message) warn(notDurable.message);
+        throw notDurable;
+      }
       // Ignore errors, because a role can use its own keyspace even if it may not read the replication of system_auth.
       const logins = options.credentials === undefined ? {} : await readReplication(session, 'system_auth').catch(() => ({}));
       const warnings = [
@@ -140,7 +149,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
         datacenterTag: copiesElsewhere(replication, options.datacenter) ? datacenterTagOf(options.datacenter) : null,
         warning,
         removalsKeptMs: await readRemovalsKeptMs(session, keyspace),
-        commitLogSync: await readDurability(session),
+        commitLogSync: weakestOf(syncs),
       };
       cells = new CqlCells(session, keyspace, absentTables(keyspace, tables, columns), new Set(tablesWithFields(columns)));
       for (const text of warnings) warn(text);

@@ -42,13 +42,3 @@ export async function readRemovalsKeptMs(session: Executing, keyspace: string): 
   const { rows } = await session.execute({ query, parameters: [keyspace] }, READ);
   return 1_000 * Math.min(...rows.map((row) => Number(row['gc_grace_seconds'])));
 }
-
-/** Returns `commitlog_sync` (`periodic`, `batch` or `group`), or null if the role may not read it. */
-export async function readDurability(session: Executing): Promise<string | null> {
-  const query = "SELECT value FROM system_views.settings WHERE name = 'commitlog_sync'";
-  const rows = await session.execute({ query, parameters: [] }, READ).then(
-    ({ rows: found }) => found,
-    () => [],
-  );
-  return rows[0] === undefined ? null : String(rows[0]['value']);
-}

@@ -16,6 +16,7 @@ export const cassandraVariables = {
     /^[a-z][a-z0-9_]{0,47}$/.test(text) ? text : undefined,
   ).default('triptych'),
   TRIPTYCH_CASSANDRA_SCHEMA: oneOf('check', 'create').default('check'),
+  TRIPTYCH_CASSANDRA_DURABILITY: oneOf('commit', 'periodic').default('commit'),
   TRIPTYCH_CASSANDRA_USER: someText.optional(),
   TRIPTYCH_CASSANDRA_PASSWORD_FILE: file.optional(),
   TRIPTYCH_CASSANDRA_TLS: oneOf('off', 'on').default('off'),
@@ -38,6 +39,8 @@ export interface CassandraSettings {
   readonly datacenter: string;
   readonly keyspace: string;
   readonly createsSchema: boolean;
+  /** `periodic` accepts nodes that acknowledge writes before they are on disk. Default: `commit`. */
+  readonly durability?: 'commit' | 'periodic';
   readonly credentials?: { readonly user: string; readonly password: string };
   /** Absent if TLS is off. */
   readonly tls?: {
@@ -90,6 +93,7 @@ export function cassandraOf(read: z.infer<z.ZodObject<typeof cassandraVariables>
     datacenter: read.TRIPTYCH_CASSANDRA_DATACENTER,
     keyspace: read.TRIPTYCH_CASSANDRA_KEYSPACE,
     createsSchema: read.TRIPTYCH_CASSANDRA_SCHEMA === 'create',
+    ...(read.TRIPTYCH_CASSANDRA_DURABILITY === 'periodic' && { durability: 'periodic' }),
     ...(user !== undefined && { credentials: { user, password } }),
     ...(read.TRIPTYCH_CASSANDRA_TLS === 'on' && { tls: tlsOf() }),
   };

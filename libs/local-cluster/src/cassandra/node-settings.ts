@@ -49,9 +49,9 @@ export function nodeYaml({ index, nodeCount, directory, cqlPort, storagePort, se
     hints_directory: `${directory}/hints`,
     saved_caches_directory: `${directory}/saved_caches`,
     cdc_raw_directory: `${directory}/cdc_raw`,
-    // As in Cassandra's stock configuration, writes are acknowledged up to 10 s before they reach the disk.
-    commitlog_sync: 'periodic',
-    commitlog_sync_period: '10000ms',
+    // Cassandra's stock configuration acknowledges writes up to 10 s before they reach the disk.
+    commitlog_sync: 'group',
+    commitlog_sync_group_window: '2ms',
     commitlog_total_space: '1024MiB',
     auto_snapshot: false,
     ...more,

@@ -115,6 +115,8 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
     TRIPTYCH_CASSANDRA_KEYSPACE: 'The keyspace that holds the lists.',
     TRIPTYCH_CASSANDRA_SCHEMA:
       '`create` creates a missing keyspace and missing tables, using `TRIPTYCH_REPLICATION_FACTOR`. Set it on one gateway only.',
+    TRIPTYCH_CASSANDRA_DURABILITY:
+      'With `commit`, a process uses Cassandra only if its `commitlog_sync` is `group` or `batch`. `periodic` accepts any setting, and a crash can then lose acknowledged writes.',
     TRIPTYCH_CASSANDRA_USER: 'The user name, if Cassandra requires authentication.',
     TRIPTYCH_CASSANDRA_PASSWORD_FILE: "The file with that user's password.",
     TRIPTYCH_CASSANDRA_TLS: 'Whether to connect to Cassandra with TLS. The four variables below require `on`.',
