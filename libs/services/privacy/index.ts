@@ -17,10 +17,11 @@ export {
   type NamedList,
   publishList,
 } from './list-directory.js';
-export { registryOf, rowsOfUser } from './list-registry.js';
+export { markDropped, registryOf, rowsOfUser } from './list-registry.js';
 export { registerStoredLists, scanRows } from './list-scan.js';
 export { applyMissedErasures } from './missed-erasures.js';
 export { readerWithinLimits } from './read-row.js';
+export { replacedList } from './replaced-list.js';
 export { storedValue } from './stored-value.js';
 export { erasureView, parseErasures, parseUserIds, savedErasure, subjectView } from './saved-files.js';
 export {

@@ -34,7 +34,7 @@ export function isRowOfList(key: RowKey, list: StoredList): boolean {
   return found !== null && fullNameOf(found.list) === fullNameOf(list);
 }
 
-const declarationItem = ({ table, name, isShared, declaredAs }: Required<NamedList>): string =>
+export const declarationItem = ({ table, name, isShared, declaredAs }: NamedList): string =>
   [table, name, isShared ? 'group' : 'user', declaredAs].join('.');
 
 /**

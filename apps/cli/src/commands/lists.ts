@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { Command } from '@commander-js/extra-typings';
 import { lastValueFrom } from 'rxjs';
 import type { Connection } from '@app/migration-control';
-import { BUILT_IN_LISTS, fullNameOf, knownLists, partsOfRow, listsNamed, type NamedList } from '@app/privacy';
+import { BUILT_IN_LISTS, fullNameOf, knownLists, partsOfRow, listsNamed, markDropped, type NamedList } from '@app/privacy';
 import { CommandError, counted } from '@app/terminal';
 import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
@@ -48,6 +48,7 @@ export function lists(context: Context): Command {
             `Removed ${counted(count.items, 'item')} of ${counted(count.owners, list.isShared ? 'group' : 'user')}.`,
           );
         }
+        await lastValueFrom(patiently(() => markDropped(engine.store, list, callContext)));
         // A script may repeat a drop, so this is not a failure.
         if (count.items === 0) ports.output.warn(`there was nothing to remove: ${name} was already empty`);
         return true;

@@ -20,6 +20,7 @@ import { CLOCK } from '../tokens.js';
 import { CutoverCheck } from './cutover-check.js';
 import { declaredRoutes } from './declared-routes.js';
 import { listController } from './list.controller.js';
+import { identityOf } from './list-identity.js';
 import { servedLimits } from './list-limits.js';
 import { requireOwnWriteRoutes } from './route-collisions.js';
 import { TableActivation } from './table-activation.js';
@@ -120,7 +121,8 @@ export class ListsModule {
               ports.log.warn({ list: name }, 'a stored value does not fit the schema of its list, and is read as null');
           };
           const limits = servedLimits(connection, clock, service.declaration) ?? undefined;
-          const list = storedList(service.declaration, connection.store, clock, onUnreadable, limits) as object;
+          const stored = storedList(service.declaration, connection.store, clock, onUnreadable, limits) as object;
+          const list = identityOf(connection, service.declaration).guard(stored);
           return connection.hostList?.(service.declaration, list) ?? list;
         },
       }),

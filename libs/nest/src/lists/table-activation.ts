@@ -3,12 +3,12 @@
  * activates these tables on first use, which requires every store node to be up. A zone might be down when the first user request
  * arrives. During a migration, both stores need the tables, because dual writes and the cutover use both.
  *
- * It then records the limits of the lists, publishes their declarations for commands such as `import`, and registers them for export
- * and erasure. A list's first write would register it too, but would then need a quorum of the shared table, whatever its own
- * consistency level.
+ * It then checks that no list replaces another (list-identity.ts), records the limits of the lists, publishes their declarations for
+ * commands such as `import`, and registers them for export and erasure. A list's first write would register it too, but would then
+ * need a quorum of the shared table, whatever its own consistency level.
  */
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
-import { concat, concatMap, defer, EMPTY, mergeMap, type Observable, retry, Subscription } from 'rxjs';
+import { concat, concatMap, defer, EMPTY, lastValueFrom, mergeMap, type Observable, retry, Subscription } from 'rxjs';
 import { pause } from '@app/circuit';
 import { type CallContext, DECLARED_LIST_TABLES, serviceContext, type TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
@@ -18,11 +18,13 @@ import { describeList, type ListDeclaration, listRow } from '@app/services';
 import type { Clock } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
+import { identityOf, listConflictOf } from './list-identity.js';
 import { servedLimits } from './list-limits.js';
 
 const UNUSED_ROW = { table: DECLARED_LIST_TABLES.set, row: 'activation' };
 const TIMEOUT_MS = 2_000;
 const RETRY_MS = 500;
+const CONFLICT_RETRY_MS = 2_000;
 const WARN_AFTER_FAILURES = 20;
 const REMEDIES = {
   triptych: 'make sure that every store node is running and upgraded',
@@ -45,8 +47,16 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
     this.#lists.push(...lists);
   }
 
-  onApplicationBootstrap(): void {
-    const { store, migration } = this.connection;
+  /** @throws TriptychError if a list replaces another. A process that is not connected yet stays unready instead. */
+  async onApplicationBootstrap(): Promise<void> {
+    const { connection } = this;
+    const { store, migration } = connection;
+    if (connection.obstacle() === null)
+      await Promise.allSettled(
+        this.#lists.map((list) => lastValueFrom(identityOf(connection, list).confirm(() => this.#context()))),
+      );
+    const conflict = listConflictOf(connection);
+    if (conflict !== null) throw conflict;
     if (migration === undefined) return this.#activate(store, 'declared lists are not available yet; will retry');
     for (const [name, side] of Object.entries(migration.sides)) {
       const problem = `declared lists are not available yet in the ${name} store (${side.engine})`;
@@ -67,9 +77,22 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
     const activated$ = defer(() => store.list({ ...UNUSED_ROW, limit: 1, level: 'ONE' }, this.#context())).pipe(
       retry({ delay }),
       concatMap(() => this.#lists),
-      mergeMap((list) => this.#publish(list)),
+      mergeMap((list) => this.#whenConfirmed(list).pipe(concatMap(() => this.#publish(list)))),
     );
     this.#reading.add(activated$.subscribe());
+  }
+
+  /** Keeps checking, so that `lists drop` needs no restart. */
+  #whenConfirmed(list: ListDeclaration): Observable<unknown> {
+    const identity = identityOf(this.connection, list);
+    let hasWarned = false;
+    const delay = (error: unknown): Observable<unknown> => {
+      if (error !== identity.conflict) return pause(this.clock, RETRY_MS);
+      if (!hasWarned) this.log.warn({ list: list.name }, identity.conflict!.message);
+      hasWarned = true;
+      return pause(this.clock, CONFLICT_RETRY_MS);
+    };
+    return identity.confirm(() => this.#context()).pipe(retry({ delay }));
   }
 
   /** Runs until it is unsubscribed. */

@@ -46,8 +46,8 @@ const Lookup = z.looseObject({
 });
 
 /**
- * Declares a list that every user or group has. `storedAs` or the name, the kind and `shared` identify the stored data, so changing
- * any of them starts an empty list.
+ * Declares a list that every user or group has. `storedAs` or the name, the kind and `shared` identify the stored data, so a process
+ * that changes the kind or `shared` of an existing list does not serve it.
  * @param name 1 to 40 characters of a-z, 0-9 and -, starting with a letter
  * @throws InvariantViolation if the name is malformed or built in, if a map has no value schema, if the schema is not from
  *   Zod 4 or its output is not JSON, or if a limit is out of range
