@@ -16,11 +16,16 @@ export interface MethodPolicy {
   /** Timeout of each attempt, in ms, > 0. The circuit's `timeoutMs` is both the default and the maximum. */
   readonly timeoutMs?: number;
   /**
-   * Calls the method again after a failure, so the method must be idempotent. Defaults: 3 attempts, a `backoffMs` of 20, and a
+   * Whether the method is safe to repeat. Required with `retry` or `hedge`, because an attempt that timed out may still take effect.
+   * If false, a call is retried only after an error that shows that it had no effect.
+   */
+  readonly idempotent?: boolean;
+  /**
+   * Calls the method again after a failure. Defaults: 3 attempts, a `backoffMs` of 20, and a
    * `backoffMaxMs` of four times `backoffMs`.
    */
   readonly retry?: boolean | Partial<RetryPolicy>;
-  /** Starts a second, concurrent call if the first call is slow, so the method must be idempotent. */
+  /** Starts a second, concurrent call if the first call is slow. Requires `idempotent: true`. */
   readonly hedge?: HedgePolicy;
   /** Limits the concurrent calls of this method, across all instances of its class. Defaults: `shortLine`. */
   readonly bulkhead?: Partial<BulkheadPolicy>;
@@ -53,7 +58,17 @@ export class MethodProtections {
     return this.#operators.get(method)!;
   }
 
-  #create({ name, circuit: circuitName, timeoutMs, retry, hedge, bulkhead }: ProtectedMethod): MonoTypeOperatorFunction<unknown> {
+  #create(method: ProtectedMethod): MonoTypeOperatorFunction<unknown> {
+    const { name, circuit: circuitName, timeoutMs, idempotent, retry, hedge, bulkhead } = method;
+    assert(
+      !hedge || idempotent === true,
+      `hedge can run ${name} twice for one call. If that is safe, add idempotent: true to its @Protect; otherwise, remove hedge`,
+    );
+    assert(
+      !retry || idempotent !== undefined,
+      `retry can run ${name} again after it has taken effect. If that is safe, add idempotent: true to its @Protect; ` +
+        'otherwise, add idempotent: false',
+    );
     const clock = this.#clock;
     const circuit = this.circuits.circuit(circuitName);
     const { timeoutMs: longestMs, timeoutUntil: until } = circuit.policy;
@@ -70,7 +85,7 @@ export class MethodProtections {
       bulkhead: bulkhead && new Bulkhead(circuitName, { ...shortLine, ...bulkhead }, clock),
       extraLoad: { budget: this.#budget, random: systemRandom, retry: retry ? retryPolicyOf(retry) : undefined, hedge },
     };
-    const operator: MonoTypeOperatorFunction<unknown> = (call$) => protect(timed(call$), protection, { idempotent: true });
+    const operator: MonoTypeOperatorFunction<unknown> = (call$) => protect(timed(call$), protection, { idempotent });
     // Applying the operator validates the retry and hedge policies now, instead of at the first call.
     operator(EMPTY);
     return operator;

@@ -83,7 +83,10 @@ describe('a protected method', () => {
   });
 
   it('is called again for each retry, within the budget', async () => {
-    const { service, remote, clock } = await billing({ retry: { backoffMs: 500 } }, { extraLoad: { perCall: 0.1, burst: 2 } });
+    const { service, remote, clock } = await billing(
+      { idempotent: true, retry: { backoffMs: 500 } },
+      { extraLoad: { perCall: 0.1, burst: 2 } },
+    );
     remote.mockReturnValue(throwError(() => DOWN));
     remote
       .mockReturnValueOnce(throwError(() => DOWN))
@@ -94,6 +97,15 @@ describe('a protected method', () => {
     expect(diary.lines).toEqual(['paid', 'complete']);
     await expect(firstValueFrom(service.watch('2'))).rejects.toBe(DOWN);
     expect(remote).toHaveBeenCalledTimes(4);
+  });
+
+  it('is not repeated after a timeout unless it is idempotent', async () => {
+    const { service, remote, clock } = await billing({ idempotent: false, retry: true, timeoutMs: 100 });
+    remote.mockImplementation(never);
+    const charged = service.find('1');
+    clock.advance(1_000);
+    await expect(charged).rejects.toMatchObject({ code: 'CIRCUIT_TIMEOUT' });
+    expect(remote).toHaveBeenCalledOnce();
   });
 
   it('times out, aborts its signal and counts against the circuit', async () => {
@@ -109,7 +121,7 @@ describe('a protected method', () => {
   });
 
   it('is hedged, and only the signal of the losing attempt aborts', async () => {
-    const { service, remote, clock } = await billing({ hedge: { delayMs: 50 } });
+    const { service, remote, clock } = await billing({ idempotent: true, hedge: { delayMs: 50 } });
     remote.mockImplementationOnce(never).mockResolvedValueOnce('second');
     const found = service.find('1');
     clock.advance(50);
@@ -143,7 +155,7 @@ describe('a protected method', () => {
   });
 
   it.each([new NotFoundException(), new TypeError('a bug')])('never retries, hides or counts %s', async (error) => {
-    const { service, remote, circuit } = await billing({ retry: true, fallback: () => 'fallback' });
+    const { service, remote, circuit } = await billing({ idempotent: true, retry: true, fallback: () => 'fallback' });
     remote.mockRejectedValue(error);
     for (let call = 0; call < 45; call++) await expect(service.find('1')).rejects.toBe(error);
     expect([remote.mock.calls.length, circuit.state]).toEqual([45, 'closed']);
@@ -191,7 +203,9 @@ describe('a mistake in the use of @Protect', () => {
   it.each([
     [{ timeoutMs: 10_001 }, 'raise policies.billing.timeoutMs'],
     [{ timeoutMs: 0 }, 'timeoutMs must be'],
-    [{ retry: { attemptsMax: 0 } }, 'attemptsMax >= 1'],
+    [{ idempotent: true, retry: { attemptsMax: 0 } }, 'attemptsMax >= 1'],
+    [{ retry: true }, 'add idempotent: true'],
+    [{ hedge: { delayMs: 50 }, idempotent: false }, 'remove hedge'],
     [{ bulkhead: { capacity: 0 } }, 'capacity must be'],
     [{ fallback: 'estimat' }, 'the fallback of Billing.watch is not a method of its class: estimat'],
   ])('is reported at startup: %j', (options, message) => expect(billing(options)).rejects.toThrow(message));

@@ -83,7 +83,7 @@ async function protectedCalls(
   const attempts = new Map<string, number>();
   @Injectable()
   class Billing {
-    @Protect('billing', { ...options, fallback: (_, tenant: string) => notes.at('fallback', tenant) })
+    @Protect('billing', { ...options, idempotent: true, fallback: (_, tenant: string) => notes.at('fallback', tenant) })
     find(tenant: string): Observable<unknown> {
       const count = (attempts.get(tenant) ?? 0) + 1;
       attempts.set(tenant, count);
