@@ -14,8 +14,7 @@ const offers = defineService('offers', {
   general: read({ ...schemas, public: true, cache: { ttlMs: 60_000 } }),
 });
 
-function scene() {
-  const sim = simCaches();
+function scene(declaration = offers, sim = simCaches()) {
   const { clock } = sim;
   const cache = sim.process('a');
   const settings = { current: { requestTimeoutMs: 2_000, pageTime: 1, services: {}, experiments: {} } };
@@ -32,7 +31,7 @@ function scene() {
   const source = vi.fn<(request: unknown, context: CallContext) => Observable<object>>((_, { principal }) =>
     pause(clock, 50).pipe(map(() => ({ caller: principal.name, at: new Date(5) }))),
   );
-  const client = registry.register(offers, { personal: source, general: source });
+  const client = registry.register(declaration, { personal: source, general: source });
   const as = (name: string, timeoutMs = 300): CallContext => ({
     ...contextFor(timeoutMs, clock),
     principal: { kind: 'device', name },
@@ -57,6 +56,18 @@ it('keeps the replies of each principal and each set of experiments apart', () =
   settings.current = { ...settings.current, experiments: { discounts: 0.5 } };
   both();
   expect(source).toHaveBeenCalledTimes(4);
+});
+
+it('shares replies only between processes with the same reply schema', () => {
+  const sim = simCaches();
+  const withReply = (reply: z.ZodType) => {
+    const method = read({ ...schemas, reply, cache: { ttlMs: 60_000 } });
+    const { client, as, all } = scene(defineService('offers', { personal: method, general: method }) as typeof offers, sim);
+    return all(client.personal(heat, as('ann')))[0];
+  };
+  const first = withReply(schemas.reply.extend({ at: z.unknown(), caller: z.string().transform(() => 'first') }));
+  expect(withReply(schemas.reply.extend({ at: z.unknown(), caller: z.string().transform(() => 'second') }))).toEqual(first);
+  expect(withReply(schemas.reply.extend({ isNew: z.boolean().default(true) }))).toMatchObject({ isNew: true });
 });
 
 it('runs a public call with neither the principal nor the deadline of its first caller', () => {

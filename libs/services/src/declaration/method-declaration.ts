@@ -37,7 +37,7 @@ export interface ReplyCaching<Reply> {
   readonly staleMs?: number;
   /** Whether to cache a reply. Default: all replies. Errors and fallbacks are never cached. */
   readonly when?: (reply: Reply) => boolean;
-  /** Part of the key. Change it when the reply changes shape, because cached replies are not validated again. */
+  /** Part of the key, as is the reply's schema. Change it when replies change in a way that the schema does not show, as in a transform. */
   readonly version?: number;
 }
 
