@@ -47,9 +47,11 @@ export function storedServices(
   const followed = () => (layer === undefined || layer().catalog.isUnreadable ? stored : layer().catalog.source);
   /** The rows depend on both ends of the favorites. A request that is reading that many of them saves the rows service its read. */
   const sharedPage: FavoritesService['page'] = (request, context) => {
-    const own$ = favorites.page(request, context);
     const registry = layer?.().registry;
-    if (request.fromEnd || registry?.unprotected(favoritesDeclaration) !== favorites) return own$;
+    const isHosted = registry !== undefined && registry.unprotected(favoritesDeclaration) !== favorites;
+    if (isHosted) return registry.client(favoritesDeclaration).page(request, context);
+    const own$ = favorites.page(request, context);
+    if (request.fromEnd || registry === undefined) return own$;
     const bothEnds = { user: request.user, limit: 2 * FAVORITES_LOOKED_AT };
     return registry.sharedRead<PageReply<Favorite>>('favorites', 'page', bothEnds, context)?.pipe(catchError(() => own$)) ?? own$;
   };
