@@ -4,7 +4,7 @@ import { TriptychError } from '@app/contracts';
 import { AccessControl } from '../access/access-control.js';
 import { Drain } from '../http/drain.js';
 import { Listener } from '../http/listener.js';
-import { listConflictOf } from '../lists/list-identity.js';
+import { listObstacleOf } from '../lists/list-identity.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { ReadinessChecks } from './readiness-checks.js';
 
@@ -77,7 +77,7 @@ export class Readiness {
     if (this.drain.announced) return new TriptychError('STORE_DRAINING', 'this gateway is shutting down');
     return (
       unavailable ??
-      listConflictOf(this.connection) ??
+      listObstacleOf(this.connection) ??
       (this.isWarm ? (this.checks?.obstacle() ?? null) : new TriptychError('GATEWAY_STARTING', 'this gateway is warming up'))
     );
   }

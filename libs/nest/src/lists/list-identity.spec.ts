@@ -70,6 +70,7 @@ it('a process that connects after its start is not ready, and serves the list on
   const reads = vi.spyOn(memory, 'list').mockReturnValue(throwError(() => down));
   const { page, warn, notReady } = await deploy('cart', MAP, () => down);
   down = null;
+  expect(notReady()).toContain('checking the declarations');
   reads.mockRestore();
   const remedy = expect.stringContaining('triptych lists drop user-sets.cart');
   await expect(page()).rejects.toMatchObject({ code: 'STORE_TABLE_UNKNOWN', message: remedy });

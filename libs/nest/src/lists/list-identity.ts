@@ -19,7 +19,7 @@ class ListIdentity {
   constructor(
     private readonly store: ListStore,
     private readonly declaration: ListDeclaration,
-    private isConfirmed: boolean,
+    public isConfirmed: boolean,
   ) {}
 
   /** Emits once the list may be used. Fails with `conflict`, or with the errors of a read. */
@@ -56,9 +56,13 @@ export function identityOf(connection: StoreConnection, list: ListDeclaration): 
   return lists.get(list)!;
 }
 
-/** Returns the reason why one of the process's lists cannot be served, or null. */
-export const listConflictOf = (connection: object): TriptychError | null =>
-  [...(byConnection.get(connection)?.values() ?? [])].find(({ conflict }) => conflict !== null)?.conflict ?? null;
+/** Returns an error until all lists of the process are confirmed, so that a deployment stops at its first replica. */
+export function listObstacleOf(connection: object): TriptychError | null {
+  const unconfirmed = [...(byConnection.get(connection)?.values() ?? [])].filter(({ isConfirmed }) => !isConfirmed);
+  if (unconfirmed.length === 0) return null;
+  const conflict = unconfirmed.find((identity) => identity.conflict !== null)?.conflict;
+  return conflict ?? new TriptychError('GATEWAY_STARTING', 'this process is checking the declarations of its lists');
+}
 
 function remedyFor(name: string, declared: StoredList, stored: StoredList): string {
   const options = [

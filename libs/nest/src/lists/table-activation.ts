@@ -18,7 +18,7 @@ import { describeList, type ListDeclaration, listRow } from '@app/services';
 import type { Clock } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
-import { identityOf, listConflictOf } from './list-identity.js';
+import { identityOf } from './list-identity.js';
 import { servedLimits } from './list-limits.js';
 
 const UNUSED_ROW = { table: DECLARED_LIST_TABLES.set, row: 'activation' };
@@ -51,12 +51,12 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
   async onApplicationBootstrap(): Promise<void> {
     const { connection } = this;
     const { store, migration } = connection;
+    const identities = this.#lists.map((list) => identityOf(connection, list));
     if (connection.obstacle() === null)
-      await Promise.allSettled(
-        this.#lists.map((list) => lastValueFrom(identityOf(connection, list).confirm(() => this.#context()))),
-      );
-    const conflict = listConflictOf(connection);
-    if (conflict !== null) throw conflict;
+      await Promise.allSettled(identities.map((identity) => lastValueFrom(identity.confirm(() => this.#context()))));
+    for (const { conflict } of identities) if (conflict !== null) throw conflict;
+    // Readiness waits for these checks, so they must not wait for the activation.
+    for (const list of this.#lists) this.#reading.add(this.#whenConfirmed(list, true).subscribe());
     if (migration === undefined) return this.#activate(store, 'declared lists are not available yet; will retry');
     for (const [name, side] of Object.entries(migration.sides)) {
       const problem = `declared lists are not available yet in the ${name} store (${side.engine})`;
@@ -83,12 +83,12 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
   }
 
   /** Keeps checking, so that `lists drop` needs no restart. */
-  #whenConfirmed(list: ListDeclaration): Observable<unknown> {
+  #whenConfirmed(list: ListDeclaration, warns = false): Observable<unknown> {
     const identity = identityOf(this.connection, list);
     let hasWarned = false;
     const delay = (error: unknown): Observable<unknown> => {
       if (error !== identity.conflict) return pause(this.clock, RETRY_MS);
-      if (!hasWarned) this.log.warn({ list: list.name }, identity.conflict!.message);
+      if (warns && !hasWarned) this.log.warn({ list: list.name }, identity.conflict!.message);
       hasWarned = true;
       return pause(this.clock, CONFLICT_RETRY_MS);
     };
