@@ -17,7 +17,7 @@ const SUBJECTS = {
   simulations: ['libs/', 'test/simulation/', 'test/costs/'],
   releases: ['test/compatibility/'],
   applications: ['test/system/applications/', 'test/compatibility/oldest-versions'],
-  lists: ['test/system/lists/', 'test/system/rights/'],
+  lists: ['test/system/lists/', 'test/system/rights/', 'test/system/defaults/'],
   clients: ['test/system/http/', 'test/system/browser/'],
   faults: ['apps/', 'test/system/faults/', 'test/system/overload/'],
   operations: ['test/system/operations/'],
