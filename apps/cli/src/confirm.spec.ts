@@ -1,15 +1,13 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { createInterface } from 'node:readline/promises';
+import { PassThrough } from 'node:stream';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { newCredential } from '@app/certificates';
 import { Contexts } from '@app/cluster-admin';
 import { plainOutput } from '@app/terminal';
 import { confirm } from './confirm.js';
 import { triptych } from './testing/triptych.js';
-
-vi.mock('node:readline/promises');
 
 let root: string;
 let environment: { TRIPTYCH_CONFIG_DIR: string };
@@ -76,19 +74,18 @@ it.each([
 });
 
 it('asks on a terminal after it has named the cluster, and applies the answer only to that cluster', async () => {
-  const { isTTY } = process.stdin;
-  process.stdin.isTTY = true;
-  onTestFinished(() => void (process.stdin.isTTY = isTTY));
-  const lines: string[] = [];
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const answering = (answer: string, meanwhile = (): void => {}): Promise<void> => {
-    const question = async (): Promise<string> => {
-      expect(lines.splice(0)).toEqual([TARGET, 'This command removes b1.']);
-      meanwhile();
-      return answer;
-    };
-    vi.mocked(createInterface).mockReturnValue({ question, close: () => {} } as never);
+    const terminal = Object.assign(new PassThrough(), { isTTY: true });
+    vi.spyOn(process, 'stdin', 'get').mockReturnValue(terminal as never);
+    const lines: string[] = [];
     const output = { ...plainOutput(() => {}), warn: (line: string) => void lines.push(line) };
-    return confirm({ environment, output }, {}, 'removes b1', 'always');
+    const confirmed = confirm({ environment, output }, {}, 'removes b1', 'always');
+    expect(lines).toEqual([TARGET, 'This command removes b1.']);
+    meanwhile();
+    terminal.write(`${answer}\n`);
+    return confirmed;
   };
   await answering('yes');
   await expect(answering('no')).rejects.toThrow('nothing was changed');

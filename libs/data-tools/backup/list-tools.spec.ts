@@ -8,6 +8,7 @@ import { TriptychError } from '@app/contracts';
 import { setOf, updateOf, upsertOf } from '@app/list-store/testing';
 import { eraseUser, guardedStore, publishList, registryOf } from '@app/privacy';
 import { defineList, describeList, type ListDeclaration } from '@app/services';
+import { RestoredRows } from '@app/store/adapters';
 import { connectListStore, ReplicatedListStore, whenReady } from '@app/store-client';
 import { systemClock, systemRandom } from '@app/time';
 import { triptych } from '../../../apps/cli/src/testing/triptych.js';
@@ -458,4 +459,21 @@ it('a drop continues after a timeout', async ({ cluster, onTestFinished }) => {
   await run('lists drop shelf --yes');
   expect(clear).toHaveBeenCalledTimes(3);
   expect(await having()).toEqual(ROWS.filter((row) => !row.endsWith('shelf')));
+});
+
+it('an export or a restore that leaves out a row fails, after it has handled the others', async ({ cluster, onTestFinished }) => {
+  await cluster.add('alien');
+  await cluster.backUp();
+  await cluster.remove('alien');
+  const open = RestoredRows.open.bind(RestoredRows);
+  const skipping = vi.spyOn(RestoredRows, 'open').mockImplementation((options) => {
+    options.onSkipped?.({ table: 'favorites', row: 'bob' }, new Error('planted'));
+    return open(options);
+  });
+  onTestFinished(() => skipping.mockRestore());
+  for (const command of ['export favorites', 'restore --user ann']) {
+    const { code, errors } = await triptych([...command.split(' '), '--from', cluster.in('backup')], cluster.environment);
+    expect([code, errors.join()]).toEqual([1, expect.stringContaining('the row is left out')]);
+  }
+  expect(await cluster.list()).toEqual(['alien']);
 });

@@ -43,9 +43,8 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     return [{ ...(await erasuresOfCluster(cluster)), isOtherCluster: true }, ...ofOrigin];
   };
   const source = { ...request, erasuresOfOrigin };
-  const live = await listsOfCluster(cluster);
   const common = { cluster, isDryRun, output, areListsNamed: scope.lists !== undefined };
-  const select = (rows: RestoredRows): Promise<RowSelection> => selectRows(rows, scope, live);
+  const select = async (rows: RestoredRows): Promise<RowSelection> => selectRows(rows, scope, await listsOfCluster(cluster));
   if (scope.kind === 'removals') {
     return withRemovals({ ...source, ...scope, select }, output, async ({ rows, selected, gap, restored, applied, leftOut }) => {
       const erased = applied.erased.latest;
