@@ -53,6 +53,14 @@ describe.skipIf(lacks('redis', NO_REDIS))('an import from Redis', () => {
     expect(output).toContain('1 item updated');
   });
 
+  it('skips the items of an erased user, whatever date --undated gives them', async () => {
+    await hosts.operate('users erase fay --yes');
+    const { command } = await redisWith('fay', 'heat');
+    const output = await hosts.operate(command.replace('2024-12-31', new Date().toISOString()));
+    expect(await favoritesOf('fay')).toEqual([]);
+    expect(output).toContain('1 skipped as undated or older than an erasure');
+  });
+
   it('removes only what it has copied if it follows the source, and counts that', async () => {
     await request('users/bob/favorites/alien', 'PUT');
     const { redis, command } = await redisWith('bob', 'heat', 'ran');
