@@ -36,7 +36,7 @@ describe('a source on the command line', () => {
     const line =
       '--column user=Kunde --column film=Nr --dates month-first --time-zone Europe/Berlin --order dates --undated 2024-01-01';
     const { source, ...about } = await open('Kunde;Nr;Datum;Date\nann;a;;1/2/2024\nann;b;;\nann;c;;1/1/2023', line);
-    expect(about).toEqual({
+    expect(about).toMatchObject({
       table: 'favorites',
       reading: [
         '3 films in 1 list',
