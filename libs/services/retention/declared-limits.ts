@@ -89,6 +89,13 @@ export class DeclaredLimits {
     return list;
   }
 
+  /** Returns what this process declares for the lists that it may write. */
+  declared(): (ListLimits & { readonly list: string })[] {
+    return this.#lists.flatMap(({ isReadOnly, declaration: { key, limits } }) =>
+      isReadOnly ? [] : { list: listIdOf(key)!, ...limits },
+    );
+  }
+
   /** Returns the declarations that wait for `tightenLimits`, because the record keeps more than they do. */
   waiting(): Declaration[] {
     return this.#lists.filter((list) => list.isWaiting).map((list) => list.declaration);
@@ -166,7 +173,7 @@ export class DeclaredList implements LimitSource {
     if (known !== null && ageMs < 2 * REFRESH_MS) return known;
     const synced$ = this.#sync().pipe(catchError(() => of(null)));
     if (known !== null && (this.#hasFailed || known.mayDelete() || !known.all.every(isLimited))) return known;
-    const own = { all: [limits], mayDelete: NEVER_DELETE };
+    const own = { all: [limits], mayDelete: NEVER_DELETE, isGuess: true } as const;
     if (this.#hasFailed && !isLimited(limits)) return own;
     return race(synced$, pause(clock, Math.min(TIMEOUT_MS, (context.deadlineMs - clock.monotonicMs()) / 2))).pipe(
       map(() => this.#known ?? own),

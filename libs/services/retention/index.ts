@@ -6,4 +6,4 @@ export { type LimitsByList, limitsIn, limitsOfRow, listIdOf, readLimits, recordL
 export { fixedLimits, type LimitSource } from './limit-source.js';
 export { sweepLimitedLists } from './limit-sweep.js';
 export { limitedStore, type LimitedStore } from './limited-store.js';
-export { isLimited, limitsProblem, type ListLimits, sameLimits, widest, withinLimits } from './limits.js';
+export { covers, isLimited, limitsProblem, type ListLimits, sameLimits, widest, withinLimits } from './limits.js';

@@ -357,3 +357,23 @@ it('[F39] an item is only hidden while one zone of two tells the time', () => {
   clock.advance(2 * HOUR_MS);
   expect([app.items(), stored.items()]).toEqual([[], ['a']]);
 });
+
+it('[F41] the expiry of a canary does not cap the age of a delayed write', () => {
+  const { start, clock } = cluster();
+  const app = start(DAY);
+  start(SECOND).stop();
+  clock.advance(MINUTE_MS);
+  const sentMs = clock.wallMs();
+  expect(
+    sentMs -
+      app.answer(app.store.write({ ...KEY, item: 'a', operation: app.add(), ageMs: HOUR_MS }, context())).item!.writtenAtMs,
+  ).toBe(HOUR_MS);
+});
+
+it('[F41] a canary that cannot read the record fails instead of hiding items', () => {
+  const { start, clock } = cluster();
+  start(DAY).added('a');
+  clock.advance(MINUTE_MS);
+  const canary = start(SECOND, { fault: (_, { row }) => row === LIST_LIMITS.row && DOWN });
+  expect(() => canary.items()).toThrow('cannot be read');
+});

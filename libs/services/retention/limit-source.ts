@@ -6,6 +6,8 @@ import type { ListLimits } from './limits.js';
 export interface KnownLimits {
   /** At least one. */
   readonly all: readonly ListLimits[];
+  /** Set if the record could not be read, so that these are only the process's own limits. */
+  readonly isGuess?: true;
   /** Whether the copy is still recent enough to delete by. */
   readonly mayDelete: () => boolean;
 }

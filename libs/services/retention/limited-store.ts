@@ -28,7 +28,7 @@ import type { Clock } from '@app/time';
 import { AgreedTime, type Now } from './agreed-time.js';
 import type { KnownLimits, LimitSource } from './limit-source.js';
 import { watchWithinLimits } from './limited-watch.js';
-import { expiresAtMs, isLimited, type ListLimits, widest } from './limits.js';
+import { expiresAtMs, isLimited, isOverruled, type ListLimits, widest } from './limits.js';
 import { trim, type Trimmed } from './trim.js';
 
 export type LimitedStore = Pick<ListStore, 'write' | 'writeAll' | 'clear' | 'list' | 'get' | 'watch'>;
@@ -97,7 +97,7 @@ function storeWithin(store: LimitedStore, source: LimitSource, clock: Clock): (l
 
   /** Keeps the order of this process's writes to a row within one millisecond. */
   const dateOf = ({ all }: KnownLimits, { row, ageMs = 0 }: AgedRequest, { latestMs }: Now): number => {
-    const halfExpiryMs = Math.min(...all.map(({ expireAfterMs = Infinity }) => expireAfterMs / 2));
+    const halfExpiryMs = Math.min(...all.map((one) => (isOverruled(one, all) ? Infinity : (one.expireAfterMs ?? Infinity) / 2)));
     if (ageMs > 0) return Math.max(1, Math.round(latestMs - Math.min(ageMs, halfExpiryMs)));
     if (all.every(({ keepNewest }) => keepNewest === undefined)) return latestMs;
     const lastMs = lastDates.get(row) ?? 0;

@@ -3,7 +3,7 @@
  * a time that a second zone confirms, and a current copy of the list's limits. Otherwise it only hides the excess.
  */
 import { catchError, concatMap, map, type Observable, of } from 'rxjs';
-import type { CallContext, ConsistencyLevel, Item } from '@app/contracts';
+import { type CallContext, type ConsistencyLevel, type Item, TriptychError } from '@app/contracts';
 import {
   byPlace,
   type ListStore,
@@ -85,6 +85,9 @@ export function trim(
     const hasLostState = replies.slice(1).some((reply) => reply.achieved.tokenAhead);
     const isSure = weak === undefined && !hasLostState && now.isConfirmed && limits.mayDelete();
     if (trimmed.excess.length === 0) return of(trimmed);
+    // A canary must not show an empty list to a caller who has asked for the truth.
+    if (limits.isGuess && weak === undefined)
+      throw new TriptychError('STORE_QUORUM_UNAVAILABLE', 'the limits of this list cannot be read at the moment');
     if (!isSure) return of({ ...trimmed, isOnlyHidden: true });
     // The caller needs time to finish, even if the eviction hangs.
     const until = { ...context, deadlineMs: (clock.monotonicMs() + context.deadlineMs) / 2 };

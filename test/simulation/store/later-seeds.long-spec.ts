@@ -23,6 +23,8 @@ it.each([
   { from: 1, count: 6, flags: ['--retries', '--regions'] },
   { from: 1, count: 10, flags: ['--limits'] },
   { from: 1, count: 2, flags: ['--limits', '--regions'] },
+  // A canary cannot read the record of limits (F41).
+  { from: 20_271_709, count: 1, flags: [] },
   { from: 1, count: 3, flags: ['--followers'] },
   { from: 1_001, count: 60, flags: [] },
   // These shrink the sizes of pages and caches.

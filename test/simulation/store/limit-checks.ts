@@ -42,6 +42,8 @@ export interface Read extends Call {
 
 /** The error of the agreed time. */
 const SLACK_MS = 20;
+/** A new process cannot tell which of two zones is right if their clocks are this close. */
+const CLOSE_MS = 250;
 
 export const fieldsOf = ({ value }: Item): Record<string, unknown> => JSON.parse(Buffer.from(value.subarray(1)).toString());
 
@@ -49,6 +51,7 @@ const precedes = (write: Write, call: Call): boolean =>
   write.isAcknowledged && write.region === call.region && write.endedMs < call.beganMs;
 const isRemoval = ({ operation }: Write): boolean => operation.kind === 'remove';
 const newestMs = ({ endedMs, datedMs, isImport }: Write): number => (isImport ? datedMs : Math.max(endedMs, datedMs));
+const oldestMs = ({ beganMs, datedMs }: Write): number => (datedMs < beganMs - CLOSE_MS ? beganMs : Math.min(beganMs, datedMs));
 
 export function checkReads(reads: readonly Read[], writes: readonly Write[], report: LeaverScene['report']): void {
   for (const [list, ownReads] of Map.groupBy(reads, (read) => read.list)) {
@@ -85,8 +88,10 @@ function* lost(read: Read, all: readonly Write[]): Generator<string> {
   for (const write of all) {
     const { item, operation, result } = write;
     if (isRemoval(write) || write.isImport || (read.asked ?? item) !== item) continue;
-    if (!precedes(write, read) || write.beganMs + expireAfterMs - SLACK_MS <= read.endedMs) continue;
-    const isOlderImport = (other: Write): boolean => other.isImport === true && other.datedMs < write.beganMs - SLACK_MS;
+    if (!precedes(write, read) || oldestMs(write) + expireAfterMs - SLACK_MS <= read.endedMs) continue;
+    // While no limit is in force, an update refreshes nothing, and loses to a concurrent import as it does to any set.
+    const isOlderImport = (other: Write): boolean =>
+      other.isImport === true && other.datedMs < oldestMs(write) - SLACK_MS && (write.datedMs > 0 || precedes(write, other));
     const rivals = all
       .filter((other) => other.item === item && !precedes(other, write) && !isOlderImport(other))
       .map((other) => other.operation.kind);
@@ -109,7 +114,7 @@ function* lost(read: Read, all: readonly Write[]): Generator<string> {
 function mostNewerAtOnce(write: Write, all: readonly Write[]): number {
   const removals = write.list.isInRegions ? [] : all.filter(isRemoval);
   const spans = all
-    .filter((other) => other.item !== write.item && !isRemoval(other) && newestMs(other) >= write.beganMs - SLACK_MS)
+    .filter((other) => other.item !== write.item && !isRemoval(other) && newestMs(other) >= oldestMs(write) - SLACK_MS)
     .map((other) => {
       const removal = removals.find((one) => one.item === other.item && one.isAcknowledged && precedes(other, one));
       return { item: other.item, fromMs: other.beganMs, toMs: removal?.endedMs ?? Infinity };

@@ -276,7 +276,7 @@ export class LimitedLists {
 
   #trace(region: LeaverScene, timeoutMs?: number): [CallContext, Trace] {
     const context = { ...region.context(timeoutMs), traceId: `limits-${this.#callCount++}` };
-    const trace = { left: new Set<string>(), changed: new Set<string>(), datedMs: 0 };
+    const trace = { left: new Set<string>(), changed: new Set<string>(), versions: new Map<string, string>(), datedMs: 0 };
     this.#traces.set(context.traceId, trace);
     return [context, trace];
   }

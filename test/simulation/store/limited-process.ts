@@ -15,6 +15,8 @@ import type { List } from './limit-checks.js';
 export interface Trace {
   readonly left: Set<string>;
   readonly changed: Set<string>;
+  /** The date and position with which each item was last read. */
+  readonly versions: Map<string, string>;
   datedMs: number;
 }
 
@@ -41,7 +43,12 @@ export function pagedStore({ store }: Gateway, scene: LeaverScene, pageItems: nu
   const { cluster, random } = scene;
   const returned = (context: CallContext, items: readonly (Item | null)[], changed: readonly string[] = []): void => {
     const trace = traces.get(context.traceId);
-    for (const one of items) if (one !== null) trace?.left.add(one.item);
+    for (const { item, writtenAtMs, position } of items.filter((one) => one !== null)) {
+      const version = `${writtenAtMs} ${position}`;
+      if ((trace?.versions.get(item) ?? version) !== version) trace?.changed.add(item);
+      trace?.versions.set(item, version);
+      trace?.left.add(item);
+    }
     for (const item of changed) trace?.changed.add(item);
   };
   const dated = ({ refreshAtMs = 0 }: { readonly refreshAtMs?: number }, context: CallContext): void => {
