@@ -1,5 +1,6 @@
 /** The table of commands. Help, shell completion and docs/reference/cli.md are generated from it. */
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
+import { auth } from './commands/auth.js';
 import { backup } from './commands/backup.js';
 import { catalog } from './commands/catalog.js';
 import { certificates } from './commands/certificates.js';
@@ -42,7 +43,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
 
   Regions: [region],
 
-  'Access for operators': [invite, contextCommand, operators, audit, rotate],
+  Access: [invite, contextCommand, operators, audit, rotate, auth],
 
   'Backup and restore': [backup, restore, exportCommand],
 

@@ -5,6 +5,7 @@ import { BUILT_IN_POLICIES } from '@app/film-platform/services/film-services.mod
 import { CONFIGURATION_PROVIDERS, TRIPTYCH_OPTIONS_FACTORY } from '@app/nest/configuration/configuration-providers';
 import {
   CONFIGURATION,
+  GATEWAY_ACCESS,
   GATEWAY_OPTIONS,
   type GatewayModuleOptions,
   LOGGER,
@@ -55,7 +56,17 @@ const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<GatewayModuleO
     { provide: WarmUpPage, useClass: HomeController },
     { provide: BUILT_IN_POLICIES, useValue: CIRCUITS },
   ],
-  exports: [WarmUpRoutes, WarmUpPage, BUILT_IN_POLICIES, GATEWAY_OPTIONS, CONFIGURATION, LOGGER, SECRETS, CLUSTER_AGENT.gateway],
+  exports: [
+    WarmUpRoutes,
+    WarmUpPage,
+    BUILT_IN_POLICIES,
+    GATEWAY_OPTIONS,
+    CONFIGURATION,
+    GATEWAY_ACCESS,
+    LOGGER,
+    SECRETS,
+    CLUSTER_AGENT.gateway,
+  ],
 })
 export class GatewayModule extends ConfigurableModuleClass {
   static override forRoot(options: GatewayModuleOptions & GatewayFeatures = {}): DynamicModule {

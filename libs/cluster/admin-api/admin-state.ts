@@ -126,7 +126,9 @@ export interface GatewayState extends CommonState {
   /** True for an existing application that embeds `TriptychModule`, and does not serve the REST API. */
   readonly isEmbedded?: boolean;
   /** Absent in 0.4.0, whose processes delete by the limits that they declare themselves. */
-  readonly recordsLimits?: boolean;
+  readonly declaredLimits?: readonly DeclaredLimit[] | undefined;
+  /** Whether the gateway serves every caller. Absent in 0.4.0. */
+  readonly isOpen?: boolean | undefined;
   /** Also true during a migration. */
   readonly usesCassandra?: boolean;
   /** The runtime setting `drained`. */
@@ -173,3 +175,11 @@ export type GatewayReport = Partial<GatewayState>;
 export type Current<State> = State extends string | number | boolean | null | readonly unknown[]
   ? State
   : { [Field in keyof State]-?: Current<State[Field]> };
+
+/** The limits with which a process has declared a list that it may write. */
+export interface DeclaredLimit {
+  /** `TABLE.LIST.OWNER`. */
+  readonly list: string;
+  readonly keepNewest?: number | undefined;
+  readonly expireAfterMs?: number | undefined;
+}

@@ -52,14 +52,16 @@ export interface ReportedProblem {
 
 /** Returns the problems that gateways and store nodes report. Unresponsive processes and older releases report none. */
 export function problemsOf({ record, stores, gateways, clocks }: Survey): ReportedProblem[] {
+  const [guarded] = [...gateways].find(([, { isOpen, isEmbedded }]) => isOpen === false && !isEmbedded) ?? [];
   return record.processes.flatMap(({ name }) => {
     const { notReadyReason, problems = [] } = stores.get(name) ?? gateways.get(name) ?? {};
     const readiness = notReadyReason ? [{ kind: 'not-ready', detail: notReadyReason }] : [];
     const offset = clockProblem({ clocks }, name);
-    return [...readiness, ...problems, ...(offset === null ? [] : [{ kind: 'clock', detail: offset }])].map((problem) => ({
-      process: name,
-      ...problem,
-    }));
+    const isOpen = guarded !== undefined && gateways.get(name)?.isOpen && !problems.some(({ kind }) => kind === 'access');
+    const access = isOpen ? [{ kind: 'access', detail: `it serves every caller without a token, unlike ${guarded}` }] : [];
+    return [...readiness, ...problems, ...access, ...(offset === null ? [] : [{ kind: 'clock', detail: offset }])].map(
+      (problem) => ({ process: name, ...problem }),
+    );
   });
 }
 

@@ -3,6 +3,7 @@
  *
  *     identity.json   the name of the process, and the key with which it identifies itself on admin ports
  *     state.json      its copy of the cluster state
+ *     guarded         present unless a gateway last ran without access control, or its directory is from 0.4.0
  *     tls/            its managed certificates (managed-certificates.ts)
  */
 import path from 'node:path';
@@ -26,9 +27,12 @@ export interface AgentIdentity {
 export interface ReplicaIdentity {
   readonly pass: ReplicaPass;
   readonly rights: ListRights;
+  readonly guardedGateways?: readonly string[] | undefined;
 }
 
 const FORMAT = 1;
+
+export const guardedFile = (directory: string): string => path.join(directory, 'guarded');
 
 /**
  * Returns null if the directory has no identity.
@@ -46,6 +50,7 @@ export function createAgentDirectory(
 ): void {
   files.createDirectory(directory);
   write(files, directory, 'state.json', { entries });
+  if (identity.role === 'gateway') files.replace(guardedFile(directory), '');
   write(files, directory, 'identity.json', identity);
 }
 

@@ -22,6 +22,8 @@ export interface AgentOptions {
   readonly startedAtMs: number;
   /** Absent for Triptych's own programs. */
   readonly program?: Program | undefined;
+  /** Whether this is a gateway whose variables give it access control. */
+  readonly requiresTokens?: boolean;
   /** The address on which the admin port accepts TLS. */
   readonly listenHost: string;
   /** Admin ports of store nodes. If there are any, processes can enroll with the admin token. */
@@ -55,6 +57,7 @@ export function agentOptionsOf(
     agent.advertise ?? members.find(({ node }) => node === name)?.host ?? (ANY_ADDRESS.includes(host) ? hostname() : host);
   return {
     ...{ clusterId, name, role, zone, replicationFactor, adminToken, program },
+    requiresTokens: 'auth' in configuration && configuration.auth !== null && !program?.isEmbedded,
     directory: agent.directory,
     seeds: agent.seeds,
     managesCertificates: agent.managesCertificates,

@@ -113,6 +113,24 @@ export abstract class ClusterAgent {
     return [...processesIn(this.state)];
   }
 
+  /** Returns the names of the gateways that last ran with access control. */
+  guardedGateways(): string[] {
+    return processesIn(this.state).flatMap(({ name, requiresTokens, workerOf }) => (requiresTokens && !workerOf ? name : []));
+  }
+
+  /** Whether this is a gateway that last ran without access control. It may continue to, so that a restart locks nobody out. */
+  hasRunOpen(): boolean {
+    return false;
+  }
+
+  /** Records the result of `hasRunOpen` for the next start. */
+  noteRun(_isOpen: boolean): void {}
+
+  /** Updates this copy of the state. Resolves to `hasSynced`. */
+  readLatest(): Promise<boolean> {
+    return Promise.resolve(this.hasSynced);
+  }
+
   /** Returns the current addresses of the store nodes' wire ports. */
   storeAddresses(): Pick<RingMember, 'node' | 'host' | 'port'>[] {
     return storesIn(this.state).map(({ name, address: { host, port } }) => ({ node: nodeId(name), host, port }));

@@ -2,7 +2,7 @@
 import { merge, type Observable, take } from 'rxjs';
 import { ADMIN_API, type AuditEntry, callTo } from '@app/admin-api';
 import type { CertifiedKey } from '@app/certificates';
-import type { ReplicaIdentity } from './agent-directory.js';
+import { guardedFile, type ReplicaIdentity } from './agent-directory.js';
 import type { AgentFiles } from './agent-ports.js';
 import { ReplicaReports } from './applications/replica-reports.js';
 import { CertificateRenewal } from './certificate-renewal.js';
@@ -21,6 +21,14 @@ export class GatewayAgent extends ClusterAgent {
   readonly tlsChanges$: Observable<void> = this.certificates.changes$;
   readonly expelled$: Observable<string> = merge(this.whenRemoved(), this.#pulls.calls.conflict$).pipe(take(1));
 
+  constructor(
+    context: SyncContext,
+    credential: CertifiedKey,
+    private readonly files: AgentFiles,
+  ) {
+    super(context, credential);
+  }
+
   async start(isFirstStart: boolean): Promise<void> {
     await this.#pulls.start(isFirstStart);
     await this.keepCurrent(IDLE_INTERVAL_MS);
@@ -28,6 +36,21 @@ export class GatewayAgent extends ClusterAgent {
 
   get hasSynced(): boolean {
     return this.#pulls.hasSynced;
+  }
+
+  override async readLatest(): Promise<boolean> {
+    await this.#pulls.pullFromAll();
+    return this.hasSynced;
+  }
+
+  override hasRunOpen(): boolean {
+    return this.files.read(guardedFile(this.options.directory)) === null;
+  }
+
+  override noteRun(isOpen: boolean): void {
+    const file = guardedFile(this.options.directory);
+    if (isOpen) this.files.remove(file);
+    else if (this.hasRunOpen()) this.files.replace(file, '');
   }
 
   /** The next pull takes the entry to a store node. */
@@ -68,6 +91,11 @@ export class ReplicaAgent extends ClusterAgent {
 
   start(): Promise<void> {
     return this.keepCurrent(IDLE_INTERVAL_MS);
+  }
+
+  /** As of the enrollment. Of the replicas, only those of the same application count. */
+  override guardedGateways(): string[] {
+    return [...(this.replica.identity.guardedGateways ?? [])];
   }
 
   /** An application is not trusted with the audit log. A store node records the calls that it forwards here. */

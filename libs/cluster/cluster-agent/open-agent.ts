@@ -35,7 +35,9 @@ function agentOf(
   const state = openState(options.directory, clock, { mayStartEmpty: options.seeds.length > 0, files });
   const context = { options, state, client: clientOf(credential, options.sockets), log, clock, random };
   if (options.role === 'store') return new StoreAgent(context, credential);
-  return replica === undefined ? new GatewayAgent(context, credential) : new ReplicaAgent(context, credential, replica, files);
+  return replica === undefined
+    ? new GatewayAgent(context, credential, files)
+    : new ReplicaAgent(context, credential, replica, files);
 }
 
 function ownIdentity(

@@ -19,6 +19,7 @@ import { peerKeyOf } from './admin-client.js';
 import type { AgentLog } from './agent-options.js';
 import type { ClusterAgent } from './cluster-agent.js';
 import { isRemoved } from './principals.js';
+import { accessRoutes } from './routes/access-routes.js';
 import { applicationRoutes } from './routes/application-routes.js';
 import { rivalRoute } from './routes/claim-routes.js';
 import { auditNoteRoute, auditRoute, clusterRoutes, FORWARDED_FOR } from './routes/cluster-routes.js';
@@ -48,6 +49,7 @@ export function storeAgentRoutes(agent: StoreAgent): AdminRoute[] {
     ...clusterRoutes(agent),
     ...invitationRoutes(agent),
     ...operatorRoutes(agent),
+    ...accessRoutes(agent),
     ...applicationRoutes(agent),
     ...replicaRoutes(agent),
     ...rotationRoutes(agent),

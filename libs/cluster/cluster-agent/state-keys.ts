@@ -68,9 +68,9 @@ export interface StateValues {
   readonly authorities: readonly CertifiedKey[];
   /** Keys of 64 hexadecimal digits. The first one signs tokens, and all verify. If absent, TRIPTYCH_SECRET_FILE applies. */
   readonly 'token-secrets': readonly string[];
-  /** The initial members of a cluster created by `triptych init`. Written once. */
+  /** The initial members of a cluster created by `triptych init`, or none in another cluster. Written once. */
   readonly bootstrap: readonly RingMember[];
-  /** The TRIPTYCH_* variables that `triptych init` set for all hosts. */
+  /** The TRIPTYCH_* variables that `triptych init` or `triptych auth` set for all hosts. */
   readonly variables: Readonly<Record<string, string>>;
   /** The cluster serves no lists while a restore is awaited or running. */
   readonly restore: RestoreState;

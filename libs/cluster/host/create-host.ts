@@ -143,9 +143,9 @@ function removeIfEmpty(directory: string, last: string): void {
 }
 
 /** Returns a URL unchanged. For a path, returns the keys in the file, because the other hosts do not have that file. */
-function sharedKeys(place: string): string {
+export function sharedKeys(place: string, option = '--auth-keys'): string {
   if (!path.isAbsolute(place)) return place;
-  const name = `--auth-keys ${place}`;
+  const name = `${option} ${place}`;
   try {
     const bytes = readFileSync(place);
     if (bytes.length > KEYS_MAX_BYTES) throw new Error(`${name} is larger than ${KEYS_MAX_BYTES} bytes`);

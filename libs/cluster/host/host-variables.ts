@@ -1,10 +1,9 @@
 /** Derives the variables of a host's gateway and store node from its directory, its settings and the cluster state. */
-import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { type AgentIdentity, type ClusterState, storesIn } from '@app/cluster-agent';
 import { type Environment, type HostAddress, isLoopback, textOfAddresses } from '@app/environment';
-import { replaceFile } from '@app/files';
 import { memberOf, regionIn, ZONES } from './bootstrap.js';
+import { inheritedAccess } from './gateway-access.js';
 import { type HostFiles, portsOf } from './host-directory.js';
 import type { DerivedVariable } from './settings-file.js';
 
@@ -58,7 +57,7 @@ export function hostVariables(host: Host, { clusterId, name, role }: AgentIdenti
     TRIPTYCH_HOST: listenHostFor(address.host),
     TRIPTYCH_DRAIN_MS: String(DRAIN_MS),
     TRIPTYCH_REGION: regionIn(state),
-    ...(role === 'gateway' && withKeyFile(shared, files.authKeys)),
+    ...(role === 'gateway' && inheritedAccess(state, settings, files.authKeys)),
     ...settings,
     ...derived,
     TRIPTYCH_ADVERTISE: address.host,
@@ -71,14 +70,6 @@ export function listenHostFor(advertised: string): string {
   const hasIPv6 = Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ family }) => family === 'IPv6'));
   // `::` includes IPv4, but cannot be used if IPv6 is disabled.
   return hasIPv6 ? '::' : '0.0.0.0';
-}
-
-/** If the cluster's variables contain the identity provider's keys themselves, writes these keys to `file`. */
-export function withKeyFile(variables: Environment, file: string): Environment {
-  const keys = variables.TRIPTYCH_AUTH_KEYS;
-  if (!keys?.startsWith('{')) return variables;
-  if (!existsSync(file) || readFileSync(file, 'utf8') !== keys) replaceFile(file, keys);
-  return { ...variables, TRIPTYCH_AUTH_KEYS: file };
 }
 
 /** An empty variable counts as unset. */

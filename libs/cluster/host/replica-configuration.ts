@@ -13,8 +13,9 @@ import {
 import { processDirectory, replaceFile } from '@app/files';
 import { systemClock } from '@app/time';
 import { memberOf, regionIn } from './bootstrap.js';
+import { inheritedAccess } from './gateway-access.js';
 import { filesOf } from './host-directory.js';
-import { DRAIN_MS, listenHostFor, withKeyFile, withoutEmpty } from './host-variables.js';
+import { DRAIN_MS, listenHostFor, withoutEmpty } from './host-variables.js';
 
 export const hasCredential = (environment: Environment): boolean =>
   Boolean(environment.TRIPTYCH_CREDENTIAL || environment.TRIPTYCH_CREDENTIAL_FILE);
@@ -41,7 +42,7 @@ export async function replicaConfiguration(environment: Environment): Promise<Ga
     TRIPTYCH_REGION: regionIn(state),
     TRIPTYCH_PORT_HTTP: '3000',
     TRIPTYCH_PORT_ADMIN: '1',
-    ...withKeyFile(state.get('variables') ?? {}, files.authKeys),
+    ...inheritedAccess(state, given, files.authKeys),
     ...given,
     TRIPTYCH_ADVERTISE: advertised,
     TRIPTYCH_NODE_ID: enrolled.name,

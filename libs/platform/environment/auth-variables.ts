@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { isLoopback } from './hosts.js';
 import { localPathSetting } from './locations.js';
+import { type Environment, readEnvironment } from './read-environment.js';
 import { oneOf, someText, wholeNumber } from './values.js';
 import { variable } from './variable.js';
 
@@ -32,6 +33,26 @@ export const authVariables = {
   TRIPTYCH_AUTH_MAP_USERS: oneOf('on', 'off').default('off'),
   TRIPTYCH_AUTH_CLOCK_TOLERANCE_SECONDS: wholeNumber(0, 300).default(15),
 };
+
+export const ACCESS_VARIABLES: readonly string[] = Object.keys(authVariables);
+
+/** Adds the variable with which a gateway declines the cluster's access control. */
+export const gatewayAuthVariables = { TRIPTYCH_AUTH: oneOf('on', 'off').optional(), ...authVariables };
+
+/** Returns the variables of access control that are set. */
+export const accessVariablesIn = (environment: Environment): Record<string, string> =>
+  Object.fromEntries(Object.keys(gatewayAuthVariables).flatMap((name) => (environment[name] ? [[name, environment[name]]] : [])));
+
+export const accessOf = (read: z.infer<z.ZodObject<typeof gatewayAuthVariables>>, context: z.RefinementCtx) => ({
+  /** Null if the variables give no access control. */
+  auth: authOf(read, context),
+  /** Whether the gateway may serve without access control beside others that have it. */
+  isOpenByChoice: read.TRIPTYCH_AUTH === 'off',
+});
+
+/** @throws ConfigurationError */
+export const authConfiguration = (environment: Environment): ReturnType<typeof accessOf> =>
+  readEnvironment(z.object(gatewayAuthVariables).transform(accessOf), environment);
 
 /**
  * Requires keys, issuer and audience together. Omitting one must not disable access control or admit tokens meant for another

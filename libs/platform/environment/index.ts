@@ -1,3 +1,4 @@
+export { ACCESS_VARIABLES, accessVariablesIn, authConfiguration } from './auth-variables.js';
 export { type ClusterConfiguration, START_FLAGS, startConfiguration } from './cluster-configuration.js';
 export { type Engine } from './engine-variables.js';
 export { ENGINES_FILE, type EnginesRecord, readEnginesFile, writeEnginesFile } from './engines-file.js';

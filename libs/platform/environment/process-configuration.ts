@@ -4,7 +4,7 @@
 import { CACHE_NODES_EXPECTED, nodeId, type RingMember, zoneId, readCacheNodes } from '@app/contracts';
 import { z } from 'zod';
 import { agentOf, agentVariables, needsClusterDirectory, withSecretFile } from './agent-variables.js';
-import { authOf, authVariables } from './auth-variables.js';
+import { accessOf, gatewayAuthVariables } from './auth-variables.js';
 import { cassandraOf, cassandraVariables, migrationOf, migrationVariables } from './engine-variables.js';
 import { ORIGINS_EXPECTED, readOrigins } from './origins.js';
 import { type Environment, readEnvironment } from './read-environment.js';
@@ -145,7 +145,7 @@ const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) =>
       TRIPTYCH_ENDPOINTS: file.optional(),
       TRIPTYCH_DRAIN_MS: wholeNumber(0, 600_000).default(0),
       TRIPTYCH_KEEP_ALIVE_MS: wholeNumber(1_000, 3_600_000).default(72_000),
-      ...authVariables,
+      ...gatewayAuthVariables,
       ...migrationVariables,
       ...cassandraVariables,
       TRIPTYCH_USER_LIMIT: wholeNumber(1, 100_000).default(50),
@@ -163,8 +163,7 @@ const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) =>
     .superRefine(needsClusterDirectory)
     .transform((read, context) => ({
       ...zonedOf(read),
-      /** Null if access control is off. */
-      auth: authOf(read, context),
+      ...accessOf(read, context),
       /** Null with the built-in engine. With Cassandra, the seeds are the contact points. */
       cassandra: read.TRIPTYCH_ENGINE === 'cassandra' ? cassandraOf(read, context) : null,
       /** The target of a migration, or null if there is none. */

@@ -41,8 +41,9 @@ it('[F41] a stricter limit deletes nothing until the command that status names',
   const stricter = await replica(2);
   await patiently(() => stricter.history.add({ user: 'ann', item: 'f' }));
   expect([await stricter.items('ann'), await former.items('ann')]).toEqual(['bcdef', 'bcdef']);
-  await former.close();
   const command = 'lists tighten user-sets.history --keep-newest 2';
+  await expect.poll(() => outputOf(command), POLL).toMatch(/^failed: .*shop-\w+ still declares keepNewest 5/s);
+  await former.close();
   await expect.poll(() => outputOf('status'), POLL).toContain(command);
   await expect.poll(() => warnings.join(), POLL).toContain(command);
 

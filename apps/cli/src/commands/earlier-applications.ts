@@ -20,7 +20,7 @@ export async function earlierApplications(
     record.processes.flatMap((process) => {
       const report = gateways.get(process.name);
       const name = process.replicaOf ?? report?.application ?? (report?.isEmbedded ? 'the unnamed application' : null);
-      return report === undefined || report.recordsLimits || name === null ? [] : [[name, process] as const];
+      return report === undefined || report.declaredLimits || name === null ? [] : [[name, process] as const];
     }),
   );
   if (byApplication.size === 0) return [];

@@ -1,10 +1,12 @@
 /** `triptych lists tighten`. A stricter limit deletes data, so it takes effect only through this command (F41). */
 import { lastValueFrom } from 'rxjs';
+import { type ClusterChoice, openCluster, surveyCluster } from '@app/cluster-admin';
 import { readRow } from '@app/list-store';
 import type { Connection, JobPorts } from '@app/migration-control';
 import { declaredRow, type NamedList } from '@app/privacy';
 import {
   AgreedTime,
+  covers,
   isLimited,
   listIdOf,
   type ListLimits,
@@ -42,6 +44,7 @@ export const tighten = (context: Context) =>
       if (!isLimited(limits)) throw new UsageError('pass --keep-newest, --expire-after-ms or both, as the list declares them');
       let effect: string | null = null;
       await runJob(context, options, async ({ engine }, ports) => {
+        await requireNoLooser(context, options, idOf(await listNamed(engine, name)), limits);
         effect = await effectOf(engine, name, limits, ports);
         ports.output.print(effect ?? `${name} already has ${described(limits)}.`);
         return true;
@@ -63,6 +66,19 @@ const described = (limits: ListLimits): string =>
   Object.entries(limits)
     .flatMap(([option, value]) => (value === undefined ? [] : `${option} ${value}`))
     .join(' and ') || 'no limit';
+
+/** Such a process would put its own limit in force again. Without remote operation, the processes cannot be asked. */
+async function requireNoLooser({ environment }: Context, choice: ClusterChoice, id: string, limits: ListLimits): Promise<void> {
+  const survey = await openCluster({ data: choice.data, context: choice.context }, environment)
+    .then(surveyCluster)
+    .catch(() => null);
+  for (const [name, { declaredLimits = [] }] of survey?.gateways ?? [])
+    for (const { list, ...declared } of declaredLimits)
+      if (list === id && !covers(limits, declared))
+        throw new CommandError(
+          `${name} still declares ${described(declared)}: deploy ${described(limits)} to every process first`,
+        );
+}
 
 /** Returns a sentence that counts the items which only the new limits delete, or null if they are in force already. */
 async function effectOf(engine: Engine, name: string, limits: ListLimits, ports: JobPorts): Promise<string | null> {

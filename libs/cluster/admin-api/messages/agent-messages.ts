@@ -43,6 +43,7 @@ export interface SyncRequest {
   readonly startedAtMs: number;
   /** The calls that a gateway has audited. Only store nodes write to the state. */
   readonly audit: readonly AuditEntry[];
+  readonly requiresTokens?: boolean | undefined;
 }
 
 export interface SyncReply {
@@ -113,6 +114,8 @@ export interface EnrolledReplica {
   readonly issued: IssuedCertificate;
   /** Absent in earlier releases. */
   readonly savedKeys?: SavedKeys | null;
+  /** The gateways that require tokens. Absent in 0.4.0. */
+  readonly guardedGateways?: readonly string[];
 }
 
 export interface ReplicaReport {
@@ -124,6 +127,7 @@ export interface ReplicaReport {
   /** From the previous reply. */
   readonly digest: string;
   readonly needsCertificate: boolean;
+  readonly requiresTokens?: boolean | undefined;
 }
 
 export interface ReportReply {

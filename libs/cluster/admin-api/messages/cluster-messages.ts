@@ -44,6 +44,8 @@ export interface ProcessEntry {
   readonly join?: JoinRequest | undefined;
   /** Set for a gateway that enrolled with the admin token. Such a gateway deletes its entry when it stops. */
   readonly isTransient?: true | undefined;
+  /** Set for a gateway that last ran with access control. */
+  readonly requiresTokens?: true | undefined;
   /** Set for a further worker of a host: the name of the host's first process in the same role. */
   readonly workerOf?: string | undefined;
   /** What the process ran when it last started, so that `triptych status` can tell which application is down. */

@@ -41,7 +41,7 @@ export async function enrollReplica(
   try {
     const enrolled = await retried(tryEach, { ...RETRY, clock, isTemporary: (error) => !(error instanceof ConfigurationError) });
     const { clusterId, name, rights, ticket, entries, issued } = enrolled;
-    const replica = { pass: { ...claim, ticket }, rights };
+    const replica = { pass: { ...claim, ticket }, rights, guardedGateways: enrolled.guardedGateways };
     createAgentDirectory(directory, { clusterId, name, role: 'gateway', credential, replica }, entries);
     writeTlsDirectory(path.join(directory, 'tls'), issued);
     if (enrolled.savedKeys) saveKeys(directory, enrolled.savedKeys);

@@ -21,6 +21,7 @@ export const ReplicaReportSchema = z.object({
     .optional(),
   digest: z.string().max(100),
   needsCertificate: z.boolean(),
+  requiresTokens: z.boolean().optional(),
 });
 
 export const UserDataRequestSchema = z.object({

@@ -41,7 +41,7 @@ export class ReplicaReports {
 
   constructor(
     private readonly context: SyncContext,
-    private readonly identity: ReplicaIdentity,
+    readonly identity: ReplicaIdentity,
   ) {
     this.rights = identity.rights;
   }
@@ -94,9 +94,17 @@ export class ReplicaReports {
 
   async #report(store: Address, needsCertificate = false): Promise<ReportReply> {
     const { options, state, client, clock, log } = this.context;
-    const { name, zone, program } = options;
+    const { name, zone, program, requiresTokens } = options;
     const { pass } = this.identity;
-    const body: ReplicaReport = { pass, zone, program, address: this.#address, digest: this.#digest, needsCertificate };
+    const body: ReplicaReport = {
+      pass,
+      zone,
+      program,
+      requiresTokens,
+      address: this.#address,
+      digest: this.#digest,
+      needsCertificate,
+    };
     try {
       const call = callTo(ADMIN_API.reportReplica, { body, timeoutMs: SYNC_TIMEOUT_MS });
       const reply = await this.#call(store, call);

@@ -62,6 +62,7 @@ export function replicaRoutes(agent: StoreAgent): AdminRoute[] {
         return {
           ...{ clusterId, replicationFactor, name, host, issued, entries, rights: { read, write } },
           savedKeys: savedKeysBeside(agent.options.directory),
+          guardedGateways: [...agent.guardedGateways(), ...guardedReplicasOf(agent, application)],
           proof: proofOf('server', serverSecret, { client: key, server: agent.key }),
           ticket: proofOf('client', ticketSecret, { client: key, server: '' }),
         };
@@ -71,11 +72,21 @@ export function replicaRoutes(agent: StoreAgent): AdminRoute[] {
       description: 'Lists the calling replica, and returns its part of the cluster state and, on request, a certificate.',
       access: 'public',
       body: ReplicaReportSchema,
-      handle({ pass, zone, address, program, digest: known, needsCertificate }, _, caller): ReportReply {
+      handle({ pass, zone, address, program, requiresTokens, digest: known, needsCertificate }, _, caller): ReportReply {
         const replica = passHolder(agent, pass, caller);
         const { name, key, credentialId, credential } = replica;
         if (address === null) agent.replicas.left(key);
-        else agent.replicas.reported({ name, key, credentialId, role: 'gateway', zone, address, program });
+        else
+          agent.replicas.reported({
+            name,
+            key,
+            credentialId,
+            role: 'gateway',
+            zone,
+            address,
+            program,
+            ...(requiresTokens && { requiresTokens }),
+          });
         if (address !== null) rememberZones(agent, replica, zone);
         const entries = agent.viewFor(credential);
         const digest = sha256(JSON.stringify(entries));
@@ -118,6 +129,14 @@ function passHolder(agent: StoreAgent, pass: ReplicaPass, caller: Caller): Known
   if (isProof(pass.ticket, 'client', replica.credential.ticketSecret, { client: replica.key, server: '' })) return replica;
   throw denied('join-token-unknown', 'this replica has not enrolled');
 }
+
+const guardedReplicasOf = ({ replicas, state }: StoreAgent, application: string): string[] =>
+  replicas
+    .all()
+    .filter(
+      ({ requiresTokens, credentialId }) => requiresTokens && credentialWith(state, credentialId)?.application === application,
+    )
+    .map(({ name }) => name);
 
 /** Writes once for each credential. It cannot undo a concurrent revocation, which has a key of its own. */
 function rememberZones(agent: StoreAgent, { credentialId, credential }: KnownReplica, zone: string): void {

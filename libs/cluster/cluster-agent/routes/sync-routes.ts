@@ -19,6 +19,7 @@ const Sync = z.object({
   address: AddressSchema.nullable(),
   startedAtMs: z.number().optional(),
   audit: z.array(Audited),
+  requiresTokens: z.boolean().optional(),
 });
 const Entries = z.object({ entries: z.record(z.string(), z.object({ version: z.number(), value: z.unknown() })) });
 
@@ -47,7 +48,7 @@ export function syncRoutes(agent: StoreAgent): AdminRoute[] {
         "Returns the cluster state if it differs from the caller's copy, and whether the caller must claim its address.",
       access: 'process',
       body: Sync,
-      handle({ digest, address, startedAtMs, audit }, _, { name, role }): SyncReply {
+      handle({ digest, address, startedAtMs, audit, requiresTokens = false }, _, { name, role }): SyncReply {
         const held = state.get(`process/${name}`)!;
         for (const entry of audit.slice(0, AUDIT_BATCH_MAX)) {
           // A gateway holds its admin token, but must not speak for anyone else.
@@ -59,6 +60,8 @@ export function syncRoutes(agent: StoreAgent): AdminRoute[] {
         const makesClaims = address !== null && startedAtMs !== undefined;
         if (address === null ? held.isTransient : hasMoved && !makesClaims)
           agent.write(change(`process/${name}`, address && { ...held, address })).catch(() => {});
+        else if (!hasMoved && requiresTokens !== (held.requiresTokens ?? false))
+          agent.write(change(`process/${name}`, { ...held, requiresTokens: requiresTokens || undefined })).catch(() => {});
         return {
           ...(state.digestFor(role as ProcessRole) !== digest && { entries: state.entriesFor(role as ProcessRole) }),
           ...(makesClaims && (hasMoved || accepted.get(name) !== startedAtMs) && { mustClaim: true }),

@@ -8,6 +8,7 @@ import { StoreCalls } from './store-calls.js';
 import { SYNC_TIMEOUT_MS, type SyncContext, waitAtMost, withMajority } from './sync-context.js';
 
 const LEAVE_TIMEOUT_MS = 500;
+const LATEST_WAIT_MS = 1_000;
 const FIRST_PULL_WAIT_MS = 15_000;
 
 export class StatePulls {
@@ -45,6 +46,12 @@ export class StatePulls {
   pullFromAny(): Promise<void> {
     const pulls = this.#schedule.firstSources().map((source) => this.#pull(source));
     return waitAtMost(this.context.clock, FIRST_PULL_WAIT_MS, () => Promise.any(pulls));
+  }
+
+  /** Waits briefly for several store nodes, because the first to respond may have just restarted with an old state. */
+  async pullFromAll(): Promise<void> {
+    const pulls = this.#schedule.firstSources().map((source) => this.calls.pull(source).then(() => (this.#lastReached = source)));
+    await waitAtMost(this.context.clock, LATEST_WAIT_MS, () => Promise.allSettled(pulls));
   }
 
   async pullFromNext(): Promise<void> {

@@ -52,9 +52,9 @@ export class StoreCalls {
   /** Merges the store node's state into this process's, and reports this process's address. */
   async exchange(source: Address, address: ProcessAddress | null, timeoutMs: number, patience = 1): Promise<void> {
     const { options, state, client } = this.context;
-    const { role, name, startedAtMs } = options;
+    const { role, name, startedAtMs, requiresTokens } = options;
     const audit = this.#audit.splice(0);
-    const body: SyncRequest = { digest: state.digestFor(role), address, startedAtMs, audit };
+    const body: SyncRequest = { digest: state.digestFor(role), address, startedAtMs, audit, requiresTokens };
     try {
       const call = callTo(ADMIN_API.sync, { body, timeoutMs, patience });
       const { entries, mustClaim } = await this.call(source, call);

@@ -43,5 +43,10 @@ export async function openAuth(
   const reason = hasKeys
     ? `this cluster accepts tokens from ${provider}, and issues none`
     : `this cluster does not require tokens. ${remedy}`;
-  return { hasAuth: false, hasIdentityProvider: hasKeys, environment, tokenFor: () => Promise.reject(new CommandError(reason)) };
+  return {
+    hasAuth: false,
+    hasIdentityProvider: hasKeys,
+    environment: { ...environment, TRIPTYCH_AUTH: 'off' },
+    tokenFor: () => Promise.reject(new CommandError(reason)),
+  };
 }

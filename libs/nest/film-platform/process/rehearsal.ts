@@ -18,7 +18,7 @@ import { sendWarmUpRequests } from '@app/http';
 import { LiveSettings } from '@app/settings';
 import { type Clock, systemClock, systemRandom } from '@app/time';
 import { allowEverything } from '@app/nest/access/policy';
-import { CONFIGURATION, LOGGER, SECRETS } from '@app/nest/configuration/gateway-options';
+import { CONFIGURATION, GATEWAY_ACCESS, LOGGER, SECRETS } from '@app/nest/configuration/gateway-options';
 import { HttpLayerModule } from '@app/nest/http/http-layer.module';
 import { StoreConnection } from '@app/nest/store/store-connection';
 import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '@app/nest/tokens';
@@ -78,7 +78,8 @@ class RehearsalModule {
     };
     const providers: ValueProvider[] = [
       { provide: StoreConnection, useValue: connection },
-      { provide: CONFIGURATION, useValue: { ...configuration, auth: null } },
+      { provide: CONFIGURATION, useValue: configuration },
+      { provide: GATEWAY_ACCESS, useValue: { auth: null } },
       { provide: ProcessName, useValue: { name: configuration.nodeId, zone: configuration.zone, release: null } },
       { provide: SECRETS, useValue: [{ id: 'warm-up', key: systemRandom.bytes(32) }] },
       // A running gateway finds the genre in its index. Without this value, every add would rehearse a failed lookup instead.

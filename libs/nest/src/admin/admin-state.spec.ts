@@ -18,12 +18,14 @@ it("the admin state has the gateway's identity, readiness, requests served and s
     connection: { state: () => ({ epoch: 7, circuits: { a1: 'open' } }) as never, tlsState: () => null },
     monitor: { status: () => ({ notReadyReason: 'too few', problems: [], handshakeFailures: [] }) },
     settings: new LiveSettings(),
+    isOpen: true,
     readiness: gateway.app.get(Readiness),
   });
   expect(route.handle(undefined, {}, TOKEN_CALLER)).toEqual({
     gateway: 'gateway-a',
     usesCassandra: false,
-    recordsLimits: true,
+    isOpen: true,
+    declaredLimits: [],
     followers: [],
     wallMs: expect.any(Number),
     release: '0.1.0-5f1c09a',

@@ -8,6 +8,7 @@ import type { Drain } from '../http/drain.js';
 import type { ClusterConnection } from '../store/cluster-connection.js';
 import type { ProcessName } from '../tokens.js';
 import type { RequestCounters } from './request-counters.js';
+import { declaredLimitsOf } from '../lists/list-limits.js';
 import { followerLagsOf } from '../lists/list-follower.js';
 
 export interface GatewayParts {
@@ -15,6 +16,7 @@ export interface GatewayParts {
   /** `NAME@VERSION`, or null for the built-in gateway. */
   readonly application: string | null;
   readonly isEmbedded: boolean;
+  readonly isOpen: boolean;
   readonly connection: Pick<ClusterConnection, 'state' | 'tlsState'> &
     Partial<Pick<ClusterConnection, 'cache' | 'usesCassandra'>>;
   readonly settings: LiveSettings;
@@ -29,6 +31,7 @@ export function adminState({
   process,
   application,
   isEmbedded,
+  isOpen,
   connection,
   settings,
   readiness,
@@ -46,13 +49,14 @@ export function adminState({
       'queues and rejections), `cache` (null without cache nodes; otherwise the lookups and nodes of each zone) and ' +
       '`store.circuits`. With Cassandra, it also includes `store.warning` and ' +
       '`store.commitLogSync`. `application` is the `NAME@VERSION` of your own program, and `isEmbedded` is true for an ' +
-      'existing application, which does not serve the REST API.',
+      'existing application, which does not serve the REST API. `isOpen` is true for a gateway without access control.',
     handle: (): Current<GatewayState> => ({
       gateway: process.name,
       release: process.release,
       application,
       isEmbedded,
-      recordsLimits: true,
+      isOpen,
+      declaredLimits: declaredLimitsOf(connection),
       usesCassandra: connection.usesCassandra ?? false,
       zone: process.zone,
       tls: connection.tlsState(),

@@ -7,7 +7,7 @@ import type { SealSecret } from '@app/list-store';
 import { type ProcessMonitor, serveRoleMetrics } from '@app/metrics';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
-import { AccessControl } from '../access/access-control.js';
+import { AccessControl, isOpen } from '../access/access-control.js';
 import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from '../configuration/gateway-options.js';
 import { applicationOf } from '../configuration/package-files.js';
 import { Readiness } from '../health/readiness.js';
@@ -71,6 +71,8 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       secrets,
       agent: this.agent,
       access: this.access,
+      isOpenByChoice: configuration.isOpenByChoice,
+      readiness: this.readiness,
       clock,
       random,
       log,
@@ -114,6 +116,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
         process: this.process,
         application: applicationOf(),
         isEmbedded: this.listener === undefined,
+        isOpen: isOpen(this.access),
         connection,
         settings,
         readiness,

@@ -4,19 +4,23 @@ import { Inject, Injectable, type Type } from '@nestjs/common';
 import { ApplicationConfig, HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import type { FastifyInstance } from 'fastify';
 import { HttpErrors } from '@app/circuit/nest';
+import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
+import type { GatewayConfiguration } from '@app/environment';
+import { whoRequiresTokens } from '@app/host';
 import { type TraceIdOf, traceIds } from '@app/http';
 import type { SealSecret } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
 import { ANYONE } from '../access/caller.js';
 import { RouteAccess } from '../access/route-access.js';
 import { RequestCounters, type RouteCounter } from '../admin/request-counters.js';
-import { SECRETS } from '../configuration/gateway-options.js';
+import { CONFIGURATION, SECRETS } from '../configuration/gateway-options.js';
 import { Readiness } from '../health/readiness.js';
 import { AbandonedWrites } from '../http/abandoned-writes.js';
 import { controllersIn } from '../http/controller-routes.js';
 import { Preconditions } from '../http/preconditions.js';
 import { SERVES_LIST } from '../lists/list-routes.js';
+import { PrivacyController } from '../privacy/privacy.controller.js';
 import { confineInterceptors } from '../request/confine-interceptors.js';
 import { methodsWithContext } from '../request/context.decorator.js';
 import { type Exchange, NO_CONTEXTS, type PlatformRequest, type RequestHost } from '../request/exchange.js';
@@ -35,12 +39,16 @@ import { OperationInterceptor, withProblem } from './operation.interceptor.js';
 
 const NO_CALLERS =
   'list routes must know their caller: give TriptychModule the option principalOf, or register the list with routes: false.';
+const ADD_PRINCIPAL =
+  "give TriptychModule an option such as principalOf: ({ user }) => user && { kind: 'device', name: user.id }";
 
 @Injectable()
 export class ApplicationRequests implements RequestHost {
   readonly #traceIdOf: TraceIdOf;
   /** Counts all requests that have a context. */
   readonly #counter: RouteCounter;
+  /** Why requests must not have the rights of every user, if they would. */
+  readonly #refusal: string | null;
 
   constructor(
     @Inject(TRIPTYCH_OPTIONS) private readonly options: TriptychModuleOptions,
@@ -57,7 +65,12 @@ export class ApplicationRequests implements RequestHost {
     private readonly modules: ModulesContainer,
     private readonly services: ProtectedServices,
     private readonly connection: StoreConnection,
+    @Inject(CLUSTER_AGENT.gateway) agent: ClusterAgent | null,
+    @Inject(CONFIGURATION) host: Pick<GatewayConfiguration, 'isOpenByChoice'> | null,
   ) {
+    const isOpen = options.principalOf === undefined && !host?.isOpenByChoice;
+    const others = isOpen && agent !== null && whoRequiresTokens(agent);
+    this.#refusal = others ? `tokens are required by ${others}, so a request must know its caller: ${ADD_PRINCIPAL}` : null;
     this.#traceIdOf = traceIds(random);
     this.#counter = counters.routeOf('*', '*');
   }
@@ -73,6 +86,12 @@ export class ApplicationRequests implements RequestHost {
       if (user !== undefined) throw new Error(`${user.name}: ${remedy}`);
     };
     if (this.options.principalOf === undefined) forbid((controller) => Reflect.hasMetadata(SERVES_LIST, controller), NO_CALLERS);
+    if (this.options.principalOf === undefined)
+      forbid(
+        (controller) => controller === PrivacyController,
+        `the routes of export and erasure must know their caller: ${ADD_PRINCIPAL}`,
+      );
+    if (this.#refusal !== null) forbid((controller) => methodsWithContext(controller).length > 0, this.#refusal);
     confineInterceptors(this.application, this.modules, new RouteAccess(this.services, this.connection, withProblem));
     if (this.secrets.length === 0) return forbid((controller) => methodsWithContext(controller).length > 0, NO_CONTEXTS);
     this.application.addGlobalInterceptor(new OperationInterceptor(controllers, new Preconditions(this.#attach())));
@@ -88,6 +107,7 @@ export class ApplicationRequests implements RequestHost {
       this.readiness.revocation() ??
       (exchange.isWrite ? this.writes.readExpiry(exchange) : undefined);
     if (error !== undefined) throw error;
+    if (this.#refusal !== null) throw new Error(this.#refusal);
     const { principalOf } = this.options;
     if (principalOf !== undefined) exchange.caller = { ...ANYONE, principal: givenPrincipal(principalOf(request)) };
     const context = this.contexts.create(exchange, request);

@@ -4,14 +4,14 @@ import type { Logger } from 'pino';
 import { adminToken } from '@app/admin-api';
 import { agentOptionsOf, CLUSTER_AGENT, type ClusterAgent, currentSecrets, openAgent } from '@app/cluster-agent';
 import { type GatewayConfiguration, gatewayConfiguration } from '@app/environment';
-import { hasCredential, replicaConfiguration } from '@app/host';
+import { type GatewayAccess, gatewayAccess, hasCredential, replicaConfiguration } from '@app/host';
 import { createLogger, SummarizedLog } from '@app/logging';
 import { releaseIn } from '@app/runtime';
 import { systemClock } from '@app/time';
 import { tracingOf } from '@app/tracing';
 import { allowEverything, ownLists } from '../access/policy.js';
 import type { TriptychModuleOptions } from '../store/triptych-options.js';
-import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from './gateway-options.js';
+import { CONFIGURATION, GATEWAY_ACCESS, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from './gateway-options.js';
 import { applicationOf, buildDirectory } from './package-files.js';
 
 export const CONFIGURATION_PROVIDERS: readonly Provider[] = [
@@ -38,6 +38,19 @@ export const CONFIGURATION_PROVIDERS: readonly Provider[] = [
     },
   },
   {
+    provide: GATEWAY_ACCESS,
+    inject: [CONFIGURATION, GATEWAY_OPTIONS, CLUSTER_AGENT.gateway],
+    useFactory: (
+      configuration: GatewayConfiguration,
+      { environment = process.env }: GatewayModuleOptions,
+      agent: ClusterAgent | null,
+    ) =>
+      gatewayAccess(configuration, environment, agent).catch(async (error: unknown) => {
+        await agent?.stop();
+        throw error;
+      }),
+  },
+  {
     provide: SECRETS,
     inject: [CONFIGURATION, CLUSTER_AGENT.gateway],
     useFactory: ({ secretFile }: GatewayConfiguration, agent: ClusterAgent | null) => currentSecrets(agent, secretFile),
@@ -58,9 +71,14 @@ export function connectionOptionsOf(
 }
 
 export const TRIPTYCH_OPTIONS_FACTORY: Omit<FactoryProvider<TriptychModuleOptions>, 'provide'> = {
-  inject: [CONFIGURATION, LOGGER, GATEWAY_OPTIONS],
-  async useFactory(configuration: GatewayConfiguration, log: Logger, { environment = process.env }: GatewayModuleOptions) {
-    const { nodeId, zone, auth } = configuration;
+  inject: [CONFIGURATION, GATEWAY_ACCESS, LOGGER, GATEWAY_OPTIONS],
+  async useFactory(
+    configuration: GatewayConfiguration,
+    { auth }: GatewayAccess,
+    log: Logger,
+    { environment = process.env }: GatewayModuleOptions,
+  ) {
+    const { nodeId, zone } = configuration;
     const connection = connectionOptionsOf(configuration);
     const { release } = connection;
     const problems = new SummarizedLog(log, systemClock);

@@ -24,6 +24,8 @@ export interface DocsOptions {
 export const GATEWAY_OPTIONS = Symbol.for('triptych.gateway-options');
 /** Injects the parsed `GatewayConfiguration`. */
 export const CONFIGURATION = Symbol.for('triptych.configuration');
+/** @internal Injects the `GatewayAccess`, which unlike the configuration includes the cluster's latest record. */
+export const GATEWAY_ACCESS = Symbol.for('triptych.gateway-access');
 /** Injects the pino logger of the process. */
 export const LOGGER = Symbol.for('triptych.logger');
 /**

@@ -10,7 +10,7 @@ import { ReadinessChecks } from './readiness-checks.js';
 
 @Injectable()
 export class Readiness {
-  #warmUp: { readonly isOver: boolean } = { isOver: true };
+  readonly #steps: { readonly isOver: boolean }[] = [];
   #hasBeenReady = false;
 
   constructor(
@@ -45,12 +45,12 @@ export class Readiness {
   }
 
   get isWarm(): boolean {
-    return this.#warmUp.isOver;
+    return this.#steps.every(({ isOver }) => isOver);
   }
 
-  /** Delays readiness until the warm-up is over. */
-  waitFor(warmUp: { readonly isOver: boolean }): void {
-    this.#warmUp = warmUp;
+  /** Delays readiness until a step of the start, such as the warm-up, is over. */
+  waitFor(step: { readonly isOver: boolean }): void {
+    this.#steps.push(step);
   }
 
   /**

@@ -2,14 +2,16 @@ import { Global, Module, type NestModule } from '@nestjs/common';
 import { APP_PIPE, ApplicationConfig, ModulesContainer } from '@nestjs/core';
 import { catchError, throwError } from 'rxjs';
 import { OWN_ERROR_RESPONSES } from '@app/circuit/nest';
+import type { Logger } from 'pino';
 import type { GatewayConfiguration } from '@app/environment';
+import type { GatewayAccess } from '@app/host';
 import { workerChannel } from '@app/runtime';
 import { LiveSettings } from '@app/settings';
 import type { Clock } from '@app/time';
 import { AccessControl, startAccessControl } from '../access/access-control.js';
 import { FairUse } from '../access/fair-use.js';
 import { RouteAccess } from '../access/route-access.js';
-import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
+import { CONFIGURATION, GATEWAY_ACCESS, LOGGER } from '../configuration/gateway-options.js';
 import { confineInterceptors } from '../request/confine-interceptors.js';
 import { DeviceErrorsFilter, exceptionFor } from '../request/device-errors.filter.js';
 import { RequestLayerModule } from '../request/request-layer.module.js';
@@ -28,7 +30,12 @@ import { ProblemFilter } from './problem.filter.js';
   providers: [
     { provide: APP_PIPE, useValue: new SchemaPipe() },
     { provide: OWN_ERROR_RESPONSES, useValue: true },
-    { provide: AccessControl, inject: [CONFIGURATION, CLOCK, LOGGER], useFactory: startAccessControl },
+    {
+      provide: AccessControl,
+      inject: [CONFIGURATION, GATEWAY_ACCESS, CLOCK, LOGGER],
+      useFactory: (configuration: GatewayConfiguration, { auth }: GatewayAccess, clock: Clock, log: Logger) =>
+        startAccessControl({ ...configuration, auth }, clock, log),
+    },
     {
       provide: FairUse,
       inject: [CLOCK, LiveSettings, CONFIGURATION],

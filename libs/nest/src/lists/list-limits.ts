@@ -55,3 +55,6 @@ const flagsOf = ({ keepNewest, expireAfterMs }: ListLimits): string[] => [
   ...(keepNewest === undefined ? [] : ['--keep-newest', String(keepNewest)]),
   ...(expireAfterMs === undefined ? [] : ['--expire-after-ms', String(expireAfterMs)]),
 ];
+
+export const declaredLimitsOf = (connection: object): ReturnType<DeclaredLimits['declared']> =>
+  byConnection.get(connection)?.limits.declared() ?? [];

@@ -1,12 +1,15 @@
 /** Builds the monitor of a gateway, which derives readiness, problems and log events from the running components. */
 import type { Logger } from 'pino';
+import type { ClusterAgent } from '@app/cluster-agent';
+import { openGatewayError, whoRequiresTokens } from '@app/host';
 import type { SealSecret } from '@app/list-store';
 import { ProcessMonitor, type ProcessProblem } from '@app/metrics';
 import type { Clock, Random } from '@app/time';
 import { certificateProblem, slowdownFor } from '@app/wire';
-import type { AccessControl } from '../access/access-control.js';
+import { type AccessControl, isOpen } from '../access/access-control.js';
 import type { RequestCounters } from '../admin/request-counters.js';
 import type { Admission } from '../http/admission.js';
+import type { Readiness } from '../health/readiness.js';
 import { limitProblemsOf } from '../lists/list-limits.js';
 import type { ProtectedServices } from '../services/protected-services.js';
 import type { ClusterConnection } from '../store/cluster-connection.js';
@@ -16,8 +19,10 @@ import { SecretCheck } from './secret-check.js';
 export interface MonitoredGateway {
   readonly connection: Pick<ClusterConnection, 'engine' | 'wire' | 'connections' | 'tlsState'>;
   readonly secrets: readonly SealSecret[];
-  readonly agent: { problems(): ProcessProblem[]; readonly replica?: object | null } | null;
+  readonly agent: ClusterAgent | null;
   readonly access: AccessControl;
+  readonly isOpenByChoice: boolean;
+  readonly readiness: Pick<Readiness, 'waitFor'>;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -34,7 +39,20 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
   const { identity } = connection.wire;
   const store = () => lists.sides[lists.migration?.plan.serving ?? 'old']!.store;
   const keyIds = (): string[] => secrets.map(({ id }) => id);
-  const secretCheck = new SecretCheck({ gateway: identity.name, keyIds, store, clock, random });
+  const { agent, access } = gateway;
+  const isOpenByDefault = isOpen(access) && !gateway.isOpenByChoice;
+  const secretCheck = new SecretCheck({
+    ...{ gateway: identity.name, keyIds, store, clock, random },
+    requiresTokens: access.authenticator !== undefined,
+    ...(agent === null && isOpenByDefault && { onFirstRead: exitBesideGuarded(gateway) }),
+  });
+  const accessProblems = (): ProcessProblem[] => {
+    const others = agent !== null && isOpenByDefault && whoRequiresTokens(agent);
+    const remedy = 'restart it once `triptych auth` has recorded the identity provider';
+    return others
+      ? [{ kind: 'access', detail: `it serves every caller, although tokens are required by ${others}: ${remedy}` }]
+      : [];
+  };
   // An application's replicas have secrets of their own.
   const checking = gateway.agent?.replica ? null : secretCheck.run().subscribe();
   const problems = (): ProcessProblem[] => {
@@ -42,6 +60,7 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
     return [
       ...(detail === null ? [] : [{ kind: 'certificate', detail }]),
       ...secretCheck.problems(),
+      ...accessProblems(),
       ...limitProblemsOf(connection),
       ...(gateway.access.problems?.() ?? []),
       ...(gateway.agent?.problems() ?? []),
@@ -58,4 +77,19 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
   const onStop = (): void => checking?.unsubscribe();
   const slowdown = (): number => slowdownFor(connections.connections.size);
   return new ProcessMonitor({ notReadyReason, problems, observations, connections, slowdown, onStop }, log, clock);
+}
+
+/** A gateway without an agent learns of the others only from the store. It is not ready before then. */
+function exitBesideGuarded({ readiness, log }: MonitoredGateway): (guarded: readonly string[]) => void {
+  const check = { isOver: false };
+  readiness.waitFor(check);
+  return (guarded) => {
+    check.isOver = guarded.length === 0;
+    if (check.isOver) return;
+    const remedy = 'Set TRIPTYCH_AUTH_KEYS, TRIPTYCH_AUTH_ISSUER and TRIPTYCH_AUTH_AUDIENCE';
+    const { message } = openGatewayError(`tokens are required by ${guarded.slice(0, 3).join(', ')}`, remedy);
+    log.fatal({ reason: message }, 'this process cannot serve requests');
+    process.stderr.write(`${message}\n`);
+    process.exit(2);
+  };
 }

@@ -11,6 +11,8 @@
  * change, because a change proves that the record's owner is running. An incompatible record that does not change is removed.
  * Compatible gateways stop writing once the row has settled, and no clocks are compared.
  *
+ * A record also says whether its gateway requires tokens, which a gateway without an agent cannot learn otherwise.
+ *
  * Every gateway reads the whole row, so the row must not grow with the cluster. A gateway therefore keeps no record of its own
  * if eight older records have the same key ids and no record is incompatible.
  */
@@ -31,9 +33,16 @@ export interface SecretCheckPorts {
   readonly store: () => Pick<ListStore, 'list' | 'write'>;
   readonly clock: Clock;
   readonly random: Random;
+  readonly requiresTokens?: boolean;
+  /** Called before the first write, with the gateways that require tokens, or with none if this one has run without them. */
+  readonly onFirstRead?: (guarded: readonly string[]) => void;
 }
 
-const KeyRecord = z.object({ keyIds: z.array(z.string().regex(/^[\w-]{1,64}$/)).min(1), nonce: z.number() });
+const KeyRecord = z.object({
+  keyIds: z.array(z.string().regex(/^[\w-]{1,64}$/)).min(1),
+  nonce: z.number(),
+  requiresTokens: z.boolean().default(false),
+});
 type KeyRecord = z.output<typeof KeyRecord>;
 
 const CHECK_EVERY_MS = 5_000;
@@ -61,6 +70,7 @@ interface Mismatch extends KeyRecord {
 export class SecretCheck {
   #mismatches = new Map<string, Mismatch>();
   #isSettled = false;
+  #hasRead = false;
 
   constructor(private readonly ports: SecretCheckPorts) {}
 
@@ -99,11 +109,16 @@ export class SecretCheck {
 
   /** Compares the records with this gateway's keys, and returns the resulting writes. */
   #compare(items: readonly Item[]): Observable<unknown> {
-    const { gateway, clock, random } = this.ports;
+    const { gateway, clock, random, requiresTokens = false, onFirstRead } = this.ports;
     const keyIds = this.ports.keyIds();
     const nowMs = clock.monotonicMs();
     const own = items.find(({ item }) => item === gateway);
     const others = items.filter((item) => item !== own);
+    const hasRunOpen = own !== undefined && !recordIn(own)?.requiresTokens;
+    if (!this.#hasRead) onFirstRead?.(hasRunOpen ? [] : items.flatMap((one) => (recordIn(one)?.requiresTokens ? one.item : [])));
+    this.#hasRead = true;
+    const isSame = (record: KeyRecord | null): boolean =>
+      record?.keyIds.join() === keyIds.join() && record.requiresTokens === requiresTokens;
     const obsolete = others.length > RECORDS_KEPT ? [others[0]!.item] : [];
     const before = this.#mismatches;
     this.#mismatches = new Map();
@@ -111,18 +126,18 @@ export class SecretCheck {
     const ownAt = own === undefined ? items.length : items.indexOf(own);
     for (const [at, other] of others.entries()) {
       const record = recordIn(other);
-      if (at < ownAt && record?.keyIds.join() === keyIds.join()) olderSame++;
+      if (at < ownAt && isSame(record)) olderSame++;
       if (record === null || (keyIds.includes(record.keyIds[0]!) && record.keyIds.includes(keyIds[0]!))) continue;
       const last = before.get(other.item);
       const mismatch = last?.nonce === record.nonce ? last : { ...record, sinceMs: nowMs, isRunning: last !== undefined };
       if (nowMs - mismatch.sinceMs > SILENT_MS) obsolete.push(other.item);
       else this.#mismatches.set(other.item, mismatch);
     }
-    const isRecorded = own !== undefined && recordIn(own)?.keyIds.join() === keyIds.join();
+    const isRecorded = own !== undefined && isSame(recordIn(own));
     const isRedundant = olderSame >= SAME_RECORDS_KEPT;
     this.#isSettled = (isRecorded || isRedundant) && this.#mismatches.size === 0;
     if (this.#isSettled && isRedundant && own !== undefined) obsolete.push(gateway);
-    const value = Buffer.from(JSON.stringify({ keyIds, nonce: random.fraction() }));
+    const value = Buffer.from(JSON.stringify({ keyIds, nonce: random.fraction(), requiresTokens }));
     const removals = obsolete.map((item) => this.#write(item, { kind: 'remove' }));
     return concat(this.#isSettled ? EMPTY : this.#write(gateway, { kind: 'add', value }), ...removals);
   }

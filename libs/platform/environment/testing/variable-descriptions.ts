@@ -17,8 +17,6 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
     TRIPTYCH_FRESH: '`on` **deletes the existing cluster and all its data** before starting.',
     TRIPTYCH_CONSOLE: 'Whether to serve the console and the TV page.',
     TRIPTYCH_MEMCACHED: '`on` runs memcached in each zone as the [cache](../operate/cache.md).',
-    TRIPTYCH_AUTH:
-      '`on` requires an access token on every request. If unset, access control is on only if the data directory has used it.',
     TRIPTYCH_CONTACT_POINTS:
       'The nodes of an existing Cassandra cluster. If unset, the Cassandra engine starts one local node per zone.',
     TRIPTYCH_RESTORE: 'Creates the cluster from a backup in a directory or at `s3://BUCKET/PREFIX`. Prefer `triptych restore`.',
@@ -88,6 +86,8 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
       'The directory with `ca.crt`, `tls.crt` and `tls.key` from `triptych certificates`. It is required unless TLS is off. Changed files are reloaded without a restart.',
   },
   'Access control and rate limits': {
+    TRIPTYCH_AUTH:
+      "`off` lets a gateway without keys serve every caller, instead of inheriting the cluster's [access control](../operate/access-control.md). In a local cluster, `on` requires an access token on every request, which is the default once the data directory has used it.",
     TRIPTYCH_AUTH_KEYS:
       'The keys that verify access tokens. Setting this enables [access control](../operate/access-control.md), and requires the issuer and the audience.',
     TRIPTYCH_AUTH_ISSUER: 'The accepted values of the `iss` claim.',

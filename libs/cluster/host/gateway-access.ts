@@ -1,0 +1,73 @@
+/**
+ * Decides which access control a starting gateway has. Its own variables come first, and then those that the cluster has recorded.
+ * A running gateway never reads the record again, so a mistake in it reaches only the processes that restart.
+ */
+import path from 'node:path';
+import type { ClusterAgent, ClusterState } from '@app/cluster-agent';
+import {
+  accessVariablesIn,
+  authConfiguration,
+  ConfigurationError,
+  type Environment,
+  type GatewayConfiguration,
+} from '@app/environment';
+import { waitUntil } from '@app/runtime';
+import { commandTo } from '@app/terminal';
+import { withKeyFile } from './key-file.js';
+
+/** Names the variables that `inheritedAccess` has added, which a more recent record replaces. */
+const INHERITED = 'TRIPTYCH_INHERITED';
+
+export type GatewayAccess = Pick<GatewayConfiguration, 'auth' | 'isOpenByChoice'>;
+
+/** Returns the recorded variables that a process with these variables lacks. */
+export function inheritedAccess(state: ClusterState, own: Environment, keysFile: string): Environment {
+  if (own.TRIPTYCH_AUTH === 'off') return {};
+  const lacking = Object.entries(accessVariablesIn(state.get('variables') ?? {})).filter(([name]) => !own[name]);
+  return { ...withKeyFile(Object.fromEntries(lacking), keysFile), [INHERITED]: lacking.map(([name]) => name).join() };
+}
+
+/** Returns the gateways that require tokens, or names the record if the cluster has one. An operator can record that none are needed. */
+export function whoRequiresTokens(agent: ClusterAgent): string | null {
+  const { TRIPTYCH_AUTH_KEYS: keys, TRIPTYCH_AUTH: mode } = agent.state.get('variables') ?? {};
+  if (keys !== undefined) return 'the cluster';
+  return (mode !== 'off' && agent.guardedGateways().slice(0, 3).join(', ')) || null;
+}
+
+export const openGatewayError = (reason: string, remedy: string): ConfigurationError =>
+  new ConfigurationError(
+    `this gateway has no access control, but ${reason}. ${remedy}. To let every caller of this gateway read and change every ` +
+      'list, set TRIPTYCH_AUTH=off',
+  );
+
+/**
+ * Call this once the agent is open.
+ * @throws ConfigurationError if the gateway would be open by mistake
+ */
+export async function gatewayAccess(
+  configuration: GatewayConfiguration,
+  environment: Environment,
+  agent: ClusterAgent | null,
+): Promise<GatewayAccess> {
+  if (agent === null) return configuration;
+  const inherited = environment[INHERITED]?.split(',') ?? [];
+  const own = Object.fromEntries(Object.entries(accessVariablesIn(environment)).filter(([name]) => !inherited.includes(name)));
+  let access: GatewayAccess = configuration;
+  if (agent.replica === null && own.TRIPTYCH_AUTH_KEYS === undefined && own.TRIPTYCH_AUTH !== 'off') {
+    const mustKnow = configuration.auth === null && !agent.hasRunOpen();
+    if (!(await agent.readLatest()) && mustKnow) {
+      agent.log.warn({}, 'waiting for a store node, to learn whether the cluster requires tokens');
+      await waitUntil(() => agent.readLatest(), { intervalMs: 500 });
+    }
+    const keysFile = path.join(agent.options.directory, 'auth-keys.json');
+    access = authConfiguration({ ...inheritedAccess(agent.state, own, keysFile), ...own });
+  }
+  if (access.auth === null && !access.isOpenByChoice && !agent.hasRunOpen()) {
+    const others = whoRequiresTokens(agent);
+    const record = commandTo('auth', 'TRIPTYCH_AUTH_KEYS=URL', 'TRIPTYCH_AUTH_ISSUER=ISS', 'TRIPTYCH_AUTH_AUDIENCE=AUD');
+    if (others !== null)
+      throw openGatewayError(`tokens are required by ${others}`, `Record the identity provider for all gateways with ${record}`);
+  }
+  agent.noteRun(access.auth === null && !access.isOpenByChoice);
+  return access;
+}
