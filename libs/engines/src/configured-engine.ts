@@ -11,6 +11,7 @@ import { systemClock, systemRandom } from '@app/time';
 import type { ListStoreConnectionOptions } from '@app/store-client';
 import { cassandraEngine, type CassandraEngineOptions, type ListEngine, triptychEngine } from './list-engine.js';
 import { migratingEngine } from './migrating-engine.js';
+import { migrationObstacle, outsideMigration } from './outside-migration.js';
 
 export interface ConfiguredEngine extends Pick<ListEngine, 'sessionMemory' | 'obstacle' | 'state' | 'begin' | 'close'> {
   readonly store: ListStore;
@@ -53,7 +54,10 @@ export function configuredEngine(
   const old = cassandra === null ? triptych(seeds) : overCassandra(seeds, cassandra);
   const storeOf = (stores: Parameters<typeof guardedStore>[0]): ListStore =>
     detachMethods(guardedStore(stores, systemClock, { sharesErasureReads }), LIST_STORE_METHODS);
-  if (migration === null) return { ...old, store: storeOf(old), migration: null, sides: { old } };
+  if (migration === null) {
+    const obstacle = (): ReturnType<ListEngine['obstacle']> => old.obstacle() ?? migrationObstacle(settings, old.engine, 'read');
+    return { ...old, obstacle, store: outsideMigration(storeOf(old), settings, old.engine), migration: null, sides: { old } };
+  }
   const next = migration.cassandra === null ? triptych(migration.seeds) : overCassandra(migration.seeds, migration.cassandra);
   const sides = { old, new: next };
   const engine = migratingEngine(sides, {

@@ -130,7 +130,14 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       loopDelayRoute(),
       userDataRoute(connection, clock, random),
       ...(this.listener ? [drainRoute(this.listener, this.configuration.drainNoticeMs, clock)] : []),
-      ...settingsRoutes(settings, this.options?.environment ?? process.env, { store, clock, random, copies, isSharedByRegions }),
+      ...settingsRoutes(settings, this.options?.environment ?? process.env, {
+        store,
+        clock,
+        random,
+        copies,
+        isSharedByRegions,
+        isMigrating: migration !== null,
+      }),
       ...this.featureRoutes(),
       ...faultRoutes(hasFaults ? { links: faults ?? undefined, services: this.services.registry.faults } : null, this.log, clock),
     ];

@@ -18,7 +18,7 @@ const Change = z.strictObject({ set: z.record(z.string(), z.string().nullable())
 export function settingsRoutes(
   settings: LiveSettings,
   environment: Readonly<Record<string, string | undefined>>,
-  ports: ChangeSettingsPorts,
+  ports: ChangeSettingsPorts & { readonly isMigrating?: boolean },
 ): AdminRoute[] {
   const variables = new Set(Object.keys(environment).filter((name) => environment[name]));
   const describe = (untilMs?: number) => describeSettings(settings.changes, settings.own, variables, untilMs);
@@ -29,7 +29,11 @@ export function settingsRoutes(
       '8, "changed": [...]}` once a quorum has stored the change. A gateway has applied the change when it reports at ' +
       'least that version.',
     body: Change,
-    handle: (request, _, caller) => lastValueFrom(changeSettings({ ...request, by: authorOf(caller, request.by) }, ports)),
+    handle(request, _, caller) {
+      // A restored backup can bring the settings of a migration that this cluster does not have.
+      const isMigration = ports.isMigrating === false && Object.values(request.set).every((text) => text === null);
+      return lastValueFrom(changeSettings({ ...request, by: authorOf(caller, request.by), isMigration }, ports));
+    },
   });
   return [
     adminRoute(ADMIN_API.settings, {

@@ -10,7 +10,7 @@ import type { ZonedCache } from '@app/cache';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { catchError, EMPTY, filter, firstValueFrom, lastValueFrom, NEVER, Subscription, takeUntil, timer } from 'rxjs';
 import { nodeId, type Tracing, type TriptychError } from '@app/contracts';
-import { type ConfiguredEngine, configuredEngine } from '@app/engines';
+import { type ConfiguredEngine, configuredEngine, migrationObstacle } from '@app/engines';
 import { type Address, ConfigurationError, readAddresses } from '@app/environment';
 import type { ListStore, SessionMemory, TableScan } from '@app/list-store';
 import { ConnectionLog } from '@app/logging';
@@ -122,6 +122,8 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     const applied = (settingsVersion: number): void => {
       log.info({ settingsVersion }, 'settings applied');
       engine.migration?.settingsChanged();
+      const obstacle = engine.migration === null && migrationObstacle(settings, engine.sides.old.engine, 'write');
+      if (obstacle) log.error({ reason: obstacle.message }, 'this process cannot write lists');
       configureCache();
     };
     configureCache();

@@ -18,7 +18,7 @@ export interface TriptychModuleOptions {
   readonly tls?: GatewayConfiguration['tls'];
   /** Selects Cassandra as the engine. Default: the built-in engine. */
   readonly cassandra?: GatewayConfiguration['cassandra'];
-  /** The target of a migration. During a migration, every process that writes lists must set it. */
+  /** The target of a migration. Without it, this process cannot write lists once dual writes are on. */
   readonly migration?: GatewayConfiguration['migration'];
   /** The addresses of built-in services that another process hosts. */
   readonly hostedServices?: GatewayConfiguration['hostedServices'];
