@@ -22,6 +22,8 @@ export const SHARED_LIST_REGISTRY: RowKey = { table: SHARED_TABLE, row: 'shared-
 export const LIST_DECLARATIONS: RowKey = { table: SHARED_TABLE, row: 'list-declarations' };
 /** Has an item `TABLE.STORED-NAME.OWNER.LIMITS` for each distinct limit with which a list has been declared. */
 export const LIST_LIMITS: RowKey = { table: SHARED_TABLE, row: 'list-limits' };
+/** Has an item for each source of personal data that an application keeps outside the store. */
+export const USER_DATA_SOURCES: RowKey = { table: SHARED_TABLE, row: 'user-data-sources' };
 
 export const LIST_NAME_PATTERN = /^[a-z][a-z0-9-]{0,39}$/;
 

@@ -37,3 +37,4 @@ export {
   subjectOfRow,
 } from './subjects.js';
 export { sweepContinuously } from './sweep.js';
+export { forgetSource, readSources, recordSource } from './data-sources.js';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { buffer } from 'node:stream/consumers';
-import { Command } from '@commander-js/extra-typings';
+import { Command, Option } from '@commander-js/extra-typings';
 import { lastValueFrom } from 'rxjs';
 import { purgeStatusOf, surveyCluster } from '@app/cluster-admin';
 import { ID_PATTERN } from '@app/contracts';
@@ -11,10 +11,12 @@ import type { Connection } from '@app/migration-control';
 import {
   eraseUsers,
   exportUser,
+  forgetSource,
   listErasures,
   listSweeps,
   parseUserIds,
   partsOfSubject,
+  readSources,
   savedErasure,
   subjectOf,
   subjectView,
@@ -31,6 +33,7 @@ import { callContext, registerAll, storedNameOf } from './list-options.js';
 interface Selection {
   readonly group?: boolean;
   readonly list?: string;
+  readonly withoutSources?: boolean;
 }
 
 export function users(context: Context): Command {
@@ -46,6 +49,7 @@ export function users(context: Context): Command {
     .argument('<user>', 'the user id', readUser)
     .option('--group', 'the id is that of a group: print its shared lists')
     .option('--list <name>', 'print only this list')
+    .addOption(withoutSourcesOption())
     .action((user, options) => {
       context.failOnOutputError?.('the export is incomplete');
       return run({ ...options, audit: { action: `export ${nounOf(options)}`, user } }, async ({ engine }) => {
@@ -61,6 +65,7 @@ export function users(context: Context): Command {
     .option('--file <file>', 'also erase the ids in this file, one per line; - reads standard input')
     .option('--group', 'the ids are those of groups: erase their shared lists')
     .option('--list <name>', 'erase only this list')
+    .addOption(withoutSourcesOption())
     .addOption(yesOption())
     .addOption(jsonOption())
     .action(async (given, { file, ...options }) => {
@@ -118,16 +123,38 @@ export function users(context: Context): Command {
         return true;
       }),
     );
+  withClusterOptions(group.command('forget-source'))
+    .description("record that an application's own source of user data holds no data any more")
+    .argument('<name>', 'the name under which the application registered the source')
+    .action((name, options) =>
+      run({ ...options, audit: { action: `forget source ${name}`.slice(0, 100) } }, async ({ engine }, { output }) => {
+        const sources = await lastValueFrom(readSources(engine.store, callContext));
+        if (!sources.includes(name))
+          throw new CommandError(`there is no such source; the sources are: ${sources.join(', ') || 'none'}`);
+        await lastValueFrom(forgetSource(engine.store, name, callContext));
+        output.print(`The source ${name} is forgotten, until an application registers it again.`);
+        return true;
+      }),
+    );
   return group;
 }
+
+const withoutSourcesOption = () => new Option('--without-sources', 'skip the user data that applications keep outside the store');
 
 const nounOf = ({ group }: Selection): string => (group ? 'group' : 'user');
 
 async function subjectsOf(
   engine: Connection['engine'],
   ids: readonly string[],
-  { group: isGroup = false, list }: Selection,
+  { group: isGroup = false, list, withoutSources }: Selection,
 ): Promise<string[]> {
+  const sources =
+    isGroup || list !== undefined || withoutSources ? [] : await lastValueFrom(readSources(engine.store, callContext));
+  if (sources.length > 0)
+    throw new CommandError(
+      `applications also keep user data in ${sources.join(', ')}, which this command cannot reach. Use the export or erase route of ` +
+        'the application, or add --without-sources to cover only the lists',
+    );
   if (isGroup) await registerAll(engine);
   const name = list === undefined ? undefined : await storedNameOf(engine, list, isGroup);
   return ids.map((id) => subjectOf({ id, isGroup }, name));

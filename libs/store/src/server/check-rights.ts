@@ -11,6 +11,7 @@ import {
   type GetRequest,
   LIST_DECLARATIONS,
   LIST_LIMITS,
+  USER_DATA_SOURCES,
   LIST_REGISTRY,
   listOfRow,
   type ListRights,
@@ -80,7 +81,9 @@ export function checkRights(pattern: string, payload: unknown, rights: ListRight
 export const isCommonRow = ({ table, row }: RowKey): boolean => COMMON_ROWS.get(table)?.test(row) === true;
 
 export const isListRegistry = ({ table, row }: RowKey): boolean =>
-  [LIST_REGISTRY, SHARED_LIST_REGISTRY, LIST_DECLARATIONS, LIST_LIMITS].some((key) => table === key.table && row === key.row);
+  [LIST_REGISTRY, SHARED_LIST_REGISTRY, LIST_DECLARATIONS, LIST_LIMITS, USER_DATA_SOURCES].some(
+    (key) => table === key.table && row === key.row,
+  );
 
 function keyOf(request: unknown): RowKey {
   checkRowKey(request as RowKey);
@@ -112,10 +115,12 @@ function checkDeclarationRead(rights: ListRights, { items }: GetRequest): void {
 /** See register-list.ts. */
 function checkRegistration(rights: ListRights, { row, item, operation }: PrepareRequest): void {
   checkItem(item);
+  if (row === USER_DATA_SOURCES.row && operation?.kind === 'add' && !item.includes('.')) return;
   const table = Object.values(DECLARED_LIST_TABLES).find((name) => item.startsWith(`${name}.`));
   const isDeclaration = row === LIST_DECLARATIONS.row || row === LIST_LIMITS.row;
   const list = table && (isDeclaration ? declaredList(item) : item.slice(table.length + 1));
-  if (operation?.kind !== 'add' || !list || isBuiltInList(list)) throw denied('Applications may only register their lists.');
+  if (operation?.kind !== 'add' || row === USER_DATA_SOURCES.row || !list || isBuiltInList(list))
+    throw denied('Applications may only register their lists.');
   // A schema decides what an import writes, and a limit what is deleted, so a reader may publish neither.
   requireList(rights, isDeclaration ? 'write' : 'read', list);
 }

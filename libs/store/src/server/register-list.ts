@@ -1,7 +1,7 @@
 /**
  * Adds an application's list to the registry from which export and erasure find a user's lists. The node commits the add itself, and
  * tells the caller that there is nothing to commit. If an application could send deltas for that row, it could remove the entries of
- * other teams, and their lists would then survive an erasure. Declarations and limits are added in the same way.
+ * other teams, and their lists would then survive an erasure. Declarations, limits and sources of user data are added in the same way.
  */
 import { concatMap, defer, EMPTY, expand, finalize, type Observable, reduce } from 'rxjs';
 import {
@@ -9,6 +9,7 @@ import {
   type Item,
   LIST_DECLARATIONS,
   LIST_LIMITS,
+  USER_DATA_SOURCES,
   type ListReply,
   type PrepareReply,
   type PrepareRequest,
@@ -24,13 +25,16 @@ type Node = Pick<StoreNode, 'list' | 'prepare' | 'commit'>;
  * application's choice, so without this maximum, one application could fill the row for all. Concurrent declarations can reach it once at each replica.
  */
 const NAMES_PER_LIST_MAX = 16;
+/** The names of sources have no list, so they share one maximum. */
+const SOURCES_MAX = 200;
 const PAGE = 100;
 const declaring = new WeakMap<Node, Set<PrepareRequest>>();
 
 /** Fails with the errors of a write, or with ACCESS_DENIED if a list has been declared with too many names or limits. */
 export function registerList(node: Node, request: PrepareRequest, context: CallContext): Observable<PrepareReply> {
   const { table, row } = request;
-  if (row !== LIST_DECLARATIONS.row && row !== LIST_LIMITS.row) return add(node, request, context);
+  if (![LIST_DECLARATIONS, LIST_LIMITS, USER_DATA_SOURCES].some((key) => key.row === row)) return add(node, request, context);
+  const isSource = row === USER_DATA_SOURCES.row;
   return defer(() => {
     const inFlight = declaring.get(node) ?? new Set();
     declaring.set(node, inFlight.add(request));
@@ -47,8 +51,12 @@ export function registerList(node: Node, request: PrepareRequest, context: CallC
       expand(({ more, items }) => (more ? page(items.at(-1)) : EMPTY)),
       reduce((stored: string[], { items }) => [...stored, ...namesIn(items)], []),
       concatMap((stored) => {
-        if (stored.includes(request.item) || new Set([...stored, ...pending]).size <= NAMES_PER_LIST_MAX)
+        if (
+          stored.includes(request.item) ||
+          new Set([...stored, ...pending]).size <= (isSource ? SOURCES_MAX : NAMES_PER_LIST_MAX)
+        )
           return add(node, request, context);
+        if (isSource) throw new TriptychError('ACCESS_DENIED', `the cluster already has ${SOURCES_MAX} sources of user data`);
         const how = row === LIST_LIMITS.row ? `with ${NAMES_PER_LIST_MAX} different limits` : `under ${NAMES_PER_LIST_MAX} names`;
         throw new TriptychError('ACCESS_DENIED', `the list ${list} has already been declared ${how}`);
       }),
