@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { Test } from '@nestjs/testing';
-import { clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
+import { AS_SERVICE, clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
 import { firstValueFrom, type Observable } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { lacks } from '../support/capability.js';
@@ -53,8 +53,10 @@ it.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))('a list keeps its limi
     onTestFinished(close);
     const history = (await app.init()).get(History);
     const items = async (): Promise<string> =>
-      (await patiently(() => history.page({ user: 'ann', limit: 9, level: 'QUORUM' }))).items.map(({ item }) => item).join('');
-    return { add: (item: string) => patiently(() => history.add({ user: 'ann', item })), items, close };
+      (await patiently(() => history.page({ user: 'ann', limit: 9, level: 'QUORUM' }, AS_SERVICE))).items
+        .map(({ item }) => item)
+        .join('');
+    return { add: (item: string) => patiently(() => history.add({ user: 'ann', item }, AS_SERVICE)), items, close };
   }
   const exported = async (): Promise<string> =>
     JSON.parse(await vi.waitFor(() => hosts.operate('users export ann'), POLL))

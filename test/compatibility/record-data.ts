@@ -4,6 +4,7 @@ import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { patiently, readCart, withCart } from './recorded-application.js';
+import { AS_SERVICE } from '@app/services';
 import {
   type ApiRequest,
   type ApiResponse,
@@ -173,12 +174,12 @@ async function updateFields(regions: TwoRegions): Promise<ExpectedOfHosts['appli
   await withCart(credentials.us, (us) =>
     withCart(credentials.eu, async (eu) => {
       for (const item of ['emma', 'ulysses', 'dracula']) {
-        await patiently(() => us.set({ user, item, value: { quantity: 1, note: 'signed' } }));
-        await patiently(() => us.update({ user, item, fields: { quantity: 2 } }));
+        await patiently(() => us.set({ user, item, value: { quantity: 1, note: 'signed' } }, AS_SERVICE));
+        await patiently(() => us.update({ user, item, fields: { quantity: 2 } }, AS_SERVICE));
       }
-      await patiently(() => us.remove({ user, item: 'ulysses' }));
-      await patiently(() => eu.update({ user, item: 'emma', fields: { isGift: true, note: null } }));
-      await patiently(() => us.update({ user, item: 'beloved', fields: { quantity: 3 }, upsert: true }));
+      await patiently(() => us.remove({ user, item: 'ulysses' }, AS_SERVICE));
+      await patiently(() => eu.update({ user, item: 'emma', fields: { isGift: true, note: null } }, AS_SERVICE));
+      await patiently(() => us.update({ user, item: 'beloved', fields: { quantity: 3 }, upsert: true }, AS_SERVICE));
       for (const cart of [us, eu])
         await regions.until('the cart is replicated', async () => isDeepStrictEqual(await readCart(cart), expected));
     }),

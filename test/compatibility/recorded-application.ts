@@ -1,6 +1,6 @@
 /** An application with a credential and an updatable list. It writes to a release's hosts, and later reads from their record. */
 import { Test } from '@nestjs/testing';
-import { clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
+import { AS_SERVICE, clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
 import { defer, firstValueFrom, type Observable, retry } from 'rxjs';
 import { z } from 'zod';
 
@@ -32,6 +32,6 @@ export async function withCart<Result>(credential: string, use: (cart: Cart) => 
 
 /** Returns the values in Ann's cart, by item. */
 export async function readCart(cart: Cart): Promise<Record<string, object>> {
-  const { items } = await patiently(() => cart.page({ user: 'ann', limit: 10, level: 'ALL' }));
+  const { items } = await patiently(() => cart.page({ user: 'ann', limit: 10, level: 'ALL' }, AS_SERVICE));
   return Object.fromEntries(items.map((entry) => [entry.item, entry.value!]));
 }

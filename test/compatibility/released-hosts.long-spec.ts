@@ -15,6 +15,7 @@ import { requireCurrentBuild } from '../support/current-build.js';
 import type { ExpectedOfHosts } from './record-data.js';
 import { patiently, readCart, withCart } from './recorded-application.js';
 import { recorded } from './records.js';
+import { AS_SERVICE } from '@app/services';
 import { HOSTS, hostsOf, type Region, REGIONS, TwoRegions } from './two-regions.js';
 
 /** Makes a copy that the hosts accept as the original. */
@@ -116,7 +117,7 @@ describe.each(recorded('hosts'))('the deployment in %s', (at) => {
 
   it.runIf(application)("merges a new update with the recorded ones, through the application's credential", () =>
     withCart(application!.credentials.us, async (cart) => {
-      await patiently(() => cart.update({ user: 'ann', item: 'emma', fields: { quantity: 9 } }));
+      await patiently(() => cart.update({ user: 'ann', item: 'emma', fields: { quantity: 9 } }, AS_SERVICE));
       expect(await readCart(cart)).toEqual({ ...application!.cart, emma: { ...application!.cart['emma'], quantity: 9 } });
     }),
   );

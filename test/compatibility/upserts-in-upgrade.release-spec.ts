@@ -1,6 +1,6 @@
 /** An application uses upserts and limits too early, while hosts are upgraded from the last release that lacks them. */
 import { Test } from '@nestjs/testing';
-import { clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
+import { AS_SERVICE, clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
 import { firstValueFrom, type Observable } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
@@ -45,14 +45,14 @@ it.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))(
     vi.unstubAllEnvs();
     await app.init();
     const [progress, history, user] = [app.get(Progress), app.get(History), 'ann'];
-    const upsert = (item: string) => progress.update({ user, item, fields: { note: 'upserted' }, upsert: true });
+    const upsert = (item: string) => progress.update({ user, item, fields: { note: 'upserted' }, upsert: true }, AS_SERVICE);
 
     for (const [at, zone] of ZONES.entries()) {
-      await patiently(() => progress.set({ user, item: zone, value: { page: 2 } }));
-      await patiently(() => progress.update({ user, item: zone, fields: { note: 'updated' } }));
+      await patiently(() => progress.set({ user, item: zone, value: { page: 2 } }, AS_SERVICE));
+      await patiently(() => progress.update({ user, item: zone, fields: { note: 'updated' } }, AS_SERVICE));
       await vi.waitFor(() => expect(firstValueFrom(upsert('early'))).rejects.toMatchObject(NEEDS_UPGRADE), POLL);
       // Limits need two upgraded nodes for the time, and an upgraded coordinator.
-      const add = () => history.add({ user, item: zone });
+      const add = () => history.add({ user, item: zone }, AS_SERVICE);
       if (at < 2) await vi.waitFor(() => expect(firstValueFrom(add())).rejects.toMatchObject(NEEDS_UPGRADE), POLL);
       else await patiently(add);
 
@@ -67,8 +67,8 @@ it.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))(
       ...ZONES.map(() => ({ page: 2, note: 'updated' })),
       { page: 1, note: 'upserted' },
     ]);
-    await patiently(() => history.add({ user, item: 'late' }));
-    const { items } = await patiently(() => history.page({ user, limit: 9, level: 'QUORUM' }));
+    await patiently(() => history.add({ user, item: 'late' }, AS_SERVICE));
+    const { items } = await patiently(() => history.page({ user, limit: 9, level: 'QUORUM' }, AS_SERVICE));
     expect(items.map(({ item }) => item)).toEqual(['c', 'late']);
 
     await stop(running[2]!);

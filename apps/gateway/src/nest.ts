@@ -10,6 +10,7 @@ export {
   type ClientCall,
   type ClientClass,
   clientOf,
+  AS_SERVICE,
   defineList,
   defineService,
   type HttpMapping,

@@ -1,5 +1,13 @@
 import { Injectable } from '@nestjs/common';
-import { clientOf, defineList, Id, ListsModule, type Principal, type SharedListPolicy } from '@triptych-queue/triptych/nest';
+import {
+  AS_SERVICE,
+  clientOf,
+  defineList,
+  Id,
+  ListsModule,
+  type Principal,
+  type SharedListPolicy,
+} from '@triptych-queue/triptych/nest';
 import { map } from 'rxjs';
 import { z } from 'zod';
 
@@ -23,7 +31,9 @@ export class MembersOnly implements SharedListPolicy {
   mayAccess({ name }: Principal, _action: 'read' | 'write', family: string) {
     // An anonymous caller's name is not an id, so the lookup would fail.
     if (!Id.safeParse(name).success) return false;
-    return this.members.lookup({ user: family, items: [name], level: 'QUORUM' }).pipe(map(({ found }) => found[0] !== null));
+    return this.members
+      .lookup({ user: family, items: [name], level: 'QUORUM' }, AS_SERVICE)
+      .pipe(map(({ found }) => found[0] !== null));
   }
 }
 

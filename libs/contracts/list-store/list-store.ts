@@ -271,7 +271,7 @@ export interface ListStore {
    * Adds a batch of items to a row at the cost of a few writes, outside any session. Intended for imports. Fails like `write`,
    * but without `pending`: after an unknown outcome, some items may have been added or may still arrive. A retry is a new
    * operation, so it can bring back an item that was removed in the meantime. A dated item never replaces a later write, even a
-   * concurrent one.
+   * concurrent one, except a concurrent update in a list without limits.
    */
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply>;
   /** Returns a page of a row, ordered by (position, item). Fails with STORE_QUORUM_UNAVAILABLE or STORE_READ_TIMEOUT. */

@@ -8,6 +8,7 @@ export {
   type ClientCall,
   type ClientClass,
   clientOf,
+  AS_SERVICE,
   defineList,
   defineService,
   favoritesDeclaration,

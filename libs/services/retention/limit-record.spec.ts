@@ -364,10 +364,8 @@ it('[F41] the expiry of a canary does not cap the age of a delayed write', () =>
   start(SECOND).stop();
   clock.advance(MINUTE_MS);
   const sentMs = clock.wallMs();
-  expect(
-    sentMs -
-      app.answer(app.store.write({ ...KEY, item: 'a', operation: app.add(), ageMs: HOUR_MS }, context())).item!.writtenAtMs,
-  ).toBe(HOUR_MS);
+  app.options = { ageMs: HOUR_MS } as typeof app.options;
+  expect(sentMs - app.answer(app.write('a', app.add())).item!.writtenAtMs).toBe(HOUR_MS);
 });
 
 it('[F41] a canary that cannot read the record fails instead of hiding items', () => {

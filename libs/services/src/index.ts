@@ -115,6 +115,7 @@ export {
   type ServiceDeclaration,
 } from './declaration/service-declaration.js';
 export type { ServicePolicy } from './declaration/service-policy.js';
+export { AS_SERVICE } from './client/call-contexts.js';
 export { type ClientClass, clientOf } from './client/client-class.js';
 export type { ClientEnvironment } from './client/client-environment.js';
 export { waitsForEveryZone } from './client/call-protection.js';

@@ -11,6 +11,7 @@ import { favoritesDeclaration } from './declaration/built-in-declarations.js';
 import { serveService } from './remote/serve-service.js';
 import { servicesOver } from './testing/memory-services.js';
 import { gatewayEnvironment } from './testing/transport-environment.js';
+import { AS_SERVICE } from './client/call-contexts.js';
 import { overWire } from './transports/over-wire.js';
 
 const ignore = (): void => {};
@@ -37,24 +38,24 @@ function hosted() {
     clock.advance(500);
     return { reply: seen.values[0] as T | undefined, error: seen.error as UncertainBatch };
   };
-  const films = () => run(favorites.page({ user: 'ann', limit: 10 })).reply!.items.map(({ film }) => film);
+  const films = () => run(favorites.page({ user: 'ann', limit: 10 }, AS_SERVICE)).reply!.items.map(({ film }) => film);
   return { favorites, store, run, films };
 }
 
 it('a batch keeps its order and has a result for each film', () => {
   const { favorites, run, films } = hosted();
-  run(favorites.writeAll({ user: 'ann', add: ['b', 'a'] }));
-  const { results } = run(favorites.writeAll({ user: 'ann', add: ['z', 'b', 'y', 'x'], remove: ['a', 'c'] })).reply!;
+  run(favorites.writeAll({ user: 'ann', add: ['b', 'a'] }, AS_SERVICE));
+  const { results } = run(favorites.writeAll({ user: 'ann', add: ['z', 'b', 'y', 'x'], remove: ['a', 'c'] }, AS_SERVICE)).reply!;
   expect(results.map(({ result }) => result)).toEqual(['added', 'present', 'added', 'rejected', 'removed', 'absent']);
   expect(films()).toEqual(['b', 'z', 'y']);
 });
 
 it('an interrupted clear is resumed, and keeps the films that were added since', () => {
   const { favorites, store, run, films } = hosted();
-  run(favorites.writeAll({ user: 'ann', add: ['a', 'b'] }));
+  run(favorites.writeAll({ user: 'ann', add: ['a', 'b'] }, AS_SERVICE));
   store.loseNextReply(true);
-  const { pending } = run(favorites.clear({ user: 'ann' })).error;
-  for (const film of ['a', 'c']) run(favorites.add({ user: 'ann', film }));
-  expect(run(favorites.clear({ user: 'ann', pending })).reply).toMatchObject({ removed: 2 });
+  const { pending } = run(favorites.clear({ user: 'ann' }, AS_SERVICE)).error;
+  for (const film of ['a', 'c']) run(favorites.add({ user: 'ann', film }, AS_SERVICE));
+  expect(run(favorites.clear({ user: 'ann', pending }, AS_SERVICE)).reply).toMatchObject({ removed: 2 });
   expect(films()).toEqual(['a', 'c']);
 });

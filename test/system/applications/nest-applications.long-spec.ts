@@ -83,7 +83,7 @@ const mainOf = (platform: string): string => `
 const JEST_TEST = `
   import { expect, test } from '@jest/globals';
   import { Test } from '@nestjs/testing';
-  import { CircuitRegistry, FavoritesService } from '@triptych-queue/triptych/nest';
+  import { AS_SERVICE, CircuitRegistry, FavoritesService } from '@triptych-queue/triptych/nest';
   import { withMemoryStore } from '@triptych-queue/triptych/nest/testing';
   import { firstValueFrom } from 'rxjs';
   import { BillingModule, BillingService } from './billing.js';
@@ -93,9 +93,9 @@ const JEST_TEST = `
     const app = await (await withMemoryStore(Test.createTestingModule({ imports: [BillingModule, WatchlistModule] })).compile()).init();
     await expect(app.get(BillingService).invoice('unknown')).rejects.toThrow('no such invoice');
     expect(app.get(CircuitRegistry).circuit('billing').statistics().totals.mistake).toBe(1);
-    const { favorite } = await firstValueFrom(app.get(FavoritesService).add({ user: 'jest', film: 'inception-2010' }));
+    const { favorite } = await firstValueFrom(app.get(FavoritesService).add({ user: 'jest', film: 'inception-2010' }, AS_SERVICE));
     expect(favorite.film).toBe('inception-2010');
-    expect((await firstValueFrom(app.get(FavoritesService).page({ user: 'jest', limit: 5 }))).items).toHaveLength(1);
+    expect((await firstValueFrom(app.get(FavoritesService).page({ user: 'jest', limit: 5 }, AS_SERVICE))).items).toHaveLength(1);
     await app.close();
   }, ${START_MS});`;
 

@@ -6,6 +6,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { Test, type TestingModule } from '@nestjs/testing';
 import {
+  AS_SERVICE,
   clientOf,
   defineList,
   type ListEntry,
@@ -86,7 +87,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('declared lists on Apache Cass
   }
 
   const read = async (list: typeof Progress | typeof Cart | typeof History) =>
-    (await patiently(() => app.get<Progress>(list).page({ user, limit: 50, level: 'QUORUM' }))).items;
+    (await patiently(() => app.get<Progress>(list).page({ user, limit: 50, level: 'QUORUM' }, AS_SERVICE))).items;
   const readAll = () => Promise.all([Progress, Cart, History].map(read));
   const expectedValues = (): object[] => phases.map(() => ({ page: 7, isRead: true, note: phases.at(-1) }));
 
@@ -95,14 +96,15 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('declared lists on Apache Cass
     phases.push(phase);
     for (const service of [Progress, Cart]) {
       const list = app.get<Progress>(service);
-      const upsert = (item: string, fields: object) => patiently(() => list.update({ user, item, fields, upsert: true }));
+      const upsert = (item: string, fields: object) =>
+        patiently(() => list.update({ user, item, fields, upsert: true }, AS_SERVICE));
       await Promise.all([upsert(phase, { page: 7 }), upsert(phase, { isRead: true }), upsert('removed', { page: 2 })]);
-      await patiently(() => list.remove({ user, item: 'removed' }));
-      for (const item of phases) await patiently(() => list.update({ user, item, fields: { note: phase } }));
+      await patiently(() => list.remove({ user, item: 'removed' }, AS_SERVICE));
+      for (const item of phases) await patiently(() => list.update({ user, item, fields: { note: phase } }, AS_SERVICE));
       expect((await read(service)).map((one) => one.value)).toEqual(expectedValues());
     }
-    for (const item of 'abcade') await patiently(() => app.get(History).add({ user: phase, item }));
-    for (const item of [phase, 'refreshed']) await patiently(() => app.get(History).add({ user, item }));
+    for (const item of 'abcade') await patiently(() => app.get(History).add({ user: phase, item }, AS_SERVICE));
+    for (const item of [phase, 'refreshed']) await patiently(() => app.get(History).add({ user, item }, AS_SERVICE));
   }
 
   async function expectMigration(side: 'new' | 'old'): Promise<void> {
@@ -118,8 +120,8 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('declared lists on Apache Cass
     const withoutPositions = (lists: typeof before) => lists.map((items) => items.map((one) => ({ ...one, position: null })));
     expect(withoutPositions(await readAll())).toEqual(withoutPositions(before));
     for (const owner of phases) {
-      await patiently(() => app.get(History).remove({ user: owner, item: 'e' }));
-      const { items } = await patiently(() => app.get(History).page({ user: owner, limit: 9, level: 'QUORUM' }));
+      await patiently(() => app.get(History).remove({ user: owner, item: 'e' }, AS_SERVICE));
+      const { items } = await patiently(() => app.get(History).page({ user: owner, limit: 9, level: 'QUORUM' }, AS_SERVICE));
       expect(items, owner).toMatchObject([{ item: 'a' }, { item: 'd' }]);
     }
     await write(`dual-on-${side}`);
@@ -150,8 +152,8 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('declared lists on Apache Cass
   });
 
   it('a follower gets upserts and erasures', async () => {
-    await patiently(() => app.get(Offers).add({ user: 'never-returns', item: 'tea' }));
-    await patiently(() => app.get(Progress).update({ user: 'bob', item: 'emma', fields: { page: 2 }, upsert: true }));
+    await patiently(() => app.get(Offers).add({ user: 'never-returns', item: 'tea' }, AS_SERVICE));
+    await patiently(() => app.get(Progress).update({ user: 'bob', item: 'emma', fields: { page: 2 }, upsert: true }, AS_SERVICE));
     await write('first');
     await expectMirrored();
     await expect.poll(() => mirror.get('bob'), POLL).toHaveLength(1);

@@ -1,4 +1,4 @@
-import { clientOf, defineList, ListsModule } from '@triptych-queue/triptych/nest';
+import { AS_SERVICE, clientOf, defineList, ListsModule } from '@triptych-queue/triptych/nest';
 import { firstValueFrom } from 'rxjs';
 import supertest from 'supertest';
 import { expect, it, onTestFinished } from 'vitest';
@@ -27,6 +27,6 @@ it.each(HOSTS)('%s rejects deeply nested JSON with the limit, and stores the dee
   expect(JSON.stringify((await http.get(`${LIST}/elm`)).body.value)).toBe(nested(509));
 
   const [trees, item, value] = [host.app.get(Trees), { user: 'ann', item: 'oak' }, JSON.parse(nested(4_000))];
-  for (const call$ of [trees.set({ ...item, value }), trees.update({ ...item, fields: value })])
+  for (const call$ of [trees.set({ ...item, value }, AS_SERVICE), trees.update({ ...item, fields: value }, AS_SERVICE)])
     await expect(firstValueFrom(call$)).rejects.toMatchObject({ code: 'REQUEST_INVALID', message: TOO_DEEP });
 });

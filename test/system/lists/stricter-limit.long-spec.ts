@@ -1,6 +1,6 @@
 /** Deploys a stricter limit on real hosts, in applications that have credentials. */
 import { Test } from '@nestjs/testing';
-import { clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
+import { AS_SERVICE, clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
 import { firstValueFrom, type Observable } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { LoopbackHosts, POLL } from '../../support/hosts/loopback-hosts.js';
@@ -28,18 +28,21 @@ it('[F41] a stricter limit deletes nothing until the command that status names',
     onTestFinished(close);
     const history = (await app.init()).get(History);
     const items = async (user: string): Promise<string> =>
-      (await patiently(() => history.page({ user, limit: 9, level: 'QUORUM' }))).items.map(({ item }) => item).join('');
+      (await patiently(() => history.page({ user, limit: 9, level: 'QUORUM' }, AS_SERVICE))).items
+        .map(({ item }) => item)
+        .join('');
     return { history, items, close };
   }
   const outputOf = (words: string): Promise<string> => hosts.operate(words).catch((error: Error) => `failed: ${error.message}`);
 
   const former = await replica(5);
-  for (const user of ['ann', 'bob']) for (const item of 'abcde') await patiently(() => former.history.add({ user, item }));
-  await patiently(() => former.history.add({ user: 'cay', item: 'a' }));
-  expect(await outputOf('lists tighten history --keep-newest 2')).toMatch(/^failed: .*Deploy that limit first/s);
+  for (const user of ['ann', 'bob'])
+    for (const item of 'abcde') await patiently(() => former.history.add({ user, item }, AS_SERVICE));
+  await patiently(() => former.history.add({ user: 'cay', item: 'a' }, AS_SERVICE));
+  expect(await outputOf('lists tighten history --keep-newest 7')).toMatch(/^failed: .*Deploy that limit first/s);
 
   const stricter = await replica(2);
-  await patiently(() => stricter.history.add({ user: 'ann', item: 'f' }));
+  await patiently(() => stricter.history.add({ user: 'ann', item: 'f' }, AS_SERVICE));
   expect([await stricter.items('ann'), await former.items('ann')]).toEqual(['bcdef', 'bcdef']);
   const command = 'lists tighten user-sets.history --keep-newest 2';
   await expect.poll(() => outputOf(command), POLL).toMatch(/^failed: .*shop-\w+ still declares keepNewest 5/s);

@@ -1,6 +1,6 @@
 /** Runs lists with limits on real hosts, in applications whose credentials name only those lists. */
 import { Test } from '@nestjs/testing';
-import { clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
+import { AS_SERVICE, clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
 import { firstValueFrom, type Observable } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
@@ -27,13 +27,13 @@ it('a reader sees only what is within the limits, and the gateways remove the re
   }
   const [writer, reader] = [await applicationThat('write'), await applicationThat('read')];
 
-  for (const item of 'abac') await patiently(() => writer.get(History).add({ user: 'ann', item }));
-  const kept = await patiently(() => reader.get(History).page({ user: 'ann', limit: 9, level: 'QUORUM' }));
+  for (const item of 'abac') await patiently(() => writer.get(History).add({ user: 'ann', item }, AS_SERVICE));
+  const kept = await patiently(() => reader.get(History).page({ user: 'ann', limit: 9, level: 'QUORUM' }, AS_SERVICE));
   expect(kept.items).toMatchObject([{ item: 'a' }, { item: 'c' }]);
   expect(JSON.parse(await hosts.operate('users export ann')).lists.history).toHaveLength(2);
 
   for (const count of [1, 2])
-    await patiently(() => writer.get(Cart).update({ user: 'bob', item: 'tea', fields: { count }, upsert: true }));
+    await patiently(() => writer.get(Cart).update({ user: 'bob', item: 'tea', fields: { count }, upsert: true }, AS_SERVICE));
   expect(await hosts.operate('lists owners cart')).toContain('bob');
   await expect.poll(() => hosts.operate('lists owners cart'), { timeout: 300_000, interval: 10_000 }).not.toContain('bob');
 });

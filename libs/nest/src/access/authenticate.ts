@@ -15,6 +15,8 @@ import { mayActFor } from './policy.js';
 import { SERVES_SHARED_LIST } from './shared-lists.js';
 import { ME } from './user-ids.js';
 
+const ME_NEEDS_TOKENS = `the user "${ME}" needs a gateway with access control and TRIPTYCH_AUTH_MAP_USERS=on`;
+
 type Done = (error?: Error) => void;
 
 /** Adds authentication to a route. Call it when Fastify registers the route. */
@@ -25,6 +27,14 @@ export function lock(route: RouteOptions, authenticator: Authenticator, fairUse:
   const decide: onRequestHookHandler = (request, reply, done) =>
     authenticate(authenticator, fairUse, policy, request, reply, done);
   route.onRequest = [...[route.onRequest ?? []].flat(), decide];
+}
+
+/** Without tokens, all devices that use `me` would share one user's lists. Call it for a gateway without access control. */
+export function rejectMe(route: RouteOptions): void {
+  if (!route.url.includes(':userId')) return;
+  const check: onRequestHookHandler = ({ params }, _, done) =>
+    done((params as { userId?: string }).userId === ME ? new TriptychError('REQUEST_INVALID', ME_NEEDS_TOKENS) : undefined);
+  route.onRequest = [...[route.onRequest ?? []].flat(), check];
 }
 
 interface AccessPolicy {

@@ -21,6 +21,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '@app/time';
 import { LateArrivals } from '../http/late-arrivals.js';
 import {
+  AS_SERVICE,
   clientOf,
   Context,
   defineList,
@@ -58,7 +59,7 @@ class WishesController {
   @Put('without-context/:item')
   addWithoutContext(@Param('user') user: string, @Param('item') item: string) {
     handled(item);
-    return this.wishes.add({ user, item }).pipe(map(({ entry }) => entry));
+    return this.wishes.add({ user, item }, AS_SERVICE).pipe(map(({ entry }) => entry));
   }
 }
 
@@ -119,7 +120,7 @@ describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name
     expect((await http.get('/ann').expect(200)).body).toEqual([]);
   });
 
-  it('an uncertain write without a context does not invite a retry', async () => {
+  it('an uncertain write with AS_SERVICE does not invite a retry', async () => {
     const { http, store } = await application(new Adapter());
     store.loseNextReply(true);
     expect((await http.put('/ann/without-context/emma').expect(503)).headers).not.toHaveProperty('retry-after');

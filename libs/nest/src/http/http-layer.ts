@@ -30,7 +30,7 @@ import {
 } from '@app/http';
 import type { Clock, Random } from '@app/time';
 import { AccessControl } from '../access/access-control.js';
-import { lock } from '../access/authenticate.js';
+import { lock, rejectMe } from '../access/authenticate.js';
 import { ANYONE } from '../access/caller.js';
 import { clientAddressOf, FairUse } from '../access/fair-use.js';
 import { type CountedRequest, RequestCounters } from '../admin/request-counters.js';
@@ -122,7 +122,8 @@ export class HttpLayer implements RequestHost, OnModuleInit {
       else this.#guardWrites(route, preconditions);
       admission.guard(route);
       allowCaching(route);
-      if (authenticator !== undefined && this.#needsToken(route.url)) lock(route, authenticator, fairUse);
+      if (authenticator === undefined) rejectMe(route);
+      else if (this.#needsToken(route.url)) lock(route, authenticator, fairUse);
       if (route.config?.operation?.destructive) guardDestructive(route);
     });
     refuseEarly(server.server, { admission, fairUse, authenticator, counters, traceIdOf, cors: this.#cors });

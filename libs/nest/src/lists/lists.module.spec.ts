@@ -18,7 +18,7 @@ import { z } from 'zod';
 import { AdmissionQueue } from '@app/circuit';
 import { TriptychError } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
-import { clientOf, defineList } from '@app/services';
+import { AS_SERVICE, clientOf, defineList } from '@app/services';
 import { SimClock } from '@app/time';
 import { defineEndpoint } from '@app/film-platform/endpoints/endpoint';
 import { TriptychModule } from '@app/film-platform/triptych.module';
@@ -323,7 +323,9 @@ describe('without a gateway', () => {
     class OtherModule {}
     const app = await compile(ListsModule.forFeature({ service: NotInterestedService, routes: false }), OtherModule);
     onTestFinished(() => app.close());
-    const { entry } = await firstValueFrom(app.get<NotInterestedService>('client').add({ user: 'ann', item: 'a', value }));
+    const { entry } = await firstValueFrom(
+      app.get<NotInterestedService>('client').add({ user: 'ann', item: 'a', value }, AS_SERVICE),
+    );
     expect(entry).toMatchObject({ item: 'a', value });
   });
 

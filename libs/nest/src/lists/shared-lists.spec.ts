@@ -4,7 +4,7 @@ import { firstValueFrom, map, NEVER, type Observable, Subject } from 'rxjs';
 import supertest from 'supertest';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type Principal, TriptychError } from '@app/contracts';
-import { clientOf, defineList } from '@app/services';
+import { AS_SERVICE, clientOf, defineList } from '@app/services';
 import { FakeServices } from '@app/services/testing';
 import { systemClock } from '@app/time';
 import { createTestGateway } from '@app/film-platform/testing/create-test-gateway';
@@ -170,7 +170,7 @@ describe('a shared list', () => {
   it("answers a policy's lookup of a member, although a concurrent lookup has an invalid name", async () => {
     const { app, as } = await start();
     await as('ann').put(`${SHELF}/bob`).expect(200);
-    const lookUp = (name: string) => firstValueFrom(app.get(Shelf).lookup({ user: 'smith', items: [name] }));
+    const lookUp = (name: string) => firstValueFrom(app.get(Shelf).lookup({ user: 'smith', items: [name] }, AS_SERVICE));
     expect(await Promise.allSettled(['bob', 'an anonymous caller'].map(lookUp))).toMatchObject([
       { value: { found: [{ item: 'bob' }] } },
       { reason: { code: 'REQUEST_INVALID' } },

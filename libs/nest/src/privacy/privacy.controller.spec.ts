@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { serviceContext, TriptychError } from '@app/contracts';
 import { findList, knownLists } from '@app/privacy';
-import { defineList } from '@app/services';
+import { AS_SERVICE, defineList } from '@app/services';
 import { ListsModule } from '../lists/lists.module.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { testGateway, type TestGateway, type TestGatewayOptions } from '../../../../apps/gateway/src/testing/test-gateway.js';
@@ -123,7 +123,7 @@ it("runs sources first, so that one can find the user's groups in a list and era
     JSON.parse(
       (
         await lastValueFrom(
-          users.exportGroup('smith').pipe(
+          users.exportGroup('smith', AS_SERVICE).pipe(
             concatMap((pieces) => pieces),
             toArray(),
           ),
@@ -134,11 +134,11 @@ it("runs sources first, so that one can find the user's groups in a list and era
     export: () => of(null),
     async erase(user) {
       for (const { itemId } of (await ask('GET', `/v1/users/${user}/homes`)).body.items)
-        await lastValueFrom(users.eraseGroup(itemId));
+        await lastValueFrom(users.eraseGroup(itemId, AS_SERVICE));
     },
   });
   await expect(lastValueFrom(users.erase('@smith', CALL))).rejects.toThrow('not a valid user id');
-  await expect(lastValueFrom(users.eraseGroup('smith/shelf'))).rejects.toThrow('not a valid group id');
+  await expect(lastValueFrom(users.eraseGroup('smith/shelf', AS_SERVICE))).rejects.toThrow('not a valid group id');
   expect(await exported()).toMatchObject({ groupId: 'smith', erasedAt: null, lists: { shelf: [{ itemId: 'emma' }] } });
   expect((await ask('POST', `${ANN}/erase`)).status).toBe(200);
   expect(await exported()).toMatchObject({ erasedAt: expect.any(String), lists: { shelf: [] } });
@@ -198,8 +198,8 @@ it.each(['export', 'erase'])('the %s of a group covers a shared list that only a
   const users = app.get(UserData);
   const result$: Observable<unknown> =
     action === 'erase'
-      ? users.eraseGroup('smith').pipe(concatMap(() => store.list({ ...key, limit: 1 }, CALL)))
-      : users.exportGroup('smith').pipe(
+      ? users.eraseGroup('smith', AS_SERVICE).pipe(concatMap(() => store.list({ ...key, limit: 1 }, CALL)))
+      : users.exportGroup('smith', AS_SERVICE).pipe(
           concatMap((pieces) => pieces),
           toArray(),
         );

@@ -1,5 +1,18 @@
-import { Inject, Injectable, Optional } from '@nestjs/common';
-import { concatMap, defer, from, last, map, mergeMap, type Observable, type ObservableInput, toArray } from 'rxjs';
+import { Inject, Injectable, type OnModuleDestroy, Optional } from '@nestjs/common';
+import {
+  concatMap,
+  defer,
+  from,
+  last,
+  map,
+  mergeMap,
+  type Observable,
+  type ObservableInput,
+  retry,
+  Subscription,
+  toArray,
+} from 'rxjs';
+import { pause } from '@app/circuit';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import {
   type AccessPolicy,
@@ -10,10 +23,10 @@ import {
   serviceContext,
   TriptychError,
 } from '@app/contracts';
-import { type Erasure, eraseUser, type ErasingSession, exportUser, rowsOfUser, subjectOf } from '@app/privacy';
+import { type Erasure, eraseUser, type ErasingSession, exportUser, recordSource, rowsOfUser, subjectOf } from '@app/privacy';
 import type { ScopedContext } from '@app/services';
 import type { Clock, Random } from '@app/time';
-import { requireAccess } from '../access/policy.js';
+import { accessDenied, requireAccess } from '../access/policy.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { ACCESS_POLICY, CLOCK, RANDOM } from '../tokens.js';
 import { delegatedErasure, delegatedExport } from './delegated-user-data.js';
@@ -28,6 +41,7 @@ export interface UserDataSource {
 }
 
 const CALL_TIMEOUT_MS = 10_000;
+const RECORD_RETRY_MAX_MS = 10_000;
 
 /** Makes an erasure part of the session of the HTTP request, if there is one. */
 const sessionOf = ({ scope }: ScopedContext): ErasingSession | undefined =>
@@ -43,8 +57,9 @@ function groupSubject(id: string): string {
 
 /** Exports and erases users and groups. Import `PrivacyModule` to inject it. */
 @Injectable()
-export class UserData {
+export class UserData implements OnModuleDestroy {
   readonly #sources = new Map<string, UserDataSource>();
+  readonly #recording = new Subscription();
 
   constructor(
     @Inject(StoreConnection) private readonly connection: StoreConnection,
@@ -55,12 +70,23 @@ export class UserData {
   ) {}
 
   /**
-   * Includes a source in every export, as `external[name]`, and in every erasure that this process performs.
+   * Includes a source in every export, as `external[name]`, and in every erasure that this process performs. The cluster
+   * records the name, so that `triptych users` does not skip the source unnoticed.
    * @throws InvariantViolation if the name is taken
    */
   register(name: string, source: UserDataSource): void {
     assert(!this.#sources.has(name), `there is already a source of user data named ${name}`);
     this.#sources.set(name, source);
+    const { connection, clock } = this;
+    const recorded$ = defer(() => recordSource(connection.store, name, this.#calls(serviceContext('user-data', Infinity))));
+    // Store nodes of 0.4.0 deny this until they are upgraded.
+    const delay = (_: unknown, count: number): Observable<unknown> => pause(clock, Math.min(100 * count, RECORD_RETRY_MAX_MS));
+    if (!connection.isInMemory) this.#recording.add(recorded$.pipe(retry({ delay })).subscribe());
+  }
+
+  /** @internal */
+  onModuleDestroy(): void {
+    this.#recording.unsubscribe();
   }
 
   /** Emits the pieces of the user's export, which are read as they are consumed. Fails with ACCESS_DENIED, or as a source does. */
@@ -79,22 +105,26 @@ export class UserData {
     }).pipe(concatMap(() => this.#erase(user, context)));
   }
 
-  /** Like `export`, for the shared lists of a group. Consults no policy and no source. Fails with REQUEST_INVALID for a bad id. */
-  exportGroup(group: string): Observable<AsyncGenerator<string>> {
-    return this.#group(group).pipe(map((subject) => this.#export(subject, serviceContext('groups', Infinity), 'QUORUM', {})));
+  /** Like `export`, for the shared lists of a group. Consults no source. Fails with REQUEST_INVALID, or ACCESS_DENIED for a device. */
+  exportGroup(group: string, context: CallContext): Observable<AsyncGenerator<string>> {
+    return this.#group(group, 'read', context).pipe(map((subject) => this.#export(subject, context, 'QUORUM', {})));
   }
 
-  /** Permanently erases the shared lists of a group. Consults no policy and no source. Fails with REQUEST_INVALID, or as the store does. */
-  eraseGroup(group: string): Observable<Pick<Erasure, 'erasedAtMs'>> {
-    return this.#group(group).pipe(
-      concatMap((subject) => this.#erase(subject, serviceContext('groups', Infinity, 'write'))),
+  /** Permanently erases the shared lists of a group. Fails like `exportGroup`, or as the store does. */
+  eraseGroup(group: string, context: CallContext): Observable<Pick<Erasure, 'erasedAtMs'>> {
+    return this.#group(group, 'write', context).pipe(
+      concatMap((subject) =>
+        this.#erase(subject, { ...serviceContext('groups', Infinity, 'write'), principal: context.principal }),
+      ),
       map(({ erasedAtMs }) => ({ erasedAtMs })),
     );
   }
 
   /** Emits the group's subject once its lists are known. A replica leaves the search to the gateway that it delegates to. */
-  #group(id: string): Observable<string> {
+  #group(id: string, action: 'read' | 'write', { principal }: CallContext): Observable<string> {
     return defer(() => {
+      // The policy of one list cannot speak for all lists of the group.
+      if (principal.kind === 'device') throw accessDenied(principal, action);
       const [subject, calls] = [groupSubject(id), this.#calls(serviceContext('groups', Infinity))];
       return this.#replica ? [subject] : findSharedLists(this.connection, subject, calls).pipe(map(() => subject));
     });

@@ -51,8 +51,7 @@ export function contextIn(host: ArgumentsHost): RequestContext {
   if (type === 'http') return contextOf(host.getArgByIndex<FastifyRequest>(0));
   // Nest's GraphQL drivers put the request in the GraphQL context. A subscription has none.
   const { req } = Object(type === 'graphql' ? host.getArgByIndex(2) : null) as { readonly req?: FastifyRequest };
-  if (req?.headers === undefined)
-    throw new Error('@Context() needs an HTTP request; elsewhere, call services without a context.');
+  if (req?.headers === undefined) throw new Error('@Context() needs an HTTP request; elsewhere, call services with AS_SERVICE.');
   return contextOf(req);
 }
 

@@ -3,6 +3,7 @@ import { concatMap, defer, map, retry, throwError } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import {
+  AS_SERVICE,
   type CallContext,
   clientOf,
   Context,
@@ -51,7 +52,7 @@ class QueueController {
   @Put('retrying')
   @Operation({ summary: 'Retries an add', output: null })
   retrying(@Context() context: RequestContext) {
-    return this.favorites.add(HEAT, context).pipe(retry({ count: 1, delay: () => this.favorites.remove(HEAT) }));
+    return this.favorites.add(HEAT, context).pipe(retry({ count: 1, delay: () => this.favorites.remove(HEAT, AS_SERVICE) }));
   }
 
   @Put('again')

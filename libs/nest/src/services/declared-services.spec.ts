@@ -3,6 +3,7 @@ import { type EndedSpan, type Principal, TriptychError } from '@app/contracts';
 import { SessionToken } from '@app/list-store';
 import { countingSessionMemory } from '@app/list-store/testing';
 import {
+  AS_SERVICE,
   type Client,
   clientOf,
   defineService,
@@ -105,7 +106,7 @@ describe('a declaration', () => {
     expectTypeOf(recs.dates).returns.toEqualTypeOf<Observable<Date>>();
     expectTypeOf<Implementation<typeof declaration>['scores']>().parameter(0).toEqualTypeOf<{ films: string[]; model: string }>();
     expectTypeOf<Implementation<typeof declaration>['dates']>().returns.toEqualTypeOf<Observable<string> | PromiseLike<string>>();
-    expect(run(recs.dates(HEAT).pipe(toArray())).value).toEqual([new Date('1995-12-15'), new Date('1996-02-02')]);
+    expect(run(recs.dates(HEAT, AS_SERVICE).pipe(toArray())).value).toEqual([new Date('1995-12-15'), new Date('1996-02-02')]);
   });
 
   it('lists the kind of each method, as released programs expect', () => {
@@ -117,7 +118,7 @@ describe('a declaration', () => {
     const provided = provideService(trailers, { find: async ({ film }) => `${film}.mp4` });
     expect([provided, trailers, null].map(isProvidedService)).toEqual([true, false, false]);
     layer.registry.register(provided.declaration, provided.implementation);
-    expect(await firstValueFrom(layer.registry.client({ ...trailers }).find(HEAT))).toBe('heat.mp4');
+    expect(await firstValueFrom(layer.registry.client({ ...trailers }).find(HEAT, AS_SERVICE))).toBe('heat.mp4');
   });
 
   it('is rejected if the implementation lacks a method', () => {
@@ -282,16 +283,16 @@ it('a traced call has one span, which is the parent of its attempts', () => {
   ]);
 });
 
-describe('a call without a context', () => {
+describe('a call with AS_SERVICE', () => {
   it('gets a deadline, a new trace id and a service principal', () => {
-    repeat(2, () => recs.plain(HEAT));
+    repeat(2, () => recs.plain(HEAT, AS_SERVICE));
     expect(contexts[0]).toMatchObject({ deadlineMs: fakes.clock.monotonicMs() + 2_000, principal: { kind: 'service' } });
     expect(contexts[0]!.traceId).not.toBe(contexts[1]!.traceId);
   });
 
   it('is not held to the timeouts of a page by a built-in service', () => {
     fakes.slow('favorites', 900);
-    expect(run(favorites.page({ user: 'ann', limit: 5 }))).toMatchObject({ value: { items: [] }, tookMs: 900 });
+    expect(run(favorites.page({ user: 'ann', limit: 5 }, AS_SERVICE))).toMatchObject({ value: { items: [] }, tookMs: 900 });
   });
 });
 

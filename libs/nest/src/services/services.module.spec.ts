@@ -3,7 +3,7 @@ import { Test } from '@nestjs/testing';
 import { zoneId } from '@app/contracts';
 import { FilmServicesModule } from '@app/film-platform/services/film-services.module';
 import { countingSessionMemory, MemoryListStore } from '@app/list-store/testing';
-import { clientOf, defineService, type Implementation, optional, read, type Transport, write } from '@app/services';
+import { AS_SERVICE, clientOf, defineService, type Implementation, optional, read, type Transport, write } from '@app/services';
 import { LiveSettings } from '@app/settings';
 import { SeededRandom, systemClock } from '@app/time';
 import { firstValueFrom, forkJoin, map, of } from 'rxjs';
@@ -87,8 +87,8 @@ const RONIN = { value: { films: ['ronin-1998'] }, degraded: false };
 describe('ServicesModule', () => {
   it('provides the built-in services over the store', async () => {
     const favorites = (await application([]).compile()).get(FavoritesService);
-    await firstValueFrom(favorites.add({ user: 'ann', ...HEAT }));
-    expect((await firstValueFrom(favorites.page({ user: 'ann', limit: 5 }))).items).toMatchObject([HEAT]);
+    await firstValueFrom(favorites.add({ user: 'ann', ...HEAT }, AS_SERVICE));
+    expect((await firstValueFrom(favorites.page({ user: 'ann', limit: 5 }, AS_SERVICE))).items).toMatchObject([HEAT]);
     expect(favorites).toBeInstanceOf(FavoritesService);
   });
 
@@ -113,14 +113,14 @@ describe('ServicesModule', () => {
     }),
   ])('accepts each kind of provider: %#', async (feature) => {
     const app = await application([feature]).compile();
-    expect(await firstValueFrom(app.get(service).similar(HEAT))).toEqual(RONIN);
+    expect(await firstValueFrom(app.get(service).similar(HEAT, AS_SERVICE))).toEqual(RONIN);
   });
 
   it('connects a transport, and closes it at shutdown', async () => {
     const close = vi.fn<() => void>();
     const transport: Transport = { transport: 'test', connect: () => ({ service: new LocalRecommendations() as never, close }) };
     const app = await application([ServicesModule.forFeature({ service, useValue: transport })]).compile();
-    expect(await firstValueFrom(app.get(service).similar(HEAT))).toEqual(RONIN);
+    expect(await firstValueFrom(app.get(service).similar(HEAT, AS_SERVICE))).toEqual(RONIN);
     await app.close();
     expect(close).toHaveBeenCalledOnce();
   });
@@ -131,7 +131,10 @@ describe('ServicesModule', () => {
       .overrideProvider(implementationOf(RecommendationsService))
       .useValue(fakes.implementation(recommendations))
       .compile();
-    expect(await firstValueFrom(app.get(service).similar(HEAT))).toMatchObject({ value: { films: [] }, degraded: true });
+    expect(await firstValueFrom(app.get(service).similar(HEAT, AS_SERVICE))).toMatchObject({
+      value: { films: [] },
+      degraded: true,
+    });
   });
 
   it('uses the replacement of a built-in service, unless a test overrides it', async () => {
@@ -145,7 +148,9 @@ describe('ServicesModule', () => {
       [overridden, 'overridden'],
     ] as const) {
       const rows = (await builder.compile()).get(RowsService);
-      expect(await firstValueFrom(rows.films({ user: 'ann', row: 'top-rated', limit: 1 }))).toEqual({ films: [film] });
+      expect(await firstValueFrom(rows.films({ user: 'ann', row: 'top-rated', limit: 1 }, AS_SERVICE))).toEqual({
+        films: [film],
+      });
     }
   });
 

@@ -1,5 +1,5 @@
 /** Derives the contexts that a client passes on. */
-import type { CallContext, Priority } from '@app/contracts';
+import { type CallContext, type Priority, serviceContext } from '@app/contracts';
 import type { CallScope, ScopedContext } from './call-scope.js';
 import type { ClientEnvironment } from './client-environment.js';
 
@@ -8,7 +8,20 @@ export function unscoped({ deadlineMs, traceId, span, principal }: CallContext, 
   return span === undefined ? { deadlineMs, traceId, priority, principal } : { deadlineMs, traceId, span, priority, principal };
 }
 
-/** Returns the context of a call that the process makes for itself, such as in a scheduled job. */
+/** The package's entry points may each have a copy of `AS_SERVICE`. A spread does not copy this property. */
+const OF_PROCESS = Symbol.for('triptych.as-service');
+
+/**
+ * The context of a call that the process makes for itself, such as in a job, a follower or a policy. It has the rights of a service,
+ * which can read and change every user's lists, and no session. Each call gets its own deadline and trace id.
+ */
+export const AS_SERVICE: CallContext = Object.freeze(
+  Object.defineProperty(serviceContext('process', Infinity, 'read'), OF_PROCESS, { value: true }),
+);
+
+export const isOfProcess = (context: CallContext): boolean => OF_PROCESS in context;
+
+/** Returns the context that stands for `AS_SERVICE` in one call. */
 export function processContext({ name, clock, random }: ClientEnvironment, timeoutMs: number): CallContext {
   return {
     deadlineMs: clock.monotonicMs() + timeoutMs,

@@ -12,7 +12,7 @@ export type AccessCheck = (action: 'read' | 'write', row: RowKey, context: Scope
 
 /** The parts of a process that its protected clients use. */
 export interface ClientEnvironment extends TransportEnvironment {
-  /** The name of this process. It is the principal of calls without a context, and of batches that several callers share. */
+  /** The name of this process. It is the principal of calls with `AS_SERVICE`, and of batches that several callers share. */
   readonly name: string;
   readonly makeCircuit: CircuitMaker;
   /** The run-time settings. Each change replaces `current`. */

@@ -12,7 +12,7 @@ import type { ConsistencyOptions } from '../service.js';
 import { isUnhandled } from '../transports/service-errors.js';
 import { BatchedMethod } from './batched-method.js';
 import { CachedMethod } from './cached-method.js';
-import { indirect, processContext, unscoped } from './call-contexts.js';
+import { indirect, isOfProcess, processContext, unscoped } from './call-contexts.js';
 import { type CallFacts, type CallProtection, protectionOf, waitsForEveryZone } from './call-protection.js';
 import type { CallScope, ScopedContext } from './call-scope.js';
 import {
@@ -83,12 +83,14 @@ export class ClientMethod {
   }
 
   /** Cold; unsubscribing cancels a read. */
-  call(request: any, given?: ScopedContext): Observable<unknown> {
-    const diverted = this.divert?.(given?.traceId);
+  call(request: any, given: ScopedContext): Observable<unknown> {
+    // JavaScript has no compiler to notice this.
+    if (given?.principal === undefined)
+      return throwError(() => new TypeError(`${this.#pattern} needs a second argument: the request's context, or AS_SERVICE`));
+    const diverted = this.divert?.(given.traceId);
     if (diverted !== undefined) return diverted.call(request, given);
     const { accessCheck } = this.service;
-    // A call without a context comes from the process itself.
-    return accessCheck === undefined || given === undefined
+    return accessCheck === undefined || isOfProcess(given)
       ? this.#call(request, given)
       : this.#callChecked(accessCheck, request, given);
   }
@@ -110,13 +112,13 @@ export class ClientMethod {
     return replies$.pipe(concatMap((event) => allowed(alone).pipe(map(() => event))));
   }
 
-  #call(request: any, given: ScopedContext | undefined): Observable<unknown> {
+  #call(request: any, given: ScopedContext): Observable<unknown> {
     const { method, environment } = this;
-    if (given?.scope?.isDirect === true && this.#protectionOf('direct-route', false).guard === 'direct')
+    if (given.scope?.isDirect === true && this.#protectionOf('direct-route', false).guard === 'direct')
       return this.#callDirectly(request, given, given.scope);
     return deferInContext(() => {
-      if (method.kind === 'write') given?.scope?.checkWrite?.();
-      const context = given === undefined ? processContext(environment, this.#defaultTimeoutMs()) : indirect(given);
+      if (method.kind === 'write') given.scope?.checkWrite?.();
+      const context = isOfProcess(given) ? processContext(environment, this.#defaultTimeoutMs()) : indirect(given);
       const valid = method.request
         ? parsed(method.request, request, 'REQUEST_INVALID', `the request to ${this.#pattern}`)
         : request;
@@ -271,7 +273,7 @@ export class ClientMethod {
   }
 
   /**
-   * Returns the timeout of a call without a context. It exceeds the circuit's timeout, so that a hanging service opens its
+   * Returns the timeout of a call with `AS_SERVICE`. It exceeds the circuit's timeout, so that a hanging service opens its
    * circuit.
    */
   #defaultTimeoutMs(): number {

@@ -75,7 +75,7 @@ export class ServiceRegistry {
       return [key, new ClientMethod(service, key, method, this.environment)] as const;
     });
     const client = Object.fromEntries(
-      methods.map(([key, method]) => [key, (request: unknown, context?: CallContext) => method.call(request, context)]),
+      methods.map(([key, method]) => [key, (request: unknown, context: CallContext) => method.call(request, context)]),
     );
     this.#services.set(name, { ...service, policy, methods, client });
     return client as Client<D>;

@@ -21,8 +21,8 @@ export interface ServiceDeclaration<S, C = unknown> {
   readonly types?: { readonly service: S; readonly client: C };
 }
 
-/** A method of a service's protected client, which takes a request and an optional call context, and returns a cold Observable. */
-export type ClientCall<Request, Reply> = (request: Request, context?: CallContext) => Observable<Reply>;
+/** A method of a service's protected client, which returns a cold Observable. Pass the request's context, or `AS_SERVICE`. */
+export type ClientCall<Request, Reply> = (request: Request, context: CallContext) => Observable<Reply>;
 
 type ClientOfInterface<S> = {
   readonly [M in keyof S]-?: NonNullable<S[M]> extends ServiceCall<infer Request, infer Reply>

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
-import { clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
+import { AS_SERVICE, clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
 import { firstValueFrom, retry } from 'rxjs';
 import { z } from 'zod';
 
@@ -20,7 +20,7 @@ async function fill() {
   for (let batch = 0, failures = 0; ; batch++) {
     const add = Array.from({ length: 100 }, (_, at) => ({ item: `item-${at}`, value: randomBytes(750).toString('base64') }));
     try {
-      await firstValueFrom(list.writeAll({ user: `user-${batch}`, add }));
+      await firstValueFrom(list.writeAll({ user: `user-${batch}`, add }, AS_SERVICE));
       failures = 0;
     } catch ({ code }) {
       if (++failures % 100 === 0) console.log(`stopped by ${code}`);
@@ -31,7 +31,7 @@ async function fill() {
 
 /** Reads its own list and Ann's favorites, without retries, and prints each failure. It also tries to change both. */
 async function read(gateways) {
-  const set = (value) => list.set({ user: 'ann', item: 'book', value });
+  const set = (value) => list.set({ user: 'ann', item: 'book', value }, AS_SERVICE);
   await firstValueFrom(set('').pipe(retry({ count: 60, delay: 500 })));
   const expectText = async (expected, reading) => {
     const fromMs = Date.now();
@@ -43,7 +43,7 @@ async function read(gateways) {
     const send = (path, method) => fetch(url + path, { method }).then((response) => response.text());
     set(`${count}`).subscribe({ error() {} });
     send(`/film-${count % 7}`, count % 2 === 0 ? 'PUT' : 'DELETE').catch(() => {});
-    await expectText('book', firstValueFrom(list.page({ user: 'ann', limit: 10 })).then(JSON.stringify));
+    await expectText('book', firstValueFrom(list.page({ user: 'ann', limit: 10 }, AS_SERVICE)).then(JSON.stringify));
     await expectText('alien-1979', send('', 'GET'));
     console.log('has read');
     await delay(100);

@@ -16,6 +16,7 @@ import { DECLARED_LIST_TABLES, zoneId } from '@app/contracts';
 import { defaultAdmission } from '@app/nest/http/admission';
 import { ServiceLayer } from '@app/film-platform/services/service-layer';
 import {
+  AS_SERVICE,
   Context,
   FavoritesService,
   type RequestContext,
@@ -178,7 +179,7 @@ describe("the reply to a store call arrives in its caller's async context", () =
     onTestFinished(() => app.close());
     const { store } = app.get(StoreConnection);
     await notes.eachTenant((tenant) => store.write(add(tenant), contextFor(PATIENT_MS)));
-    await notes.eachTenant((user) => app.get(FavoritesService).page({ user, limit: 1 }));
+    await notes.eachTenant((user) => app.get(FavoritesService).page({ user, limit: 1 }, AS_SERVICE));
     expect(notes.report()).toEqual({ places: 'value', faults: [] });
   });
 });

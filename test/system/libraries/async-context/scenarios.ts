@@ -14,7 +14,16 @@ import { z } from 'zod';
 import { simCaches } from '@app/cache/testing';
 import * as circuit from '@app/circuit';
 import { CircuitModule, Protect, type ProtectOptions } from '@app/circuit/nest';
-import { defineService, overClientProxy, overHttp, overWire, read, serveService, ServiceRegistry } from '@app/services';
+import {
+  AS_SERVICE,
+  defineService,
+  overClientProxy,
+  overHttp,
+  overWire,
+  read,
+  serveService,
+  ServiceRegistry,
+} from '@app/services';
 import { Activity, SimClock, systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, WireClient, WireServer } from '@app/wire';
 import { loopbackHttp } from '../../../../libs/services/src/testing/loopback-http.js';
@@ -289,7 +298,10 @@ export const SCENARIOS: Record<string, readonly [places: string, run: (notes: No
           general: () => (notes.at('public'), of('offer')),
         },
       );
-      for (const call of [(tenant: string) => client.own({ tenant }), () => client.general({ tenant: 'any' })])
+      for (const call of [
+        (tenant: string) => client.own({ tenant }, AS_SERVICE),
+        () => client.general({ tenant: 'any' }, AS_SERVICE),
+      ])
         await overTime(sim.clock, notes.eachTenant(call));
     },
   ],
@@ -313,7 +325,7 @@ export const SCENARIOS: Record<string, readonly [places: string, run: (notes: No
       };
       await notes.eachTenant((tenant) => client.own({ keys: [tenant] }, inRequest()));
       await notes.eachTenant((tenant) => client.general({ keys: [tenant] }, inRequest()));
-      await notes.eachTenant((tenant) => client.own({ keys: [tenant] }));
+      await notes.eachTenant((tenant) => client.own({ keys: [tenant] }, AS_SERVICE));
     },
   ],
   'the fallback of a service': [
@@ -322,7 +334,7 @@ export const SCENARIOS: Record<string, readonly [places: string, run: (notes: No
       const fallback = ({ tenant }: { tenant: string }) => (notes.at('fallback', tenant), 'none');
       const declaration = defineService('offers', { find: read({ ...one, fallback }) });
       const client = registry().register(declaration, { find: () => overSharedSocket(down$) });
-      return notes.eachTenant((tenant) => client.find({ tenant }));
+      return notes.eachTenant((tenant) => client.find({ tenant }, AS_SERVICE));
     },
   ],
   overWire: ['value', (notes) => withWireServer((port) => remoteCalls(notes, overWire(`127.0.0.1:${port}`)))],

@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline';
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
-import { clientOf, defineList, FavoritesService, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
+import { AS_SERVICE, clientOf, defineList, FavoritesService, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
 import { firstValueFrom, retry } from 'rxjs';
 import { z } from 'zod';
 
@@ -41,15 +41,15 @@ const floods = {
       await nextTurn();
     }
   },
-  'one item': loops(200, (loop) => list.set({ user: 'hot', item: 'counter', value: `${loop}` })),
+  'one item': loops(200, (loop) => list.set({ user: 'hot', item: 'counter', value: `${loop}` }, AS_SERVICE)),
   watches(signal, note) {
     const observer = { next: () => note('ok'), error: ({ code }) => note(code) };
-    const watches = times(3_000, (user) => list.watch({ user: `watcher-${user}` }).subscribe(observer));
+    const watches = times(3_000, (user) => list.watch({ user: `watcher-${user}` }, AS_SERVICE).subscribe(observer));
     signal.addEventListener('abort', () => watches.forEach((watch) => watch.unsubscribe()));
   },
-  'full list': loops(64, () => list.page({ user: 'full-0', limit: 500 })),
-  'one favorite': loops(200, () => favorites.add({ user: 'hot', film: 'heat', position: 'first' })),
-  'many rows': loops(200, (loop) => list.set({ user: `busy-${loop}`, item: 'counter', value: 'x' })),
+  'full list': loops(64, () => list.page({ user: 'full-0', limit: 500 }, AS_SERVICE)),
+  'one favorite': loops(200, () => favorites.add({ user: 'hot', film: 'heat', position: 'first' }, AS_SERVICE)),
+  'many rows': loops(200, (loop) => list.set({ user: `busy-${loop}`, item: 'counter', value: 'x' }, AS_SERVICE)),
 };
 
 let flooding;
@@ -59,7 +59,9 @@ const commands = {
   async fill() {
     for (let batch = 0; batch < 5 * FULL_LISTS; batch++) {
       const add = times(100, (at) => ({ item: `item-${batch}-${at}`, value: 'x'.repeat(200) }));
-      await firstValueFrom(list.writeAll({ user: `full-${batch % FULL_LISTS}`, add }).pipe(retry({ count: 30, delay: 500 })));
+      await firstValueFrom(
+        list.writeAll({ user: `full-${batch % FULL_LISTS}`, add }, AS_SERVICE).pipe(retry({ count: 30, delay: 500 })),
+      );
     }
   },
   flood(name) {
@@ -82,7 +84,9 @@ const commands = {
     };
     for (let count = 0; count < durationMs / REQUEST_EVERY_MS; count++) {
       const [user, item, isWrite] = [`user-${count % 101}`, `item-${Date.now()}`, count % 2 === 0];
-      time('application', () => outcomeOf(isWrite ? list.set({ user, item, value: 'x' }) : list.page({ user, limit: 20 })));
+      time('application', () =>
+        outcomeOf(isWrite ? list.set({ user, item, value: 'x' }, AS_SERVICE) : list.page({ user, limit: 20 }, AS_SERVICE)),
+      );
       await delay(REQUEST_EVERY_MS / 2);
       const url = `${gateways[count % gateways.length]}/v1/users/${user}/favorites`;
       time('favorites', () =>
