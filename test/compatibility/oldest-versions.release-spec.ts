@@ -25,7 +25,7 @@ const APPLICATION = `
   import { MessagePattern } from '@nestjs/microservices';
   import { firstValueFrom, NEVER, finalize, of } from 'rxjs';
   import { z } from 'zod';
-  import { clientOf, defineService, FavoritesService, overWire, read, ServicesModule, TriptychModule } from '${NAME}/nest';
+  import { AS_SERVICE, clientOf, defineService, FavoritesService, overWire, read, ServicesModule, TriptychModule } from '${NAME}/nest';
   import { ServiceExceptionFilter, ServiceTransport, TriptychError } from '${NAME}/nest/microservices';
 
   const { CLUSTER_ID: clusterId, SEEDS: seeds, CERTIFICATES } = process.env;
@@ -65,10 +65,10 @@ const APPLICATION = `
     }
   };
   const [favorites, prices, user] = [app.get(FavoritesService), app.get(PricesService), 'user-' + process.pid];
-  await call(() => favorites.add({ user, film: 'inception-2010' }));
-  const { items } = await call(() => favorites.page({ user, limit: 5 }));
-  const quotes = [await call(() => prices.quote({ film: 'heat' })), await call(() => prices.quote({ film: 'unknown' }))];
-  if (quotes[0].cents) await call(() => prices.quote({ film: 'slow' }), 1).then(async () => quotes.push(await cancellation));
+  await call(() => favorites.add({ user, film: 'inception-2010' }, AS_SERVICE));
+  const { items } = await call(() => favorites.page({ user, limit: 5 }, AS_SERVICE));
+  const quotes = [await call(() => prices.quote({ film: 'heat' }, AS_SERVICE)), await call(() => prices.quote({ film: 'unknown' }))];
+  if (quotes[0].cents) await call(() => prices.quote({ film: 'slow' }, AS_SERVICE), 1).then(async () => quotes.push(await cancellation));
   console.log(JSON.stringify({ films: items.map(({ film }) => film), quotes }));
   await app.close();
   await service.close();`;

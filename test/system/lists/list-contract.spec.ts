@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { firstValueFrom } from 'rxjs';
 import supertest from 'supertest';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import type { LIST_NAMES, ListCalls } from '@app/services';
+import { AS_SERVICE, type LIST_NAMES, type ListCalls } from '@app/services';
 import { EventListener } from '../../../apps/gateway/src/testing/event-listener.js';
 import { until } from '../../../apps/gateway/src/testing/until.js';
 import { expelled, HOSTS, type ListHost, startHost } from './list-hosts.js';
@@ -184,7 +184,7 @@ describe.each(HOSTS)('on %s', (kind) => {
       const listener = await listen();
       expelled.add(user);
       await firstValueFrom(
-        host.app.get<ListCalls<object, typeof LIST_NAMES>>(service).add({ user: `family-of-${user}`, item: 'a' }, undefined!),
+        host.app.get<ListCalls<object, typeof LIST_NAMES>>(service).add({ user: `family-of-${user}`, item: 'a' }, AS_SERVICE),
       );
       await until(() => listener.ending !== null);
       expect(listener.events.map(({ event }) => event)).toEqual(['list']);

@@ -19,24 +19,24 @@ const REQUEST_EVERY_MS = 100;
 /** A job in the form of an existing application. It also declares a list that it was not given. */
 const JOB = `
   import { NestFactory } from '@nestjs/core';
-  import { clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
+  import { AS_SERVICE, clientOf, defineList, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
   import { lastValueFrom } from 'rxjs';
 
   const lists = ['salaries', 'wishes'].map((name) => class extends clientOf(defineList(name, { kind: 'set' })) {});
   const imports = [TriptychModule.forRoot({ connectTimeoutMs: 60000 }), ListsModule.forFeature(...lists.map((service) => ({ service, routes: false })))];
   const app = await NestFactory.createApplicationContext({ module: class Job {}, imports }, { logger: ['error', 'warn'] });
   for (const list of lists)
-    console.log(await lastValueFrom(app.get(list).add({ user: 'bob', item: 'emma' })).then(() => 'added', ({ code }) => code));
+    console.log(await lastValueFrom(app.get(list).add({ user: 'bob', item: 'emma' }, AS_SERVICE)).then(() => 'added', ({ code }) => code));
   await app.close();`;
 
 const ERASE_GROUP = `
   import { NestFactory } from '@nestjs/core';
-  import { PrivacyModule, TriptychModule, UserData } from '@triptych-queue/triptych/nest';
+  import { AS_SERVICE, PrivacyModule, TriptychModule, UserData } from '@triptych-queue/triptych/nest';
   import { lastValueFrom } from 'rxjs';
 
   const imports = [TriptychModule.forRoot({ connectTimeoutMs: 60000 }), PrivacyModule];
   const app = await NestFactory.createApplicationContext({ module: class Job {}, imports }, { logger: ['error'] });
-  await lastValueFrom(app.get(UserData).eraseGroup('smith')).finally(() => app.close());`;
+  await lastValueFrom(app.get(UserData).eraseGroup('smith', AS_SERVICE)).finally(() => app.close());`;
 
 interface Replica extends Started {
   readonly port: number;

@@ -18,7 +18,7 @@ import { AccessControl } from '@app/nest/access/access-control';
 import type { Authenticator } from '@app/nest/access/caller';
 import { allowEverything } from '@app/nest/access/policy';
 import { RequestCounters } from '@app/nest/admin/request-counters';
-import { LOGGER, SECRETS } from '@app/nest/configuration/gateway-options';
+import { GATEWAY_ACCESS, LOGGER, SECRETS } from '@app/nest/configuration/gateway-options';
 import type { Endpoint } from '@app/film-platform/endpoints/endpoint';
 import { EndpointsModule } from '@app/film-platform/endpoints/endpoints.module';
 import { Admission, type GatewayAdmissionPolicy } from '@app/nest/http/admission';
@@ -120,6 +120,7 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
     [Admission, admission],
     [Drain, drain],
     [CLUSTER_AGENT.gateway, options.agent ?? null],
+    [GATEWAY_ACCESS, { auth: null }],
     [SECRETS, options.secrets ?? TEST_SECRETS],
   ];
   const builder = Test.createTestingModule({

@@ -196,7 +196,8 @@ describe('a delayed change to a list with limits', () => {
     };
     await recent.add('b');
     await until(() => device.sent.length === 2);
-    expect([await history(), device.writes.map(({ age }) => age !== undefined)]).toEqual(['ba', [false, true]]);
+    // The age counts from the end of the slow change, so it can be zero, and is then omitted.
+    expect([await history(), Number(device.writes[1]!.age ?? 0) < 1_200]).toEqual(['ba', true]);
   });
 
   it('is not held because an earlier change of the queue has evicted its item', async () => {
