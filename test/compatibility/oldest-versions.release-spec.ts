@@ -67,7 +67,7 @@ const APPLICATION = `
   const [favorites, prices, user] = [app.get(FavoritesService), app.get(PricesService), 'user-' + process.pid];
   await call(() => favorites.add({ user, film: 'inception-2010' }, AS_SERVICE));
   const { items } = await call(() => favorites.page({ user, limit: 5 }, AS_SERVICE));
-  const quotes = [await call(() => prices.quote({ film: 'heat' }, AS_SERVICE)), await call(() => prices.quote({ film: 'unknown' }))];
+  const quotes = [await call(() => prices.quote({ film: 'heat' }, AS_SERVICE)), await call(() => prices.quote({ film: 'unknown' }, AS_SERVICE))];
   if (quotes[0].cents) await call(() => prices.quote({ film: 'slow' }, AS_SERVICE), 1).then(async () => quotes.push(await cancellation));
   console.log(JSON.stringify({ films: items.map(({ film }) => film), quotes }));
   await app.close();
