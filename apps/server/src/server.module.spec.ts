@@ -14,12 +14,13 @@ import { createServerApplication } from './server.module.js';
 
 const HOST = '127.0.0.1';
 
-it('a gateway writes through the store node of its process without a connection, and drains before that node', async () => {
+/** Starts the only host of a cluster, and waits until it is ready. */
+async function startHost({ hasAgent = false } = {}) {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-server-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const secret = path.join(directory, 'secret');
   writeFileSync(secret, 'ab'.repeat(32), { mode: 0o600 });
-  const port = await freePortBlock(HOST, 4);
+  const port = await freePortBlock(HOST, 6);
   const { store, gateway } = rolesOfVariables(
     {
       TRIPTYCH_CLUSTER_ID: 'test',
@@ -37,6 +38,11 @@ it('a gateway writes through the store node of its process without a connection,
       TRIPTYCH_ADMIN_TOKEN_FILE: secret,
       TRIPTYCH_WARM_UP: 'off',
       TRIPTYCH_LOG_LEVEL: 'silent',
+      ...(hasAgent && {
+        TRIPTYCH_CLUSTER_DIR: path.join(directory, 'cluster'),
+        TRIPTYCH_ADMIN_SEEDS: `${HOST}:${port + 2}`,
+        TRIPTYCH_ADVERTISE: HOST,
+      }),
     },
     undefined,
   );
@@ -56,7 +62,18 @@ it('a gateway writes through the store node of its process without a connection,
   const { server, engine } = app.get<RunningNode>(RUNNING_NODE);
   const url = `http://${HOST}:${port}`;
   await vi.waitFor(async () => expect((await fetch(`${url}/health/ready`, { method: 'HEAD' })).status).toBe(200), 30_000);
+  return { app, url, server, engine, die };
+}
 
+it('a new host with remote operation starts, although its gateway can ask no other store node about access control', async () => {
+  const { app, url } = await startHost({ hasAgent: true });
+  expect((await fetch(`${url}/v1/users/ann/favorites`)).status).toBe(200);
+  await app.close();
+  await finishStoreNode(app);
+});
+
+it('a gateway writes through the store node of its process without a connection, and drains before that node', async () => {
+  const { app, url, server, engine, die } = await startHost();
   // The shutdown begins as the add arrives, before the gateway has called the store node.
   const direct = vi.spyOn(server, 'directCallEnded');
   const closed = new Promise((resolve) => app.getHttpServer().prependOnceListener('request', () => resolve(app.close())));

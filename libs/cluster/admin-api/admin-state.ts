@@ -129,6 +129,8 @@ export interface GatewayState extends CommonState {
   readonly declaredLimits?: readonly DeclaredLimit[] | undefined;
   /** Whether the gateway serves every caller. Absent in 0.4.0. */
   readonly isOpen?: boolean | undefined;
+  /** Whether it has TRIPTYCH_AUTH=off. */
+  readonly isOpenByChoice?: boolean;
   /** Also true during a migration. */
   readonly usesCassandra?: boolean;
   /** The runtime setting `drained`. */

@@ -76,7 +76,7 @@ export const ADMIN_API = {
   addAuditNote: endpoint('POST', 'audit')<Empty, cluster.AuditNote>(),
   invite: endpoint('POST', 'invitations')<cluster.CreatedInvitation, cluster.InvitationRequest>(),
   invitation: endpoint('GET', 'invitations/:id')<cluster.InvitationState>(),
-  accessControl: endpoint('GET', 'access-control')<{ variables: Record<string, string> }>(),
+  accessControl: endpoint('GET', 'access-control')<{ variables: Record<string, string>; isOfHosts: boolean }>(),
   setAccessControl: endpoint('PUT', 'access-control')<Empty, { variables: Record<string, string> }>(),
   operators: endpoint('GET', 'operators')<{ operators: { name: string; role: cluster.OperatorRole; key: string }[] }>(),
   revokeOperator: endpoint('DELETE', 'operators/:name')<Empty>(),

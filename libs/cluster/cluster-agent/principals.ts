@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { Caller, NamedProcess, StartedProcess } from '@app/admin-api';
 import type { CertifiedName } from '@app/contracts';
+import { accessVariablesIn } from '@app/environment';
 import type { ClusterState } from './cluster-state.js';
 import { linkedRegionsIn, regionCallerName, regionNames } from './regions/region-keys.js';
 import { change, type CredentialEntry, type OperatorEntry, type StateChanges } from './state-keys.js';
@@ -19,6 +20,10 @@ export const storesIn = (state: ClusterState): readonly StartedProcess[] =>
   state.derived('stores', () =>
     processesIn(state).filter((process): process is StartedProcess => process.role === 'store' && process.address !== null),
   );
+
+/** Returns the TRIPTYCH_AUTH variables that the cluster has recorded for its gateways. */
+export const accessRecordIn = (state: ClusterState): Record<string, string> =>
+  accessVariablesIn(state.get('variables') ?? state.get('access-control') ?? {});
 
 /** Returns the changes that revoke a process's key and delete its entry. */
 export const removalOf = ({ name, role, key }: NamedProcess): StateChanges => ({

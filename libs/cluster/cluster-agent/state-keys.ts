@@ -68,10 +68,12 @@ export interface StateValues {
   readonly authorities: readonly CertifiedKey[];
   /** Keys of 64 hexadecimal digits. The first one signs tokens, and all verify. If absent, TRIPTYCH_SECRET_FILE applies. */
   readonly 'token-secrets': readonly string[];
-  /** The initial members of a cluster created by `triptych init`, or none in another cluster. Written once. */
+  /** The initial members of a cluster created by `triptych init`. Written once. */
   readonly bootstrap: readonly RingMember[];
   /** The TRIPTYCH_* variables that `triptych init` or `triptych auth` set for all hosts. */
   readonly variables: Readonly<Record<string, string>>;
+  /** The variables from `triptych auth` in a cluster that `init` did not create. With `variables`, it would seem to wait for its zones. */
+  readonly 'access-control': Readonly<Record<string, string>>;
   /** The cluster serves no lists while a restore is awaited or running. */
   readonly restore: RestoreState;
   readonly 'backup-schedule': BackupSchedule;
@@ -88,4 +90,4 @@ export const change = <Key extends StateKey>(key: Key, value: StateValues[Key] |
 
 /** The keys that gateways receive. */
 export const FOR_GATEWAYS =
-  /^(?:process\/|removed\/|region\/|region-keys\/|(?:authorities|token-secrets|bootstrap|variables|restore)$)/;
+  /^(?:process\/|removed\/|region\/|region-keys\/|(?:authorities|token-secrets|bootstrap|variables|access-control|restore)$)/;

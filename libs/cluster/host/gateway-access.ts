@@ -3,7 +3,7 @@
  * A running gateway never reads the record again, so a mistake in it reaches only the processes that restart.
  */
 import path from 'node:path';
-import type { ClusterAgent, ClusterState } from '@app/cluster-agent';
+import { accessRecordIn, type ClusterAgent, type ClusterState } from '@app/cluster-agent';
 import {
   accessVariablesIn,
   authConfiguration,
@@ -11,7 +11,6 @@ import {
   type Environment,
   type GatewayConfiguration,
 } from '@app/environment';
-import { waitUntil } from '@app/runtime';
 import { commandTo } from '@app/terminal';
 import { withKeyFile } from './key-file.js';
 
@@ -23,25 +22,32 @@ export type GatewayAccess = Pick<GatewayConfiguration, 'auth' | 'isOpenByChoice'
 /** Returns the recorded variables that a process with these variables lacks. */
 export function inheritedAccess(state: ClusterState, own: Environment, keysFile: string): Environment {
   if (own.TRIPTYCH_AUTH === 'off') return {};
-  const lacking = Object.entries(accessVariablesIn(state.get('variables') ?? {})).filter(([name]) => !own[name]);
+  const lacking = Object.entries(accessRecordIn(state)).filter(([name]) => !own[name]);
   return { ...withKeyFile(Object.fromEntries(lacking), keysFile), [INHERITED]: lacking.map(([name]) => name).join() };
 }
 
 /** Returns the gateways that require tokens, or names the record if the cluster has one. An operator can record that none are needed. */
 export function whoRequiresTokens(agent: ClusterAgent): string | null {
-  const { TRIPTYCH_AUTH_KEYS: keys, TRIPTYCH_AUTH: mode } = agent.state.get('variables') ?? {};
+  const { TRIPTYCH_AUTH_KEYS: keys, TRIPTYCH_AUTH: mode } = accessRecordIn(agent.state);
   if (keys !== undefined) return 'the cluster';
   return (mode !== 'off' && agent.guardedGateways().slice(0, 3).join(', ')) || null;
 }
 
-export const openGatewayError = (reason: string, remedy: string): ConfigurationError =>
+const RECORD = commandTo('auth', 'TRIPTYCH_AUTH_KEYS=URL', 'TRIPTYCH_AUTH_ISSUER=ISS', 'TRIPTYCH_AUTH_AUDIENCE=AUD');
+
+/** @param others who requires tokens */
+export const openGatewayError = (
+  others: string,
+  remedy = `Record the identity provider for all gateways with ${RECORD}`,
+): ConfigurationError =>
   new ConfigurationError(
-    `this gateway has no access control, but ${reason}. ${remedy}. To let every caller of this gateway read and change every ` +
-      'list, set TRIPTYCH_AUTH=off',
+    `this gateway has no access control, but tokens are required by ${others}. ${remedy}. To let every caller of this gateway read ` +
+      'and change every list, set TRIPTYCH_AUTH=off',
   );
 
 /**
- * Call this once the agent is open.
+ * Call this once the agent is open. It does not wait for a store node, which may run in this process and start later. A new gateway that
+ * is open by default must therefore check `whoRequiresTokens` again before it serves, and then call `noteRun`.
  * @throws ConfigurationError if the gateway would be open by mistake
  */
 export async function gatewayAccess(
@@ -49,25 +55,19 @@ export async function gatewayAccess(
   environment: Environment,
   agent: ClusterAgent | null,
 ): Promise<GatewayAccess> {
-  if (agent === null) return configuration;
   const inherited = environment[INHERITED]?.split(',') ?? [];
   const own = Object.fromEntries(Object.entries(accessVariablesIn(environment)).filter(([name]) => !inherited.includes(name)));
   let access: GatewayAccess = configuration;
-  if (agent.replica === null && own.TRIPTYCH_AUTH_KEYS === undefined && own.TRIPTYCH_AUTH !== 'off') {
-    const mustKnow = configuration.auth === null && !agent.hasRunOpen();
-    if (!(await agent.readLatest()) && mustKnow) {
-      agent.log.warn({}, 'waiting for a store node, to learn whether the cluster requires tokens');
-      await waitUntil(() => agent.readLatest(), { intervalMs: 500 });
-    }
+  if (agent?.replica === null && own.TRIPTYCH_AUTH_KEYS === undefined && own.TRIPTYCH_AUTH !== 'off') {
+    await agent.readLatest();
     const keysFile = path.join(agent.options.directory, 'auth-keys.json');
     access = authConfiguration({ ...inheritedAccess(agent.state, own, keysFile), ...own });
   }
-  if (access.auth === null && !access.isOpenByChoice && !agent.hasRunOpen()) {
+  if (access.auth !== null || access.isOpenByChoice) agent?.noteRun(false);
+  else if (own.TRIPTYCH_AUTH === 'on') throw openGatewayError('TRIPTYCH_AUTH=on');
+  else if (agent !== null && !agent.hasRunOpen()) {
     const others = whoRequiresTokens(agent);
-    const record = commandTo('auth', 'TRIPTYCH_AUTH_KEYS=URL', 'TRIPTYCH_AUTH_ISSUER=ISS', 'TRIPTYCH_AUTH_AUDIENCE=AUD');
-    if (others !== null)
-      throw openGatewayError(`tokens are required by ${others}`, `Record the identity provider for all gateways with ${record}`);
+    if (others !== null) throw openGatewayError(others);
   }
-  agent.noteRun(access.auth === null && !access.isOpenByChoice);
   return access;
 }

@@ -14,6 +14,8 @@ export interface EarlierImports {
   readonly untilMs: number;
   /** Whether one of them had the source of this import. */
   readonly hasSameSource: boolean;
+  /** Whether one of them had another source. */
+  readonly hasOtherSource?: boolean;
 }
 
 /** The records of older sources are dropped. */
@@ -45,6 +47,7 @@ export class ImportRecords {
           : {
               untilMs: Math.max(...records.map(({ value }) => storedValue(value) as number)),
               hasSameSource: records.some(({ item }) => item === this.#item),
+              hasOtherSource: records.some(({ item }) => item !== this.#item),
             },
       ),
     );

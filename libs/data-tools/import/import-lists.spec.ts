@@ -49,11 +49,11 @@ const films = async (member: number): Promise<string[]> =>
 
 function begin(
   follows: boolean,
-  { perSecond = Infinity, shown = clock as Clock, output = plainOutput((line) => said.push(line)) } = {},
+  { host = 'db', perSecond = Infinity, shown = clock as Clock, output = plainOutput((line) => said.push(line)) } = {},
 ): void {
   const pace = { listsPerSecond: perSecond, workers: 2 };
   const ports = { target, clock: shown, openCql: async () => table, pace, signal: ending.signal, output };
-  running = importLists('cassandra://db/shop/favorites', { follow: follows }, ports).then(
+  running = importLists(`cassandra://${host}/shop/favorites`, { follow: follows }, ports).then(
     ({ isComplete }) => (isComplete ? 0 : 1),
     (error: unknown) => {
       if (error !== ending.signal.reason) throw error;
@@ -130,6 +130,21 @@ describe('an import that follows its source', () => {
     begin(true);
     await pass(10_000);
     expect(await films(1)).toEqual(['alien']);
+  });
+
+  it('does not remove what came from another source', async () => {
+    const first = table;
+    table = new TableOfMembers();
+    add(1, 'heat');
+    begin(false, { host: 'older' });
+    await pass(5_000);
+    table = first;
+    for (let run = 0; run < 2; run++) {
+      await stop();
+      begin(true);
+      await pass(10_000);
+    }
+    expect((await films(1)).sort()).toEqual(['alien', 'heat']);
   });
 
   it('does not bring back what a user has removed, and stops at that when it is started again', async () => {

@@ -83,5 +83,7 @@ function removable({ earlier, followed, undatedMs }: ImportHistory, { table, row
   const wasWritten = followed.written(row);
   const hasSign = ({ value, writtenAtMs }: Item): boolean =>
     writtenAtMs === undatedMs || (table === 'favorites' && Object(storedValue(value)).zone === null);
-  return (one) => wasWritten(one) || (earlier?.hasSameSource === true && one.writtenAtMs <= earlier.untilMs && hasSign(one));
+  // Items from other sources have the same signs.
+  const isOnlySource = earlier?.hasSameSource === true && !earlier.hasOtherSource;
+  return (one) => wasWritten(one) || (isOnlySource && one.writtenAtMs <= earlier.untilMs && hasSign(one));
 }

@@ -10,7 +10,7 @@ import { systemClock, systemRandom } from '@app/time';
 import { AUDIENCE, IdentityProvider, ISSUER } from '../../../apps/gateway/src/testing/identity-provider.js';
 import { storeOptionsOf } from '../../../libs/data-tools/backup/restore/restore-lists.js';
 import { urlOf } from '../../support/hosts/launcher.js';
-import { LoopbackHosts, POLL, type Started, untilReady } from '../../support/hosts/loopback-hosts.js';
+import { LoopbackHosts, POLL, type Started, untilReady, ZONES } from '../../support/hosts/loopback-hosts.js';
 import { type InstalledPackage, installPackage, packageIn } from '../../support/installed-package.js';
 
 const APPLICATION = `
@@ -194,9 +194,18 @@ it('each gateway applies the record at its next start, even if it was stopped du
   expect(await outputOf('status')).toMatch(/gateway-c1 has a problem: .*required by the cluster/);
 });
 
+it('an open region is not linked to one that requires tokens', async () => {
+  const open = new LoopbackHosts(packageIn(installed));
+  onTestFinished(() => open.remove());
+  await open.create();
+  expect(await outputOf(`region link ${path.join(open.directory, 'a')}`)).toMatch(/^failed: .*to every caller.*triptych auth/s);
+});
+
 it('only a confirmed command turns access control off', async () => {
   expect(await outputOf('auth --no-auth')).toMatch(/^failed: .*--yes/s);
   await hosts.operate('auth --no-auth --yes');
-  await restart(1, 'b');
+  // After a power failure, no store node is there to be asked.
+  await Promise.all(running.map(stop));
+  await Promise.all(ZONES.map((zone, at) => untilReady(hosts.portOf(at), hosts.serve(zone))));
   expect(await statusOf(1, 'v1/users/ann/favorites')).toBe(200);
 });

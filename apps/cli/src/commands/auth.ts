@@ -1,9 +1,10 @@
 /** `triptych auth`, which shows and changes the cluster's record of access control. */
 import { Command } from '@commander-js/extra-typings';
 import { ADMIN_API, callTo } from '@app/admin-api';
+import { readRegions } from '@app/cluster-admin';
 import { ACCESS_VARIABLES, authConfiguration, type Environment } from '@app/environment';
 import { sharedKeys } from '@app/host';
-import { UsageError } from '@app/terminal';
+import { commandTo, UsageError } from '@app/terminal';
 import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { connect, withClusterOptions } from '../options.js';
@@ -24,7 +25,11 @@ export const auth = (context: Context) =>
       const changes = Object.fromEntries(assignments.map(assignmentIn));
       if (!options.auth && assignments.length > 0) throw new UsageError('--no-auth cannot be combined with variables');
       const cluster = await connect(options, context);
-      const { variables: before } = await cluster.call(callTo(ADMIN_API.accessControl, { timeoutMs }));
+      if (cluster.origin.kind === 'local')
+        throw new UsageError(
+          `a local cluster has no such record: use ${commandTo('start', '--auth')}, or start it with the variables`,
+        );
+      const { variables: before, isOfHosts } = await cluster.call(callTo(ADMIN_API.accessControl, { timeoutMs }));
       const { print } = context.output;
       if (options.auth && assignments.length === 0) return linesOf(before).forEach((line) => print(line));
       const variables = options.auth ? changed(before, changes) : { TRIPTYCH_AUTH: 'off' };
@@ -33,6 +38,10 @@ export const auth = (context: Context) =>
       await cluster.call(callTo(ADMIN_API.setAccessControl, { body: { variables }, timeoutMs }));
       linesOf(variables).forEach((line) => print(line));
       print('Running gateways are unchanged. Restart the hosts and the replicas of applications, one zone at a time.');
+      if (options.auth && !isOfHosts)
+        print('Before a rollback to 0.4.0, set these variables on every gateway, because that release ignores the record.');
+      const others = (await readRegions(cluster))?.links.map(({ name }) => name) ?? [];
+      if (others.length > 0) print(`Each region has its own record, so repeat this command in ${others.join(', ')}.`);
     });
 
 function assignmentIn(text: string): [string, string] {

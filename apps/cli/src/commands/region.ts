@@ -9,10 +9,12 @@ import {
   regionLines,
   serveRegion,
   unlinkGoneRegion,
+  surveyCluster,
+  trustedGateways,
   unlinkRegion,
 } from '@app/cluster-admin';
 import { applyMissedErasures, type Erasure, listErasures, partsOfSubject } from '@app/privacy';
-import { counted } from '@app/terminal';
+import { CommandError, commandTo, counted } from '@app/terminal';
 import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { runJob } from '../list-job.js';
@@ -48,7 +50,9 @@ export function region(context: Context): Command {
     .action(async (others, choice) => {
       const choices = [choice, ...others.map(choiceOf)];
       const beforeRelink = (from: number, to: number): Promise<void> => passErasures(context, choices[from]!, choices[to]!);
-      return linkRegions(await Promise.all([connect(choice, context), ...others.map(open)]), output, { beforeRelink });
+      const clusters = await Promise.all([connect(choice, context), ...others.map(open)]);
+      await requireSameAccess(clusters);
+      return linkRegions(clusters, output, { beforeRelink });
     });
   subcommand('unlink', 'wait for the last writes of a drained region, and remove its link to this region')
     .argument('<other>', `${OTHER}; with --gone, the name of the region`)
@@ -88,4 +92,24 @@ async function passErasures(context: Context, from: ClusterChoice, to: ClusterCh
       output.print(`Applied ${counted(count, 'erasure')} that ${(await readRegionStatus(cluster)).name} had missed.`);
     return true;
   });
+}
+
+/** An open region would serve the lists of the others to every caller. */
+async function requireSameAccess(clusters: readonly ClusterConnection[]): Promise<void> {
+  const surveys = await Promise.all(clusters.map((cluster) => surveyCluster(cluster)));
+  const gateways = surveys.map(({ record, gateways: reports }) =>
+    trustedGateways(record.processes)
+      .flatMap(({ name }) => reports.get(name) ?? [])
+      .filter(({ isEmbedded }) => !isEmbedded),
+  );
+  const guarded = gateways.findIndex((all) => all.some(({ isOpen }) => isOpen === false));
+  const open = gateways.findIndex(
+    (all, at) => at !== guarded && all.some(({ isOpen, isOpenByChoice }) => isOpen && !isOpenByChoice),
+  );
+  if (guarded === -1 || open === -1) return;
+  const [from, to] = [guarded, open].map((at) => surveys[at]!.record.clusterId);
+  throw new CommandError(
+    `${from} requires tokens, but ${to} would serve its lists to every caller. Turn on access control there with ${commandTo('auth')}, ` +
+      'or give its gateways TRIPTYCH_AUTH=off',
+  );
 }

@@ -8,7 +8,7 @@ import { type RegionKeys, secretOf, type StateEntries, type StateEntry } from '@
 import { type ClusterState, UNVERSIONED } from '../cluster-state.js';
 import type { CredentialEntry } from '../state-keys.js';
 
-const UNCHANGED = /^(?:region\/|(?:authorities|bootstrap|variables|restore)$)/;
+const UNCHANGED = /^(?:region\/|(?:authorities|bootstrap|variables|access-control|restore)$)/;
 
 /** @param secrets the cluster's token secrets, which may come from a file instead of the state */
 export function replicaView(

@@ -1,7 +1,7 @@
 /** Admin calls for the cluster's record of access control, which gateways read when they start. */
 import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute } from '@app/admin-api';
-import { accessVariablesIn } from '@app/environment';
+import { accessRecordIn } from '../principals.js';
 import type { StoreAgent } from '../store-agent.js';
 
 /** The keys of an identity provider can take 512 KiB. */
@@ -14,7 +14,7 @@ export function accessRoutes(agent: StoreAgent): AdminRoute[] {
       description: 'Returns the `TRIPTYCH_AUTH` variables that gateways inherit, as `{"variables": {...}}`.',
       async handle() {
         await agent.refresh();
-        return { variables: accessVariablesIn(state.get('variables') ?? {}) };
+        return { variables: accessRecordIn(state), isOfHosts: state.get('variables') !== undefined };
       },
     }),
     adminRoute(ADMIN_API.setAccessControl, {
@@ -23,10 +23,9 @@ export function accessRoutes(agent: StoreAgent): AdminRoute[] {
       bodyMaxBytes: BODY_MAX_BYTES,
       async handle({ variables }) {
         await agent.refresh();
-        const before = state.get('variables');
-        const others = Object.entries(before ?? {}).filter(([name]) => !(name in accessVariablesIn(before ?? {})));
-        // A cluster with variables but no initial members would seem to wait for its zones.
-        await agent.write({ variables: { ...Object.fromEntries(others), ...variables }, ...(!before && { bootstrap: [] }) });
+        const [before, record] = [state.get('variables'), accessRecordIn(state)];
+        const others = Object.fromEntries(Object.entries(before ?? {}).filter(([name]) => !(name in record)));
+        await agent.write(before === undefined ? { 'access-control': variables } : { variables: { ...others, ...variables } });
         return {};
       },
     }),

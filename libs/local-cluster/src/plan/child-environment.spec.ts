@@ -60,6 +60,7 @@ it('a gateway gets its location, ports and the store nodes', () => {
     keepAliveMs: 72_000,
     corsOrigins: [],
     auth: null,
+    isOpenByChoice: false,
     cassandra: null,
     limits: { perUser: 50, trustedProxies: 1 },
     migration: null,

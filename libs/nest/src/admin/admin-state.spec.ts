@@ -19,12 +19,14 @@ it("the admin state has the gateway's identity, readiness, requests served and s
     monitor: { status: () => ({ notReadyReason: 'too few', problems: [], handshakeFailures: [] }) },
     settings: new LiveSettings(),
     isOpen: true,
+    isOpenByChoice: false,
     readiness: gateway.app.get(Readiness),
   });
   expect(route.handle(undefined, {}, TOKEN_CALLER)).toEqual({
     gateway: 'gateway-a',
     usesCassandra: false,
     isOpen: true,
+    isOpenByChoice: false,
     declaredLimits: [],
     followers: [],
     wallMs: expect.any(Number),

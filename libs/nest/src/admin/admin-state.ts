@@ -17,6 +17,7 @@ export interface GatewayParts {
   readonly application: string | null;
   readonly isEmbedded: boolean;
   readonly isOpen: boolean;
+  readonly isOpenByChoice: boolean;
   readonly connection: Pick<ClusterConnection, 'state' | 'tlsState'> &
     Partial<Pick<ClusterConnection, 'cache' | 'usesCassandra'>>;
   readonly settings: LiveSettings;
@@ -32,6 +33,7 @@ export function adminState({
   application,
   isEmbedded,
   isOpen,
+  isOpenByChoice,
   connection,
   settings,
   readiness,
@@ -56,6 +58,7 @@ export function adminState({
       application,
       isEmbedded,
       isOpen,
+      isOpenByChoice,
       declaredLimits: declaredLimitsOf(connection),
       usesCassandra: connection.usesCassandra ?? false,
       zone: process.zone,

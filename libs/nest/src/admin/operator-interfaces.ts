@@ -3,12 +3,20 @@ import type { Logger } from 'pino';
 import { type AdminRoute, faultRoutes, keysRoute, loopDelayRoute, reloadedAdminToken } from '@app/admin-api';
 import { CLUSTER_AGENT, type ClusterAgent, serveAdmin } from '@app/cluster-agent';
 import type { GatewayConfiguration } from '@app/environment';
+import type { GatewayAccess } from '@app/host';
 import type { SealSecret } from '@app/list-store';
 import { type ProcessMonitor, serveRoleMetrics } from '@app/metrics';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
 import { AccessControl, isOpen } from '../access/access-control.js';
-import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from '../configuration/gateway-options.js';
+import {
+  CONFIGURATION,
+  GATEWAY_ACCESS,
+  GATEWAY_OPTIONS,
+  type GatewayModuleOptions,
+  LOGGER,
+  SECRETS,
+} from '../configuration/gateway-options.js';
 import { applicationOf } from '../configuration/package-files.js';
 import { Readiness } from '../health/readiness.js';
 import { Admission } from '../http/admission.js';
@@ -55,6 +63,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     private readonly drain: Drain,
     private readonly live: LiveConfiguration,
     private readonly access: AccessControl,
+    @Optional() @Inject(GATEWAY_ACCESS) private readonly chosen?: GatewayAccess,
     /** An existing application has its own HTTP server. */
     @Optional() @Inject(Listener) private readonly listener?: Listener,
   ) {}
@@ -71,7 +80,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       secrets,
       agent: this.agent,
       access: this.access,
-      isOpenByChoice: configuration.isOpenByChoice,
+      isOpenByChoice: this.#isOpenByChoice,
       readiness: this.readiness,
       clock,
       random,
@@ -104,6 +113,10 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     return this.#stop();
   }
 
+  get #isOpenByChoice(): boolean {
+    return this.chosen?.isOpenByChoice === true;
+  }
+
   #adminRoutes(monitor: ProcessMonitor): AdminRoute[] {
     const { connection, settings, readiness, drain, counters, admission, clock, random } = this;
     const { engine, faults } = connection;
@@ -117,6 +130,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
         application: applicationOf(),
         isEmbedded: this.listener === undefined,
         isOpen: isOpen(this.access),
+        isOpenByChoice: this.#isOpenByChoice,
         connection,
         settings,
         readiness,

@@ -81,8 +81,8 @@ export class ApplicationRequests implements RequestHost {
    */
   install(): void {
     const controllers = controllersIn(this.modules);
-    const forbid = (isUser: (controller: Type) => boolean, remedy: string): void => {
-      const user = controllers.find(isUser);
+    const forbid = (isUser: (controller: Type) => boolean, remedy: string, among = controllers): void => {
+      const user = among.find(isUser);
       if (user !== undefined) throw new Error(`${user.name}: ${remedy}`);
     };
     if (this.options.principalOf === undefined) forbid((controller) => Reflect.hasMetadata(SERVES_LIST, controller), NO_CALLERS);
@@ -91,7 +91,12 @@ export class ApplicationRequests implements RequestHost {
         (controller) => controller === PrivacyController,
         `the routes of export and erasure must know their caller: ${ADD_PRINCIPAL}`,
       );
-    if (this.#refusal !== null) forbid((controller) => methodsWithContext(controller).length > 0, this.#refusal);
+    // A provider can have `@Context()` too, as a GraphQL resolver does.
+    const providers = [...this.modules.values()].flatMap((module) =>
+      [...module.providers.values()].map(({ metatype }) => metatype as Type),
+    );
+    const withContext = (type: Type | null): boolean => type?.prototype !== undefined && methodsWithContext(type).length > 0;
+    if (this.#refusal !== null) forbid(withContext, this.#refusal, [...controllers, ...providers]);
     confineInterceptors(this.application, this.modules, new RouteAccess(this.services, this.connection, withProblem));
     if (this.secrets.length === 0) return forbid((controller) => methodsWithContext(controller).length > 0, NO_CONTEXTS);
     this.application.addGlobalInterceptor(new OperationInterceptor(controllers, new Preconditions(this.#attach())));

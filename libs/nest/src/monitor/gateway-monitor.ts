@@ -1,7 +1,6 @@
 /** Builds the monitor of a gateway, which derives readiness, problems and log events from the running components. */
-import type { Logger } from 'pino';
 import type { ClusterAgent } from '@app/cluster-agent';
-import { openGatewayError, whoRequiresTokens } from '@app/host';
+import { whoRequiresTokens } from '@app/host';
 import type { SealSecret } from '@app/list-store';
 import { ProcessMonitor, type ProcessProblem } from '@app/metrics';
 import type { Clock, Random } from '@app/time';
@@ -9,23 +8,21 @@ import { certificateProblem, slowdownFor } from '@app/wire';
 import { type AccessControl, isOpen } from '../access/access-control.js';
 import type { RequestCounters } from '../admin/request-counters.js';
 import type { Admission } from '../http/admission.js';
-import type { Readiness } from '../health/readiness.js';
 import { limitProblemsOf } from '../lists/list-limits.js';
 import type { ProtectedServices } from '../services/protected-services.js';
 import type { ClusterConnection } from '../store/cluster-connection.js';
 import { gatewayObservations } from './gateway-observations.js';
+import { confirmWithAgent, confirmWithStore, type OpenGateway } from './open-gateway.js';
 import { SecretCheck } from './secret-check.js';
 
-export interface MonitoredGateway {
+export interface MonitoredGateway extends OpenGateway {
   readonly connection: Pick<ClusterConnection, 'engine' | 'wire' | 'connections' | 'tlsState'>;
   readonly secrets: readonly SealSecret[];
   readonly agent: ClusterAgent | null;
   readonly access: AccessControl;
   readonly isOpenByChoice: boolean;
-  readonly readiness: Pick<Readiness, 'waitFor'>;
   readonly clock: Clock;
   readonly random: Random;
-  readonly log: Logger;
   readonly services: Pick<ProtectedServices, 'statistics'>;
   readonly admission: Pick<Admission, 'state'>;
   readonly counters: Pick<RequestCounters, 'routes'>;
@@ -44,8 +41,10 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
   const secretCheck = new SecretCheck({
     ...{ gateway: identity.name, keyIds, store, clock, random },
     requiresTokens: access.authenticator !== undefined,
-    ...(agent === null && isOpenByDefault && { onFirstRead: exitBesideGuarded(gateway) }),
+    ...(agent === null && isOpenByDefault && { onFirstRead: confirmWithStore(gateway) }),
   });
+  const stopping = new AbortController();
+  if (isOpenByDefault && agent?.replica === null && !agent.hasRunOpen()) void confirmWithAgent(gateway, agent, stopping.signal);
   const accessProblems = (): ProcessProblem[] => {
     const others = agent !== null && isOpenByDefault && whoRequiresTokens(agent);
     const remedy = 'restart it once `triptych auth` has recorded the identity provider';
@@ -74,22 +73,10 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
       admission: admission.state(),
       routes: counters.routes,
     });
-  const onStop = (): void => checking?.unsubscribe();
+  const onStop = (): void => {
+    checking?.unsubscribe();
+    stopping.abort();
+  };
   const slowdown = (): number => slowdownFor(connections.connections.size);
   return new ProcessMonitor({ notReadyReason, problems, observations, connections, slowdown, onStop }, log, clock);
-}
-
-/** A gateway without an agent learns of the others only from the store. It is not ready before then. */
-function exitBesideGuarded({ readiness, log }: MonitoredGateway): (guarded: readonly string[]) => void {
-  const check = { isOver: false };
-  readiness.waitFor(check);
-  return (guarded) => {
-    check.isOver = guarded.length === 0;
-    if (check.isOver) return;
-    const remedy = 'Set TRIPTYCH_AUTH_KEYS, TRIPTYCH_AUTH_ISSUER and TRIPTYCH_AUTH_AUDIENCE';
-    const { message } = openGatewayError(`tokens are required by ${guarded.slice(0, 3).join(', ')}`, remedy);
-    log.fatal({ reason: message }, 'this process cannot serve requests');
-    process.stderr.write(`${message}\n`);
-    process.exit(2);
-  };
 }

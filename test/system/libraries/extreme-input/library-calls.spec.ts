@@ -237,7 +237,7 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
       app.get(nest.UserData),
       {
         ...inContext({ export: user, erase: `${user}-3`, exportGroup: user, eraseGroup: user }),
-        ...without('register', 'onModuleInit'),
+        ...without('register', 'onModuleInit', 'onModuleDestroy'),
       },
     ],
     ...ofDevice('device', createClient(deviceOptions)),
