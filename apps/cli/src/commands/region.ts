@@ -97,11 +97,13 @@ async function passErasures(context: Context, from: ClusterChoice, to: ClusterCh
 /** An open region would serve the lists of the others to every caller. */
 async function requireSameAccess(clusters: readonly ClusterConnection[]): Promise<void> {
   const surveys = await Promise.all(clusters.map((cluster) => surveyCluster(cluster)));
-  const gateways = surveys.map(({ record, gateways: reports }) =>
-    trustedGateways(record.processes)
-      .flatMap(({ name }) => reports.get(name) ?? [])
-      .filter(({ isEmbedded }) => !isEmbedded),
-  );
+  const gateways = surveys.map(({ record, gateways: reports }) => {
+    const asked = trustedGateways(record.processes);
+    const answers = asked.flatMap(({ name }) => reports.get(name) ?? []);
+    if (asked.length > 0 && answers.length === 0)
+      throw new CommandError(`no gateway of ${record.clusterId} responds, so it is unknown whether that region requires tokens`);
+    return answers.filter(({ isEmbedded }) => !isEmbedded);
+  });
   const guarded = gateways.findIndex((all) => all.some(({ isOpen }) => isOpen === false));
   const open = gateways.findIndex(
     (all, at) => at !== guarded && all.some(({ isOpen, isOpenByChoice }) => isOpen && !isOpenByChoice),

@@ -48,9 +48,10 @@ export class StatePulls {
     return waitAtMost(this.context.clock, FIRST_PULL_WAIT_MS, () => Promise.any(pulls));
   }
 
-  /** Waits briefly for several store nodes, because the first to respond may have just restarted with an old state. */
+  /** After the first response, waits briefly for the others, because that node may have just restarted with an old state. */
   async pullFromAll(): Promise<void> {
     const pulls = this.#schedule.firstSources().map((source) => this.calls.pull(source).then(() => (this.#lastReached = source)));
+    await waitAtMost(this.context.clock, FIRST_PULL_WAIT_MS, () => Promise.any(pulls));
     await waitAtMost(this.context.clock, LATEST_WAIT_MS, () => Promise.allSettled(pulls));
   }
 
