@@ -161,7 +161,10 @@ export const START_FLAGS: Readonly<Record<string, StartFlag>> = {
     switchedOn: 'required',
     help: 'require TLS between processes (default: as in the last run, or off)',
   },
-  auth: { variable: 'TRIPTYCH_AUTH', help: 'serve only requests that have an access token; `triptych token` prints one' },
+  auth: {
+    variable: 'TRIPTYCH_AUTH',
+    help: 'serve only requests that have an access token, in later runs too; `triptych token` prints one',
+  },
   engine: {
     variable: 'TRIPTYCH_ENGINE',
     value: 'triptych|cassandra',

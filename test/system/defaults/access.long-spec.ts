@@ -125,12 +125,18 @@ it('an open gateway does not let all devices share the user "me"', async () => {
   expect(await statusOf(0, 'v1/users/me/favorites')).toBe(400);
 });
 
-it("the commands do not skip an application's source unnoticed, even while the application is stopped", async () => {
+it("commands and gateways do not skip an application's source unnoticed, even while the application is stopped", async () => {
   for (const command of ['users export ann', 'users erase ann --yes']) {
     expect(await outputOf(command)).toMatch(/^failed: .*newsletter.*--without-sources/s);
     expect(await outputOf(`${command} --without-sources`)).not.toMatch(/^failed/);
   }
+  const statuses = async (): Promise<number[]> => [
+    await statusOf(0, 'v1/users/ann/export'),
+    await statusOf(0, 'v1/users/ann/erase', { method: 'POST' }),
+  ];
+  expect(await statuses()).toEqual([409, 409]);
   await hosts.operate('users forget-source newsletter');
+  expect(await statuses()).toEqual([200, 200]);
   expect(await outputOf('users export ann')).not.toMatch(/^failed/);
 });
 
@@ -208,4 +214,9 @@ it('only a confirmed command turns access control off', async () => {
   await Promise.all(running.map(stop));
   await Promise.all(ZONES.map((zone, at) => untilReady(hosts.portOf(at), hosts.serve(zone))));
   expect(await statusOf(1, 'v1/users/ann/favorites')).toBe(200);
+});
+
+it('status names the gateways that are still open after access control is turned on again', async () => {
+  await hosts.operate(`auth ${variables.join(' ')}`);
+  await expect.poll(() => outputOf('status'), POLL).toMatch(/gateway-b1 has a problem: .*required by the cluster: restart it/);
 });

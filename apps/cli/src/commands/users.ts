@@ -97,6 +97,7 @@ export function users(context: Context): Command {
         };
         const remedy = left === 0 ? '' : ` ${left} ${left === 1 ? 'is' : 'are'} not completely erased: run the command again.`;
         const lines = [`Erased ${part}${counted(erased.length, noun)}.${remedy}`];
+        if (options.withoutSources) lines.push('Data that applications keep outside the store was not erased.');
         if (withoutData.length > 0)
           lines.push(`${counted(withoutData.length, noun)} had no data: ${result.withoutData.join(', ')}`);
         report(context, options.json, result, lines);

@@ -1,5 +1,5 @@
 /** Builds the monitor of a gateway, which derives readiness, problems and log events from the running components. */
-import type { ClusterAgent } from '@app/cluster-agent';
+import { accessRecordIn, type ClusterAgent } from '@app/cluster-agent';
 import { whoRequiresTokens } from '@app/host';
 import type { SealSecret } from '@app/list-store';
 import { ProcessMonitor, type ProcessProblem } from '@app/metrics';
@@ -45,9 +45,10 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
   });
   const stopping = new AbortController();
   if (isOpenByDefault && agent?.replica === null && !agent.hasRunOpen()) void confirmWithAgent(gateway, agent, stopping.signal);
+  const followsRecord = isOpen(access) && agent !== null && accessRecordIn(agent.state).TRIPTYCH_AUTH === 'off';
   const accessProblems = (): ProcessProblem[] => {
-    const others = agent !== null && isOpenByDefault && whoRequiresTokens(agent);
-    const remedy = 'restart it once `triptych auth` has recorded the identity provider';
+    const others = agent !== null && (isOpenByDefault || followsRecord) && whoRequiresTokens(agent);
+    const remedy = `restart it${others === 'the cluster' ? '' : ' once `triptych auth` has recorded the identity provider'}`;
     return others
       ? [{ kind: 'access', detail: `it serves every caller, although tokens are required by ${others}: ${remedy}` }]
       : [];

@@ -29,6 +29,7 @@ export class PrivacyController {
     summary: 'Returns everything that is stored about the user',
     description: 'Reads at QUORUM, or at ALL if the request asks for it. Lists are in their stored order.',
     output: UserExport,
+    refusals: [409],
     deadlineMs: DEADLINE_MS,
     weight,
   })

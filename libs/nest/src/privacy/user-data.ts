@@ -1,5 +1,6 @@
 import { Inject, Injectable, type OnModuleDestroy, Optional } from '@nestjs/common';
 import {
+  catchError,
   concatMap,
   defer,
   from,
@@ -8,6 +9,7 @@ import {
   mergeMap,
   type Observable,
   type ObservableInput,
+  of,
   retry,
   Subscription,
   toArray,
@@ -23,7 +25,16 @@ import {
   serviceContext,
   TriptychError,
 } from '@app/contracts';
-import { type Erasure, eraseUser, type ErasingSession, exportUser, recordSource, rowsOfUser, subjectOf } from '@app/privacy';
+import {
+  type Erasure,
+  eraseUser,
+  type ErasingSession,
+  exportUser,
+  readSources,
+  recordSource,
+  rowsOfUser,
+  subjectOf,
+} from '@app/privacy';
 import type { ScopedContext } from '@app/services';
 import type { Clock, Random } from '@app/time';
 import { accessDenied, requireAccess } from '../access/policy.js';
@@ -89,19 +100,22 @@ export class UserData implements OnModuleDestroy {
     this.#recording.unsubscribe();
   }
 
-  /** Emits the pieces of the user's export, which are read as they are consumed. Fails with ACCESS_DENIED, or as a source does. */
+  /** Emits the pieces of the user's export, which are read as they are consumed. Fails like `erase`. */
   export(user: string, context: CallContext, level: 'QUORUM' | 'ALL' = 'QUORUM'): Observable<AsyncGenerator<string>> {
     return defer(() => {
       this.#requireAccess('read', user, context);
-      return this.#fromSources((source) => source.export(user, context));
+      return this.#fromSources(context, (source) => source.export(user, context));
     }).pipe(map((external) => this.#export(user, context, level, external)));
   }
 
-  /** Emits once the store and all sources have erased the user. Fails with ACCESS_DENIED, or as the store or a source does. */
+  /**
+   * Emits once the store and all sources have erased the user. Fails with ACCESS_DENIED, with REQUEST_CONFLICT if only other
+   * processes have sources, or as the store or a source does.
+   */
   erase(user: string, context: CallContext): Observable<Erasure> {
     return defer(() => {
       this.#requireAccess('write', user, context);
-      return this.#fromSources((source) => source.erase(user, context));
+      return this.#fromSources(context, (source) => source.erase(user, context));
     }).pipe(concatMap(() => this.#erase(user, context)));
   }
 
@@ -161,7 +175,28 @@ export class UserData implements OnModuleDestroy {
     for (const table of BUILT_IN_LIST_TABLES) requireAccess(this.policy, action, { table, row: user }, context);
   }
 
-  #fromSources(call: (source: UserDataSource) => ObservableInput<unknown>): Observable<Record<string, unknown>> {
+  /** A process with sources of its own does not check, because no process could then serve a cluster with two such applications. */
+  #withoutSources(context: CallContext): Observable<Record<string, unknown>> {
+    if (this.connection.isInMemory) return of({});
+    return readSources(this.connection.store, this.#calls(context)).pipe(
+      // Store nodes of 0.4.0 deny this read to an application, and have no such records.
+      catchError((error: unknown) => {
+        if (error instanceof TriptychError && error.code === 'ACCESS_DENIED') return of([]);
+        throw error;
+      }),
+      map((names) => {
+        if (names.length === 0) return {};
+        const cause = `an application also keeps user data in ${names.join(', ')}, which this gateway cannot reach`;
+        throw new TriptychError('REQUEST_CONFLICT', `${cause}: send the request to that application`);
+      }),
+    );
+  }
+
+  #fromSources(
+    context: CallContext,
+    call: (source: UserDataSource) => ObservableInput<unknown>,
+  ): Observable<Record<string, unknown>> {
+    if (this.#sources.size === 0) return this.#withoutSources(context);
     return from(this.#sources).pipe(
       mergeMap(([name, source]) =>
         from(call(source)).pipe(
