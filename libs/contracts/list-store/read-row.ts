@@ -28,7 +28,7 @@ export const byPlace = (a: Place, b: Place): number => compareText(a.position, b
  */
 export function readRow(
   store: Pick<ListStore, 'list' | 'get'>,
-  request: ListStoreRequest & Pick<ListRequest, 'forLimits'>,
+  request: ListStoreRequest & { readonly forLimits?: true },
   context: () => CallContext,
 ): Observable<WholeRow> {
   const after = ({ achieved, seen }: RowReply): typeof request => {

@@ -175,7 +175,7 @@ it(
     await cluster.end();
 
     cluster = await localCluster();
-    await run('restore', '--from', backup, '--at', new Date(then.wallMs).toISOString(), '--erasures', savedErasures());
+    await run('restore', '--from', backup, '--at', new Date(then.wallMs).toISOString(), '--erasures', savedErasures(), '--yes');
     await expectErased();
     await cluster.at('b').get('/v1/users/ann/favorites?limit=1').set('Session-Token', ann.token).expect(200);
     for (const [index, user] of ['ann', 'bob'].entries()) {

@@ -1,4 +1,4 @@
-import { Inject, Injectable, type OnModuleDestroy, Optional } from '@nestjs/common';
+import { Inject, Injectable, Optional } from '@nestjs/common';
 import {
   catchError,
   concatMap,
@@ -68,7 +68,7 @@ function groupSubject(id: string): string {
 
 /** Exports and erases users and groups. Import `PrivacyModule` to inject it. */
 @Injectable()
-export class UserData implements OnModuleDestroy {
+export class UserData {
   readonly #sources = new Map<string, UserDataSource>();
   readonly #recording = new Subscription();
 
