@@ -33,9 +33,16 @@ const OTHER_LISTS = [
   'user-maps smith@notes',
   'user-sets ann:favorites',
 ];
-const COMMON = ['settings', 'films.3', 'film-stamps', 'declared-lists', 'shared-lists', 'list-limits', 'open-erasures.1'].map(
-  (row) => `catalog ${row}`,
-);
+const COMMON = [
+  'settings',
+  'films.3',
+  'film-stamps',
+  'declared-lists',
+  'shared-lists',
+  'list-limits',
+  'user-data-sources',
+  'open-erasures.1',
+].map((row) => `catalog ${row}`);
 const INTERNAL = [
   'gateways',
   'gateway-keys',

@@ -12,6 +12,8 @@ import { ReadinessChecks } from './readiness-checks.js';
 export class Readiness {
   readonly #steps: { readonly isOver: boolean }[] = [];
   #hasBeenReady = false;
+  /** @internal Set while a new gateway without access control finds out whether it may serve. */
+  unconfirmedAccess: TriptychError | null = null;
 
   constructor(
     private readonly access: AccessControl,
@@ -41,7 +43,13 @@ export class Readiness {
 
   /** Returns the reason why requests cannot be served, such as missing signing keys or no reachable quorum, or null. */
   unavailableReason(): TriptychError | null {
-    return this.pendingRestore() ?? this.revocation() ?? this.access.unavailableReason() ?? this.connection.obstacle();
+    return (
+      this.pendingRestore() ??
+      this.revocation() ??
+      this.access.unavailableReason() ??
+      this.connection.obstacle() ??
+      this.unconfirmedAccess
+    );
   }
 
   get isWarm(): boolean {

@@ -171,9 +171,9 @@ export class HttpLayer implements RequestHost, OnModuleInit {
     void reply.headers(this.#cors.headersFor(request.headers));
     const fault = faultOf(request.raw);
     if (fault !== null) return done(fault);
-    const restore = this.readiness.pendingRestore();
-    if (restore !== null && !request.is404 && !isPublic(request.routeOptions.url!))
-      return sendRefusal(request, reply, refusalOf(request.raw, preparedProblem(restore), RESTORE_RETRY_SECONDS));
+    const obstacle = this.readiness.pendingRestore() ?? this.readiness.unconfirmedAccess;
+    if (obstacle !== null && !request.is404 && !isPublic(request.routeOptions.url!))
+      return sendRefusal(request, reply, refusalOf(request.raw, preparedProblem(obstacle), RESTORE_RETRY_SECONDS));
     if (!request.is404) return done();
     const methods = this.#routes.methodsOf(request.url);
     if (methods.length === 0) return done();

@@ -33,7 +33,7 @@ const COMMON_ROWS: ReadonlyMap<string, RegExp> = new Map([
   // The settings, the catalog, the probe for partitions, and what a writer needs to respect limits and erasures.
   [
     SHARED_TABLE,
-    /^(?:settings|films(?:\.\d+)?|film-stamps|top-rated|loaded|genre\..+|probe-.+|declared-lists|shared-lists|list-limits|open-erasures\.\d+)$/,
+    /^(?:settings|films(?:\.\d+)?|film-stamps|top-rated|loaded|genre\..+|probe-.+|declared-lists|shared-lists|list-limits|user-data-sources|open-erasures\.\d+)$/,
   ],
   // Empty rows that are read at startup. A user's id has no colon.
   ['favorites', /^(?:warm-up|first-read):/],
