@@ -28,6 +28,10 @@ const INTERNAL: readonly string[] = [
   '.ring.hasUpdates: is gone',
 ];
 
+/** 0.5.0 requires the context of each call, as the changelog says. */
+const REQUIRED_CONTEXT =
+  /^nest (UserData|(Bookmarks|Favorites|Films|Ratings|Rows)Service)\b\S*\(argument 2\): (is now required|can no longer be undefined)$/;
+
 let today: string;
 beforeAll(async () => {
   today = packedDeclarations(await packedTarball());
@@ -42,5 +46,6 @@ it('the declarations compile without their internal members', () => {
 it.each(recorded('declarations.txt'))('the types of the package are compatible with %s', (at) => {
   const released = readSource(at).text;
   expect(released).toContain('// FILE nest.d.cts');
-  expect(brokenTypes(released, today).filter((change) => !INTERNAL.some((end) => change.endsWith(end)))).toEqual([]);
+  const isAccepted = (change: string): boolean => REQUIRED_CONTEXT.test(change) || INTERNAL.some((end) => change.endsWith(end));
+  expect(brokenTypes(released, today).filter((change) => !isAccepted(change))).toEqual([]);
 });

@@ -7,6 +7,7 @@ import { plainOutput } from '@app/terminal';
 import { loadCatalog } from '../../../libs/cluster/cluster-admin/catalog-loader.js';
 import { lacks } from '../../support/capability.js';
 import { localCluster } from '../../support/local-cluster.js';
+import { patientRequest } from '../../support/patient-requests.js';
 import { NO_SCHEMATHESIS, runSchemathesis } from '../../support/schemathesis.js';
 
 /** No generator can produce these signed values. If they were described, most requests would end with an invalid token. */
@@ -32,6 +33,12 @@ describe.skipIf(lacks('schemathesis', NO_SCHEMATHESIS))('Schemathesis', () => {
     const url = cluster.gateway('a');
     const description = JSON.parse(await (await fetch(`${url}/docs/json`)).text(), forFuzzing);
     const token = await cluster.tokenFor({ user: 'fuzzer', role: 'service' });
+    // Only a film that is in the list can be moved, which generated requests rarely arrange.
+    const move = description.paths['/v1/users/{userId}/favorites/{filmId}'].patch;
+    move.parameters.find(({ name }: { name: string }) => name === 'userId').example = 'mover';
+    move.requestBody.content['application/json'].example = { position: 'first' };
+    const asService = { authorization: `Bearer ${token}` };
+    await patientRequest(() => cluster.at('a').put('/v1/users/mover/favorites/heat-1995').set(asService));
     const { exitCode, report, exchanges } = await runSchemathesis(url, description, [
       ...['--header', `Authorization: Bearer ${token}`, '--seed', '1', '--max-examples', '20', '--no-shrink'],
       // These two checks compare requests with the description. It cannot express every rule, such as that a film must not be both

@@ -8,6 +8,7 @@ import { Args, GraphQLModule, Mutation, Query, Resolver } from '@nestjs/graphql'
 import { ClientProxyFactory, MessagePattern, RpcException, Transport } from '@nestjs/microservices';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import {
+  AS_SERVICE,
   CircuitModule,
   clientOf,
   Context,
@@ -131,5 +132,5 @@ it('calls an existing handler by its pattern', async () => {
   class PricingService extends clientOf(defineService('pricing', { quote }, { timeoutMs: 30_000 })) {}
   const imports = [ServicesModule.forFeature({ service: PricingService, useValue: overClientProxy(pricing.proxy) })];
   await using gateway = await gatewayWith({ imports });
-  assert.equal(await firstValueFrom(gateway.app.get(PricingService).quote({ book: 'emma' })), 7);
+  assert.equal(await firstValueFrom(gateway.app.get(PricingService).quote({ book: 'emma' }, AS_SERVICE)), 7);
 });
