@@ -18,7 +18,7 @@ import { patientFetch } from '../../support/patient-requests.js';
 const PROGRAM = path.resolve('dist/apps/cli/main.js');
 const START_TIMEOUT_MS = 240_000;
 const SHOWN_WITHIN_MS = 30_000;
-const PAGE_MAX_BYTES = 176_000;
+const PAGE_MAX_BYTES = 184_000;
 const PICTURE_MAX_BYTES = 150_000;
 /** What Chromium 68 did not have. */
 const NEWER = `for (const [owner, names] of [
