@@ -98,7 +98,8 @@ export function linkExports(overview, pages) {
 
 /** An export that several entry points share is described on one page, to which the others refer. */
 function targetOf(name, { fileName, text }) {
-  const escaped = name.replaceAll('_', '\\\\_');
+  // TypeDoc escapes an underscore in a heading, but not in a link.
+  const escaped = name.replaceAll('_', String.raw`\\?_`);
   const anchor = new RegExp(String.raw`^### (?:~~)?${escaped}(?:\(\))?(?:~~)? \{:(#.+):\}`, 'm').exec(text)?.[1];
   const target = anchor ? fileName + anchor : new RegExp(String.raw`^- \[${escaped}\]\((.+)\)$`, 'm').exec(text)?.[1];
   if (target === undefined) throw new Error(`TypeDoc did not describe ${name} in ${fileName}`);

@@ -55,7 +55,7 @@ const floods = {
 let flooding;
 
 const commands = {
-  call: (method, request) => outcomeOf(list[method](request)),
+  call: (method, request) => outcomeOf(list[method](request, AS_SERVICE)),
   async fill() {
     for (let batch = 0; batch < 5 * FULL_LISTS; batch++) {
       const add = times(100, (at) => ({ item: `item-${batch}-${at}`, value: 'x'.repeat(200) }));
