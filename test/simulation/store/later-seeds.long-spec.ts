@@ -25,6 +25,8 @@ it.each([
   { from: 1, count: 2, flags: ['--limits', '--regions'] },
   // A canary cannot read the record of limits (F41).
   { from: 20_271_709, count: 1, flags: [] },
+  // An add between a read and its confirmation is not counted (F36).
+  { from: 20_291_209, count: 1, flags: [] },
   { from: 1, count: 3, flags: ['--followers'] },
   { from: 1_001, count: 60, flags: [] },
   // These shrink the sizes of pages and caches.

@@ -17,6 +17,8 @@ export interface Trace {
   readonly changed: Set<string>;
   /** The date and position with which each item was last read. */
   readonly versions: Map<string, string>;
+  /** Set once the end of the row has been read. An item that first appears in a further read has changed. */
+  hasReadAll?: boolean;
   datedMs: number;
 }
 
@@ -45,7 +47,7 @@ export function pagedStore({ store }: Gateway, scene: LeaverScene, pageItems: nu
     const trace = traces.get(context.traceId);
     for (const { item, writtenAtMs, position } of items.filter((one) => one !== null)) {
       const version = `${writtenAtMs} ${position}`;
-      if ((trace?.versions.get(item) ?? version) !== version) trace?.changed.add(item);
+      if ((trace?.versions.get(item) ?? (trace?.hasReadAll ? '' : version)) !== version) trace?.changed.add(item);
       trace?.versions.set(item, version);
       trace?.left.add(item);
     }
@@ -65,7 +67,13 @@ export function pagedStore({ store }: Gateway, scene: LeaverScene, pageItems: nu
     get: (request, context) => store.get(request, context).pipe(tap(({ items }) => returned(context, items))),
     list(request, context) {
       const limit = request.limit === LIST_PAGE_ITEMS && partsOfRow(request) !== null ? pageItems : request.limit;
-      const page$ = store.list({ ...request, limit }, context).pipe(tap((page) => returned(context, page.items, page.changed)));
+      const page$ = store.list({ ...request, limit }, context).pipe(
+        tap((page) => {
+          returned(context, page.items, page.changed);
+          const trace = traces.get(context.traceId);
+          if (trace && !page.more && partsOfRow(request) !== null) trace.hasReadAll = true;
+        }),
+      );
       if (request.after === undefined) return page$;
       scene.count('limits: later page');
       if (random.fraction() >= SLOW_PAGE_SHARE) return page$;

@@ -55,7 +55,7 @@ const INTERNAL = [
 const ROWS: Readonly<Record<string, readonly string[]>> = {
   'Read a list of --read or --write': [...READABLE, ...WRITABLE],
   'Write a list of --write': WRITABLE,
-  'Read the settings, the catalog, the names of lists and the open erasures': COMMON,
+  'Read the settings, the catalog, the names of lists and sources, and the open erasures': COMMON,
   'Follow a list of --read or --write': ['user-maps ann:prices', 'user-sets smith@wishes'],
   'Follow any other list': ['user-sets ann:wishes-2', 'user-sets ann:favorites'],
   "Keep the progress of one's own followers": ['catalog followers.prices.shop'],
