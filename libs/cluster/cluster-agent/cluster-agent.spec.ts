@@ -100,6 +100,16 @@ describe('joining with a token', () => {
     expect(existsSync(path.join(cluster.root, 'x'))).toBe(false);
   });
 
+  it('adds a fourth zone only on request, and keeps the token valid until then', async () => {
+    const cluster = agentCluster();
+    const token = readJoinToken(await cluster.invite((await cluster.threeHosts()).a));
+    const redeem = (zone: string, isNewZone = false) =>
+      redeemInvitation(token, { zone, isNewZone, directories: cluster.directoriesOf('x') });
+    for (const zone of ['A', 'zone-a']) await expect(redeem(zone)).rejects.toThrow('Did you mean --zone a?');
+    await expect(redeem('d')).rejects.toThrow('only a, b, c. Choose one of these, or add --new-zone');
+    expect(await redeem('d', true)).toMatchObject({ store: 'd1' });
+  });
+
   it('can be repeated with the same key if the response was lost', async () => {
     const cluster = agentCluster();
     const { address, id, secret } = readJoinToken(await cluster.invite(await cluster.init(), { for: 'gateway' }));

@@ -24,9 +24,10 @@ export const AddressSchema = z.object({
 /** Leaves room for the prefix and the number in the names of processes. */
 const Zone = Name.max(100);
 const invited = { invitation: z.string().max(64) };
+const located = { zone: Zone, isNewZone: z.boolean().optional() };
 export const ApplicantSchema = z.discriminatedUnion('for', [
-  z.object({ for: z.literal('host'), ...invited, zone: Zone, gatewayKey: Fingerprint }),
-  z.object({ for: z.literal('gateway'), ...invited, zone: Zone }),
+  z.object({ for: z.literal('host'), ...invited, ...located, gatewayKey: Fingerprint }),
+  z.object({ for: z.literal('gateway'), ...invited, ...located }),
   z.object({ for: z.literal('operator'), ...invited }),
   z.object({ for: z.literal('process'), clusterId: Name, name: Name, role: z.enum(['store', 'gateway']), zone: Name }),
 ]);

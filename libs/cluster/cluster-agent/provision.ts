@@ -16,6 +16,8 @@ import { change, type StateChanges } from './state-keys.js';
 
 export interface HostRequest {
   readonly zone: string;
+  /** Whether the host may add its zone to a cluster that has three already. */
+  readonly isNewZone?: boolean;
   /** The agent directory of each role. */
   readonly directories: Readonly<Record<ProcessRole, string>>;
 }
@@ -57,13 +59,13 @@ export function createCluster(clusterId: string, { zone, directories }: HostRequ
  */
 export async function redeemInvitation(
   token: JoinToken,
-  { zone, directories }: HostRequest,
+  { zone, isNewZone, directories }: HostRequest,
   ports: AgentPorts = systemPorts,
 ): Promise<ProvisionedHost> {
   const { clock, files, fingerprintOf, newCredential } = ports;
   if (token.for === 'operator') throw new UsageError('this token is for an operator: use it with triptych context add');
   const [store, gateway] = [newCredential(clock.wallMs()), newCredential(clock.wallMs())];
-  const invited = { invitation: token.id, zone };
+  const invited = { invitation: token.id, zone, isNewZone };
   const {
     clusterId,
     names,

@@ -68,7 +68,7 @@ export async function initHost(cluster: NewCluster, awaitsRestore: boolean): Pro
  * Redeems the token. Local checks run first, so that a failed check does not use up the token.
  * @throws CommandError with the reason, after which nothing has changed on this host
  */
-export async function joinHost(token: JoinToken, host: NewHost): Promise<CreatedHost> {
+export async function joinHost(token: JoinToken, host: NewHost, isNewZone = false): Promise<CreatedHost> {
   if (isLoopback(host.address.host) && !isLoopback(token.address.host)) {
     throw new UsageError(
       `--advertise ${host.address.host} is a loopback address, but the cluster is at ${token.address.host}: give an address that the other hosts can reach`,
@@ -76,7 +76,7 @@ export async function joinHost(token: JoinToken, host: NewHost): Promise<Created
   }
   return createHost(host, async (request) => {
     await requireVacant(host.address);
-    return redeemInvitation(token, request);
+    return redeemInvitation(token, { ...request, isNewZone });
   });
 }
 

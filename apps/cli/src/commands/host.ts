@@ -53,11 +53,13 @@ export const join = ({ environment, output }: Context) =>
   withHostOptions(new Command('join').argument('<token>', 'what `triptych invite` printed, or - to read it from standard input'))
     .summary('add this host to a cluster')
     .description("Redeems a join token, and stores this host's name, keys and settings in its data directory.")
-    .action(async (token, flags) => {
+    .option('--new-zone', 'add --zone to a cluster that has three other zones')
+    .action(async (token, { newZone, ...flags }) => {
       const host = joinConfiguration(flags, environment);
       const { clusterId, store, gateway, workers } = await joinHost(
         readJoinToken(token === '-' ? await readText(process.stdin) : token),
         host,
+        newZone,
       );
       output.print(`Joined the cluster ${clusterId}. This host is ${store ?? gateway}, in the zone ${host.zone}.`);
       printWorkers(output, workers, host.address);

@@ -13,8 +13,14 @@ export interface StateEntry {
 export type StateEntries = Readonly<Record<string, StateEntry>>;
 
 export type Applicant =
-  | { readonly for: 'host'; readonly invitation: string; readonly zone: string; readonly gatewayKey: string }
-  | { readonly for: 'gateway'; readonly invitation: string; readonly zone: string }
+  | {
+      readonly for: 'host';
+      readonly invitation: string;
+      readonly zone: string;
+      readonly isNewZone?: boolean | undefined;
+      readonly gatewayKey: string;
+    }
+  | { readonly for: 'gateway'; readonly invitation: string; readonly zone: string; readonly isNewZone?: boolean | undefined }
   | { readonly for: 'operator'; readonly invitation: string }
   // A process that is configured by variables uses the admin token as the secret.
   | {

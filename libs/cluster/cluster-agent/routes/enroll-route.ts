@@ -2,9 +2,10 @@
 import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute, type Applicant, type Enrolled, type StateEntries } from '@app/admin-api';
 import { type ReasonCode, TriptychError } from '@app/contracts';
+import type { ClusterState } from '../cluster-state.js';
 import { ApplicantSchema, isProof, type Keys, proofOf } from '../enrollment.js';
 import { secretOfToken } from '../join-token.js';
-import { callerWith, isRemoved, revocationOf } from '../principals.js';
+import { callerWith, isRemoved, processesIn, revocationOf } from '../principals.js';
 import { newHostNames } from '../process-names.js';
 import { change, type Invitation, type StateChanges } from '../state-keys.js';
 import type { StoreAgent } from '../store-agent.js';
@@ -129,6 +130,18 @@ function withInvitation(
   return { secret, names, changes: { ...changes, ...change(`invitation/${applicant.invitation}`, spent) } };
 }
 
+/** A misspelled zone would count as a further one, so two replicas of a list could share a real zone. */
+function requireKnownZone(state: ClusterState, zone: string, kind: 'host' | 'gateway'): void {
+  const processes = processesIn(state);
+  const zones = [...new Set(processes.flatMap((one) => (one.role === 'store' ? one.zone : [])))].sort();
+  const isKnown = kind === 'host' ? zones.includes(zone) : processes.some((one) => one.zone === zone);
+  if (isKnown || zones.length < 3) return;
+  const stemOf = (name: string): string => name.toLowerCase().replace(/^zone[-_]?/, '');
+  const meant = zones.find((one) => stemOf(one) === stemOf(zone));
+  const remedy = meant === undefined ? 'Choose one of these' : `Did you mean --zone ${meant}? Use that`;
+  throw denied('zone-mismatch', `the cluster has no zone ${zone}, only ${zones.join(', ')}. ${remedy}, or add --new-zone`);
+}
+
 function admit({ state }: StoreAgent, { grant, by }: Invitation, applicant: Invited, key: string): Admission {
   if (grant.for === 'operator') {
     const { name, role } = grant;
@@ -136,7 +149,13 @@ function admit({ state }: StoreAgent, { grant, by }: Invitation, applicant: Invi
     const revocation = former && revocationOf(name, former);
     return { names: [name], changes: { ...revocation, ...change(`operator/${name}`, { role, key, id: applicant.invitation }) } };
   }
-  const { zone, gatewayKey = key } = applicant as Partial<Extract<Invited, { for: 'host' }>> & { readonly zone: string };
+  const {
+    zone,
+    isNewZone = false,
+    gatewayKey = key,
+  } = applicant as Partial<Extract<Invited, { for: 'host' }>> & { readonly zone: string };
+  const hasChosenZone = grant.for === 'host' && (grant.zone ?? grant.replaces) !== undefined;
+  if (!isNewZone && !hasChosenZone) requireKnownZone(state, zone, grant.for);
   const names = newHostNames(state, zone);
   const gateway: StateChanges = change(`process/${names.gateway}`, { role: 'gateway', zone, key: gatewayKey, address: null });
   if (grant.for === 'gateway') return { names: [names.gateway], changes: gateway };
