@@ -133,6 +133,17 @@ groups:
           description: Read the log of the backup process. For a local cluster, "triptych status" shows the reason.
           runbook: docs/reference/monitoring.md#tickets
 
+      - alert: TriptychBackupFails
+        # After a failed run, another store node takes over and reports the problem.
+        expr: max(max_over_time(triptych_problems{kind="backup"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Scheduled backups are failing or overdue
+          description: Run "triptych backup schedule" to see why.
+          runbook: docs/reference/monitoring.md#tickets
+
       - alert: TriptychBackupOld
         # Raise the two-hour threshold if you back up less often than once an hour.
         expr: time() - max(triptych_last_backup_timestamp_seconds > 0) > 2 * 3600

@@ -235,6 +235,18 @@ tests:
         eval_time: 105m
         exp_samples: [{ labels: '{alertname="DiskAtReserve"}', value: 1 }]
 
+  - name: a scheduled backup raises a ticket after several failures, although each node reports it only briefly
+    interval: 1m
+    input_series:
+      - { series: 'triptych_problems{job="triptych", instance="a1", kind="backup"}', values: '0 1 0x10 1 0 0 1 0 0 1 0x9' }
+      - { series: 'triptych_problems{job="triptych", instance="b1", kind="backup"}', values: '0 0 0x10 0 1 0 0 1 0 0 0x9' }
+      - { series: 'triptych_problems{job="triptych", instance="c1", kind="backup"}', values: '0 0 0x10 0 0 1 0 0 1 0 0x9' }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS{alertname="TriptychBackupFails", alertstate="firing"}[12m])', eval_time: 12m, exp_samples: [] }
+      - expr: 'count(ALERTS{alertname="TriptychBackupFails", alertstate="firing"})'
+        eval_time: 19m
+        exp_samples: [{ labels: '{}', value: 1 }]
+
   - name: each ticket
     interval: 1m
     input_series:
