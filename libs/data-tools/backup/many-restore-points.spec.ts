@@ -15,6 +15,9 @@ const { list, read, write, remove } = Object.getOwnPropertyDescriptors(Directory
 let cluster: WireCluster;
 let work: { calls: number; bytes: number };
 beforeEach(async () => {
+  // The first run of an hour also rereads a share of the files.
+  const [now, intoHourMs] = [Date.now.bind(Date), Date.now() % (60 * MINUTE_MS)];
+  vi.spyOn(Date, 'now').mockImplementation(() => now() - intoHourMs);
   cluster = await WireCluster.startOne();
 });
 afterEach(() => {

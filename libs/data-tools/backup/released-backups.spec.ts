@@ -10,9 +10,11 @@ import { FILM_TABLES } from '@app/contracts';
 import { startNode } from '@app/store/server';
 import { plainOutput } from '@app/terminal';
 import { firstValueFrom } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { readClusterFile } from '@app/cluster-admin';
 import { eventually } from '../../local-cluster/src/testing/condition.js';
+import { findDamage } from './check/find-damage.js';
+import { Backup } from './format/backup.js';
 import { exportTable } from './restore/export.js';
 import { restoreCluster } from '@app/local-cluster';
 
@@ -47,6 +49,15 @@ describe('a backup of a release', () => {
       plainOutput(() => {}),
     );
     expect(fs.readFileSync(path.join(scratch, 'new/cluster.secret'), 'utf8')).toBe(`${'ab'.repeat(32)}\n`);
+  });
+
+  it.each(releases)('is found intact: %s', async (release) => {
+    const to = path.join(scratch, 'backup');
+    fs.cpSync(path.join(RELEASES, release, 'backup'), to, { recursive: true });
+    const { clusterId } = JSON.parse(fs.readFileSync(path.join(to, 'moment-000001.json'), 'utf8'));
+    const backup = await Backup.open({ to, clusterId, keyFile: null, warn: () => {} });
+    onTestFinished(() => backup.close());
+    expect([await findDamage(backup, {}), await findDamage(backup, { verifies: true })]).toEqual([null, null]);
   });
 
   it.each(releases)('lacks a user who was erased later: %s', async (release) => {

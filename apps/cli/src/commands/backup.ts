@@ -39,6 +39,7 @@ export const backup = (context: Context) =>
       'Adds a restore point to the incremental backup in --to while the cluster serves requests. The first run creates the key ' +
         'file if it does not exist.',
     )
+    .addOption(new Option('--verify', 'first reread every file of the backup').conflicts('every'))
     // A store node uses --probe to check the location of a schedule. The values are the id of the check and the name of the node
     // that is checked first (backup-process.ts in apps/favorites-service).
     .addOption(new Option('--probe <values...>').hideHelp())
@@ -58,7 +59,10 @@ export const backup = (context: Context) =>
       if (probe === undefined) context.lowerPriority?.();
       const cluster = await clusterOf(options, context, { wire: true });
       if (probe !== undefined) return probeLocation(cluster, request, { id: probe[0]!, first: probe[1]! }, context.output);
-      if (!(await runBackup(cluster, { ...request, release: releaseIn(context.build) }, context.output))) context.exitCode = 1;
+      if (
+        !(await runBackup(cluster, { ...request, verifies: options.verify, release: releaseIn(context.build) }, context.output))
+      )
+        context.exitCode = 1;
     });
 
 const schedule = (context: Context) =>

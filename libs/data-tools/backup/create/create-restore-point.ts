@@ -5,6 +5,7 @@
 import type { BackedUpCluster } from '@app/cluster-admin';
 import { retried } from '@app/runtime';
 import { CommandError, counted, orFail, type Output } from '@app/terminal';
+import { findDamage } from '../check/find-damage.js';
 import { Backup, type LastPart } from '../format/backup.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart } from '../format/restore-point.js';
 import { withCleanUp } from '../stopping.js';
@@ -24,6 +25,8 @@ export interface BackupRequest {
   readonly everyMs: number | null;
   /** The rate limit for reading from the store nodes. */
   readonly bytesPerSecond: number;
+  /** Whether to reread every file of the backup. */
+  readonly verifies?: boolean | undefined;
 }
 
 export interface Run extends BackupRequest {
@@ -34,6 +37,21 @@ export interface Run extends BackupRequest {
   readonly details: Output;
   /** Aborts the run. An aborted run adds no restore point. */
   readonly signal?: AbortSignal;
+}
+
+interface CheckedRun extends Run {
+  /** The chains that must not be continued. */
+  readonly damagedFolders: readonly string[];
+}
+
+/** The run has added its restore point, but some earlier times cannot be restored. */
+export class HistoryDamaged extends CommandError {
+  constructor(
+    readonly markedMs: number,
+    lostTimes: readonly string[],
+  ) {
+    super(`the restore point was added, but these earlier ones cannot be restored: ${lostTimes.join(', ')}`);
+  }
 }
 
 /** How long to wait for another run. A run that takes longer is making a full copy, or is stuck. */
@@ -54,7 +72,7 @@ export function backUpInTurn(run: Run): Promise<number> {
 /**
  * Adds a restore point to a backup.
  * @returns the time of the restore point, in ms since 1970. The backup has every write that was acknowledged before then.
- * @throws CommandError if the restore point could not be added, or expired ones could not be removed
+ * @throws CommandError if the restore point could not be added, or expired ones could not be removed; HistoryDamaged
  */
 export async function backUp(run: Run): Promise<number> {
   const { cluster, to, keyFile } = run;
@@ -66,12 +84,28 @@ export async function backUp(run: Run): Promise<number> {
   if (keyFile === null)
     warn(`${to} is not encrypted, and contains ${content}: protect it, or start a new backup with --key-file`);
   const close = (): void => backup.close();
-  const markedMs = await withCleanUp(close, () => addRestorePoint(backup, run));
-  run.output.print(`the cluster can be restored to ${timeOf(markedMs)}`);
+  return withCleanUp(close, () => checkAndExtend(backup, run));
+}
+
+async function checkAndExtend(backup: Backup, run: Run): Promise<number> {
+  const { output } = run;
+  const damage = await orFail(run.to, () => findDamage(backup, run));
+  const { byFolder = new Map<string, string>(), lostTimes = [] } = damage ?? {};
+  for (const line of byFolder.values()) output.warn(line);
+  if (damage !== null) {
+    const effect = lostTimes.length === 0 ? 'other nodes have the same lists' : `it cannot restore ${lostTimes.join(', ')}`;
+    output.warn(`the backup is damaged, and ${effect}. A node whose latest copy is damaged gets a new full copy`);
+  } else if (run.verifies) output.print(`all files of ${run.to} are intact`);
+  const damagedFolders = damage !== null || run.verifies ? [...byFolder.keys()] : (backup.points.at(-1)?.damagedFolders ?? []);
+  // The expired restore points may be the only ones that can be restored.
+  const keepMs = damage?.isLatestLost ? null : run.keepMs;
+  const markedMs = await addRestorePoint(backup, { ...run, keepMs, damagedFolders });
+  output.print(`the cluster can be restored to ${timeOf(markedMs)}`);
+  if (lostTimes.length > 0) throw new HistoryDamaged(markedMs, lostTimes);
   return markedMs;
 }
 
-async function addRestorePoint(backup: Backup, run: Run): Promise<number> {
+async function addRestorePoint(backup: Backup, run: CheckedRun): Promise<number> {
   if (run.keepMs === null) return markAndCopy(backup, run, null);
   // Count the retention period back from the last restore point, not from now. Otherwise a wrong clock, or a series of failed
   // runs, could expire valid restore points.
@@ -100,7 +134,7 @@ const isDiskFull = (error: unknown): boolean =>
  * @param sinceMs see `NodeToCopy`
  * @returns when the mark was sent, in ms since 1970
  */
-async function markAndCopy(backup: Backup, run: Run, sinceMs: number | null): Promise<number> {
+async function markAndCopy(backup: Backup, run: CheckedRun, sinceMs: number | null): Promise<number> {
   const { everyMs, bytesPerSecond, signal } = run;
   const { settings, secret } = run.cluster;
   const opened = await openNodes(run.cluster, { cipher: backup.cipher, bytesPerSecond });
@@ -114,12 +148,17 @@ async function markAndCopy(backup: Backup, run: Run, sinceMs: number | null): Pr
       if (secret !== null) await orFail(run.to, () => backup.keepSecret(secret));
     };
     const cluster = await markNodes(opened, { replicationFactor: settings.replicationFactor, beforeMark, signal });
-    const { mark, epoch, members, marked, absences } = cluster;
+    const { mark, epoch, members, marked, absences, correctionMs } = cluster;
+    if (correctionMs !== 0)
+      run.output.warn(
+        `the clock of this machine is wrong, so the restore point has the store nodes' time, ${timeOf(mark.sentAtMs)}`,
+      );
     for (const absence of absences) run.details.warn(`${absence}; skipping this node`);
     const nodes = await copyNodes(backup, run, cluster, sinceMs);
     const optional = {
       ...(secret === null && { withoutKeys: true }),
       ...(everyMs !== null && { everyMs }),
+      ...(run.damagedFolders.length > 0 && { damagedFolders: [...run.damagedFolders] }),
       ...(marked.some(({ hasUpdates }) => hasUpdates) && { hasUpdates: true }),
       ...(marked.some(({ hasUpserts }) => hasUpserts) && { hasUpserts: true }),
     };
@@ -139,7 +178,7 @@ async function markAndCopy(backup: Backup, run: Run, sinceMs: number | null): Pr
 }
 
 /** Copies one node at a time. Skips a node that fails, unless the backup needs its rows. */
-async function copyNodes(backup: Backup, run: Run, cluster: MarkedCluster, sinceMs: number | null): Promise<ChainPart[]> {
+async function copyNodes(backup: Backup, run: CheckedRun, cluster: MarkedCluster, sinceMs: number | null): Promise<ChainPart[]> {
   const { output, details, signal } = run;
   const { marked, mark, members } = cluster;
   const parts: ChainPart[] = [];
@@ -151,7 +190,8 @@ async function copyNodes(backup: Backup, run: Run, cluster: MarkedCluster, since
         let size = sizeText(0);
         const onProgress = (bytes: number): void => progress.update({ done, detail: `${one.node}: ${(size = sizeText(bytes))}` });
         onProgress(0);
-        const previous = await backup.lastPartOf(one.node);
+        const last = await backup.lastPartOf(one.node);
+        const previous = last !== null && run.damagedFolders.includes(last.part.folder) ? null : last;
         const part = await copyNode(backup, { ...one, mark, last: previous?.part, sinceMs, signal, onProgress });
         parts.push(part);
         details.print(`${one.node}: ${counted(part.files.length, 'new file')}, ${size}`);

@@ -9,6 +9,7 @@ import { waitUntil } from '@app/runtime';
 import { judgeMark, latestOf, type NodeBackupState, type Mark, type MarkAnswer } from '@app/store';
 import type { RemoteNode } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
+import { clockCorrectionMs } from './clock-error.js';
 import type { Responses } from './open-nodes.js';
 
 export interface MarkedNode extends Pick<MarkAnswer, 'segment' | 'directory' | 'isComplete' | 'hasUpdates' | 'hasUpserts'> {
@@ -24,7 +25,11 @@ export interface MarkedCluster {
   readonly marked: readonly MarkedNode[];
   /** Why other nodes were skipped. */
   readonly absences: readonly string[];
+  /** What was added to this machine's time to date the mark. */
+  readonly correctionMs: number;
 }
+
+type ReadyNodes = Responses<RemoteNode> & Pick<MarkedCluster, 'correctionMs'>;
 
 export interface MarkRequest {
   readonly replicationFactor: number;
@@ -63,7 +68,8 @@ function failBetweenEpochs(): never {
 }
 
 /** Returns the nodes to send a mark to; null if the nodes are between two epochs. */
-async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: number): Promise<Responses<RemoteNode> | null> {
+async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: number): Promise<ReadyNodes | null> {
+  const offsets = new Map<string, number>();
   const states = new Map<string, NodeBackupState | null>();
   const known = () => new Map([...states].filter((entry): entry is [string, NodeBackupState] => entry[1] !== null));
   const absences = [...nodes.absences];
@@ -79,17 +85,20 @@ async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: numbe
     waiting.delete(node);
     if (typeof state === 'string') absences.push(state);
     else states.set(node, state);
+    if (typeof state === 'object' && state?.wallMs !== undefined) offsets.set(node, state.wallMs - Date.now());
   }
   const ready = [...nodes.byNode].filter(([node]) => states.has(node));
+  const correctionMs = clockCorrectionMs(latestOf(known().values())?.members ?? [], offsets);
   // A node of an earlier release reports its status only in response to the mark, so the check cannot be made in advance.
-  if (known().size < states.size) return { byNode: new Map(ready), absences };
+  if (known().size < states.size) return { byNode: new Map(ready), absences, correctionMs };
   const verdict = requireComplete({ byNode: known(), absences }, replicationFactor);
-  return verdict && { byNode: new Map(ready.filter(([node]) => isAmong(verdict.members, node))), absences };
+  return verdict && { byNode: new Map(ready.filter(([node]) => isAmong(verdict.members, node))), absences, correctionMs };
 }
 
 /** Returns null if the nodes were between two epochs. */
-async function sendMark(nodes: Responses<RemoteNode>, replicationFactor: number): Promise<MarkedCluster | null> {
-  const mark = { id: randomUUID(), sentAtMs: Date.now() };
+async function sendMark(nodes: ReadyNodes, replicationFactor: number): Promise<MarkedCluster | null> {
+  const { correctionMs } = nodes;
+  const mark = { id: randomUUID(), sentAtMs: Date.now() + correctionMs };
   const byNode = new Map<string, MarkAnswer>();
   const absences = [...nodes.absences];
   const send = ([node, remote]: [string, RemoteNode]): Promise<unknown> =>
@@ -104,7 +113,7 @@ async function sendMark(nodes: Responses<RemoteNode>, replicationFactor: number)
   const marked = [...nodes.byNode]
     .filter(([node]) => byNode.has(node) && isAmong(members, node))
     .map(([node, remote]) => ({ ...byNode.get(node)!, node, remote, isComplete: complete.has(node) }));
-  return { mark, epoch, members, marked, absences };
+  return { mark, epoch, members, marked, absences, correctionMs };
 }
 
 /**

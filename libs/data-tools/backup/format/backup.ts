@@ -94,6 +94,11 @@ export class Backup {
     return pointsOf(this.#recent);
   }
 
+  /** For reading all of the backup. `numbers` are those of the restore points, in ascending order. */
+  get contents(): { readonly storage: BackupReader; readonly cipher: ArchiveCipher | null; readonly numbers: readonly number[] } {
+    return { storage: this.storage, cipher: this.cipher, numbers: this.files.numbers };
+  }
+
   /**
    * Returns null if none of the recent runs included the node.
    * @throws CommandError if the backup cannot be read

@@ -55,7 +55,7 @@ const restorePointSchema = z.object({
   hasUpserts: z.boolean().optional(),
   clusterId: name,
   release: z.string().nullable(),
-  /** `sentAtMs` uses the clock of the host that made the backup. */
+  /** `sentAtMs` uses the clock of the host that made the backup, unless the store nodes outvoted it (clock-error.ts). */
   mark: z.object({ id: z.string(), sentAtMs: z.int() }),
   zones: z.int().min(1),
   nodesPerZone: z.int().min(1),
@@ -73,6 +73,8 @@ const restorePointSchema = z.object({
   everyMs: z.int().optional(),
   /** Set if the earlier restore points were pruned. Any that still exist are ignored. */
   isOldest: z.boolean().optional(),
+  /** The folders in which a run has found damage. No run continues them. Releases up to 0.4.0 drop this field. */
+  damagedFolders: z.array(name).optional(),
   /** All store nodes; during a membership change, the old members. Nodes that missed the mark are not in `nodes`. */
   members: z.array(member),
   nodes: z.array(chainPart),

@@ -1,5 +1,6 @@
 export { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
 export { ArchiveCipher } from './archive-cipher.js';
+export { verifyArchivedFile } from './verify-archived-file.js';
 export { removeUnfinishedFiles } from './archive-folder.js';
 export { requireUnlocked } from './directory-lock.js';
 export { FullableDisk } from './fullable-disk.js';

@@ -53,7 +53,7 @@ export class ServedBackups {
     const request = payload as BackupRequest;
     checkBackupRequest(request);
     if (request.kind === 'begin') return this.#begin(request.run);
-    if (request.kind === 'standing') return of(backupStateOf(this.ports.node));
+    if (request.kind === 'standing') return of({ ...backupStateOf(this.ports.node), wallMs: this.ports.clock.wallMs() });
     if (request.kind === 'completed') return answerCompleted(this.ports, request.mark.sentAtMs, this.ports.clock);
     if (request.kind === 'end') {
       this.#end(request.run);

@@ -96,5 +96,7 @@ export function failureOf(thrown: unknown, silenceMs: number): BucketFailure {
   const named = $response?.headers?.['x-amz-bucket-region'] ?? Region ?? /expecting '([^']+)'/.exec(message)?.[1];
   const region = status <= 400 && named !== undefined && REGION.test(named) ? named : undefined;
   const text = Code === undefined ? `HTTP ${status}` : `${Code}: ${message}`;
-  return new BucketFailure(text, { status, code: Code, region, isClockCorrected: $metadata?.clockSkewCorrected });
+  // While this machine's clock is wrong, the SDK sets the flag on every error, even on that for a missing object.
+  const isClockCorrected = status !== 404 && status !== 412 && $metadata?.clockSkewCorrected;
+  return new BucketFailure(text, { status, code: Code, region, isClockCorrected });
 }

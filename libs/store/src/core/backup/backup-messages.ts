@@ -58,6 +58,8 @@ export interface NodeBackupState {
   readonly next?: readonly RingMember[] | null;
   /** False only if the node has definitely not accepted a proposal for the next epoch. Older releases omit this field. */
   readonly mayHaveVoted?: boolean;
+  /** The node's clock, in ms since 1970. Only the response to `standing` has it, and not in 0.4.0. */
+  readonly wallMs?: number;
 }
 
 /** A node's response to a mark. */

@@ -1,0 +1,105 @@
+import fs from 'node:fs';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { timeOf } from '../format/restore-point.js';
+import { S3Server } from '../testing/s3-server.js';
+import { WireCluster } from '../testing/wire-cluster.js';
+
+const DAY_MS = 86_400_000;
+let cluster: WireCluster;
+let server: S3Server | undefined;
+let aheadMs: number;
+
+beforeEach(() => {
+  const now = Date.now.bind(Date);
+  aheadMs = 0;
+  vi.spyOn(Date, 'now').mockImplementation(() => now() + aheadMs);
+});
+afterEach(async () => {
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+  await Promise.all([cluster.end(), server?.stop()]);
+  server = undefined;
+});
+
+const flipped = (bytes: Uint8Array): Buffer => Buffer.from(bytes.map((byte, at) => (at === 60 ? byte ^ 1 : byte)));
+
+const LOCATIONS = {
+  directory: async () => ({
+    to: cluster.in('backup'),
+    keyFile: null,
+    names: () => fs.readdirSync(cluster.in('backup'), { recursive: true, encoding: 'utf8' }),
+    remove: (name: string) => fs.rmSync(cluster.in('backup', name)),
+    corrupt: (name: string) => fs.writeFileSync(cluster.in('backup', name), flipped(fs.readFileSync(cluster.in('backup', name)))),
+  }),
+  async bucket() {
+    const { objects, environment } = (server = await S3Server.start());
+    for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
+    return {
+      to: 's3://films',
+      keyFile: cluster.in('key'),
+      names: () => [...objects.keys()],
+      remove: (name: string) => void objects.delete(name),
+      corrupt: (name: string) => void objects.set(name, { ...objects.get(name)!, bytes: flipped(objects.get(name)!.bytes) }),
+    };
+  },
+};
+
+describe.each(['directory', 'bucket'] as const)('a backup in a %s', (kind) => {
+  /** Takes three backups, each with one more film. */
+  async function backedUp(zones = ['a']) {
+    cluster = await WireCluster.start({ zones });
+    const location = await LOCATIONS[kind]();
+    const { to, keyFile } = location;
+    const backUp = (more = {}) => cluster.backUp({ to, keyFile, ...more });
+    const times: string[] = [];
+    for (const film of ['alien', 'brazil', 'contact']) times.push(timeOf(await cluster.add(film).then(() => backUp())));
+    const logsOf = (node: string) =>
+      location
+        .names()
+        .filter((name) => name.startsWith(`${node}-000001/log`))
+        .sort();
+    const films = (atMs: number | null = null) => cluster.films({ backup: to, keyFile, atMs });
+    return { ...location, backUp, times, logsOf, films };
+  }
+
+  it('gets a new full copy if it lacks a file, and keeps the expired restore point that is still whole', async () => {
+    const { backUp, times, logsOf, remove, films } = await backedUp();
+    remove(logsOf('a1').at(-2)!);
+    await expect(backUp({ keepMs: 1 })).rejects.toThrow(`cannot be restored: ${times[1]} to ${times[2]}`);
+    expect([await films(Date.parse(times[0]!)), await films()]).toEqual([['alien'], ['alien', 'brazil', 'contact']]);
+    aheadMs = 15 * DAY_MS;
+    await backUp();
+  });
+
+  it('gets a new full copy if it lacks a restore point', async () => {
+    const { backUp, times, remove, films } = await backedUp();
+    remove('moment-000002.json');
+    await expect(backUp()).rejects.toThrow(`cannot be restored: ${times[2]}`);
+    expect(await films()).toEqual(['alien', 'brazil', 'contact']);
+    await backUp();
+  });
+
+  it.each([0, 1])('has a changed byte in file %i found within two weeks of daily runs', async (file) => {
+    const { backUp, logsOf, corrupt, films } = await backedUp();
+    corrupt(logsOf('a1')[file]!);
+    const failures: unknown[] = [];
+    for (aheadMs = DAY_MS; aheadMs <= 14 * DAY_MS; aheadMs += DAY_MS) await backUp().catch((error) => failures.push(error));
+    expect(failures).toEqual([expect.objectContaining({ message: expect.stringContaining('cannot be restored') })]);
+    expect(await films()).toEqual(['alien', 'brazil', 'contact']);
+  });
+
+  it('is verified on request, and a damaged copy is replaced even if its node is down at the time', async () => {
+    const { backUp, logsOf, corrupt, names } = await backedUp(['a', 'b', 'c']);
+    await backUp({ verifies: true });
+    expect(cluster.printed).toContainEqual(expect.stringMatching(/^all files of .* are intact$/));
+    corrupt(logsOf('c1')[0]!);
+    await cluster.stopNode('c1');
+    await backUp({ verifies: true });
+    expect(cluster.printed).toContainEqual(expect.stringMatching(/c1-000001\/log-\d+ is damaged$/));
+    await cluster.startNode('c1');
+    await cluster.allVote();
+    await backUp();
+    const folders = new Set(names().flatMap((name) => /^([abc]1-\d+)\//.exec(name)?.[1] ?? []));
+    expect([...folders].sort()).toEqual(['a1-000001', 'b1-000001', 'c1-000001', 'c1-000006']);
+  });
+});
