@@ -13,7 +13,7 @@ import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { readClusterFile } from '@app/cluster-admin';
 import { eventually } from '../../local-cluster/src/testing/condition.js';
-import { findDamage } from './check/find-damage.js';
+import { corruptFilesOf, findDamage } from './check/find-damage.js';
 import { Backup } from './format/backup.js';
 import { exportTable } from './restore/export.js';
 import { restoreCluster } from '@app/local-cluster';
@@ -57,7 +57,8 @@ describe('a backup of a release', () => {
     const { clusterId } = JSON.parse(fs.readFileSync(path.join(to, 'moment-000001.json'), 'utf8'));
     const backup = await Backup.open({ to, clusterId, keyFile: null, warn: () => {} });
     onTestFinished(() => backup.close());
-    expect([await findDamage(backup, {}), await findDamage(backup, { verifies: true })]).toEqual([null, null]);
+    const [hour, corrupt] = [1e6, await corruptFilesOf(backup.contents.storage, null)];
+    expect([await findDamage(backup, { hour }), await findDamage(backup, { hour, corrupt })]).toEqual([null, null]);
   });
 
   it.each(releases)('lacks a user who was erased later: %s', async (release) => {

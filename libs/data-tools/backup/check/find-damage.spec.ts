@@ -1,8 +1,11 @@
 import fs from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { connectCluster } from '@app/cluster-admin';
+import { runBackup } from '../create/run-backup.js';
 import { timeOf } from '../format/restore-point.js';
 import { S3Server } from '../testing/s3-server.js';
 import { WireCluster } from '../testing/wire-cluster.js';
+import { StoredFiles } from './stored-files.js';
 
 const DAY_MS = 86_400_000;
 let cluster: WireCluster;
@@ -59,7 +62,11 @@ describe.each(['directory', 'bucket'] as const)('a backup in a %s', (kind) => {
         .filter((name) => name.startsWith(`${node}-000001/log`))
         .sort();
     const films = (atMs: number | null = null) => cluster.films({ backup: to, keyFile, atMs });
-    return { ...location, backUp, times, logsOf, films };
+    const verify = () => {
+      const request = { ...cluster.request, to, keyFile, release: null, verifies: true };
+      return runBackup(connectCluster(undefined, cluster.environment), request, cluster.output);
+    };
+    return { ...location, verify, backUp, times, logsOf, films };
   }
 
   it('gets a new full copy if it lacks a file, and keeps the expired restore point that is still whole', async () => {
@@ -71,10 +78,10 @@ describe.each(['directory', 'bucket'] as const)('a backup in a %s', (kind) => {
     await backUp();
   });
 
-  it('gets a new full copy if it lacks a restore point', async () => {
+  it.each([1, 2])('gets a new full copy if it lacks restore point %i', async (number) => {
     const { backUp, times, remove, films } = await backedUp();
-    remove('moment-000002.json');
-    await expect(backUp()).rejects.toThrow(`cannot be restored: ${times[2]}`);
+    remove(`moment-00000${number}.json`);
+    await expect(backUp()).rejects.toThrow(`cannot be restored: ${times[number]}`);
     expect(await films()).toEqual(['alien', 'brazil', 'contact']);
     await backUp();
   });
@@ -89,12 +96,12 @@ describe.each(['directory', 'bucket'] as const)('a backup in a %s', (kind) => {
   });
 
   it('is verified on request, and a damaged copy is replaced even if its node is down at the time', async () => {
-    const { backUp, logsOf, corrupt, names } = await backedUp(['a', 'b', 'c']);
-    await backUp({ verifies: true });
+    const { backUp, verify, logsOf, corrupt, names } = await backedUp(['a', 'b', 'c']);
+    await verify();
     expect(cluster.printed).toContainEqual(expect.stringMatching(/^all files of .* are intact$/));
     corrupt(logsOf('c1')[0]!);
     await cluster.stopNode('c1');
-    await backUp({ verifies: true });
+    await expect(verify()).rejects.toThrow('Other nodes have the same lists');
     expect(cluster.printed).toContainEqual(expect.stringMatching(/c1-000001\/log-\d+ is damaged$/));
     await cluster.startNode('c1');
     await cluster.allVote();
@@ -102,4 +109,13 @@ describe.each(['directory', 'bucket'] as const)('a backup in a %s', (kind) => {
     const folders = new Set(names().flatMap((name) => /^([abc]1-\d+)\//.exec(name)?.[1] ?? []));
     expect([...folders].sort()).toEqual(['a1-000001', 'b1-000001', 'c1-000001', 'c1-000006']);
   });
+});
+
+it('a check that fails deletes nothing, and does not keep the run from adding its restore point', async () => {
+  cluster = await WireCluster.startOne();
+  for (let run = 0; run < 3; run++) await cluster.backUp();
+  await cluster.add('alien');
+  vi.spyOn(StoredFiles.prototype, 'addsUpTo').mockRejectedValue(new Error('access denied'));
+  await expect(cluster.backUp({ keepMs: 1 })).rejects.toThrow('could not be checked: access denied');
+  expect([await cluster.films(), fs.existsSync(cluster.in('backup/moment-000001.json'))]).toEqual([['alien'], true]);
 });

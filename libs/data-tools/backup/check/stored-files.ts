@@ -11,14 +11,24 @@ import type { BackupReader } from '../storage/backup-storage.js';
 
 type ListedFiles = Pick<ChainPart, 'folder' | 'files'>;
 
-/** Each method that resolves to a string describes the first damaged file, and resolves to null if there is none. */
+const BATCH_BYTES = 64 * 1024 * 1024;
+
+/** Limits the temporary space that the files of a bucket need. */
+function batchesOf(files: ChainPart['files']): ChainPart['files'][] {
+  let totalBytes = 0;
+  return [...Map.groupBy(files, ({ sizeBytes }) => Math.floor((totalBytes += sizeBytes) / BATCH_BYTES)).values()];
+}
+
 export class StoredFiles {
+  /** The files that have the wrong content, as `FOLDER/NAME`. */
+  readonly corrupt = new Set<string>();
   readonly #listings = new Map<string, ReadonlyMap<string, number>>();
 
   constructor(
     private readonly storage: BackupReader,
     private readonly cipher: ArchiveCipher | null,
-    private readonly signal?: AbortSignal,
+    /** `untilMs` is on the scale of `performance.now`. */
+    private readonly options: { readonly untilMs: number; readonly signal: AbortSignal | undefined },
   ) {}
 
   /** Whether the folder has as many files and bytes as the chain that ends with this part. Later files are an interrupted run's. */
@@ -30,46 +40,58 @@ export class StoredFiles {
     return sizes.length === chainSize?.fileCount && sizes.reduce((sum, size) => sum + size, 0) === chainSize.sizeBytes;
   }
 
-  async checkSizes({ folder, files }: ListedFiles): Promise<string | null> {
+  /** Describes the first file that is missing, has the wrong size, or is known to be corrupt. Resolves to null if there is none. */
+  async firstDamage({ folder, files }: ListedFiles): Promise<string | null> {
     const present = await this.#listing(folder);
     for (const { name, sizeBytes } of files) {
       const [found, expected] = [present.get(`${folder}/${name}`), this.cipher?.storedBytes(sizeBytes) ?? sizeBytes];
       const file = `${this.storage.location}/${folder}/${name}`;
       if (found === undefined) return `${file} is missing`;
       if (found !== expected) return `${file} has ${found} bytes instead of ${expected}`;
+      if (this.corrupt.has(`${folder}/${name}`)) return `${file} is damaged`;
     }
     return null;
   }
 
-  /** Checks the sizes too. */
-  async checkContents({ folder, files }: ListedFiles): Promise<string | null> {
-    if (files.length === 0) return null;
+  /** Rereads the files, except missing ones, and adds the damaged ones to `corrupt`. Does nothing once the time is up. */
+  async reread({ folder, files }: ListedFiles): Promise<void> {
     const { storage } = this;
-    const wrongSize = await this.checkSizes({ folder, files });
-    if (wrongSize !== null) return wrongSize;
-    const names = files.map(({ name }) => name);
-    if (storage.fetch === undefined) return this.#verify(storage.location, folder, names);
+    for (const batch of batchesOf(files)) {
+      if (performance.now() > this.options.untilMs) return;
+      const present = await this.#listing(folder);
+      const names = batch.map(({ name }) => name).filter((name) => present.has(`${folder}/${name}`));
+      try {
+        await (storage.fetch === undefined ? this.#verify(storage.location, folder, names) : this.#fetchAndVerify(folder, names));
+      } catch (error) {
+        // Another run may have pruned the folder.
+        this.#listings.delete(folder);
+        const left = await this.#listing(folder);
+        if (names.every((name) => left.has(`${folder}/${name}`))) throw error;
+      }
+    }
+  }
+
+  #fetchAndVerify(folder: string, names: readonly string[]): Promise<void> {
     const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-verify-'));
-    const fetched = async (): Promise<string | null> => {
-      await storage.fetch!(folder, names, path.join(scratch, folder));
-      return this.#verify(scratch, folder, names);
+    const fetched = async (): Promise<void> => {
+      await this.storage.fetch!(folder, names, path.join(scratch, folder));
+      await this.#verify(scratch, folder, names);
     };
     return withCleanUp(() => rmSync(scratch, { recursive: true, force: true }), fetched);
   }
 
-  async #verify(root: string, folder: string, names: readonly string[]): Promise<string | null> {
+  async #verify(root: string, folder: string, names: readonly string[]): Promise<void> {
     for (const name of names) {
       try {
         for (const _ of verifyArchivedFile(path.join(root, folder), name, this.cipher)) {
           await nextTurn(); // Lets signal handlers run.
-          this.signal?.throwIfAborted();
+          this.options.signal?.throwIfAborted();
         }
       } catch (error) {
         if (!(error instanceof TriptychError) && (error as NodeJS.ErrnoException).code !== 'EIO') throw error;
-        return `${this.storage.location}/${folder}/${name} is damaged`;
+        this.corrupt.add(`${folder}/${name}`);
       }
     }
-    return null;
   }
 
   async #listing(folder: string): Promise<ReadonlyMap<string, number>> {

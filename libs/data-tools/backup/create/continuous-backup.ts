@@ -9,7 +9,7 @@ import { plainOutput, type Output } from '@app/terminal';
 import { backoffMs, systemRandom } from '@app/time';
 import { timeOf } from '../format/restore-point.js';
 import { isBehind } from './backup-report.js';
-import { backUpInTurn, type BackupRequest, HistoryDamaged } from './create-restore-point.js';
+import { backUpInTurn, type BackupRequest, CheckFailed } from './create-restore-point.js';
 
 export interface ContinuousRequest extends BackupRequest {
   /** Called before each run, because the members can change. */
@@ -52,7 +52,7 @@ export async function keepBackingUp(request: ContinuousRequest): Promise<boolean
       failures = 0;
     } catch (error) {
       if (signal.aborted) break;
-      const covered = error instanceof HistoryDamaged && { coveredMs: error.markedMs };
+      const covered = error instanceof CheckFailed && { coveredMs: error.markedMs };
       state = report({ withinMs: everyMs, failure: (error as Error).message, ...covered });
       if (state.coveredMs === null) throw error;
       waitMs = backoffMs(++failures, FIRST_RETRY_MS, LONGEST_RETRY_MS, systemRandom.fraction());

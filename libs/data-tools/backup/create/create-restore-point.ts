@@ -5,7 +5,7 @@
 import type { BackedUpCluster } from '@app/cluster-admin';
 import { retried } from '@app/runtime';
 import { CommandError, counted, orFail, type Output } from '@app/terminal';
-import { findDamage } from '../check/find-damage.js';
+import { findDamage, HOUR_MS } from '../check/find-damage.js';
 import { Backup, type LastPart } from '../format/backup.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart } from '../format/restore-point.js';
 import { withCleanUp } from '../stopping.js';
@@ -25,8 +25,6 @@ export interface BackupRequest {
   readonly everyMs: number | null;
   /** The rate limit for reading from the store nodes. */
   readonly bytesPerSecond: number;
-  /** Whether to reread every file of the backup. */
-  readonly verifies?: boolean | undefined;
 }
 
 export interface Run extends BackupRequest {
@@ -37,20 +35,25 @@ export interface Run extends BackupRequest {
   readonly details: Output;
   /** Aborts the run. An aborted run adds no restore point. */
   readonly signal?: AbortSignal;
+  /** See `CheckRequest`. */
+  readonly corrupt?: readonly string[] | undefined;
 }
 
 interface CheckedRun extends Run {
   /** The chains that must not be continued. */
   readonly damagedFolders: readonly string[];
+  readonly checkedHour: number;
+  /** Set if a new full copy does not fit, so a node with a damaged chain is skipped. */
+  readonly isFull?: boolean;
 }
 
-/** The run has added its restore point, but some earlier times cannot be restored. */
-export class HistoryDamaged extends CommandError {
+/** The run has added its restore point, but its check of the older files has found damage, or has failed. */
+export class CheckFailed extends CommandError {
   constructor(
     readonly markedMs: number,
-    lostTimes: readonly string[],
+    problem: string,
   ) {
-    super(`the restore point was added, but these earlier ones cannot be restored: ${lostTimes.join(', ')}`);
+    super(`the restore point was added, but ${problem}`);
   }
 }
 
@@ -72,7 +75,7 @@ export function backUpInTurn(run: Run): Promise<number> {
 /**
  * Adds a restore point to a backup.
  * @returns the time of the restore point, in ms since 1970. The backup has every write that was acknowledged before then.
- * @throws CommandError if the restore point could not be added, or expired ones could not be removed; HistoryDamaged
+ * @throws CommandError if the restore point could not be added, or expired ones could not be removed; CheckFailed
  */
 export async function backUp(run: Run): Promise<number> {
   const { cluster, to, keyFile } = run;
@@ -88,20 +91,31 @@ export async function backUp(run: Run): Promise<number> {
 }
 
 async function checkAndExtend(backup: Backup, run: Run): Promise<number> {
-  const { output } = run;
-  const damage = await orFail(run.to, () => findDamage(backup, run));
-  const { byFolder = new Map<string, string>(), lostTimes = [] } = damage ?? {};
-  for (const line of byFolder.values()) output.warn(line);
-  if (damage !== null) {
-    const effect = lostTimes.length === 0 ? 'other nodes have the same lists' : `it cannot restore ${lostTimes.join(', ')}`;
-    output.warn(`the backup is damaged, and ${effect}. A node whose latest copy is damaged gets a new full copy`);
-  } else if (run.verifies) output.print(`all files of ${run.to} are intact`);
-  const damagedFolders = damage !== null || run.verifies ? [...byFolder.keys()] : (backup.points.at(-1)?.damagedFolders ?? []);
+  const { output, corrupt, signal } = run;
+  const checkedHour = Math.floor(Date.now() / HOUR_MS);
+  let problem: string | undefined;
+  const damage = await findDamage(backup, { hour: checkedHour, corrupt, signal }).catch((error: Error) => {
+    signal?.throwIfAborted();
+    problem = `the older files could not be checked: ${error.message}`;
+    return null;
+  });
   // The expired restore points may be the only ones that can be restored.
-  const keepMs = damage?.isLatestLost ? null : run.keepMs;
-  const markedMs = await addRestorePoint(backup, { ...run, keepMs, damagedFolders });
+  const keepMs = problem !== undefined || damage?.isLatestLost ? null : run.keepMs;
+  if (damage !== null) {
+    const { byFolder, lostTimes, unreadable = [] } = damage;
+    const files = [...byFolder.values(), ...unreadable];
+    for (const line of files) output.warn(line);
+    const effect =
+      lostTimes.length > 0
+        ? `These restore points cannot be restored: ${lostTimes.join(', ')}`
+        : 'The other restore points are whole';
+    problem = `the backup was damaged (${files[0]}). ${lostTimes.length + unreadable.length === 0 ? 'Other nodes have the same lists' : effect}`;
+  }
+  if (corrupt !== undefined && problem === undefined) output.print(`all files of ${run.to} are intact`);
+  const damagedFolders = [...(damage?.byFolder.keys() ?? backup.points.at(-1)?.damagedFolders ?? [])];
+  const markedMs = await addRestorePoint(backup, { ...run, keepMs, damagedFolders, checkedHour });
   output.print(`the cluster can be restored to ${timeOf(markedMs)}`);
-  if (lostTimes.length > 0) throw new HistoryDamaged(markedMs, lostTimes);
+  if (problem !== undefined) throw new CheckFailed(markedMs, problem);
   return markedMs;
 }
 
@@ -119,7 +133,7 @@ async function addRestorePoint(backup: Backup, run: CheckedRun): Promise<number>
     run.output.warn(
       `${run.to} has no room for a new full copy: enlarge the disk. Until then, backups extend the old copy, so --keep cannot remove it`,
     );
-    return markAndCopy(backup, run, null);
+    return markAndCopy(backup, { ...run, isFull: true }, null);
   });
   if (notRemoved === null) return markedMs;
   const message = `the restore point was added, but expired ones could not be removed: ${notRemoved.message}`;
@@ -157,6 +171,7 @@ async function markAndCopy(backup: Backup, run: CheckedRun, sinceMs: number | nu
     const nodes = await copyNodes(backup, run, cluster, sinceMs);
     const optional = {
       ...(secret === null && { withoutKeys: true }),
+      checkedHour: run.checkedHour,
       ...(everyMs !== null && { everyMs }),
       ...(run.damagedFolders.length > 0 && { damagedFolders: [...run.damagedFolders] }),
       ...(marked.some(({ hasUpdates }) => hasUpdates) && { hasUpdates: true }),
@@ -192,6 +207,7 @@ async function copyNodes(backup: Backup, run: CheckedRun, cluster: MarkedCluster
         onProgress(0);
         const last = await backup.lastPartOf(one.node);
         const previous = last !== null && run.damagedFolders.includes(last.part.folder) ? null : last;
+        if (previous !== last && run.isFull) throw new NodeLost(`there is no room to replace the damaged copy of ${one.node}`);
         const part = await copyNode(backup, { ...one, mark, last: previous?.part, sinceMs, signal, onProgress });
         parts.push(part);
         details.print(`${one.node}: ${counted(part.files.length, 'new file')}, ${size}`);

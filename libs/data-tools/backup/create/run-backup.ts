@@ -2,20 +2,23 @@
 import type { BackedUpCluster, BackupReport, BackupState, ClusterConnection } from '@app/cluster-admin';
 import { backupConfiguration } from '@app/environment';
 import { MetricsText, processMetrics, serveMetrics } from '@app/metrics';
-import type { Output } from '@app/terminal';
+import { orFail, type Output } from '@app/terminal';
+import { corruptFilesOf } from '../check/find-damage.js';
+import { readKey } from '../format/backup-key.js';
 import { untilStopped } from '../stopping.js';
+import { readerOf } from '../storage/storage-at.js';
 import { backupMetrics, isBehind } from './backup-report.js';
 import { keepBackingUp } from './continuous-backup.js';
 import { backUpInTurn, type BackupRequest } from './create-restore-point.js';
 
 /**
- * @param request `release` names this build; null if unknown
+ * @param request `release` names this build; null if unknown. With `verifies`, a single run first rereads every file.
  * @returns false if a continuous backup was behind when it was stopped
  * @throws CommandError
  */
 export async function runBackup(
   connection: ClusterConnection,
-  { release, ...request }: BackupRequest & { readonly release: string | null },
+  { release, verifies, ...request }: BackupRequest & { readonly release: string | null; readonly verifies?: boolean | undefined },
   output: Output,
 ): Promise<boolean> {
   const { everyMs } = request;
@@ -24,9 +27,10 @@ export async function runBackup(
 
   if (everyMs === null) {
     return untilStopped(status.shortfall, async (signal) => {
+      const corrupt = verifies ? await rereadAll(request, output, signal) : undefined;
       const cluster = await readCluster();
       try {
-        const coveredMs = await backUpInTurn({ ...request, cluster, output, details: output, signal });
+        const coveredMs = await backUpInTurn({ ...request, corrupt, cluster, output, details: output, signal });
         status.update({ coveredMs, withinMs: null, failure: null });
         return true;
       } catch (error) {
@@ -42,6 +46,12 @@ export async function runBackup(
     if (!isUpToDate) output.warn((signal.reason as Error).message);
     return isUpToDate;
   }).finally(stopMetrics);
+}
+
+async function rereadAll({ to, keyFile }: BackupRequest, output: Output, signal: AbortSignal): Promise<string[]> {
+  const cipher = keyFile === null ? null : await readKey(keyFile);
+  const progress = output.progress({ label: 'rereading the backup' });
+  return orFail(to, () => corruptFilesOf(readerOf(to), cipher, signal)).finally(progress.end);
 }
 
 /** The state of this command's backup. Every change is also recorded for `triptych status`. */

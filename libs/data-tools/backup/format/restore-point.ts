@@ -75,6 +75,8 @@ const restorePointSchema = z.object({
   isOldest: z.boolean().optional(),
   /** The folders in which a run has found damage. No run continues them. Releases up to 0.4.0 drop this field. */
   damagedFolders: z.array(name).optional(),
+  /** The hour since 1970 up to which files have been reread (find-damage.ts). Releases up to 0.4.0 drop this field. */
+  checkedHour: z.int().optional(),
   /** All store nodes; during a membership change, the old members. Nodes that missed the mark are not in `nodes`. */
   members: z.array(member),
   nodes: z.array(chainPart),
