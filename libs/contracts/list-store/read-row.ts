@@ -3,7 +3,7 @@
  * coexisted, and can miss an item that moves. The engine therefore names the items that have changed since the first page.
  */
 import { concatMap, defer, EMPTY, expand, from, map, type Observable, toArray } from 'rxjs';
-import { type CallContext, type Item, ITEMS_AT_ONCE_MAX, type ListRequest } from '@app/contracts';
+import { type CallContext, type Item, ITEMS_AT_ONCE_MAX } from '@app/contracts';
 import { chunksOf } from './chunks-of.js';
 import type { ListReply, ListStore, ListStoreRequest, RowReply } from './list-store.js';
 import { LIST_PAGE_ITEMS } from './read-list.js';
