@@ -46,6 +46,7 @@ export type {
   ScheduleReport,
 } from './messages/backup-messages.js';
 export type {
+  ApplicationRights,
   AuditEntry,
   AuditNote,
   ClusterDescription,
@@ -53,6 +54,7 @@ export type {
   CreatedCredential,
   CreatedInvitation,
   CredentialRequest,
+  Departure,
   DescribedCredential,
   Grant,
   InvitationRequest,

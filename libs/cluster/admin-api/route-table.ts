@@ -78,7 +78,11 @@ export const ADMIN_API = {
   invitation: endpoint('GET', 'invitations/:id')<cluster.InvitationState>(),
   accessControl: endpoint('GET', 'access-control')<{ variables: Record<string, string>; isOfHosts: boolean }>(),
   setAccessControl: endpoint('PUT', 'access-control')<Empty, { variables: Record<string, string> }>(),
-  operators: endpoint('GET', 'operators')<{ operators: { name: string; role: cluster.OperatorRole; key: string }[] }>(),
+  operators: endpoint('GET', 'operators')<{
+    operators: { name: string; role: cluster.OperatorRole; key: string }[];
+    /** Absent in earlier releases. */
+    departures?: cluster.Departure[];
+  }>(),
   revokeOperator: endpoint('DELETE', 'operators/:name')<Empty>(),
   replaceOperatorKey: endpoint('PUT', 'credential')<Empty, { key: string }>(),
   issueCommandCertificate: endpoint('POST', 'certificates')<cluster.CommandCertificate>(),

@@ -40,6 +40,15 @@ export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { reasonCodeOf } from './reason-code.js';
 export { gatewayNotReadyReason, membershipProblem, readFeatures, syncProgress } from './process-health.js';
 export { certificateIssuer, replaceAuthority, retireTokenSecrets, rotateTokenSecret } from './rotation/rotate-keys.js';
+export {
+  backupKeyProblem,
+  flagsFor,
+  LEAVING_GUIDE,
+  linesAfterRevocation,
+  linesAfterRotation,
+  openDeparture,
+  readDepartures,
+} from './rotation/remaining-secrets.js';
 export { linkRegions, serveRegion } from './regions/link-regions.js';
 export {
   type LinkView,
@@ -55,7 +64,7 @@ export { risksOf, unknownApplicationsIn } from './settings/setting-risks.js';
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
 export { detailLines, historyLines, problemLines, problemsOf, type StatusReport } from './status-report.js';
 export { cacheLines, cacheStatusOf, cacheZonesOf } from './status/cache-status.js';
-export { rightsText, secretsWarning } from './status/credentials.js';
+export { invitationOf, rightsText, secretsWarning } from './status/credentials.js';
 export { healthOf, lastBackupLine, lastBackupOf } from './status/process-table.js';
 export { type PurgeStatus, purgeStatusOf } from './status/purge-status.js';
 export { type Survey, surveyCluster } from './status/survey.js';

@@ -6,11 +6,13 @@ import path from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fingerprintOf, newAuthority, newCredential } from '@app/certificates';
 import { AdminClient } from '@app/cluster-agent';
+import { plainOutput } from '@app/terminal';
 import { agentCluster, ADMIN_TOKEN, freePort } from '../cluster-agent/testing/agent-cluster.js';
 import { triptych } from '../../../apps/cli/src/testing/triptych.js';
 import { openCluster } from './open-cluster.js';
 import { Contexts } from './remote/contexts.js';
 import { rotateCredential } from './remote/credentials.js';
+import { readDepartures } from './rotation/remaining-secrets.js';
 
 const timeoutMs = 5_000;
 
@@ -126,6 +128,16 @@ describe('a context', () => {
     await vi.waitFor(async () => expect((await run('audit')).err).toContain('this credential has been revoked'));
     expect(await run('context', 'add', 'eve', token)).toMatchObject({ code: 1, err: expect.stringContaining('withdrawn') });
     expect((await run('context', 'list')).out).toMatch(/^name.*\nann +films.*\nbob +\* +films.*$/);
+  });
+
+  it('is not reported as a departure if it is read-only, or was only replaced', async () => {
+    const { addContext, environment, run } = await operated();
+    await addContext('bob', '--read-only');
+    const ann = await addContext('ann');
+    await ann.rotateCredential(plainOutput(() => {}));
+    expect((await run('operators', 'revoke', 'bob')).out).toBe('The credential of bob is revoked.');
+    expect(await run('operators', 'revoke', 'eve')).toMatchObject({ code: 1 });
+    expect(await readDepartures(await openCluster({ context: 'ann' }, environment))).toEqual([]);
   });
 
   it('can replace its key, also after an interruption', async () => {

@@ -23,7 +23,7 @@ export const GATEWAY_CALLS = 'enrollment/gateway calls';
 /** How long expired invitations and deleted processes are remembered. */
 const REMEMBERED_MS = 30 * 24 * 60 * 60 * 1000;
 
-type Prefix = 'process' | 'operator' | 'removed' | 'invitation' | 'audit' | 'region' | 'credential' | 'enrollment';
+type Prefix = 'process' | 'operator' | 'removed' | 'departure' | 'invitation' | 'audit' | 'region' | 'credential' | 'enrollment';
 
 export class ClusterState {
   #entries: Map<string, StateEntry>;

@@ -6,7 +6,14 @@ export { type AdminCaller, type AgentFiles, type AgentPorts, systemFiles, system
 export { type ApplicationCredential, readCredential } from './applications/credential.js';
 export { enrollReplica } from './applications/enroll-replica.js';
 export { UserDataRequestSchema } from './applications/replica-messages.js';
-export { isRestorePending, RESTORE_PENDING, SHORTEST_BACKUP_INTERVAL_MS } from './backup-state.js';
+export {
+  APPLICATIONS_FILE_VARIABLE,
+  FOREVER_MS,
+  isRestorePending,
+  RESTORE_PENDING,
+  rightsOf,
+  SHORTEST_BACKUP_INTERVAL_MS,
+} from './backup-state.js';
 export { CLUSTER_AGENT, type ClusterAgent } from './cluster-agent.js';
 export { openAgent } from './open-agent.js';
 export { StoreAgent } from './store-agent.js';
@@ -15,7 +22,7 @@ export { exitWhenExpelled } from './exit-when-expelled.js';
 export { neighborsOf } from './neighbors.js';
 export { type JoinToken, readJoinToken } from './join-token.js';
 export { writeTlsDirectory } from './managed-certificates.js';
-export { accessRecordIn, processesIn, storesIn } from './principals.js';
+export { accessRecordIn, credentialsIn, processesIn, storesIn } from './principals.js';
 export { acceptedSecrets, currentSecrets, keySourcesOf } from './process-keys.js';
 export { createCluster, type HostRequest, type ProvisionedHost, redeem, redeemInvitation } from './provision.js';
 export { serveAdmin, storeAgentRoutes } from './serve-admin.js';

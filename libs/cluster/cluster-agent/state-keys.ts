@@ -23,6 +23,8 @@ export interface OperatorEntry {
    * by replacing the key at the same time.
    */
   readonly id: string;
+  /** Absent if an earlier release admitted the operator. */
+  readonly invitedBy?: string | undefined;
 }
 
 /** A credential of an application. */
@@ -31,6 +33,8 @@ export interface CredentialEntry extends Omit<DescribedCredential, 'id'>, Creden
   readonly keptSecrets: readonly string[];
   /** Signs the passes of enrolled replicas. */
   readonly ticketSecret: string;
+  /** Absent if an earlier release created the credential. */
+  readonly createdBy?: string;
 }
 
 export interface Invitation {
@@ -55,6 +59,8 @@ export interface StateValues {
     readonly role: ProcessRole | OperatorRole | 'application';
     readonly keptSecrets?: readonly string[];
   };
+  /** By the name of a revoked administrator (departures.ts). */
+  readonly [name: `departure/${string}`]: { readonly atMs: number; readonly secretIds: readonly string[] };
   readonly [id: `credential/${string}`]: CredentialEntry;
   readonly [id: `invitation/${string}`]: Invitation;
   /** The ids sort by time. */

@@ -1,5 +1,6 @@
 import { Command } from '@commander-js/extra-typings';
 import { ADMIN_API, type AuditEntry, callTo } from '@app/admin-api';
+import { Contexts, LEAVING_GUIDE, linesAfterRevocation, readDepartures } from '@app/cluster-admin';
 import { tableOf } from '@app/terminal';
 import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
@@ -28,7 +29,11 @@ export function operators(context: Context): Command {
       );
     });
   withClusterOptions(group.command('revoke'))
-    .description("revoke an operator's credential and unused join tokens")
+    .summary("revoke an operator's credential, and name the secrets that remain")
+    .description(
+      "Revokes an operator's credential and unused join tokens. For an admin, it then names each secret that they may still hold, " +
+        'with the commands that replace it. Repeat the command to see what remains.',
+    )
     .argument('<name>', 'the name of an operator')
     .addOption(yesOption())
     .action(async (name, options) => {
@@ -36,8 +41,21 @@ export function operators(context: Context): Command {
       const cluster = await connect(options, context);
       await cluster.call(callTo(ADMIN_API.revokeOperator, { parameters: { name }, timeoutMs }));
       context.output.print(`The credential of ${name} is revoked.`);
+      const departures = await readDepartures(cluster);
+      if (departures === undefined) return context.output.print(`${name} may still hold other secrets: see ${LEAVING_GUIDE}.`);
+      const departure = departures.find((one) => one.name === name);
+      if (departure === undefined) return;
+      const lines = linesAfterRevocation(cluster, departure, (clusterId) => onlyContextOf(clusterId, context));
+      for (const line of lines) context.output.print(line);
     });
   return group;
+}
+
+/** Returns undefined if several contexts have the cluster id, because a copy of a cluster shares it. */
+function onlyContextOf(clusterId: string, { environment }: Context): string | undefined {
+  const contexts = new Contexts(environment);
+  const names = contexts.names().filter((name) => contexts.read(name).clusterId === clusterId);
+  return names.length === 1 ? names[0] : undefined;
 }
 
 export const audit = (context: Context) =>

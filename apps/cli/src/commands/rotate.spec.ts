@@ -12,6 +12,7 @@ it.each([
   '`rotate all` with the issuer %s exits with %i, because it fails only if an old key remains',
   async (issuer, code) => {
     vi.spyOn(options, 'connect').mockResolvedValue({ rotateCredential: async () => null } as never);
+    vi.spyOn(admin, 'openDeparture').mockResolvedValue(undefined);
     vi.spyOn(admin, 'rotateTokenSecret').mockResolvedValue();
     vi.spyOn(admin, 'certificateIssuer').mockResolvedValue(issuer);
     expect(await triptych(['rotate', 'all'])).toMatchObject({ code, lines: [expect.stringMatching(/^Skipped: /)] });

@@ -3,6 +3,7 @@ import type { CertifiedKey } from '@app/certificates';
 import type { ListRights } from '@app/contracts';
 import type { TlsMode } from '@app/environment';
 import type { Caller } from '../admin-route.js';
+import type { ScheduleReport } from './backup-messages.js';
 
 export type ProcessRole = 'store' | 'gateway';
 
@@ -142,11 +143,14 @@ export interface CredentialRequest extends Partial<ListRights> {
   readonly keepSessions?: boolean;
 }
 
-/** A credential of an application, without its keys. */
-export interface DescribedCredential extends ListRights {
+export interface ApplicationRights extends ListRights {
   readonly application: string;
   /** Whether the application may export and erase users. */
   readonly privacy: boolean;
+}
+
+/** A credential of an application, without its keys. */
+export interface DescribedCredential extends ApplicationRights {
   /** ISO 8601. */
   readonly createdAt: string;
   /** Set once replicas have run in several zones at the same time. The verdicts need this after replicas have expired. */
@@ -160,6 +164,26 @@ export interface CreatedCredential extends DescribedCredential {
   readonly earlier: readonly string[];
   /** Whether the application has token secrets that other gateways accept. */
   readonly holdsSecrets: boolean;
+}
+
+/** A revoked administrator, and the secrets from before the revocation that are still in use. */
+export interface Departure {
+  readonly name: string;
+  /** Whether `triptych init` created the cluster. Otherwise all processes share one admin token. */
+  readonly isOnHosts: boolean;
+  /** The linked regions, which have their own operators. */
+  readonly regions: readonly { readonly name: string; readonly clusterId: string }[];
+  readonly operators: readonly { readonly name: string; readonly invitedBy?: string | undefined }[];
+  /** Without further workers. */
+  readonly processes: readonly NamedProcess[];
+  readonly hasAdminToken: boolean;
+  readonly credentials: readonly (ApplicationRights & { readonly id: string; readonly createdBy?: string | undefined })[];
+  /** The current backup schedule. */
+  readonly schedule: ScheduleReport['schedule'];
+  /** Whether the schedule still has the same key or, without encryption, the same location. */
+  readonly hasBackupKey: boolean;
+  /** Whether a token secret of that time has not been retired. */
+  readonly hasTokenSecret: boolean;
 }
 
 /** See ../key-stages.ts. */

@@ -25,7 +25,7 @@ const authoritiesOf: IdsOf = ({ tls }) => tls?.authorities;
  * @throws CommandError if a reachable process does not apply a stage, or another rotation interferes
  */
 export async function rotateTokenSecret(cluster: Cluster, output: Printer, clock: WatchClock = systemClock): Promise<void> {
-  const { watch, before, advance } = await tokenSecretStages(cluster, output, clock);
+  const { watch, before, advance, regions } = await tokenSecretStages(cluster, output, clock);
   const added = await advance('add', before);
   output.print(`All gateways accept the new token secret ${added.at(-1)}.`);
   for (const id of before.filter((old) => !added.includes(old)))
@@ -36,6 +36,7 @@ export async function rotateTokenSecret(cluster: Cluster, output: Printer, clock
       'triptych rotate token-secret --retire',
   );
   reportUnreachable(watch, output);
+  reportLinked(regions, output);
 }
 
 /**
@@ -49,11 +50,14 @@ export async function retireTokenSecrets(cluster: Cluster, output: Printer, cloc
     await cluster.call(callTo(ADMIN_API.retireRegionSecrets, { timeoutMs: CALL_TIMEOUT_MS }));
     output.print(`Retired the token secrets of regions that are no longer linked: ${unlinked.join(', ')}.`);
   }
-  if (before.length === 1) return output.print('There are no old token secrets to retire.');
-  await advance('retire', before);
-  const others = regions.length > unlinked.length ? ', and the secrets of the linked regions' : '';
-  output.print(`Retired ${counted(before.length - 1, 'old token secret')}. Only ${before[0]} is accepted now${others}.`);
-  reportUnreachable(watch, output);
+  if (before.length === 1) output.print('There are no old token secrets to retire.');
+  else {
+    await advance('retire', before);
+    const others = regions.length > unlinked.length ? ', and the secrets of the linked regions' : '';
+    output.print(`Retired ${counted(before.length - 1, 'old token secret')}. Only ${before[0]} is accepted now${others}.`);
+    reportUnreachable(watch, output);
+  }
+  reportLinked(regions, output);
 }
 
 async function tokenSecretStages(cluster: Cluster, output: Printer, clock: WatchClock) {
@@ -176,6 +180,11 @@ const differing = (keys: KeysByProcess, idsOf: IdsOf, ids: readonly string[]): s
 
 const namesOf = (keys: KeysByProcess, matches: (keys: ProcessKeys) => boolean): string =>
   [...keys].flatMap(([name, each]) => (matches(each) ? name : [])).join(', ');
+
+function reportLinked(regions: NonNullable<ProcessKeys['regions']>, output: Printer): void {
+  const names = regions.flatMap(({ name, isLinked }) => (isLinked ? name : []));
+  if (names.length > 0) output.print(`Repeat this command in each linked region, if you have not yet: ${names.join(', ')}.`);
+}
 
 function reportUnreachable({ unreachable }: KeyWatch, output: Printer): void {
   if (unreachable.length > 0)

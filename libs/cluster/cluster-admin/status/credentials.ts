@@ -1,16 +1,22 @@
 /** Describes the credentials of applications for `triptych status`, and names the applications that run without one. */
-import type { DescribedCredential } from '@app/admin-api';
+import type { ApplicationRights } from '@app/admin-api';
 import { counted } from '@app/terminal';
 import { applicationsOf } from './applications.js';
 import type { Survey } from './survey.js';
 
-export function rightsText({ read, write, privacy }: DescribedCredential): string {
+export function rightsText({ read, write, privacy }: ApplicationRights): string {
   const rights = [
     ...(write.length > 0 ? [`writes ${write.join(', ')}`] : []),
     ...(read.length > 0 ? [`reads ${read.join(', ')}`] : []),
     ...(privacy ? ['exports and erases users'] : []),
   ];
   return rights.join('; ') || 'uses no lists';
+}
+
+/** Returns the command that creates a credential with these rights. Without any list, it would copy those of another credential. */
+export function invitationOf({ application, read, write, privacy }: ApplicationRights): string {
+  const lists = [...(read.length > 0 ? [`--read ${read.join()}`] : []), ...(write.length > 0 ? [`--write ${write.join()}`] : [])];
+  return `triptych invite --application ${application} ${lists.join(' ') || "--read ''"}${privacy ? ' --privacy' : ''}`;
 }
 
 export const secretsWarning = (application: string): string =>

@@ -66,7 +66,7 @@ export function applicationRoutes(agent: StoreAgent): AdminRoute[] {
         '`privacy` and `keepSessions`, as in `triptych invite`. Without lists, the rights of the newest credential are copied. ' +
         'Returns the `credential`, its `id` and its rights, and the ids of the `earlier` credentials.',
       body: Request,
-      async handle(request, { name: application }): Promise<CreatedCredential> {
+      async handle(request, { name: application }, caller): Promise<CreatedCredential> {
         if (!LIST_NAME_PATTERN.test(application)) throw invalid(`the name of an application must be ${NAME_EXPECTED}`);
         if (agent.options.tls !== 'required' || !agent.options.managesCertificates)
           throw new TriptychError(
@@ -83,7 +83,7 @@ export function applicationRoutes(agent: StoreAgent): AdminRoute[] {
         const [id, secret] = [Buffer.from(agent.random.bytes(8)).toString('hex'), newSecret()];
         const write = [...new Set(rights.write)].sort();
         const entry: CredentialEntry = {
-          ...{ application, write, ...verifierOf(secret), ticketSecret: newSecret() },
+          ...{ application, write, ...verifierOf(secret), ticketSecret: newSecret(), createdBy: caller.name },
           read: [...new Set(rights.read)].filter((list) => !write.includes(list)).sort(),
           privacy: request.privacy ?? rights.privacy ?? false,
           // Replicas with the old and the new credential must accept each other's tokens.

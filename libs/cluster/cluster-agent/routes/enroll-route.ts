@@ -147,7 +147,10 @@ function admit({ state }: StoreAgent, { grant, by }: Invitation, applicant: Invi
     const { name, role } = grant;
     const former = state.get(`operator/${name}`);
     const revocation = former && revocationOf(name, former);
-    return { names: [name], changes: { ...revocation, ...change(`operator/${name}`, { role, key, id: applicant.invitation }) } };
+    return {
+      names: [name],
+      changes: { ...revocation, ...change(`operator/${name}`, { role, key, id: applicant.invitation, invitedBy: by }) },
+    };
   }
   const {
     zone,

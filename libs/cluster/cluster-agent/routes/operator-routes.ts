@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute, type CommandCertificate } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
+import { departureOf, departuresOf } from '../departures.js';
 import { Fingerprint } from '../enrollment.js';
 import { callerWith, commandNames, isRemoved, operatorsIn, revocationOf } from '../principals.js';
 import { change } from '../state-keys.js';
@@ -12,15 +13,21 @@ export function operatorRoutes(agent: StoreAgent): AdminRoute[] {
   return [
     adminRoute(ADMIN_API.operators, {
       description:
-        'Returns `{"operators": [{"name": "ann", "role": "admin", "key": ...}]}`, where `key` is a SHA-256 fingerprint.',
-      handle: () => ({ operators: operatorsIn(state).map(({ name, role, key }) => ({ name, role, key })) }),
+        'Returns `{"operators": [{"name": "ann", "role": "admin", "key": ...}]}`, where `key` is a SHA-256 fingerprint. ' +
+        '`departures` describes the secrets that each revoked administrator may still hold.',
+      handle: () => ({
+        operators: operatorsIn(state).map(({ name, role, key }) => ({ name, role, key })),
+        departures: departuresOf(agent),
+      }),
     }),
     adminRoute(ADMIN_API.revokeOperator, {
       description: "Revokes an operator's credential, certificates and unused join tokens. Returns `{}`.",
       async handle(_, { name }) {
         const operator = state.get(`operator/${name}`);
+        // `triptych operators revoke` can be repeated, to see which secrets remain. The first call may have lacked a majority.
+        if (operator === undefined && state.get(`departure/${name}`) !== undefined) return agent.refresh().then(() => ({}));
         if (operator === undefined) throw new TriptychError('ITEM_NOT_FOUND', `there is no operator ${JSON.stringify(name)}`);
-        await agent.write({ ...revocationOf(name, operator), ...change(`operator/${name}`, null) });
+        await agent.write({ ...departureOf(agent, name), ...revocationOf(name, operator), ...change(`operator/${name}`, null) });
         return {};
       },
     }),
@@ -42,13 +49,13 @@ export function operatorRoutes(agent: StoreAgent): AdminRoute[] {
             {},
             { reasonCode: 'role-not-allowed' },
           );
-        const { name, role, id, key: former } = operator;
+        const { name, role, id, invitedBy, key: former } = operator;
         if (callerWith(state, key).role !== 'anonymous' || isRemoved(state, key))
           throw new TriptychError('REQUEST_CONFLICT', 'the cluster already knows this key', {}, { reasonCode: 'key-in-use' });
         // Revocations are kept forever, so record one only for an admin. A read-only key cannot have obtained certificates or
         // created join tokens.
         const revocation = role === 'admin' && change(`removed/${former}`, { name, role });
-        await agent.write({ ...revocation, ...change(`operator/${name}`, { role, key, id }) });
+        await agent.write({ ...revocation, ...change(`operator/${name}`, { role, key, id, invitedBy }) });
         return {};
       },
     }),
