@@ -1,7 +1,7 @@
 export { backupMetrics, isBehind, reportLines } from './create/backup-report.js';
 export {
   endSchedule,
-  FOREVER_MS,
+  formerLocationLine,
   missingRetention,
   readSchedule,
   requireExistingBackup,

@@ -1,7 +1,7 @@
 import { Command, Option } from '@commander-js/extra-typings';
 import {
   endSchedule,
-  FOREVER_MS,
+  formerLocationLine,
   missingRetention,
   probeLocation,
   readSchedule,
@@ -10,7 +10,7 @@ import {
   scheduleLines,
   setSchedule,
 } from '@app/backup';
-import { SHORTEST_BACKUP_INTERVAL_MS } from '@app/cluster-agent';
+import { FOREVER_MS, SHORTEST_BACKUP_INTERVAL_MS } from '@app/cluster-agent';
 import { backupLocation } from '@app/environment';
 import { releaseIn } from '@app/runtime';
 import { durationText, readDuration, UsageError } from '@app/terminal';
@@ -94,6 +94,7 @@ const schedule = (context: Context) =>
         }
         const request = { to, keyFile: keyFileOf(keyFile, context), keepMs, everyMs, bytesPerSecond: mbPerSecond * 1e6 };
         await setSchedule(cluster, request, context.output);
+        if (earlier !== null && earlier.to !== to) context.output.warn(formerLocationLine(earlier, keepMs, Date.now()));
       }
       const result = await readSchedule(cluster);
       report(context, json, result, scheduleLines(result));

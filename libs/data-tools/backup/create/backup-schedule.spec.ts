@@ -1,7 +1,8 @@
 import { expect } from 'vitest';
+import { FOREVER_MS } from '@app/cluster-agent';
 import { durationText, readDuration } from '@app/terminal';
 import { it } from '../testing/cluster-test.js';
-import { FOREVER_MS, requireExistingBackup, scheduleLines } from './backup-schedule.js';
+import { requireExistingBackup, scheduleLines } from './backup-schedule.js';
 
 it('asks for a retention only if a schedule has none', () => {
   const linesWith = (keepMs: number | null): string => {

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { ADMIN_API, callTo, type ScheduleReport } from '@app/admin-api';
 import type { ClusterConnection } from '@app/cluster-admin';
+import { FOREVER_MS } from '@app/cluster-agent';
 import { commandTo, durationText, type Output, shellQuoted, UsageError } from '@app/terminal';
 import { checkKeyFile } from '../format/backup.js';
 import { readOrCreateKey } from '../format/backup-key.js';
@@ -11,12 +12,6 @@ import { readerOf } from '../storage/storage-at.js';
 import type { BackupRequest } from './create-restore-point.js';
 
 type Cluster = Pick<ClusterConnection, 'call'>;
-
-/**
- * `--keep forever`. In a schedule, null means that no retention was chosen. This is the longest duration that `--keep` accepts, so
- * store nodes of earlier releases can run the schedule too.
- */
-export const FOREVER_MS = 999_999 * 86_400_000;
 
 const KEEP_FLAGS = '--keep 30d, another duration, or --keep forever';
 const NO_RETENTION = "backups have no retention, so they keep everything, including erased users' items";
@@ -61,6 +56,17 @@ export function scheduleLines({ schedule, lastRun, problem }: ScheduleReport): s
     ...retentionLines(schedule),
     ...(problem === null ? [] : [`PROBLEM: ${problem}`]),
   ];
+}
+
+/** Tells the operator what becomes of the backup that a schedule no longer extends. */
+export function formerLocationLine(
+  { to, isEncrypted }: NonNullable<ScheduleReport['schedule']>,
+  keepMs: number,
+  nowMs: number,
+): string {
+  const when = keepMs === FOREVER_MS ? 'once you no longer need its history' : `after ${timeOf(nowMs + keepMs)}`;
+  const key = isEncrypted ? ' A restore from it needs its old key.' : '';
+  return `The schedule no longer extends or prunes ${to}.${key} If the new backup succeeds, delete the old one ${when}.`;
 }
 
 /** Asks for a retention if an earlier release has set the schedule without one. */
