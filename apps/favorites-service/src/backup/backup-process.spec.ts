@@ -20,7 +20,7 @@ it('a backup runs at the lowest priority, but the check of a location does not, 
   });
   const backups = new BackupProcess(
     { configuration: { clusterId: 'films', nodeId: 'a1' }, environment: { NODE_OPTIONS: HANG } } as never,
-    { options: { directory }, tokenSecrets: () => ['secret'] } as never,
+    { options: { directory }, state: { list: () => [] }, tokenSecrets: () => ['secret'] } as never,
     { ring: () => ({ members: [] }) } as never,
   );
   expect(await backups.run(SCHEDULE, 100)).toBe('it did not finish within 0.1s');

@@ -9,7 +9,14 @@ import { constants, setPriority } from 'node:os';
 import path from 'node:path';
 import { Inject, Injectable } from '@nestjs/common';
 import type { BackupSchedule } from '@app/admin-api';
-import { CLUSTER_AGENT, type StoreAgent, writeTlsDirectory } from '@app/cluster-agent';
+import {
+  APPLICATIONS_FILE_VARIABLE,
+  credentialsIn,
+  rightsOf,
+  CLUSTER_AGENT,
+  type StoreAgent,
+  writeTlsDirectory,
+} from '@app/cluster-agent';
 import { BACKUP_ROLE } from '@app/contracts';
 import { type Environment, textOfAddresses } from '@app/environment';
 import { StoreNode } from '@app/store';
@@ -80,6 +87,7 @@ export class BackupProcess {
     const { clusterId, nodeId } = this.options.configuration;
     const inherited = Object.entries(this.options.environment ?? {}).filter(([name]) => !/^TRIPTYCH_(?!S3_)/.test(name));
     const certificates = this.#certificates(directory);
+    const applications = JSON.stringify(credentialsIn(this.agent.state).map(rightsOf));
     return {
       ...Object.fromEntries(inherited),
       ...this.agent.options.sockets?.variables(),
@@ -87,6 +95,7 @@ export class BackupProcess {
       TRIPTYCH_NODE_ID: nodeId,
       TRIPTYCH_SEEDS: textOfAddresses(this.node.ring().members),
       TRIPTYCH_SECRET_FILE: privateFile(directory, 'cluster.secret', this.agent.tokenSecrets()),
+      [APPLICATIONS_FILE_VARIABLE]: privateFile(directory, 'applications.json', [applications]),
       ...(certificates !== null && { TRIPTYCH_TLS: this.agent.options.tls, TRIPTYCH_TLS_DIR: certificates }),
     };
   }

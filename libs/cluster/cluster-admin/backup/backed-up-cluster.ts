@@ -1,8 +1,9 @@
 /** Describes a cluster for a backup: its members, settings and keys, and how the backup reaches its store nodes. */
 import { existsSync, readFileSync } from 'node:fs';
 import { firstValueFrom } from 'rxjs';
-import { ADMIN_API, callTo } from '@app/admin-api';
+import { ADMIN_API, type ApplicationRights, callTo } from '@app/admin-api';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
+import { APPLICATIONS_FILE_VARIABLE, rightsOf } from '@app/cluster-agent';
 import { BACKUP_ROLE, nodeId, PATTERNS, type RingMember, type RingReply, type TriptychError } from '@app/contracts';
 import { type Address, backupConfiguration, type TlsMode } from '@app/environment';
 import { hostsIn, backgroundCall, processIdentity } from '@app/store';
@@ -23,6 +24,7 @@ export interface BackedUpCluster {
     readonly tls?: TlsMode;
     readonly authKey?: string;
     readonly dataDirectory?: string;
+    readonly applications?: readonly ApplicationRights[];
   };
   /** The keys that sign session tokens; null if the backup has no access to them. */
   readonly secret: Uint8Array | null;
@@ -79,9 +81,17 @@ export async function readDeployment(
   const { members, replicationFactor } = await readRing(seeds, wire);
   const sizes = [...Map.groupBy(hostsIn(members), ({ zone }) => zone).values()].map(({ length }) => length);
   const layout = { zones: Math.min(LAYOUT_MAX, sizes.length), nodesPerZone: Math.min(LAYOUT_MAX, Math.max(...sizes)) };
-  const settings = { clusterId, release: null, ...layout, replicationFactor, ...(tls && { tls: tls.mode }) };
+  const applications = await applicationsOf(cluster);
+  const optional = { ...(tls && { tls: tls.mode }), ...(applications.length > 0 && { applications }) };
+  const settings = { clusterId, release: null, ...layout, replicationFactor, ...optional };
   const secret = (cluster.hasCredential ? await managedSecrets(cluster) : null) ?? (await secretsInFile(secretFile));
   return { ...wire, settings, secret, members, stopped: [] };
+}
+
+async function applicationsOf(cluster: ClusterAccess & { readonly hasCredential: boolean }): Promise<ApplicationRights[]> {
+  const file = cluster.variables()[APPLICATIONS_FILE_VARIABLE];
+  if (file) return orFail(file, () => JSON.parse(readFileSync(file, 'utf8')) as ApplicationRights[]);
+  return cluster.hasCredential ? ((await cluster.status()).credentials ?? []).map(rightsOf) : [];
 }
 
 const identityOf = (clusterId: string, name: string, release: string | null): WireIdentity =>

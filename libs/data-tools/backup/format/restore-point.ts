@@ -48,6 +48,12 @@ const member = z.object({
   weight: z.number(),
   place: name.transform(nodeId).optional(),
 });
+const application = z.object({
+  application: name,
+  read: z.array(name).readonly(),
+  write: z.array(name).readonly(),
+  privacy: z.boolean(),
+});
 const restorePointSchema = z.object({
   format: z.literal([FORMAT, WITH_UPDATES.plain, WITH_UPSERTS.plain]),
   /** Set if the cluster had activated field updates. */
@@ -65,6 +71,8 @@ const restorePointSchema = z.object({
   tls: z.enum(TLS_MODES).optional(),
   /** The content of auth.key (local-issuer.ts), so that access control remains enabled after a restore. */
   authKey: z.string().optional(),
+  /** The rights of the applications' credentials, without their keys. Releases up to 0.4.0 drop this field. */
+  applications: z.array(application).readonly().optional(),
   /** The data directory of a local cluster, where a restore looks for later erasures. */
   dataDirectory: z.string().optional(),
   /** Set if this run had no access to the keys that sign session tokens. An earlier run may have stored the keys. */

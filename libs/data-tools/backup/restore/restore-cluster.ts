@@ -11,7 +11,7 @@
  *     done     the cluster serves lists
  */
 import { ADMIN_API, callTo } from '@app/admin-api';
-import type { AdminConnection, ClusterConnection } from '@app/cluster-admin';
+import { type AdminConnection, type ClusterConnection, flagsFor, invitationOf } from '@app/cluster-admin';
 import { waitUntil } from '@app/runtime';
 import { processIdentity } from '@app/store';
 import { CommandError, commandTo, counted, type Output } from '@app/terminal';
@@ -42,6 +42,9 @@ export async function restoreRunningCluster(connection: ClusterConnection, sourc
     target.close();
   }
   await untilServing(connection, output);
+  const invitations = new Set(opened.point.applications?.map(invitationOf));
+  if (invitations.size > 0) output.print('Create new credentials for the applications, and restart their replicas with them:');
+  for (const command of invitations) output.print(`  ${command}${flagsFor(connection)}`);
 }
 
 /**
