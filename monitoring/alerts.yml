@@ -252,7 +252,7 @@ groups:
           severity: ticket
         annotations:
           summary: 'The certificate of {{ $labels.instance }} expires within 30 days, or its replacement failed to load'
-          description: Run "triptych certificates" and copy the renewed folders. If new files failed to load, tls.failure in /admin/state gives the reason.
+          description: Hosts and pods renew their own certificates, so fix the cause that the log gives after "cannot update the certificates". To renew all of them now, run "triptych rotate ca". With certificate files, run "triptych certificates" and copy the renewed folders. If new files failed to load, tls.failure in /admin/state gives the reason.
           runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychFollowerBehind

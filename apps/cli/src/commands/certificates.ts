@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { Command } from '@commander-js/extra-typings';
 import { makeCertificates } from '@app/certificates';
 import { localPath } from '@app/environment';
@@ -8,7 +9,9 @@ import { jsonOption, report } from '../options.js';
 export const certificates = (context: Context) =>
   new Command('certificates')
     .summary('issue and renew TLS certificates')
-    .description('Issues the TLS certificates of a production deployment, and renews existing ones that are about to expire.')
+    .description(
+      'Issues the certificate files of a deployment that is configured by variables, and renews those that are about to expire. Hosts manage their own certificates.',
+    )
     .argument('[processes...]', 'processes that need a certificate, as ROLE/NAME: store/a1 gateway/gateway-a')
     .option('--cluster <id>', 'the TRIPTYCH_CLUSTER_ID of the deployment; required the first time')
     .option('--dir <dir>', 'directory of the certificates and the signing key', 'certificates')
@@ -17,6 +20,11 @@ export const certificates = (context: Context) =>
     .addOption(jsonOption())
     .action((names, { cluster, dir, days, renew = false, json }) => {
       const directory = localPath(dir, '--dir');
+      if (names.length === 0 && cluster === undefined && !existsSync(directory))
+        throw new UsageError(
+          `there are no certificate files in ${directory}. Hosts renew their own certificates, and triptych rotate ca renews them ` +
+            'now. To issue files, add --cluster and the processes, such as store/a1',
+        );
       const request = { directory, processes: names.map(readProcess), nowMs: Date.now(), days, renewAll: renew };
       const issued = issue({ ...request, ...(cluster && { clusterId: cluster }) });
       if (issued.length === 0) throw new UsageError('name the processes that need a certificate, such as store/a1');
