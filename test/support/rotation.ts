@@ -46,6 +46,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/deploy/drill-recipes.long-spec.ts',
     'test/system/applications/install.long-spec.ts',
     'test/system/applications/nest-applications.long-spec.ts',
+    'test/system/defaults/leaving.long-spec.ts',
     'test/system/operations/region-drain.long-spec.ts',
     'test/system/engines/nearest-replicas.long-spec.ts',
     'test/repository/commands.long-spec.ts',
