@@ -80,7 +80,7 @@ function copyFileList(table: string, list: FileList, ports: FileCopyPorts): Obse
   if (items.length > ITEMS_AT_ONCE_MAX || limit$ || earlier?.hasSameSource || isDryRun) return merged$;
   const added = items.map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
   const added$ = defer(() => target.addAll({ ...key, level: 'QUORUM', items: added, onlyIfNew: true }, context())).pipe(
-    concatMap(({ isSkipped }) => (isSkipped === true ? merged$ : of(countsOfCopied(items.length)))),
+    concatMap(({ isSkipped }) => (isSkipped === true ? merged$ : of({ ...countsOfCopied(items.length), added: items.length }))),
   );
   return erasedAt(key).pipe(
     concatMap((erasedAtMs) => (erasedAtMs === null ? added$ : merged$)),

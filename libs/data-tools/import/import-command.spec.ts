@@ -42,7 +42,7 @@ it("the application's own schema checks and transforms each value", async () => 
   const valid = 'user,item,from,to,room\nann,a,1,2, b7 \n';
   expect(await run(`${valid}ann,b,2,1,b7\nann,c,1,2,b77\n`, DECLARED)).toEqual([
     1,
-    expect.stringMatching(/line 3: .*ends too early\n.*line 4: .*room/),
+    expect.stringMatching(/line 3: .*ends too early \(the value is {"from":2,"to":1,"room":"b7"}\)\n.*line 4: .*room/),
   ]);
   expect(await cluster.list('user-maps', 'ann:stays')).toEqual([]);
   expect(await run(valid, '--list stays')).toEqual([1, expect.stringMatching(/^[^\n]*refine.*add --declaration FILE[^\n]*$/)]);

@@ -75,7 +75,7 @@ it('reports what it imported', async () => {
   begin(false);
   await pass(5_000);
   expect(await running).toBe(0);
-  expect(said.at(-1)).toBe('4 lists found, 4 imported, 5 items updated');
+  expect(said.at(-1)).toBe('4 lists found, 4 imported, 5 items added');
 });
 
 it('shows progress with each list', async () => {
@@ -124,7 +124,7 @@ describe('an import that follows its source', () => {
     await pass(10_000);
     table.lists.get(1)!.delete('heat');
     await pass(10_000);
-    expect(said).toContain('4 lists found, 1 imported, 0 items updated, 1 removed');
+    expect(said).toContain('4 lists found, 1 imported, 0 items added, 1 removed');
     await stop();
     table.lists.get(1)!.delete('ran');
     begin(true);
@@ -171,7 +171,7 @@ describe('an import that follows its source', () => {
     add(1, 'heat');
     await pass(10_000);
     expect(await films(1)).toEqual(['heat']);
-    expect(said).toContain('4 lists found, 1 imported, 1 item updated, 2 skipped as undated or older than an erasure');
+    expect(said).toContain('4 lists found, 1 imported, 1 item added, 2 skipped as undated or older than an erasure');
   });
 });
 

@@ -104,8 +104,9 @@ function leftOut({ outdated, discarded, erased, withheld }: CopyCounts): string[
 
 /** A list that already matches the source is found but not imported. */
 function describe(counts: CopyCounts): string {
-  const { lists, copied, items, removed } = counts;
-  const changes = [`${counted(items - removed, 'item')} updated`, ...(removed > 0 ? [`${removed} removed`] : [])];
+  const { lists, copied, items, added, removed } = counts;
+  const others = Object.entries({ updated: items - added - removed, removed }).filter(([, count]) => count > 0);
+  const changes = [`${counted(added, 'item')} added`, ...others.map(([verb, count]) => `${count} ${verb}`)];
   return [`${counted(lists, 'list')} found`, `${copied} imported`, ...changes, ...leftOut(counts)].join(', ');
 }
 

@@ -92,7 +92,7 @@ describe.each(Object.keys(ENGINES).flatMap((name) => ['user-sets', 'user-maps'].
       const summary = await load(['ann tea 60', 'ann rye 3', 'ann jam 2']);
       expect(await stored()).toEqual(['tea 0 own', 'rye 3 file', 'jam 0 own']);
       expect(summary).toMatchObject({ isComplete: true, copiedItems: 1, outdatedItems: 2, discardedItems: 0 });
-      expect(said.at(-1)).toBe('1 list found, 1 imported, 1 item updated, 2 skipped because the list has a later write');
+      expect(said.at(-1)).toBe('1 list found, 1 imported, 1 item added, 2 skipped because the list has a later write');
     });
 
     it('replaces an item in place if the file is as new or newer', async () => {
@@ -172,7 +172,7 @@ describe.each(Object.keys(ENGINES).flatMap((name) => ['user-sets', 'user-maps'].
         const options = { undated: new Date(clock.wallMs()).toISOString(), force: true };
         expect(await load(rows, { ...options, dryRun: true })).toMatchObject({ erasedItems: 2, copiedItems: 0 });
         expect(await load(rows, options)).toMatchObject({ isComplete: true, erasedItems: 2, copiedItems: 2 });
-        expect(said.at(-1)).toBe('2 lists found, 2 imported, 2 items updated, 2 skipped as undated or older than an erasure');
+        expect(said.at(-1)).toBe('2 lists found, 2 imported, 2 items added, 2 skipped as undated or older than an erasure');
         expect([await stored(), await stored('bob')]).toEqual([['rye -1 file'], ['tea 3 file']]);
       },
     );
@@ -184,7 +184,7 @@ describe.each(Object.keys(ENGINES).flatMap((name) => ['user-sets', 'user-maps'].
       expect(said.at(-2)).toBe("dry run: 2 lists found, 3 discarded by the list's limits");
       expect(await stored()).toEqual([]);
       expect(await load(rows)).toMatchObject({ isComplete: true, copiedLists: 1, copiedItems: 2, discardedItems: 3 });
-      expect(said.at(-1)).toBe("2 lists found, 1 imported, 2 items updated, 3 discarded by the list's limits");
+      expect(said.at(-1)).toBe("2 lists found, 1 imported, 2 items added, 3 discarded by the list's limits");
       expect([await stored(), await stored('bob')]).toEqual([['b 3 file', 'd 2 file'], []]);
     });
 

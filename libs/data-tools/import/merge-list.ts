@@ -88,11 +88,12 @@ const changedBy = ({ removals, writes, moves }: MergePlan): Set<string> =>
   new Set([...removals, ...writes, ...moves].map(({ item }) => (typeof item === 'string' ? item : item.item)));
 
 function countsOf(plan: MergePlan, permitted: Permitted, stored: readonly Item[], limit: Limit): CopyCounts {
-  const changed = changedBy(plan);
+  const [changed, storedByName] = [changedBy(plan), byName(stored)];
   const full =
     permitted.forced === undefined ? plan : planOf({ ...permitted, items: permitted.forced, keepsOrder: false }, stored, limit);
   return {
     ...countsOfCopied(changed.size),
+    added: plan.writes.filter(({ item }) => !storedByName.has(item)).length,
     removed: plan.removals.length,
     outdated: full.outdated,
     discarded: full.discarded,

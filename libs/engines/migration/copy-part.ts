@@ -45,7 +45,8 @@ export interface CopyCounts {
   readonly outdated: number;
   /** Items that an import left out because they are beyond the limits of their list. */
   readonly discarded: number;
-  /** How many of the `items` an import removed. */
+  /** How many of the `items` an import added, and how many it removed. */
+  readonly added: number;
   readonly removed: number;
   /** Items that an import skipped because their list was erased. */
   readonly erased: number;
@@ -64,6 +65,7 @@ export const NO_COPIES: CopyCounts = {
   items: 0,
   outdated: 0,
   discarded: 0,
+  added: 0,
   removed: 0,
   erased: 0,
   withheld: 0,
@@ -78,6 +80,7 @@ export const addCounts = (a: CopyCounts, b: CopyCounts): CopyCounts => ({
   items: a.items + b.items,
   outdated: a.outdated + b.outdated,
   discarded: a.discarded + b.discarded,
+  added: a.added + b.added,
   removed: a.removed + b.removed,
   erased: a.erased + b.erased,
   withheld: a.withheld + b.withheld,

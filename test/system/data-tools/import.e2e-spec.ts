@@ -47,7 +47,7 @@ describe('import', () => {
     expect(refused.said).toEqual(['triptych: --follow applies only to Redis and Cassandra']);
     const { said, ended } = begin(file);
     expect(await ended, said.join('\n')).toBe(0);
-    expect(said.at(-1)).toBe('2 lists found, 2 imported, 3 items updated');
+    expect(said.at(-1)).toBe('2 lists found, 2 imported, 3 items added');
     expect(await cluster.films('a', 'ann')).toEqual(['alien-1979', 'heat-1995']);
   });
 
@@ -98,7 +98,7 @@ describe('import', () => {
         '--follow',
       );
       await eventually(() => said.some((line) => line.startsWith('copied: everything')), 30_000, 'the lists are copied');
-      expect(said).toContain('2 lists found, 2 imported, 3 items updated');
+      expect(said).toContain('2 lists found, 2 imported, 3 items added');
       await redis.del('favorites:cleo');
       await redis.rpush('favorites:dan', 'brazil');
       await eventually(

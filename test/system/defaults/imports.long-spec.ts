@@ -50,7 +50,7 @@ describe.skipIf(lacks('redis', NO_REDIS))('an import from Redis', () => {
     const { command } = await redisWith('ann', 'heat');
     const output = await hosts.operate(command);
     expect(await favoritesOf('ann')).toEqual(['alien', 'heat']);
-    expect(output).toContain('1 item updated');
+    expect(output).toContain('1 item added');
   });
 
   it('skips the items of an erased user, whatever date --undated gives them', async () => {
@@ -70,7 +70,7 @@ describe.skipIf(lacks('redis', NO_REDIS))('an import from Redis', () => {
     await expect.poll(output, POLL).toContain('copied: everything');
     expect(await favoritesOf('bob')).toEqual(['alien', 'heat', 'ran']);
     await redis.lpop('favorites:bob');
-    await expect.poll(output, POLL).toContain('0 items updated, 1 removed');
+    await expect.poll(output, POLL).toContain('0 items added, 1 removed');
     expect(await favoritesOf('bob')).toEqual(['alien', 'ran']);
   });
 });

@@ -133,7 +133,7 @@ export class ListLayout {
       if (issue === undefined) return json;
       throw new Error(`${['value', ...issue.path].join('.')} does not fit the list's schema in ${json}: ${issue.message}`);
     } catch (error) {
-      throw new SourceError((error as Error).message);
+      throw new SourceError(`${(error as Error).message}${this.#declaration ? ` (the value is ${json})` : ''}`);
     }
   }
 }
