@@ -37,4 +37,4 @@ export {
   subjectOfRow,
 } from './subjects.js';
 export { sweepContinuously } from './sweep.js';
-export { forgetSource, readSources, recordSource } from './data-sources.js';
+export { forgetSource, readSources, recordSource, sourceId } from './data-sources.js';

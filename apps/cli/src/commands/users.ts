@@ -126,7 +126,7 @@ export function users(context: Context): Command {
     );
   withClusterOptions(group.command('forget-source'))
     .description("record that an application's own source of user data holds no data any more")
-    .argument('<name>', 'the name under which the application registered the source')
+    .argument('<name>', 'the source, as APPLICATION/NAME')
     .action((name, options) =>
       run({ ...options, audit: { action: `forget source ${name}`.slice(0, 100) } }, async ({ engine }, { output }) => {
         const sources = await lastValueFrom(readSources(engine.store, callContext));

@@ -2,7 +2,7 @@ import { concatMap, lastValueFrom, type Observable, of, throwError, toArray } fr
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { serviceContext, TriptychError } from '@app/contracts';
-import { findList, knownLists } from '@app/privacy';
+import { findList, knownLists, recordSource } from '@app/privacy';
 import { AS_SERVICE, defineList } from '@app/services';
 import { ListsModule } from '../lists/lists.module.js';
 import { StoreConnection } from '../store/store-connection.js';
@@ -107,6 +107,28 @@ it("includes an application's own data, and does not acknowledge an erasure that
   expect((await ask('POST', `${ANN}/erase`)).status).toBe(500);
   expect((await ask('POST', `${ANN}/erase`)).status).toBe(200);
   expect((await ask('GET', `${ANN}/export`)).body.external).toEqual({ newsletter: null });
+});
+
+it("reports no success while another application's source is skipped", async () => {
+  const { app, ask, store } = await open({ watchesPartitions: true });
+  const erased: string[] = [];
+  const register = (name: string): void =>
+    app.get(UserData).register(name, { export: async () => name, erase: async () => erased.push(name) });
+  const favorites = async (): Promise<unknown[]> => (await ask('GET', `${ANN}/favorites`)).body.items;
+  await lastValueFrom(
+    store.addAll({ table: 'favorites', row: 'ann', items: [{ item: 'alien', value: new Uint8Array(0) }] }, CALL),
+  );
+  await lastValueFrom(recordSource(store, 'billing/orders', () => CALL));
+  register('orders');
+  const conflict = { status: 409, text: expect.stringContaining('the user data in billing/orders, so') };
+  expect(await ask('GET', `${ANN}/export`)).toMatchObject(conflict);
+  expect(await ask('POST', `${ANN}/erase`)).toMatchObject(conflict);
+  expect([erased.splice(0), await favorites()]).toMatchObject([['orders'], [{ filmId: 'alien' }]]);
+
+  register('billing/orders');
+  expect((await ask('GET', `${ANN}/export`)).body.external).toEqual({ orders: 'orders', 'billing/orders': 'billing/orders' });
+  expect((await ask('POST', `${ANN}/erase`)).status).toBe(200);
+  expect([erased, await favorites()]).toEqual([['orders', 'billing/orders'], []]);
 });
 
 class Smiths {

@@ -12,12 +12,14 @@ import {
   of,
   retry,
   Subscription,
+  tap,
   toArray,
 } from 'rxjs';
 import { pause } from '@app/circuit';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import {
   type AccessPolicy,
+  applicationOfReplica,
   assert,
   BUILT_IN_LIST_TABLES,
   type CallContext,
@@ -33,11 +35,13 @@ import {
   readSources,
   recordSource,
   rowsOfUser,
+  sourceId,
   subjectOf,
 } from '@app/privacy';
 import type { ScopedContext } from '@app/services';
 import type { Clock, Random } from '@app/time';
 import { accessDenied, requireAccess } from '../access/policy.js';
+import { applicationOf } from '../configuration/package-files.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { ACCESS_POLICY, CLOCK, RANDOM } from '../tokens.js';
 import { delegatedErasure, delegatedExport } from './delegated-user-data.js';
@@ -53,6 +57,9 @@ export interface UserDataSource {
 
 const CALL_TIMEOUT_MS = 10_000;
 const RECORD_RETRY_MAX_MS = 10_000;
+const PARTLY_ERASED =
+  'so it has erased only its own sources, and no list: send the request to each application that is named here. If none of them has ' +
+  'all sources, finish with `triptych users erase --without-sources`';
 
 /** Makes an erasure part of the session of the HTTP request, if there is one. */
 const sessionOf = ({ scope }: ScopedContext): ErasingSession | undefined =>
@@ -70,6 +77,7 @@ function groupSubject(id: string): string {
 @Injectable()
 export class UserData {
   readonly #sources = new Map<string, UserDataSource>();
+  readonly #sourceIds = new Set<string>();
   readonly #recording = new Subscription();
 
   constructor(
@@ -82,14 +90,17 @@ export class UserData {
 
   /**
    * Includes a source in every export, as `external[name]`, and in every erasure that this process performs. The cluster
-   * records the name, so that `triptych users` does not skip the source unnoticed.
+   * records it as `APPLICATION/NAME`, so that no other process skips it unnoticed. To forward the calls to another
+   * application's source, register that full name.
    * @throws InvariantViolation if the name is taken
    */
   register(name: string, source: UserDataSource): void {
     assert(!this.#sources.has(name), `there is already a source of user data named ${name}`);
     this.#sources.set(name, source);
+    const id = sourceId(this.#application, name);
+    this.#sourceIds.add(id);
     const { connection, clock } = this;
-    const recorded$ = defer(() => recordSource(connection.store, name, this.#calls(serviceContext('user-data', Infinity))));
+    const recorded$ = defer(() => recordSource(connection.store, id, this.#calls(serviceContext('user-data', Infinity))));
     // Store nodes of 0.4.0 deny this until they are upgraded.
     const delay = (_: unknown, count: number): Observable<unknown> => pause(clock, Math.min(100 * count, RECORD_RETRY_MAX_MS));
     if (!connection.isInMemory) this.#recording.add(recorded$.pipe(retry({ delay })).subscribe());
@@ -104,19 +115,26 @@ export class UserData {
   export(user: string, context: CallContext, level: 'QUORUM' | 'ALL' = 'QUORUM'): Observable<AsyncGenerator<string>> {
     return defer(() => {
       this.#requireAccess('read', user, context);
-      return this.#fromSources(context, (source) => source.export(user, context));
-    }).pipe(map((external) => this.#export(user, context, level, external)));
+      return this.#requireAllSources(context, 'so it has exported nothing: use an application that has all sources');
+    }).pipe(
+      concatMap(() => this.#fromSources((source) => source.export(user, context))),
+      map((external) => this.#export(user, context, level, external)),
+    );
   }
 
   /**
-   * Emits once the store and all sources have erased the user. Fails with ACCESS_DENIED, with REQUEST_CONFLICT if only other
-   * processes have sources, or as the store or a source does.
+   * Emits once the store and all sources have erased the user. Fails with ACCESS_DENIED, or as the store or a source does. If
+   * this process lacks a recorded source, it erases its own sources, keeps the lists, and fails with REQUEST_CONFLICT.
    */
   erase(user: string, context: CallContext): Observable<Erasure> {
     return defer(() => {
       this.#requireAccess('write', user, context);
-      return this.#fromSources(context, (source) => source.erase(user, context));
-    }).pipe(concatMap(() => this.#erase(user, context)));
+      return this.#fromSources((source) => source.erase(user, context));
+    }).pipe(
+      // The remaining sources may need the lists to find the user's data.
+      concatMap(() => this.#requireAllSources(context, PARTLY_ERASED)),
+      concatMap(() => this.#erase(user, context)),
+    );
   }
 
   /** Like `export`, for the shared lists of a group. Consults no source. Fails with REQUEST_INVALID, or ACCESS_DENIED for a device. */
@@ -175,28 +193,30 @@ export class UserData {
     for (const table of BUILT_IN_LIST_TABLES) requireAccess(this.policy, action, { table, row: user }, context);
   }
 
-  /** A process with sources of its own does not check, because no process could then serve a cluster with two such applications. */
-  #withoutSources(context: CallContext): Observable<Record<string, unknown>> {
-    if (this.connection.isInMemory) return of({});
+  /** The name under which the cluster records the sources of this process. */
+  get #application(): string {
+    if (this.#replica) return applicationOfReplica(this.connection.wire.identity.name);
+    return applicationOf()?.replace(/(?<=.)@.*/, '') ?? 'application';
+  }
+
+  /** @param outcome tells the caller what has happened, and what to do */
+  #requireAllSources(context: CallContext, outcome: string): Observable<unknown> {
+    if (this.connection.isInMemory) return of(null);
     return readSources(this.connection.store, this.#calls(context)).pipe(
       // Store nodes of 0.4.0 deny this read to an application, and have no such records.
       catchError((error: unknown) => {
         if (error instanceof TriptychError && error.code === 'ACCESS_DENIED') return of([]);
         throw error;
       }),
-      map((names) => {
-        if (names.length === 0) return {};
-        const cause = `an application also keeps user data in ${names.join(', ')}, which this gateway cannot reach`;
-        throw new TriptychError('REQUEST_CONFLICT', `${cause}: send the request to that application`);
+      tap((ids) => {
+        const lacking = ids.filter((id) => !this.#sourceIds.has(id)).join(', ');
+        if (lacking !== '')
+          throw new TriptychError('REQUEST_CONFLICT', `this gateway cannot reach the user data in ${lacking}, ${outcome}`);
       }),
     );
   }
 
-  #fromSources(
-    context: CallContext,
-    call: (source: UserDataSource) => ObservableInput<unknown>,
-  ): Observable<Record<string, unknown>> {
-    if (this.#sources.size === 0) return this.#withoutSources(context);
+  #fromSources(call: (source: UserDataSource) => ObservableInput<unknown>): Observable<Record<string, unknown>> {
     return from(this.#sources).pipe(
       mergeMap(([name, source]) =>
         from(call(source)).pipe(
