@@ -62,7 +62,7 @@ export {
 export { setDrained, unlinkGoneRegion, unlinkRegion } from './regions/unlink-region.js';
 export { risksOf, unknownApplicationsIn } from './settings/setting-risks.js';
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
-export { detailLines, historyLines, problemLines, problemsOf, type StatusReport } from './status-report.js';
+export { detailLines, historyLines, openByMistake, problemLines, problemsOf, type StatusReport } from './status-report.js';
 export { cacheLines, cacheStatusOf, cacheZonesOf } from './status/cache-status.js';
 export { invitationOf, rightsText, secretsWarning } from './status/credentials.js';
 export { healthOf, lastBackupLine, lastBackupOf } from './status/process-table.js';

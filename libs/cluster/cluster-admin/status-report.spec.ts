@@ -1,7 +1,7 @@
 import type { MembersState } from '@app/admin-api';
 import { nodeId } from '@app/contracts';
 import { expect, it } from 'vitest';
-import { changeLines, detailLines } from './status-report.js';
+import { changeLines, detailLines, openByMistake } from './status-report.js';
 import type { Survey } from './status/survey.js';
 
 const history = [{ epoch: 2, what: 'b2 joins', by: 'ann', beganAtMs: 0, outcome: 'under-way', endedAtMs: null }] as const;
@@ -47,4 +47,17 @@ it('status counts hosts, and combines the imbalances of their workers', () => {
     'a1 holds 33% of all copies, 33% more',
     'b1-w2 holds 10% of all copies, 6% less',
   ]);
+});
+
+function openAmong(reports: Record<string, object>): string[] {
+  const processes = Object.keys(reports).map((name) => ({ name, role: 'gateway' }));
+  const gateways = new Map(Object.entries(reports));
+  return openByMistake({ record: { processes }, stores: new Map(), gateways, clocks: new Map() } as unknown as Survey);
+}
+
+it('a gateway is open by mistake only if others require tokens, and nobody has chosen that for it', () => {
+  const open = { byDefault: { isOpen: true }, byChoice: { isOpen: true, isOpenByChoice: true }, ofEarlierRelease: {} };
+  expect(openAmong(open)).toEqual([]);
+  expect(openAmong({ ...open, guarded: { isOpen: false } })).toEqual(['byDefault']);
+  expect(openAmong({ byOldRecord: { ...open.byChoice, problems: [{ kind: 'access', detail: '' }] } })).toEqual(['byOldRecord']);
 });

@@ -65,6 +65,14 @@ export function problemsOf({ record, stores, gateways, clocks }: Survey): Report
   });
 }
 
+/** Returns the gateways with the problem `access`, except those that are open on purpose. */
+export const openByMistake = (survey: Survey): string[] =>
+  problemsOf(survey).flatMap(({ process, kind }) => {
+    const { isOpenByChoice, problems = [] } = survey.gateways.get(process) ?? {};
+    // A gateway reports the problem itself if its choice came from a record that has since been replaced.
+    return kind === 'access' && (!isOpenByChoice || problems.some((own) => own.kind === kind)) ? process : [];
+  });
+
 export const problemLines = (problems: readonly ReportedProblem[]): string[] =>
   problems.map(({ process, kind, detail }) => `${process} ${kind === 'not-ready' ? 'is not ready' : 'has a problem'}: ${detail}`);
 

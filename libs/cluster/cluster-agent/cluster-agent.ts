@@ -113,7 +113,7 @@ export abstract class ClusterAgent {
     return [...processesIn(this.state)];
   }
 
-  /** Returns the names of the gateways that last ran with access control. */
+  /** Names the gateways that last ran with access control, and the applications that run with it. */
   guardedGateways(): string[] {
     return processesIn(this.state).flatMap(({ name, requiresTokens, workerOf }) => (requiresTokens && !workerOf ? name : []));
   }

@@ -4,6 +4,7 @@ import { ADMIN_API, type AuditEntry, callTo } from '@app/admin-api';
 import type { CertifiedKey } from '@app/certificates';
 import { guardedFile, type ReplicaIdentity } from './agent-directory.js';
 import type { AgentFiles } from './agent-ports.js';
+import { applicationText } from './applications/replica-list.js';
 import { ReplicaReports } from './applications/replica-reports.js';
 import { CertificateRenewal } from './certificate-renewal.js';
 import { ClusterAgent } from './cluster-agent.js';
@@ -41,6 +42,10 @@ export class GatewayAgent extends ClusterAgent {
   override async readLatest(): Promise<boolean> {
     await this.#pulls.pullFromAll();
     return this.hasSynced;
+  }
+
+  override guardedGateways(): string[] {
+    return [...super.guardedGateways(), ...this.#pulls.calls.guardedApplications.map(applicationText)];
   }
 
   override hasRunOpen(): boolean {
@@ -93,7 +98,7 @@ export class ReplicaAgent extends ClusterAgent {
     return this.keepCurrent(IDLE_INTERVAL_MS);
   }
 
-  /** As of the enrollment. Of the replicas, only those of the same application count. */
+  /** As of the enrollment. */
   override guardedGateways(): string[] {
     return [...(this.replica.identity.guardedGateways ?? [])];
   }

@@ -26,10 +26,12 @@ export function inheritedAccess(state: ClusterState, own: Environment, keysFile:
   return { ...withKeyFile(Object.fromEntries(lacking), keysFile), [INHERITED]: lacking.map(([name]) => name).join() };
 }
 
-/** Returns the gateways that require tokens, or names the record if the cluster has one. An operator can record that none are needed. */
+export const THE_CLUSTER = 'the cluster';
+
+/** Names those who require tokens, which is `THE_CLUSTER` if it has a record. An operator can record that none are needed. */
 export function whoRequiresTokens(agent: ClusterAgent): string | null {
   const { TRIPTYCH_AUTH_KEYS: keys, TRIPTYCH_AUTH: mode } = accessRecordIn(agent.state);
-  if (keys !== undefined) return 'the cluster';
+  if (keys !== undefined) return THE_CLUSTER;
   return (mode !== 'off' && agent.guardedGateways().slice(0, 3).join(', ')) || null;
 }
 

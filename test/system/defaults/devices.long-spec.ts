@@ -108,7 +108,8 @@ async function runDevice(program: string, url: string): Promise<string> {
 it('an application does not start if its own route would receive the batches of a list', async () => {
   const shop = startShop(3, ['notes', { kind: 'set' }], { OWN_ROUTE: 'v1/users/:userId/notes' });
   expect(await outcomeOf(shop, 3, /OwnController has .*/)).toMatch(/POST \/v1\/users\/:userId\/notes,.*another path/);
-  expect(await shop.ended).toBe(1);
+  expect(await shop.ended).toBe(2);
+  expect(shop.output()).not.toMatch(/^\s+at /m);
 });
 
 it('an add does not resolve if another route has received its batch', async () => {

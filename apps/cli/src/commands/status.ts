@@ -11,6 +11,7 @@ import {
   healthOf,
   lastBackupLine,
   lastBackupOf,
+  openByMistake,
   openCluster,
   pendingOf,
   problemLines,
@@ -43,7 +44,7 @@ export const status = (context: Context) =>
     .description(
       'Lists the store nodes and gateways, and shows the membership, the usage of each application and list, the cache, the last backup and any problems. Exits ' +
         'with 0 if the cluster can currently survive the loss that it was created for, such as the loss of a zone. ' +
-        'Exits with 1 if it cannot, or if the result is unknown.',
+        'Exits with 1 if it cannot, if the result is unknown, or if a gateway lacks the access control that others have.',
     )
     .option(
       '--wait <duration>',
@@ -51,9 +52,9 @@ export const status = (context: Context) =>
     )
     .addOption(jsonOption())
     .action(async (options) => {
-      const { verdict, result, lines, pending } = await checkCluster(options, context, readStatus);
+      const { verdict, result, lines, pending, open } = await checkCluster(options, context, readStatus);
       report(context, options.json, result, lines);
-      if (!verdict.ok || (options.wait !== undefined && pending !== undefined)) context.exitCode = 1;
+      if (!verdict.ok || open.length > 0 || (options.wait !== undefined && pending !== undefined)) context.exitCode = 1;
     });
 
 export const okToStop = (context: Context) =>
@@ -101,6 +102,7 @@ async function readStatus(cluster: ClusterConnection) {
   ]);
   const verdict = survivalVerdict(survey);
   const problems = [...problemsOf(survey), ...(await earlierApplications(cluster, survey))];
+  const open = openByMistake(survey);
   const lastBackupMs = lastBackupOf(survey);
   const backups = cluster.recordedBackups();
   const reports = trustedGateways(survey.record.processes).map(({ name }) => survey.gateways.get(name) ?? null);
@@ -133,7 +135,8 @@ async function readStatus(cluster: ClusterConnection) {
     ...retentionLines(scheduled?.schedule ?? null),
     ...problemLines(problems).filter((line) => !verdict.findings.some(({ detail }) => detail === line)),
     ...verdictLines(verdict, 'verdict: '),
+    ...(open.length === 0 ? [] : [`access control is missing on ${open.join(', ')}: turn it on, or set TRIPTYCH_AUTH=off there`]),
   ];
   // Until the workers of a new cluster have joined, it would reject other membership changes.
-  return { verdict, result, lines, pending: pendingOf(survey) };
+  return { verdict, result, lines, open, pending: pendingOf(survey) };
 }

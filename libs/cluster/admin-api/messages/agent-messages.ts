@@ -56,6 +56,8 @@ export interface SyncReply {
   /** Absent if the caller's copy is the same. */
   readonly entries?: StateEntries;
   readonly mustClaim?: true;
+  /** The applications with a running replica that requires tokens, if there are any. */
+  readonly guardedApplications?: readonly string[];
 }
 
 export interface AddressClaim {
@@ -120,7 +122,7 @@ export interface EnrolledReplica {
   readonly issued: IssuedCertificate;
   /** Absent in earlier releases. */
   readonly savedKeys?: SavedKeys | null;
-  /** The gateways that require tokens. Absent in 0.4.0. */
+  /** The gateways and applications that require tokens. Absent in 0.4.0. */
   readonly guardedGateways?: readonly string[];
 }
 

@@ -10,6 +10,7 @@ const Report = z.object({
   isEmbedded: z.boolean(),
   declaredLimits: z.array(z.object({ list: line, keepNewest: z.int().optional(), expireAfterMs: z.int().optional() })).optional(),
   isOpen: z.boolean().optional(),
+  isOpenByChoice: z.boolean().optional(),
   draining: z.boolean(),
   drained: z.boolean(),
   settingsVersion: z.int().nullable(),

@@ -3,6 +3,7 @@
  * a replicated write for each heartbeat and a tombstone for each restart, and would let untrusted code fill the state.
  */
 import type { Replica } from '@app/admin-api';
+import { applicationOfReplica } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { ClusterState } from '../cluster-state.js';
 import { credentialWith } from '../principals.js';
@@ -11,6 +12,8 @@ import { credentialWith } from '../principals.js';
 export const REPLICA_EXPIRY_MS = 30_000;
 /** Further replicas of a credential work, but are not listed. */
 const LISTED_MAX = 1_000;
+
+export const applicationText = (application: string): string => `the application ${application}`;
 
 export class ReplicaList {
   readonly #byKey = new Map<string, { readonly replica: Replica; readonly reportedAtMs: number }>();
@@ -38,6 +41,13 @@ export class ReplicaList {
     if (isRecent && credentialWith(this.state, known.replica.credentialId) !== undefined) return known.replica;
     this.left(key);
     return undefined;
+  }
+
+  /** Returns the sorted names of the applications that have a replica which requires tokens. */
+  guardedApplications(): string[] {
+    return [
+      ...new Set(this.all().flatMap(({ name, requiresTokens }) => (requiresTokens ? applicationOfReplica(name) : []))),
+    ].sort();
   }
 
   all(): Replica[] {

@@ -6,6 +6,7 @@ import type { StoreAgent } from '../store-agent.js';
 
 /** The keys of an identity provider can take 512 KiB. */
 const BODY_MAX_BYTES = 1024 * 1024;
+const APPLY_WAIT_MS = 2_000;
 
 export function accessRoutes(agent: StoreAgent): AdminRoute[] {
   const { state } = agent;
@@ -26,6 +27,8 @@ export function accessRoutes(agent: StoreAgent): AdminRoute[] {
         const [before, record] = [state.get('variables'), accessRecordIn(state)];
         const others = Object.fromEntries(Object.entries(before ?? {}).filter(([name]) => !(name in record)));
         await agent.write(before === undefined ? { 'access-control': variables } : { variables: { ...others, ...variables } });
+        // A gateway that is stopped before its next pull may start again before any store node does.
+        await agent.untilApplied(APPLY_WAIT_MS);
         return {};
       },
     }),

@@ -14,8 +14,9 @@ import {
   type ReportReply,
   type UserDataRequest,
 } from '@app/admin-api';
-import { listOfRow, mayUseList, type ReasonCode, replicaUris, TriptychError } from '@app/contracts';
+import { applicationOfReplica, listOfRow, mayUseList, type ReasonCode, replicaUris, TriptychError } from '@app/contracts';
 import { isSignature } from '../applications/credential.js';
+import { applicationText } from '../applications/replica-list.js';
 import {
   ReplicaClaimSchema,
   ReplicaPassSchema,
@@ -62,7 +63,7 @@ export function replicaRoutes(agent: StoreAgent): AdminRoute[] {
         return {
           ...{ clusterId, replicationFactor, name, host, issued, entries, rights: { read, write } },
           savedKeys: savedKeysBeside(agent.options.directory),
-          guardedGateways: [...agent.guardedGateways(), ...guardedReplicasOf(agent, application)],
+          guardedGateways: [...agent.guardedGateways(), ...guardedApplicationsFor(agent, application).map(applicationText)],
           proof: proofOf('server', serverSecret, { client: key, server: agent.key }),
           ticket: proofOf('client', ticketSecret, { client: key, server: '' }),
         };
@@ -130,13 +131,11 @@ function passHolder(agent: StoreAgent, pass: ReplicaPass, caller: Caller): Known
   throw denied('join-token-unknown', 'this replica has not enrolled');
 }
 
-const guardedReplicasOf = ({ replicas, state }: StoreAgent, application: string): string[] =>
-  replicas
-    .all()
-    .filter(
-      ({ requiresTokens, credentialId }) => requiresTokens && credentialWith(state, credentialId)?.application === application,
-    )
-    .map(({ name }) => name);
+/** Other applications do not stop one that is already running without tokens, so that it can be upgraded and scaled. */
+function guardedApplicationsFor({ replicas }: StoreAgent, application: string): string[] {
+  const isRunning = replicas.all().some(({ name }) => applicationOfReplica(name) === application);
+  return replicas.guardedApplications().filter((other) => other === application || !isRunning);
+}
 
 /** Writes once for each credential. It cannot undo a concurrent revocation, which has a key of its own. */
 function rememberZones(agent: StoreAgent, { credentialId, credential }: KnownReplica, zone: string): void {

@@ -62,7 +62,9 @@ export function syncRoutes(agent: StoreAgent): AdminRoute[] {
           agent.write(change(`process/${name}`, address && { ...held, address })).catch(() => {});
         else if (!hasMoved && requiresTokens !== (held.requiresTokens ?? false))
           agent.write(change(`process/${name}`, { ...held, requiresTokens: requiresTokens || undefined })).catch(() => {});
+        const guardedApplications = agent.replicas.guardedApplications();
         return {
+          ...(guardedApplications.length > 0 && { guardedApplications }),
           ...(state.digestFor(role as ProcessRole) !== digest && { entries: state.entriesFor(role as ProcessRole) }),
           ...(makesClaims && (hasMoved || accepted.get(name) !== startedAtMs) && { mustClaim: true }),
         };

@@ -11,18 +11,26 @@ import { placeOf } from './pull-schedule.js';
 import { patienceIn, SYNC_TIMEOUT_MS, type SyncContext } from './sync-context.js';
 
 const CLAIM_TIMEOUT_MS = 2_000;
+/** Longer than the interval between the pulls of an idle gateway. */
+const GUARDED_FOR_MS = 15_000;
 export const AUDIT_BATCH_MAX = 50;
 
 export class StoreCalls {
   /** Emits the reason if this process turns out to be a copy of another one that is running. */
   readonly conflict$ = new ReplaySubject<string>(1);
   readonly #audit: AuditEntry[] = [];
+  #guarded: { readonly names: readonly string[]; readonly untilMs: number } = { names: [], untilMs: 0 };
 
   /** @param onEntries is called when a store node's state has differed from this process's */
   constructor(
     private readonly context: SyncContext,
     private readonly onEntries: () => void,
   ) {}
+
+  /** The applications that a store node has recently named as requiring tokens. A node that has just started knows of none. */
+  get guardedApplications(): readonly string[] {
+    return this.context.clock.monotonicMs() < this.#guarded.untilMs ? this.#guarded.names : [];
+  }
 
   /** Sends the call only if a known store node responds at the address. */
   call<T>(source: Address, call: AdminCall<T>): Promise<T> {
@@ -57,7 +65,8 @@ export class StoreCalls {
     const body: SyncRequest = { digest: state.digestFor(role), address, startedAtMs, audit, requiresTokens };
     try {
       const call = callTo(ADMIN_API.sync, { body, timeoutMs, patience });
-      const { entries, mustClaim } = await this.call(source, call);
+      const { entries, mustClaim, guardedApplications: names } = await this.call(source, call);
+      if (names !== undefined) this.#guarded = { names, untilMs: this.context.clock.monotonicMs() + GUARDED_FOR_MS };
       if (entries !== undefined) {
         state.merge(entries);
         this.onEntries();

@@ -79,6 +79,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       connection,
       secrets,
       agent: this.agent,
+      region: configuration.region,
       access: this.access,
       isOpenByChoice: this.#isOpenByChoice,
       readiness: this.readiness,

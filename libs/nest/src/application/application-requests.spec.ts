@@ -15,11 +15,15 @@ import {
 import { ExpressAdapter } from '@nestjs/platform-express';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
-import { map } from 'rxjs';
+import { concatMap, lastValueFrom, map, Subject } from 'rxjs';
 import request from 'supertest';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { serviceContext } from '@app/contracts';
+import { KEY_IDS_ROW } from '@app/migration';
 import { systemClock } from '@app/time';
+import { Readiness } from '../health/readiness.js';
 import { LateArrivals } from '../http/late-arrivals.js';
+import { StoreConnection } from '../store/store-connection.js';
 import {
   AS_SERVICE,
   clientOf,
@@ -96,6 +100,31 @@ async function application(
   const server = app.getHttpServer() as Server;
   return { app, server, store: fakes.store, http: request(server) };
 }
+
+it.each([
+  [null, 200],
+  ['the cluster', 500],
+])(
+  'with seeds and no principalOf, no request is served until the store says who requires tokens: %s',
+  async (requiredBy, status) => {
+    const fakes = new FakeServices(systemClock);
+    const value = Buffer.from(JSON.stringify({ requiredBy, isOff: false }));
+    await lastValueFrom(
+      fakes.store.addAll({ ...KEY_IDS_ROW, items: [{ item: 'access~eu', value }] }, serviceContext('test', Infinity)),
+    );
+    const reached$ = new Subject<void>();
+    const list = fakes.store.list.bind(fakes.store);
+    const servingEngine = () => ({ list: (...call: Parameters<typeof list>) => reached$.pipe(concatMap(() => list(...call))) });
+    const module = await withMemoryStore(builderWith({ data: undefined!, connectTimeoutMs: 0 }), { fakes }).compile();
+    Object.assign(module.get(StoreConnection), { isInMemory: false, servingEngine });
+    const app = await module.createNestApplication({ logger: false }).init();
+    onTestFinished(() => app.close());
+    await request(app.getHttpServer()).get('/ann').expect(503);
+    reached$.next();
+    await request(app.getHttpServer()).get('/ann').expect(status);
+    expect(app.get(Readiness).notReadyReason()?.message).toEqual(requiredBy ? expect.stringContaining('principalOf') : undefined);
+  },
+);
 
 describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name: Adapter.name })))('on $name', ({ Adapter }) => {
   it('a response has a session token that the next request accepts, and no cache may store it', async () => {

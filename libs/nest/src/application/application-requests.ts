@@ -4,17 +4,15 @@ import { Inject, Injectable, type Type } from '@nestjs/common';
 import { ApplicationConfig, HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import type { FastifyInstance } from 'fastify';
 import { HttpErrors } from '@app/circuit/nest';
-import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
-import type { GatewayConfiguration } from '@app/environment';
-import { whoRequiresTokens } from '@app/host';
 import { type TraceIdOf, traceIds } from '@app/http';
 import type { SealSecret } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
 import { ANYONE } from '../access/caller.js';
 import { RouteAccess } from '../access/route-access.js';
 import { RequestCounters, type RouteCounter } from '../admin/request-counters.js';
-import { CONFIGURATION, SECRETS } from '../configuration/gateway-options.js';
+import { SECRETS } from '../configuration/gateway-options.js';
+import { startupError } from '../configuration/startup-error.js';
 import { Readiness } from '../health/readiness.js';
 import { AbandonedWrites } from '../http/abandoned-writes.js';
 import { controllersIn } from '../http/controller-routes.js';
@@ -33,22 +31,19 @@ import { ProtectedServices } from '../services/protected-services.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
 import { CLOCK, RANDOM } from '../tokens.js';
+import { ADD_PRINCIPAL, CallerRequirement } from './caller-requirement.js';
 import { givenPrincipal } from './given-principal.js';
 import { routeLongIds } from './long-ids.js';
 import { OperationInterceptor, withProblem } from './operation.interceptor.js';
 
 const NO_CALLERS =
   'list routes must know their caller: give TriptychModule the option principalOf, or register the list with routes: false.';
-const ADD_PRINCIPAL =
-  "give TriptychModule an option such as principalOf: ({ user }) => user && { kind: 'device', name: user.id }";
 
 @Injectable()
 export class ApplicationRequests implements RequestHost {
   readonly #traceIdOf: TraceIdOf;
   /** Counts all requests that have a context. */
   readonly #counter: RouteCounter;
-  /** Why requests must not have the rights of every user, if they would. */
-  readonly #refusal: string | null;
 
   constructor(
     @Inject(TRIPTYCH_OPTIONS) private readonly options: TriptychModuleOptions,
@@ -65,25 +60,21 @@ export class ApplicationRequests implements RequestHost {
     private readonly modules: ModulesContainer,
     private readonly services: ProtectedServices,
     private readonly connection: StoreConnection,
-    @Inject(CLUSTER_AGENT.gateway) agent: ClusterAgent | null,
-    @Inject(CONFIGURATION) host: Pick<GatewayConfiguration, 'isOpenByChoice'> | null,
+    private readonly callers: CallerRequirement,
   ) {
-    const isOpen = options.principalOf === undefined && !host?.isOpenByChoice;
-    const others = isOpen && agent !== null && whoRequiresTokens(agent);
-    this.#refusal = others ? `tokens are required by ${others}, so a request must know its caller: ${ADD_PRINCIPAL}` : null;
     this.#traceIdOf = traceIds(random);
     this.#counter = counters.routeOf('*', '*');
   }
 
   /**
    * Call it before the routes are registered. Without secrets, it leaves the application's responses as they are.
-   * @throws Error if a controller needs an option that the application lacks
+   * @throws ConfigurationError if a controller needs an option that the application lacks
    */
   install(): void {
     const controllers = controllersIn(this.modules);
-    const forbid = (isUser: (controller: Type) => boolean, remedy: string, among = controllers): void => {
-      const user = among.find(isUser);
-      if (user !== undefined) throw new Error(`${user.name}: ${remedy}`);
+    const forbid = (isUser: (controller: Type) => boolean, remedy: string): void => {
+      const user = controllers.find(isUser);
+      if (user !== undefined) throw startupError(`${user.name}: ${remedy}`);
     };
     if (this.options.principalOf === undefined) forbid((controller) => Reflect.hasMetadata(SERVES_LIST, controller), NO_CALLERS);
     if (this.options.principalOf === undefined)
@@ -96,9 +87,9 @@ export class ApplicationRequests implements RequestHost {
       [...module.providers.values()].map(({ metatype }) => metatype as Type),
     );
     const withContext = (type: Type | null): boolean => type?.prototype !== undefined && methodsWithContext(type).length > 0;
-    if (this.#refusal !== null) forbid(withContext, this.#refusal, [...controllers, ...providers]);
     confineInterceptors(this.application, this.modules, new RouteAccess(this.services, this.connection, withProblem));
     if (this.secrets.length === 0) return forbid((controller) => methodsWithContext(controller).length > 0, NO_CONTEXTS);
+    this.callers.check([...controllers, ...providers].find(withContext)?.name);
     this.application.addGlobalInterceptor(new OperationInterceptor(controllers, new Preconditions(this.#attach())));
     const hasFilters = this.application.getGlobalFilters().some((filter) => !(filter instanceof HttpErrors));
     this.application.addGlobalFilter(hasFilters ? new DeviceErrorsFilter() : new LongTokenFilter());
@@ -110,9 +101,9 @@ export class ApplicationRequests implements RequestHost {
     const error =
       this.readiness.pendingRestore() ??
       this.readiness.revocation() ??
+      this.callers.obstacle ??
       (exchange.isWrite ? this.writes.readExpiry(exchange) : undefined);
     if (error !== undefined) throw error;
-    if (this.#refusal !== null) throw new Error(this.#refusal);
     const { principalOf } = this.options;
     if (principalOf !== undefined) exchange.caller = { ...ANYONE, principal: givenPrincipal(principalOf(request)) };
     const context = this.contexts.create(exchange, request);

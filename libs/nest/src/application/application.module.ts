@@ -19,6 +19,7 @@ import { GIVEN_OPTIONS, type JoinedOptions, TRIPTYCH_OPTIONS, type TriptychModul
 import { LOG, type Log } from '../tokens.js';
 import { ApplicationDrain } from './application-drain.js';
 import { ApplicationRequests } from './application-requests.js';
+import { CallerRequirement } from './caller-requirement.js';
 import { PLACEMENT, type Placement, placementOf } from './placement.js';
 
 @Global()
@@ -53,6 +54,7 @@ import { PLACEMENT, type Placement, placementOf } from './placement.js';
     { provide: AccessControl, useValue: { authenticator: undefined, isExternal: true, unavailableReason: () => null } },
     ApplicationDrain,
     ApplicationRequests,
+    CallerRequirement,
     LiveConfiguration,
     OperatorInterfaces,
   ],

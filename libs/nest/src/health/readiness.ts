@@ -12,7 +12,7 @@ import { ReadinessChecks } from './readiness-checks.js';
 export class Readiness {
   readonly #steps: { readonly isOver: boolean }[] = [];
   #hasBeenReady = false;
-  /** @internal Set while a new gateway without access control finds out whether it may serve. */
+  /** @internal Set until a new process without access control knows that it may serve. */
   unconfirmedAccess: TriptychError | null = null;
 
   constructor(

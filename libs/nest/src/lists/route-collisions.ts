@@ -4,7 +4,7 @@
  */
 import { RequestMethod, type Type, VERSION_NEUTRAL } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
-import { assert } from '@app/contracts';
+import { startupError } from '../configuration/startup-error.js';
 import { type ControllerRoute, normalizedPattern, routesOf } from '../http/controller-routes.js';
 import { SERVES_LIST } from './list-routes.js';
 
@@ -13,7 +13,7 @@ const HOST = 'host';
 const VERSION = '__version__';
 const MODULE_PATH = '__module_path__';
 
-/** @throws InvariantViolation if another controller has the method and path of a write to one of the lists */
+/** @throws ConfigurationError if another controller has the method and path of a write to one of the lists */
 export function requireOwnWriteRoutes(lists: readonly Type[], modules: ModulesContainer): void {
   const writes = lists.flatMap(routesOf).filter(({ method }) => method !== RequestMethod.GET);
   for (const { controller, method, path } of applicationRoutes(modules)) {
@@ -22,8 +22,7 @@ export function requireOwnWriteRoutes(lists: readonly Type[], modules: ModulesCo
     const taken = writes.find((write) => write.path === pattern && [write.method, RequestMethod.ALL].includes(method));
     if (taken === undefined) continue;
     const [, , , list, item] = pattern.split('/');
-    assert(
-      false,
+    throw startupError(
       `${controller.name} has the route ${RequestMethod[taken.method]} /v1/users/:userId/${list}${item ? '/:itemId' : ''}, to which ` +
         `devices send their changes to the list ${list}. Give your route another path, such as /v1/users/:userId/${list}-actions, ` +
         `or serve the list only through your own routes with ListsModule.forFeature({ service, routes: false })`,

@@ -1,6 +1,6 @@
 /** Builds the monitor of a gateway, which derives readiness, problems and log events from the running components. */
 import { accessRecordIn, type ClusterAgent } from '@app/cluster-agent';
-import { whoRequiresTokens } from '@app/host';
+import { THE_CLUSTER, whoRequiresTokens } from '@app/host';
 import type { SealSecret } from '@app/list-store';
 import { ProcessMonitor, type ProcessProblem } from '@app/metrics';
 import type { Clock, Random } from '@app/time';
@@ -12,6 +12,7 @@ import { limitProblemsOf } from '../lists/list-limits.js';
 import type { ProtectedServices } from '../services/protected-services.js';
 import type { ClusterConnection } from '../store/cluster-connection.js';
 import { gatewayObservations } from './gateway-observations.js';
+import { readGatewayRecords } from './gateway-records.js';
 import { confirmWithAgent, confirmWithStore, type OpenGateway } from './open-gateway.js';
 import { SecretCheck } from './secret-check.js';
 
@@ -19,6 +20,7 @@ export interface MonitoredGateway extends OpenGateway {
   readonly connection: Pick<ClusterConnection, 'engine' | 'wire' | 'connections' | 'tlsState'>;
   readonly secrets: readonly SealSecret[];
   readonly agent: ClusterAgent | null;
+  readonly region: string;
   readonly access: AccessControl;
   readonly isOpenByChoice: boolean;
   readonly clock: Clock;
@@ -41,14 +43,23 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
   const secretCheck = new SecretCheck({
     ...{ gateway: identity.name, keyIds, store, clock, random },
     requiresTokens: access.authenticator !== undefined,
-    ...(agent === null && isOpenByDefault && { onFirstRead: confirmWithStore(gateway) }),
+    regionAccess: () =>
+      agent?.hasSynced
+        ? {
+            region: gateway.region,
+            requiredBy: whoRequiresTokens(agent),
+            isOff: accessRecordIn(agent.state).TRIPTYCH_AUTH === 'off',
+          }
+        : null,
+    ...(agent === null && isOpenByDefault && { onFirstRead: confirmWithStore(gateway, identity.name) }),
   });
   const stopping = new AbortController();
-  if (isOpenByDefault && agent?.replica === null && !agent.hasRunOpen()) void confirmWithAgent(gateway, agent, stopping.signal);
+  if (isOpenByDefault && agent?.replica === null && !agent.hasRunOpen())
+    void confirmWithAgent(gateway, agent, readGatewayRecords(store, clock), stopping.signal);
   const followsRecord = isOpen(access) && agent !== null && accessRecordIn(agent.state).TRIPTYCH_AUTH === 'off';
   const accessProblems = (): ProcessProblem[] => {
     const others = agent !== null && (isOpenByDefault || followsRecord) && whoRequiresTokens(agent);
-    const remedy = `restart it${others === 'the cluster' ? '' : ' once `triptych auth` has recorded the identity provider'}`;
+    const remedy = `restart it${others === THE_CLUSTER ? '' : ' once `triptych auth` has recorded the identity provider'}`;
     return others
       ? [{ kind: 'access', detail: `it serves every caller, although tokens are required by ${others}: ${remedy}` }]
       : [];

@@ -132,19 +132,3 @@ describe('the secret check', () => {
     expect(reportedWithin(10)).toHaveLength(2);
   });
 });
-
-it('a new gateway learns which others require tokens, unless it has run without them', () => {
-  const clock = new SimClock();
-  const store = new MemoryListStore(clock);
-  const guardedSeenBy = (gateway: string, requiresTokens: boolean): unknown => {
-    const onFirstRead = vi.fn<(guarded: readonly string[]) => void>();
-    const ports = { gateway, keyIds: () => ['k1'], store: () => store, clock, random: new SeededRandom(1) };
-    const checking = new SecretCheck({ ...ports, requiresTokens, onFirstRead }).run().subscribe();
-    clock.advance(10_000);
-    checking.unsubscribe();
-    return onFirstRead.mock.calls.flat();
-  };
-  expect(guardedSeenBy('a', false)).toEqual([[]]);
-  guardedSeenBy('b', true);
-  expect([guardedSeenBy('a', false), guardedSeenBy('c', false), guardedSeenBy('b', false)]).toEqual([[[]], [['b']], [['b']]]);
-});

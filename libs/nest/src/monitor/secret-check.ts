@@ -11,19 +11,27 @@
  * change, because a change proves that the record's owner is running. An incompatible record that does not change is removed.
  * Compatible gateways stop writing once the row has settled, and no clocks are compared.
  *
- * A record also says whether its gateway requires tokens, which a gateway without an agent cannot learn otherwise.
+ * The same writes keep the row's facts about access control current (gateway-records.ts).
  *
  * Every gateway reads the whole row, so the row must not grow with the cluster. A gateway therefore keeps no record of its own
  * if eight older records have the same key ids and no record is incompatible.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { ProcessProblem } from '@app/metrics';
 import { pause } from '@app/circuit';
-import { type CallContext, type Item, type Operation, parseJson, serviceContext } from '@app/contracts';
+import type { Item, Operation } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { KEY_IDS_ROW } from '@app/migration';
 import { type Clock, pollTimers, type Random } from '@app/time';
 import { catchError, concat, concatMap, defer, EMPTY, ignoreElements, type Observable, repeat } from 'rxjs';
-import { z } from 'zod';
+import {
+  type KeyRecord,
+  readGatewayRecords,
+  recordIn,
+  recordsContext,
+  type RegionAccess,
+  regionAccessIn,
+} from './gateway-records.js';
 
 export interface SecretCheckPorts {
   readonly gateway: string;
@@ -34,26 +42,19 @@ export interface SecretCheckPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly requiresTokens?: boolean;
-  /** Called before the first write, with the gateways that require tokens, or with none if this one has run without them. */
-  readonly onFirstRead?: (guarded: readonly string[]) => void;
+  /** Returns what this gateway's agent knows, or null if it has none or may be out of date. */
+  readonly regionAccess?: () => (RegionAccess & { readonly region: string }) | null;
+  /** Called before the first write. */
+  readonly onFirstRead?: (records: readonly Item[]) => void;
 }
-
-const KeyRecord = z.object({
-  keyIds: z.array(z.string().regex(/^[\w-]{1,64}$/)).min(1),
-  nonce: z.number(),
-  requiresTokens: z.boolean().default(false),
-});
-type KeyRecord = z.output<typeof KeyRecord>;
 
 const CHECK_EVERY_MS = 5_000;
 /** Must be less than SILENT_MS, or idle gateways would take each other for stopped. */
 const IDLE_CHECK_EVERY_MS = 10_000;
 /** The check interval while a record is incompatible or the store is unreachable. */
 const RECHECK_EVERY_MS = 1_000;
-const CALL_TIMEOUT_MS = 1_000;
 /** If an incompatible record has not changed for this long, its gateway is assumed to have stopped. */
 const SILENT_MS = 15_000;
-const PAGE = 500;
 const SAME_RECORDS_KEPT = 8;
 /**
  * Above this number, the oldest record is removed. Records accumulate because gateways in containers get a new name at each start. Each check removes
@@ -78,9 +79,9 @@ export class SecretCheck {
   run(): Observable<never> {
     return defer(() => {
       this.#isSettled = false;
-      return this.ports.store().list({ ...KEY_IDS_ROW, limit: PAGE, level: 'QUORUM' }, this.#context());
+      return readGatewayRecords(this.ports.store, this.ports.clock);
     }).pipe(
-      concatMap(({ items }) => this.#compare(items)),
+      concatMap((items) => concat(this.#compare(items), this.#publishAccess(items))),
       catchError(() => EMPTY),
       repeat({
         delay: () =>
@@ -114,8 +115,7 @@ export class SecretCheck {
     const nowMs = clock.monotonicMs();
     const own = items.find(({ item }) => item === gateway);
     const others = items.filter((item) => item !== own);
-    const hasRunOpen = own !== undefined && !recordIn(own)?.requiresTokens;
-    if (!this.#hasRead) onFirstRead?.(hasRunOpen ? [] : items.flatMap((one) => (recordIn(one)?.requiresTokens ? one.item : [])));
+    if (!this.#hasRead) onFirstRead?.(items);
     this.#hasRead = true;
     const isSame = (record: KeyRecord | null): boolean =>
       record?.keyIds.join() === keyIds.join() && record.requiresTokens === requiresTokens;
@@ -142,20 +142,19 @@ export class SecretCheck {
     return concat(this.#isSettled ? EMPTY : this.#write(gateway, { kind: 'add', value }), ...removals);
   }
 
+  #publishAccess(items: readonly Item[]): Observable<unknown> {
+    const known = this.ports.regionAccess?.();
+    if (!known) return EMPTY;
+    const { region, ...access } = known;
+    const name = `access~${region}`.slice(0, 128);
+    const stored = items.find(({ item }) => item === name);
+    if (isDeepStrictEqual(stored ? regionAccessIn(stored) : { requiredBy: null, isOff: false }, access)) return EMPTY;
+    return this.#write(name, { kind: 'add', value: Buffer.from(JSON.stringify(access)) });
+  }
+
   #write(item: string, operation: Operation): Observable<unknown> {
-    return defer(() => this.ports.store().write({ ...KEY_IDS_ROW, item, operation, level: 'QUORUM' }, this.#context()));
-  }
-
-  #context(): CallContext {
-    return serviceContext('secret-check', this.ports.clock.monotonicMs() + CALL_TIMEOUT_MS);
-  }
-}
-
-/** Returns null if this release cannot read the record. */
-function recordIn({ value }: Item): KeyRecord | null {
-  try {
-    return KeyRecord.parse(parseJson(value, 'the key ids of a gateway'));
-  } catch {
-    return null;
+    return defer(() =>
+      this.ports.store().write({ ...KEY_IDS_ROW, item, operation, level: 'QUORUM' }, recordsContext(this.ports.clock)),
+    );
   }
 }

@@ -34,7 +34,7 @@ import { cacheConfigurationOf, gatewayCache } from './gateway-cache.js';
 import type { StoreConnection } from './store-connection.js';
 import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from './triptych-options.js';
 
-const CONNECT_TIMEOUT_MS = 5_000;
+export const CONNECT_TIMEOUT_MS = 5_000;
 const POLL_MS = 10;
 
 /** The connection to a real cluster. It opens in the background, and keeps the settings up to date. */
