@@ -6,14 +6,18 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { Test } from '@nestjs/testing';
+import { AS_SERVICE, FavoritesService, TriptychModule } from '@triptych-queue/triptych/nest';
+import { environmentOfCluster } from '../../../libs/cluster/cluster-admin/client-variables.js';
 import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
 import { createSchema } from '@app/cassandra-store/testing';
 import { type CallContext, FILM_TABLES, type Operation, zoneId } from '@app/contracts';
+import { migrateConfiguration } from '@app/environment';
 import { checkHistory } from '@app/history';
 import { connectListStore, whenReady } from '@app/store-client';
 import { SeededRandom, systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { blockingSession } from '../../support/blocking-session.js';
 import { lacks } from '../../support/capability.js';
 import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../../support/cassandra.js';
@@ -105,6 +109,31 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('migrate, between Cassandra an
     console.log(`killed after ${points.join(', ')} of ${PARTS} parts`);
   };
 
+  /** Starts an application that connects to Cassandra with `seeds`, and lacks the option `migration`. */
+  async function unawareApplication() {
+    const variables = environmentOfCluster(cluster.dataDirectory, { TRIPTYCH_CASSANDRA_DATACENTER: DATACENTER });
+    const { seeds, clusterId, zone, replicationFactor, cassandra: keyspace } = migrateConfiguration(variables);
+    const options = { seeds, clusterId, zone, replicationFactor, cassandra: keyspace, connectTimeoutMs: SOON_MS };
+    const app = await (await Test.createTestingModule({ imports: [TriptychModule.forRoot(options)] }).compile()).init();
+    onTestFinished(() => app.close());
+    const favorites = app.get(FavoritesService);
+    const acknowledged: string[] = [];
+    let count = 0;
+    return {
+      acknowledged,
+      /** Resolves to whether a new film was acknowledged. */
+      add: (): Promise<boolean> => {
+        const film = `film-${count++}`;
+        const added = lastValueFrom(favorites.add({ user: 'dee', film }, AS_SERVICE));
+        return added.then(
+          () => acknowledged.push(film) > 0,
+          () => false,
+        );
+      },
+      read: () => lastValueFrom(favorites.page({ user: 'dee', limit: 100 }, AS_SERVICE)),
+    };
+  }
+
   /** Changes one item of each list in the store nodes only. A third of the lists each get a missing, extra or changed item. */
   async function plantDifferences(): Promise<Map<string, object>> {
     const connection = connectListStore({
@@ -175,12 +204,16 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('migrate, between Cassandra an
       });
       devices.start();
 
+      const unaware = await unawareApplication();
+      await eventually(unaware.add, SOON_MS, 'the application has added a film');
+
       const random = new SeededRandom(26);
       await copyAndKill(random);
       const copying = begin('copy');
       await eventually(() => copying.said.some((line) => /^\d+ lists, /.test(line)), SOON_MS, 'the first round has ended');
       await run('shadow', '--writes', '100%', '--reads', '20%');
       await run('both', 'on');
+      await eventually(async () => !(await unaware.add()), SOON_MS, 'the application has stopped writing');
       await end(copying, 'SIGTERM');
       // Writes from just before dual writes began may not have been copied yet.
       await run('copy', '--once');
@@ -214,6 +247,10 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('migrate, between Cassandra an
       await change({ clear: true });
       await change({ add: many.toReversed() });
       await run('both', 'off');
+      // The retired engine is still running, and would accept these calls.
+      expect(await unaware.add()).toBe(false);
+      await expect(unaware.read()).rejects.toMatchObject({ code: expect.stringMatching(/STORE_NOT_SYNCED|CIRCUIT_OPEN/) });
+      expect(await cluster.films('a', 'dee')).toEqual(expect.arrayContaining(unaware.acknowledged));
 
       await copyAndKill(random);
       await run('copy', '--once');
