@@ -140,6 +140,17 @@ describe('a context', () => {
     expect(await readDepartures(await openCluster({ context: 'ann' }, environment))).toEqual([]);
   });
 
+  it('can revoke itself, after which others learn of the shared admin token and of the operators that it invited', async () => {
+    const { addContext, run } = await operated();
+    await addContext('ann');
+    await addContext('bob');
+    await run('context', 'add', 'eve', (await run('invite', '--operator', 'eve', '--context', 'bob')).out);
+    const own = await run('operators', 'revoke', 'bob', '--context', 'bob');
+    expect(own).toMatchObject({ code: 0, out: expect.stringContaining('docs/operate/leaving.md') });
+    const { out } = await run('operators', 'revoke', 'bob', '--context', 'ann');
+    expect(out).toMatch(/operators: eve \(invited by bob\)\..*TRIPTYCH_ADMIN_TOKEN_FILE.*The keys of a1, b1, c1/s);
+  });
+
   it('can replace its key, also after an interruption', async () => {
     const { addContext, environment, run } = await operated();
     const old = await addContext('ann');

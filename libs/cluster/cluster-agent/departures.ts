@@ -4,7 +4,7 @@
  * notices an old backup key in a new location.
  */
 import { createHash } from 'node:crypto';
-import { type BackupSchedule, type Departure, secretOf } from '@app/admin-api';
+import { type BackupSchedule, type Caller, type Departure, secretOf } from '@app/admin-api';
 import { rightsOf } from './backup-state.js';
 import { credentialsIn, operatorsIn, processesIn } from './principals.js';
 import { linkedRegionsIn } from './regions/region-keys.js';
@@ -44,8 +44,8 @@ export function departureOf(agent: StoreAgent, name: string): StateChanges {
   return change(`departure/${name}`, { atMs: clock.wallMs(), secretIds });
 }
 
-/** Returns the secrets that remain of each departure, oldest departure first. */
-export function departuresOf(agent: StoreAgent): Departure[] {
+/** Returns the secrets that remain of each departure, oldest departure first. Omits the caller's own credential. */
+export function departuresOf(agent: StoreAgent, caller: Caller): Departure[] {
   const { state } = agent;
   const schedule = state.get('backup-schedule');
   const isOnHosts = state.get('variables') !== undefined;
@@ -58,7 +58,7 @@ export function departuresOf(agent: StoreAgent): Departure[] {
       isOnHosts,
       regions: linkedRegionsIn(state).map((region) => ({ name: region.name, clusterId: region.clusterId })),
       operators: operatorsIn(state)
-        .filter(({ id, invitedBy }) => isKnown(id) || invitedBy === name)
+        .filter(({ id, key, invitedBy }) => key !== caller.key && (isKnown(id) || invitedBy === name))
         .map((operator) => ({ name: operator.name, invitedBy: operator.invitedBy })),
       processes,
       // Each host has its own token, which this node cannot see.

@@ -233,6 +233,8 @@ it('a restore into a new cluster prints the commands that give the applications 
   expect(rights.size).toBe(2);
   await hosts.operate('backup schedule --to scheduled --every 1h --keep 30d');
   await expect.poll(() => hosts.operate('backup schedule'), POLL).toContain('The backup is complete');
+  await succeed('triptych backup --to manual --context bob');
+  expect(readFileSync(inHosts('manual/moment-000001.json'), 'utf8')).toContain('letters');
 
   const fresh = new LoopbackHosts(packageIn(installed));
   try {

@@ -41,7 +41,8 @@ export function operators(context: Context): Command {
       const cluster = await connect(options, context);
       await cluster.call(callTo(ADMIN_API.revokeOperator, { parameters: { name }, timeoutMs }));
       context.output.print(`The credential of ${name} is revoked.`);
-      const departures = await readDepartures(cluster);
+      // This call fails if the operator has revoked their own credential.
+      const departures = await readDepartures(cluster).catch(() => undefined);
       if (departures === undefined) return context.output.print(`${name} may still hold other secrets: see ${LEAVING_GUIDE}.`);
       const departure = departures.find((one) => one.name === name);
       if (departure === undefined) return;

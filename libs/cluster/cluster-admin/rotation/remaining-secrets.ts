@@ -122,8 +122,9 @@ function processRemedies(cluster: Cluster, { processes, hasAdminToken, isOnHosts
       'The admin token, which can enroll a store node. Write the same new token to TRIPTYCH_ADMIN_TOKEN_FILE on every machine.',
     ];
     const keys: Remedy = [
-      `The keys of ${processes.map(({ name }) => name).join(', ')}, which receive every new secret. One process at a time: ` +
-        'stop it, delete its TRIPTYCH_CLUSTER_DIR, start it, and run:',
+      `The keys of ${processes.map(({ name }) => name).join(', ')}, which receive every new secret. ` +
+        'First reduce any node with several workers to TRIPTYCH_WORKERS=1. Then, one process at a time, delete each ' +
+        'identity.json below its TRIPTYCH_CLUSTER_DIR, restart it, and run:',
       `triptych status --wait 10m${flags}`,
     ];
     return [...(hasAdminToken ? [token] : []), ...(processes.length > 0 ? [keys] : [])];

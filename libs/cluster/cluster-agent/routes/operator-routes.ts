@@ -15,9 +15,9 @@ export function operatorRoutes(agent: StoreAgent): AdminRoute[] {
       description:
         'Returns `{"operators": [{"name": "ann", "role": "admin", "key": ...}]}`, where `key` is a SHA-256 fingerprint. ' +
         '`departures` describes the secrets that each revoked administrator may still hold.',
-      handle: () => ({
+      handle: (_body, _parameters, caller) => ({
         operators: operatorsIn(state).map(({ name, role, key }) => ({ name, role, key })),
-        departures: departuresOf(agent),
+        departures: departuresOf(agent, caller),
       }),
     }),
     adminRoute(ADMIN_API.revokeOperator, {
