@@ -78,7 +78,7 @@ describe('import', () => {
       setInterval(() => {}, 1000);`,
     );
     const { said, ended } = begin(file, '--list', 'pairs', '--declaration', module);
-    expect([await ended, said]).toEqual([1, [expect.stringMatching(/line 3: .* is odd$/)]]);
+    expect([await ended, said]).toEqual([1, [expect.stringMatching(/line 3: .* is odd \(the value is 3\)$/)]]);
     writeFileSync(file, 'user,item,value\nann,a,2\n');
     expect(await begin(file, '--list', 'pairs', '--declaration', module, '--dry-run').ended).toBe(0);
   });
