@@ -44,12 +44,12 @@ groups:
           runbook: docs/operate/monitoring.md#favoritesatrisk
 
       - alert: FavoritesLost
-        expr: count(triptych_problems{kind="data-loss"} > 0) > 0
+        expr: count(triptych_problems{kind=~"data-loss|lost-store"} > 0) > 0
         labels:
           severity: page
         annotations:
           summary: Several replicas lost their data at the same time, so acknowledged writes may have been lost
-          description: Restore the tables from a backup. For details, see "problems" in /admin/state on the store nodes.
+          description: Run "triptych status". Mount any missing volumes, or restore the lists from a backup.
           runbook: docs/operate/monitoring.md#favoriteslost
 
       - alert: DiskAtReserve

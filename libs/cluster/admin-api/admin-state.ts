@@ -86,7 +86,7 @@ export interface StoreNodeState extends CommonState {
       readonly rowsCompared?: number;
       readonly rowsPulled?: number;
     };
-    readonly witness?: Pick<StoreNodeStats['witness'], 'standing'>;
+    readonly witness?: Pick<StoreNodeStats['witness'], 'standing'> & { readonly directory?: { readonly id: string } };
     readonly membership: ReportedMembership;
     readonly watches?: { readonly watches: number };
     readonly followers?: readonly FollowerLag[];

@@ -7,6 +7,7 @@ import type { AdminConnection } from './admin-call.js';
 import type { ProcessRecord } from './cluster-file.js';
 import { pollProcesses, runningProcesses } from './poll-processes.js';
 import { reasonCodeOf } from './reason-code.js';
+import { isStoreLost } from './status/process-faults.js';
 
 type StoreStats = NonNullable<StoreReport['store']>;
 
@@ -31,7 +32,9 @@ export async function gatewayNotReadyReason({ host, port }: ProcessRecord, signa
 
 /** Describes the progress of the row comparison that follows a restore or a lost disk. Returns null if none is running. */
 export async function syncProgress(cluster: AdminConnection): Promise<string | null> {
-  const stores = await readStores(cluster);
+  const reports = await readReports(cluster);
+  if (reports.some(isStoreLost)) return `store nodes have lost their data directories: run ${commandTo('status')}`;
+  const stores = reports.flatMap(({ store }) => store ?? []);
   const sum = (key: keyof StoreStats['slotSync']): number =>
     stores.reduce((total, { slotSync }) => total + (slotSync[key] ?? 0), 0);
   if (sum('waitingSlots') === 0) return null;
@@ -64,7 +67,11 @@ export async function membershipProblem(cluster: AdminConnection): Promise<strin
   return members.length > 0 && stray ? `${stray.name} is not a member: run ${commandTo('members', 'remove', stray.name)}` : null;
 }
 
-async function readStores(cluster: AdminConnection): Promise<StoreStats[]> {
+async function readReports(cluster: AdminConnection): Promise<StoreReport[]> {
   const states = await pollProcesses(cluster, await runningProcesses(cluster, 'store'), ADMIN_API.storeState);
-  return states.flatMap((state) => state?.store ?? []);
+  return states.flatMap((state) => state ?? []);
+}
+
+async function readStores(cluster: AdminConnection): Promise<StoreStats[]> {
+  return (await readReports(cluster)).flatMap(({ store }) => store ?? []);
 }

@@ -4,6 +4,7 @@
  *     identity.json   the name of the process, and the key with which it identifies itself on admin ports
  *     state.json      its copy of the cluster state
  *     guarded         present unless a gateway last ran without access control, or its directory is from 0.4.0
+ *     last-store      which data directory a store node last had (directory-memory-file.ts in libs/store)
  *     tls/            its managed certificates (managed-certificates.ts)
  */
 import path from 'node:path';

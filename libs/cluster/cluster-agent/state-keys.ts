@@ -82,6 +82,8 @@ export interface StateValues {
   readonly 'access-control': Readonly<Record<string, string>>;
   /** The cluster serves no lists while a restore is awaited or running. */
   readonly restore: RestoreState;
+  /** The ids of the empty data directories that may take the place of lost ones. A later loss has other ids. */
+  readonly 'accepted-loss': readonly string[];
   readonly 'backup-schedule': BackupSchedule;
   readonly 'backup-run': BackupRun;
 }

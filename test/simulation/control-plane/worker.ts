@@ -143,6 +143,7 @@ export class Worker {
           membership: node.members.membership,
           joinFailure: join.failure,
           unavailablePeers: new Map(down.map(([peer]) => [peer as NodeId, 'is unreachable'])),
+          isStoreLost: false,
           directoryStatus: store.witness.standing,
           waitingSlots: store.slotSync.waitingSlots,
         }),

@@ -51,7 +51,7 @@ export class AdminPort implements OnApplicationShutdown {
     const routes = [
       adminState(configuration, release, running, this.network, this.health, resize),
       ...rowRoutes(running.node),
-      ...memberRoutes(running.node, configuration.region, resize),
+      ...memberRoutes(running.node, configuration.region, resize, () => agent?.state.get('restore')?.state === 'running'),
       ...regionRoutes(running.node, configuration.tls?.mode === 'required'),
       possibleLossRoute(running.node),
       ...markRoutes(running),

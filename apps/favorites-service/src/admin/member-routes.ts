@@ -36,7 +36,8 @@ const Request = z.strictObject({
   ifEpoch: z.int().optional(),
 });
 
-export function memberRoutes(node: StoreNode, region: string, resize?: ResizeBlocker): AdminRoute[] {
+/** @param isRestoring whether a restore is sending rows */
+export function memberRoutes(node: StoreNode, region: string, resize?: ResizeBlocker, isRestoring = () => false): AdminRoute[] {
   const post = adminRoute(ADMIN_API.changeMembers, {
     description:
       'Starts a membership change. The body is `{"change": {"kind": "leave", "node": "b2"}, "by": "ann"}`. The kinds ' +
@@ -56,6 +57,9 @@ export function memberRoutes(node: StoreNode, region: string, resize?: ResizeBlo
           {},
           { reasonCode: 'epoch-mismatch' },
         );
+      // Hosts that have lost their disks add their workers again by themselves, which would interrupt their restore.
+      if (change.kind === 'workers' && isRestoring())
+        throw new TriptychError('MEMBERSHIP_REFUSED', 'a restore is in progress', {}, { reasonCode: 'restore-in-progress' });
       // If the caller is a store node, keep `by`: the node acts for the operator who invited it, or for a user on its host.
       const author = caller.role === 'store' ? by : authorOf(caller, by);
       return epochOf((settle) =>

@@ -25,6 +25,8 @@ async function backupAndCluster({ onTestFinished }: TestContext, awaitsRestore: 
     tokenSecrets: () => state.get('token-secrets') ?? [OWN_SECRET],
     write: async (changes: StateChanges) => void state.set(changes),
     untilApplied: async (): Promise<string[]> => [],
+    processes: () => [],
+    call: () => Promise.reject(new Error('there are no other processes')),
   };
   const { node } = fresh.nodes.get('a1')!;
   new RestoreGate({ configuration: { awaitsRestore } } as StoreNodeOptions, agent as unknown as StoreAgent, node);

@@ -8,7 +8,7 @@ import type { Clock } from '@app/time';
 import { certificateProblem, type Peer, slowdownFor, type TlsNetwork } from '@app/wire';
 import { storageStateOf } from './storage-watch.js';
 import { storeObservations } from './store-observations.js';
-import { diskProblems, purgeProblems, storeProblems } from './store-problems.js';
+import { diskProblems, lostStoreProblems, purgeProblems, storeProblems } from './store-problems.js';
 import { type NodeCondition, notReadyReason } from './store-readiness.js';
 
 export interface StoreMonitorPorts {
@@ -54,6 +54,7 @@ export function storeMonitor({
       joinFailure: joinFailure(),
       unavailablePeers: unavailablePeers(stats, server.callers(), connections.handshakeFailures()),
       isMembershipConfirmed,
+      isStoreLost: node.isStoreLost,
       directoryStatus: stats.witness.standing,
       waitingSlots: stats.slotSync.waitingSlots,
     };
@@ -66,6 +67,7 @@ export function storeMonitor({
   });
   const problems = () => [
     ...storeProblems({ node: node.id, zone }, node.stats(), ownCertificateProblem()),
+    ...lostStoreProblems(node),
     ...diskProblems(running),
     ...purgeProblems(running.purges.state()),
     ...otherProblems(),

@@ -1,6 +1,6 @@
 /** Conditions of a store node that need an operator. They appear in the log, /admin/state, `triptych status` and the metrics. */
 import type { ProcessProblem } from '@app/metrics';
-import type { StoreNodeStats } from '@app/store';
+import type { StoreNode, StoreNodeStats } from '@app/store';
 import type { RunningNode } from '@app/store/server';
 
 /** The name and the zone with which the process was started. */
@@ -20,6 +20,13 @@ export function storeProblems(self: Self, stats: StoreNodeStats, certificateProb
     quarantine: quarantine(stats),
   };
   return Object.entries(details).flatMap(([kind, detail]) => (detail === null ? [] : [{ kind, detail }]));
+}
+
+export function lostStoreProblems({ isStoreLost }: Pick<StoreNode, 'isStoreLost'>): ProcessProblem[] {
+  const detail =
+    'it lacks lists because a data directory is empty, and no replica that responds still has them. Their requests fail. ' +
+    'See docs/operate/recovery.md#all-replicas-have-lost-their-disks';
+  return isStoreLost ? [{ kind: 'lost-store', detail }] : [];
 }
 
 export function purgeProblems({ isOverdue, failure }: ReturnType<RunningNode['purges']['state']>): ProcessProblem[] {

@@ -25,6 +25,7 @@ const conditionOf = (changes: Partial<NodeCondition>): NodeCondition => ({
   membership: clusterOf('a1 b1 c1'),
   ...down(),
   isMembershipConfirmed: true,
+  isStoreLost: false,
   directoryStatus: 'healthy',
   waitingSlots: 0,
   ...changes,

@@ -23,6 +23,7 @@ export interface NodeCondition {
   readonly unavailablePeers: ReadonlyMap<NodeId, string>;
   /** Whether a peer has confirmed the membership since this node started. The node may have been removed while it was down. */
   readonly isMembershipConfirmed: boolean;
+  readonly isStoreLost: boolean;
   readonly directoryStatus: StoreNodeStats['witness']['standing'];
   readonly waitingSlots: number;
 }
@@ -33,6 +34,7 @@ export function notReadyReason(node: NodeCondition): string | null {
   if (node.isDraining) return 'this node is shutting down';
   if (node.storage !== 'open') return 'this node cannot accept writes: its disk is full or has failed';
   if (node.certificateProblem !== null) return node.certificateProblem;
+  if (node.isStoreLost) return 'this node has found only empty data directories for some lists: run triptych status';
   const everyone = new Set([...(membership?.members ?? []), ...(membership?.next ?? [])].map((member) => member.node));
   if (node.joinFailure !== null && !everyone.has(self)) return `this node cannot join the cluster yet: ${node.joinFailure}`;
   if (membership === null) return 'this node has not joined the cluster, and has not heard from a member';

@@ -1,7 +1,8 @@
+import path from 'node:path';
 import { FILM_TABLES } from '@app/contracts';
 import { ConfigurationError } from '@app/environment';
 import { checkLayout, imbalancesOf, initialMembership } from '@app/store';
-import { openOrSetAside } from '@app/store/adapters';
+import { directoryMemoryIn, openOrSetAside } from '@app/store/adapters';
 import type { StartNodeOptions } from '@app/store/server';
 import { type Clock, systemClock } from '@app/time';
 import { type ConfigurableModuleOptionsFactory, Inject, Injectable } from '@nestjs/common';
@@ -38,6 +39,7 @@ export class NodeSetup implements ConfigurableModuleOptionsFactory<StartNodeOpti
       directory,
       tables: FILM_TABLES.map((table) => (table.name === 'favorites' ? { ...table, durability } : table)),
       opened,
+      directoryMemory: this.#directoryMemory(),
       clock,
       release: release ?? undefined,
       network: wire,
@@ -59,6 +61,16 @@ export class NodeSetup implements ConfigurableModuleOptionsFactory<StartNodeOpti
     const unbalanced = imbalancesOf(initialMembership(members, replicationFactor, survive)).find(({ node }) => node === nodeId);
     if (unbalanced !== undefined)
       log.warn(unbalanced, 'the share of rows on this node does not match its weight, because each zone needs a replica');
+  }
+
+  /** The agent's directory is the only place that a node has outside its data directory. */
+  #directoryMemory(): StartNodeOptions['directoryMemory'] {
+    const { configuration, log } = this.options;
+    const { agent, dataDirectory } = configuration;
+    if (agent === undefined) return undefined;
+    return directoryMemoryIn(path.join(agent.directory, 'last-store'), dataDirectory, (err) =>
+      log.error({ err }, 'could not record which store this node has'),
+    );
   }
 
   #openStorage(clock: Clock): StartNodeOptions['opened'] {

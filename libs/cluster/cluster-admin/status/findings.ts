@@ -128,6 +128,9 @@ function remedyFor(
           ? `${start}. If it is retired, run ${commandTo('members', 'remove', name)}`
           : start,
     storage: `free some space on its disk. If the disk has failed, run ${commandTo('members', 'replace', name)}`,
+    'lost-store':
+      'stop the hosts that started without their volumes, mount the volumes, and start the hosts. If the volumes are permanently ' +
+      `lost, run ${commandTo('restore', '--from', 'BACKUP')} if all lists are lost, or accept the loss with ${commandTo('restore', '--cancel')}`,
     syncing: `wait for it with ${commandTo('status', '--wait', '1h')}`,
     damage: 'the node repairs these rows from the other replicas. If the count does not fall, see docs/operate/recovery.md',
     'not-ready': null,

@@ -3,7 +3,7 @@ import type { GatewayReport, StoreReport } from '@app/admin-api';
 
 export interface Fault {
   /** A `syncing` fault clears without operator action. */
-  readonly kind: 'unresponsive' | 'storage' | 'syncing' | 'damage' | 'not-ready';
+  readonly kind: 'unresponsive' | 'storage' | 'lost-store' | 'syncing' | 'damage' | 'not-ready';
   /** A sentence that names the process. */
   readonly detail: string;
 }
@@ -14,6 +14,8 @@ export function storeFault(name: string, report: StoreReport | undefined): Fault
   const { storage, store } = report;
   if (storage === undefined || store === undefined) return notReady(name, report.notReadyReason ?? 'it has not started');
   if (storage.state !== 'open') return { kind: 'storage', detail: `the storage of ${name} is ${storage.state}` };
+  if (isStoreLost(report))
+    return { kind: 'lost-store', detail: `${name} finds only empty data directories for some lists, so their requests fail` };
   const { waitingSlots, rowsPulled = 0 } = store.slotSync;
   // An empty node completes no slot until it has copied most rows.
   const progress = rowsPulled > 0 ? ` (${rowsPulled} rows fetched)` : '';
@@ -23,6 +25,8 @@ export function storeFault(name: string, report: StoreReport | undefined): Fault
   if (store.damagedRows > 0) return { kind: 'damage', detail: `${name} has ${store.damagedRows} damaged rows${example}` };
   return readinessFault(name, report, store.membership.epoch === 0 ? 'it has not joined the cluster' : null);
 }
+
+export const isStoreLost = ({ problems = [] }: StoreReport): boolean => problems.some(({ kind }) => kind === 'lost-store');
 
 export function gatewayFault(name: string, report: GatewayReport | undefined): Fault | null {
   return report === undefined ? unresponsive(name) : readinessFault(name, report, report.obstacle ?? null);

@@ -2,6 +2,7 @@ import { waitUntil } from '@app/runtime';
 import type { Output } from '@app/terminal';
 import type { AdminConnection } from '../admin-call.js';
 import { workerChangesOf } from './findings.js';
+import { isStoreLost } from './process-faults.js';
 import { surveyCluster } from './survey.js';
 
 const TIMEOUT_MS = 5 * 60_000;
@@ -13,7 +14,8 @@ const TIMEOUT_MS = 5 * 60_000;
 export async function waitForWorkers(cluster: AdminConnection, output: Output): Promise<void> {
   const pending = (): Promise<string | true> =>
     surveyCluster(cluster).then(
-      (survey) => workerChangesOf(survey)[0]?.detail ?? true,
+      // Nodes that wait for lost disks begin no change.
+      (survey) => [...survey.stores.values()].some(isStoreLost) || (workerChangesOf(survey)[0]?.detail ?? true),
       () => true,
     );
   if ((await pending()) === true) return;

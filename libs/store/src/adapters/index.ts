@@ -3,6 +3,7 @@ export { ArchiveCipher } from './archive-cipher.js';
 export { verifyArchivedFile } from './verify-archived-file.js';
 export { removeUnfinishedFiles } from './archive-folder.js';
 export { requireUnlocked } from './directory-lock.js';
+export { directoryMemoryIn } from './directory-memory-file.js';
 export { FullableDisk } from './fullable-disk.js';
 export { openLmdbEngine, type LmdbEngineOptions } from './lmdb-engine.js';
 export { decodePeerRequest, encodePeerReply, encodePeerRequest } from './peer-messages.js';

@@ -273,6 +273,7 @@ export function syncLayer(below: HealthLayer): SyncLayer {
       isDirectoryKnown: upcalls.isDirectoryKnown,
       tree,
       isTreeReady: () => tree.isReady,
+      awaitsLostStores: options.directoryMemory !== undefined,
       // The tree excludes damaged rows, so its hashes are usable only when no row is damaged. Reading it may find damage.
       treeOver: (slots) => {
         const hashes = tree.isReady ? tree.over(slots) : null;
@@ -309,6 +310,7 @@ export function recoveryLayer(below: SyncLayer): RecoveryLayer {
     clock,
     random,
     sameDirectory,
+    memory: options.directoryMemory,
     peers: () => (view.peers.length > 0 ? view.witnessPeers : (options.seeds ?? [])),
     counts: (peer) => view.peers.length === 0 || view.otherHosts.includes(peer),
     witnesses: () => view.witnesses,
@@ -433,7 +435,8 @@ export function requestLayer(below: RepairLayer): RequestLayer {
     isReadOnly: () => engine.state !== 'open' || engine.isFull === true,
     checkWritable: (key) => {
       if (engine.state !== 'open' || engine.isFull === true) throw readOnly(view.self);
-      if (!witness.mayAcknowledge) throw notSynced(key);
+      // A write to a lost slot would disappear when the volumes return.
+      if (!witness.mayAcknowledge || slotSync.isLost(key)) throw notSynced(key);
     },
     tables,
     requestTable,

@@ -5,6 +5,7 @@ import type { Membership } from '../core/membership/membership.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import type { ClusterView } from './membership/cluster-view.js';
 import type { Compressor } from '../ports/compressor.js';
+import type { DirectoryMemory } from '../ports/directory-memory.js';
 import type { RegionTransport } from '../ports/region-transport.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
 import type { PeerTransport } from '../ports/transport.js';
@@ -45,6 +46,8 @@ export interface StoreNodeOptions {
     Recovery,
     'isNew' | 'cleanStop' | 'sameDirectory' | 'isCut' | 'wasPeriodic' | 'hasUpdates' | 'hasUpserts'
   >;
+  /** Without it, slots whose replicas have all lost their disks are served empty. @internal */
+  readonly directoryMemory?: DirectoryMemory | undefined;
   readonly founding: Membership | null;
   /** Nodes to ask for the membership, in addition to the known members. */
   readonly seeds?: readonly NodeId[];

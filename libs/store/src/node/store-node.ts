@@ -170,6 +170,8 @@ export class StoreNode {
 
   /** Returns an error while clients of any table are rejected. The rows may then be incomplete, so they must not be backed up. */
   backupRejection(): TriptychError | null {
+    if (this.isStoreLost)
+      return new TriptychError('STORE_NOT_SYNCED', `${this.id} has started without its store`, { node: this.id });
     const errors = (this.options.tables ?? TABLES).map(({ name }) => this.#rejectionError({ table: name, row: '' }, false));
     return errors.find((error) => error) ?? null;
   }
@@ -248,6 +250,17 @@ export class StoreNode {
   /** Clears this node's report that acknowledged writes may have been lost (`stats().slotSync.possibleLoss`). */
   dismissPossibleLoss(settled: (error?: Error) => void): void {
     this.#parts.slotSync.possibleLoss.dismiss(settled);
+  }
+
+  /** Whether this node lacks rows because of a lost disk, and has found no replica that still has its disk. @internal */
+  get isStoreLost(): boolean {
+    return this.#parts.witness.isStoreLost || this.#parts.slotSync.hasLostSlots;
+  }
+
+  /** Stops waiting for lost disks, so that their rows are served empty. @internal */
+  acceptLoss(): void {
+    this.#parts.witness.acceptLoss();
+    this.#parts.slotSync.acceptLoss();
   }
 
   /** Number of this node's slots that are not synced yet. */

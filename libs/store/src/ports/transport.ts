@@ -159,12 +159,15 @@ export type PeerReplyBody =
   | { readonly kind: 'leaves'; readonly rows: Uint8Array; readonly more: boolean }
   /**
    * Like `leaves`. `vote` is false if rows in one of the slots may lack acknowledged writes. In that case, `isKept` is true if
-   * the cause is not a lost, old or damaged disk. Older releases omit `isKept`.
+   * the cause is not a lost, old or damaged disk. Older releases omit `isKept`. `isEmptied` is set if the node has lost its whole
+   * disk, and has not synced the slots since.
    */
   | {
       readonly kind: 'slots';
       readonly vote: boolean;
       readonly isKept?: boolean;
+      /** @internal */
+      readonly isEmptied?: true;
       readonly rows: Uint8Array;
       readonly more: boolean;
     }
@@ -173,6 +176,8 @@ export type PeerReplyBody =
       readonly kind: 'hashes';
       readonly vote: boolean;
       readonly isKept: boolean;
+      /** @internal */
+      readonly isEmptied?: true;
       readonly leaves: Uint8Array | null;
       /** The number of slots that the node holds. Releases that cannot stream in key order omit it. @internal */
       readonly slotCount?: number;

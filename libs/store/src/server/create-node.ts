@@ -44,6 +44,7 @@ import { DiskReserve } from '../node/storage/disk-reserve.js';
 import { PurgeRounds } from '../node/storage/purge-rounds.js';
 import type { StoreNodeOptions } from '../node/store-node-options.js';
 import { StoreNode } from '../node/store-node.js';
+import type { DirectoryMemory } from '../ports/directory-memory.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
 import { checkingRoles, handleHotMessages } from './node-messages.js';
 import { PeerMessageCounts } from './peer-message-counts.js';
@@ -104,6 +105,8 @@ export interface StartNodeOptions extends Partial<ClusterMember> {
   readonly survive?: Survival;
   /** An engine that the caller has already opened, for example with custom settings or by `openOrSetAside`. `stop` closes it. */
   readonly opened?: { readonly engine: StorageEngine; readonly recovery: Recovery };
+  /** @internal */
+  readonly directoryMemory?: DirectoryMemory | undefined;
   readonly clock?: Clock;
   /** Defaults to unencrypted TCP. Use `tlsNetwork` for TLS. */
   readonly network?: WireNetwork;
@@ -231,6 +234,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
       delayMs: options.regionDelayMs ?? 0,
     }),
     recovery,
+    directoryMemory: options.directoryMemory,
     tables,
   };
   let node: StoreNode;

@@ -14,6 +14,7 @@ import type { EngineSettings } from '../node/storage/log-engine.js';
 import { inlineOf } from '../node/rows/row-records.js';
 import type { StoreNodeOptions } from '../node/store-node-options.js';
 import { StoreNode } from '../node/store-node.js';
+import type { KnownDirectory } from '../ports/directory-memory.js';
 import type { RegionRequest } from '../ports/region-transport.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
 import { openMemoryEngine, type OpenedMemoryEngine } from './memory-engine.js';
@@ -43,6 +44,8 @@ export interface TestClusterOptions {
   readonly canStream?: (node: string) => boolean;
   /** Whether nodes become idle, as servers do. Default: false. */
   readonly mayIdle?: boolean;
+  /** Whether each machine remembers its directory outside its disk, as a host does. Default: false. */
+  readonly remembersDirectories?: boolean;
   /** Makes the cluster one of several regions (test-regions.ts). `seed` is then ignored. */
   readonly site?: Site;
 }
@@ -75,6 +78,7 @@ type NodeSettings = Pick<
 class Machine {
   readonly disk: SimDisk;
   wallSkewMs = 0;
+  lastDirectory: KnownDirectory | null = null;
   process: { engine: OpenedMemoryEngine; node: StoreNode; clock: ProcessClock } | null = null;
   /** Number of processes started so far. Each has a new actor. */
   starts = 0;
@@ -113,6 +117,7 @@ export class TestMachines {
   readonly #canStream: (node: string) => boolean;
   readonly #engineSettings: Partial<EngineSettings>;
   readonly #mayIdle: boolean;
+  readonly #remembersDirectories: boolean;
   readonly #witnesses: number | undefined;
   readonly #site: Site | undefined;
   readonly #wan: SimNetwork;
@@ -129,12 +134,14 @@ export class TestMachines {
     canStream = () => true,
     engine = {},
     mayIdle = false,
+    remembersDirectories = false,
     site,
   }: TestClusterOptions = {}) {
     this.#settings = settings;
     this.#tablesOf = tablesOf;
     this.#canStream = canStream;
     this.#mayIdle = mayIdle;
+    this.#remembersDirectories = remembersDirectories;
     this.#witnesses = witnesses;
     this.#engineSettings = engine;
     this.#site = site;
@@ -212,6 +219,9 @@ export class TestMachines {
       region: { name: this.regionName, storeId: this.#site?.storeId ?? clusterId },
       regionTransport: this.#wan.regionTransportOf(this.#wanName(name)),
       recovery: engine.recovery,
+      ...(this.#remembersDirectories && {
+        directoryMemory: { last: machine.lastDirectory, save: (directory) => void (machine.lastDirectory = directory) },
+      }),
       // A contained fault is still a bug, so it fails the test.
       onFault: (error) =>
         void this.clock.after(0, () => {

@@ -203,7 +203,15 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
         // extreme-messages.spec.ts covers these.
         ...without('peer', 'region', 'restore', 'ring', 'journal'),
         // These are the controls of the process that embeds the node.
-        ...without('rejectClients', 'backupRejection', 'endWatches', 'dismissPossibleLoss', 'hasVoteForAll', 'farewell'),
+        ...without(
+          'rejectClients',
+          'backupRejection',
+          'endWatches',
+          'dismissPossibleLoss',
+          'acceptLoss',
+          'hasVoteForAll',
+          'farewell',
+        ),
         ...without('syncSlots', 'setRebuildRate', 'discardObsoleteHints', 'onSynced', 'stats', 'stop'),
       },
     ],

@@ -69,6 +69,8 @@ function inspect(node: NodeParts, ring: RingReply, activate: readonly string[]):
 }
 
 function notReadyReason({ members, witness }: NodeParts, inactive: readonly string[]): string | null {
+  // The restore accepts the loss before it sends rows, but first inspects the nodes.
+  if (witness.isStoreLost && inactive.length === 0) return null;
   const { phase } = members.status();
   if (phase === 'unknown' || !witness.isKnown || !witness.mayAcknowledge) return 'it is waiting for the other store nodes';
   if (phase === 'joint') return 'a membership change is in progress';

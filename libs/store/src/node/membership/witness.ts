@@ -26,12 +26,17 @@
  * all information again. Until its peers confirm a start, the node keeps using the position at which it opened the directory, so
  * that new writes cannot make an old disk look current.
  *
+ * **Lost stores.** If all nodes lose their disks, no peer knows another directory. A node may therefore also remember its directory
+ * outside of it (directory-memory.ts). Such a node never becomes a new member by itself. It waits for a peer that knows its former
+ * directory, or for an operator to accept the loss. Meanwhile it responds to no query, acknowledges no write and votes on no epoch,
+ * so nothing happens that could conflict with the disks when they return.
+ *
  * **Limitation.** Positions are reported once per second if they have changed, so a rollback of less than a second can go
  * undetected. Adding the position to every acknowledgement would enlarge every message and barely narrow that window. A boot id
  * would not help, because a virtual machine keeps its boot id when it is rolled back.
  */
 import type { Subscription } from 'rxjs';
-import type { NodeId } from '@app/contracts';
+import { type NodeId, TriptychError } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
 import { nodeKey } from '../../core/row/row-keys.js';
 import {
@@ -42,6 +47,7 @@ import {
   supersedes,
   type DirectoryRecord,
 } from '../../core/sync/directory-claim.js';
+import type { DirectoryMemory } from '../../ports/directory-memory.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import type { PeerReplyBody, WitnessRequestBody } from '../../ports/transport.js';
 import { backgroundCall, type SendToPeer } from '../ask-peer.js';
@@ -55,6 +61,8 @@ export interface WitnessPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly sameDirectory: boolean;
+  /** @internal */
+  readonly memory?: DirectoryMemory | undefined;
   readonly peers: () => readonly NodeId[];
   /** Whether a peer's response counts toward the required responses. */
   readonly counts: (peer: NodeId) => boolean;
@@ -103,6 +111,8 @@ export class Witness {
   readonly #toldLsns = new Map<NodeId, number>();
   #highestGeneration = 0;
   #isDeciding = false;
+  /** Whether the directory is empty although the node had another one, and neither a peer nor an operator has settled that. */
+  #awaitsStore: boolean;
   #isStopped = false;
   isHoldingRequests = true;
   #heldRequests = new Set<() => void>();
@@ -120,7 +130,12 @@ export class Witness {
       this.#record = found.state === 'confirmed' ? { ...found, lsn: engine.durableLsn, state: 'opening' } : found;
       this.#highestGeneration = found.generation;
     }
-    if (found !== null && !ports.sameDirectory) this.#replaceDirectory();
+    const last = ports.memory?.last ?? null;
+    this.#awaitsStore = last !== null && this.#record.state === 'unborn';
+    this.#highestGeneration = Math.max(this.#highestGeneration, last?.generation ?? 0);
+    // For example, the directory that lies under the mount point since an earlier start without the volume.
+    const isFormer = last !== null && isBehind(this.#record, { ...last, lsn: 0 });
+    if (found !== null && !this.#awaitsStore && (!ports.sameDirectory || isFormer)) this.#replaceDirectory();
     else this.#write(this.#record, () => this.#round());
   }
 
@@ -140,6 +155,16 @@ export class Witness {
     return this.#record.state !== 'unborn';
   }
 
+  /** Whether the node has lost its disk, and the peers have had time to say so but have not. @internal */
+  get isStoreLost(): boolean {
+    return this.#awaitsStore && !this.isHoldingRequests;
+  }
+
+  /** Lets a node that has lost its disk continue as a new member, unless a peer knows its former directory. @internal */
+  acceptLoss(): void {
+    this.#awaitsStore = false;
+  }
+
   /** Runs the task once the status is known or HOLD_MS has passed. Runs it synchronously if that is already the case. */
   whenKnown(task: () => void): Cancel {
     if (!this.isHoldingRequests) {
@@ -152,6 +177,7 @@ export class Witness {
   }
 
   answer({ from, isAsking, claim }: WitnessRequestBody, settle: (body: PeerReplyBody | null, error?: Error) => void): void {
+    if (this.#awaitsStore) return settle(null, new TriptychError('STORE_NOT_SYNCED', 'this node has started without its store'));
     this.#witnessed.inOrder(from, (last) => {
       // The peer has restarted, possibly on another disk, and may have lost this node's position.
       if (isAsking) this.#toldPositions.delete(from);
@@ -237,7 +263,7 @@ export class Witness {
   }
 
   #decide(): void {
-    if (this.isKnown || this.#isDeciding) return;
+    if (this.isKnown || this.#isDeciding || this.#awaitsStore) return;
     const peers = this.#peers().filter(this.ports.counts);
     const counted = (of: readonly NodeId[]): number => of.filter((peer) => this.#answers.get(peer)?.isAmnesic === false).length;
     const isNew = this.#record.state === 'unborn';
@@ -246,12 +272,15 @@ export class Witness {
     const isVouchedFor = counted(peers) >= needed && counted(witnesses) >= halfOf(witnesses);
     if (!isVouchedFor && !peers.every((peer) => this.#answers.has(peer))) return;
     this.#isDeciding = true;
-    this.#write({ ...this.#record, state: 'confirmed' }, () => this.#settleStatus(isNew ? 'new' : 'healthy'));
+    // After an accepted loss, the former directory must count as an old disk if it returns.
+    const generation = isNew ? (this.ports.memory?.last?.generation ?? 0) + 1 : this.#record.generation;
+    this.#write({ ...this.#record, generation, state: 'confirmed' }, () => this.#settleStatus(isNew ? 'new' : 'healthy'));
   }
 
   /** Switches to a new directory id after a lost or old disk is detected. Any of the node's data may be missing. */
   #replaceDirectory(): void {
     this.#isDeciding = true;
+    this.#awaitsStore = false;
     const reason = this.#record.state === 'unborn' || this.#status === 'new' ? 'lost-disk' : 'old-disk';
     this.#record = { generation: this.#highestGeneration + 1, id: this.#newId(), lsn: 0, state: 'confirmed' };
     this.#toldPositions.clear();
@@ -269,6 +298,7 @@ export class Witness {
     this.#isDeciding = false;
     if (this.#isStopped) return;
     this.#status = status;
+    this.ports.memory?.save({ generation: this.#record.generation, id: this.#record.id });
     this.#endHold();
     this.#round();
   }

@@ -49,6 +49,8 @@ export class SlotPull {
   #session: SourceSession | null = null;
   /** Sources that were read completely but had themselves lost data in these slots. */
   readonly amnesicSources: NodeId[] = [];
+  /** How many of them had lost their whole disks. @internal */
+  emptiedSourceCount = 0;
   /** Whether each source supports streaming. A source is absent until one of its responses reveals this. */
   readonly canStream = new Map<NodeId, boolean>();
 
@@ -146,10 +148,11 @@ export class SlotPull {
     session.attempt(() => new SlotStream(this.ports, compressor, session, rangesOfSlots(copy.slots)).startSorted(copy));
   }
 
-  #sourceTaken({ source, hasVoted, hasKept }: SourceSession): void {
+  #sourceTaken({ source, hasVoted, hasKept, isEmptied }: SourceSession): void {
     this.#sourcesTaken++;
     assert(this.#sourcesTaken + this.#sources.length <= this.batch.sources.length, 'each source counts once towards a sync (F9)');
     if (hasVoted) this.#voters++;
     if (!hasKept) this.amnesicSources.push(source);
+    if (isEmptied) this.emptiedSourceCount++;
   }
 }

@@ -38,6 +38,8 @@ export interface SlotSourcePorts {
 export interface SlotStatus {
   readonly vote: boolean;
   readonly isKept: boolean;
+  /** @internal */
+  readonly isEmptied?: true;
 }
 
 const SLOTS_PER_ANSWER = 256;

@@ -10,7 +10,8 @@
  * acknowledged write is on at least one of those replicas (row model, F9b). Merging from all other replicas is also sufficient,
  * even if they have no vote, because this node then holds everything that still exists. Without this exception, replicas of a
  * `periodic` table that all lost power would wait for each other forever. If W replicas lost their data, acknowledged writes may
- * be gone, and the node reports this (possible-loss.ts).
+ * be gone, and the node reports this (possible-loss.ts). If all of them lost their whole disks, the usual cause is a volume that is
+ * not mounted. The slot is then **lost**, and stays unsynced until a disk returns or an operator accepts the loss.
  *
  * After a loss, the sync of a batch counts only if it starts after all writes in flight have ended. Such a write may have
  * counted the lost copy towards its quorum and not yet reached the other replicas (F9c). While it waits, the node copies slots
@@ -74,6 +75,8 @@ export interface SlotSyncPorts extends SlotPullPorts, SlotSourcePorts {
   readonly renewActor: () => void;
   /** Whether the Merkle tree is complete, so that slots can be compared by hash. */
   readonly isTreeReady: () => boolean;
+  /** Whether a slot can be lost. Otherwise, it is served empty. @internal */
+  readonly awaitsLostStores?: boolean;
 }
 
 export interface SlotSyncStats extends Readonly<SyncCounts> {
@@ -94,6 +97,8 @@ const RECORD_KEY = nodeKey('n\0unsynced');
  */
 const SLOTS_AT_ONCE = 256;
 const RETRY_MS = 1_000;
+/** Long enough that the checks of lost slots leave time for the other slots. */
+const LOST_RETRY_MS = 5_000;
 /** How often to check whether the directory is confirmed and the Merkle tree is ready. */
 const LOOK_MS = 100;
 /** How long to wait for this node's tree. Comparing leaves is much faster than comparing all rows. */
@@ -114,6 +119,8 @@ export class SlotSync {
   #slotsAtOnce = SLOTS_AT_ONCE;
   /** The slots that were copied, or could not be copied, during the wait for writes in flight. */
   readonly #copied = new Set<number>();
+  /** The lost slots, with the time at which to look at their sources again. */
+  readonly #lostSlots = new Map<number, number>();
   readonly #canStream = new Map<NodeId, boolean>();
   readonly #copies: SortedCopies;
   readonly #pace: Pace;
@@ -132,13 +139,19 @@ export class SlotSync {
     this.#pace = new Pace(bytesPerSecond);
     this.source = new SlotSource(
       ports,
-      (slots) => ({ vote: this.hasVoteForAll(slotMap(slots)), isKept: !this.#hasLost(slots) }),
+      (slots) => ({
+        vote: this.hasVoteForAll(slotMap(slots)),
+        isKept: !this.#hasLost(slots),
+        ...(this.#isEmptied(slots) && { isEmptied: true }),
+      }),
       pageBytes,
     );
     this.possibleLoss = new PossibleLoss(ports.engine, ports.clock);
     ({ slots: this.#slots, reason: this.#reason } = loadUnsynced(ports.engine));
     this.#unsyncedCount = this.#slots.reduce((sum, slot) => sum + Number(slot !== SYNCED), 0);
     if (this.#unsyncedCount === 0) return;
+    // The record outlives a complete sync if it also names slots of other nodes. Its reason must not apply to a later loss.
+    if (this.waitingSlots === 0 && ports.view.ownSlots.includes(1)) this.#reason = 'joining';
     // The loss happened at some unknown time before this start, so wait for the full period.
     this.#notBeforeMs = ports.clock.monotonicMs() + LONGEST_WRITE_MS;
     this.#schedule(0);
@@ -178,6 +191,24 @@ export class SlotSync {
     let count = 0;
     for (let slot = 0; slot < SLOT_COUNT; slot++) if (this.#slots[slot] !== SYNCED && own[slot] === 1) count++;
     return count;
+  }
+
+  /** @internal */
+  get hasLostSlots(): boolean {
+    return this.#lostSlots.size > 0;
+  }
+
+  /** @internal */
+  isLost(key: RowKey): boolean {
+    return this.hasLostSlots && this.#lostSlots.has(slotOf(tokenOf(key.table, key.row)));
+  }
+
+  /** Lets the empty disk count as an old copy, from which the lost slots can be synced. @internal */
+  acceptLoss(): void {
+    if (this.#reason !== 'lost-disk') return;
+    this.#reason = 'old-disk';
+    this.#lostSlots.clear();
+    this.rewriteRecord();
   }
 
   get isAmnesic(): boolean {
@@ -228,6 +259,7 @@ export class SlotSync {
   sourcesChanged(): void {
     this.#pull?.stop();
     this.#pull = null;
+    for (const slot of this.#lostSlots.keys()) if (this.ports.view.sourcesOf(slot) === null) this.#lostSlots.delete(slot);
     if (this.#unsyncedCount > 0) this.#schedule(0);
   }
 
@@ -273,7 +305,11 @@ export class SlotSync {
     if (!isDirectoryKnown() || (!isTreeReady() && leftMs > -TREE_PATIENCE_MS)) return this.#schedule(LOOK_MS);
     const isEarly = leftMs > 0;
     const batch = this.#nextBatch(isEarly);
-    if (batch === null) return isEarly ? this.#schedule(leftMs) : engine.resumeCheckpoints();
+    if (batch === null && isEarly) return this.#schedule(leftMs);
+    if (batch === null) {
+      if (this.hasLostSlots) this.#schedule(RETRY_MS);
+      return engine.resumeCheckpoints();
+    }
     const { slots } = batch;
     const rankOf = (node: NodeId): number => (isDown(node) ? 2 : Number(this.#canStream.get(node) === false));
     const sources = batch.sources.toSorted((a, b) => rankOf(a) - rankOf(b));
@@ -287,7 +323,11 @@ export class SlotSync {
         assert(this.#pull === pull, 'a sync that began before the latest loss or epoch does not count (F9)');
         this.#pull = null;
         for (const [node, canStream] of pull.canStream) this.#canStream.set(node, canStream);
-        if (isEarly) {
+        // A node that only gains the slots has all of their replicas as its sources.
+        const hasOwnCopy = sources.length < replicationFactor && !this.#isEmptied(slots);
+        const isLost = !hasOwnCopy && pull.emptiedSourceCount === sources.length;
+        if (outcome === 'complete') this.#setLost(slots, isLost);
+        if (isEarly || (outcome === 'complete' && isLost)) {
           for (const slot of slots) this.#copied.add(slot);
           this.#schedule(0);
         } else if (outcome === 'complete') this.#synced(slots, pull.amnesicSources);
@@ -309,9 +349,11 @@ export class SlotSync {
   #nextBatch(isEarly: boolean): { slots: number[]; sources: readonly NodeId[] } | null {
     const slots: number[] = [];
     let sources: readonly NodeId[] | null = null;
+    const nowMs = this.ports.clock.monotonicMs();
     for (let i = 0; i < SLOT_COUNT && slots.length < this.#slotsAtOnce; i++) {
       const slot = (this.#nextSlot + i) % SLOT_COUNT;
       if (this.#slots[slot] === SYNCED || (isEarly && this.#copied.has(slot))) continue;
+      if (nowMs < (this.#lostSlots.get(slot) ?? nowMs)) continue;
       const theirs = this.ports.view.sourcesOf(slot);
       if (theirs === null) continue;
       sources ??= theirs;
@@ -327,6 +369,18 @@ export class SlotSync {
   /** Returns whether this node may have lost durable writes in any of the slots. Newly gained slots do not count. */
   #hasLost(slots: readonly number[]): boolean {
     return isWorse(this.#reason, 'unclean-stop') && slots.some((slot) => this.#slots[slot] === UNSYNCED);
+  }
+
+  #setLost(slots: readonly number[], isLost: boolean): void {
+    const retryAtMs = this.ports.clock.monotonicMs() + LOST_RETRY_MS;
+    for (const slot of slots) {
+      if (isLost) this.#lostSlots.set(slot, retryAtMs);
+      else this.#lostSlots.delete(slot);
+    }
+  }
+
+  #isEmptied(slots: readonly number[]): boolean {
+    return this.ports.awaitsLostStores === true && this.#reason === 'lost-disk' && this.#hasLost(slots);
   }
 
   #synced(slots: readonly number[], amnesicSources: readonly NodeId[]): void {

@@ -36,6 +36,8 @@ export class SourceSession {
   hasVoted = true;
   /** False if the source had itself lost data in these slots. */
   hasKept = true;
+  /** Whether the source had lost its whole disk, so that it has not even an old copy of these slots. @internal */
+  isEmptied = false;
   hasMetDamage = false;
   /** The rows that the source or this node cannot process. A complete session lacks only these. */
   readonly skipped: RowKey[] = [];
@@ -55,6 +57,7 @@ export class SourceSession {
   askSlots(body: SlotsRequestBody | StreamRequestBody, onReply: (reply: PeerReply | null) => void): void {
     const settle: SettleReply = (reply) => {
       if (reply !== null && 'vote' in reply && !(('isKept' in reply ? reply.isKept : null) ?? reply.vote)) this.hasKept = false;
+      if (reply !== null && 'isEmptied' in reply) this.isEmptied = true;
       this.#replied(reply, onReply);
     };
     this.#calls.add(this.ports.askSlots(this.source, body, this.#context(), settle));
