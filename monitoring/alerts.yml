@@ -210,7 +210,7 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $labels.instance }} is ignoring {{ $value }} store nodes that have a different TRIPTYCH_MEMBERS'
-          description: Restart the nodes listed under gossip.strangers in /admin/members with the correct list and an empty data directory.
+          description: Both sides list each other under gossip.strangers in /admin/members. Find the nodes whose list is wrong, move their data directories aside, and restart them with the correct list.
           runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychProblem

@@ -24,7 +24,7 @@ const AGENT: FactoryProvider<ClusterAgent | null> = {
   useFactory({ configuration, adminToken, log }: StoreNodeOptions) {
     const options = agentOptionsOf(configuration, adminToken);
     if (options === null) return null;
-    // The agent would take a second start in one directory for a copy, and advise the operator to delete the directory.
+    // The agent would take a second start in one directory for a copy, and report two directories.
     requireUnlocked(configuration.dataDirectory);
     new Ballast(configuration.dataDirectory).releaseIfFull();
     return openAgent(options, log);

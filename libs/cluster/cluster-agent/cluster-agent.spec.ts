@@ -234,7 +234,7 @@ describe("a copy of a process's directory", () => {
     const addressAt = ({ agent }: TestProcess) => agent.state.get('process/b1')!.address;
     return { cluster, ...hosts, directory, address, addressAt };
   }
-  const REPORT = /b1 is running at 127.0.0.1:1, and a copy of its directory was started at 127.0.0.1:2: .*triptych join/;
+  const REPORT = /b1 is running at 127.0.0.1:1, so a second b1 at 127.0.0.1:2 was rejected. .*keep both.*triptych join/;
 
   it('does not start, and the original reports it for an hour', async () => {
     const { cluster, a, b, directory, address, addressAt } = await withCopy();
@@ -248,7 +248,7 @@ describe("a copy of a process's directory", () => {
   it('does not start with the address of the original, or with a clock that is behind', async () => {
     const { cluster, b, directory } = await withCopy();
     const over = { address: b.agent.options.address, startedAtMs: 0 };
-    await expect(cluster.start(directory, over)).rejects.toThrow('a copy of its directory was started at 127.0.0.1:');
+    await expect(cluster.start(directory, over)).rejects.toThrow('so a second b1 at 127.0.0.1:');
   });
 
   it('takes the place of an original that has stopped, which then does not start', async () => {

@@ -22,7 +22,8 @@ export function purgeStatusOf(survey: Survey): PurgeStatus | null {
     if (report?.purge === undefined)
       return report === undefined ? `${name} does not respond.` : `${name} does not purge its files yet. Upgrade or start it.`;
     return report.purge.setAside.map(
-      (directory) => `${name} has set aside ${directory}, which may hold erased items. Delete it.`,
+      (directory) =>
+        `${name} has set aside ${directory}, which may hold erased items. Delete it once the node has fetched its rows again.`,
     );
   });
   const purges = names.flatMap((name) => survey.stores.get(name)?.purge ?? []);

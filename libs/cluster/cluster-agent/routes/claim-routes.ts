@@ -3,7 +3,10 @@
  * they are told apart by the time at which they started.
  *
  * A process claims its address before it starts, and whenever a store node asks it to. The store node first calls the address that it
- * has on record. If another process responds there with the same key, that process decides which of the two is the copy.
+ * has on record. If another process responds there with the same key, that process decides which of the two must exit.
+ *
+ * The one that exits is the later one, which need not be the copy: a stale copy may have started while the original was restarting. No
+ * message may therefore advise deleting either directory.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
@@ -50,18 +53,19 @@ export function claimRoute(agent: StoreAgent, accepted: Map<string, number>): Ad
 export function rivalRoute(agent: ClusterAgent): AdminRoute {
   const { name, address: own, startedAtMs } = agent.options;
   return adminRoute(ADMIN_API.checkRival, {
-    description: "Decides whether a process that claims this process's name is a copy.",
+    description: "Decides whether a process that claims this process's name must exit.",
     access: 'store',
     body: Claim.extend({ remoteAddress: z.string().optional() }),
     handle({ address, isStarting, remoteAddress, ...rival }): ClaimReply {
-      // A rival that advertises this process's address is the copy whatever its age, because it is not the one that responds there.
+      // A rival that advertises this process's address must exit whatever its age, because it is not the one that responds there.
       const hasOwnAddress = isDeepStrictEqual(address, own);
-      const isCopy = rival.startedAtMs !== startedAtMs && (isStarting || hasOwnAddress || rival.startedAtMs > startedAtMs);
-      if (!isCopy) return { conflict: null };
-      const copy = hasOwnAddress ? { ...address, host: remoteAddress ?? address.host } : address;
+      const mustExit = rival.startedAtMs !== startedAtMs && (isStarting || hasOwnAddress || rival.startedAtMs > startedAtMs);
+      if (!mustExit) return { conflict: null };
+      const other = hasOwnAddress ? { ...address, host: remoteAddress ?? address.host } : address;
       const conflict =
-        `${name} is running at ${textOfAddresses([own])}, and a copy of its directory was started at ${textOfAddresses([copy])}: ` +
-        'if the copy has a directory of its own, delete it, and add that machine with triptych join. To move a process, stop it first';
+        `${name} is running at ${textOfAddresses([own])}, so a second ${name} at ${textOfAddresses([other])} was rejected. ` +
+        'Either directory may be the newer one, so keep both. To use the second, stop the first and start the second again. ' +
+        'To add a machine, run triptych join with a new directory';
       agent.copyFound(conflict);
       return { conflict };
     },
