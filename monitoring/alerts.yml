@@ -5,6 +5,16 @@
 groups:
   - name: triptych
     rules:
+      # The process behind each target. A target that is down keeps its last one.
+      - record: triptych:target_process
+        expr: |
+          max by (instance, node) (triptych_process_info{job="triptych", node!~".+-w[0-9]+"})
+            or on (instance) (triptych:target_process and on (instance) up{job="triptych"} == 0)
+
+      # The targets that are down, except those that an operator has removed from the cluster.
+      - record: triptych:target_down
+        expr: up{job="triptych"} == 0 unless on (instance) (triptych:target_process and on (node) triptych_removed_process)
+
       - alert: FavoritesFailing
         expr: |
           sum(rate(triptych_http_requests_total{status=~"5..", route=~"(.*/:userId/.*)?"}[5m]))
@@ -15,7 +25,7 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of list requests are failing'
           description: >-
-            {{ with query "up{job=\"triptych\"} == 0" | sortByLabel "instance" }}Start {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }}{{ end }}.
+            {{ with query "triptych:target_down" | sortByLabel "instance" }}Start {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }}{{ end }}.
             {{- else }}All processes are up. If triptych_admission_refused_total is rising, the cluster is overloaded: add store nodes or gateways.
             Otherwise, check for unreachable store nodes and full disks.{{ end }}
           runbook: docs/operate/monitoring.md#favoritesfailing
@@ -23,7 +33,7 @@ groups:
       - alert: FavoritesAtRisk
         expr: |
           count(
-            up{job="triptych"} == 0
+            triptych:target_down
             or triptych_store_node_reachable == 0
             or triptych_storage_open == 0
             or triptych_slots_without_vote > 0
@@ -35,7 +45,7 @@ groups:
         annotations:
           summary: Redundancy is reduced, and another failure could cause an outage
           description: >-
-            {{ with query "up{job=\"triptych\"} == 0" | sortByLabel "instance" }}Start {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }}{{ end }}.
+            {{ with query "triptych:target_down" | sortByLabel "instance" }}Start {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }}{{ end }}.
             {{- else }}{{ with query "triptych_storage_open == 0" | sortByLabel "instance" }}Free space on the disk of {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }}{{ end }}, or replace it.
             {{- else }}{{ with query "triptych_store_node_reachable == 0" | sortByLabel "instance" }}Fix the network: {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }} cannot reach {{ $one.Labels.peer }}{{ end }}.
             {{- else }}{{ with query "triptych_slots_without_vote > 0" | sortByLabel "instance" }}Wait for {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }}{{ end }} to sync with the other store nodes.
@@ -93,6 +103,16 @@ groups:
         annotations:
           summary: '{{ $labels.region }} has had no watermark for {{ $labels.linked_region }} for five minutes'
           description: Read problem and pullProblem in /admin/regions on the store nodes of {{ $labels.region }}. A node needs a complete pull round after it loses data or gains slots. Unlink a region that is permanently lost.
+          runbook: docs/reference/monitoring.md#tickets
+
+      - alert: TriptychRemovedTarget
+        expr: up{job="triptych"} == 0 unless on (instance) triptych:target_down
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: '{{ $labels.instance }} was removed from the cluster, but is still a target of Prometheus'
+          description: Remove the target from the job triptych, and add the host that has replaced it, if any.
           runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychInternalErrors

@@ -22,7 +22,7 @@ export { exitWhenExpelled } from './exit-when-expelled.js';
 export { neighborsOf } from './neighbors.js';
 export { type JoinToken, readJoinToken } from './join-token.js';
 export { writeTlsDirectory } from './managed-certificates.js';
-export { accessRecordIn, credentialsIn, processesIn, storesIn } from './principals.js';
+export { accessRecordIn, credentialsIn, processesIn, removedProcessesIn, storesIn } from './principals.js';
 export { acceptedSecrets, currentSecrets, keySourcesOf } from './process-keys.js';
 export { createCluster, type HostRequest, type ProvisionedHost, redeem, redeemInvitation } from './provision.js';
 export { serveAdmin, storeAgentRoutes } from './serve-admin.js';

@@ -21,6 +21,13 @@ export const storesIn = (state: ClusterState): readonly StartedProcess[] =>
     processesIn(state).filter((process): process is StartedProcess => process.role === 'store' && process.address !== null),
   );
 
+/** Returns the names of the store nodes and gateways that were removed, unless a current process has the same name. */
+export function removedProcessesIn(state: ClusterState): string[] {
+  const current = new Set(processesIn(state).map(({ name }) => name));
+  const names = state.list('removed').flatMap(([, { name, role }]) => (role === 'store' || role === 'gateway' ? name : []));
+  return [...new Set(names)].filter((name) => !current.has(name));
+}
+
 /** Returns the TRIPTYCH_AUTH variables that the cluster has recorded for its gateways. */
 export const accessRecordIn = (state: ClusterState): Record<string, string> =>
   accessVariablesIn(state.get('variables') ?? state.get('access-control') ?? {});

@@ -11,7 +11,8 @@ interface AlertRule {
   readonly alert: string;
   readonly expr: string;
   readonly for?: string;
-  readonly labels: { readonly severity: string };
+  /** Absent in a recording rule. */
+  readonly labels?: { readonly severity: string };
   readonly annotations: { readonly summary: string };
 }
 
@@ -26,7 +27,7 @@ const TYPES: Readonly<Record<string, string>> = { counter: 'counter', gauge: 'ga
 
 export function monitoringTables(): Tables {
   const { groups } = load(readSource('monitoring/alerts.yml').text) as { groups: { rules: AlertRule[] }[] };
-  const tickets = groups.flatMap(({ rules }) => rules).filter(({ labels }) => labels.severity === 'ticket');
+  const tickets = groups.flatMap(({ rules }) => rules).filter(({ labels }) => labels?.severity === 'ticket');
   const sections = Object.entries(FOLDERS).map(([title, folders]) => {
     const files = folders.flatMap((folder) => filesBelow(folder)).filter((file) => /-(metrics|report)\.ts$/.test(file));
     const rows = files.flatMap(metricsIn).sort(([a], [b]) => (a! < b! ? -1 : 1));

@@ -145,6 +145,26 @@ tests:
                 Otherwise, check for unreachable store nodes and full disks.
               runbook: docs/operate/monitoring.md#favoritesfailing
 
+  - name: a removed host raises a ticket, but its successor at the same address pages
+    interval: 1m
+    input_series:
+      - { series: 'up{job="triptych", instance="a"}', values: '1x4 0x59 1x4 0x10' }
+      - { series: 'triptych_process_info{job="triptych", instance="a", node="a1"}', values: '1x4 stale' }
+      - { series: 'triptych_process_info{job="triptych", instance="a", node="a2"}', values: '_x65 1x4 stale' }
+      - { series: 'triptych_process_info{job="triptych", instance="a", node="a2-w2"}', values: '_x65 1x4 stale' }
+      - { series: 'triptych_removed_process{job="triptych", instance="b", node="a1"}', values: '_x30 1x60' }
+      - { series: 'triptych_removed_process{job="triptych", instance="b", node="a2-w2"}', values: '_x70 1x20' }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 29m
+        exp_samples: [{ labels: '{alertname="FavoritesAtRisk"}', value: 1 }]
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 60m
+        exp_samples: [{ labels: '{alertname="TriptychRemovedTarget"}', value: 1 }]
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 73m
+        exp_samples: [{ labels: '{alertname="FavoritesAtRisk"}', value: 1 }]
+
   - name: a loss of data and a stuck change each page once, however many nodes report them
     interval: 1m
     input_series:

@@ -1,3 +1,4 @@
+import { CLUSTER_AGENT, removedProcessesIn, type StoreAgent } from '@app/cluster-agent';
 import { serveRoleMetrics } from '@app/metrics';
 import { respondTo, workerChannel } from '@app/runtime';
 import { freeBytesIn } from '@app/store/adapters';
@@ -17,6 +18,7 @@ export class MetricsPort implements OnApplicationShutdown {
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
     @Inject(RUNNING_NODE) private readonly running: CreatedNode,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: StoreAgent | null,
     private readonly network: NodeNetwork,
     private readonly health: HealthService,
     transport: StoreTransport,
@@ -58,6 +60,7 @@ export class MetricsPort implements OnApplicationShutdown {
       freeBytes: () => freeBytesIn(dataDirectory),
       tls: () => this.network.tls?.state() ?? null,
       status: () => this.health.status(),
+      removed: this.agent === null ? [] : removedProcessesIn(this.agent.state),
     });
   }
 }

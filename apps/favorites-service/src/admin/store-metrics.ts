@@ -28,11 +28,13 @@ export interface StoreFigures {
   readonly freeBytes: () => number;
   readonly tls: () => TlsState | null;
   readonly status?: () => ProcessStatus;
+  /** The names of the processes that were removed from the cluster. */
+  readonly removed?: readonly string[];
 }
 
 const PATTERN_PREFIX = /^store\./;
 
-export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFigures): string {
+export function storeMetrics({ names, running, freeBytes, tls, status, removed = [] }: StoreFigures): string {
   const text = new MetricsText();
   const stats = running.node.stats();
   processMetrics(text, names);
@@ -54,6 +56,11 @@ export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFi
       'triptych_peer_up',
       'Whether this node considers the peer to be up.',
       Object.entries(peers).map(([peer, { state }]) => [{ peer }, Number(state !== 'down')]),
+    )
+    .gauge(
+      'triptych_removed_process',
+      'Always 1. The label names a store node or gateway that was removed from the cluster.',
+      removed.map((node) => [{ node }, 1]),
     )
     .counter('triptych_event_loop_stalls_total', 'Number of event loop stalls.', stalls)
     .counter('triptych_event_loop_stalled_seconds_total', 'Total duration of event loop stalls.', stalledMs / 1_000)
