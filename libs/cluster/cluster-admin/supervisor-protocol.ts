@@ -44,7 +44,7 @@ export interface TokenRequest {
  * requires `zone` for `add`, and never receives `with`.
  */
 export type MemberCommand = { readonly gone?: readonly string[] } & (
-  | { readonly kind: 'add'; readonly zone?: string | undefined }
+  | { readonly kind: 'add'; readonly zone?: string | undefined; readonly isNewZone?: boolean | undefined }
   | { readonly kind: 'remove' | 'drain'; readonly node: string }
   | { readonly kind: 'replace'; readonly node: string; readonly with?: string | undefined }
   | { readonly kind: 'weight'; readonly node: string; readonly weight: number }

@@ -19,6 +19,7 @@ export { openAgent } from './open-agent.js';
 export { StoreAgent } from './store-agent.js';
 export { ClusterState } from './cluster-state.js';
 export { exitWhenExpelled } from './exit-when-expelled.js';
+export { unknownZoneReason } from './unknown-zone.js';
 export { neighborsOf } from './neighbors.js';
 export { type JoinToken, readJoinToken } from './join-token.js';
 export { writeTlsDirectory } from './managed-certificates.js';

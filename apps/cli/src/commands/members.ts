@@ -40,7 +40,8 @@ export function members(context: Context): Command {
     });
   change('add', 'add a store node: start one in a local cluster, or invite a host in production')
     .argument('[zone]', "the new node's zone (optional in production), or a running store node that is not a member yet")
-    .action((zone, options) => send({ kind: 'add', zone }, options));
+    .option('--new-zone', "add the running store node's zone to a cluster that has three other zones")
+    .action((zone, { newZone, ...options }) => send({ kind: 'add', zone, isNewZone: newZone }, options));
   change('remove', "move a store node's rows to the other nodes, and then stop or revoke the node")
     .argument('<node>', `${NODE}; in production, you can also name a gateway`)
     .addOption(yesOption())

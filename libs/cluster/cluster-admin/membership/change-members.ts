@@ -45,7 +45,7 @@ export async function changeMembers(ports: MembershipPorts, command: MemberComma
       const isJoin = newcomer !== undefined && hostsIn(before.latest!.next!).length > hostsIn(before.latest!.members).length;
       const isResumed = isJoin && (target === undefined || target === newcomer.zone || target === newcomer.node);
       if (isResumed) print(`${newcomer.node} is already joining`);
-      const added = isResumed ? newcomer.node : await nodes.admit({ target, gone });
+      const added = isResumed ? newcomer.node : await nodes.admit({ target, gone, isNewZone: command.isNewZone });
       await waitUntilApplied(ports, (members) => includes(members, added));
       return print(`${added} has joined`);
     }

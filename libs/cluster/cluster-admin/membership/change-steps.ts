@@ -24,6 +24,8 @@ export interface NewNode {
   /** The name of a zone, or of a store node that already runs. */
   readonly target: string | undefined;
   readonly replaces?: string;
+  /** Whether the node may be the first of its zone in a cluster that has three zones. */
+  readonly isNewZone?: boolean | undefined;
   readonly gone: readonly NodeId[];
 }
 

@@ -4,6 +4,7 @@
  * and the host exits.
  */
 import { ADMIN_API, callTo, type ClusterDescription, type NamedProcess } from '@app/admin-api';
+import { unknownZoneReason } from '@app/cluster-agent';
 import { waitUntil } from '@app/runtime';
 import { isInHistory } from '@app/store';
 import { CommandError, type Output } from '@app/terminal';
@@ -70,8 +71,9 @@ class HostNodes implements NodeLifecycle {
     const { members } = await readMembers(this.cluster);
     if (target !== undefined && includes(members, target)) throw new CommandError(`${target} is already a member`);
     const stores = (await describe(this.cluster)).processes.filter(({ role, workerOf }) => role === 'store' && !workerOf);
+    const zones = members.map(({ zone }) => zone);
     if (target !== undefined && ![...members, ...stores].some(({ zone }) => zone === target))
-      return this.#admitNamed(target, request);
+      return this.#admitNamed(target, request, zones);
 
     const isWanted = ({ name, zone, join }: NamedProcess): boolean =>
       zone === (target ?? zone) && (join === undefined || join.replaces === replaces) && !includes(members, name);
@@ -120,7 +122,7 @@ class HostNodes implements NodeLifecycle {
   }
 
   /** Waits for a node that may still be starting, and adds it to the members. An invited node adds itself instead. */
-  async #admitNamed(name: string, request: NewNode): Promise<string> {
+  async #admitNamed(name: string, request: NewNode, zones: readonly string[]): Promise<string> {
     const { cluster, output } = this;
     let isFirst = true;
     const findNode = async (): Promise<{ readonly join: NonNullable<NamedProcess['join']> } | ProcessRecord | false> => {
@@ -145,7 +147,13 @@ class HostNodes implements NodeLifecycle {
     if ('join' in found) {
       if (found.join.replaces !== request.replaces) throw new CommandError(`${name} was invited for a different change`);
       await this.#untilBegun(name);
-    } else await beginJoin({ cluster, output, clock: this.clock }, found, request);
+      return name;
+    }
+    // The members themselves reject a replacement in another zone.
+    const isChecked = request.replaces === undefined && request.isNewZone !== true;
+    const reason = isChecked ? unknownZoneReason(zones, found.zone!, 'TRIPTYCH_ZONE=') : null;
+    if (reason !== null) throw new CommandError(`${name} cannot join, because ${reason}`);
+    await beginJoin({ cluster, output, clock: this.clock }, found, request);
     return name;
   }
 

@@ -11,6 +11,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { ADMIN_API, type AdminRoute, adminRoute, callTo, type ClaimReply } from '@app/admin-api';
+import { ID_PATTERN } from '@app/contracts';
 import { textOfAddresses } from '@app/environment';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { AddressSchema } from '../enrollment.js';
@@ -32,10 +33,10 @@ const CHECK_TIMEOUT_MS = 1_000;
 /** @param accepted receives the `startedAtMs` of each accepted claim, by the name of the process */
 export function claimRoute(agent: StoreAgent, accepted: Map<string, number>): AdminRoute {
   return adminRoute(ADMIN_API.claimAddress, {
-    description: "Records the caller's address, unless another process is running with the caller's key.",
+    description: "Records the caller's address and zone, unless another process is running with the caller's key.",
     access: 'process',
-    body: Claim.extend({ program: Program.optional() }),
-    async handle({ program, ...claim }, _, { name, key, remoteAddress }): Promise<ClaimReply> {
+    body: Claim.extend({ program: Program.optional(), zone: z.string().regex(ID_PATTERN).optional() }),
+    async handle({ program, zone, ...claim }, _, { name, key, remoteAddress }): Promise<ClaimReply> {
       const body = { ...claim, remoteAddress };
       const { conflict } = await agent
         .call(name, callTo(ADMIN_API.checkRival, { body, timeoutMs: CHECK_TIMEOUT_MS }))
@@ -43,8 +44,9 @@ export function claimRoute(agent: StoreAgent, accepted: Map<string, number>): Ad
       const held = agent.state.get(`process/${name}`);
       if (conflict !== null || held === undefined || held.key !== key) return { conflict };
       accepted.set(name, claim.startedAtMs);
-      if (!isDeepStrictEqual([claim.address, program], [held.address, held.program]))
-        agent.write(change(`process/${name}`, { ...held, address: claim.address, program })).catch(() => {});
+      const entry = { ...held, address: claim.address, program, zone: zone ?? held.zone };
+      if (!isDeepStrictEqual([entry.address, program, entry.zone], [held.address, held.program, held.zone]))
+        agent.write(change(`process/${name}`, entry)).catch(() => {});
       return { conflict };
     },
   });

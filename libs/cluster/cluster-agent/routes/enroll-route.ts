@@ -9,6 +9,7 @@ import { callerWith, isRemoved, processesIn, revocationOf } from '../principals.
 import { newHostNames } from '../process-names.js';
 import { change, type Invitation, type StateChanges } from '../state-keys.js';
 import type { StoreAgent } from '../store-agent.js';
+import { unknownZoneReason } from '../unknown-zone.js';
 
 type Invited = Exclude<Applicant, { for: 'process' }>;
 
@@ -130,16 +131,12 @@ function withInvitation(
   return { secret, names, changes: { ...changes, ...change(`invitation/${applicant.invitation}`, spent) } };
 }
 
-/** A misspelled zone would count as a further one, so two replicas of a list could share a real zone. */
 function requireKnownZone(state: ClusterState, zone: string, kind: 'host' | 'gateway'): void {
   const processes = processesIn(state);
-  const zones = [...new Set(processes.flatMap((one) => (one.role === 'store' ? one.zone : [])))].sort();
-  const isKnown = kind === 'host' ? zones.includes(zone) : processes.some((one) => one.zone === zone);
-  if (isKnown || zones.length < 3) return;
-  const stemOf = (name: string): string => name.toLowerCase().replace(/^zone[-_]?/, '');
-  const meant = zones.find((one) => stemOf(one) === stemOf(zone));
-  const remedy = meant === undefined ? 'Choose one of these' : `Did you mean --zone ${meant}? Use that`;
-  throw denied('zone-mismatch', `the cluster has no zone ${zone}, only ${zones.join(', ')}. ${remedy}, or add --new-zone`);
+  if (kind === 'gateway' && processes.some((one) => one.zone === zone)) return;
+  const zones = processes.flatMap((one) => (one.role === 'store' ? one.zone : []));
+  const reason = unknownZoneReason(zones, zone, '--zone ');
+  if (reason !== null) throw denied('zone-mismatch', reason);
 }
 
 function admit({ state }: StoreAgent, { grant, by }: Invitation, applicant: Invited, key: string): Admission {

@@ -85,8 +85,8 @@ export class StoreCalls {
 
   /** Resolves to the reason why this process must not run, or to null. */
   async claim(source: Address, isStarting: boolean): Promise<string | null> {
-    const { address, startedAtMs, program } = this.context.options;
-    const body = { address, startedAtMs, program, isStarting };
+    const { address, startedAtMs, program, zone } = this.context.options;
+    const body = { address, startedAtMs, program, zone, isStarting };
     const patience = isStarting ? 1 : patienceIn(this.context);
     const call = callTo(ADMIN_API.claimAddress, { body, timeoutMs: CLAIM_TIMEOUT_MS, patience });
     return (await this.call(source, call)).conflict;
