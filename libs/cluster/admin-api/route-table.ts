@@ -99,7 +99,10 @@ export const ADMIN_API = {
   enroll: endpoint('POST', 'cluster/enroll')<agent.Enrolled, { applicant: agent.Applicant; proof: string }>(),
   sync: endpoint('POST', 'cluster/sync')<agent.SyncReply, agent.SyncRequest>(),
   pushEntries: endpoint('POST', 'cluster/entries')<Empty, { entries: agent.StateEntries }>(),
-  claimAddress: endpoint('POST', 'cluster/claim')<agent.ClaimReply, agent.AddressClaim & { program?: cluster.Program; zone?: string }>(),
+  claimAddress: endpoint('POST', 'cluster/claim')<
+    agent.ClaimReply,
+    agent.AddressClaim & { program?: cluster.Program; zone?: string }
+  >(),
   checkRival: endpoint('POST', 'cluster/rival')<agent.ClaimReply, agent.AddressClaim & { remoteAddress?: string }>(),
   renewCertificate: endpoint('POST', 'cluster/certificate')<cluster.IssuedCertificate>(),
   registerWorkers: endpoint('POST', 'cluster/workers')<agent.RegisteredWorkers, { keys: string[] }>(),

@@ -75,7 +75,7 @@ describe.each([1, 2])('[W16] if all replicas of a list lose their disks, with %i
     expect(reportsLoss(cluster)).toBe(true);
   });
 
-  it('it is served empty once the loss is accepted, and a disk that returns later is merged', () => {
+  it('the list is served empty once the loss is accepted, and a disk that returns later is merged', () => {
     const cluster = clusterWithFilm(nodesPerZone);
     const replicas = cluster.replicasOf('ann');
     unmount(cluster, replicas.slice(0, 1));
