@@ -27,7 +27,7 @@ const CONTENTS = [
       { text: 'Observe', items: pagesIn('operate', 'status monitoring logs-and-traces') },
       { text: 'Maintain', items: pagesIn('operate', 'membership settings cache upgrade recovery') },
       { text: 'Secure', items: pagesIn('operate', 'security access-control tls operators applications leaving') },
-      { text: 'Manage data', items: pagesIn('operate', 'backup restore privacy catalog import import-databases') },
+      { text: 'Manage data', items: pagesIn('operate', 'backup restore staging privacy catalog import import-databases') },
       { text: 'Several regions', items: pagesIn('operate', 'regions dns') },
       { text: 'Cassandra', items: pagesIn('operate', 'cassandra migrate') },
     ],

@@ -11,6 +11,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'apps/cli/src/commands/start.e2e-spec.ts',
     'test/system/deploy/changed-addresses.long-spec.ts',
     'test/system/browser/console.long-spec.ts',
+    'test/system/defaults/backups.long-spec.ts',
     'test/system/applications/examples.long-spec.ts',
     'test/system/drill/drill.long-spec.ts',
     'test/system/http/films.long-spec.ts',

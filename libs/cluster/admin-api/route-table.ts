@@ -62,6 +62,7 @@ export const ADMIN_API = {
   setBackupSchedule: endpoint('PUT', 'backup-schedule')<{ unchecked: string[] }, backup.NewSchedule>(),
   endBackupSchedule: endpoint('DELETE', 'backup-schedule')<Empty>(),
   probeBackupLocation: endpoint('POST', 'backup-schedule/probe')<{ failure: string | null }, backup.LocationProbe>(),
+  directoryOrigin: endpoint('GET', 'backup-schedule/origin')<{ isCopy: boolean }>(),
   restore: endpoint('GET', 'restore')<backup.RestoreState | { state: null }>(),
   changeRestore: endpoint('PUT', 'restore')<{ pending: string[] }, backup.RestoreRequest>(),
   tokenSecrets: endpoint('GET', 'token-secrets')<{ secrets: readonly string[] }>(),

@@ -9,6 +9,7 @@
 import { createHash } from 'node:crypto';
 import { type Observable, Subject } from 'rxjs';
 import type { ProcessRole, StateEntries, StateEntry } from '@app/admin-api';
+import { HISTORIES_MAX } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { FOR_GATEWAYS, type Invitation, type StateChanges, type StateKey, type StateValues } from './state-keys.js';
 
@@ -23,7 +24,17 @@ export const GATEWAY_CALLS = 'enrollment/gateway calls';
 /** How long expired invitations and deleted processes are remembered. */
 const REMEMBERED_MS = 30 * 24 * 60 * 60 * 1000;
 
-type Prefix = 'process' | 'operator' | 'removed' | 'departure' | 'invitation' | 'audit' | 'region' | 'credential' | 'enrollment';
+type Prefix =
+  | 'process'
+  | 'operator'
+  | 'removed'
+  | 'departure'
+  | 'invitation'
+  | 'audit'
+  | 'region'
+  | 'credential'
+  | 'enrollment'
+  | 'backup-history';
 
 export class ClusterState {
   #entries: Map<string, StateEntry>;
@@ -130,6 +141,8 @@ function supersedes(entry: StateEntry, held: StateEntry | undefined): boolean {
 function prune(entries: Map<string, StateEntry>, nowMs: number): void {
   const audit = [...entries.keys()].filter((key) => key.startsWith('audit/')).sort();
   for (const key of audit.slice(0, -AUDIT_ENTRIES_MAX)) entries.delete(key);
+  const histories = [...entries].filter(([key]) => key.startsWith('backup-history/')).sort(byKey);
+  for (const [key] of histories.sort(([, a], [, b]) => a.version - b.version).slice(0, -HISTORIES_MAX)) entries.delete(key);
   const enrollments = [...entries.keys()].filter((key) => key.startsWith('enrollment/')).sort();
   for (const [at, key] of enrollments.entries()) {
     const kept = key.startsWith(GATEWAY_CALLS) ? AUDIT_ENTRIES_MAX : ENROLLMENTS_MAX;

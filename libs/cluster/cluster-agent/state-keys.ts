@@ -12,7 +12,7 @@ import type {
   RestoreState,
 } from '@app/admin-api';
 import type { CertifiedKey } from '@app/certificates';
-import type { RingMember } from '@app/contracts';
+import type { HistoryRecord, RingMember } from '@app/contracts';
 import type { CredentialVerifier } from './applications/credential.js';
 
 export interface OperatorEntry {
@@ -86,6 +86,8 @@ export interface StateValues {
   readonly 'accepted-loss': readonly string[];
   readonly 'backup-schedule': BackupSchedule;
   readonly 'backup-run': BackupRun;
+  /** By the id of the record. The least recently written ones are forgotten. */
+  readonly [id: `backup-history/${string}`]: HistoryRecord;
 }
 
 export type StateKey = keyof StateValues;

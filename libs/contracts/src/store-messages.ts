@@ -418,5 +418,21 @@ export const PATTERNS = {
  */
 export const BACKUP_ROLE = 'backup';
 
+/** How many of its backups a cluster remembers. It recognizes the others by the ids of its data directories. */
+export const HISTORIES_MAX = 100;
+
+/** What a cluster remembers of one backup (history-record.ts in libs/store). */
+export interface HistoryRecord {
+  /** Random. Each restore point that is written under this record has the id. */
+  readonly id: string;
+  readonly location: string;
+  /** The number of the latest restore point that is known to be stored. */
+  readonly number: number;
+  /** The ids of the latest marks. Each is recorded before its restore point is stored, so an interrupted run loses nothing. */
+  readonly marks: readonly string[];
+  /** Set if the history was written by the cluster of which this one is a copy. */
+  readonly isInherited?: true;
+}
+
 /** The role of a store node of another region. Its name is its own cluster id, and it may send only region messages. */
 export const REGION_ROLE = 'region';

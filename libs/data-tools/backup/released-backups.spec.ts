@@ -58,7 +58,10 @@ describe('a backup of a release', () => {
     const backup = await Backup.open({ to, clusterId, keyFile: null, warn: () => {} });
     onTestFinished(() => backup.close());
     const [hour, corrupt] = [1e6, await corruptFilesOf(backup.contents.storage, null)];
-    expect([await findDamage(backup, { hour }), await findDamage(backup, { hour, corrupt })]).toEqual([null, null]);
+    expect([await findDamage(backup, { hour }), await findDamage(backup, { hour, corrupt })]).toMatchObject([
+      { damage: null },
+      { damage: null },
+    ]);
   });
 
   it.each(releases)('lacks a user who was erased later: %s', async (release) => {

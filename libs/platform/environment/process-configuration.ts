@@ -110,6 +110,7 @@ export const storeSchema = z
     TRIPTYCH_DURABILITY: oneOf('commit', 'periodic').default('commit'),
     TRIPTYCH_PERIODIC_SYNC_MS: wholeNumber(1, 10_000).default(10_000),
     TRIPTYCH_AWAIT_RESTORE: oneOf('off', 'on').default('off'),
+    TRIPTYCH_SCHEDULED_BACKUPS: oneOf('on', 'off').default('on'),
   })
   .refine((read) => read.TRIPTYCH_AWAIT_RESTORE === 'off' || read.TRIPTYCH_CLUSTER_DIR !== undefined, {
     path: ['TRIPTYCH_CLUSTER_DIR'],
@@ -127,6 +128,7 @@ export const storeSchema = z
     ...(read.TRIPTYCH_STORE_ID !== undefined && { storeId: read.TRIPTYCH_STORE_ID }),
     ...(read.TRIPTYCH_REGION_DELAY_MS > 0 && { regionDelayMs: read.TRIPTYCH_REGION_DELAY_MS }),
     ...(read.TRIPTYCH_AWAIT_RESTORE === 'on' && { awaitsRestore: true }),
+    ...(read.TRIPTYCH_SCHEDULED_BACKUPS === 'off' && { skipsBackups: true }),
   }));
 export type StoreConfiguration = Readonly<z.infer<typeof storeSchema>>;
 

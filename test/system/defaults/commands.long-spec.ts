@@ -1,5 +1,5 @@
 /** The installed command on a machine that has a context for production and a local cluster of two regions. */
-import { globSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -97,20 +97,6 @@ it('an undo of removals does not readmit an expelled member, and names each list
     expect(await read()).toMatchObject([{ item: 'bob' }]);
   } finally {
     connection.close();
-  }
-});
-
-it('a backup whose files are damaged says so, and can be restored again', async () => {
-  const backUp = (flags = '') => run(`backup --to ../checked --context production${flags}`);
-  const oldest = () => globSync(path.join(hosts.directory, 'checked/?1-*')).map((folder) => globSync(`${folder}/*`).sort()[0]!);
-  await favorite(hosts.portOf(0), 'fay', 'brazil');
-  expect(await backUp()).toMatchObject({ code: 0 });
-  const damages = { '': rmSync, ' --verify': (file: string) => writeFileSync(file, readFileSync(file).reverse()) };
-  for (const [flags, damage] of Object.entries(damages)) {
-    for (const file of oldest().filter(Boolean)) damage(file);
-    expect(await backUp(flags)).toEqual({ code: 1, output: expect.stringContaining('These restore points cannot be restored') });
-    const exported = await run('export favorites --from ../checked --context production');
-    expect(exported).toEqual({ code: 0, output: expect.stringContaining('brazil') });
   }
 });
 

@@ -99,7 +99,7 @@ describe('the backup commands', () => {
     expect(await eventsOf(`backup --to ${backup}`)).toEqual(['low', 'backing up 3']);
     expect(await eventsOf(`backup --to ${cluster.in('probed')} --probe 1 a1`)).toEqual([]);
     expect(await eventsOf(`export favorites --from ${backup}`)).toEqual(['the export is incomplete', reading, 'exporting 1']);
-    expect(await eventsOf(`restore --from ${backup} --table favorites`)).toEqual([reading, 'restoring 1']);
+    expect(await eventsOf(`restore --from ${backup} --table favorites`)).toEqual([reading, 'comparing 1', 'restoring 1']);
     expect(await eventsOf(`restore --from ${backup} --data ${cluster.in('watched-data')}`)).toEqual([reading]);
   });
 

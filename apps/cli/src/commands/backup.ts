@@ -40,6 +40,13 @@ export const backup = (context: Context) =>
         'file if it does not exist.',
     )
     .addOption(new Option('--verify', 'first reread every file of the backup').conflicts('every'))
+    .addOption(
+      new Option('--take-over', "continue in a location that has another cluster's history, or has lost its own").conflicts([
+        'every',
+        'verify',
+      ]),
+    )
+    .addOption(yesOption())
     // A store node uses --probe to check the location of a schedule. The values are the id of the check and the name of the node
     // that is checked first (backup-process.ts in apps/favorites-service).
     .addOption(new Option('--probe <values...>').hideHelp())
@@ -59,10 +66,9 @@ export const backup = (context: Context) =>
       if (probe === undefined) context.lowerPriority?.();
       const cluster = await clusterOf(options, context, { wire: true });
       if (probe !== undefined) return probeLocation(cluster, request, { id: probe[0]!, first: probe[1]! }, context.output);
-      if (
-        !(await runBackup(cluster, { ...request, verifies: options.verify, release: releaseIn(context.build) }, context.output))
-      )
-        context.exitCode = 1;
+      const confirmTakeOver = options.takeOver && ((effect: string) => confirm(context, options, effect));
+      const command = { ...request, confirmTakeOver, verifies: options.verify, release: releaseIn(context.build) };
+      if (!(await runBackup(cluster, command, context.output))) context.exitCode = 1;
     });
 
 const schedule = (context: Context) =>

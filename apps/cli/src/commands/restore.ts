@@ -7,7 +7,7 @@ import { type ClusterChoice, openCluster, waitForWorkers } from '@app/cluster-ad
 import { startConfiguration, storeConfiguration } from '@app/environment';
 import { restoreCluster } from '@app/local-cluster';
 import { IDENTITY_FILE } from '@app/store';
-import { commandTo, shellQuoted, UsageError } from '@app/terminal';
+import { commandTo, counted, shellQuoted, UsageError } from '@app/terminal';
 import { confirm, type ConfirmedChoice, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { readUser, withClusterOptions } from '../options.js';
@@ -23,6 +23,7 @@ const NOT_WITH_CANCEL = [
   'list',
   'table',
   'from',
+  'fromCluster',
   'erasures',
   'undoRemovals',
   'dryRun',
@@ -54,6 +55,7 @@ export const restore = (context: Context) =>
     .option('--with-removed', 'with --table or --list: put back every item that the backup has, even if it was removed since')
     .option('--overwrite', 'with --user, --group or --with-removed: also restore the values that have changed since')
     .addOption(new Option('--undo-removals <times...>', 'put back the items removed between two times').conflicts(NOT_WITH_UNDO))
+    .option('--from-cluster <name>', 'allow lists from the backup of this unrelated cluster')
     .option('--dry-run', 'list the changes to a running cluster without making them')
     .option('--zones <n>', 'zones of a new local cluster, 1 to 9 (default: as in the backup)')
     .option('--nodes-per-zone <n>', 'store nodes per zone of a new local cluster, 1 to 9 (default: as in the backup)')
@@ -97,10 +99,14 @@ export const restore = (context: Context) =>
         throw new UsageError('--zones and --nodes-per-zone apply only to the restore of a whole local cluster');
       if (target === 'store-node') return restoreStore(source, storeConfiguration(environment), output);
       if (target === 'running') {
-        if (scope) await confirm(context, options, effectOf(scope, overwrites, from), 'if the cluster is named');
-        else await confirmWholeRestore(context, options, from);
+        const ask = (removals: number): Promise<void> =>
+          confirm(context, options, effectOf(scope!, overwrites, from, removals), 'if the cluster is named');
+        if (!scope) await confirmWholeRestore(context, options, from);
+        // A replay asks once it has counted its removals.
+        else if (scope.kind !== 'lost writes') await ask(0);
         const connection = await clusterOf(options, context, { wire: true });
-        if (scope) return restoreLists(connection, { ...source, scope, isDryRun: dryRun, overwrites }, output);
+        const request = { ...source, isDryRun: dryRun, overwrites, fromCluster: options.fromCluster, confirm: ask };
+        if (scope) return restoreLists(connection, { ...request, scope }, output);
         await waitForWorkers(connection, output);
         return restoreRunningCluster(connection, source, output);
       }
@@ -141,12 +147,12 @@ async function confirmWholeRestore(context: Context, choice: ConfirmedChoice, fr
   return confirm(context, choice, `${effect}. ${risk}`);
 }
 
-function effectOf(scope: RestoreScope, overwrites: boolean, from: string): string {
+function effectOf(scope: RestoreScope, overwrites: boolean, from: string, removals: number): string {
   const { table, lists: names, owner } = scope;
   const lists = names?.join(', ') ?? table ?? 'the lists';
   const selection = `${lists} of ${owner === undefined ? 'all owners' : `${owner.isGroup ? 'group ' : ''}${owner.id}`}`;
   return scope.kind === 'lost writes'
-    ? `replays lost adds and removals from ${from} in ${selection}`
+    ? `replays lost adds and removals from ${from} in ${selection}, which removes ${counted(removals, 'item')}`
     : `puts removed items ${overwrites ? 'and earlier values ' : ''}from ${from} back into ${selection}, even if they were removed on purpose`;
 }
 

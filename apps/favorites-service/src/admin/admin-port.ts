@@ -8,6 +8,7 @@ import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { BackupProcess } from '../backup/backup-process.js';
 import { restoreRoutes } from '../backup/restore-routes.js';
 import { scheduleRoutes } from '../backup/schedule-routes.js';
+import { SharedHistories } from '../backup/shared-histories.js';
 import { HealthService } from '../health/health.service.js';
 import { NodeFaults } from '../node/node-faults.js';
 import { NodeNetwork } from '../node/node-network.js';
@@ -35,6 +36,7 @@ export class AdminPort implements OnApplicationShutdown {
     private readonly faults: NodeFaults,
     private readonly health: HealthService,
     private readonly backups: BackupProcess,
+    private readonly histories: SharedHistories,
     transport: StoreTransport,
   ) {
     transport.onListening(() => this.#listen());
@@ -56,7 +58,7 @@ export class AdminPort implements OnApplicationShutdown {
       possibleLossRoute(running.node),
       ...markRoutes(running),
       keysRoute(() => reloadKeys(agent, configuration.secretFile, this.network.tls)),
-      ...(agent === null ? [] : [...scheduleRoutes(agent, this.backups), ...restoreRoutes(agent)]),
+      ...(agent === null ? [] : [...scheduleRoutes(agent, this.backups, this.histories), ...restoreRoutes(agent)]),
       loopDelayRoute(),
       ...faultRoutes(this.faults.injectable, log, systemClock),
     ];

@@ -66,6 +66,7 @@ export class BackupProcess {
   }
 
   async #run(schedule: BackupSchedule, flags: readonly string[], options: RunOptions): Promise<string | null> {
+    if (this.options.configuration.skipsBackups) return 'TRIPTYCH_SCHEDULED_BACKUPS is off on this host';
     let directory: string | undefined;
     try {
       mkdirSync(this.#parent, { recursive: true, mode: 0o700 });

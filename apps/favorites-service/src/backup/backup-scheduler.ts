@@ -6,7 +6,8 @@ import { StoreNode } from '@app/store';
 import { StoreTransport } from '@app/store/module';
 import { pollTimers, repeat } from '@app/time';
 import { BackupProcess } from './backup-process.js';
-import { candidatesIn, isDue, lastRunIn, runnerOf, scheduleProblem } from './backup-turn.js';
+import { candidatesIn, isDue, lastRunIn, runAfter, runnerOf, scheduleProblem } from './backup-turn.js';
+import { SharedHistories } from './shared-histories.js';
 
 const CHECK_EVERY_MS = 1_000;
 /** Longer than the interval between the checks of an idle process. */
@@ -18,11 +19,13 @@ const RUN_TIMEOUT_MS = 3 * 60 * 60 * 1_000;
 @Injectable()
 export class BackupScheduler {
   #running: { readonly sinceMs: number; readonly stop: AbortController } | null = null;
+  #hasRun = false;
 
   constructor(
     @Inject(CLUSTER_AGENT.store) private readonly agent: StoreAgent | null,
     private readonly node: StoreNode,
     private readonly process: BackupProcess,
+    private readonly histories: SharedHistories,
     transport: StoreTransport,
   ) {
     if (agent === null) return;
@@ -56,7 +59,10 @@ export class BackupScheduler {
     // A late backup would put more writes at risk than the schedule allows, so an idle node wakes before its turn.
     if (schedule !== null && isDue(schedule, lastRunIn(agent.state), agent.clock.wallMs() + WAKE_EARLY_MS))
       agent.clock.activity?.note();
-    if (schedule === null || !isDue(schedule, lastRunIn(agent.state), agent.clock.wallMs())) return;
+    // A run on copied directories stops and says why, which the operator of a staging cluster should see at once.
+    const isNewCopy = !this.#hasRun && this.histories.isCopy;
+    if (schedule === null || !(isNewCopy || isDue(schedule, lastRunIn(agent.state), agent.clock.wallMs()))) return;
+    this.#hasRun = true;
     const stop = new AbortController();
     this.#running = { sinceMs: schedule.sinceMs, stop };
     void this.#run(agent, schedule, stop.signal).finally(() => (this.#running = null));
@@ -88,9 +94,8 @@ export class BackupScheduler {
     if (signal.aborted) return;
     const endedAtMs = clock.wallMs();
     if (failure === null) log.info({ to, durationMs: endedAtMs - startedAtMs }, 'scheduled backup completed');
-    const coveredMs = failure === null ? startedAtMs : (lastRunIn(state)?.coveredMs ?? null);
     await agent
-      .write({ 'backup-run': { sinceMs, node: this.node.id, startedAtMs, endedAtMs, coveredMs, failure } })
+      .write({ 'backup-run': runAfter(lastRunIn(state), { sinceMs, node: this.node.id, startedAtMs, endedAtMs, failure }) })
       .catch((error: Error) => log.warn({ reason: error.message }, 'could not share the result of the scheduled backup'));
   }
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { BackupRun, BackupSchedule } from '@app/admin-api';
 import { nodeId, type RingMember } from '@app/contracts';
-import { candidatesIn, isDue, runnerOf, scheduleProblem } from './backup-turn.js';
+import { candidatesIn, isDue, runAfter, runnerOf, scheduleProblem } from './backup-turn.js';
 
 const MINUTE = 60_000;
 const schedule: BackupSchedule = { to: '/backup', everyMs: 15 * MINUTE, keepMs: null, bytesPerSecond: 1, key: null, sinceMs: 0 };
@@ -37,4 +37,12 @@ it('a failed or overdue backup is a problem', () => {
   expect(scheduleProblem(schedule, succeeded, 35 * MINUTE)).toBeNull();
   expect(scheduleProblem(schedule, failed, 0)).toBe('the scheduled backup to /backup failed on b1: the disk is full');
   for (const last of [null, succeeded]) expect(scheduleProblem(schedule, last, 36 * MINUTE)).toContain('is overdue');
+});
+
+it('damage stays a problem for a day, although the next runs succeed', () => {
+  const failure = 'the restore point was added, but the backup was damaged (a file is missing). These restore points ...';
+  const found = runAfter(succeeded, { ...succeeded, failure });
+  const runAt = (minute: number) => runAfter(found, { ...succeeded, startedAtMs: minute * MINUTE });
+  expect(scheduleProblem(schedule, runAt(600), 600 * MINUTE)).toContain('damaged (a file is missing). These restore points');
+  expect(scheduleProblem(schedule, runAt(1_500), 1_500 * MINUTE)).toBeNull();
 });

@@ -12,6 +12,19 @@ const RETRY_MS = 60_000;
 /** A backup is overdue after two intervals plus this margin, which allows time for copying the data. */
 const OVERDUE_MARGIN_MS = 5 * 60_000;
 
+/** The next run replaces the damaged files, so the report must outlast it to reach an operator. */
+const DAMAGE_REPORTED_MS = 24 * 3_600_000;
+/** The message of `CheckFailed` in libs/data-tools/backup. */
+const DAMAGED = /^the restore point was added, but the backup was damaged (.*)/s;
+
+export function runAfter(last: BackupRun | null, run: Omit<BackupRun, 'coveredMs' | 'damage'>): BackupRun {
+  const text = DAMAGED.exec(run.failure ?? '')?.[1];
+  if (text !== undefined)
+    return { ...run, failure: null, coveredMs: run.startedAtMs, damage: { text, foundAtMs: run.endedAtMs } };
+  const coveredMs = run.failure === null ? run.startedAtMs : (last?.coveredMs ?? null);
+  return { ...run, coveredMs, ...(last?.damage && { damage: last.damage }) };
+}
+
 /** Returns null if the current schedule has not run yet. */
 export function lastRunIn(state: Pick<ClusterState, 'get'>): BackupRun | null {
   const last = state.get('backup-run');
@@ -45,10 +58,12 @@ export function isDue({ everyMs }: BackupSchedule, last: BackupRun | null, nowMs
   return Math.abs(nowMs - last.endedAtMs) >= Math.min(everyMs, RETRY_MS);
 }
 
-/** Describes a failed or overdue backup. Returns null if backups are on schedule. */
+/** Describes a failed, overdue or damaged backup. Returns null if backups are on schedule. */
 export function scheduleProblem({ to, everyMs, sinceMs }: BackupSchedule, last: BackupRun | null, nowMs: number): string | null {
   if (last !== null && last.failure !== null) return `the scheduled backup to ${to} failed on ${last.node}: ${last.failure}`;
   const coveredMs = last?.coveredMs ?? sinceMs;
-  if (nowMs - coveredMs <= 2 * everyMs + OVERDUE_MARGIN_MS) return null;
-  return `the scheduled backup to ${to} is overdue: no run has completed since ${new Date(coveredMs).toISOString()}`;
+  if (nowMs - coveredMs > 2 * everyMs + OVERDUE_MARGIN_MS)
+    return `the scheduled backup to ${to} is overdue: no run has completed since ${new Date(coveredMs).toISOString()}`;
+  if (last?.damage === undefined || Math.abs(nowMs - last.damage.foundAtMs) > DAMAGE_REPORTED_MS) return null;
+  return `the backup in ${to} has new full copies, because it was damaged ${last.damage.text}`;
 }

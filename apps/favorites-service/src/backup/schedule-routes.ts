@@ -6,6 +6,7 @@ import { SHORTEST_BACKUP_INTERVAL_MS, type StoreAgent, storesIn } from '@app/clu
 import { ID_PATTERN, TriptychError } from '@app/contracts';
 import type { BackupProcess } from './backup-process.js';
 import { lastRunIn, scheduleProblem } from './backup-turn.js';
+import type { SharedHistories } from './shared-histories.js';
 
 const PROBE_TIMEOUT_MS = 40_000;
 const PING = callTo(ADMIN_API.cluster, { timeoutMs: 3_000 });
@@ -25,7 +26,11 @@ const ScheduleRequest = z.strictObject({
     .default(null),
 });
 
-export function scheduleRoutes(agent: StoreAgent, process: Pick<BackupProcess, 'probe'>): AdminRoute[] {
+export function scheduleRoutes(
+  agent: StoreAgent,
+  process: Pick<BackupProcess, 'probe'>,
+  histories: Pick<SharedHistories, 'isCopy'>,
+): AdminRoute[] {
   return [
     adminRoute(ADMIN_API.backupSchedule, {
       description: 'Returns the `schedule` without its key, its `lastRun` and its `problem`. Each of them can be null.',
@@ -49,6 +54,12 @@ export function scheduleRoutes(agent: StoreAgent, process: Pick<BackupProcess, '
     adminRoute(ADMIN_API.endBackupSchedule, {
       description: 'Ends the backup schedule, and deletes its key from the cluster state. The backup is kept. Returns `{}`.',
       handle: () => agent.write({ 'backup-schedule': null }).then(() => ({})),
+    }),
+    adminRoute(ADMIN_API.directoryOrigin, {
+      access: 'store',
+      description:
+        'Returns `{"isCopy": ...}`, which is true if this node runs on a copied directory that the cluster has not accepted.',
+      handle: () => ({ isCopy: histories.isCopy }),
     }),
     adminRoute(ADMIN_API.probeBackupLocation, {
       access: 'store',

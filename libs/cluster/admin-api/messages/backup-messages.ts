@@ -32,6 +32,8 @@ export interface BackupRun {
   /** The start of the last successful run; null if there was none. */
   readonly coveredMs: number | null;
   readonly failure: string | null;
+  /** The damage that a run has last found in the backup's files. A run on 0.4.0 drops it. */
+  readonly damage?: { readonly text: string; readonly foundAtMs: number } | undefined;
 }
 
 export interface ScheduleReport {

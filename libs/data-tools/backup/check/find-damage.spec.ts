@@ -3,13 +3,12 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { connectCluster } from '@app/cluster-admin';
 import { runBackup } from '../create/run-backup.js';
 import { timeOf } from '../format/restore-point.js';
-import { S3Server } from '../testing/s3-server.js';
+import { LOCATION_KINDS, testLocation } from '../testing/test-location.js';
 import { WireCluster } from '../testing/wire-cluster.js';
 import { StoredFiles } from './stored-files.js';
 
 const DAY_MS = 86_400_000;
 let cluster: WireCluster;
-let server: S3Server | undefined;
 let aheadMs: number;
 
 beforeEach(() => {
@@ -19,39 +18,14 @@ beforeEach(() => {
 });
 afterEach(async () => {
   vi.restoreAllMocks();
-  vi.unstubAllEnvs();
-  await Promise.all([cluster.end(), server?.stop()]);
-  server = undefined;
+  await cluster.end();
 });
 
-const flipped = (bytes: Uint8Array): Buffer => Buffer.from(bytes.map((byte, at) => (at === 60 ? byte ^ 1 : byte)));
-
-const LOCATIONS = {
-  directory: async () => ({
-    to: cluster.in('backup'),
-    keyFile: null,
-    names: () => fs.readdirSync(cluster.in('backup'), { recursive: true, encoding: 'utf8' }),
-    remove: (name: string) => fs.rmSync(cluster.in('backup', name)),
-    corrupt: (name: string) => fs.writeFileSync(cluster.in('backup', name), flipped(fs.readFileSync(cluster.in('backup', name)))),
-  }),
-  async bucket() {
-    const { objects, environment } = (server = await S3Server.start());
-    for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
-    return {
-      to: 's3://films',
-      keyFile: cluster.in('key'),
-      names: () => [...objects.keys()],
-      remove: (name: string) => void objects.delete(name),
-      corrupt: (name: string) => void objects.set(name, { ...objects.get(name)!, bytes: flipped(objects.get(name)!.bytes) }),
-    };
-  },
-};
-
-describe.each(['directory', 'bucket'] as const)('a backup in a %s', (kind) => {
+describe.each(LOCATION_KINDS)('a backup in a %s', (kind) => {
   /** Takes three backups, each with one more film. */
   async function backedUp(zones = ['a']) {
     cluster = await WireCluster.start({ zones });
-    const location = await LOCATIONS[kind]();
+    const location = await testLocation(kind, cluster);
     const { to, keyFile } = location;
     const backUp = (more = {}) => cluster.backUp({ to, keyFile, ...more });
     const times: string[] = [];
@@ -78,9 +52,18 @@ describe.each(['directory', 'bucket'] as const)('a backup in a %s', (kind) => {
     await backUp();
   });
 
-  it.each([1, 2])('gets a new full copy if it lacks restore point %i', async (number) => {
-    const { backUp, times, remove, films } = await backedUp();
+  it('can still be restored if it lacks only a restore point in the middle, which a verification names', async () => {
+    const { backUp, verify, remove, films } = await backedUp();
+    remove('moment-000002.json');
+    await backUp();
+    expect(await films()).toEqual(['alien', 'brazil', 'contact']);
+    await expect(verify()).rejects.toThrow('moment-000002.json is missing');
+  });
+
+  it.each([1, 2])('gets a new full copy if it lacks restore point %i and its last file', async (number) => {
+    const { backUp, times, logsOf, remove, films } = await backedUp();
     remove(`moment-00000${number}.json`);
+    remove(logsOf('a1').at(number - 4)!);
     await expect(backUp()).rejects.toThrow(`cannot be restored: ${times[number]}`);
     expect(await films()).toEqual(['alien', 'brazil', 'contact']);
     await backUp();

@@ -5,8 +5,8 @@
 import { crc32 } from 'node:zlib';
 import type { ArchiveCipher } from '@app/store/adapters';
 import type { Backup } from '../format/backup.js';
-import { listPointNumbers, oldestIn, readNumbered, withLostFiles } from '../format/read-restore-points.js';
-import type { RestorePoint } from '../format/restore-point.js';
+import { fileOf, gapsIn, historyIn, listPointNumbers, readNumbered, withLostFiles } from '../format/read-restore-points.js';
+import type { ChainPart, RestorePoint } from '../format/restore-point.js';
 import type { BackupReader } from '../storage/backup-storage.js';
 import { StoredFiles } from './stored-files.js';
 import { beginsChain, type Damage, survey } from './survey.js';
@@ -21,7 +21,7 @@ const CYCLE = 14 * 24;
 const REREAD_MAX_MS = HOUR_MS / 2;
 
 export interface CheckRequest {
-  /** The hours since 1970, on this machine's clock. */
+  /** The hours since 1970, by the store nodes' time. */
   readonly hour: number;
   /** The result of `corruptFilesOf`. With it, damage that an earlier run has reported counts too. */
   readonly corrupt?: readonly string[] | undefined;
@@ -34,28 +34,39 @@ export async function corruptFilesOf(
   cipher: ArchiveCipher | null,
   signal?: AbortSignal,
 ): Promise<string[]> {
-  const stored = new StoredFiles(storage, cipher, { untilMs: Infinity, signal });
+  const stored = new StoredFiles(storage, cipher, signal);
   for (const { nodes } of (await readAll(storage, cipher)).points) for (const part of nodes) await stored.reread(part);
   return [...stored.corrupt];
 }
 
-/** Returns null if there is no new damage. */
-export async function findDamage(backup: Backup, { hour, corrupt, signal }: CheckRequest): Promise<Damage | null> {
+export interface CheckResult {
+  /** Null if there is no new damage. */
+  readonly damage: Damage | null;
+  /** The hour up to which files have had their turn. */
+  readonly checkedHour: number;
+}
+
+export async function findDamage(backup: Backup, { hour, corrupt, signal }: CheckRequest): Promise<CheckResult> {
   const latest = backup.points.at(-1);
-  if (latest === undefined) return null;
+  if (latest === undefined) return { damage: null, checkedHour: hour };
   const { storage, cipher } = backup.contents;
-  const stored = new StoredFiles(storage, cipher, { untilMs: performance.now() + REREAD_MAX_MS, signal });
-  const isNew = (folder: string): boolean => corrupt !== undefined || latest.damagedFolders?.includes(folder) !== true;
-  for (const file of corrupt ?? []) stored.corrupt.add(file);
-  if (corrupt === undefined && (await passesTurn(backup, stored, hour, isNew)) && (await addsUp(backup, stored, isNew)))
-    return null;
-  const { points, unreadable } = await readAll(storage, cipher);
+  const stored = new StoredFiles(storage, cipher, signal);
+  const untilMs = performance.now() + REREAD_MAX_MS;
+  const hasTime = (): boolean => performance.now() < untilMs;
+  if (corrupt !== undefined) {
+    for (const file of corrupt) stored.corrupt.add(file);
+    const { points, unreadable } = await readAll(storage, cipher);
+    const found = await survey(points, stored);
+    return { damage: found.byFolder.size + unreadable.length === 0 ? null : { ...found, unreadable }, checkedHour: hour };
+  }
+  const isNew = (folder: string): boolean => latest.damagedFolders?.includes(folder) !== true;
+  const { isWhole, checkedHour } = await takeTurns(backup, stored, { hour, isNew, hasTime });
+  if (isWhole && (await addsUp(backup, stored, isNew))) return { damage: null, checkedHour };
+  const { points } = await readAll(storage, cipher);
   // The files of an interrupted run can make the sums differ.
-  const found = await survey(points, stored);
-  if (corrupt !== undefined) return found.byFolder.size + unreadable.length === 0 ? null : { ...found, unreadable };
-  if (![...found.byFolder.keys()].some(isNew)) return null;
-  for (const { nodes } of points.toReversed()) for (const part of nodes) await stored.reread(part);
-  return survey(points, stored);
+  if (![...(await survey(points, stored)).byFolder.keys()].some(isNew)) return { damage: null, checkedHour };
+  for (const { nodes } of points.toReversed()) for (const part of nodes) if (hasTime()) await stored.reread(part);
+  return { damage: await survey(points, stored), checkedHour };
 }
 
 async function readAll(
@@ -63,41 +74,52 @@ async function readAll(
   cipher: ArchiveCipher | null,
 ): Promise<{ points: RestorePoint[]; unreadable: string[] }> {
   const { all, damaged } = await readNumbered(storage, cipher, await listPointNumbers(storage));
-  const points = (await withLostFiles(storage, cipher, all, damaged)).slice(oldestIn(all)).map(({ point }) => point);
-  return { points, unreadable: damaged.map(({ damage }) => damage.message) };
+  const points = historyIn(await withLostFiles(storage, cipher, all, damaged));
+  const missing = gapsIn(all).filter((number) => !damaged.some((one) => one.number === number));
+  const unreadable = [
+    ...damaged.map(({ damage }) => damage.message),
+    ...missing.map((number) => `${storage.location}/${fileOf(number)} is missing`),
+  ];
+  return { points, unreadable };
 }
-
-/** A restore point is the only list of the files that its run has added, so none may be missing. */
-const hasNoGap = (numbers: readonly number[]): boolean => numbers.at(-1)! - numbers[0]! < numbers.length;
 
 async function addsUp(backup: Backup, stored: StoredFiles, isNew: (folder: string) => boolean): Promise<boolean> {
   for (const { node } of backup.points.at(-1)!.members) {
     const last = await backup.lastPartOf(node);
     if (last !== null && isNew(last.part.folder) && !(await stored.addsUpTo(last.part))) return false;
   }
-  return hasNoGap(backup.contents.numbers);
+  return true;
 }
 
-/** Rereads the files whose hours have begun since the last check. A failed run records none, so no turn is missed. */
-async function passesTurn(
+interface Turns {
+  readonly hour: number;
+  readonly isNew: (folder: string) => boolean;
+  readonly hasTime: () => boolean;
+}
+
+/** Rereads the files whose hours have begun since the last check. The next run continues where this one fails or runs out of time. */
+async function takeTurns(
   backup: Backup,
   stored: StoredFiles,
-  hour: number,
-  isNew: (folder: string) => boolean,
-): Promise<boolean> {
+  { hour, isNew, hasTime }: Turns,
+): Promise<{ isWhole: boolean; checkedHour: number }> {
   const { storage, cipher, numbers } = backup.contents;
-  const { mark, checkedHour = Math.floor(mark.sentAtMs / HOUR_MS) } = backup.points.at(-1)!;
-  const isDue = (slot: number): boolean => (hour + CYCLE - (slot % CYCLE)) % CYCLE < hour - checkedHour;
-  // In a large backup, `numbers` comes from an index, and listing the files is too slow for every run.
-  let isWhole = hour <= checkedHour || hasNoGap(await listPointNumbers(storage));
-  for (const number of numbers.filter((one, index) => index === 0 || isDue(one))) {
-    const [found] = (await readNumbered(storage, cipher, [number])).all;
-    const isFirst = number === numbers[0];
-    for (const { folder, files } of found?.point.nodes.filter((part) => isNew(part.folder)) ?? []) {
-      const due = { folder, files: isFirst ? files.filter(({ name }) => isDue(crc32(`${folder}/${name}`))) : files };
+  const partsOf = async (some: readonly number[]): Promise<ChainPart[]> =>
+    (await readNumbered(storage, cipher, some)).all.flatMap(({ point }) => point.nodes.filter(({ folder }) => isNew(folder)));
+  const { mark, checkedHour: lastHour = Math.floor(mark.sentAtMs / HOUR_MS) } = backup.points.at(-1)!;
+  const oldest = await partsOf(numbers.slice(0, 1));
+  let isWhole = oldest.every(({ files }) => beginsChain(files));
+  let checkedHour = Math.min(hour, Math.max(lastHour, hour - CYCLE));
+  while (checkedHour < hour && hasTime()) {
+    const slot = ++checkedHour % CYCLE;
+    const inTurn = ({ folder, files }: ChainPart): Pick<ChainPart, 'folder' | 'files'> => ({
+      folder,
+      files: files.filter(({ name }) => crc32(`${folder}/${name}`) % CYCLE === slot),
+    });
+    for (const due of [...oldest.map(inTurn), ...(await partsOf(numbers.slice(1).filter((one) => one % CYCLE === slot)))]) {
       await stored.reread(due);
-      isWhole &&= (!isFirst || beginsChain(files)) && (await stored.firstDamage(due)) === null;
+      isWhole &&= (await stored.firstDamage(due)) === null;
     }
   }
-  return isWhole;
+  return { isWhole, checkedHour };
 }

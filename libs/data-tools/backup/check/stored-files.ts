@@ -27,8 +27,7 @@ export class StoredFiles {
   constructor(
     private readonly storage: BackupReader,
     private readonly cipher: ArchiveCipher | null,
-    /** `untilMs` is on the scale of `performance.now`. */
-    private readonly options: { readonly untilMs: number; readonly signal: AbortSignal | undefined },
+    private readonly signal: AbortSignal | undefined,
   ) {}
 
   /** Whether the folder has as many files and bytes as the chain that ends with this part. Later files are an interrupted run's. */
@@ -53,11 +52,10 @@ export class StoredFiles {
     return null;
   }
 
-  /** Rereads the files, except missing ones, and adds the damaged ones to `corrupt`. Does nothing once the time is up. */
+  /** Rereads the files, except missing ones, and adds the damaged ones to `corrupt`. */
   async reread({ folder, files }: ListedFiles): Promise<void> {
     const { storage } = this;
     for (const batch of batchesOf(files)) {
-      if (performance.now() > this.options.untilMs) return;
       const present = await this.#listing(folder);
       const names = batch.map(({ name }) => name).filter((name) => present.has(`${folder}/${name}`));
       try {
@@ -85,7 +83,7 @@ export class StoredFiles {
       try {
         for (const _ of verifyArchivedFile(path.join(root, folder), name, this.cipher)) {
           await nextTurn(); // Lets signal handlers run.
-          this.options.signal?.throwIfAborted();
+          this.signal?.throwIfAborted();
         }
       } catch (error) {
         if (!(error instanceof TriptychError) && (error as NodeJS.ErrnoException).code !== 'EIO') throw error;

@@ -20,16 +20,19 @@ export const beginsChain = ([first]: ChainPart['files']): boolean =>
 /** @param points oldest first */
 export async function survey(points: readonly RestorePoint[], stored: StoredFiles): Promise<Damage> {
   const byFolder = new Map<string, string>();
-  const ends = new Map<string, number>();
+  const ends = new Map<string, { readonly lsn: number; readonly fileCount: number }>();
   const periods: { readonly fromMs: number; toMs: number }[] = [];
   let isLatestLost = false;
   for (const point of points) {
     for (const part of point.nodes.filter(({ folder }) => !byFolder.has(folder))) {
       const { folder, files, throughLsn } = part;
       const end = ends.get(folder);
-      const follows = end === undefined || files.length === 0 ? beginsChain(files) : firstLsnOf(files[0]!.name) === end + 1;
-      ends.set(folder, throughLsn);
-      const damage = follows ? await stored.firstDamage(part) : `a restore point that lists files of ${folder} is missing`;
+      const follows = end === undefined || files.length === 0 ? beginsChain(files) : firstLsnOf(files[0]!.name) === end.lsn + 1;
+      const fileCount = (end?.fileCount ?? 0) + files.length;
+      ends.set(folder, { lsn: throughLsn, fileCount });
+      // The files of a lost restore point are those that the folder still has.
+      const hasAll = follows && fileCount >= (part.chainSize?.fileCount ?? 0);
+      const damage = hasAll ? await stored.firstDamage(part) : `a restore point that lists files of ${folder} is missing`;
       if (damage !== null) byFolder.set(folder, damage);
     }
     const usable = point.nodes.filter(({ isComplete, folder }) => isComplete && !byFolder.has(folder));

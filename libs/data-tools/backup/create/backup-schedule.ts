@@ -7,8 +7,7 @@ import { commandTo, durationText, type Output, shellQuoted, UsageError } from '@
 import { checkKeyFile } from '../format/backup.js';
 import { readOrCreateKey } from '../format/backup-key.js';
 import { timeOf } from '../format/restore-point.js';
-import { pointNumbersOf } from '../format/restore-point-files.js';
-import { readerOf } from '../storage/storage-at.js';
+import { highestPointIn } from '../format/restore-point-files.js';
 import type { BackupRequest } from './create-restore-point.js';
 
 type Cluster = Pick<ClusterConnection, 'call'>;
@@ -83,11 +82,7 @@ export function retentionLines(schedule: ScheduleReport['schedule']): string[] {
  */
 export async function requireExistingBackup(to: string, output: Output): Promise<void> {
   // A location that exists but cannot be read is left to the run, which retries.
-  const isNew = await pointNumbersOf(readerOf(to)).then(
-    (numbers) => numbers.length === 0,
-    ({ cause }: Error) => (cause as NodeJS.ErrnoException | undefined)?.code === 'ENOENT',
-  );
-  if (isNew) throw missingRetention();
+  if ((await highestPointIn(to).catch(() => null)) === 0) throw missingRetention();
   output.warn(`${NO_RETENTION}: add ${KEEP_FLAGS}`);
 }
 

@@ -3,11 +3,13 @@
  * new files. The nodes continue to serve requests, because they only have to write the mark and send pieces of their files.
  */
 import type { BackedUpCluster } from '@app/cluster-admin';
+import { HISTORIES_MAX } from '@app/contracts';
 import { retried } from '@app/runtime';
 import { CommandError, counted, orFail, type Output } from '@app/terminal';
 import { findDamage, HOUR_MS } from '../check/find-damage.js';
-import { Backup, type LastPart } from '../format/backup.js';
+import type { Backup, LastPart } from '../format/backup.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart } from '../format/restore-point.js';
+import { openOwnBackup, remember, type OwnBackup, type OwnBackupOptions } from '../history/own-backup.js';
 import { withCleanUp } from '../stopping.js';
 import { BackupBusy } from '../storage/backup-storage.js';
 import { copyNode, NodeLost } from './copy-node.js';
@@ -27,7 +29,7 @@ export interface BackupRequest {
   readonly bytesPerSecond: number;
 }
 
-export interface Run extends BackupRequest {
+export interface Run extends BackupRequest, Pick<OwnBackupOptions, 'confirmTakeOver'> {
   readonly cluster: BackedUpCluster;
   /** Receives the result, the progress, and warnings about times that cannot be restored. */
   readonly output: Output;
@@ -39,7 +41,9 @@ export interface Run extends BackupRequest {
   readonly corrupt?: readonly string[] | undefined;
 }
 
-interface CheckedRun extends Run {
+type OwnRun = Run & Omit<OwnBackup, 'backup'>;
+
+interface CheckedRun extends OwnRun {
   /** The chains that must not be continued. */
   readonly damagedFolders: readonly string[];
   readonly checkedHour: number;
@@ -80,27 +84,27 @@ export function backUpInTurn(run: Run): Promise<number> {
 export async function backUp(run: Run): Promise<number> {
   const { cluster, to, keyFile } = run;
   const { warn } = run.details;
-  const backup = await Backup.open({ to, clusterId: cluster.settings.clusterId, keyFile, warn });
+  const { backup, ...own } = await openOwnBackup({ ...run, warn });
   if (cluster.secret === null)
     warn('the backup omits the keys that sign session tokens, because TRIPTYCH_SECRET_FILE is not set: keep a copy of that file');
   const content = cluster.secret === null ? 'all lists' : 'all lists and the keys that sign session tokens';
   if (keyFile === null)
     warn(`${to} is not encrypted, and contains ${content}: protect it, or start a new backup with --key-file`);
   const close = (): void => backup.close();
-  return withCleanUp(close, () => checkAndExtend(backup, run));
+  return withCleanUp(close, () => checkAndExtend(backup, { ...run, ...own }));
 }
 
-async function checkAndExtend(backup: Backup, run: Run): Promise<number> {
+async function checkAndExtend(backup: Backup, run: OwnRun): Promise<number> {
   const { output, corrupt, signal } = run;
-  const checkedHour = Math.floor(Date.now() / HOUR_MS);
+  const hour = Math.floor((Date.now() + run.correctionMs) / HOUR_MS);
   let problem: string | undefined;
-  const damage = await findDamage(backup, { hour: checkedHour, corrupt, signal }).catch((error: Error) => {
+  const { damage, checkedHour } = await findDamage(backup, { hour, corrupt, signal }).catch((error: Error) => {
     signal?.throwIfAborted();
     problem = `the older files could not be checked: ${error.message}`;
-    return null;
+    return { damage: null, checkedHour: backup.points.at(-1)?.checkedHour ?? hour };
   });
   // The expired restore points may be the only ones that can be restored.
-  const keepMs = problem !== undefined || damage?.isLatestLost ? null : run.keepMs;
+  const keepMs = problem !== undefined || damage?.isLatestLost || run.follows !== undefined ? null : run.keepMs;
   if (damage !== null) {
     const { byFolder, lostTimes, unreadable = [] } = damage;
     const files = [...byFolder.values(), ...unreadable];
@@ -123,7 +127,7 @@ async function addRestorePoint(backup: Backup, run: CheckedRun): Promise<number>
   if (run.keepMs === null) return markAndCopy(backup, run, null);
   // Count the retention period back from the last restore point, not from now. Otherwise a wrong clock, or a series of failed
   // runs, could expire valid restore points.
-  const sinceMs = Math.min(Date.now(), backup.points.at(-1)?.mark.sentAtMs ?? Infinity) - run.keepMs;
+  const sinceMs = Math.min(Date.now() + run.correctionMs, backup.points.at(-1)?.mark.sentAtMs ?? Infinity) - run.keepMs;
   // Pruning comes first, because the new restore point may need the space.
   const notRemoved = await prune(backup, sinceMs, run.details);
   const markedMs = await markAndCopy(backup, run, sinceMs).catch(async (error: unknown) => {
@@ -151,7 +155,7 @@ const isDiskFull = (error: unknown): boolean =>
 async function markAndCopy(backup: Backup, run: CheckedRun, sinceMs: number | null): Promise<number> {
   const { everyMs, bytesPerSecond, signal } = run;
   const { settings, secret } = run.cluster;
-  const opened = await openNodes(run.cluster, { cipher: backup.cipher, bytesPerSecond });
+  const opened = await openNodes(run.cluster, { cipher: backup.cipher, bytesPerSecond }, run.nodes);
   let closing: Promise<unknown> | undefined;
   const close = (): void => void (closing ??= Promise.all([...opened.byNode.values()].map((remote) => remote.close())));
   // On abort, close the nodes immediately so that they release their files, even if this run is still waiting for a node or for
@@ -169,7 +173,12 @@ async function markAndCopy(backup: Backup, run: CheckedRun, sinceMs: number | nu
       );
     for (const absence of absences) run.details.warn(`${absence}; skipping this node`);
     const nodes = await copyNodes(backup, run, cluster, sinceMs);
+    const copied = marked.flatMap(({ node, remote }) => (nodes.some((part) => part.node === node) ? remote : []));
+    const history = { id: run.record.id, number: run.record.number + 1 };
+    const isRecorded = await remember(copied, [...run.inherited, { ...run.record, marks: [mark.id] }].slice(-HISTORIES_MAX));
     const optional = {
+      ...(isRecorded && { history }),
+      ...(run.follows !== undefined && { follows: run.follows }),
       ...(secret === null && { withoutKeys: true }),
       checkedHour: run.checkedHour,
       ...(everyMs !== null && { everyMs }),
@@ -178,6 +187,7 @@ async function markAndCopy(backup: Backup, run: CheckedRun, sinceMs: number | nu
       ...(marked.some(({ hasUpserts }) => hasUpserts) && { hasUpserts: true }),
     };
     await orFail(run.to, () => backup.add({ format: 1, ...settings, ...optional, mark, epoch, members: [...members], nodes }));
+    await remember(copied, [{ ...run.record, ...history }]);
     // The nodes export the time of the last backup as a metric. The alert works as long as at least one node records that time.
     await Promise.any(marked.map(({ remote }) => remote.completed(mark))).catch(({ errors }: AggregateError) =>
       run.output.warn(

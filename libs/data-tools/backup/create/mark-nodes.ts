@@ -67,8 +67,14 @@ function failBetweenEpochs(): never {
   );
 }
 
-/** Returns the nodes to send a mark to; null if the nodes are between two epochs. */
-async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: number): Promise<ReadyNodes | null> {
+interface NodeStates extends Pick<MarkedCluster, 'correctionMs'> {
+  /** Of the nodes that respond; null if a node's release reports none. */
+  readonly states: ReadonlyMap<string, NodeBackupState | null>;
+  readonly known: ReadonlyMap<string, NodeBackupState>;
+  readonly absences: readonly string[];
+}
+
+export async function readStates(nodes: Responses<RemoteNode>): Promise<NodeStates> {
   const offsets = new Map<string, number>();
   const states = new Map<string, NodeBackupState | null>();
   const known = () => new Map([...states].filter((entry): entry is [string, NodeBackupState] => entry[1] !== null));
@@ -87,11 +93,21 @@ async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: numbe
     else states.set(node, state);
     if (typeof state === 'object' && state?.wallMs !== undefined) offsets.set(node, state.wallMs - Date.now());
   }
+  return {
+    states,
+    known: known(),
+    absences,
+    correctionMs: clockCorrectionMs(latestOf(known().values())?.members ?? [], offsets),
+  };
+}
+
+/** Returns the nodes to send a mark to; null if the nodes are between two epochs. */
+async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: number): Promise<ReadyNodes | null> {
+  const { states, known, absences, correctionMs } = await readStates(nodes);
   const ready = [...nodes.byNode].filter(([node]) => states.has(node));
-  const correctionMs = clockCorrectionMs(latestOf(known().values())?.members ?? [], offsets);
   // A node of an earlier release reports its status only in response to the mark, so the check cannot be made in advance.
-  if (known().size < states.size) return { byNode: new Map(ready), absences, correctionMs };
-  const verdict = requireComplete({ byNode: known(), absences }, replicationFactor);
+  if (known.size < states.size) return { byNode: new Map(ready), absences, correctionMs };
+  const verdict = requireComplete({ byNode: known, absences }, replicationFactor);
   return verdict && { byNode: new Map(ready.filter(([node]) => isAmong(verdict.members, node))), absences, correctionMs };
 }
 
@@ -120,7 +136,7 @@ async function sendMark(nodes: ReadyNodes, replicationFactor: number): Promise<M
  * Returns null if the nodes are between two epochs.
  * @throws CommandError if the nodes may lack acknowledged writes
  */
-function requireComplete({ byNode, absences }: Responses<NodeBackupState>, replicationFactor: number) {
+export function requireComplete({ byNode, absences }: Responses<NodeBackupState>, replicationFactor: number) {
   if (byNode.size === 0) throw new CommandError(`no store node could be backed up: ${absences.join('; ')}`);
   const verdict = judgeMark(byNode, replicationFactor);
   if (verdict.kind === 'incomplete') throw wouldLackWrites(verdict.missing, absences);

@@ -17,11 +17,14 @@ export interface Responses<T> {
  * Begins a backup run on every store node that responds. Call this before sending the mark (mark-nodes.ts), and close the
  * returned nodes when the run ends.
  * @param bytesPerSecond the rate limit for reading from a node
+ * @param earlier the responses to an earlier call of this run, which does not wait for the same node twice
  */
 export async function openNodes(
-  { members, stopped, identity, network }: BackedUpCluster,
+  { stopped, identity, network, ...cluster }: BackedUpCluster,
   options: { readonly cipher: ArchiveCipher | null; readonly bytesPerSecond: number },
+  earlier?: Responses<unknown>,
 ): Promise<Responses<RemoteNode>> {
+  const members = cluster.members.filter(({ node }) => earlier?.byNode.has(node) ?? true);
   const run = randomUUID();
   const open = async (member: (typeof members)[number]): Promise<RemoteNode | string> =>
     stopped.includes(member.node)
@@ -29,7 +32,7 @@ export async function openNodes(
       : RemoteNode.begin({ ...options, member, identity, network, run }).catch((error: unknown) =>
           wireFailureReason(error, identity),
         );
-  const responses = { byNode: new Map<string, RemoteNode>(), absences: [] as string[] };
+  const responses = { byNode: new Map<string, RemoteNode>(), absences: [...(earlier?.absences ?? [])] };
   for (const [index, outcome] of (await Promise.all(members.map(open))).entries()) {
     const { node } = members[index]!;
     if (typeof outcome === 'string') responses.absences.push(`${node} cannot be backed up (${outcome})`);

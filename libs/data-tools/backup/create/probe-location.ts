@@ -6,6 +6,7 @@ import { mkdirSync } from 'node:fs';
 import type { ClusterConnection } from '@app/cluster-admin';
 import { CommandError, orFail, type Output } from '@app/terminal';
 import { Backup, PROBE_FOLDER, type BackupOptions } from '../format/backup.js';
+import { openOwnBackup } from '../history/own-backup.js';
 import { BackupBusy } from '../storage/backup-storage.js';
 import { unlockedStorageAt } from '../storage/storage-at.js';
 
@@ -19,7 +20,7 @@ export interface Probe {
 /**
  * @param connection its TRIPTYCH_NODE_ID names this node
  * @throws CommandError if the store nodes reject this process, or if the location is not shared, is not writable, or holds a
- *   backup with another cluster id or key
+ *   backup with another key, or one that this cluster must not continue
  */
 export async function probeLocation(
   connection: ClusterConnection,
@@ -27,7 +28,8 @@ export async function probeLocation(
   { id, first }: Probe,
   { warn }: Output,
 ): Promise<void> {
-  const { clusterId, name: node } = (await connection.readForBackup(null)).identity;
+  const cluster = await connection.readForBackup(null);
+  const node = cluster.identity.name;
   const storage = unlockedStorageAt(to);
   try {
     if (node !== first) {
@@ -36,7 +38,8 @@ export async function probeLocation(
         throw new CommandError(`${to} is not shared with ${first}: mount the same directory on every store host, or use s3://`);
     }
     try {
-      (await Backup.open({ to, keyFile, clusterId, warn })).close();
+      const options = { to, keyFile, warn, cluster, clusterId: cluster.settings.clusterId };
+      (node === first ? (await openOwnBackup(options)).backup : await Backup.open(options)).close();
     } catch (error) {
       if (!(error instanceof BackupBusy)) throw error;
     }

@@ -9,16 +9,22 @@ import { untilStopped } from '../stopping.js';
 import { readerOf } from '../storage/storage-at.js';
 import { backupMetrics, isBehind } from './backup-report.js';
 import { keepBackingUp } from './continuous-backup.js';
-import { backUpInTurn, type BackupRequest } from './create-restore-point.js';
+import { backUpInTurn, type BackupRequest, type Run } from './create-restore-point.js';
+
+export interface BackupCommand extends BackupRequest, Pick<Run, 'confirmTakeOver'> {
+  /** Names this build; null if unknown. */
+  readonly release: string | null;
+  /** Makes a single run first reread every file. */
+  readonly verifies?: boolean | undefined;
+}
 
 /**
- * @param request `release` names this build; null if unknown. With `verifies`, a single run first rereads every file.
  * @returns false if a continuous backup was behind when it was stopped
  * @throws CommandError
  */
 export async function runBackup(
   connection: ClusterConnection,
-  { release, verifies, ...request }: BackupRequest & { readonly release: string | null; readonly verifies?: boolean | undefined },
+  { release, verifies, ...request }: BackupCommand,
   output: Output,
 ): Promise<boolean> {
   const { everyMs } = request;

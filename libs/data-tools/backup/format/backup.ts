@@ -132,7 +132,7 @@ export class Backup {
    */
   async #readBackUntil(isWanted: (point: RestorePoint) => boolean, most: number): Promise<DamagedPoint[]> {
     const damaged: DamagedPoint[] = [];
-    while (this.#recent.length < most && this.#recent[0]?.point.isOldest !== true && !this.points.some(isWanted)) {
+    while (this.#recent.length < most && !beginsChains(this.#recent[0]?.point) && !this.points.some(isWanted)) {
       const number = this.files.numbers.findLast((one) => one < this.#readFrom);
       if (number === undefined) break;
       const found = await readNumbered(this.storage, this.cipher, [number]);
@@ -141,6 +141,12 @@ export class Backup {
       for (const one of found.damaged) damaged.push(one);
     }
     return damaged;
+  }
+
+  /** Makes this run treat the backup as if it had no restore point, except that the numbers continue. */
+  beginNewChains(): void {
+    this.#recent = [];
+    this.#readFrom = 0;
   }
 
   /** Returns the folder for a chain that this run begins. */
@@ -269,6 +275,9 @@ export function checkKeyFile(to: string, keyFile: string | null): void {
     throw new CommandError(`${keyFile} is inside the backup: keep the key elsewhere, or anyone with the backup can decrypt it`);
   }
 }
+
+/** Whether no chain of an earlier restore point can be continued. */
+const beginsChains = (point?: RestorePoint): boolean => point?.isOldest === true || point?.follows !== undefined;
 
 const pointsOf = (numbered: readonly NumberedPoint[]): RestorePoint[] => numbered.map(({ point }) => point);
 

@@ -40,6 +40,18 @@ export function oldestIn(all: readonly NumberedPoint[]): number {
   return Math.max(0, index);
 }
 
+/** Returns the restore points that can be restored, oldest first: none that has been pruned, and none of another cluster. */
+export function historyIn(all: readonly NumberedPoint[]): RestorePoint[] {
+  const history: RestorePoint[] = [];
+  let highest = Infinity;
+  for (const { number, point } of all.slice(oldestIn(all)).toReversed()) {
+    if (number > highest) continue;
+    history.push(point);
+    highest = point.follows ?? number;
+  }
+  return history.reverse();
+}
+
 /** Lists the numbers of all restore points, in ascending order. Throws a CommandError if the backup cannot be listed. */
 export async function listPointNumbers(backup: BackupReader): Promise<number[]> {
   const files = await orFail(backup.location, () => backup.list('moment-'));
@@ -78,14 +90,21 @@ export async function readNumbered(
   return { all, damaged };
 }
 
-/** Adds to each chain the files that damaged restore points had listed. */
+/** Returns the numbers that are missing between the given restore points. */
+export const gapsIn = (all: readonly NumberedPoint[]): number[] =>
+  all.flatMap(({ number }, at) =>
+    Array.from({ length: (all[at + 1]?.number ?? 0) - number - 1 }, (_, more) => number + 1 + more),
+  );
+
+/** Adds to each chain the files that damaged or missing restore points had listed. */
 export async function withLostFiles(
   backup: BackupReader,
   cipher: ArchiveCipher | null,
   all: readonly NumberedPoint[],
   damaged: readonly DamagedPoint[],
 ): Promise<readonly NumberedPoint[]> {
-  if (damaged.length === 0) return all;
+  const lost = [...damaged.map(({ number }) => number), ...gapsIn(all)];
+  if (lost.length === 0) return all;
   /** For each folder, the number of the last restore point that used it, and the name of the folder's last known file. */
   const latest = new Map<string, { readonly number: number; readonly name: string }>();
   const repaired: NumberedPoint[] = [];
@@ -94,7 +113,7 @@ export async function withLostFiles(
     for (const part of point.nodes) {
       const before = latest.get(part.folder) ?? { number: runOf(part.folder) - 1, name: '' };
       // The oldest restore point lists all files of its chains.
-      const isLacking = point.isOldest !== true && damaged.some((one) => one.number > before.number && one.number < number);
+      const isLacking = point.isOldest !== true && lost.some((one) => one > before.number && one < number);
       const files = isLacking ? [...(await filesBetween(backup, cipher, part, before.name)), ...part.files] : part.files;
       latest.set(part.folder, { number, name: files.at(-1)?.name ?? before.name });
       nodes.push({ ...part, files });

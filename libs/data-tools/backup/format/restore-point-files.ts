@@ -11,6 +11,7 @@ import type { ArchiveCipher } from '@app/store/adapters';
 import { z } from 'zod';
 import { orFail } from '@app/terminal';
 import type { BackupReader, BackupStorage } from '../storage/backup-storage.js';
+import { unlockedStorageAt } from '../storage/storage-at.js';
 import { encodeRestorePoint } from './restore-point.js';
 import { fileOf, listPointNumbers, type NumberedPoint } from './read-restore-points.js';
 
@@ -69,6 +70,19 @@ export class RestorePointFiles {
 /** Like `RestorePointFiles.numbers`, for read-only access to a backup. */
 export async function pointNumbersOf(backup: BackupReader): Promise<readonly number[]> {
   return (await orFail(backup.location, () => indexedNumbers(backup))) ?? listPointNumbers(backup);
+}
+
+/** Returns the number of the latest restore point in a location, or 0 if it has none or does not exist. Changes nothing. */
+export async function highestPointIn(location: string): Promise<number> {
+  const storage = unlockedStorageAt(location);
+  try {
+    return (await pointNumbersOf(storage)).at(-1) ?? 0;
+  } catch (error) {
+    if (((error as Error).cause as NodeJS.ErrnoException | undefined)?.code === 'ENOENT') return 0;
+    throw error;
+  } finally {
+    storage.close();
+  }
 }
 
 /** Returns null if the index is missing or out of date. */

@@ -85,6 +85,13 @@ const restorePointSchema = z.object({
   damagedFolders: z.array(name).optional(),
   /** The hour since 1970 up to which files have been reread (find-damage.ts). Releases up to 0.4.0 drop this field. */
   checkedHour: z.int().optional(),
+  /** The id of the cluster's record of this backup (history/origin.ts), and this point's number. Releases up to 0.4.0 drop it. */
+  history: z.object({ id: name, number: z.int() }).optional(),
+  /**
+   * Set by `--take-over`: the number of the cluster's previous restore point, or 0. Those in between are another cluster's, and are
+   * ignored. Releases up to 0.4.0 drop this field only when no earlier restore point is left.
+   */
+  follows: z.int().optional(),
   /** All store nodes; during a membership change, the old members. Nodes that missed the mark are not in `nodes`. */
   members: z.array(member),
   nodes: z.array(chainPart),

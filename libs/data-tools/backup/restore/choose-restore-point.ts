@@ -11,7 +11,7 @@ import { CommandError } from '@app/terminal';
 import { readKey } from '../format/backup-key.js';
 import type { BackupReader } from '../storage/backup-storage.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart, type RestorePoint } from '../format/restore-point.js';
-import { listPointNumbers, oldestIn, readNumbered, withLostFiles } from '../format/read-restore-points.js';
+import { historyIn, listPointNumbers, readNumbered, withLostFiles } from '../format/read-restore-points.js';
 import { readerOf } from '../storage/storage-at.js';
 
 export interface Choice {
@@ -78,6 +78,8 @@ export interface BackupSource {
   readonly timeOption?: string;
   /** Called after a warning that a row or some erasure records cannot be read. Everything else is still read. */
   readonly onIncomplete?: (() => void) | undefined;
+  /** Called with all restore points and the chosen one, before any list is read. Rejects to stop the command. */
+  readonly checkOrigin?: ((points: readonly RestorePoint[], chosen: RestorePoint) => Promise<void>) | undefined;
   /** Erasure records to apply, in addition to those in the backup. */
   readonly erasures?: readonly ErasureSource[];
   /** Reads the erasure records of the cluster that was backed up, if that cluster still exists. */
@@ -95,7 +97,7 @@ export async function openBackup(source: BackupSource, warn: (line: string) => v
   const files = readerOf(backup);
   const { all, damaged } = await readNumbered(files, cipher, await listPointNumbers(files));
   if (all.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
-  const points = (await withLostFiles(files, cipher, all, damaged)).slice(oldestIn(all)).map(({ point }) => point);
+  const points = historyIn(await withLostFiles(files, cipher, all, damaged));
   const lastMs = points.at(-1)?.mark.sentAtMs ?? 0;
   for (const { damage, number } of damaged) {
     // The time of a damaged restore point is unknown, so it may be the requested one.
@@ -106,6 +108,7 @@ export async function openBackup(source: BackupSource, warn: (line: string) => v
     warn(`${damage.message}; skipping this restore point`);
   }
   const choice = chooseRestorePoint(points, atMs, backup, source);
+  await source.checkOrigin?.(points, choice.point);
   const erasures = [...((await source.erasuresOfOrigin?.(points.at(-1)!)) ?? []), ...(source.erasures ?? [])];
   const later = erasures.filter(({ isOtherCluster }) => !isOtherCluster);
   if (later.length === 0) {

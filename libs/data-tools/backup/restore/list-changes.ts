@@ -58,6 +58,10 @@ export class ListChanges {
     return this.#counts.lists === 0 && this.fullLists === 0;
   }
 
+  get removals(): number {
+    return this.#counts.remove;
+  }
+
   /** Describes what was not restored, or is empty. */
   get omissions(): string {
     const { keep, skip } = this.#counts;

@@ -18,7 +18,7 @@ import { type RowSelection, selectRows } from './row-selection.js';
 
 export interface RemovalWindow extends Pick<
   BackupSource,
-  'backup' | 'keyFile' | 'erasures' | 'erasuresOfOrigin' | 'onIncomplete'
+  'backup' | 'keyFile' | 'erasures' | 'erasuresOfOrigin' | 'onIncomplete' | 'checkOrigin'
 > {
   /** In ms since 1970. */
   readonly fromMs: number;

@@ -18,6 +18,7 @@ import { CommandError, commandTo, counted, type Output } from '@app/terminal';
 import { tcpNetwork } from '@app/wire';
 import { readSecret } from '../format/backup.js';
 import { timeOf } from '../format/restore-point.js';
+import { exactRestoreName, restoreName } from '../history/origin.js';
 import { openBackup, type BackupSource, type ErasureSource, type OpenedBackup } from './choose-restore-point.js';
 import { erasuresOfCluster } from './live-erasures.js';
 import { leaveOutErasedMembers, withRows } from './read-backup.js';
@@ -66,9 +67,11 @@ async function restore(
   output: Output,
 ): Promise<void> {
   const secret = await readSecret(opened.files, opened.cipher, opened.point);
-  const point = `cluster ${opened.point.clusterId} at ${timeOf(opened.atMs)}`;
   const { found } = control;
-  if (found.state === 'done' && found.point === point) return output.print(`The lists of ${point} are already restored.`);
+  const name = restoreName(opened.point, opened.atMs);
+  // 0.4.0 may have begun the restore, under the shorter name.
+  const point = found.state !== null && found.point === name ? name : exactRestoreName(opened.point, opened.atMs);
+  if (found.state === 'done' && found.point === point) return output.print(`The lists of ${name} are already restored.`);
   let hasRows = found.state === 'running';
   // Check the cluster before blocking its clients, so that a cluster that already has data is rejected without an outage.
   await (hasRows ? control.change({ state: 'running', point }) : target.requireEmpty(false));

@@ -7,8 +7,9 @@ import { FILM_STAMPS, isFilmRow, newStamp } from '@app/films';
 import { coveringSubjects, isOpenErasureRow, knownLists, type NamedList, registryOf, subjectOfRow } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
 import { connectListStore, whenReadable, type ListStoreConnectionOptions } from '@app/store-client';
-import { CommandError, counted, orFail, type Output } from '@app/terminal';
+import { CommandError, counted, orFail, plainOutput, type Output } from '@app/terminal';
 import { timeOf } from '../format/restore-point.js';
+import { originCheck } from '../history/related-backup.js';
 import type { BackupSource } from './choose-restore-point.js';
 import { erasuresOfCluster, unlessErasedSince } from './live-erasures.js';
 import { callContext, ListChanges, type ChangeOptions, type Rows } from './list-changes.js';
@@ -31,6 +32,10 @@ export interface ListRestoreRequest extends BackupSource {
   readonly isDryRun: boolean;
   /** Whether a restore of items also replaces the values that have changed since. Default: false. */
   readonly overwrites?: boolean;
+  /** The name that the operator has given for an unrelated cluster whose backup this is. */
+  readonly fromCluster?: string | undefined;
+  /** Receives the number of items that a replay of lost writes would remove. Rejects unless the operator confirms. */
+  readonly confirm?: (removals: number) => Promise<void>;
 }
 
 /** @throws CommandError if the backup cannot be read or has nothing to restore, or if any change could not be made */
@@ -42,7 +47,7 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     const ofOrigin = (await request.erasuresOfOrigin?.(origin)) ?? [];
     return [{ ...(await erasuresOfCluster(cluster)), isOtherCluster: true }, ...ofOrigin];
   };
-  const source = { ...request, erasuresOfOrigin };
+  const source = { ...request, erasuresOfOrigin, checkOrigin: originCheck(cluster, request) };
   const common = { cluster, isDryRun, output, areListsNamed: scope.lists !== undefined };
   const select = async (rows: RestoredRows): Promise<RowSelection> => selectRows(rows, scope, await listsOfCluster(cluster));
   if (scope.kind === 'removals') {
@@ -88,9 +93,10 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
         putBack(store, await limits.apply(wholeRow(rows, key), rows), { ...options, ifChanged, erased }),
       );
     const ifUnchanged = `found no lost writes in the backup ${asOf}: if data was lost before then, choose an earlier time with --at`;
-    return change({ ...table, ifUnchanged }, keys, (store, { key }, options) =>
-      repairRow(store, rows, key, { ...options, erased }),
-    );
+    const repair: ChangeRow<{ readonly key: RowKey }> = (store, { key }, options) =>
+      repairRow(store, rows, key, { ...options, erased });
+    if (!isDryRun && request.confirm !== undefined) await request.confirm(await countRemovals(table, keysOf(selected), repair));
+    return change({ ...table, ifUnchanged }, keys, repair);
   });
 }
 
@@ -133,10 +139,38 @@ interface Target {
   readonly ifUnchanged?: string;
 }
 
+type ChangeRow<Row> = (store: RepairedStore, row: Row, options: ChangeOptions, limits: LiveLimits) => Promise<void>;
+
+/** Makes a silent dry run. */
+async function countRemovals<Row extends { readonly key: RowKey }>(
+  { cluster, output, restored, areListsNamed, total }: Target,
+  rows: Rows<Row>,
+  changeRow: ChangeRow<Row>,
+): Promise<number> {
+  const silent = plainOutput(() => {});
+  const changes = new ListChanges(true, silent);
+  const connection = connectListStore(cluster);
+  const progress = output.progress({ label: 'comparing', unit: 'lists', total });
+  let done = 0;
+  const count = async (): Promise<number> => {
+    await whenReadable(connection);
+    const limits = await liveLimits(connection.store, restored, silent);
+    await changes.apply(rows, async (row, options) => {
+      progress.update({ done: done++ });
+      if (areListsNamed || !mayDecideAccess(row.key)) await changeRow(connection.store, row, options, limits);
+    });
+    return changes.removals;
+  };
+  return orFail('cannot compare the backup with the cluster', count).finally(() => {
+    progress.end();
+    connection.close();
+  });
+}
+
 async function change<Row extends { readonly key: RowKey }>(
   { cluster, isDryRun, output, erased, restored: state, areListsNamed, nameOf, total, ifUnchanged }: Target,
   rows: Rows<Row>,
-  changeRow: (store: RepairedStore, row: Row, options: ChangeOptions, limits: LiveLimits) => Promise<void>,
+  changeRow: ChangeRow<Row>,
 ): Promise<void> {
   const changes = new ListChanges(isDryRun, output);
   const lists = new ListOutcomes(nameOf, isDryRun);

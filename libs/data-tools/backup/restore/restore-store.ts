@@ -8,7 +8,7 @@ import { replaceFile } from '@app/files';
 import { restoreDirectory } from '@app/store/adapters';
 import { CommandError, type Output } from '@app/terminal';
 import { readSecret } from '../format/backup.js';
-import { timeOf } from '../format/restore-point.js';
+import { restoreName } from '../history/origin.js';
 import { openBackup, type BackupSource } from './choose-restore-point.js';
 import { restoreInto } from './read-backup.js';
 
@@ -36,8 +36,7 @@ export async function restoreStore(source: BackupSource, store: RestoredStore, o
   let isEmpty = true;
   await restoreInto(directory, opened, output, async (options) => {
     restoreKeys(await readSecret(files, cipher, point), store.secretFile, output);
-    // Nodes compare this text, so it must be the same in every release.
-    const restorePoint = `cluster ${point.clusterId} at ${timeOf(atMs)}`;
+    const restorePoint = restoreName(point, atMs);
     const onMerged: typeof options.onMerged = (chain, counts) => {
       isEmpty &&= counts.rows === 0;
       options.onMerged(chain, counts);

@@ -168,13 +168,36 @@ export class WireCluster {
     await eventually(`all nodes are in a ${phase} epoch`, isReached, 60_000);
   }
 
-  /** Replaces the data of all nodes, which must be stopped, with the backup's lists as of `atMs`. */
+  /** Replaces the data of all nodes, which must be stopped, with the backup's lists as of `atMs`. They still know their backups. */
   async restoreNodes(atMs: number): Promise<void> {
     const { chainsIn } = await openBackup({ backup: this.in('backup'), atMs }, this.output.warn);
     const nodes = this.members.map((member) => ({ member, directory: this.in(member.node) }));
+    const { records } = JSON.parse(fs.readFileSync(this.in('a1/backups.json'), 'utf8')) as { records: unknown };
     for (const { directory } of nodes) fs.rmSync(directory, { recursive: true });
     const cluster = { clusterId: this.options.clusterId, replicationFactor: nodes.length, tables: FILM_TABLES };
     await restoreNodes({ ...cluster, nodes, chains: chainsIn(this.in('fetched')), scratch: this.in('scratch') });
+    fs.writeFileSync(this.in('a1/backups.json'), JSON.stringify({ records }));
+  }
+
+  /**
+   * Starts a second cluster from copies of all data directories. This one must be stopped, because both have the same addresses.
+   * @param kind a node recognizes a copy of files, but not a snapshot of its volume
+   */
+  async copy(kind: 'files' | 'snapshot'): Promise<WireCluster> {
+    const copy = new WireCluster(fs.mkdtempSync(path.join(tmpdir(), 'wire-cluster-')), this.members, this.options);
+    for (const { node } of this.members) {
+      fs.cpSync(this.in(node), copy.in(node), { recursive: true });
+      const { ino, birthtimeMs } = fs.statSync(copy.in(node, 'LOCK'));
+      const identity = JSON.parse(fs.readFileSync(copy.in(node, 'identity.json'), 'utf8')) as object;
+      const fingerprint = `${ino}-${Math.floor(birthtimeMs)}`;
+      if (kind === 'snapshot') fs.writeFileSync(copy.in(node, 'identity.json'), JSON.stringify({ ...identity, fingerprint }));
+    }
+    await copy.startAll();
+    return copy;
+  }
+
+  async stopAll(): Promise<void> {
+    for (const node of [...this.nodes.keys()]) await this.stopNode(node);
   }
 
   /** The variables with which a command reaches this cluster. */
@@ -212,7 +235,7 @@ export class WireCluster {
   }
 
   async end(): Promise<void> {
-    for (const node of [...this.nodes.keys()]) await this.stopNode(node);
+    await this.stopAll();
     fs.rmSync(this.scratch, { recursive: true });
   }
 }

@@ -8,7 +8,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { openBackup, readSecret, restoreInto, RESTORING, type BackupSource } from '@app/backup';
+import { openBackup, readSecret, restoreInto, restoreName, RESTORING, type BackupSource } from '@app/backup';
 import {
   CLUSTER_FILE,
   CLUSTER_FORMAT,
@@ -48,7 +48,8 @@ export async function restoreCluster(request: ClusterRestoreRequest, output: Out
     const directoryOf = (node: string): string => plan.processes.find(({ name }) => name === node)!.dataDirectory!;
     const nodes = ringMembersOf(plan).map((member) => ({ member, directory: directoryOf(member.node) }));
     const chains = chainsIn(path.join(work, 'fetched'));
-    await restoreNodes({ ...options, chains, clusterId, replicationFactor, nodes, scratch: path.join(work, 'scratch') });
+    const cluster = { clusterId, replicationFactor, nodes, restorePoint: restoreName(point, opened.atMs) };
+    await restoreNodes({ ...options, ...cluster, chains, scratch: path.join(work, 'scratch') });
     const secret = await readSecret(files, cipher, point);
     if (secret === null)
       output.warn('The backup has no keys, so the cluster gets new ones, and devices need new session tokens.');

@@ -65,6 +65,8 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
     TRIPTYCH_DURABILITY:
       'Applies only to the `favorites` table. With `commit`, a write is acknowledged once it is on disk. With `periodic`, it is acknowledged earlier, and a power failure can lose the latest writes.',
     TRIPTYCH_PERIODIC_SYNC_MS: 'With `periodic` durability, the maximum time until a write reaches the disk.',
+    TRIPTYCH_SCHEDULED_BACKUPS:
+      '`off` makes every scheduled backup fail on this node before it touches the location. Use it in a [staging copy](../operate/staging.md).',
     TRIPTYCH_AWAIT_RESTORE:
       'Makes a new cluster serve no lists until a [restore](../operate/restore.md) has completed or been cancelled. It has no effect afterwards, and requires `TRIPTYCH_CLUSTER_DIR`.',
     TRIPTYCH_ENGINE:

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { PATTERNS, TriptychError, type RingMember } from '@app/contracts';
+import { type HistoryRecord, PATTERNS, TriptychError, type RingMember } from '@app/contracts';
 import { retried } from '@app/runtime';
 import { repeat, systemClock, systemRandom, type Cancel, type Clock } from '@app/time';
 import { WireClient, type WireIdentity, type WireNetwork } from '@app/wire';
@@ -99,6 +99,17 @@ export class RemoteNode {
    */
   backupState(): Promise<NodeBackupState | null> {
     return this.#ask<NodeBackupState>({ kind: 'standing', run: this.options.run }).catch(nullIfUnknown);
+  }
+
+  /** Like `backupState`, without a run. */
+  static stateOf(options: Pick<RemoteNodeOptions, 'member' | 'identity' | 'network'>): Promise<NodeBackupState | null> {
+    const node = new RemoteNode({ ...options, run: 'none', bytesPerSecond: Infinity });
+    return node.backupState().finally(() => node.#client.close());
+  }
+
+  /** Resolves once the node has stored the records. Rejects with a TriptychError, as it does if the node runs 0.4.0. */
+  async remember(records: readonly HistoryRecord[]): Promise<void> {
+    await this.#ask({ kind: 'remember', run: this.options.run, records });
   }
 
   /** Tells the node that the backup is complete up to `mark`. Older releases ignore this. Rejects with a TriptychError. */

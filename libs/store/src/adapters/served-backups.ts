@@ -6,12 +6,13 @@ import { createHash } from 'node:crypto';
 import { TriptychError } from '@app/contracts';
 import { freeSentBuffers } from '@app/runtime';
 import type { Cancel, Clock } from '@app/time';
-import { concat, concatMap, defer, map, Observable, of } from 'rxjs';
+import { catchError, concat, concatMap, defer, map, Observable, of } from 'rxjs';
 import { type BackupRequest, type NodeBackupState, type BegunBackup, type MarkedLog } from '../core/backup/backup-messages.js';
 import { backupStateOf } from '../node/backup/backup-state.js';
 import { isCheckpoint, offeredCheckpoints } from '../node/backup/copy-files.js';
 import { listSegments } from '../node/storage/log-recovery.js';
 import { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
+import type { BackupMemory } from './backup-memory.js';
 import { HeldFiles } from './held-files.js';
 import { beginLater } from '../node/background/begin-later.js';
 import type { Scheduler } from '../ports/scheduler.js';
@@ -38,6 +39,7 @@ export interface ServedBackupsPorts extends MarkedNode {
   readonly directory: string;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  readonly memory: Pick<BackupMemory, 'history' | 'remember'>;
 }
 
 export class ServedBackups {
@@ -53,8 +55,14 @@ export class ServedBackups {
     const request = payload as BackupRequest;
     checkBackupRequest(request);
     if (request.kind === 'begin') return this.#begin(request.run);
-    if (request.kind === 'standing') return of({ ...backupStateOf(this.ports.node), wallMs: this.ports.clock.wallMs() });
-    if (request.kind === 'completed') return answerCompleted(this.ports, request.mark.sentAtMs, this.ports.clock);
+    const { node, clock, memory } = this.ports;
+    if (request.kind === 'standing') return of({ ...backupStateOf(node), wallMs: clock.wallMs(), history: memory.history() });
+    if (request.kind === 'remember')
+      return memory.remember(request.records).pipe(
+        map(() => null),
+        catchError(failToRemember),
+      );
+    if (request.kind === 'completed') return answerCompleted(this.ports, request.mark.sentAtMs, clock);
     if (request.kind === 'end') {
       this.#end(request.run);
       return of(null);
@@ -122,6 +130,10 @@ export class ServedBackups {
     run?.cancelEnd();
     run?.files.close();
   }
+}
+
+function failToRemember(cause: Error): never {
+  throw new TriptychError('STORE_FAILED', `the backup could not be recorded: ${cause.message}`, {}, { cause });
 }
 
 /** Runs the steps in batches, yielding to the event loop in between so that requests are still served. */

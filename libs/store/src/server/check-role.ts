@@ -15,8 +15,11 @@ export function checkRole(pattern: string, { name, role, rights }: Peer, payload
   else if (role === BACKUP_ROLE) {
     if (pattern !== PATTERNS.backup && pattern !== PATTERNS.ring)
       throw denied('Backup processes may not send this message.', role);
-  } else if (pattern === PATTERNS.backup) throw denied('Only backup processes may send this message.', role);
-  else if (pattern === PATTERNS.peer && role !== 'store') throw denied('Only store nodes may send this message.', role);
+  } else if (pattern === PATTERNS.backup) {
+    // A restore asks whether a backup is this cluster's.
+    if (role !== 'gateway' || (payload as { kind?: unknown } | null)?.kind !== 'standing')
+      throw denied('Only backup processes may send this message.', role);
+  } else if (pattern === PATTERNS.peer && role !== 'store') throw denied('Only store nodes may send this message.', role);
 }
 
 const denied = (message: string, role: string): TriptychError =>

@@ -30,6 +30,7 @@ import { diskUsageOf } from '../adapters/disk-usage.js';
 import { openLmdbEngine } from '../adapters/lmdb-engine.js';
 import { processIdentity } from '../adapters/process-identity.js';
 import { readPurges, writePurges } from '../adapters/purge-file.js';
+import { BackupMemory } from '../adapters/backup-memory.js';
 import { readRestorePoint } from '../adapters/restore-point-file.js';
 import { ServedBackups } from '../adapters/served-backups.js';
 import { WirePeerTransport } from '../adapters/wire-peer-transport.js';
@@ -159,6 +160,8 @@ export interface RunningNode {
 export interface CreatedNode extends RunningNode {
   readonly backups: ServedBackups;
   /** @internal */
+  readonly backupMemory: BackupMemory;
+  /** @internal */
   readonly tenants: Pick<Tenants, 'setLimits' | 'usage'>;
   /** Records the port on which `server` listens. It differs from the configured port if that was 0. */
   readonly setPort: (port: number) => void;
@@ -249,7 +252,8 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
   const sizes = new ListSizes(node, engine, clock);
   const tenants = new Tenants({ clock, sizes, ringShare: () => ringShareOf(view.ownSlots) });
   handleHotMessages(checkingRoles(server), node, counts, tenants);
-  const backups = new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler });
+  const backupMemory = new BackupMemory({ node, engine }, directory);
+  const backups = new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler, memory: backupMemory });
   const purges = new PurgeRounds({
     engine,
     clock,
@@ -314,6 +318,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     drain,
     stop,
     backups,
+    backupMemory,
     setPort: (bound) => void (address.port = onlyMember.port = bound),
   };
 }

@@ -9,6 +9,7 @@ import type { Peer, WireServer } from '@app/wire';
 import fc from 'fast-check';
 import { config, defer, map, type Observable, take } from 'rxjs';
 import { LmdbTables } from '../adapters/lmdb-table.js';
+import { BackupMemory } from '../adapters/backup-memory.js';
 import { ServedBackups } from '../adapters/served-backups.js';
 import { PREPARE } from '../core/codec/client-messages.js';
 import { SCRUB_SETTINGS } from '../node/repair/scrubber.js';
@@ -51,7 +52,8 @@ function handlersOf(cluster: TestCluster, name: string, directory: string) {
   // On one node, the application is at its storage limit.
   if (name === 'c1') tenants.setLimits(new Map([['shop', { maxBytes: 1 }]]));
   handleHotMessages(server, node, new PeerMessageCounts(), tenants);
-  handleOtherMessages(server, node, new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler }));
+  const memory = new BackupMemory({ node, engine }, directory);
+  handleOtherMessages(server, node, new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler, memory }));
   return handlers;
 }
 

@@ -148,6 +148,7 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     begin: {},
     standing: {},
     mark: { mark },
+    remember: { records: [{ id: 'history', location: '/backup', number: 1, marks: [mark.id] }] },
     completed: { mark },
     read: { name: 'log-1', offset: 0, length: 1, known: hash },
     end: {},

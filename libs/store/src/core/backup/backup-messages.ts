@@ -7,14 +7,16 @@
  *     standing   reports whether a mark would count towards a restore point, without writing one
  *     mark       writes a mark to the log, and holds open the closed segments up to the mark
  *     read       returns a chunk of a file (the last may be shorter), or null if the backup already has that chunk
+ *     remember   stores records of the cluster's backups (history-record.ts)
  *     completed  records that the backup is complete up to the mark
  *     end        releases the files
  *
- * Every request is safe to retry, and requires the role `backup`. Older releases reject `standing` and `completed` with
- * REQUEST_INVALID.
+ * Every request is safe to retry, and requires the role `backup`, except that a restore sends `standing` as a gateway. Older
+ * releases reject `standing`, `remember` and `completed` with REQUEST_INVALID.
  */
-import type { RingMember } from '@app/contracts';
+import type { HistoryRecord, RingMember } from '@app/contracts';
 import type { OfferedCheckpoint, OfferedSegment } from './copy-plan.js';
+import type { NodeHistory } from './history-record.js';
 import type { Mark } from './mark.js';
 
 /** Maximum size of one `read`. Larger chunks would delay client requests. */
@@ -24,6 +26,7 @@ export type BackupRequest =
   /** `run` is a unique id chosen by the sender. */
   | { readonly kind: 'begin'; readonly run: string }
   | { readonly kind: 'standing'; readonly run: string }
+  | { readonly kind: 'remember'; readonly run: string; readonly records: readonly HistoryRecord[] }
   | { readonly kind: 'completed'; readonly run: string; readonly mark: Mark }
   | { readonly kind: 'mark'; readonly run: string; readonly mark: Mark }
   | {
@@ -60,6 +63,8 @@ export interface NodeBackupState {
   readonly mayHaveVoted?: boolean;
   /** The node's clock, in ms since 1970. Only the response to `standing` has it, and not in 0.4.0. */
   readonly wallMs?: number;
+  /** Present where `wallMs` is. */
+  readonly history?: NodeHistory;
 }
 
 /** A node's response to a mark. */

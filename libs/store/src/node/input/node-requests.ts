@@ -3,8 +3,9 @@
  * older release, so a delta only has to be decodable: replicas that rejected different writes would never converge. Rows and deltas
  * are decoded once, with `decoded`, by the handler that applies them.
  */
-import type { RingMember, RowKey } from '@app/contracts';
+import { type HistoryRecord, HISTORIES_MAX, type RingMember, type RowKey } from '@app/contracts';
 import { type BackupRequest, PIECE_MAX_BYTES } from '../../core/backup/backup-messages.js';
+import { HISTORY_MARKS_MAX_COUNT, LOCATION_MAX_LENGTH } from '../../core/backup/history-record.js';
 import type { Mark } from '../../core/backup/mark.js';
 import { PARTS_MAX_COUNT, type RestoreRequest, type RowPart } from '../../core/backup/restore-messages.js';
 import type { Ballot, EpochName } from '../../core/membership/epoch-vote.js';
@@ -122,11 +123,18 @@ const RESTORE: Checks<RestoreRequest> = {
 const isBackupName = (value: unknown): boolean => typeof value === 'string' && /^[\w-]{1,64}$/.test(value);
 const isMark = (mark: Mark): boolean => isBackupName(mark?.id) && isInteger(mark.sentAtMs);
 
+export const isHistory = (record: HistoryRecord): boolean =>
+  isId(record?.id) &&
+  isText(record.location, LOCATION_MAX_LENGTH) &&
+  isInteger(record.number) &&
+  isList(record.marks, HISTORY_MARKS_MAX_COUNT, isId);
+
 const BACKUP: Checks<BackupRequest> = {
   begin: () => true,
   standing: () => true,
   end: () => true,
   mark: ({ mark }) => isMark(mark),
+  remember: ({ records }) => isList(records, HISTORIES_MAX, isHistory),
   completed: ({ mark }) => isMark(mark),
   read: ({ name, offset, length, known }) =>
     isBackupName(name) && isInteger(offset) && isInteger(length, 0, PIECE_MAX_BYTES) && (known === undefined || isBytes(known)),
