@@ -57,8 +57,8 @@ export const STREAM_MUTANTS: readonly Mutant[] = [
     name: 'the-early-copy-counts',
     breaks: 'F9: a copy made during the wait for writes in flight does not give the vote back',
     file: 'libs/store/src/node/repair/slot-sync.ts',
-    find: 'if (isEarly) {',
-    replace: "if (isEarly && outcome !== 'complete') {",
+    find: 'if (isEarly || (',
+    replace: "if ((isEarly && outcome !== 'complete') || (",
     foundBy: SEEDS,
   },
   {

@@ -142,8 +142,8 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
     name: 'a-copy-passes',
     breaks: 'F11: a copied directory is noticed',
     file: 'libs/store/src/node/membership/witness.ts',
-    find: 'if (found !== null && !ports.sameDirectory) this.#replaceDirectory();',
-    replace: 'if (found !== null && false) this.#replaceDirectory();',
+    find: '(!ports.sameDirectory || isFormer)',
+    replace: 'isFormer',
     foundBy: 'libs/store/src/node/membership/witness.spec.ts',
   },
   {
