@@ -26,3 +26,6 @@ export const rightsOf = ({ application, read, write, privacy }: ApplicationRight
   write,
   privacy,
 });
+
+/** Begins the message of a run that has found damage. A store node recognizes it in the output of a scheduled run. */
+export const DAMAGE_FOUND = 'the restore point was added, but the backup was damaged';

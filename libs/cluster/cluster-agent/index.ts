@@ -8,6 +8,7 @@ export { enrollReplica } from './applications/enroll-replica.js';
 export { UserDataRequestSchema } from './applications/replica-messages.js';
 export {
   APPLICATIONS_FILE_VARIABLE,
+  DAMAGE_FOUND,
   FOREVER_MS,
   isRestorePending,
   RESTORE_PENDING,

@@ -12,7 +12,7 @@ export {
 export { probeLocation } from './create/probe-location.js';
 export { runBackup } from './create/run-backup.js';
 export { Backup, readSecret } from './format/backup.js';
-export { restoreName } from './history/origin.js';
+export { restoreName } from './history/restore-name.js';
 export { type BackupSource, type ErasureSource, openBackup } from './restore/choose-restore-point.js';
 export { exportedLine, exportTable } from './restore/export.js';
 export type { RowFilter } from './restore/row-selection.js';

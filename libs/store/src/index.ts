@@ -53,7 +53,7 @@ export {
 export type { ChangeStatus } from './core/membership/change-progress.js';
 export type { NodeBackupState, MarkAnswer } from './core/backup/backup-messages.js';
 export type { NodeRestoreState } from './core/backup/restore-messages.js';
-export { LOCATION_MAX_LENGTH, mergeHistories } from './core/backup/history-record.js';
+export { mergeHistories, recordedLocation } from './core/backup/history-record.js';
 export type { Mark } from './core/backup/mark.js';
 export { missingFor } from './core/backup/mark-coverage.js';
 export { backupStateOf, markNode } from './node/backup/backup-state.js';

@@ -3,7 +3,7 @@
  * disagree may start two runs at once. That is harmless, because the backup's lock or a conditional write lets only one finish.
  */
 import type { BackupRun, BackupSchedule } from '@app/admin-api';
-import type { ClusterState } from '@app/cluster-agent';
+import { type ClusterState, DAMAGE_FOUND } from '@app/cluster-agent';
 import type { NodeId, RingMember } from '@app/contracts';
 import { hostsIn } from '@app/store';
 
@@ -14,11 +14,9 @@ const OVERDUE_MARGIN_MS = 5 * 60_000;
 
 /** The next run replaces the damaged files, so the report must outlast it to reach an operator. */
 const DAMAGE_REPORTED_MS = 24 * 3_600_000;
-/** The message of `CheckFailed` in libs/data-tools/backup. */
-const DAMAGED = /^the restore point was added, but the backup was damaged (.*)/s;
 
 export function runAfter(last: BackupRun | null, run: Omit<BackupRun, 'coveredMs' | 'damage'>): BackupRun {
-  const text = DAMAGED.exec(run.failure ?? '')?.[1];
+  const text = run.failure?.startsWith(DAMAGE_FOUND) ? run.failure.slice(DAMAGE_FOUND.length + 1) : undefined;
   if (text !== undefined)
     return { ...run, failure: null, coveredMs: run.startedAtMs, damage: { text, foundAtMs: run.endedAtMs } };
   const coveredMs = run.failure === null ? run.startedAtMs : (last?.coveredMs ?? null);

@@ -3,13 +3,16 @@ import { Inject, Injectable } from '@nestjs/common';
 import { ADMIN_API, callTo } from '@app/admin-api';
 import { change, CLUSTER_AGENT, type StoreAgent } from '@app/cluster-agent';
 import type { HistoryRecord, TriptychError } from '@app/contracts';
-import { hostsIn } from '@app/store';
+import { hostsIn, recordedLocation } from '@app/store';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { CreatedNode } from '@app/store/server';
 import { pollTimers, repeat } from '@app/time';
 import { lastRunIn } from './backup-turn.js';
 
-const CHECK_EVERY_MS = 1_000;
+/** A copy needs longer than this to become ready, so it is accepted before the next host is moved. */
+const CHECK_EVERY_MS = 3_000;
+/** The id of the record that stands for the runs of 0.4.0. It is never stored. */
+const UNRECORDED = 'schedule';
 const IS_COPY = callTo(ADMIN_API.directoryOrigin, { timeoutMs: CHECK_EVERY_MS });
 
 @Injectable()
@@ -53,13 +56,15 @@ export class SharedHistories {
 
 function recordsIn({ state }: StoreAgent): HistoryRecord[] {
   const records = state.list('backup-history').map(([, record]) => record);
-  const location = state.get('backup-schedule')?.to.replace(/\/+$/, '');
-  if (location === undefined || !lastRunIn(state)?.coveredMs || records.some((one) => one.location === location)) return records;
+  const location = recordedLocation(state.get('backup-schedule')?.to ?? '');
+  if (!lastRunIn(state)?.coveredMs || records.some((one) => one.location === location)) return records;
   // The runs of 0.4.0 have left no record, but their history must not vanish unnoticed either.
-  return [...records, { id: 'schedule', location, number: 1, marks: [], isInherited: true }];
+  return [...records, { id: UNRECORDED, location, number: 1, marks: [], isInherited: true }];
 }
 
 async function write(agent: StoreAgent, records: readonly HistoryRecord[]): Promise<void> {
-  const changed = records.filter((one) => JSON.stringify(one) !== JSON.stringify(agent.state.get(`backup-history/${one.id}`)));
+  const changed = records.filter(
+    (one) => one.id !== UNRECORDED && JSON.stringify(one) !== JSON.stringify(agent.state.get(`backup-history/${one.id}`)),
+  );
   if (changed.length > 0) await agent.write(Object.assign({}, ...changed.map((one) => change(`backup-history/${one.id}`, one))));
 }

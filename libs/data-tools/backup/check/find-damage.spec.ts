@@ -94,6 +94,14 @@ describe.each(LOCATION_KINDS)('a backup in a %s', (kind) => {
   });
 });
 
+it('the next run finds a file that has been renamed', async () => {
+  cluster = await WireCluster.startOne();
+  for (let run = 0; run < 3; run++) await cluster.backUp();
+  const [, file] = fs.globSync(cluster.in('backup/a1-000001/log-*')).sort();
+  fs.renameSync(file!, cluster.in('backup/a1-000001/log-0000000000000000'));
+  await expect(cluster.backUp()).rejects.toThrow(`${file} is missing`);
+});
+
 it('a check that fails deletes nothing, and does not keep the run from adding its restore point', async () => {
   cluster = await WireCluster.startOne();
   for (let run = 0; run < 3; run++) await cluster.backUp();

@@ -1,11 +1,11 @@
 /**
- * Checks a backup before a run extends it. The usual check is cheap: it adds up the files of the latest chains, and rereads the files
+ * Checks a backup before a run extends it. The usual check is cheap: it sums up the names and sizes in the latest chains, and rereads the files
  * whose turn it is. Any sign of new damage leads to a check of every file, because only that shows which times can still be restored.
  */
 import { crc32 } from 'node:zlib';
 import type { ArchiveCipher } from '@app/store/adapters';
 import type { Backup } from '../format/backup.js';
-import { fileOf, gapsIn, historyIn, listPointNumbers, readNumbered, withLostFiles } from '../format/read-restore-points.js';
+import { fileOf, gapsIn, readHistory, readNumbered } from '../format/read-restore-points.js';
 import type { ChainPart, RestorePoint } from '../format/restore-point.js';
 import type { BackupReader } from '../storage/backup-storage.js';
 import { StoredFiles } from './stored-files.js';
@@ -63,7 +63,7 @@ export async function findDamage(backup: Backup, { hour, corrupt, signal }: Chec
   const { isWhole, checkedHour } = await takeTurns(backup, stored, { hour, isNew, hasTime });
   if (isWhole && (await addsUp(backup, stored, isNew))) return { damage: null, checkedHour };
   const { points } = await readAll(storage, cipher);
-  // The files of an interrupted run can make the sums differ.
+  // The sums also differ if 0.4.0 has written the latest restore point.
   if (![...(await survey(points, stored)).byFolder.keys()].some(isNew)) return { damage: null, checkedHour };
   for (const { nodes } of points.toReversed()) for (const part of nodes) if (hasTime()) await stored.reread(part);
   return { damage: await survey(points, stored), checkedHour };
@@ -73,8 +73,7 @@ async function readAll(
   storage: BackupReader,
   cipher: ArchiveCipher | null,
 ): Promise<{ points: RestorePoint[]; unreadable: string[] }> {
-  const { all, damaged } = await readNumbered(storage, cipher, await listPointNumbers(storage));
-  const points = historyIn(await withLostFiles(storage, cipher, all, damaged));
+  const { all, damaged, points } = await readHistory(storage, cipher);
   const missing = gapsIn(all).filter((number) => !damaged.some((one) => one.number === number));
   const unreadable = [
     ...damaged.map(({ damage }) => damage.message),

@@ -5,7 +5,8 @@ import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { TriptychError } from '@app/contracts';
 import { type ArchiveCipher, verifyArchivedFile } from '@app/store/adapters';
-import type { ChainPart } from '../format/restore-point.js';
+import { filesUpTo } from '../format/read-restore-points.js';
+import { type ChainPart, checksumOf } from '../format/restore-point.js';
 import { withCleanUp } from '../stopping.js';
 import type { BackupReader } from '../storage/backup-storage.js';
 
@@ -30,13 +31,9 @@ export class StoredFiles {
     private readonly signal: AbortSignal | undefined,
   ) {}
 
-  /** Whether the folder has as many files and bytes as the chain that ends with this part. Later files are an interrupted run's. */
-  async addsUpTo({ folder, files, chainSize }: ChainPart): Promise<boolean> {
-    const last = files.at(-1)?.name ?? '~';
-    const sizes = [...(await this.#listing(folder))].flatMap(([name, bytes]) =>
-      name <= `${folder}/${last}` ? (this.cipher?.plainBytes(bytes) ?? bytes) : [],
-    );
-    return sizes.length === chainSize?.fileCount && sizes.reduce((sum, size) => sum + size, 0) === chainSize.sizeBytes;
+  /** Whether the folder has the names and sizes of the chain that ends with this part. */
+  async addsUpTo(part: ChainPart): Promise<boolean> {
+    return checksumOf(filesUpTo(part, await this.#listing(part.folder), this.cipher)) === part.chainSize?.checksum;
   }
 
   /** Describes the first file that is missing, has the wrong size, or is known to be corrupt. Resolves to null if there is none. */

@@ -9,7 +9,7 @@ import type { Mark } from '@app/store';
 import { removeUnfinishedFiles, type CopiedFiles } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
 import type { Backup } from '../format/backup.js';
-import type { ChainPart } from '../format/restore-point.js';
+import { type ChainPart, checksumOf } from '../format/restore-point.js';
 import { withCleanUp } from '../stopping.js';
 import type { MarkedNode } from './mark-nodes.js';
 
@@ -61,8 +61,12 @@ export async function copyNode(backup: Backup, request: NodeToCopy): Promise<Cha
     const { files, throughLsn, markLsn, checkpointLsn } = copied;
     const folder = path.basename(copied.folder);
     const before = folder === continued?.folder ? continued : null;
-    const { fileCount, sizeBytes } = before?.chainSize ?? { fileCount: 0, sizeBytes: 0 };
-    const chainSize = { fileCount: fileCount + files.length, sizeBytes: sizeBytes + copiedBytes };
+    const { fileCount, sizeBytes, checksum } = before?.chainSize ?? { checksum: 0, fileCount: 0, sizeBytes: 0 };
+    const chainSize = {
+      fileCount: fileCount + files.length,
+      sizeBytes: sizeBytes + copiedBytes,
+      checksum: checksumOf([...files], checksum),
+    };
     const beganAtMs = before?.beganAtMs ?? mark.sentAtMs;
     const sinceLsn = checkpointLsn ?? before?.sinceLsn ?? 0;
     return { node, directory, folder, beganAtMs, files: [...files], chainSize, throughLsn, markLsn, sinceLsn, isComplete };

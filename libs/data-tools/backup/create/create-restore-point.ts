@@ -3,13 +3,14 @@
  * new files. The nodes continue to serve requests, because they only have to write the mark and send pieces of their files.
  */
 import type { BackedUpCluster } from '@app/cluster-admin';
-import { HISTORIES_MAX } from '@app/contracts';
+import { DAMAGE_FOUND } from '@app/cluster-agent';
 import { retried } from '@app/runtime';
 import { CommandError, counted, orFail, type Output } from '@app/terminal';
 import { findDamage, HOUR_MS } from '../check/find-damage.js';
 import type { Backup, LastPart } from '../format/backup.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart } from '../format/restore-point.js';
-import { openOwnBackup, remember, type OwnBackup, type OwnBackupOptions } from '../history/own-backup.js';
+import { addRecorded } from '../history/add-recorded.js';
+import { openOwnBackup, type OwnBackup, type OwnBackupOptions } from '../history/own-backup.js';
 import { withCleanUp } from '../stopping.js';
 import { BackupBusy } from '../storage/backup-storage.js';
 import { copyNode, NodeLost } from './copy-node.js';
@@ -55,9 +56,9 @@ interface CheckedRun extends OwnRun {
 export class CheckFailed extends CommandError {
   constructor(
     readonly markedMs: number,
-    problem: string,
+    message: string,
   ) {
-    super(`the restore point was added, but ${problem}`);
+    super(message);
   }
 }
 
@@ -96,15 +97,15 @@ export async function backUp(run: Run): Promise<number> {
 
 async function checkAndExtend(backup: Backup, run: OwnRun): Promise<number> {
   const { output, corrupt, signal } = run;
-  const hour = Math.floor((Date.now() + run.correctionMs) / HOUR_MS);
+  const hour = Math.floor((Date.now() + (run.correctionMs ?? 0)) / HOUR_MS);
   let problem: string | undefined;
   const { damage, checkedHour } = await findDamage(backup, { hour, corrupt, signal }).catch((error: Error) => {
     signal?.throwIfAborted();
-    problem = `the older files could not be checked: ${error.message}`;
+    problem = `the restore point was added, but the older files could not be checked: ${error.message}`;
     return { damage: null, checkedHour: backup.points.at(-1)?.checkedHour ?? hour };
   });
   // The expired restore points may be the only ones that can be restored.
-  const keepMs = problem !== undefined || damage?.isLatestLost || run.follows !== undefined ? null : run.keepMs;
+  const keepMs = problem !== undefined || damage?.isLatestLost || run.lineage.isTakeOver ? null : run.keepMs;
   if (damage !== null) {
     const { byFolder, lostTimes, unreadable = [] } = damage;
     const files = [...byFolder.values(), ...unreadable];
@@ -113,7 +114,7 @@ async function checkAndExtend(backup: Backup, run: OwnRun): Promise<number> {
       lostTimes.length > 0
         ? `These restore points cannot be restored: ${lostTimes.join(', ')}`
         : 'The other restore points are whole';
-    problem = `the backup was damaged (${files[0]}). ${lostTimes.length + unreadable.length === 0 ? 'Other nodes have the same lists' : effect}`;
+    problem = `${DAMAGE_FOUND} (${files[0]}). ${lostTimes.length + unreadable.length === 0 ? 'Other nodes have the same lists' : effect}`;
   }
   if (corrupt !== undefined && problem === undefined) output.print(`all files of ${run.to} are intact`);
   const damagedFolders = [...(damage?.byFolder.keys() ?? backup.points.at(-1)?.damagedFolders ?? [])];
@@ -124,7 +125,9 @@ async function checkAndExtend(backup: Backup, run: OwnRun): Promise<number> {
 }
 
 async function addRestorePoint(backup: Backup, run: CheckedRun): Promise<number> {
-  if (run.keepMs === null) return markAndCopy(backup, run, null);
+  if (run.keepMs !== null && run.correctionMs === null)
+    run.details.warn('--keep deletes nothing until a store node is upgraded, because only then can it confirm the time');
+  if (run.keepMs === null || run.correctionMs === null) return markAndCopy(backup, run, null);
   // Count the retention period back from the last restore point, not from now. Otherwise a wrong clock, or a series of failed
   // runs, could expire valid restore points.
   const sinceMs = Math.min(Date.now() + run.correctionMs, backup.points.at(-1)?.mark.sentAtMs ?? Infinity) - run.keepMs;
@@ -174,11 +177,7 @@ async function markAndCopy(backup: Backup, run: CheckedRun, sinceMs: number | nu
     for (const absence of absences) run.details.warn(`${absence}; skipping this node`);
     const nodes = await copyNodes(backup, run, cluster, sinceMs);
     const copied = marked.flatMap(({ node, remote }) => (nodes.some((part) => part.node === node) ? remote : []));
-    const history = { id: run.record.id, number: run.record.number + 1 };
-    const isRecorded = await remember(copied, [...run.inherited, { ...run.record, marks: [mark.id] }].slice(-HISTORIES_MAX));
     const optional = {
-      ...(isRecorded && { history }),
-      ...(run.follows !== undefined && { follows: run.follows }),
       ...(secret === null && { withoutKeys: true }),
       checkedHour: run.checkedHour,
       ...(everyMs !== null && { everyMs }),
@@ -186,8 +185,11 @@ async function markAndCopy(backup: Backup, run: CheckedRun, sinceMs: number | nu
       ...(marked.some(({ hasUpdates }) => hasUpdates) && { hasUpdates: true }),
       ...(marked.some(({ hasUpserts }) => hasUpserts) && { hasUpserts: true }),
     };
-    await orFail(run.to, () => backup.add({ format: 1, ...settings, ...optional, mark, epoch, members: [...members], nodes }));
-    await remember(copied, [{ ...run.record, ...history }]);
+    await addRecorded(
+      { ...run, backup },
+      { format: 1, ...settings, ...optional, mark, epoch, members: [...members], nodes },
+      copied,
+    );
     // The nodes export the time of the last backup as a metric. The alert works as long as at least one node records that time.
     await Promise.any(marked.map(({ remote }) => remote.completed(mark))).catch(({ errors }: AggregateError) =>
       run.output.warn(

@@ -17,10 +17,18 @@ import { CommandError, orFail } from '@app/terminal';
 import { readKey, readOrCreateKey } from './backup-key.js';
 import type { BackupReader, BackupStorage } from '../storage/backup-storage.js';
 import { findExpired, type Expiry } from './expired-restore-points.js';
-import type { ChainPart, RestorePoint } from './restore-point.js';
+import { type ChainPart, checksumOf, type RestorePoint } from './restore-point.js';
 import { INDEX_FOLDER, RestorePointFiles } from './restore-point-files.js';
 import { foldersOf, replacedFolders, unusedFolders } from './retention.js';
-import { digitsOf, fileOf, readNumbered, runOf, type DamagedPoint, type NumberedPoint } from './read-restore-points.js';
+import {
+  digitsOf,
+  fileOf,
+  filesUpTo,
+  readNumbered,
+  runOf,
+  type DamagedPoint,
+  type NumberedPoint,
+} from './read-restore-points.js';
 import { isBucket, storageAt } from '../storage/storage-at.js';
 
 const SECRET_FILE = 'cluster.secret';
@@ -33,7 +41,8 @@ const MISSED_RUNS_MAX = 100;
 export interface BackupOptions {
   /** A path, or s3://BUCKET/PREFIX. */
   readonly to: string;
-  readonly clusterId: string;
+  /** Null if the backup may be another cluster's. */
+  readonly clusterId: string | null;
   /** The key file; null if the backup is not encrypted. For a new backup, the file is created if it does not exist. */
   readonly keyFile: string | null;
   readonly warn: (line: string) => void;
@@ -77,7 +86,7 @@ export class Backup {
       if (backup.points.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
       for (const { damage } of damaged) warn(`${damage.message}; skipping this restore point`);
       const other = backup.points.find((point) => point.clusterId !== clusterId)?.clusterId;
-      if (other === undefined) return backup;
+      if (other === undefined || clusterId === null) return backup;
       throw new CommandError(`${to} is a backup of another cluster (${other}): choose another location with --to`);
     } catch (error) {
       storage.close();
@@ -115,15 +124,23 @@ export class Backup {
    * Returns the size and start time of a chain. Parts written by earlier releases lack these values, so they are then computed
    * from the stored files.
    */
-  async chainOf({ folder, chainSize, beganAtMs }: ChainPart): Promise<Required<Pick<ChainPart, 'chainSize' | 'beganAtMs'>>> {
+  async chainOf(part: ChainPart): Promise<Required<Pick<ChainPart, 'chainSize' | 'beganAtMs'>>> {
+    const { folder, chainSize, beganAtMs } = part;
     const measure = async (): Promise<NonNullable<ChainPart['chainSize']>> => {
-      const sizes = [...(await orFail(this.location, () => this.storage.list(`${folder}/`))).values()];
-      return { fileCount: sizes.length, sizeBytes: sizes.reduce((sum, size) => sum + size, 0) };
+      const files = filesUpTo(part, await orFail(this.location, () => this.storage.list(`${folder}/`)), this.cipher);
+      return {
+        fileCount: files.length,
+        sizeBytes: files.reduce((sum, one) => sum + one.sizeBytes, 0),
+        checksum: checksumOf(files),
+      };
     };
     // If the chain's first restore point has been pruned, the chain is older than every retained restore point.
     const beginning = async (): Promise<number> =>
       (await readNumbered(this.storage, this.cipher, [runOf(folder)])).all[0]?.point.mark.sentAtMs ?? 0;
-    return { chainSize: chainSize ?? (await measure()), beganAtMs: beganAtMs ?? (await beginning()) };
+    return {
+      chainSize: chainSize?.checksum === undefined ? await measure() : chainSize,
+      beganAtMs: beganAtMs ?? (await beginning()),
+    };
   }
 
   /**
@@ -179,7 +196,13 @@ export class Backup {
    * interrupted. If this method fails, reopen the backup, because its write may have taken effect anyway.
    */
   async expire(sinceMs: number): Promise<void> {
-    const expiry = await findExpired({ storage: this.storage, cipher: this.cipher, numbers: this.files.numbers, sinceMs });
+    const expiry = await findExpired({
+      storage: this.storage,
+      cipher: this.cipher,
+      numbers: this.files.numbers,
+      sinceMs,
+      ignored: this.points.at(-1)?.ignored,
+    });
     if (expiry === null) return;
     const oldest = expiry.kept[0]!;
     // This write invalidates all earlier restore points.
@@ -277,7 +300,7 @@ export function checkKeyFile(to: string, keyFile: string | null): void {
 }
 
 /** Whether no chain of an earlier restore point can be continued. */
-const beginsChains = (point?: RestorePoint): boolean => point?.isOldest === true || point?.follows !== undefined;
+const beginsChains = (point?: RestorePoint): boolean => point?.isOldest === true || point?.isTakeOver === true;
 
 const pointsOf = (numbered: readonly NumberedPoint[]): RestorePoint[] => numbered.map(({ point }) => point);
 

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import type { ArchiveCipher } from '@app/store/adapters';
 import type { BackupReader } from '../storage/backup-storage.js';
-import type { RestorePoint } from './restore-point.js';
+import { isIgnored, type RestorePoint } from './restore-point.js';
 import { planPruning } from './retention.js';
 import {
   oldestIn,
@@ -34,13 +34,15 @@ export interface ExpiryRequest {
   readonly numbers: readonly number[];
   /** The start of the retention period, ms since 1970. Every time since then must remain restorable. */
   readonly sinceMs: number;
+  /** Another cluster's restore points cannot stand in for those that expire. */
+  readonly ignored?: RestorePoint['ignored'];
 }
 
 /**
  * Returns null if the backup has no restore point.
  * @throws CommandError if the backup cannot be read
  */
-export async function findExpired({ storage, cipher, numbers, sinceMs }: ExpiryRequest): Promise<Expiry | null> {
+export async function findExpired({ storage, cipher, numbers, sinceMs, ignored }: ExpiryRequest): Promise<Expiry | null> {
   const read: NumberedPoint[] = [];
   const damaged: DamagedPoint[] = [];
   let readCount = 0;
@@ -50,12 +52,12 @@ export async function findExpired({ storage, cipher, numbers, sinceMs }: ExpiryR
       const some = await readNumbered(storage, cipher, numbers.slice(readCount, (readCount += READS_AT_ONCE)));
       for (const one of some.all) read.push(one);
       for (const one of some.damaged) damaged.push(one);
-      if (some.all.some(({ point }) => isWanted(point))) return;
+      if (some.all.some(({ number, point }) => !isIgnored(number, ignored) && isWanted(point))) return;
     }
   };
   await readUntil(({ mark }) => mark.sentAtMs > sinceMs);
   while (read.length > 0) {
-    const expiry = expiryOf(await withLostFiles(storage, cipher, read, damaged), sinceMs);
+    const expiry = expiryOf(await withLostFiles(storage, cipher, read, damaged), sinceMs, ignored);
     const absent = readCount >= numbers.length ? [] : await nodesThatMayContinue(storage, expiry);
     if (absent.length === 0) return { ...expiry, isWholeBackup: readCount >= numbers.length && damaged.length === 0 };
     await readUntil(({ nodes }) => nodes.some(({ node }) => absent.includes(node)));
@@ -63,13 +65,18 @@ export async function findExpired({ storage, cipher, numbers, sinceMs }: ExpiryR
   return null;
 }
 
-function expiryOf(all: readonly NumberedPoint[], sinceMs: number): Omit<Expiry, 'isWholeBackup'> {
+function expiryOf(
+  all: readonly NumberedPoint[],
+  sinceMs: number,
+  ignored: RestorePoint['ignored'],
+): Omit<Expiry, 'isWholeBackup'> {
   const oldest = oldestIn(all);
+  const own = all.slice(oldest).filter(({ number }) => !isIgnored(number, ignored));
   const plan = planPruning(
-    all.slice(oldest).map(({ point }) => point),
+    own.map(({ point }) => point),
     sinceMs,
   );
-  const first = oldest + (plan?.index ?? 0);
+  const first = plan === null ? oldest : all.indexOf(own[plan.index]!);
   const kept = all.slice(first);
   if (plan !== null) kept[0] = { number: kept[0]!.number, point: plan.oldest };
   return { pruned: all.slice(0, first), kept, isRewritten: plan !== null };

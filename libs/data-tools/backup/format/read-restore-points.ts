@@ -8,7 +8,7 @@ import { chunksOf } from '@app/list-store';
 import type { ArchiveCipher } from '@app/store/adapters';
 import { orFail } from '@app/terminal';
 import type { BackupReader } from '../storage/backup-storage.js';
-import { decodeRestorePoint, RestorePointDamaged, type ChainPart, type RestorePoint } from './restore-point.js';
+import { decodeRestorePoint, isIgnored, RestorePointDamaged, type ChainPart, type RestorePoint } from './restore-point.js';
 
 const POINT_FILE = /^moment-(\d{6,})\.json$/;
 /** The number of restore point files that are read concurrently. */
@@ -40,16 +40,34 @@ export function oldestIn(all: readonly NumberedPoint[]): number {
   return Math.max(0, index);
 }
 
-/** Returns the restore points that can be restored, oldest first: none that has been pruned, and none of another cluster. */
-export function historyIn(all: readonly NumberedPoint[]): RestorePoint[] {
-  const history: RestorePoint[] = [];
-  let highest = Infinity;
-  for (const { number, point } of all.slice(oldestIn(all)).toReversed()) {
-    if (number > highest) continue;
-    history.push(point);
-    highest = point.follows ?? number;
+/**
+ * Reads all restore points. `points` are those that can be restored, oldest first: none that has been pruned, and none of another cluster.
+ * @throws CommandError like `readNumbered`
+ */
+export async function readHistory(
+  backup: BackupReader,
+  cipher: ArchiveCipher | null,
+): Promise<FoundPoints & { points: RestorePoint[] }> {
+  const { all, damaged } = await readNumbered(backup, cipher, await listPointNumbers(backup));
+  const points: RestorePoint[] = [];
+  const ignored = new Map<string, [number, number]>();
+  for (const { number, point } of (await withLostFiles(backup, cipher, all, damaged)).slice(oldestIn(all)).toReversed()) {
+    if (isIgnored(number, [...ignored.values()])) continue;
+    points.push(point);
+    for (const range of point.ignored ?? []) ignored.set(range.join(), range);
   }
-  return history.reverse();
+  return { all, damaged, points: points.reverse() };
+}
+
+/** Lists the files of a chain up to the last one that `part` names, by their sizes before encryption. Later files are an interrupted run's. */
+export function filesUpTo(
+  { folder, files }: ChainPart,
+  listing: ReadonlyMap<string, number>,
+  cipher: ArchiveCipher | null,
+): ChainPart['files'] {
+  return [...listing]
+    .map(([name, bytes]) => ({ name: name.slice(folder.length + 1), sizeBytes: cipher?.plainBytes(bytes) ?? bytes }))
+    .filter(({ name }) => /^(?:log|checkpoint)-\d{16}$/.test(name) && name <= (files.at(-1)?.name ?? '~'));
 }
 
 /** Lists the numbers of all restore points, in ascending order. Throws a CommandError if the backup cannot be listed. */

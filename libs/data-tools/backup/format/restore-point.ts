@@ -3,6 +3,7 @@
  * copied for that mark.
  */
 import path from 'node:path';
+import { crc32 } from 'node:zlib';
 import { TLS_MODES } from '@app/environment';
 import { ID_PATTERN, nodeId, zoneId, type RingMember } from '@app/contracts';
 import { missingFor, replicaSets, ringOf } from '@app/store';
@@ -29,9 +30,9 @@ const chainPart = z.object({
   files: z.array(z.object({ name: z.string().regex(/^(log|checkpoint)-\d{16}$/), sizeBytes: z.int() })),
   /**
    * The number and total size of the chain's files so far, so that the next run need not add them up. Earlier releases omit this
-   * field.
+   * field, or its `checksumOf` the files.
    */
-  chainSize: z.object({ fileCount: z.int(), sizeBytes: z.int() }).optional(),
+  chainSize: z.object({ fileCount: z.int(), sizeBytes: z.int(), checksum: z.int().optional() }).optional(),
   throughLsn: z.int(),
   markLsn: z.int(),
   /** The chain can restore the node's state at any time after the log batch with this sequence number (LSN). */
@@ -87,11 +88,10 @@ const restorePointSchema = z.object({
   checkedHour: z.int().optional(),
   /** The id of the cluster's record of this backup (history/origin.ts), and this point's number. Releases up to 0.4.0 drop it. */
   history: z.object({ id: name, number: z.int() }).optional(),
-  /**
-   * Set by `--take-over`: the number of the cluster's previous restore point, or 0. Those in between are another cluster's, and are
-   * ignored. Releases up to 0.4.0 drop this field only when no earlier restore point is left.
-   */
-  follows: z.int().optional(),
+  /** Set by `--take-over`. No earlier chain may be continued. */
+  isTakeOver: z.boolean().optional(),
+  /** The first and last numbers of each series of another cluster's restore points. Every later run repeats them, except one of 0.4.0. */
+  ignored: z.array(z.tuple([z.int(), z.int()])).optional(),
   /** All store nodes; during a membership change, the old members. Nodes that missed the mark are not in `nodes`. */
   members: z.array(member),
   nodes: z.array(chainPart),
@@ -110,6 +110,13 @@ export class RestorePointDamaged extends CommandError {}
 
 export type ChainPart = Readonly<z.infer<typeof chainPart>>;
 export type RestorePoint = Readonly<z.infer<typeof restorePointSchema>>;
+
+/** Sums up the names and sizes of files, in any order. */
+export const checksumOf = (files: ChainPart['files'], earlier = 0): number =>
+  files.reduce((sum, { name, sizeBytes }) => (sum + crc32(`${name} ${sizeBytes}`)) >>> 0, earlier);
+
+export const isIgnored = (number: number, ignored: RestorePoint['ignored'] = []): boolean =>
+  ignored.some(([first, last]) => first <= number && number <= last);
 
 export const timeOf = (ms: number): string => new Date(ms).toISOString();
 

@@ -1,7 +1,7 @@
 /** Decides whether a cluster has written a restore point, from what its store nodes remember (history-record.ts in libs/store). */
 import { type HistoryRecord, HISTORIES_MAX } from '@app/contracts';
 import { hostsIn, latestOf, mergeHistories, type NodeBackupState } from '@app/store';
-import { timeOf, type RestorePoint } from '../format/restore-point.js';
+import type { RestorePoint } from '../format/restore-point.js';
 
 export interface Evidence {
   readonly records: readonly HistoryRecord[];
@@ -15,8 +15,12 @@ export interface Evidence {
   readonly restoredFrom: readonly string[];
 }
 
-/** `inherited` means written by the cluster of which this one is a copy, before the copy was made. */
-export type Origin = 'own' | 'inherited' | 'other';
+/**
+ * - `inherited`: written by the cluster of which this one is a copy, before the copy was made.
+ * - `unconfirmed`: has the number of one of this cluster's older restore points, whose marks are forgotten. If no later point follows, the
+ *   location is an outdated copy of the backup, or a copy that a staging cluster has continued.
+ */
+export type Origin = 'own' | 'inherited' | 'unconfirmed' | 'other';
 
 /** @param states by node; null for a release that reports none */
 export function evidenceOf(states: ReadonlyMap<string, NodeBackupState | null>): Evidence {
@@ -34,41 +38,25 @@ export function evidenceOf(states: ReadonlyMap<string, NodeBackupState | null>):
   };
 }
 
-export const recordOf = ({ history }: RestorePoint, { records }: Evidence): HistoryRecord | undefined =>
-  records.find(({ id }) => id === history?.id);
-
 export function originOf(point: RestorePoint, evidence: Evidence): Origin {
   const { history, mark, nodes } = point;
-  const record = recordOf(point, evidence);
+  const record = evidence.records.find(({ id }) => id === history?.id);
   const own = evidence.isCopy || record?.isInherited ? 'inherited' : 'own';
-  const isRecorded = record !== undefined && (history!.number <= record.number || record.marks.includes(mark.id));
-  if (isRecorded) return own;
+  if (record?.marks.includes(mark.id)) return own;
+  if (record !== undefined) return history!.number < record.number ? 'unconfirmed' : 'other';
   if (history !== undefined && evidence.hasAllRecords) return 'other';
   // A restore point of 0.4.0 has no record. Only a volume snapshot has the same directory ids as its original.
   if (nodes.some(({ directory }) => evidence.directories.has(directory))) return own;
   return evidence.lastBackupsMs.has(mark.sentAtMs) ? 'inherited' : 'other';
 }
 
-/** Whether this cluster has stored more restore points in the location than the `highest` that it has now. */
-export function isHistoryGone(location: string, highest: number, { records }: Evidence): boolean {
+/**
+ * Whether this cluster has stored more restore points in the location than the `highest` that it has now.
+ * @param latest the location's latest restore point, once it has been read
+ */
+export function isHistoryGone(location: string, highest: number, evidence: Evidence, latest?: RestorePoint): boolean {
   // A location has several records if disks take turns at one path.
-  const here = records.filter((record) => record.location === location && record.number > 0);
-  return here.length > 0 && here.every(({ number }) => number > highest);
-}
-
-/** The text by which a restored cluster remembers its backup. Nodes compare it, so it must be the same in every release. */
-export const restoreName = ({ clusterId }: RestorePoint, atMs: number): string => `cluster ${clusterId} at ${timeOf(atMs)}`;
-
-/** Like `restoreName`, with the id of a data directory, which distinguishes two clusters of the same name. */
-export const exactRestoreName = (point: RestorePoint, atMs: number): string =>
-  `${restoreName(point, atMs)} (directory ${point.nodes[0]?.directory})`;
-
-/** Whether the cluster was restored from the cluster that wrote these restore points, which are sorted oldest first. */
-export function wasRestoredFrom(points: readonly RestorePoint[], { restoredFrom }: Evidence): boolean {
-  return restoredFrom.some((name) => {
-    const [, clusterId, time = '', directory] = /^cluster (\S+) at (\S+)(?: \(directory (\S+)\))?$/.exec(name) ?? [];
-    if (clusterId !== points.at(-1)!.clusterId) return false;
-    if (directory !== undefined) return points.some(({ nodes }) => nodes.some((part) => part.directory === directory));
-    return points[0]!.mark.sentAtMs <= Date.parse(time) && Date.parse(time) <= points.at(-1)!.mark.sentAtMs;
-  });
+  const here = evidence.records.filter((record) => record.location === location && record.number > 0);
+  const continued = here.filter(({ id }) => id === latest?.history?.id);
+  return here.length > 0 && (continued.length > 0 ? continued : here).every(({ number }) => number > highest);
 }

@@ -55,7 +55,8 @@ describe.each(LOCATION_KINDS)('a %s', (kind) => {
     expect(effects).toEqual([expect.stringContaining("ignore the other cluster's 1 restore point")]);
     await backUp(production);
     expect([await films(alienMs), await films()]).toEqual([['alien'], ['alien', 'brazil']]);
-    expect(await films(stagingMs)).not.toContain('test');
+    await backUp(production, { keepMs: Date.now() - stagingMs });
+    expect([await films(alienMs), await films(stagingMs)]).toEqual([['alien'], ['alien']]);
     await production.stopAll();
     await staging.startAll();
     await expectRejected(staging, 'or from a copy of this one');
@@ -83,6 +84,48 @@ it("a copy can start its own backup, and keeps the history if it takes the origi
   expect([await films(alienMs), await films()]).toEqual([['alien'], ['alien', 'brazil']]);
 });
 
+it("the other cluster's points stay ignored if the restore point of the take-over is lost", async () => {
+  const { production, backUp, takeOver, films, remove } = await backedUp('directory');
+  await production.stopAll();
+  const staging = await kept(production.copy('snapshot'));
+  await staging.add('test');
+  const stagingMs = await backUp(staging);
+  await staging.stopAll();
+  await production.startAll();
+  await takeOver(production);
+  await backUp(production);
+  remove('moment-000004.json');
+  expect(await films(stagingMs).catch(() => [])).not.toContain('test');
+});
+
+it('a snapshot that lags is rejected, even if the cluster has forgotten other locations', async () => {
+  const { production, backUp, expectRejected } = await backedUp('directory');
+  await production.stopAll();
+  const file = production.in('a1/backups.json');
+  const old = Array.from({ length: 99 }, (_, at) => ({ id: `old-${at}`, location: `/old/${at}`, number: 1, marks: [] }));
+  fs.writeFileSync(file, JSON.stringify({ records: [...old, ...JSON.parse(fs.readFileSync(file, 'utf8')).records] }));
+  const staging = await kept(production.copy('snapshot'));
+  await staging.stopAll();
+  await production.startAll();
+  await backUp(production);
+  await production.stopAll();
+  await staging.startAll();
+  await expectRejected(staging, 'or from a copy of this one');
+});
+
+it('a node that lacks the records gets those of every location', async () => {
+  const cluster = await kept(WireCluster.start());
+  await cluster.backUp();
+  for (const { node } of cluster.members) {
+    await cluster.stopNode(node);
+    fs.rmSync(cluster.in(node, 'backups.json'));
+    await cluster.startNode(node);
+    await cluster.allVote();
+    await cluster.backUp({ to: cluster.in('other') });
+  }
+  await expect(cluster.backUp()).resolves.toBeGreaterThan(0);
+});
+
 it('a run continues the points of an interrupted run, of nodes that record nothing, and of another path', async () => {
   const { production, backUp, to, names } = await backedUp('directory');
   const add = vi.spyOn(Backup.prototype, 'add');
@@ -104,13 +147,18 @@ it('a run continues the points of an interrupted run, of nodes that record nothi
 });
 
 it("lists are restored from an unrelated cluster's backup only if it is named, and the removals are counted first", async () => {
-  const { production } = await backedUp('directory');
+  const { production, to } = await backedUp('directory');
   await production.stopAll();
   const staging = await kept(production.copy('snapshot'));
   await staging.remove('alien');
-  await staging.backUp();
+  // The snapshot includes the backup's volume, so staging continues a copy of the backup, at the same path.
+  fs.cpSync(to, production.in('original'), { recursive: true });
+  await staging.backUp({ to });
+  fs.renameSync(to, staging.in('backup'));
+  fs.renameSync(production.in('original'), to);
   await staging.stopAll();
   await production.startAll();
+  for (let run = 0; run < 3; run++) await production.backUp();
   const confirm = vi.fn<(removals: number) => Promise<void>>(() => Promise.reject(new Error('declined')));
   const replay = (backup: string, fromCluster?: string) =>
     restoreLists(

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { BackedUpCluster } from '@app/cluster-admin';
 import type { HistoryRecord } from '@app/contracts';
 import { chunksOf } from '@app/list-store';
-import { LOCATION_MAX_LENGTH } from '@app/store';
+import { recordedLocation } from '@app/store';
 import type { RemoteNode } from '@app/store/adapters';
 import { CommandError, commandTo, counted, shellQuoted } from '@app/terminal';
 import { readStates, requireComplete } from '../create/mark-nodes.js';
@@ -13,7 +13,7 @@ import { READS_AT_ONCE, readNumbered, type NumberedPoint } from '../format/read-
 import { timeOf, type RestorePoint } from '../format/restore-point.js';
 import { highestPointIn } from '../format/restore-point-files.js';
 import { unlockedStorageAt } from '../storage/storage-at.js';
-import { type Evidence, evidenceOf, isHistoryGone, originOf, recordOf } from './origin.js';
+import { type Evidence, evidenceOf, isHistoryGone, type Origin, originOf } from './origin.js';
 
 export interface OwnBackupOptions extends Omit<BackupOptions, 'clusterId'> {
   readonly cluster: BackedUpCluster;
@@ -25,21 +25,21 @@ export interface OwnBackup {
   readonly backup: Backup;
   /** The record under which the run adds its restore point. */
   readonly record: HistoryRecord;
-  /** If the cluster is a copy, the records of its original, which it must not continue later either. */
-  readonly inherited: readonly HistoryRecord[];
-  /** Set if the run takes the location over; see `RestorePoint`. */
-  readonly follows: number | undefined;
+  /** The cluster's other records, which a new node may lack. A copy marks them as inherited, so that it never continues them. */
+  readonly others: readonly HistoryRecord[];
+  /** The fields of the new restore point that say which earlier ones it continues. */
+  readonly lineage: Pick<RestorePoint, 'isTakeOver' | 'ignored'>;
   /** The nodes that have responded. */
   readonly nodes: Responses<unknown>;
-  /** What to add to this machine's time to get the store nodes'. */
-  readonly correctionMs: number;
+  /** What to add to this machine's time to get the store nodes'; null if they run 0.4.0, which does not report its time. */
+  readonly correctionMs: number | null;
 }
 
 /** @throws CommandError if the cluster must not continue the location, which is then unchanged; the errors of `Backup.open` */
 export async function openOwnBackup(options: OwnBackupOptions): Promise<OwnBackup> {
   const { cluster, to, keyFile, confirmTakeOver } = options;
   checkKeyFile(to, keyFile);
-  const location = unlockedStorageAt(to).location.replace(/\/+$/, '').slice(-LOCATION_MAX_LENGTH);
+  const location = recordedLocation(unlockedStorageAt(to).location);
   const nodes = await openNodes(cluster, { cipher: null, bytesPerSecond: Infinity });
   const flags = ['--to', shellQuoted(to), ...(keyFile === null ? [] : ['--key-file', 'FILE']), '--take-over'];
   const takeOver = commandTo('backup', ...flags);
@@ -50,30 +50,36 @@ export async function openOwnBackup(options: OwnBackupOptions): Promise<OwnBacku
   try {
     // The location can only grow after the records have been read. Opening it would create a missing directory.
     const { correctionMs, ...before } = await ask(nodes, cluster, () => false);
-    const isKnown = before.records.some((record) => record.location === location);
-    let problem = isKnown && isHistoryGone(location, await highestPointIn(to), before) ? gone : null;
-    if (problem !== null && confirmTakeOver === undefined) throw new CommandError(problem);
-    backup = await Backup.open({ ...options, clusterId: cluster.settings.clusterId });
-    const [latest, highest] = [backup.points.at(-1), backup.contents.numbers.at(-1) ?? 0];
+    const mayBeGone = confirmTakeOver === undefined && isHistoryGone(location, 0, before);
+    if (mayBeGone && isHistoryGone(location, await highestPointIn(to), before)) throw new CommandError(gone);
+    backup = await Backup.open({ ...options, clusterId: confirmTakeOver === undefined ? cluster.settings.clusterId : null });
+    const [latest, { numbers }] = [backup.points.at(-1), backup.contents];
+    const highest = numbers.at(-1) ?? 0;
     const isOwn = (evidence: Evidence): boolean => latest === undefined || originOf(latest, evidence) === 'own';
     // Another run of this cluster may have added the latest restore point since the nodes were asked.
     const evidence = isOwn(before) ? before : await ask(nodes, cluster, (found) => !isOwn(found));
-    const continued = latest && recordOf(latest, before);
-    if (continued?.location === location && continued.number > highest) problem = gone;
-    if (!isOwn(evidence)) problem = notOwn(to, latest!, evidence, takeOver);
-
-    const inherited = evidence.isCopy ? evidence.records.map((one) => ({ ...one, isInherited: true as const })) : [];
+    const others = evidence.records.map((one) => ({ ...one, ...(evidence.isCopy && { isInherited: true as const }) }));
     const fresh = { id: randomUUID(), location, number: highest, marks: [] };
-    if (problem === null) {
-      const usable = (one?: HistoryRecord): boolean => one?.location === location && !one.isInherited && !evidence.isCopy;
-      const record = [continued, ...evidence.records.filter(({ number }) => number <= highest)].find(usable);
-      return { backup, record: { ...fresh, id: record?.id ?? fresh.id }, inherited, follows: undefined, nodes, correctionMs };
+    const opened = { backup, others, nodes, correctionMs };
+    if (confirmTakeOver !== undefined) {
+      const { own, later } = await lastOwnPoint(backup, evidence);
+      await confirmTakeOver(effectOf(to, later, own === undefined));
+      backup.beginNewChains();
+      const first = (own?.number ?? 0) + 1;
+      const ignored: RestorePoint['ignored'] = [
+        ...(own?.point.ignored ?? []),
+        ...(first > highest ? [] : [[first, highest] as [number, number]]),
+      ];
+      return { ...opened, record: fresh, lineage: { isTakeOver: true, ignored } };
     }
-    if (confirmTakeOver === undefined) throw new CommandError(problem);
-    const { follows, others } = await lastOwnPoint(backup, evidence);
-    await confirmTakeOver(effectOf(to, others));
-    backup.beginNewChains();
-    return { backup, record: fresh, inherited, follows, nodes, correctionMs };
+    if (isHistoryGone(location, highest, before, latest)) throw new CommandError(gone);
+    if (!isOwn(evidence)) throw new CommandError(notOwn(to, latest!, evidence, takeOver));
+    const usable = others.filter((one) => one.location === location && one.number <= highest && !one.isInherited);
+    const { id } = usable.find((one) => one.id === latest?.history?.id) ?? usable[0] ?? fresh;
+    const ignored = latest?.ignored?.filter(([, last]) => last >= numbers[0]!) ?? [];
+    // Runs that fail after their mark is recorded must not push the latest stored mark out of the record.
+    const record = { ...fresh, id, marks: latest === undefined ? [] : [latest.mark.id] };
+    return { ...opened, record, lineage: ignored.length > 0 ? { ignored } : {} };
   } catch (error) {
     backup?.close();
     throw error;
@@ -89,7 +95,10 @@ async function ask(
   isInDoubt: (evidence: Evidence) => boolean,
 ): Promise<Evidence & Pick<OwnBackup, 'correctionMs'>> {
   const { states, known, absences, correctionMs } = await readStates(nodes);
-  const evidence = { ...evidenceOf(states), correctionMs };
+  const evidence = {
+    ...evidenceOf(states),
+    correctionMs: [...known.values()].some(({ wallMs }) => wallMs !== undefined) ? correctionMs : null,
+  };
   const isNeeded = states.size === 0 || evidence.isCopy || isInDoubt(evidence);
   if (!isNeeded) return evidence;
   if (known.size === states.size && (absences.length > 0 || states.size === 0))
@@ -104,43 +113,35 @@ async function ask(
 }
 
 function notOwn(to: string, latest: RestorePoint, evidence: Evidence, takeOver: string): string {
-  const cause =
-    originOf(latest, evidence) === 'inherited'
-      ? `this cluster was started from copies of its hosts' directories, and the original may still back up to ${to}`
-      : `the latest restore point in ${to} (${timeOf(latest.mark.sentAtMs)}) is from another cluster named ${latest.clusterId}, ` +
-        'or from a copy of this one';
+  const point = `the latest restore point in ${to} (${timeOf(latest.mark.sentAtMs)})`;
+  const causes: Partial<Record<Origin, string>> = {
+    inherited: `this cluster was started from copies of its hosts' directories, and the original may still back up to ${to}`,
+    unconfirmed: `${point} is not among this cluster's latest, as in an outdated copy of its backup`,
+    other: `${point} is from another cluster named ${latest.clusterId}, or from a copy of this one`,
+  };
   return (
-    `${cause}, so nothing was written. If this cluster is to continue that backup, stop the other's backups, and run ${takeOver}. ` +
-    'Otherwise, choose another location, or end the schedule'
+    `${causes[originOf(latest, evidence)]}, so nothing was written. Choose another location, or end the schedule. ` +
+    `If this cluster is to continue that backup instead, stop the other's backups, and run ${takeOver}`
   );
 }
 
-/** Returns the number of the cluster's latest restore point, or 0, and the restore points after it, newest first. */
-async function lastOwnPoint(backup: Backup, evidence: Evidence): Promise<{ follows: number; others: NumberedPoint[] }> {
+/** Returns the cluster's latest restore point, and the restore points after it, newest first. */
+async function lastOwnPoint(backup: Backup, evidence: Evidence): Promise<{ own?: NumberedPoint; later: NumberedPoint[] }> {
   const { storage, cipher, numbers } = backup.contents;
-  const others: NumberedPoint[] = [];
+  const later: NumberedPoint[] = [];
   for (const chunk of chunksOf(numbers.toReversed(), READS_AT_ONCE)) {
     for (const one of (await readNumbered(storage, cipher, chunk)).all) {
-      if (originOf(one.point, evidence) !== 'other') return { follows: one.number, others };
-      others.push(one);
+      if (originOf(one.point, evidence) !== 'other') return { own: one, later };
+      later.push(one);
     }
   }
-  return { follows: 0, others };
+  return { later };
 }
 
-function effectOf(to: string, others: readonly NumberedPoint[]): string {
+function effectOf(to: string, ignored: readonly NumberedPoint[], isAll: boolean): string {
   const effect = `makes this cluster continue the backup in ${to}, with new full copies`;
-  if (others.length === 0) return effect;
-  const period = [...new Set([others.at(-1)!, others[0]!])].map(({ point }) => timeOf(point.mark.sentAtMs)).join(' to ');
-  return `${effect}. Restores will then ignore the other cluster's ${counted(others.length, 'restore point')} (${period})`;
-}
-
-/** Resolves to whether every node has stored the records. The first shares them with the others, if the cluster has a state. */
-export async function remember([first, ...others]: readonly RemoteNode[], records: readonly HistoryRecord[]): Promise<boolean> {
-  const isStored = (remote: RemoteNode): Promise<boolean> =>
-    remote.remember(records).then(
-      () => true,
-      () => false,
-    );
-  return [await isStored(first!), ...(await Promise.all(others.map(isStored)))].every(Boolean);
+  if (ignored.length === 0) return effect;
+  const period = [...new Set([ignored.at(-1)!, ignored[0]!])].map(({ point }) => timeOf(point.mark.sentAtMs)).join(' to ');
+  const advice = isAll ? '. That is the whole backup: to keep it restorable, choose a new location instead' : '';
+  return `${effect}. Restores will then ignore the other cluster's ${counted(ignored.length, 'restore point')} (${period})${advice}`;
 }

@@ -1,12 +1,15 @@
 /** Keeps the lists of an unrelated cluster, such as a staging copy, out of a cluster that is in use. */
 import { readRing } from '@app/cluster-admin';
+import type { RingMember } from '@app/contracts';
 import { processIdentity } from '@app/store';
 import { RemoteNode } from '@app/store/adapters';
 import type { ListStoreConnectionOptions } from '@app/store-client';
 import { CommandError } from '@app/terminal';
 import { tcpNetwork } from '@app/wire';
+import type { RestorePoint } from '../format/restore-point.js';
 import type { BackupSource } from '../restore/choose-restore-point.js';
-import { type Evidence, evidenceOf, originOf, wasRestoredFrom } from './origin.js';
+import { type Evidence, evidenceOf, originOf } from './origin.js';
+import { wasRestoredFrom } from './restore-name.js';
 
 /** @param fromCluster the name that the operator has given for the cluster of the backup */
 export function originCheck(
@@ -19,10 +22,13 @@ export function originCheck(
     if (fromCluster !== undefined) throw new CommandError(`${backup} is a backup of the cluster ${name}, not of ${fromCluster}`);
     const evidence = await evidenceIn(cluster);
     const hasSameName = name === cluster.clusterId;
+    const isKnown = (point: RestorePoint): boolean => ['own', 'inherited'].includes(originOf(point, evidence));
     // Nodes of 0.4.0 cannot tell, so only the name is left.
-    const isOwn = evidence.directories.size === 0 || [chosen, points.at(-1)!].some((one) => originOf(one, evidence) !== 'other');
-    if ((hasSameName && isOwn) || wasRestoredFrom(points, evidence)) return;
-    const origin = hasSameName ? `another cluster named ${name}, or of a copy of this one` : `the cluster ${name}`;
+    const isOwn = evidence.directories.size === 0 || points.slice(points.indexOf(chosen)).some(isKnown);
+    if ((hasSameName && isOwn) || wasRestoredFrom(points, evidence.restoredFrom)) return;
+    const origin = hasSameName
+      ? `another cluster named ${name} (or an outdated copy of this cluster's backup)`
+      : `the cluster ${name}`;
     throw new CommandError(
       `${backup} is a backup of ${origin}, but the target is the cluster ${cluster.clusterId}, so nothing was changed: ` +
         `to restore its lists here anyway, add --from-cluster ${name}`,
@@ -38,6 +44,12 @@ async function evidenceIn({
 }: ListStoreConnectionOptions): Promise<Evidence> {
   const wire = { network, identity: processIdentity({ clusterId, name, role: 'gateway' }) };
   const { members } = await readRing(seeds, wire);
-  const states = await Promise.all(members.map((member) => RemoteNode.stateOf({ ...wire, member }).catch(() => null)));
-  return evidenceOf(new Map(states.flatMap((state, index) => (state === null ? [] : [[members[index]!.node, state]]))));
+  const ask = (member: RingMember) =>
+    RemoteNode.stateOf({ ...wire, member }).then(
+      (state) => [[member.node, state] as const],
+      () => [],
+    );
+  const states = new Map((await Promise.all(members.map(ask))).flat());
+  if (states.size === 0) throw new CommandError('no store node responds, so the origin of the backup cannot be checked');
+  return evidenceOf(states);
 }

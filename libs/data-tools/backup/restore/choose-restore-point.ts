@@ -11,7 +11,7 @@ import { CommandError } from '@app/terminal';
 import { readKey } from '../format/backup-key.js';
 import type { BackupReader } from '../storage/backup-storage.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart, type RestorePoint } from '../format/restore-point.js';
-import { historyIn, listPointNumbers, readNumbered, withLostFiles } from '../format/read-restore-points.js';
+import { readHistory } from '../format/read-restore-points.js';
 import { readerOf } from '../storage/storage-at.js';
 
 export interface Choice {
@@ -95,9 +95,8 @@ export async function openBackup(source: BackupSource, warn: (line: string) => v
   const { backup, atMs, keyFile = null, timeOption = '--at' } = source;
   const cipher = keyFile === null ? null : await readKey(keyFile);
   const files = readerOf(backup);
-  const { all, damaged } = await readNumbered(files, cipher, await listPointNumbers(files));
+  const { all, damaged, points } = await readHistory(files, cipher);
   if (all.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
-  const points = historyIn(await withLostFiles(files, cipher, all, damaged));
   const lastMs = points.at(-1)?.mark.sentAtMs ?? 0;
   for (const { damage, number } of damaged) {
     // The time of a damaged restore point is unknown, so it may be the requested one.

@@ -18,7 +18,7 @@ import { CommandError, commandTo, counted, type Output } from '@app/terminal';
 import { tcpNetwork } from '@app/wire';
 import { readSecret } from '../format/backup.js';
 import { timeOf } from '../format/restore-point.js';
-import { exactRestoreName, restoreName } from '../history/origin.js';
+import { exactRestoreName, restoreName } from '../history/restore-name.js';
 import { openBackup, type BackupSource, type ErasureSource, type OpenedBackup } from './choose-restore-point.js';
 import { erasuresOfCluster } from './live-erasures.js';
 import { leaveOutErasedMembers, withRows } from './read-backup.js';

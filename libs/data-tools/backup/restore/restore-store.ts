@@ -8,7 +8,7 @@ import { replaceFile } from '@app/files';
 import { restoreDirectory } from '@app/store/adapters';
 import { CommandError, type Output } from '@app/terminal';
 import { readSecret } from '../format/backup.js';
-import { restoreName } from '../history/origin.js';
+import { restoreName } from '../history/restore-name.js';
 import { openBackup, type BackupSource } from './choose-restore-point.js';
 import { restoreInto } from './read-backup.js';
 

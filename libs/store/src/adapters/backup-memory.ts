@@ -20,8 +20,8 @@ export interface SharedMemory {
 }
 
 interface Saved {
-  /** The id that the data directory had when it was last known to be this cluster's. A copy gets another id (witness.ts). */
-  readonly directory?: string;
+  /** Set from the first start of a copied directory until the cluster accepts it. */
+  readonly isCopy?: boolean;
   readonly records: readonly HistoryRecord[];
 }
 
@@ -30,21 +30,30 @@ export class BackupMemory {
   shared: SharedMemory | null = null;
   #saved: Saved;
 
+  /** @param isCopy whether the directory is not the one that the node last opened */
   constructor(
     private readonly marked: MarkedNode,
     private readonly dataDirectory: string,
+    isCopy = false,
   ) {
     this.#saved = read(path.join(dataDirectory, FILE));
+    if (!isCopy) return;
+    this.#saved = { ...this.#saved, isCopy };
+    try {
+      this.#save(this.#saved);
+    } catch {
+      // A node must be able to start on a full disk.
+    }
   }
 
   get isCopy(): boolean {
-    return this.#saved.directory !== undefined && this.#saved.directory !== this.#directory;
+    return this.#saved.isCopy === true;
   }
 
   history(): NodeHistory {
     return {
       records: this.#records(),
-      directory: this.#directory,
+      directory: this.marked.node.stats().witness.directory.id,
       isCopy: this.isCopy,
       lastBackupMs: lastBackupMs(this.marked.engine),
       restoredFrom: this.shared?.restoredFrom() ?? readRestorePoint(this.dataDirectory) ?? null,
@@ -58,26 +67,21 @@ export class BackupMemory {
   remember(added: readonly HistoryRecord[]): Observable<void> {
     return defer(() => {
       const records = withHistories(this.#records(), added);
-      if (this.shared === null) return of(this.#save(records));
+      if (this.shared === null) return of(this.#save({ records }));
       return this.shared.write(records.filter(({ id }) => added.some((one) => one.id === id))).then(() => this.acceptDirectory());
     });
   }
 
   /** Records that the data directory is this cluster's, and not that of a second cluster. Throws system errors. */
   acceptDirectory(): void {
-    if (this.#saved.directory !== this.#directory) this.#save(this.#saved.records);
-  }
-
-  get #directory(): string {
-    return this.marked.node.stats().witness.directory.id;
+    if (this.isCopy) this.#save({ records: this.#saved.records });
   }
 
   #records(): HistoryRecord[] {
     return withHistories(this.#saved.records, this.shared?.records() ?? []);
   }
 
-  #save(records: readonly HistoryRecord[]): void {
-    const saved = { directory: this.#directory, records };
+  #save(saved: Saved): void {
     replaceFile(path.join(this.dataDirectory, FILE), `${JSON.stringify(saved)}\n`);
     this.#saved = saved;
   }

@@ -101,10 +101,15 @@ export class RemoteNode {
     return this.#ask<NodeBackupState>({ kind: 'standing', run: this.options.run }).catch(nullIfUnknown);
   }
 
-  /** Like `backupState`, without a run. */
+  /** Like `backupState`, without a run. Also resolves to null for 0.4.0, which denies this request to a restore. */
   static stateOf(options: Pick<RemoteNodeOptions, 'member' | 'identity' | 'network'>): Promise<NodeBackupState | null> {
     const node = new RemoteNode({ ...options, run: 'none', bytesPerSecond: Infinity });
-    return node.backupState().finally(() => node.#client.close());
+    const nullIfDenied = (error: TriptychError): null | Promise<never> =>
+      error.code === 'ACCESS_DENIED' ? null : Promise.reject(error);
+    return node
+      .backupState()
+      .catch(nullIfDenied)
+      .finally(() => node.#client.close());
   }
 
   /** Resolves once the node has stored the records. Rejects with a TriptychError, as it does if the node runs 0.4.0. */

@@ -252,7 +252,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
   const sizes = new ListSizes(node, engine, clock);
   const tenants = new Tenants({ clock, sizes, ringShare: () => ringShareOf(view.ownSlots) });
   handleHotMessages(checkingRoles(server), node, counts, tenants);
-  const backupMemory = new BackupMemory({ node, engine }, directory);
+  const backupMemory = new BackupMemory({ node, engine }, directory, !recovery.sameDirectory);
   const backups = new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler, memory: backupMemory });
   const purges = new PurgeRounds({
     engine,

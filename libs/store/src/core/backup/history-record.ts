@@ -8,12 +8,15 @@ import { HISTORIES_MAX, type HistoryRecord } from '@app/contracts';
 export const HISTORY_MARKS_MAX_COUNT = 8;
 export const LOCATION_MAX_LENGTH = 1_000;
 
+/** Returns the `location` of a record, for an absolute path or the URL of a bucket. */
+export const recordedLocation = (location: string): string => location.replace(/\/+$/, '').slice(-LOCATION_MAX_LENGTH);
+
 /** A node's evidence for the origin of a restore point. */
 export interface NodeHistory {
   readonly records: readonly HistoryRecord[];
   /** The id of the data directory. */
   readonly directory: string;
-  /** Whether the data directory has been copied or rolled back, and the cluster has not accepted it yet. */
+  /** Whether the data directory is a copy, and the cluster has not accepted it yet. */
   readonly isCopy: boolean;
   /** The time of the latest restore point, which 0.4.0 records too. */
   readonly lastBackupMs: number | null;
@@ -26,7 +29,7 @@ export function mergeHistories(records: readonly HistoryRecord[]): HistoryRecord
   const merged = new Map<string, HistoryRecord>();
   for (const record of records) {
     const held = merged.get(record.id) ?? record;
-    const marks = [...new Set([...held.marks, ...record.marks])];
+    const marks = [...held.marks.filter((mark) => !record.marks.includes(mark)), ...record.marks];
     merged.delete(record.id);
     merged.set(record.id, {
       id: record.id,
