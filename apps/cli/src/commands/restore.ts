@@ -59,13 +59,20 @@ export const restore = (context: Context) =>
     .option('--dry-run', 'list the changes to a running cluster without making them')
     .option('--zones <n>', 'zones of a new local cluster, 1 to 9 (default: as in the backup)')
     .option('--nodes-per-zone <n>', 'store nodes per zone of a new local cluster, 1 to 9 (default: as in the backup)')
-    .addOption(new Option('--cancel', 'stop waiting for a restore, and serve empty lists').conflicts(NOT_WITH_CANCEL))
+    .addOption(
+      new Option('--cancel', 'stop waiting for a restore or for lost disks, and serve empty lists').conflicts(NOT_WITH_CANCEL),
+    )
     .addOption(yesOption())
     .action(async (options) => {
       const { from, at = null, keyFile, list, table, withRemoved = false, undoRemovals, dryRun = false, data } = options;
       const { environment, output } = context;
       if (options.cancel) {
-        await confirm(context, options, 'stops waiting for a restore, and serves empty lists', 'if the cluster is named');
+        await confirm(
+          context,
+          options,
+          'stops waiting for a restore or for lost disks, and serves the missing lists as empty',
+          'if the cluster is named',
+        );
         return cancelRestore(await clusterOf(options, context), output);
       }
       if (from === undefined) throw new UsageError('--from <dir> is required');

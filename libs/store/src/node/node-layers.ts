@@ -436,7 +436,7 @@ export function requestLayer(below: RepairLayer): RequestLayer {
     checkWritable: (key) => {
       if (engine.state !== 'open' || engine.isFull === true) throw readOnly(view.self);
       // A write to a lost slot would disappear when the volumes return.
-      if (!witness.mayAcknowledge || slotSync.isLost(key)) throw notSynced(key);
+      if (!witness.mayAcknowledge || slotSync.mayBeLost(key)) throw notSynced(key);
     },
     tables,
     requestTable,

@@ -112,6 +112,21 @@ describe('[W16] a cluster whose machines remember their directories', () => {
     expectUnavailable(cluster);
   });
 
+  it('acknowledges no write on two emptied replicas while the third is down', () => {
+    const cluster = clusterWithFilm(2);
+    const replicas = cluster.replicasOf('ann');
+    const prepared = cluster.prepare('ann', 'retried', addOf({}));
+    cluster.advance(100);
+    for (const name of replicas) cluster.crash(name);
+    for (const name of replicas) cluster.loseDisk(name);
+    cluster.crash(replicas[2]!);
+    for (const name of replicas.slice(0, 2)) if (!cluster.isUp(name)) cluster.start(name);
+    cluster.advance(RECOVERY_MS);
+    const commit = cluster.commit('ann', prepared.result.delta!, { via: replicas[0]! });
+    cluster.advance(2_000);
+    expect(() => commit.result).toThrow(NOT_SYNCED);
+  });
+
   it('agrees on no membership change while all disks are missing', () => {
     const cluster = clusterWithFilm();
     unmount(cluster, cluster.nodes);

@@ -198,9 +198,11 @@ export class SlotSync {
     return this.#lostSlots.size > 0;
   }
 
-  /** @internal */
-  isLost(key: RowKey): boolean {
-    return this.hasLostSlots && this.#lostSlots.has(slotOf(tokenOf(key.table, key.row)));
+  /** Whether the row's slot is lost, or may turn out to be once all of its sources have responded. @internal */
+  mayBeLost(key: RowKey): boolean {
+    if (this.#unsyncedCount === 0) return false;
+    const slot = slotOf(tokenOf(key.table, key.row));
+    return this.#lostSlots.has(slot) || this.#isEmptied([slot]);
   }
 
   /** Lets the empty disk count as an old copy, from which the lost slots can be synced. @internal */
