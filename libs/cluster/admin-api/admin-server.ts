@@ -37,6 +37,8 @@ export interface AdminPorts {
   readonly random: Random;
   readonly log: ErrorLog;
   readonly pages?: readonly AdminPage[];
+  /** Explains why a process that is not ready yet lacks most routes. */
+  readonly unknownCallReason?: () => string;
   /** Identifies the sender of a request that arrived over TLS, or throws a TriptychError. */
   readonly callerOf?: (request: IncomingMessage) => Caller;
   /** Called for each request that is allowed, before it is handled. */
@@ -86,7 +88,12 @@ export function adminServer(routes: readonly AdminHandler[], ports: AdminPorts):
   });
   server.setErrorHandler((error, request, reply) => refuse(error, request, reply, log, { hasReasonCode: true }));
   server.setNotFoundHandler(() => {
-    throw new TriptychError('ROUTE_UNKNOWN', 'unknown admin call', {}, { reasonCode: 'unknown-call' });
+    throw new TriptychError(
+      'ROUTE_UNKNOWN',
+      ports.unknownCallReason?.() ?? 'unknown admin call',
+      {},
+      { reasonCode: 'unknown-call' },
+    );
   });
   for (const route of routes) {
     const access = accessOf(route);

@@ -34,7 +34,7 @@ import { workerRoute } from './routes/worker-route.js';
 import { StoreAgent } from './store-agent.js';
 import { openTunnel } from './tunnel.js';
 
-export interface AdminOptions extends Pick<AdminPorts, 'token' | 'random'> {
+export interface AdminOptions extends Pick<AdminPorts, 'token' | 'random' | 'unknownCallReason'> {
   readonly port: number;
   readonly agent: ClusterAgent | null;
   readonly log: AdminPorts['log'] & AgentLog;

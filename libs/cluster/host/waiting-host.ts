@@ -51,7 +51,14 @@ export async function waitForCluster(roles: readonly WaitingRole[], { release, s
       );
       agents.push(agent);
       closers.push(() => agent.stop());
-      const admin = await serveAdmin([stateRoute(release, notReadyReason)], { port, agent, token, random: systemRandom, log });
+      const admin = await serveAdmin([stateRoute(release, notReadyReason)], {
+        unknownCallReason: notReadyReason,
+        port,
+        agent,
+        token,
+        random: systemRandom,
+        log,
+      });
       closers.push(() => admin.close());
       if ('httpPort' in configuration) closers.push(await serveWaiting({ host, port: configuration.httpPort }, notReadyReason));
       // As in a running process, an unavailable metrics port is not fatal.

@@ -55,7 +55,7 @@ async function untilLossReported(flags = ' --data a', variables?: NodeJS.Process
   let status = { code: null as number | null, output: '' };
   const isSettled = async (): Promise<boolean> => {
     status = await run(`status${flags}`, variables);
-    return status.code === 0 || ZONES.every((zone) => status.output.includes(`${zone}1 finds only empty data directories`));
+    return status.code === 0 || ZONES.every((zone) => status.output.includes(`${zone}1 finds only empty stores`));
   };
   await expect.poll(isSettled, POLL).toBe(true);
   expect(status.code, status.output).toBe(1);

@@ -50,8 +50,10 @@ export function erasuresOfOrigin(context: Context, chosen: ClusterChoice = {}): 
         found.push(await readErasures(choice, context));
         break;
       } catch (error) {
-        const name = choice.context ?? choice.data ?? clusterId;
-        failures.push(`cannot read the erasure records of the cluster ${name}: ${(error as Error).message}`);
+        const name = choice.context === undefined ? (choice.data ?? clusterId) : `context ${choice.context}`;
+        failures.push(
+          `cannot read the erasure records of the cluster${choice === chosen ? '' : ' that was backed up'} (${name}): ${(error as Error).message}`,
+        );
       }
     }
     if (found.length === 0 && chosen.data !== undefined) {

@@ -150,7 +150,11 @@ async function confirmWholeRestore(context: Context, choice: ConfirmedChoice, fr
   // A cluster with a restore point has received its rows already, so the command only continues or repeats that restore.
   if (found?.state && (found.state !== 'done' || found.point !== undefined))
     return confirm(context, choice, effect, 'if the cluster is named');
-  const risk = 'Unless the cluster was created with --await-restore, any item that a device has removed in it comes back';
+  const cause =
+    found === null
+      ? 'is down or has not formed yet (see triptych status). Unless it waits for a restore,'
+      : 'has not been waiting for a restore, so';
+  const risk = `The cluster ${cause} any item that a device has removed in it comes back`;
   return confirm(context, choice, `${effect}. ${risk}`);
 }
 

@@ -31,6 +31,7 @@ import {
   verdictLines,
   waitForVerdict,
 } from '@app/cluster-admin';
+import { RESTORE_PENDING } from '@app/cluster-agent';
 import { readDuration } from '@app/terminal';
 import type { Context } from '../context.js';
 import { connect, jsonOption, report, withClusterOptions } from '../options.js';
@@ -92,6 +93,9 @@ async function checkCluster<T extends { readonly verdict: Verdict }>(
   return waitForVerdict(attempt, waitMs, context.output);
 }
 
+const RESTORE_ADVICE =
+  'the cluster awaits a restore: unless one is running, run triptych restore --from BACKUP, or triptych restore --cancel to serve empty lists';
+
 /** Sends all requests at once, so that a zone that drops packets costs only one timeout. */
 async function readStatus(cluster: ClusterConnection) {
   const [survey, members, view, scheduled] = await Promise.all([
@@ -103,7 +107,9 @@ async function readStatus(cluster: ClusterConnection) {
   const verdict = survivalVerdict(survey);
   const problems = [...problemsOf(survey), ...(await earlierApplications(cluster, survey))];
   const open = openByMistake(survey);
-  const lastBackupMs = lastBackupOf(survey);
+  // Nodes that have lost their stores no longer know of the last backup.
+  const recordedMs = lastBackupOf(survey);
+  const lastBackupMs = recordedMs === null ? (scheduled?.lastRun?.coveredMs ?? null) : recordedMs;
   const backups = cluster.recordedBackups();
   const reports = trustedGateways(survey.record.processes).map(({ name }) => survey.gateways.get(name) ?? null);
   const regions = view && regionStatusOf(view, reports);
@@ -132,6 +138,7 @@ async function readStatus(cluster: ClusterConnection) {
     ...(cache?.zones.flatMap(cacheLines) ?? []),
     ...(lastBackupMs === undefined ? [] : [lastBackupLine(lastBackupMs, Date.now())]),
     ...reportLines(backups, Date.now()),
+    ...(reports.some((one) => one?.notReadyReason === RESTORE_PENDING) ? [RESTORE_ADVICE] : []),
     ...retentionLines(scheduled?.schedule ?? null),
     ...problemLines(problems).filter((line) => !verdict.findings.some(({ detail }) => detail === line)),
     ...verdictLines(verdict, 'verdict: '),

@@ -63,5 +63,5 @@ export function scheduleProblem({ to, everyMs, sinceMs }: BackupSchedule, last: 
   if (nowMs - coveredMs > 2 * everyMs + OVERDUE_MARGIN_MS)
     return `the scheduled backup to ${to} is overdue: no run has completed since ${new Date(coveredMs).toISOString()}`;
   if (last?.damage === undefined || Math.abs(nowMs - last.damage.foundAtMs) > DAMAGE_REPORTED_MS) return null;
-  return `the backup in ${to} has new full copies, because it was damaged ${last.damage.text}`;
+  return `the backup in ${to} has new full copies, because it was damaged ${last.damage.text}. Check its storage; this report ends after a day`;
 }

@@ -24,7 +24,7 @@ export function storeProblems(self: Self, stats: StoreNodeStats, certificateProb
 
 export function lostStoreProblems({ isStoreLost }: Pick<StoreNode, 'isStoreLost'>): ProcessProblem[] {
   const detail =
-    'it lacks lists because a data directory is empty, and no replica that responds still has them. Their requests fail. ' +
+    'it lacks lists because it or another node was started with an empty store, and no replica that responds still has them. Their requests fail. ' +
     'See docs/operate/recovery.md#all-replicas-have-lost-their-disks';
   return isStoreLost ? [{ kind: 'lost-store', detail }] : [];
 }
@@ -68,9 +68,9 @@ function stuckChange({ membership: { change } }: StoreNodeStats): string | null 
 function dataLoss({ slotSync: { possibleLoss } }: StoreNodeStats): string | null {
   if (possibleLoss === null) return null;
   const { nodes, slotCount, detectedAtMs } = possibleLoss;
-  const cause = `${nodes.join(', ')} lost their data at the same time (detected at ${new Date(detectedAtMs).toISOString()})`;
+  const cause = `${nodes.join(', ')} lost their data at the same time, or were started from copies (detected at ${new Date(detectedAtMs).toISOString()})`;
   const effect = `In at least ${slotCount} of 4096 slots, acknowledged adds may be missing and removed items may be back`;
-  return `${cause}. ${effect}. Repair the tables from an earlier backup, then dismiss this report with DELETE /admin/possible-loss`;
+  return `${cause}. ${effect}. Replay the lost writes from a backup, unless you have started the nodes from copies on purpose. Then dismiss this report: see docs/operate/recovery.md#data-loss`;
 }
 
 function quarantine({ containment: { quarantinedRows, examples } }: StoreNodeStats): string | null {

@@ -34,7 +34,7 @@ export function notReadyReason(node: NodeCondition): string | null {
   if (node.isDraining) return 'this node is shutting down';
   if (node.storage !== 'open') return 'this node cannot accept writes: its disk is full or has failed';
   if (node.certificateProblem !== null) return node.certificateProblem;
-  if (node.isStoreLost) return 'this node has found only empty data directories for some lists: run triptych status';
+  if (node.isStoreLost) return 'every replica of some lists was started with an empty store: see docs/operate/recovery.md';
   const everyone = new Set([...(membership?.members ?? []), ...(membership?.next ?? [])].map((member) => member.node));
   if (node.joinFailure !== null && !everyone.has(self)) return `this node cannot join the cluster yet: ${node.joinFailure}`;
   if (membership === null) return 'this node has not joined the cluster, and has not heard from a member';

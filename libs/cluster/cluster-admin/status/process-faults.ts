@@ -15,7 +15,7 @@ export function storeFault(name: string, report: StoreReport | undefined): Fault
   if (storage === undefined || store === undefined) return notReady(name, report.notReadyReason ?? 'it has not started');
   if (storage.state !== 'open') return { kind: 'storage', detail: `the storage of ${name} is ${storage.state}` };
   if (isStoreLost(report))
-    return { kind: 'lost-store', detail: `${name} finds only empty data directories for some lists, so their requests fail` };
+    return { kind: 'lost-store', detail: `${name} finds only empty stores for some lists, so their requests fail` };
   const { waitingSlots, rowsPulled = 0 } = store.slotSync;
   // An empty node completes no slot until it has copied most rows.
   const progress = rowsPulled > 0 ? ` (${rowsPulled} rows fetched)` : '';

@@ -145,7 +145,7 @@ export function requireComplete({ byNode, absences }: Responses<NodeBackupState>
 
 export function wouldLackWrites(missing: readonly string[], absences: readonly string[] = []): CommandError {
   const why = `${missing.join(' and ')} are down or not up to date`;
-  const message = `the backup would lack acknowledged writes, because ${why}: run it again when one of them has recovered`;
+  const message = `the backup would lack acknowledged writes, because ${why}: run it again when one of them has recovered (triptych status says why)`;
   return new CommandError([message, ...absences].join('\n'));
 }
 

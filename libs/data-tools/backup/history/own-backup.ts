@@ -120,8 +120,9 @@ function notOwn(to: string, latest: RestorePoint, evidence: Evidence, takeOver: 
     other: `${point} is from another cluster named ${latest.clusterId}, or from a copy of this one`,
   };
   return (
-    `${causes[originOf(latest, evidence)]}, so nothing was written. Choose another location, or end the schedule. ` +
-    `If this cluster is to continue that backup instead, stop the other's backups, and run ${takeOver}`
+    `${causes[evidence.isCopy ? 'inherited' : originOf(latest, evidence)]}, so nothing was written. In a staging copy, run ` +
+    `${commandTo('backup', 'schedule', '--off')}, and replace production's secrets (docs/operate/staging.md). Otherwise, choose ` +
+    `another location. Only if this cluster is to continue that backup, stop the other's backups, and run ${takeOver}`
   );
 }
 

@@ -27,11 +27,11 @@ export function originCheck(
     const isOwn = evidence.directories.size === 0 || points.slice(points.indexOf(chosen)).some(isKnown);
     if ((hasSameName && isOwn) || wasRestoredFrom(points, evidence.restoredFrom)) return;
     const origin = hasSameName
-      ? `another cluster named ${name} (or an outdated copy of this cluster's backup)`
+      ? `another cluster named ${name}, such as a staging copy (or it is an outdated copy of this cluster's backup)`
       : `the cluster ${name}`;
     throw new CommandError(
       `${backup} is a backup of ${origin}, but the target is the cluster ${cluster.clusterId}, so nothing was changed: ` +
-        `to restore its lists here anyway, add --from-cluster ${name}`,
+        `to let that backup add and remove items here anyway, add --from-cluster ${name}`,
     );
   };
 }

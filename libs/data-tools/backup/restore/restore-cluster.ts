@@ -16,6 +16,7 @@ import { waitUntil } from '@app/runtime';
 import { processIdentity } from '@app/store';
 import { CommandError, commandTo, counted, type Output } from '@app/terminal';
 import { tcpNetwork } from '@app/wire';
+import { readSchedule } from '../create/backup-schedule.js';
 import { readSecret } from '../format/backup.js';
 import { timeOf } from '../format/restore-point.js';
 import { exactRestoreName, restoreName } from '../history/restore-name.js';
@@ -46,6 +47,12 @@ export async function restoreRunningCluster(connection: ClusterConnection, sourc
   const invitations = new Set(opened.point.applications?.map(invitationOf));
   if (invitations.size > 0) output.print('Create new credentials for the applications, and restart their replicas with them:');
   for (const command of invitations) output.print(`  ${command}${flagsFor(connection)}`);
+  if (opened.point.withoutKeys !== true)
+    output.warn(
+      `If this is a staging copy, remove production's token secrets: triptych rotate token-secret --retire${flagsFor(connection)}`,
+    );
+  if ((await readSchedule(connection).catch(() => null))?.schedule === null)
+    output.warn('The cluster has no backup schedule: set one to a new location with triptych backup schedule.');
 }
 
 /**
