@@ -23,6 +23,7 @@ export const LIBRARIES: readonly string[] = [
   'cache',
   'client',
   'store',
+  'films',
   'services',
   'engines',
   'observability',
