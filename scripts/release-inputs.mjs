@@ -23,19 +23,13 @@ export function isInputOf(part, { lanes }, file) {
   return lanes.some(({ stages }) => stages.some(({ selection }) => selection !== undefined && selects(selection, file)));
 }
 
-const CONFIGS = {
-  spec: 'vitest.config.ts',
-  'e2e-spec': 'vitest.config.e2e.ts',
-  'long-spec': 'vitest.config.long.ts',
-  'release-spec': 'vitest.config.long.ts',
-  'load-spec': 'vitest.config.load.ts',
-};
+const MODES = { spec: 'test', 'e2e-spec': 'e2e', 'long-spec': 'long', 'release-spec': 'long', 'load-spec': 'load' };
 
 /**
  * Returns whether a stage of tests runs a file.
  * @type {(selection: import('./test-stages.mjs').Selection, file: string) => boolean}
  */
-export const selects = ({ config, only = [''], except = [] }, file) =>
-  config === CONFIGS[file.split('.').at(-2)] &&
+export const selects = ({ mode, only = [''], except = [] }, file) =>
+  mode === MODES[file.split('.').at(-2)] &&
   only.some((text) => file.includes(text)) &&
   !except.some((text) => file.startsWith(text));

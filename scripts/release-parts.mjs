@@ -43,7 +43,7 @@ function subjectPart(prefixes) {
   const files = SLOW_FILES.filter((file) => prefixes.includes(PREFIXES.find((prefix) => file.startsWith(prefix))));
   const stagesOf = (kind, ...flags) => {
     const only = files.filter((file) => file.endsWith(`.${kind}-spec.ts`));
-    return only.length === 0 ? [] : [tests(`${kind} specs`, { config: LONG, only, flags })];
+    return only.length === 0 ? [] : [tests(`${kind} specs`, { mode: LONG, only, flags })];
   };
   // Many release specs need both cores.
   return part(...stagesOf('long'), ...stagesOf('release', '--maxWorkers=1'));
@@ -53,7 +53,7 @@ function mutantsPart(turn) {
   // Only the first part tests the runner itself.
   const flags = turn === 0 ? [] : ['--testNamePattern=^(?!a runner )'];
   return part(
-    tests('planted bugs', { config: LONG, only: [MUTANTS], flags, variables: { ...ROTATION, TRIPTYCH_TURN: `${turn}` } }),
+    tests('planted bugs', { mode: LONG, only: [MUTANTS], flags, variables: { ...ROTATION, TRIPTYCH_TURN: `${turn}` } }),
   );
 }
 
@@ -96,10 +96,10 @@ export const releaseParts = (commit) => ({
   soak: { ...part(soak), timeoutMinutes: 240 },
   short: { ...SUITES.short, lanes: [...SUITES.short.lanes, { stages: [basics] }] },
   'slow-units': part(slowUnitTests, properties),
-  'end-to-end': part(tests('end-to-end tests', { config: END_TO_END, except: MAIN_JOB })),
+  'end-to-end': part(tests('end-to-end tests', { mode: END_TO_END, except: MAIN_JOB })),
   ...Object.fromEntries(Object.entries(SUBJECTS).map(([name, prefixes]) => [name, subjectPart(prefixes)])),
   ...Object.fromEntries(TURNS.map((turn) => [`mutants-${turn + 1}`, mutantsPart(turn)])),
   seeds: seedsPart(commit),
-  load: part(tests('speed measurements', { config: LOAD, except: ['bench/claims'] })),
-  claims: part(tests('failed requests in benchmarks', { config: LOAD, only: ['bench/claims'] })),
+  load: part(tests('speed measurements', { mode: LOAD, except: ['bench/claims'] })),
+  claims: part(tests('failed requests in benchmarks', { mode: LOAD, only: ['bench/claims'] })),
 });

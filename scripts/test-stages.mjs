@@ -65,7 +65,7 @@ function run(command, args, { write, isBackground, timeoutMinutes }, variables =
  * @typedef {{ name: string, selection?: Selection, run(lane: Lane): Promise<Result> }} Stage
  *
  * @typedef {object} Selection
- * @property {string} config the vitest configuration
+ * @property {string} mode the mode of vitest.config.ts
  * @property {string[]} [only] a file's path must contain one of these
  * @property {string[]} [except] a file's path must start with none of these
  * @property {string[]} [flags]
@@ -121,8 +121,8 @@ export const tests = (name, selection) => ({
   name,
   selection,
   async run(lane) {
-    const { config, only = [], except = [], flags = [], variables } = selection;
-    const args = ['--config', config, ...flags, ...only, ...except.map((prefix) => `--exclude=${prefix}*{,/**}`)];
+    const { mode, only = [], except = [], flags = [], variables } = selection;
+    const args = ['--mode', mode, ...flags, ...only, ...except.map((prefix) => `--exclude=${prefix}*{,/**}`)];
     const reports = mkdtempSync(path.join(tmpdir(), 'triptych-test-'));
     const file = path.join(reports, 'report.json');
     const exitCode = await run(

@@ -26,10 +26,10 @@ const PROPERTY_FILES = readdirSync(path.join(root, 'libs'), { recursive: true })
 const lint = check('lint and type check', 'oxlint', '--type-aware', '--type-check');
 const format = check('format', 'oxfmt', '--check');
 
-const UNIT = 'vitest.config.ts';
-export const END_TO_END = 'vitest.config.e2e.ts';
-export const LONG = 'vitest.config.long.ts';
-export const LOAD = 'vitest.config.load.ts';
+const UNIT = 'test';
+export const END_TO_END = 'e2e';
+export const LONG = 'long';
+export const LOAD = 'load';
 export const ROTATION = { TRIPTYCH_ROTATE: '1' };
 export const MUTANTS = 'test/simulation/mutants/';
 /** The end-to-end tests of `npm test`: the main use case, and the loss of a zone. */
@@ -90,9 +90,9 @@ const COMPUTING = ['libs/', MUTANTS, 'test/simulation/store/', 'test/costs/growt
 /** A background lane can be starved for minutes. The stage's timeout still stops a stuck test. */
 const NO_TIMEOUTS = ['--testTimeout=0', '--hookTimeout=0'];
 
-export const slowUnitTests = tests('slow unit tests', { config: UNIT, only: SLOW_UNIT_TESTS });
+export const slowUnitTests = tests('slow unit tests', { mode: UNIT, only: SLOW_UNIT_TESTS });
 export const properties = tests('properties, more runs', {
-  config: UNIT,
+  mode: UNIT,
   only: [...PROPERTY_FILES, EXTREME_MESSAGES],
   flags: NO_TIMEOUTS,
   variables: { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) },
@@ -106,8 +106,8 @@ export const SUITES = {
       {
         // The loss of a zone may fail no request, so it does not share the cores with the unit tests.
         stages: [
-          tests('main job and zone loss', { config: END_TO_END, only: MAIN_JOB }),
-          tests('unit tests', { config: UNIT, except: [...SLOW_UNIT_TESTS, ...SLOW_PROPERTIES, EXTREME_MESSAGES] }),
+          tests('main job and zone loss', { mode: END_TO_END, only: MAIN_JOB }),
+          tests('unit tests', { mode: UNIT, except: [...SLOW_UNIT_TESTS, ...SLOW_PROPERTIES, EXTREME_MESSAGES] }),
         ],
       },
       { stages: [lint, format], isBackground: true },
@@ -120,21 +120,21 @@ export const SUITES = {
       {
         stages: [
           slowUnitTests,
-          tests('end-to-end tests', { config: END_TO_END, except: MAIN_JOB, variables: ROTATION }),
-          tests('long tests with real processes', { config: LONG, except: COMPUTING, variables: ROTATION }),
+          tests('end-to-end tests', { mode: END_TO_END, except: MAIN_JOB, variables: ROTATION }),
+          tests('long tests with real processes', { mode: LONG, except: COMPUTING, variables: ROTATION }),
         ],
       },
       {
         stages: [
           properties,
-          tests('planted bugs and simulations', { config: LONG, only: COMPUTING, flags: NO_TIMEOUTS, variables: ROTATION }),
+          tests('planted bugs and simulations', { mode: LONG, only: COMPUTING, flags: NO_TIMEOUTS, variables: ROTATION }),
         ],
         isBackground: true,
       },
     ],
   },
-  load: { timeoutMinutes: 50, needsBench: true, lanes: [{ stages: [tests('speed measurements', { config: LOAD })] }] },
-  mutants: { timeoutMinutes: 120, lanes: [{ stages: [tests('every planted bug', { config: LONG, only: [MUTANTS] })] }] },
+  load: { timeoutMinutes: 50, needsBench: true, lanes: [{ stages: [tests('speed measurements', { mode: LOAD })] }] },
+  mutants: { timeoutMinutes: 120, lanes: [{ stages: [tests('every planted bug', { mode: LONG, only: [MUTANTS] })] }] },
 };
 
 const USAGE = `Usage: npm test, npm run test:long, npm run test:load, or npm run sim:mutants

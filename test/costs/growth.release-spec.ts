@@ -1,6 +1,6 @@
 /**
  * Background traffic per node and second as a cluster grows from 6 to 288 nodes, with one add per second and node. To print a
- * table: `TRIPTYCH_PRINT=1 npx vitest run --config vitest.config.long.ts test/costs/growth`.
+ * table: `TRIPTYCH_PRINT=1 npx vitest run --mode long test/costs/growth`.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { BACKGROUND, GrowingCluster, MOST_MESSAGES, type Mechanism } from './growing-cluster.js';

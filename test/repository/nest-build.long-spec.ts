@@ -18,7 +18,6 @@ const FILES = [
   'rspack.config.mjs',
   'nest-cli.json',
   'vitest.config.ts',
-  'vitest.config.base.ts',
 ];
 const WAIT = { timeout: 120_000, interval: 100 };
 

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createVitest, type Vitest } from 'vitest/node';
-import { testConfig } from '../../../vitest.config.base.js';
+import { testConfig } from '../../support/test-config.js';
 import type { Mutant, SeedSearch } from './mutant.js';
 
 export interface MutantRun {
