@@ -8,12 +8,12 @@ import { lastValueFrom } from 'rxjs';
 import type { AuditEntry } from '@app/admin-api';
 import type { ClusterConnection } from '@app/cluster-admin';
 import { AUDIT_ENTRIES_MAX } from '@app/cluster-agent';
-import { BATCH_ITEMS_MAX, type RowKey, SHARED_TABLE } from '@app/contracts';
+import { BATCH_ITEMS_MAX, type RowKey, SYSTEM_TABLE } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import { type Output, userName } from '@app/terminal';
 import { callContext } from './commands/list-options.js';
 
-const AUDIT_ROW: RowKey = { table: SHARED_TABLE, row: 'audit' };
+const AUDIT_ROW: RowKey = { table: SYSTEM_TABLE, row: 'audit' };
 
 /** Returns whether the cluster uses Cassandra, and has no store node whose admin port the command can call. */
 export function hasStoredAudit(cluster: Pick<ClusterConnection, 'origin' | 'variables'>): boolean {

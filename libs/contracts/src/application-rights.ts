@@ -11,7 +11,8 @@
  */
 import { TriptychError } from './errors.js';
 import type { RowKey } from './store-messages.js';
-import { BUILT_IN_LIST_TABLES, declaredListOf, sharedListOf } from './user-rows.js';
+import { BUILT_IN_LIST_TABLES } from './stored-tables.js';
+import { declaredListOf, sharedListOf } from './user-rows.js';
 
 /** The names of built-in and declared lists. A right covers the lists of all users and groups. */
 export interface ListRights {

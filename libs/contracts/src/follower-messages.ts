@@ -1,6 +1,6 @@
 /** The message with which a follower reads one node's journal of a list. See libs/services/followers/README.md. */
-import { SHARED_TABLE } from './film-tables.js';
 import type { RowKey } from './store-messages.js';
+import { SYSTEM_TABLE } from './stored-tables.js';
 
 /** A follower's processes divide the ring into this many equal parts. */
 export const FOLLOWER_PARTS = 8;
@@ -61,8 +61,8 @@ export interface FollowerLag {
 
 /** Each application has its own row, so that it cannot disturb the followers of another. */
 export const progressRow = (list: string, application: string | null): RowKey => ({
-  table: SHARED_TABLE,
+  table: SYSTEM_TABLE,
   row: `followers.${list}${application === null ? '' : `.${application}`}`,
 });
 
-export const isProgressRow = ({ table, row }: RowKey): boolean => table === SHARED_TABLE && row.startsWith('followers.');
+export const isProgressRow = ({ table, row }: RowKey): boolean => table === SYSTEM_TABLE && row.startsWith('followers.');

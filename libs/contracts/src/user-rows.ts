@@ -3,27 +3,20 @@
  * tables, where the row name is `USER:LIST`. Neither part can contain a colon, so a user's lists are adjacent when rows are
  * sorted by name.
  */
-import { SHARED_TABLE } from './film-tables.js';
 import { ID_PATTERN } from './ids.js';
 import type { RowKey } from './store-messages.js';
-
-export const BUILT_IN_LIST_TABLES = ['favorites', 'bookmarks', 'ratings'] as const;
-/** The table of each kind of declared list. */
-export const DECLARED_LIST_TABLES = { set: 'user-sets', map: 'user-maps' } as const;
-export const USER_TABLES = [...BUILT_IN_LIST_TABLES, DECLARED_LIST_TABLES.set, DECLARED_LIST_TABLES.map] as const;
-
-export type UserTable = (typeof USER_TABLES)[number];
+import { BUILT_IN_LIST_TABLES, DECLARED_LIST_TABLES, SYSTEM_TABLE } from './stored-tables.js';
 
 /** Has an item `TABLE.LIST` for each declared list that the cluster has ever stored. */
-export const LIST_REGISTRY: RowKey = { table: SHARED_TABLE, row: 'declared-lists' };
+export const LIST_REGISTRY: RowKey = { table: SYSTEM_TABLE, row: 'declared-lists' };
 /** The same for shared lists. */
-export const SHARED_LIST_REGISTRY: RowKey = { table: SHARED_TABLE, row: 'shared-lists' };
+export const SHARED_LIST_REGISTRY: RowKey = { table: SYSTEM_TABLE, row: 'shared-lists' };
 /** Has an item `TABLE.STORED-NAME.OWNER.NAME` for each declaration, where OWNER is `user` or `group`. */
-export const LIST_DECLARATIONS: RowKey = { table: SHARED_TABLE, row: 'list-declarations' };
+export const LIST_DECLARATIONS: RowKey = { table: SYSTEM_TABLE, row: 'list-declarations' };
 /** Has an item `TABLE.STORED-NAME.OWNER.LIMITS` for each distinct limit with which a list has been declared. */
-export const LIST_LIMITS: RowKey = { table: SHARED_TABLE, row: 'list-limits' };
+export const LIST_LIMITS: RowKey = { table: SYSTEM_TABLE, row: 'list-limits' };
 /** Has an item for each source of personal data that an application keeps outside the store. */
-export const USER_DATA_SOURCES: RowKey = { table: SHARED_TABLE, row: 'user-data-sources' };
+export const USER_DATA_SOURCES: RowKey = { table: SYSTEM_TABLE, row: 'user-data-sources' };
 
 export const LIST_NAME_PATTERN = /^[a-z][a-z0-9-]{0,39}$/;
 

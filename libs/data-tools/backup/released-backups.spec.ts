@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { startNode } from '@app/store/server';
 import { plainOutput } from '@app/terminal';
 import { firstValueFrom } from 'rxjs';
@@ -103,7 +103,7 @@ describe('a backup of a release', () => {
       node: 'a1',
       clusterId,
       directory: path.join(scratch, 'new/a1/data'),
-      tables: FILM_TABLES,
+      tables: STORED_TABLES,
     });
     try {
       await eventually('the node votes', () => running.node.standing !== 'unknown', 60_000);

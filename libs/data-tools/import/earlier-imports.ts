@@ -3,7 +3,7 @@
  * list lacks has been there before. Each list has one row in the shared table, with an item for each source.
  */
 import { hash } from 'node:crypto';
-import { type CallContext, type RowKey, SHARED_TABLE } from '@app/contracts';
+import { type CallContext, type RowKey, SYSTEM_TABLE } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import { storedValue } from '@app/privacy';
 import { storedJson } from '@app/services';
@@ -34,7 +34,7 @@ export class ImportRecords {
     source: string,
     private readonly context: () => CallContext,
   ) {
-    this.#key = { table: SHARED_TABLE, row: `imports.${digestOf(list)}` };
+    this.#key = { table: SYSTEM_TABLE, row: `imports.${digestOf(list)}` };
     this.#item = digestOf(source);
   }
 

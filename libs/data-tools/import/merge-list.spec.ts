@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { CassandraListStore, MemoryCells } from '@app/cassandra-store/testing';
-import { FILM_TABLES, serviceContext } from '@app/contracts';
+import { STORED_TABLES, serviceContext } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { withLastWrites } from '@app/migration';
@@ -24,7 +24,7 @@ import { inVirtualTime } from './testing/copied-lists.js';
 
 const DAY_MS = 86_400_000;
 const MONTH = { expireAfterMs: 30 * DAY_MS };
-const tables = FILM_TABLES.map((table) => ({ ...table, addedLater: false, activatedByUse: false }));
+const tables = STORED_TABLES.map((table) => ({ ...table, addedLater: false, activatedByUse: false }));
 const directory = mkdtempSync(path.join(tmpdir(), 'triptych-merge-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 

@@ -1,5 +1,5 @@
 /** The ports that every long-running job of `triptych migrate` and `triptych import` needs. */
-import { type CallContext, FILM_TABLES, serviceContext } from '@app/contracts';
+import { type CallContext, STORED_TABLES, serviceContext } from '@app/contracts';
 import type { ListStore, TableScan } from '@app/list-store';
 import { type CopyPorts, isCopied, partsOf, type TablePart } from '@app/migration';
 import type { Output } from '@app/terminal';
@@ -20,7 +20,7 @@ export type ListTarget = Pick<ListStore, 'list' | 'write' | 'addAll'> & TableSca
 
 /** A migration divides each table into 64 parts. The names of the checkpoint files depend on this number. */
 export const MIGRATED_PARTS: readonly TablePart[] = partsOf(
-  FILM_TABLES.map(({ name }) => name),
+  STORED_TABLES.map(({ name }) => name),
   64,
 );
 

@@ -6,7 +6,7 @@ import {
   type AddAllRequest,
   type CallContext,
   type CountRequest,
-  FILM_TABLES,
+  STORED_TABLES,
   type GetRequest,
   type ListRequest,
   type RowKey,
@@ -55,7 +55,7 @@ import { writeItem } from './write-item.js';
 import { WriteSteps, type WriteStepsOptions } from './write-steps.js';
 
 export interface CassandraListStoreOptions extends WriteStepsOptions {
-  /** Default: FILM_TABLES. */
+  /** Default: STORED_TABLES. */
   readonly tables?: readonly ListTable[];
   readonly watchPolicy?: WatchPolicy;
   readonly listCache?: ListCache | undefined;
@@ -82,7 +82,7 @@ export class CassandraListStore implements ListStore, TableScan {
   };
 
   constructor(options: CassandraListStoreOptions) {
-    const { cells, clock, tables = FILM_TABLES, watchPolicy = defaultWatchPolicy } = options;
+    const { cells, clock, tables = STORED_TABLES, watchPolicy = defaultWatchPolicy } = options;
     this.#options = options;
     this.#tables = new Map(tables.map((table) => [table.name, table]));
     this.#steps = new WriteSteps(options);

@@ -2,7 +2,7 @@
  * The Cassandra counterpart of `connectListStore`. It connects in the background and retries until it succeeds or is closed.
  * While it is not connected, every request fails immediately and `obstacle` returns the reason.
  */
-import { FILM_TABLES, type NodeId, nodeId, TriptychError, type ZoneId, zoneId } from '@app/contracts';
+import { STORED_TABLES, type NodeId, nodeId, TriptychError, type ZoneId, zoneId } from '@app/contracts';
 import type { ListStore, TableScan } from '@app/list-store';
 import { type Cancel, type Clock, type Random, systemClock, systemRandom } from '@app/time';
 import { defer, throwError } from 'rxjs';
@@ -84,7 +84,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
   const {
     keyspace,
     replicationFactor,
-    tables = FILM_TABLES,
+    tables = STORED_TABLES,
     clock = systemClock,
     random = systemRandom,
     warn = (text) => process.emitWarning(text),

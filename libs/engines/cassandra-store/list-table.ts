@@ -1,4 +1,4 @@
-/** The definition of a table. The entries of FILM_TABLES have this shape. */
+/** The definition of a table. The entries of STORED_TABLES have this shape. */
 export interface ListTable {
   /** 1 to 32 characters: lowercase letters and hyphens. */
   readonly name: string;

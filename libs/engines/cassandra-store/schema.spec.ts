@@ -1,8 +1,8 @@
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
 import { type FoundColumn, schemaProblem, schemaStatements } from './schema.js';
 
-const TABLES = FILM_TABLES.slice(0, 2);
+const TABLES = STORED_TABLES.slice(0, 2);
 const columnsOf = (table: string): FoundColumn[] =>
   Object.entries({
     list: 'text',

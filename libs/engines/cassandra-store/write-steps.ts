@@ -4,7 +4,7 @@
  * regardless of clock skew. A retried mutation keeps its timestamp, so it is idempotent. Lightweight transactions would order
  * concurrent writes, but they need four times the round trips and fail more often during an outage.
  */
-import { type CallContext, type ConsistencyLevel, type RowKey, SHARED_TABLE, TriptychError } from '@app/contracts';
+import { type CallContext, type ConsistencyLevel, type RowKey, SYSTEM_TABLE, TriptychError } from '@app/contracts';
 import type { Achieved, RowReply } from '@app/list-store';
 import type { Random } from '@app/time';
 import { map, type Observable, of, throwError } from 'rxjs';
@@ -82,7 +82,7 @@ export class WriteSteps {
     const inputsOf = (headStamp: number): Omit<WriteInputs, 'places'> => {
       const first = this.stamps.next(Math.max(headStamp, overrides, seen.stamp), count);
       // An erasure's time is stored as a date in the shared table. That date must not be later than the clear that follows.
-      const nowMs = timeAfter(key.table === SHARED_TABLE ? 0 : headStamp, clock.wallMs());
+      const nowMs = timeAfter(key.table === SYSTEM_TABLE ? 0 : headStamp, clock.wallMs());
       const rewritesFound = (this.options.datacenterTag?.() ?? null) !== null;
       const hasFields = table.updatable === true && read.hasFields === true;
       return { table, overrides, rewritesFound, hasFields, stamp: first + count - 1, nowMs, mark: this.#mark };

@@ -13,7 +13,7 @@
 import {
   type CallContext,
   type FieldChange,
-  FILM_TABLES,
+  STORED_TABLES,
   type Item,
   type RowKey,
   TriptychError,
@@ -104,7 +104,7 @@ const hasFields = (item: Item | null, fields: readonly FieldChange[]): boolean =
 
 /** Returns whether an add replaces the value of an existing item. Such an item is copied in place, which keeps its position. */
 export const replacesValues = (table: string): boolean =>
-  FILM_TABLES.some(({ name, siblings }) => name === table && siblings === 'latest');
+  STORED_TABLES.some(({ name, siblings }) => name === table && siblings === 'latest');
 
 export function halfDoneMessage(error: unknown): string {
   // An operator must fix a missing table, and the error message explains how.

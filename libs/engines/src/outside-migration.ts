@@ -3,7 +3,7 @@
  * from the start of dual writes. After the cutover, its reads fail too.
  */
 import { type Observable, throwError } from 'rxjs';
-import { type CallContext, type RowKey, SHARED_TABLE, TriptychError } from '@app/contracts';
+import { type CallContext, type RowKey, SYSTEM_TABLE, TriptychError } from '@app/contracts';
 import type { Engine } from '@app/environment';
 import { type ClearRequest, type ListStore, UncertainBatch, UncertainWrite, type WriteRequest } from '@app/list-store';
 import { isCopied } from '@app/migration';
@@ -33,7 +33,7 @@ export function migrationObstacle(
 export function outsideMigration(store: ListStore, settings: Pick<LiveSettings, 'current'>, engine: Engine): ListStore {
   // The process must keep following the settings, and an operator must be able to correct them.
   const isExempt = (key: RowKey, action: 'read' | 'write'): boolean =>
-    key.table === SHARED_TABLE && (action === 'read' || key.row === SETTINGS_ROW.row || !isCopied(key));
+    key.table === SYSTEM_TABLE && (action === 'read' || key.row === SETTINGS_ROW.row || !isCopied(key));
   const guarded = (method: keyof ListStore, action: 'read' | 'write'): Call => {
     const call = store[method] as Call;
     return (request, context) => {

@@ -11,12 +11,12 @@
  */
 import { randomUUID } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { type NewItem, type RowKey, SHARED_TABLE } from '@app/contracts';
+import { type NewItem, type RowKey, SYSTEM_TABLE } from '@app/contracts';
 import type { Film } from './film.js';
 import { genreKeyOf, genreKey } from './genre-ids.js';
 import { topRated } from './top-rated.js';
 
-const rowNamed = (row: string): RowKey => ({ table: SHARED_TABLE, row });
+const rowNamed = (row: string): RowKey => ({ table: SYSTEM_TABLE, row });
 
 /** The legacy row of all films. It also names the catalog in access checks. */
 export const ALL_FILMS = rowNamed('films');
@@ -33,7 +33,7 @@ export const SHARDS: readonly RowKey[] = Array.from({ length: 64 }, (_, at) => r
 
 export const shardOf = (film: string): RowKey => SHARDS[crc32(film) % SHARDS.length]!;
 
-export const isFilmRow = ({ table, row }: RowKey): boolean => table === SHARED_TABLE && /^films(?:\.\d+)?$/.test(row);
+export const isFilmRow = ({ table, row }: RowKey): boolean => table === SYSTEM_TABLE && /^films(?:\.\d+)?$/.test(row);
 
 export const newStamp = ({ row }: RowKey): NewItem => ({ item: row, value: Buffer.from(randomUUID().slice(-12)) });
 

@@ -1,7 +1,7 @@
 /** Followers on simulated nodes of the built-in engine. The rules are those of libs/services/followers/README.md. */
 import { map, NEVER, type Observable, of, Subject, tap, throwError } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import { FILM_TABLES, PATTERNS, TriptychError } from '@app/contracts';
+import { STORED_TABLES, PATTERNS, TriptychError } from '@app/contracts';
 import { readList, type TableScan } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { ProcessClock, testCluster } from '@app/store/testing';
@@ -19,7 +19,7 @@ const ADD = { kind: 'add', value: new Uint8Array(0) } as const;
 
 class Scene {
   readonly cluster = testCluster({
-    tablesOf: () => FILM_TABLES.map((table) => ({ ...table, addedLater: false, activatedByUse: false })),
+    tablesOf: () => STORED_TABLES.map((table) => ({ ...table, addedLater: false, activatedByUse: false })),
   });
   readonly client = clientOf(this.cluster);
   readonly mirror = new Map<string, string>();

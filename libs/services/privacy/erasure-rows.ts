@@ -12,7 +12,7 @@
  */
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { type Item, type RowKey, SHARED_TABLE } from '@app/contracts';
+import { type Item, type RowKey, SYSTEM_TABLE } from '@app/contracts';
 import { coveringSubjects } from './subjects.js';
 
 export interface Erasure {
@@ -47,7 +47,7 @@ export interface SweptErasure extends Erasure {
 export const CLOCK_SKEW_MAX_MS = 60_000;
 
 const rowsNamed = (name: string, count: number): readonly RowKey[] =>
-  Array.from({ length: count }, (_, shard) => ({ table: SHARED_TABLE, row: `${name}.${shard}` }));
+  Array.from({ length: count }, (_, shard) => ({ table: SYSTEM_TABLE, row: `${name}.${shard}` }));
 
 /** A row holds 10,000 items, so a cluster can record about 2.4 million users. The number of rows is part of the format. */
 export const RECORD_ROWS = rowsNamed('erasures', 256);
@@ -78,7 +78,7 @@ export const sweptRowOf = (user: string): RowKey => SWEPT_ROWS[shardOf(user)]!;
 export const recordRowOf = (user: string): RowKey => RECORD_ROWS[shardOf(user)]!;
 export const openRowOf = (user: string): RowKey => OPEN_ROWS[isUser(user) ? crc32(user) % USERS_OPEN_ROWS : USERS_OPEN_ROWS]!;
 
-export const isErasureRow = ({ table, row }: RowKey): boolean => table === SHARED_TABLE && /^(open-)?erasures\.\d+$/.test(row);
+export const isErasureRow = ({ table, row }: RowKey): boolean => table === SYSTEM_TABLE && /^(open-)?erasures\.\d+$/.test(row);
 
 export const isOpenErasureRow = (key: RowKey): boolean => isErasureRow(key) && key.row.startsWith('open-');
 

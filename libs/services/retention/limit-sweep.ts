@@ -18,7 +18,7 @@ import {
   retry,
 } from 'rxjs';
 import { pause } from '@app/circuit';
-import { type CallContext, type RowKey, serviceContext, SHARED_TABLE } from '@app/contracts';
+import { type CallContext, type RowKey, serviceContext, SYSTEM_TABLE } from '@app/contracts';
 import { type ListStore, readList, type TableScan, type TableScanRequest } from '@app/list-store';
 import { type Clock, pollTimers, type Random } from '@app/time';
 import { AgreedTime } from './agreed-time.js';
@@ -44,7 +44,7 @@ interface Part {
   readonly item: string;
 }
 
-const PROGRESS: RowKey = { table: SHARED_TABLE, row: 'limit-sweep' };
+const PROGRESS: RowKey = { table: SYSTEM_TABLE, row: 'limit-sweep' };
 const PARTS = 32;
 const POLL_MS = 60_000;
 const IDLE_POLL_MS = 120_000;

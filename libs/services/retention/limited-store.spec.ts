@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { CassandraListStore } from '@app/cassandra-store';
 import { MemoryCells } from '@app/cassandra-store/testing';
-import { FILM_TABLES, type Item, serviceContext, TriptychError } from '@app/contracts';
+import { STORED_TABLES, type Item, serviceContext, TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { eraseUser, guardedStore } from '@app/privacy';
@@ -64,7 +64,7 @@ describe('[F40] a list with limits', () => {
         const store =
           engine === 'in memory'
             ? memory
-            : new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1), tables: FILM_TABLES });
+            : new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1), tables: STORED_TABLES });
         const list = over(limitedStore(store, fixedLimits(limits), clock));
         const watcher = isWatched && store === memory ? list.watch() : null;
         const dates = new Map<string, number>();

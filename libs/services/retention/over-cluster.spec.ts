@@ -2,7 +2,7 @@
 import { concatMap, map, type Observable, of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { pause } from '@app/circuit';
-import { FILM_TABLES, type ListReply, type ListRequest, type Operation, PATTERNS } from '@app/contracts';
+import { STORED_TABLES, type ListReply, type ListRequest, type Operation, PATTERNS } from '@app/contracts';
 import { chunksOf, type ListStore } from '@app/list-store';
 import { type TestCluster, testCluster, testRegions } from '@app/store/testing';
 import { clientOf } from '@app/store-client/testing';
@@ -13,7 +13,7 @@ import { limitedStore } from './limited-store.js';
 import type { ListLimits } from './limits.js';
 
 const YEAR_MS = 365 * 86_400_000;
-const OPTIONS = { tablesOf: () => FILM_TABLES.map((table) => ({ ...table, addedLater: false, activatedByUse: false })) };
+const OPTIONS = { tablesOf: () => STORED_TABLES.map((table) => ({ ...table, addedLater: false, activatedByUse: false })) };
 
 function gatewayOf(cluster: TestCluster, limits: ListLimits, { table = 'user-sets', node = 'a1' } = {}) {
   const { store, transport, clock } = clientOf(cluster, cluster.memberOf(node).zone);

@@ -1,7 +1,7 @@
 /** Updates of fields in a simulated cluster, in the schedules that the simulator rarely finds. */
 import { throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { FILM_TABLES, TriptychError } from '@app/contracts';
+import { STORED_TABLES, TriptychError } from '@app/contracts';
 import { openRetryToken, sealRetryToken } from '@app/list-store';
 import { setOf, updateOf } from '@app/list-store/testing';
 import { decodeDelta, decodeSeen, encodeSeen } from '@app/store';
@@ -9,7 +9,7 @@ import { testCluster, testRegions } from '@app/store/testing';
 import { CART, cartIn } from './testing/cart.js';
 import { clientOf } from './testing/client-of-cluster.js';
 
-const OLDER_TABLES = FILM_TABLES.map((table) => ({ ...table, updatable: false }));
+const OLDER_TABLES = STORED_TABLES.map((table) => ({ ...table, updatable: false }));
 const DAY_MS = 86_400_000;
 
 /** Activates the table, adds the item, and requests the activation of updates if `updates` is set. */

@@ -1,6 +1,6 @@
 /** Upserts in a simulated cluster, for what the model (upsert-model.spec.ts) leaves out: storage, limits, paging and releases. */
 import { describe, expect, it } from 'vitest';
-import { FILM_TABLES, type Operation } from '@app/contracts';
+import { STORED_TABLES, type Operation } from '@app/contracts';
 import { setOf, updateOf, upsertOf } from '@app/list-store/testing';
 import { decodeSeen, encodeSeen, seenAfterLostClear } from '@app/store';
 import { testCluster, testRegions } from '@app/store/testing';
@@ -122,7 +122,7 @@ describe('[L13] upserts', () => {
   });
 
   it('need room only for a new item, and reserve it', () => {
-    const tables = FILM_TABLES.map((table) => ({ ...table, maxItemsPerRow: 1 }));
+    const tables = STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: 1 }));
     const { cluster, prepare, commit, write, rice } = openCart(testCluster({ tablesOf: () => tables }));
     const both = [prepare(upsert({ a: 1 })), prepare(upsert({ b: 1 }))];
     const tea$ = cluster.node('a1').prepare({ ...CART, item: 'tea', operation: upsert({ a: 1 }) }, cluster.context());

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { PROBLEMS } from '@app/http';
-import { ERRORS, FILM_TABLES, type ErrorCode, type ListReply } from '@app/contracts';
+import { ERRORS, STORED_TABLES, type ErrorCode, type ListReply } from '@app/contracts';
 import { VALUE_MAX_BYTES } from '@app/store';
 import { addOf, codeOf, testCluster, type TestCluster } from '@app/store/testing';
 import { ended } from './schedule.js';
@@ -75,8 +75,8 @@ describe('appending a movie to the favorites list (five NoSQL questions, questio
   });
 
   it('"or number of attribute/values": 10,000 a row here; the next one is refused with a 4xx, before it has any effect', () => {
-    expect(FILM_TABLES.map(({ maxItemsPerRow }) => maxItemsPerRow)).toEqual(FILM_TABLES.map(() => 10_000));
-    const tables = FILM_TABLES.map((table) => ({ ...table, maxItemsPerRow: 3 }));
+    expect(STORED_TABLES.map(({ maxItemsPerRow }) => maxItemsPerRow)).toEqual(STORED_TABLES.map(() => 10_000));
+    const tables = STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: 3 }));
     const cluster = testCluster({ settings: { tables } });
     for (let i = 0; i < 3; i++) cluster.add('ann', film(i), { via: 'a1' });
     expectRefusal('LIST_FULL', () => cluster.add('ann', film(3), { via: 'a1' }));

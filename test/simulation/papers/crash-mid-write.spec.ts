@@ -4,7 +4,7 @@
  * Tests what survives a power loss during a write, and a power loss of all nodes after acknowledged ones.
  */
 import { describe, expect, it } from 'vitest';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { addOf, codeOf, testCluster, type TestCluster } from '@app/store/testing';
 import { areEqual, ended, preparedAdd, print } from './schedule.js';
 
@@ -66,7 +66,7 @@ describe('atomicity and durability (Dynamo, 2.1)', () => {
   });
 
   it('"commit log disks, no more than 10 seconds later": in a periodic table, a power loss of all nodes loses acknowledged writes of the last ten seconds, but no older ones', () => {
-    const tables = FILM_TABLES.map((table) => ({ ...table, durability: 'periodic' as const }));
+    const tables = STORED_TABLES.map((table) => ({ ...table, durability: 'periodic' as const }));
     let lost = 0;
     for (let seed = 1; seed <= 3; seed++) {
       const cluster = testCluster({ seed, settings: { tables }, engine: { cutsTail: true } });

@@ -4,7 +4,7 @@
  * the coordinator keeps it, and it counts towards no level, unless the table allows sloppy quorums.
  */
 import { describe, expect, it } from 'vitest';
-import { FILM_TABLES, type CommitReply } from '@app/contracts';
+import { STORED_TABLES, type CommitReply } from '@app/contracts';
 import { codeOf, testCluster, type TestCluster } from '@app/store/testing';
 import { areEqual, ended, nodesIn, preparedAdd, users } from './schedule.js';
 
@@ -35,7 +35,7 @@ function expectAllDelivered(cluster: TestCluster, rows: readonly string[]): void
   expect(areEqual(cluster, rows)).toBe(true);
 }
 
-const SLOPPY = FILM_TABLES.map((table) => ({ ...table, sloppy: true }));
+const SLOPPY = STORED_TABLES.map((table) => ({ ...table, sloppy: true }));
 
 /** A cluster whose tables allow sloppy quorums. Only one replica of ann's list, `via`, is up. */
 function sloppyCluster(): { cluster: TestCluster; via: string; away: readonly string[] } {

@@ -1,5 +1,5 @@
 /** Translates a seed's profile into cluster options. */
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import type { TableSchema } from '@app/store';
 import type { TestClusterOptions } from '@app/store/testing';
 import type { ReleaseChanges } from './release-changes.js';
@@ -16,7 +16,7 @@ export function tablesIn({ isSloppy, isSet, isPeriodic, editingUsers, households
     ...(isSet && (editingUsers ?? households) && { updatable: true }),
     ...(isPeriodic && { durability: 'periodic' as const }),
   };
-  return FILM_TABLES.map((table) => ({ ...table, ...kind }));
+  return STORED_TABLES.map((table) => ({ ...table, ...kind }));
 }
 
 export function clusterOptions(

@@ -2,7 +2,7 @@
 import { defer, of } from 'rxjs';
 import { afterAll, beforeAll, describe } from 'vitest';
 import { CqlCells, createSchema } from '@app/cassandra-store/testing';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
 import { engine } from '../lists/list-hosts.js';
 import { useCassandra } from '../lists/on-cassandra.js';
@@ -20,7 +20,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('on Apache Cassandra', { timeo
     beforeAll(async () => {
       const session = blockingSession({ contactPoints: cassandra!.contactPoints, datacenter: DATACENTER, rack: 'zone-a' });
       const place = { keyspace: 'matrix', datacenter: DATACENTER, replicationFactor: 3 };
-      await createSchema({ execute: async (...call) => session.execute(...call) }, place, FILM_TABLES);
+      await createSchema({ execute: async (...call) => session.execute(...call) }, place, STORED_TABLES);
       // The hosts' deadlines are in virtual time, which stands still during a call.
       const timeoutMs = 20_000;
       const cells = new CqlCells(

@@ -5,7 +5,7 @@
 import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
 import { contractOverCells, CqlCells, createSchema, PrefixedCells } from '@app/cassandra-store/testing';
 import { connectCassandraStore, type ListTable } from '@app/cassandra-store';
-import { type CallContext, FILM_TABLES, type Operation, serviceContext } from '@app/contracts';
+import { type CallContext, STORED_TABLES, type Operation, serviceContext } from '@app/contracts';
 import { objectIn, setOf, updateOf, upsertOf } from '@app/list-store/testing';
 import { eraseUser } from '@app/privacy';
 import { systemClock, systemRandom } from '@app/time';
@@ -42,7 +42,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
     await createSchema(
       { execute: async (...words) => opened.execute(...words) },
       { keyspace: KEYSPACE, datacenter: DATACENTER, replicationFactor: 1 },
-      FILM_TABLES,
+      STORED_TABLES,
     );
     cells = new CqlCells(
       {
@@ -188,7 +188,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
     const place = { keyspace: 'former', datacenter: DATACENTER, replicationFactor: 1 };
     const create = (tables: readonly ListTable[]): Promise<void> =>
       createSchema({ execute: async (...words) => session!.execute(...words) }, place, tables);
-    await create(FILM_TABLES.filter((table) => !('addedLater' in table)));
+    await create(STORED_TABLES.filter((table) => !('addedLater' in table)));
     const { contactPoints } = cassandra!;
     const connection = connectCassandraStore({
       ...place,
@@ -211,7 +211,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
         message: expect.stringContaining('TRIPTYCH_CASSANDRA_SCHEMA=create'),
       });
       expect(await scan()).toEqual([]);
-      await create(FILM_TABLES.map((table) => ({ ...table, updatable: false })));
+      await create(STORED_TABLES.map((table) => ({ ...table, updatable: false })));
       await add('user-sets', 'ann:hidden');
       expect(await scan()).toMatchObject([{ row: 'ann:hidden' }]);
 
@@ -223,7 +223,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
         code: 'STORE_TABLE_UNKNOWN',
         message: expect.stringContaining('TRIPTYCH_CASSANDRA_SCHEMA=create'),
       });
-      await create(FILM_TABLES);
+      await create(STORED_TABLES);
       await write('rice', updateOf({ done: true }));
       await write('tea', upsertOf({ done: true }, { count: 2 }));
       await write('rice', { kind: 'move', placement: { after: 'tea' } });

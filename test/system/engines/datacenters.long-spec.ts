@@ -3,7 +3,7 @@ import { firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openCqlSession } from '@app/cassandra-driver';
 import { type CassandraConnection, connectCassandraStore } from '@app/cassandra-store';
-import { type ConsistencyLevel, FILM_TABLES, type Operation, serviceContext } from '@app/contracts';
+import { type ConsistencyLevel, STORED_TABLES, type Operation, serviceContext } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { schemaStatements } from '../../../libs/engines/cassandra-store/schema.js';
 import { lacks } from '../../support/capability.js';
@@ -13,7 +13,7 @@ import { eventually } from '../../support/local-cluster.js';
 const DATACENTERS = ['us', 'eu'];
 const ROW = { table: 'favorites', row: 'ann' };
 const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };
-const tables = FILM_TABLES.filter(({ name }) => name === ROW.table);
+const tables = STORED_TABLES.filter(({ name }) => name === ROW.table);
 
 describe.skipIf(lacks('cassandra', NO_CASSANDRA))('Cassandra in two data centres', () => {
   let cassandra: RunningCassandra;

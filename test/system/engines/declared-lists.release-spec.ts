@@ -18,7 +18,7 @@ import { firstValueFrom, type Observable } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { createSchema } from '@app/cassandra-store/testing';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { type Environment, migrateConfiguration } from '@app/environment';
 import { environmentOfCluster } from '../../../libs/cluster/cluster-admin/client-variables.js';
 import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
@@ -137,7 +137,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('declared lists on Apache Cass
     const { contactPoints } = cassandra;
     const session = blockingSession({ contactPoints, datacenter: DATACENTER, rack: 'zone-a' });
     const place = { keyspace: 'triptych', datacenter: DATACENTER, replicationFactor: 1 };
-    await createSchema({ execute: async (...call) => session.execute(...call) }, place, FILM_TABLES);
+    await createSchema({ execute: async (...call) => session.execute(...call) }, place, STORED_TABLES);
     await session.close();
     const environment = { ...process.env, TRIPTYCH_CASSANDRA_DATACENTER: DATACENTER };
     cluster = await localCluster({ nodesPerZone: 1, migration: { from: 'cassandra', contactPoints }, environment });

@@ -11,7 +11,7 @@ import { AS_SERVICE, FavoritesService, TriptychModule } from '@triptych-queue/tr
 import { environmentOfCluster } from '../../../libs/cluster/cluster-admin/client-variables.js';
 import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
 import { createSchema } from '@app/cassandra-store/testing';
-import { type CallContext, FILM_TABLES, type Operation, zoneId } from '@app/contracts';
+import { type CallContext, STORED_TABLES, type Operation, zoneId } from '@app/contracts';
 import { migrateConfiguration } from '@app/environment';
 import { checkHistory } from '@app/history';
 import { connectListStore, whenReady } from '@app/store-client';
@@ -53,7 +53,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('migrate, between Cassandra an
     await createSchema(
       { execute: async (...words) => session.execute(...words) },
       { keyspace: 'triptych', datacenter: DATACENTER, replicationFactor: 1 },
-      FILM_TABLES,
+      STORED_TABLES,
     );
     await session.close();
     const environment = { ...process.env, TRIPTYCH_USER_LIMIT: '100000', TRIPTYCH_CASSANDRA_DATACENTER: DATACENTER };

@@ -1,6 +1,6 @@
 import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
 import { CqlCells, createSchema } from '@app/cassandra-store/testing';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { objectIn } from '@app/list-store/testing';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -72,7 +72,7 @@ describe.skipIf(isMissing)('a session with Cassandra', () => {
       session.execute({ query, parameters: [] }, { ...options, changesSchema });
     const setReplicas = (count: number) =>
       ask(`ALTER KEYSPACE torn WITH replication = {'class': 'NetworkTopologyStrategy', '${DATACENTER}': ${count}}`, true);
-    const table = { ...FILM_TABLES[0]!, name: 'carts', updatable: true, counted: false };
+    const table = { ...STORED_TABLES[0]!, name: 'carts', updatable: true, counted: false };
     await createSchema(session, { keyspace: 'torn', datacenter: DATACENTER, replicationFactor: 2 }, [table]);
     const cellsAt = (node: string): CqlCells =>
       new CqlCells(

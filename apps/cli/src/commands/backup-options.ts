@@ -1,6 +1,6 @@
 /** Options and arguments that `backup`, `restore` and `export` share. */
 import { Option } from '@commander-js/extra-typings';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { backupLocation, localPath, readTime, TIME_EXPECTED } from '@app/environment';
 import { UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
@@ -41,7 +41,7 @@ export function timeOf(option: string, text: string): number {
 }
 
 export function readTable(text: string): string {
-  const names: string[] = FILM_TABLES.map(({ name }) => name);
+  const names: string[] = STORED_TABLES.map(({ name }) => name);
   if (names.includes(text)) return text;
   throw new UsageError(
     `there is no table ${JSON.stringify(text)}: choose one of ${names.join(', ')}, or name a list with --list`,

@@ -3,7 +3,7 @@ import { ADMIN_API, type AdminRoute, adminRoute } from '@app/admin-api';
 import {
   declaredListOf,
   sharedListOf,
-  FILM_TABLES,
+  STORED_TABLES,
   ID_PATTERN,
   LIST_NAME_PATTERN,
   TriptychError,
@@ -45,7 +45,7 @@ function accepted(node: RowNode, key: RowKey): Promise<HeldRow> {
 
 /** @throws REQUEST_INVALID */
 function keyIn({ table, row }: RowKey): RowKey {
-  if (!FILM_TABLES.some(({ name }) => name === table))
+  if (!STORED_TABLES.some(({ name }) => name === table))
     throw new TriptychError('REQUEST_INVALID', 'no such table', { table }, { reasonCode: 'unknown-table' });
   if (sharedListOf({ table, row }) !== null) return { table, row };
   const declared = declaredListOf({ table, row });

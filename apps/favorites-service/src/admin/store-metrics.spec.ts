@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { startNode, type RunningNode } from '@app/store/server';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { lacks } from '../../../../test/support/capability.js';
@@ -18,7 +18,7 @@ beforeAll(async () => {
     zone: 'zone-a',
     node: 'a1',
     directory: path.join(directory, 'data'),
-    tables: FILM_TABLES,
+    tables: STORED_TABLES,
     clusterId: 'cluster-1',
   });
   const client = storeClient(running.address.port);

@@ -1,6 +1,6 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { CLUSTER_AGENT, isRestorePending, RESTORE_PENDING, type StoreAgent } from '@app/cluster-agent';
-import { SHARED_TABLE, TriptychError } from '@app/contracts';
+import { SYSTEM_TABLE, TriptychError } from '@app/contracts';
 import { StoreNode } from '@app/store';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 
@@ -28,7 +28,7 @@ export class RestoreGate {
     acceptLoss();
     state.changes$.subscribe(acceptLoss);
     node.rejectClients((table) =>
-      isRestorePending(state) && table !== SHARED_TABLE
+      isRestorePending(state) && table !== SYSTEM_TABLE
         ? new TriptychError('STORE_NOT_SYNCED', RESTORE_PENDING, {}, { reasonCode: 'restore-pending' })
         : null,
     );

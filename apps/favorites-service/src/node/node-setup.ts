@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { ConfigurationError } from '@app/environment';
 import { checkLayout, imbalancesOf, initialMembership } from '@app/store';
 import { directoryMemoryIn, openOrSetAside } from '@app/store/adapters';
@@ -37,7 +37,7 @@ export class NodeSetup implements ConfigurableModuleOptionsFactory<StartNodeOpti
       node,
       port,
       directory,
-      tables: FILM_TABLES.map((table) => (table.name === 'favorites' ? { ...table, durability } : table)),
+      tables: STORED_TABLES.map((table) => (table.name === 'favorites' ? { ...table, durability } : table)),
       opened,
       directoryMemory: this.#directoryMemory(),
       clock,

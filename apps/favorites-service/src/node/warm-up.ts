@@ -24,7 +24,7 @@ import {
   takeUntil,
   timer,
 } from 'rxjs';
-import { FILM_TABLES, serviceContext, zoneId } from '@app/contracts';
+import { STORED_TABLES, serviceContext, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { storedFavorites } from '@app/services';
 import { type RunningNode, startNode } from '@app/store/server';
@@ -90,7 +90,7 @@ export async function warmUp(
 
 /** @returns the number of completed rounds */
 async function runScratchCluster(directory: string, signal: AbortSignal, size: WarmUpSize): Promise<number> {
-  const shared = { clusterId: randomUUID(), tables: FILM_TABLES, network: onFreePorts(tcpNetwork()) };
+  const shared = { clusterId: randomUUID(), tables: STORED_TABLES, network: onFreePorts(tcpNetwork()) };
   const nodes: RunningNode[] = [];
   try {
     for (const { zone } of MEMBERS) {

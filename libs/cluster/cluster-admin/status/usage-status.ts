@@ -1,5 +1,5 @@
 /** Adds up what the store nodes report about the calls and the size of each application and list. */
-import { SHARED_TABLE } from '@app/contracts';
+import { SYSTEM_TABLE } from '@app/contracts';
 import type { StoreUsage } from '@app/store';
 import { counted } from '@app/terminal';
 import type { Survey } from './survey.js';
@@ -49,7 +49,7 @@ export function usageStatusOf({ stores, record: { credentials = [] } }: Survey):
     return { ...usageOf('application', name, writable), ...(maxBytes != null && { maxBytes }) };
   });
   const names = distinct([...calls.map(({ list }) => list), ...sizes.map(([list]) => list)]);
-  return { applications, lists: names.filter((name) => name !== SHARED_TABLE).map((name) => usageOf('list', name, [name])) };
+  return { applications, lists: names.filter((name) => name !== SYSTEM_TABLE).map((name) => usageOf('list', name, [name])) };
 }
 
 /** Omits the lists that are empty and idle. */

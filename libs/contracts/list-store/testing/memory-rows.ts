@@ -11,7 +11,7 @@ import {
   type CountRequest,
   DECLARED_LIST_TABLES,
   type FieldChange,
-  FILM_TABLES,
+  STORED_TABLES,
   ITEMS_AT_ONCE_MAX,
   type GetRequest,
   type Item,
@@ -111,7 +111,7 @@ export interface PreparedBatch {
 
 /** Tables in which adding an existing item replaces its value. */
 const REPLACED_BY_ADD: ReadonlySet<string> = new Set(
-  FILM_TABLES.filter(({ siblings }) => siblings === 'latest').map(({ name }) => name),
+  STORED_TABLES.filter(({ siblings }) => siblings === 'latest').map(({ name }) => name),
 );
 const VALUE_MAX_BYTES = 8 * 1024;
 const PAGE_MAX_ITEMS = 500;

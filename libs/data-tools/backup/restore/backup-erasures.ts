@@ -4,7 +4,7 @@
  */
 import path from 'node:path';
 import { rmSync } from 'node:fs';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { ErasedInBackup, type Erasure, erasuresIn, isErasureRow, partsOfSubject } from '@app/privacy';
 import { RestoredRows } from '@app/store/adapters';
 import { counted } from '@app/terminal';
@@ -77,7 +77,7 @@ async function readNewer(opened: OpenedBackup, scratch: string, warn: (line: str
 async function erasuresAt(point: RestorePoint, opened: OpenedBackup, directory: string): Promise<Erasure[]> {
   const { chainsIn, leaveOut: onDamaged } = await opened.at(point);
   const chains = chainsIn(path.join(directory, 'fetched'));
-  const rows = await RestoredRows.open({ tables: FILM_TABLES, chains, directory, onDamaged, only: isErasureRow });
+  const rows = await RestoredRows.open({ tables: STORED_TABLES, chains, directory, onDamaged, only: isErasureRow });
   try {
     return erasuresIn(rows);
   } finally {

@@ -1,7 +1,7 @@
 /** Reads erasure records from a cluster rather than from a backup. */
 import { lastValueFrom } from 'rxjs';
 import type { ClusterRecord, ProcessRecord } from '@app/cluster-admin';
-import { FILM_TABLES, type RowKey, SHARED_TABLE } from '@app/contracts';
+import { STORED_TABLES, type RowKey, SYSTEM_TABLE } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { coveringSubjects, type Erasure, erasedAt, erasuresIn, listErasures, subjectOfRow } from '@app/privacy';
 import { readStoppedNode } from '@app/store/adapters';
@@ -33,7 +33,7 @@ export async function erasuresOfStoppedCluster({
 }: Pick<ClusterRecord, 'clusterId'> & {
   readonly processes: readonly Pick<ProcessRecord, 'name' | 'role' | 'dataDirectory'>[];
 }): Promise<Erasure[]> {
-  const schema = FILM_TABLES.find(({ name }) => name === SHARED_TABLE)!;
+  const schema = STORED_TABLES.find(({ name }) => name === SYSTEM_TABLE)!;
   const found: Erasure[][] = [];
   for (const { name, role, dataDirectory } of processes) {
     if (role !== 'store' || dataDirectory === null) continue;

@@ -6,7 +6,7 @@
  * former position among the items that are present.
  */
 import { lastValueFrom } from 'rxjs';
-import { FILM_TABLES, SHARED_TABLE, TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
+import { STORED_TABLES, SYSTEM_TABLE, TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
 import { isFilmRow } from '@app/films';
 import type { ListStore } from '@app/list-store';
 import type { RestoredRows } from '@app/store/adapters';
@@ -27,9 +27,9 @@ interface PutBackOptions extends ChangeOptions {
 
 /** The value of a set's item never changes, and the cluster's own records, such as its erasures, must not go back in time. */
 const hasOverwrites = (key: RowKey): boolean =>
-  key.table === SHARED_TABLE
+  key.table === SYSTEM_TABLE
     ? isFilmRow(key)
-    : FILM_TABLES.some(({ name, siblings }) => name === key.table && siblings === 'latest');
+    : STORED_TABLES.some(({ name, siblings }) => name === key.table && siblings === 'latest');
 
 export function wholeRow(rows: RestoredRows, key: RowKey): RowToFill {
   const items = rows.items(key);

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { DECLARED_LIST_TABLES, FILM_TABLES, type RowKey, SHARED_TABLE, sharedListOf, TriptychError } from '@app/contracts';
+import { DECLARED_LIST_TABLES, STORED_TABLES, type RowKey, SYSTEM_TABLE, sharedListOf, TriptychError } from '@app/contracts';
 import { RestoredRows, type restoreNodes } from '@app/store/adapters';
 import { CommandError, counted, type Output } from '@app/terminal';
 import { timeOf } from '../format/restore-point.js';
@@ -117,12 +117,12 @@ async function merge<T>(opened: OpenedBackup, directory: string, output: Output,
   const onSkipped: MergeOptions['onSkipped'] = ({ table, row }, cause) => {
     const problem = `this release cannot process row ${JSON.stringify(row)} of ${table} (${String(cause)})`;
     // Without the records of erasures, a restore would bring erased data back.
-    if (table === SHARED_TABLE && row.includes('erasures')) throw new CommandError(`the backup cannot be restored: ${problem}`);
+    if (table === SYSTEM_TABLE && row.includes('erasures')) throw new CommandError(`the backup cannot be restored: ${problem}`);
     output.warn(`${problem}; the row is left out, and stays in the backup`);
     opened.onIncomplete?.();
   };
   try {
-    return await work({ tables: FILM_TABLES, onMerged, onSkipped, onDamaged: opened.leaveOut });
+    return await work({ tables: STORED_TABLES, onMerged, onSkipped, onDamaged: opened.leaveOut });
   } catch (error) {
     if (error instanceof CommandError) throw error;
     const into = error instanceof TriptychError ? '' : ` into ${directory}`;

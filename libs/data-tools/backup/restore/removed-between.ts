@@ -1,5 +1,5 @@
 /** `restore --undo-removals`: finds the items that existed at some point in a time range but were gone at its end. */
-import { type Item, type RowKey, SHARED_TABLE } from '@app/contracts';
+import { type Item, type RowKey, SYSTEM_TABLE } from '@app/contracts';
 import { isFilmRow } from '@app/films';
 import { waitUntil } from '@app/runtime';
 import type { Output } from '@app/terminal';
@@ -155,7 +155,7 @@ async function* removedBetween(
   };
   for await (const key of inTurns(keys())) {
     // The cluster removes its own records, such as open erasures, on purpose.
-    if (!selected.has(key) || (key.table === SHARED_TABLE && !isFilmRow(key))) continue;
+    if (!selected.has(key) || (key.table === SYSTEM_TABLE && !isFilmRow(key))) continue;
     const left = after.items(key);
     const removed = new Map([...before.items(key), ...written.items(key)].map((item) => [item.item, item]));
     for (const { item } of left) removed.delete(item);

@@ -1,6 +1,6 @@
 /** The store nodes of a running cluster into which a whole backup is restored. Every replica must acknowledge every row. */
 import { readRing } from '@app/cluster-admin';
-import { FILM_TABLES, SHARED_TABLE, type TriptychError } from '@app/contracts';
+import { STORED_TABLES, SYSTEM_TABLE, type TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
 import { waitUntil } from '@app/runtime';
 import { ringOf, tokenOf, type NodeRestoreState } from '@app/store';
@@ -47,7 +47,7 @@ export class TargetCluster {
    */
   async requireEmpty(isBlocked: boolean): Promise<void> {
     const states = await this.#untilReady([], isBlocked);
-    const table = states.flatMap(({ tablesWithRows }) => tablesWithRows).find((name) => name !== SHARED_TABLE);
+    const table = states.flatMap(({ tablesWithRows }) => tablesWithRows).find((name) => name !== SYSTEM_TABLE);
     if (table === undefined) return;
     throw new CommandError(
       `the cluster is not empty: users have written to ${table}. Restore into a new cluster, or restore some lists with ` +
@@ -61,7 +61,7 @@ export class TargetCluster {
    * @throws CommandError
    */
   async fill(rows: RestoredRows): Promise<number> {
-    const tables = FILM_TABLES.map(({ name }) => name).filter((table) => rows.rowsOf(table).next().done !== true);
+    const tables = STORED_TABLES.map(({ name }) => name).filter((table) => rows.rowsOf(table).next().done !== true);
     let total = 0;
     for (const table of tables) total += await countRows(rows, table);
     const states = await this.#untilReady([...tables, ...(await rows.features())], false);

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type BackedUpCluster, connectCluster } from '@app/cluster-admin';
-import { FILM_TABLES, type Operation, type RingMember } from '@app/contracts';
+import { STORED_TABLES, type Operation, type RingMember } from '@app/contracts';
 import type { Environment } from '@app/environment';
 import { restoreNodes } from '@app/store/adapters';
 import { startNode, type RunningNode } from '@app/store/server';
@@ -92,7 +92,7 @@ export class WireCluster {
       clusterId,
       storeId,
       directory: this.in(node),
-      tables: FILM_TABLES,
+      tables: STORED_TABLES,
       network: networkOf(node),
     };
     this.nodes.set(node, await startNode(options));
@@ -174,7 +174,7 @@ export class WireCluster {
     const nodes = this.members.map((member) => ({ member, directory: this.in(member.node) }));
     const { records } = JSON.parse(fs.readFileSync(this.in('a1/backups.json'), 'utf8')) as { records: unknown };
     for (const { directory } of nodes) fs.rmSync(directory, { recursive: true });
-    const cluster = { clusterId: this.options.clusterId, replicationFactor: nodes.length, tables: FILM_TABLES };
+    const cluster = { clusterId: this.options.clusterId, replicationFactor: nodes.length, tables: STORED_TABLES };
     await restoreNodes({ ...cluster, nodes, chains: chainsIn(this.in('fetched')), scratch: this.in('scratch') });
     fs.writeFileSync(this.in('a1/backups.json'), JSON.stringify({ records }));
   }

@@ -1,5 +1,5 @@
 /** Parses the text fields of one record, and rejects values that the services would not accept. */
-import { FILM_TABLES, ID_PATTERN } from '@app/contracts';
+import { STORED_TABLES, ID_PATTERN } from '@app/contracts';
 import { encodeId } from '@app/nest/access/user-ids';
 import type { NamedList } from '@app/privacy';
 import { BOOKMARKS, type MarkKind, RATINGS } from '@app/services';
@@ -62,7 +62,7 @@ export const MARKS: Readonly<Record<ListTable, MarkKind<unknown> | null>> = {
   bookmarks: BOOKMARKS,
   ratings: RATINGS,
 };
-export const maxItemsOf = (table: ListTable): number => FILM_TABLES.find(({ name }) => name === table)!.maxItemsPerRow;
+export const maxItemsOf = (table: ListTable): number => STORED_TABLES.find(({ name }) => name === table)!.maxItemsPerRow;
 
 export const nounOf = ({ declared }: Pick<RecordOptions, 'declared'>): 'item' | 'film' => (declared ? 'item' : 'film');
 

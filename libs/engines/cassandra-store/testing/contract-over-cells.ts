@@ -1,5 +1,5 @@
 /** Runs the ListStore contract suite on any implementation of Cells, and lists the guarantees that Cassandra cannot give. */
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import type { ListStoreHarness } from '@app/list-store/testing';
 import { listStoreContract } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
@@ -12,7 +12,7 @@ export function contractOverCells(name: string, open: (clock: SimClock) => Cells
   const harnessOf = ({ maxItems }: { readonly maxItems: number }): ListStoreHarness => {
     const clock = new SimClock();
     const cells = new LosingCells(open(clock));
-    const tables = FILM_TABLES.map((table) => ({ ...table, maxItemsPerRow: maxItems }));
+    const tables = STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: maxItems }));
     const store = new CassandraListStore({ cells, clock, random: new SeededRandom(1), tables });
     return { store, clock, loseNextReply: (applied) => void cells.lost.push(applied), forgetSteps: () => {} };
   };

@@ -5,7 +5,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { FILM_TABLES, nodeId, type Operation } from '@app/contracts';
+import { STORED_TABLES, nodeId, type Operation } from '@app/contracts';
 import { processIdentity } from '@app/store';
 import { RemoteNode } from '@app/store/adapters';
 import { startNode, type RunningNode } from '@app/store/server';
@@ -36,7 +36,7 @@ afterEach(async () => {
 
 const inScratch = (...parts: string[]): string => path.join(scratch, ...parts);
 const start = async (clusterId: string, directory: string): Promise<void> => {
-  running = await startNode({ zone: 'zone-a', node: 'a1', clusterId, directory, tables: FILM_TABLES, clock });
+  running = await startNode({ zone: 'zone-a', node: 'a1', clusterId, directory, tables: STORED_TABLES, clock });
   await eventually('the node votes', () => running!.node.standing !== 'unknown', 60_000);
 };
 /** Sets the node's clock. */
@@ -61,7 +61,7 @@ async function backUp(sentAtMs: number): Promise<void> {
   const backup = await Backup.open({ to: inScratch('backup'), clusterId: 'old', keyFile: null, warn: () => {} });
   const copier = await RemoteNode.begin({
     member: { ...running!.address, node: nodeId('a1') },
-    identity: processIdentity({ clusterId: 'old', name: 'backup', role: 'backup', tables: FILM_TABLES }),
+    identity: processIdentity({ clusterId: 'old', name: 'backup', role: 'backup', tables: STORED_TABLES }),
     network: tcpNetwork(),
     run: `run-${sentAtMs}`,
     bytesPerSecond: 1e9,

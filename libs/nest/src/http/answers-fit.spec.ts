@@ -7,7 +7,7 @@ import { json } from 'node:stream/consumers';
 import { Ajv } from 'ajv';
 import formats from 'ajv-formats';
 import { lastValueFrom } from 'rxjs';
-import { FILM_TABLES, TriptychError } from '@app/contracts';
+import { STORED_TABLES, TriptychError } from '@app/contracts';
 import { catalogRows, readFilms } from '@app/films';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CatalogReader } from '@app/film-platform/catalog/catalog-reader';
@@ -311,7 +311,7 @@ describe('the description at /docs/json', () => {
 
   it('offers only the levels that the tables allow, and no default that would override the settings', () => {
     const { schema } = operations.get('addFavorite')!.operation.parameters.find(({ name }: any) => name === 'Consistency');
-    expect(FILM_TABLES.filter((table) => 'sloppy' in table)).toEqual([]);
+    expect(STORED_TABLES.filter((table) => 'sloppy' in table)).toEqual([]);
     expect(['any', 'quorum, any', 'session', 'quorum, one'].map((value) => ajv.validate(schema, value))).toEqual([
       false,
       false,

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { Test } from '@nestjs/testing';
 import CircuitBreaker from 'opossum';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { gatewayConfiguration } from '@app/environment';
 import { type RunningNode, startNode } from '@app/store/server';
 import { ENVIRONMENT, start, TEST_SECRETS } from '@app/film-platform/testing/create-test-gateway';
@@ -28,7 +28,7 @@ it('a favorites request passes through an opossum breaker, which a dead store no
 
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-circuits-'));
   const startAt = (port: number): Promise<RunningNode> =>
-    startNode({ clusterId: 'test', zone: 'zone-a', directory, tables: FILM_TABLES, host: HOST, port });
+    startNode({ clusterId: 'test', zone: 'zone-a', directory, tables: STORED_TABLES, host: HOST, port });
   let node = await startAt(0);
   onTestFinished(() => node.stop(0).then(() => rmSync(directory, { recursive: true })));
   const { port } = node.address;

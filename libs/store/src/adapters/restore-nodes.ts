@@ -3,7 +3,7 @@
  * replicate, merged from all archived nodes. The new cluster can therefore have different zones and nodes than the old one.
  */
 import { rmSync } from 'node:fs';
-import { type RingMember, type RowKey, SHARED_TABLE } from '@app/contracts';
+import { type RingMember, type RowKey, SYSTEM_TABLE } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { tokenOf } from '../core/ring/token.js';
 import type { TableSchema } from '../core/row/table-schema.js';
@@ -58,7 +58,7 @@ export async function restoreNodes(options: RestoreOptions): Promise<void> {
   const replicasOf = ({ table, row }: RowKey): readonly RingMember[] => ring.replicas(tokenOf(table, row));
   const restored = new Set(nodes.map(({ member }) => member.node));
   const keeps = (key: RowKey): boolean =>
-    restored.size === members.length || key.table === SHARED_TABLE || replicasOf(key).some(({ node }) => restored.has(node));
+    restored.size === members.length || key.table === SYSTEM_TABLE || replicasOf(key).some(({ node }) => restored.has(node));
   const directories: NewDirectory[] = [];
   try {
     for (const { member, directory } of nodes) {

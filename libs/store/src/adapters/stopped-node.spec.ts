@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { expect, it, onTestFinished } from 'vitest';
 import { errorWith } from '../../../contracts/src/testing/error-with.js';
@@ -33,7 +33,7 @@ async function stoppedNode(): Promise<string> {
   return directory;
 }
 
-const FAVORITES = FILM_TABLES.find(({ name }) => name === ANN.table)!;
+const FAVORITES = STORED_TABLES.find(({ name }) => name === ANN.table)!;
 const filmsIn = (directory: string, owner = OWNER, key = ANN): Promise<string[]> =>
   readStoppedNode(directory, owner, FAVORITES, (rows) => rows.items(key).map(({ item }) => item));
 const dataOf = (directory: string): string[] =>

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { schemaHash, TABLES } from '@app/store';
 import { expect, it } from 'vitest';
 
@@ -8,8 +8,8 @@ const golden = JSON.parse(
 ) as Record<string, string>;
 
 it('without arguments, TABLES and schemaHash() still mean the films product, with the hash that its processes have always sent', () => {
-  expect(TABLES).toEqual(FILM_TABLES);
+  expect(TABLES).toEqual(STORED_TABLES);
   expect(schemaHash()).toBe(golden['hash of the schemas']);
-  expect(schemaHash(FILM_TABLES.toReversed())).toBe(schemaHash());
+  expect(schemaHash(STORED_TABLES.toReversed())).toBe(schemaHash());
   expect(schemaHash([{ name: 'notes', siblings: 'latest', maxItemsPerRow: 100 }])).not.toBe(schemaHash());
 });

@@ -21,7 +21,7 @@ import {
   requireList,
   type RowKey,
   SHARED_LIST_REGISTRY,
-  SHARED_TABLE,
+  SYSTEM_TABLE,
   TriptychError,
 } from '@app/contracts';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
@@ -32,7 +32,7 @@ import { checkJournal } from '../node/input/client-requests.js';
 const COMMON_ROWS: ReadonlyMap<string, RegExp> = new Map([
   // The settings, the catalog, the probe for partitions, and what a writer needs to respect limits and erasures.
   [
-    SHARED_TABLE,
+    SYSTEM_TABLE,
     /^(?:settings|films(?:\.\d+)?|film-stamps|top-rated|loaded|genre\..+|probe-.+|declared-lists|shared-lists|list-limits|user-data-sources|open-erasures\.\d+)$/,
   ],
   // Empty rows that are read at startup. A user's id has no colon.
@@ -61,7 +61,7 @@ export function checkRights(pattern: string, payload: unknown, rights: ListRight
     case PATTERNS.get: {
       const key = keyOf(payload);
       if (isListRegistry(key) && key.row === LIST_DECLARATIONS.row) return checkDeclarationRead(rights, payload as GetRequest);
-      return key.table === SHARED_TABLE && ERASURE_RECORDS.test(key.row) ? undefined : checkRow(rights, 'read', key, replica);
+      return key.table === SYSTEM_TABLE && ERASURE_RECORDS.test(key.row) ? undefined : checkRow(rights, 'read', key, replica);
     }
     case PATTERNS.prepare: {
       const request = PREPARE.decodeRequest(payload);

@@ -15,7 +15,7 @@ import {
   type PrepareRequest,
   type RowRequest,
   type ScanRequest,
-  SHARED_TABLE,
+  SYSTEM_TABLE,
 } from '@app/contracts';
 import type { Peer, WireHandler, WireServer } from '@app/wire';
 import { decodePeerRequest, encodePeerReply } from '../adapters/peer-messages.js';
@@ -56,7 +56,7 @@ export function handleHotMessages(
       return tenants.admit(kind, request, context, peer, () => begin(request, context, demand, peer));
     };
   const prepare = (request: PrepareRequest, context: CallContext, _: Demand, { rights }: Peer): Observable<PrepareReply> => {
-    if (rights === undefined || request.table !== SHARED_TABLE) return node.prepare(request, context);
+    if (rights === undefined || request.table !== SYSTEM_TABLE) return node.prepare(request, context);
     return (isListRegistry(request) ? registerList : saveProgress)(node, request, context);
   };
   server.handle(PATTERNS.list, inTurn(CALL_KINDS.list, node.list, LIST.decodeRequest), LIST.encodeReply);

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { FILM_TABLES, type Item } from '@app/contracts';
+import { STORED_TABLES, type Item } from '@app/contracts';
 import type { RunningNode } from './create-node.js';
 import { startNode } from './start-node.js';
 
@@ -71,7 +71,7 @@ describe('a data directory of a release', () => {
     const folder = path.join(RELEASES, release, 'data', run);
     const expected = JSON.parse(readFileSync(path.join(folder, 'expected.json'), 'utf8')) as ReleasedRow[];
     copy = copyOf(path.join(folder, 'data'));
-    running = await startNode({ zone: 'zone-a', node: 'a1', clusterId: 'cluster-1', directory: copy, tables: FILM_TABLES });
+    running = await startNode({ zone: 'zone-a', node: 'a1', clusterId: 'cluster-1', directory: copy, tables: STORED_TABLES });
     const { node, context } = running;
     expect(expected.length).toBeGreaterThan(3);
     for (const { table, row, digest, items } of expected) {

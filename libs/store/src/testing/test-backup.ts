@@ -1,5 +1,5 @@
 /** In-memory backup and restore of simulated clusters, mirroring what the commands do with real files and processes. */
-import { FILM_TABLES, type Item, TriptychError, type RowKey } from '@app/contracts';
+import { STORED_TABLES, type Item, TriptychError, type RowKey } from '@app/contracts';
 import { zstdCompressor } from '../adapters/zstd-compressor.js';
 import { planCopy, type ChainState, type CopyPlan, type OfferedCheckpoint } from '../core/backup/copy-plan.js';
 import { missingFor } from '../core/backup/mark-coverage.js';
@@ -199,7 +199,7 @@ export function restoreInto(into: TestCluster, chains: readonly MemoryChain[], e
   const { clock } = into;
   for (const name of into.nodes) into.shutDown(name);
   clock.advance(1_000);
-  const copy = new WorkingCopy(scratchTable(into), new RowHasher(into.digestKey), FILM_TABLES);
+  const copy = new WorkingCopy(scratchTable(into), new RowHasher(into.digestKey), STORED_TABLES);
   for (const chain of chains) for (const _ of copy.merge(replayed(chain, into)));
   const edits = edit?.({
     rowsOf: (table, prefix) => rowsIn(copy.reader, table, prefix),

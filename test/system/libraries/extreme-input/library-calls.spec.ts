@@ -13,7 +13,7 @@ import { firstValueFrom, from, isObservable, throwError, timeout } from 'rxjs';
 import { z } from 'zod';
 import { type Client, createClient } from '@app/client';
 import { createOfflineClient } from '@app/client/offline';
-import { FILM_TABLES, TriptychError, zoneId } from '@app/contracts';
+import { STORED_TABLES, TriptychError, zoneId } from '@app/contracts';
 import { LIST_STORE_METHODS } from '@app/list-store';
 import { freePortBlock } from '@app/local-cluster';
 import { decodeDelta, decodeSeen, encodeDelta, encodeSeen } from '@app/store';
@@ -51,10 +51,10 @@ beforeAll(async () => {
   const members = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: '127.0.0.1', port: firstPort + index }));
   const report = (event: { kind: string; error: unknown }) => event.kind === 'handler-failed' && failedHandlers.push(event.error);
   nodes = await Promise.all(
-    members.map(({ zone }) => startNode({ zone, members, report, tables: FILM_TABLES, directory: `${directory}/${zone}` })),
+    members.map(({ zone }) => startNode({ zone, members, report, tables: STORED_TABLES, directory: `${directory}/${zone}` })),
   );
   const cluster = { seeds: members, clusterId: 'store', zone: zoneId('a') };
-  connection = connectListStore({ ...cluster, nodeName: 'client', tables: FILM_TABLES });
+  connection = connectListStore({ ...cluster, nodeName: 'client', tables: STORED_TABLES });
   writeFileSync(`${directory}/secret`, 'a'.repeat(64), { mode: 0o600 });
   const principalOf = () => ({ kind: 'service', name: 'test' }) as const;
   rootModule = () => nest.TriptychModule.forRoot({ ...cluster, secretFile: `${directory}/secret`, principalOf });

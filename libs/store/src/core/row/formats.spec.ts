@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CausalContext } from '../causality/causal-context.js';
@@ -98,7 +98,7 @@ const written = (): Record<string, string> => {
   };
   return {
     ...Object.fromEntries(Object.entries(bytes).map(([name, value]) => [name, Buffer.from(value).toString('hex')])),
-    'hash of the schemas': schemaHash(FILM_TABLES),
+    'hash of the schemas': schemaHash(STORED_TABLES),
   };
 };
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { schemaHash, tableHashes } from './schema-hash.js';
 import type { TableSchema } from './table-schema.js';
 
@@ -7,8 +7,8 @@ const LISTS: TableSchema = { name: 'lists', siblings: 'earliest', maxItemsPerRow
 const hashOf = (table: Partial<TableSchema>) => tableHashes([{ ...LISTS, ...table }])['lists'];
 
 it('tables that were added later do not change the hash over all tables, which older processes compare', () => {
-  expect(schemaHash([{ ...LISTS, addedLater: true }, ...FILM_TABLES])).toBe(schemaHash(FILM_TABLES));
-  expect(schemaHash([LISTS, ...FILM_TABLES])).not.toBe(schemaHash(FILM_TABLES));
+  expect(schemaHash([{ ...LISTS, addedLater: true }, ...STORED_TABLES])).toBe(schemaHash(STORED_TABLES));
+  expect(schemaHash([LISTS, ...STORED_TABLES])).not.toBe(schemaHash(STORED_TABLES));
 });
 
 it('the hash of one table covers how versions are merged and whether values have attributes, and nothing that may differ for a while', () => {
@@ -33,7 +33,7 @@ it('the hash of one table covers how versions are merged and whether values have
 });
 
 it('the hashes of the films tables stay what released processes send', () => {
-  expect(tableHashes(FILM_TABLES)).toEqual({
+  expect(tableHashes(STORED_TABLES)).toEqual({
     favorites: '0c549f78',
     catalog: '9743f6bc',
     bookmarks: '9743f6bc',

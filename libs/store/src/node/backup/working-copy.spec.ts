@@ -1,5 +1,5 @@
 /** Compares a restore, which copies most records, with the plain merge of every replica of every row through a node's log. */
-import { FILM_TABLES, nodeId, type RowKey } from '@app/contracts';
+import { STORED_TABLES, nodeId, type RowKey } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import { describe, expect, it } from 'vitest';
 import { zstdCompressor } from '../../adapters/zstd-compressor.js';
@@ -26,7 +26,7 @@ import { WorkingCopy } from './working-copy.js';
 const KEYS: readonly RowKey[] = ['favorites', 'bookmarks'].flatMap((table) =>
   ['a', 'an', 'ann', 'ann\xff', 'bob', 'cay'].map((row) => ({ table, row })),
 );
-const siblingRuleOf = (table: string) => FILM_TABLES.find(({ name }) => name === table)!.siblings;
+const siblingRuleOf = (table: string) => STORED_TABLES.find(({ name }) => name === table)!.siblings;
 const NEW_HASHER = new RowHasher(digestKeyOf('new'));
 
 interface Operation {
@@ -100,7 +100,7 @@ class Scene {
   }
 
   workingCopy(): WorkingCopy {
-    return new WorkingCopy(new MemoryTables(new SimDisk(this.clock, this.random).mount()).create(), NEW_HASHER, FILM_TABLES);
+    return new WorkingCopy(new MemoryTables(new SimDisk(this.clock, this.random).mount()).create(), NEW_HASHER, STORED_TABLES);
   }
 
   /** Writes a node's directory, and returns its disk. */

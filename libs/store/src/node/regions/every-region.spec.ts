@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { codeOf } from '../../testing/code-of.js';
 import { addOf, favorites } from '../../testing/operations.js';
 import { testRegions, type TestRegions } from '../../testing/test-regions.js';
@@ -76,7 +76,7 @@ describe('[G6] EACH_QUORUM', () => {
   });
 
   it('fails for a table that the regions define differently', () => {
-    const overwriting = FILM_TABLES.map((table) => ({ ...table, siblings: 'latest' as const }));
+    const overwriting = STORED_TABLES.map((table) => ({ ...table, siblings: 'latest' as const }));
     const world = testRegions({
       regions: ['us', 'eu'],
       cluster: (name) => ({ tablesOf: () => (name === 'eu' ? overwriting : undefined) }),

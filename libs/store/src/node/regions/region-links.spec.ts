@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { decodeMembership, encodeMembership } from '../../core/membership/membership-record.js';
 import type { RegionRequest } from '../../ports/region-transport.js';
 import { favorites } from '../../testing/operations.js';
@@ -169,7 +169,7 @@ describe('links between regions', () => {
   });
 
   it('a table crosses only if both regions use it', () => {
-    const older = FILM_TABLES.filter(({ name }) => !name.startsWith('user-'));
+    const older = STORED_TABLES.filter(({ name }) => !name.startsWith('user-'));
     let isUpgraded = false;
     const tablesOf = (region: string) => (node: string) => (region === 'eu' && node === 'c1' && !isUpgraded ? older : undefined);
     const world = testRegions({ regions: REGIONS, cluster: (region) => ({ tablesOf: tablesOf(region) }) });

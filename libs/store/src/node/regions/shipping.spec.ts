@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FILM_TABLES, serviceContext } from '@app/contracts';
+import { STORED_TABLES, serviceContext } from '@app/contracts';
 import { encodeShipment, encodeWrite } from '../../core/regions/shipment.js';
 import { decodeDelta, encodeDelta } from '../../core/row/delta.js';
 import { decodeBatch, deltasOf } from '../../core/row/prepared-batch.js';
@@ -125,7 +125,7 @@ describe('shipping', () => {
   });
 
   it('does not enforce the item limit, which then rejects only new items', () => {
-    const tables = FILM_TABLES.map((table) => ({ ...table, maxItemsPerRow: 2 }));
+    const tables = STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: 2 }));
     const { world, us, eu } = twoRegions({ cluster: { settings: { tables } } });
     writeBatch(us, ['a', 'b']);
     writeBatch(eu, ['c', 'd']);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { tokenIndexKey } from '../../core/row/token-index.js';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { stopLocalRepair, WithoutShipping } from '../../testing/without-shipping.js';
 
 const NODES = ['a1', 'b1', 'c1'];
@@ -115,7 +115,7 @@ describe('[G7] a round is incomplete', () => {
   });
 
   it('while the source has rows of a table that this region cannot activate yet', () => {
-    const older = FILM_TABLES.filter(({ name }) => !name.startsWith('user-'));
+    const older = STORED_TABLES.filter(({ name }) => !name.startsWith('user-'));
     let isUpgraded = false;
     const tablesOf = (region: string) => (node: string) => (region === 'eu' && node === 'c1' && !isUpgraded ? older : undefined);
     const world = new WithoutShipping({ cluster: (region) => ({ tablesOf: tablesOf(region) }) });

@@ -1,6 +1,6 @@
 /** What a cluster reports when more replicas lose their data than the guarantee covers. Replicas a1, b1, c1; W = R = 2. */
 import { describe, expect, it } from 'vitest';
-import { FILM_TABLES } from '@app/contracts';
+import { STORED_TABLES } from '@app/contracts';
 import { testCluster, type TestCluster } from '@app/store/testing';
 
 const RECOVERY_MS = 60_000;
@@ -87,7 +87,7 @@ describe('[W12] a loss of data beyond the guarantee', () => {
 
   it('is not reported when one disk is lost while the others restart with a periodic table', () => {
     const cluster = testCluster({
-      settings: { tables: FILM_TABLES.map((table) => ({ ...table, durability: 'periodic' as const })) },
+      settings: { tables: STORED_TABLES.map((table) => ({ ...table, durability: 'periodic' as const })) },
     });
     cluster.add('ann', 'x', { via: 'a1' });
     cluster.advance(20_000);

@@ -10,7 +10,7 @@
  * quorum. If there is none without this node, because a peer is down, full or still fetching its rows, it still stores the rows
  * that clients are using.
  */
-import { type NodeId, type RowKey, SHARED_TABLE, TriptychError, type ConsistencyLevel } from '@app/contracts';
+import { type NodeId, type RowKey, SYSTEM_TABLE, TriptychError, type ConsistencyLevel } from '@app/contracts';
 import { type Cancel, type Clock, repeat } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import type { RowItems } from '../../core/row/inline-items.js';
@@ -122,7 +122,7 @@ export class ReplicaRoom {
 
   /** The table holds the settings and the records of erasures. The catalog and the progress of followers have size limits. */
   #isExempt({ table }: RowKey): boolean {
-    return table === SHARED_TABLE && this.ports.tables.get(table)?.regionalRows !== undefined;
+    return table === SYSTEM_TABLE && this.ports.tables.get(table)?.regionalRows !== undefined;
   }
 
   #setsOf(key: RowKey): readonly (readonly NodeId[])[] {

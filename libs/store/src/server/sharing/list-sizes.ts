@@ -4,7 +4,7 @@
  *
  * The size of a damaged record is unknown, so its items count twice from their repair until the next start.
  */
-import { type RowKey, SHARED_TABLE } from '@app/contracts';
+import { type RowKey, SYSTEM_TABLE } from '@app/contracts';
 import { ROWS_START, rowOfRecordKey } from '../../core/row/row-keys.js';
 import { itemBytesIn } from '../../node/rows/record-growth.js';
 import { unlessCorrupt } from '../../node/rows/row-records.js';
@@ -51,7 +51,7 @@ export class ListSizes {
   }
 
   #add(row: RowKey, bytes: number): void {
-    if (bytes === 0 || row.table === SHARED_TABLE) return;
+    if (bytes === 0 || row.table === SYSTEM_TABLE) return;
     const list = usageNameOf(row);
     const name = this.bytes.size < NAMES_MAX || this.bytes.has(list) ? list : OTHER_LISTS;
     this.bytes.set(name, (this.bytes.get(name) ?? 0) + bytes);

@@ -10,7 +10,7 @@ import {
   type ListRights,
   type RowKey,
   type RowRequest,
-  SHARED_TABLE,
+  SYSTEM_TABLE,
   TriptychError,
 } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -92,10 +92,10 @@ export class Tenants {
     const { table, row } = request;
     const { step } = kind;
     const isWrite = step === 'prepare' || step === 'commit';
-    const isCommon = table === SHARED_TABLE || (!isWrite && isCommonRow(request));
+    const isCommon = table === SYSTEM_TABLE || (!isWrite && isCommonRow(request));
     // The cluster's own rows must never wait: they carry the settings, and the probes for partitions.
     if (isCommon && rights === undefined) return begin();
-    const list = isCommon ? SHARED_TABLE : usageNameOf(request);
+    const list = isCommon ? SYSTEM_TABLE : usageNameOf(request);
     const owner =
       rights === undefined ? this.#ofList(list, table) : (this.#byRights.get(rights) ?? this.#ofReplica(name, rights));
     const counter = owner.counters.get(list) ?? this.#addCounter(owner, list);
@@ -127,7 +127,7 @@ export class Tenants {
   /** Notes the work of this node as a replica, because another tenant may use only other coordinators. */
   servedPeer(key: RowKey): void {
     const last = this.#last;
-    if (last === null || key.table === SHARED_TABLE || typeof key.row !== 'string') return;
+    if (last === null || key.table === SYSTEM_TABLE || typeof key.row !== 'string') return;
     if (last.id === BUILT_IN && last.counters.has(key.table)) return;
     const list = usageNameOf(key);
     // Peers do not name their caller. Many tenants use the built-in lists, but a declared list usually has one.
