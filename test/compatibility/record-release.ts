@@ -4,9 +4,7 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ROOT } from '../repository/source-tree.js';
-import { packInto } from '../support/installed-package.js';
 import { currentInterface } from './current-interface.js';
-import { packedDeclarations } from './declarations.js';
 import { recordData } from './record-data.js';
 import { RELEASES, requireUnrecorded } from './records.js';
 
@@ -25,7 +23,6 @@ const jsonLines = (object: object): string =>
 
 // The record is written to a temporary directory first, because a partial record from a failed run could not be replaced.
 const draft = mkdtempSync(path.join(tmpdir(), 'triptych-record-'));
-const packed = mkdtempSync(path.join(tmpdir(), 'triptych-packed-'));
 try {
   const { names, exports, routes, adminRoutes, commands } = await currentInterface();
   const files = {
@@ -34,14 +31,13 @@ try {
     'admin-routes.json': jsonLines(adminRoutes),
     'commands.json': jsonLines(commands),
     'package-exports.txt': exports.join('\n'),
-    // Packing also builds the programs that write the data.
-    'declarations.txt': packedDeclarations(await packInto(packed)),
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(path.join(draft, name), `${text.trimEnd()}\n`);
+  execFileSync('npm', ['run', 'build'], { cwd: ROOT, stdio: 'inherit' });
   await recordData(draft);
   const folder = path.join(RELEASES, commit.slice(0, 8));
   cpSync(draft, path.join(ROOT, folder), { recursive: true });
   console.log(`Recorded the release in ${folder}. Commit that folder.`);
 } finally {
-  for (const directory of [draft, packed]) rmSync(directory, { recursive: true });
+  rmSync(draft, { recursive: true });
 }

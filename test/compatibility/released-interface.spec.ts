@@ -53,13 +53,9 @@ describe('programs written against a release', () => {
 
 describe('the records', () => {
   it.each([
-    ['settings-and-calls.txt', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
-    ['routes.json', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
-    ['exported-names.txt', ['db38a0a', '32770e2']],
-    ['admin-routes.json', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
-    ['commands.json', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
-    ['package-exports.txt', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
-    ['declarations.txt', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
+    ...['settings-and-calls.txt', 'routes.json', 'admin-routes.json', 'commands.json', 'package-exports.txt'].map(
+      (file): [string, string[]] => [file, ['cde52104']],
+    ),
     ['hosts/expected.json', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
   ])('include %s of %j', (file, releases) =>
     expect(recorded(file)).toEqual(

@@ -44,12 +44,3 @@ function declaredNames(statement: ts.Statement): string[] {
     isType || ts.isFunctionDeclaration(statement) || ts.isClassDeclaration(statement) || ts.isEnumDeclaration(statement);
   return isNamed && statement.name ? [`${isType ? 'type ' : ''}${statement.name.text}`] : ['default'];
 }
-
-/** Reads a release's exported-names.txt. Returns the exported names by the path of the index.ts. */
-export function readListing(text: string): ReadonlyMap<string, readonly string[]> {
-  const entries = text
-    .trim()
-    .split('\n\n')
-    .map((entry) => entry.split('\n').map((line) => line.trim()));
-  return new Map(entries.map(([at, ...names]) => [at!, names]));
-}

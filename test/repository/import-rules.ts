@@ -96,7 +96,6 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'time',
     'wire',
   ],
-  compat: ['store', 'admin-api', 'environment', 'http', 'list-store', 'logging', 'runtime', 'store-client', 'time'],
   'console-server': ['admin-api', 'cluster-admin', 'contracts', 'http', 'store', 'terminal', 'time'],
   contracts: [],
   dns: ['admin-api', 'cluster-admin', 'contracts', 'environment', 'runtime', 'terminal', 'time'],
@@ -338,11 +337,6 @@ const isTest = (at: string) => TEST_FILE.test(at);
 /** Returns the module or app of a path, such as `libs/store`, `libs/platform/time`, `apps/gateway` or `test`. */
 const packageOf = (at: string) => /^libs\/[^/]+\/(?!src\/)[^/]+(?=\/)|^(libs|apps)\/[^/]+|^[^/]+/.exec(at)?.[0] ?? at;
 const storeLayerOf = (at: string) => /^libs\/store\/src\/(\w+)\//.exec(at)?.[1] ?? null;
-/** Returns the library whose former names a file in libs/published/compat/renamed holds, such as `libs/store`, or null. */
-const renamedIn = (at: string): string | null => {
-  const library = /^libs\/published\/compat\/renamed\/(circuit|services|store|wire)\.[jt]s$/.exec(at)?.[1];
-  return library === undefined ? null : `libs/${library}`;
-};
 const moduleOf = (specifier: string) => specifier.split('/')[1] ?? '';
 const levelOf = (at: string) => LIBRARIES.indexOf(at.split('/')[1] ?? '');
 
@@ -366,9 +360,6 @@ function faultOf(from: string, imported: Import): string | null {
   if (target !== null && target !== 'package.json' && packageOf(target) !== home) {
     // System tests and benchmarks may import any file, because nothing depends on them.
     if (home === 'test' || home === 'bench') return null;
-    // An index re-exports its former names. They come from the library's files, because importing the index would be a cycle.
-    if (from === `${renamedIn(target)}/src/index.ts`) return null;
-    if (renamedIn(from) === packageOf(target) && !isTest(target)) return null;
     // The tests of a library may drive it through the command line.
     if (isTest(from) && /^apps\/cli\//.test(target)) return null;
     // The tests of the Nest modules run them in the built-in gateway.
@@ -390,7 +381,6 @@ function faultOf(from: string, imported: Import): string | null {
     if (specifier === '@app/drill' && home !== 'apps/cli') return 'only the command line may import the drill';
     if (['@app/gateway', '@app/favorites-service'].includes(specifier) && home !== 'apps/server')
       return 'only the server may import a gateway or a store node';
-    if (file.startsWith('libs/published/compat/') && !isTest(from)) return 'this alias exists only for released code';
     if (/\/testing(\/|$)/.test(specifier) && !isTest(from)) return 'production code must not import testing/';
     if (home.startsWith('libs/') && !isTest(from)) {
       if (levelOf(file) > levelOf(from)) return `${home} must not use a library above its own`;

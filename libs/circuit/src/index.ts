@@ -51,5 +51,4 @@ export { opossumCircuit } from './opossum-circuit.js';
 export { ownCircuit } from './own-circuit.js';
 export type { TimedCall } from './timeout-queue.js';
 export { TimeoutQueue } from './timeout-queue.js';
-export * from '../../published/compat/renamed/circuit.js';
 export { observableOf } from './observable-of.js';

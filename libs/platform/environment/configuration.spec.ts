@@ -1,7 +1,12 @@
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { clusterConfiguration } from '@app/config';
-import { ConfigurationError, gatewayConfiguration, roundRobinConfiguration, storeConfiguration } from './index.js';
+import {
+  ConfigurationError,
+  gatewayConfiguration,
+  roundRobinConfiguration,
+  startConfiguration,
+  storeConfiguration,
+} from './index.js';
 
 const MEMBER = { node: 'a1', zone: 'zone-a', region: 'local', host: '127.0.0.1', port: 3004, weight: 1 };
 const COMMON = { TRIPTYCH_NODE_ID: 'a1', TRIPTYCH_REGION: 'local', TRIPTYCH_HOST: '127.0.0.1', TRIPTYCH_CLUSTER_ID: 'c-1' };
@@ -31,7 +36,7 @@ function complaint(read: () => unknown): string {
 
 describe('the configuration of a cluster', () => {
   it('has defaults for everything: three zones of two nodes on port 3000, data in .triptych', () => {
-    expect(clusterConfiguration([], {})).toEqual({
+    expect(startConfiguration({}, {})).toEqual({
       zones: 3,
       nodesPerZone: 2,
       port: 3000,
@@ -57,7 +62,7 @@ describe('the configuration of a cluster', () => {
       TRIPTYCH_DATA: 'elsewhere',
       TRIPTYCH_LOG_LEVEL: 'debug',
     };
-    expect(clusterConfiguration([], environment)).toEqual({
+    expect(startConfiguration({}, environment)).toEqual({
       zones: 1,
       nodesPerZone: 4,
       port: 0,
@@ -73,21 +78,17 @@ describe('the configuration of a cluster', () => {
       logLevel: 'debug',
       isGiven: { zones: true, nodesPerZone: true },
     });
-    const flags = [
-      '--zones',
-      '5',
-      '--nodes-per-zone=1',
-      '--port',
-      '4000',
-      '--data',
-      'there',
-      '--fresh',
-      '--faults',
-      '--console',
-      'off',
-      '--auth',
-    ];
-    expect(clusterConfiguration(flags, environment)).toEqual({
+    const flags = {
+      zones: '5',
+      'nodes-per-zone': '1',
+      port: '4000',
+      data: 'there',
+      fresh: true,
+      faults: true,
+      console: 'off',
+      auth: true,
+    };
+    expect(startConfiguration(flags, environment)).toEqual({
       zones: 5,
       nodesPerZone: 1,
       port: 4000,
@@ -107,26 +108,26 @@ describe('the configuration of a cluster', () => {
   });
 
   it('takes a backup to restore, and a time with or without a zone', () => {
-    const restoreAt = (at: string) => clusterConfiguration(['--restore', 'backup', '--at', at], {}).restore?.atMs;
-    expect(clusterConfiguration(['--restore', 'backup'], {}).restore).toEqual({ backup: path.resolve('backup'), atMs: null });
+    const restoreAt = (at: string) => startConfiguration({ restore: 'backup', at }, {}).restore?.atMs;
+    expect(startConfiguration({ restore: 'backup' }, {}).restore).toEqual({ backup: path.resolve('backup'), atMs: null });
     expect(restoreAt('2026-12-24T18:00:00Z')).toBe(Date.UTC(2026, 11, 24, 18));
     expect(restoreAt('2026-12-24T18:00+01:00')).toBe(Date.UTC(2026, 11, 24, 17));
     expect(restoreAt('2026-12-24 18:00:30')).toBe(new Date(2026, 11, 24, 18, 0, 30).getTime());
     for (const wrong of ['yesterday', '24.12.2026 18:00', '2026-12-24', '2026-13-24T18:00', '18:00']) {
       expect(() => restoreAt(wrong)).toThrow(`--at is "${wrong}": expected a date and time of day, such as 2026-12-24T18:00:00Z`);
     }
-    expect(() => clusterConfiguration(['--at', '2026-12-24T18:00Z'], {})).toThrow('expected --restore DIR as well');
-    expect(() => clusterConfiguration(['--restore', 'backup', '--fresh'], {})).toThrow(
+    expect(() => startConfiguration({ at: '2026-12-24T18:00Z' }, {})).toThrow('expected --restore DIR as well');
+    expect(() => startConfiguration({ restore: 'backup', fresh: true }, {})).toThrow(
       'expected no --fresh: choose an empty directory with --data',
     );
   });
 
   it('treats an empty variable as unset', () => {
-    expect(clusterConfiguration([], { TRIPTYCH_ZONES: '' }).zones).toBe(3);
+    expect(startConfiguration({}, { TRIPTYCH_ZONES: '' }).zones).toBe(3);
   });
 
   it('refuses an empty flag instead of using the default', () => {
-    expect(() => clusterConfiguration(['--fresh', '--data', ''], { TRIPTYCH_DATA: '/elsewhere' })).toThrow(
+    expect(() => startConfiguration({ fresh: true, data: '' }, { TRIPTYCH_DATA: '/elsewhere' })).toThrow(
       '--data is "": expected a value, or no --data',
     );
   });
@@ -143,22 +144,12 @@ describe('the configuration of a cluster', () => {
       'TRIPTYCH_LOG_LEVEL is "loud": expected one of fatal, error, warn, info, debug, trace, silent',
     ],
   ])('refuses %o and names the variable, the value and what was expected', (environment, line) => {
-    expect(complaint(() => clusterConfiguration([], environment))).toBe(line);
+    expect(complaint(() => startConfiguration({}, environment))).toBe(line);
   });
 
   it('names the flag if the value came from one, and has a line for each wrong value', () => {
-    expect(complaint(() => clusterConfiguration(['--zones', 'x'], { TRIPTYCH_PORT: 'y' }))).toBe(
+    expect(complaint(() => startConfiguration({ zones: 'x' }, { TRIPTYCH_PORT: 'y' }))).toBe(
       '--zones is "x": expected a whole number from 1 to 9\nTRIPTYCH_PORT is "y": expected a whole number from 0 to 65000',
-    );
-  });
-
-  it.each([
-    ['--zone', "Unknown option '--zone'"],
-    ['--zones', "Option '--zones <value>' argument missing"],
-    ['three', "Unexpected argument 'three'"],
-  ])('refuses %s and lists the flags', (flag, fault) => {
-    expect(complaint(() => clusterConfiguration([flag], {}))).toBe(
-      `${fault}: expected --zones, --nodes-per-zone, --regions, --region-delay, --port, --data, --fresh, --without-samples, --gateway, --restore, --at, --key-file, --survive, --faults, --console, --cache, --tls, --auth, --engine, --migrate-to, --contact-points`,
     );
   });
 });
@@ -225,7 +216,7 @@ describe('the configuration of a child', () => {
       directory: path.resolve('tls'),
     });
     expect(storeConfiguration({ ...STORE, TRIPTYCH_TLS_DIR: 'tls' }).tls).toBeUndefined();
-    expect([[], ['--tls']].map((flags) => clusterConfiguration(flags, {}).tls)).toEqual([undefined, 'required']);
+    expect([{}, { tls: true }].map((flags) => startConfiguration(flags, {}).tls)).toEqual([undefined, 'required']);
   });
 
   it('reads where services of other processes listen', () => {

@@ -2,8 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { clusterConfiguration } from '@app/config';
-import { type Environment, gatewayConfiguration } from './index.js';
+import { type Environment, gatewayConfiguration, startConfiguration } from './index.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'triptych-config-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -89,8 +88,8 @@ describe('the settings of Cassandra', () => {
 
 describe('npm start', () => {
   it('takes contact points with and without ports, and only for Cassandra', () => {
-    const flags = ['--contact-points', '10.0.0.1,db.example:19042,[::1]:9043'];
-    expect(clusterConfiguration([...flags, '--engine', 'cassandra'], {})).toMatchObject({
+    const flags = { 'contact-points': '10.0.0.1,db.example:19042,[::1]:9043' };
+    expect(startConfiguration({ ...flags, engine: 'cassandra' }, {})).toMatchObject({
       engine: 'cassandra',
       contactPoints: [
         { host: '10.0.0.1', port: 9042 },
@@ -98,7 +97,7 @@ describe('npm start', () => {
         { host: '::1', port: 9043 },
       ],
     });
-    expect(() => clusterConfiguration(flags, {})).toThrow(
+    expect(() => startConfiguration(flags, {})).toThrow(
       '--contact-points is "10.0.0.1,db.example:19042,[::1]:9043": expected --engine cassandra as well',
     );
   });

@@ -1,7 +1,13 @@
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { clusterConfiguration } from '@app/config';
-import { backupConfiguration, backupLocation, ConfigurationError, gatewayConfiguration, storeConfiguration } from './index.js';
+import {
+  backupConfiguration,
+  backupLocation,
+  ConfigurationError,
+  gatewayConfiguration,
+  startConfiguration,
+  storeConfiguration,
+} from './index.js';
 
 const NOT_PATHS = [
   ...['gs://films/x', 'azure://films', 'https://s3.example/films', 'file:///backup', 's3a://films', 'S3://films/x'],
@@ -52,7 +58,7 @@ describe('the location of a backup', () => {
 
 describe('a setting with a path', () => {
   it('expands ~', () => {
-    expect(clusterConfiguration(['--data=~/d', '--restore=~/r'], { TRIPTYCH_BACKUP_KEY: '~/k' })).toMatchObject({
+    expect(startConfiguration({ data: '~/d', restore: '~/r' }, { TRIPTYCH_BACKUP_KEY: '~/k' })).toMatchObject({
       dataDirectory: '/people/ann/d',
       backupKey: '/people/ann/k',
     });
@@ -60,11 +66,11 @@ describe('a setting with a path', () => {
 
   it.each(['data', 'key-file', 'restore'])('--%s rejects what is not a path', (flag) => {
     for (const text of NOT_PATHS)
-      expect(() => clusterConfiguration([`--${flag}=${text}`], {})).toThrow(`--${flag} is ${JSON.stringify(text)}`);
+      expect(() => startConfiguration({ [flag]: text }, {})).toThrow(`--${flag} is ${JSON.stringify(text)}`);
   });
 
   it.each<[string, (environment: Record<string, string>) => unknown]>([
-    ['TRIPTYCH_DATA', (environment) => clusterConfiguration([], environment)],
+    ['TRIPTYCH_DATA', (environment) => startConfiguration({}, environment)],
     ['TRIPTYCH_BACKUP_KEY', backupConfiguration],
     ['TRIPTYCH_DATA_DIR', storeConfiguration],
     ['TRIPTYCH_SECRET_FILE', storeConfiguration],

@@ -124,5 +124,4 @@ export { isProvidedService, type ProvidedService, provideService } from './clien
 export { type RegistryStatistics, ServiceRegistry, type ServiceStatistics } from './client/service-registry.js';
 export { overWire } from './transports/over-wire.js';
 export { type Connection, isTransport, type Transport, type TransportEnvironment } from './transports/transport.js';
-export * from '../../published/compat/renamed/services.js';
 export type { CallScope, ScopedContext } from './client/call-scope.js';

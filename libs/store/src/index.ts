@@ -74,6 +74,5 @@ export { IDENTITY_FILE } from './node/storage/data-directory.js';
 export { StoreNode } from './node/store-node.js';
 export type { EngineStats, Recovery, StorageEngine } from './ports/storage-engine.js';
 export type { PeerReply, PeerRequest, PeerTransport } from './ports/transport.js';
-export * from '../../published/compat/renamed/store.js';
 export { regionTagOf } from './core/regions/region-tag.js';
 export type { StoreUsage } from './server/sharing/store-usage.js';

@@ -21,4 +21,3 @@ export { ReplicatedListStore } from './replicated-list-store.js';
 export type { RingPolicy, RingView } from './ring-view.js';
 export type { NodeAddress, StoreTransport } from './store-transport.js';
 export type { WatchPolicy } from './watch-run.js';
-export type { HedgeBudgetPolicy } from '@app/store';

@@ -64,11 +64,6 @@ export class NodeHealth implements Reach {
     return lateUntilMs > 0 && this.options.clock.monotonicMs() < lateUntilMs ? 'late' : 'good';
   }
 
-  /** @deprecated Use `statusOf`. @internal */
-  standingOf(member: RingMember, needed: readonly StoreDependency[]): NodeStatus {
-    return this.statusOf(member, needed);
-  }
-
   asked(node: NodeId, nowMs: number): void {
     this.#known(node).silence.asked(nowMs);
   }

@@ -92,11 +92,6 @@ export class ReplicatedListStore implements ListStore, TableScan {
     };
   }
 
-  /** @deprecated Use `health`. @internal */
-  get standings(): NodeHealth {
-    return this.health;
-  }
-
   /** Starts fetching the ring. Until the ring is known, every request fails with STORE_QUORUM_UNAVAILABLE. */
   start(): void {
     this.ring.start();

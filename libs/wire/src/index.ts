@@ -16,4 +16,3 @@ export { type ConnectionEvent, WireClient, type WireClientOptions, type WireStat
 export { ConnectQueue } from './connect-queue.js';
 export { connectionLimits, DEFAULT_WIRE_LIMITS, slowdownFor, type WireLimits } from './wire-limits.js';
 export { WireServer, type WireServerOptions } from './wire-server.js';
-export * from '../../published/compat/renamed/wire.js';

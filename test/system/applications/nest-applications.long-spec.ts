@@ -1,7 +1,7 @@
 /** Two existing Nest applications install the packed tarball, and use a cluster and the example of docs/extend/circuits.md. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -142,6 +142,16 @@ it.concurrent.each([
 ])('the tarball passes %s', async (checker, args, verdict) => {
   const { stdout } = await promisify(execFile)(process.execPath, [`node_modules/.bin/${checker}`, ...args, tarball]);
   expect(stdout).toContain(verdict);
+});
+
+it('the declarations of every entry point compile without their internal members', async () => {
+  const unpacked = path.join(directory, 'unpacked');
+  mkdirSync(unpacked);
+  await promisify(execFile)('tar', ['-xzf', tarball, '-C', unpacked, 'package/dist/libraries']);
+  symlinkSync(path.resolve('node_modules'), path.join(unpacked, 'node_modules'));
+  const entryPoints = globSync(path.join(unpacked, 'package/**/*.d.cts'));
+  expect(entryPoints.length).toBeGreaterThan(10);
+  expect(await compileAsUser(projects[0]!, '--noEmit', '--module', 'preserve', ...entryPoints)).toBe('');
 });
 
 describe.each(APPLICATIONS)('$title', (application) => {

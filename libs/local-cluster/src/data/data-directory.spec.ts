@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { clusterConfiguration } from '@app/config';
+import { startConfiguration } from '@app/environment';
 import { zoneId } from '@app/contracts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { writeClusterFile, type ClusterRecord } from '@app/cluster-admin';
@@ -69,17 +69,15 @@ async function usedBy(layout = LAYOUT, more: Partial<ClusterRecord> = {}): Promi
 }
 
 describe('the layout of a cluster', () => {
-  const layoutOf = (flags: readonly string[]) => layoutFor(clusterConfiguration([...flags, '--data', directory], {}));
+  const layoutOf = (flags: object) => layoutFor(startConfiguration({ ...flags, data: directory }, {}));
 
   it('is that of its data directory where no other was asked for, and the default in a new one', async () => {
-    expect(layoutOf([])).toEqual({ zones: 3, nodesPerZone: 2 });
+    expect(layoutOf({})).toEqual({ zones: 3, nodesPerZone: 2 });
     await usedBy({ zones: 4, nodesPerZone: 1 });
-    expect(layoutOf([])).toEqual({ zones: 4, nodesPerZone: 1 });
-    expect(layoutOf(['--zones', '3'])).toEqual({ zones: 3, nodesPerZone: 1 });
-    expect(layoutOf(['--fresh'])).toEqual({ zones: 3, nodesPerZone: 2 });
-    expect(await refusal(() => open(layoutOf(['--zones', '3'])))).toContain(
-      'contains a cluster with --zones 4 --nodes-per-zone 1',
-    );
+    expect(layoutOf({})).toEqual({ zones: 4, nodesPerZone: 1 });
+    expect(layoutOf({ zones: '3' })).toEqual({ zones: 3, nodesPerZone: 1 });
+    expect(layoutOf({ fresh: true })).toEqual({ zones: 3, nodesPerZone: 2 });
+    expect(await refusal(() => open(layoutOf({ zones: '3' })))).toContain('contains a cluster with --zones 4 --nodes-per-zone 1');
   });
 });
 
