@@ -11,7 +11,7 @@ import 'reflect-metadata';
 import { readFileSync } from 'node:fs';
 import { answerHelp } from '@app/terminal';
 import { TriptychError } from '@app/contracts';
-import type { RowFilmsRequest, RowsRequest, RowsService } from '@app/services';
+import type { RowFilmsRequest, RowsRequest, RowsService } from '@app/films/services';
 import { ServiceExceptionFilter, ServiceTransport } from '@app/services/nest';
 import { Controller, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';

@@ -53,7 +53,9 @@ describe('the import rules', () => {
 
   it.each([
     ['libs/circuit/src/circuit.ts', "import x from 'opossum'", 'only a few files'],
-    ['libs/nest/src/x.ts', "import { favoritesRow } from '@app/services'", 'must not know about films'],
+    ['libs/nest/src/x.ts', "import type { Favorite } from '@app/films/services'", 'the platform must not import films'],
+    ['libs/data-tools/backup/x.ts', "import { isFilmRow } from '@app/films'", 'the platform must not import films'],
+    ['libs/services/src/x.ts', "import { isFilmRow } from '../../films/src/catalog-rows.js'", 'by name, not by path'],
     ['libs/circuit/src/circuit.ts', "import { gateway } from '../../../apps/gateway/src/main.js'", 'an app must not be imported'],
     ['apps/cluster/src/main.ts', "import { gateway } from '../../gateway/src/main.js'", 'an app must not be imported'],
     ['apps/gateway/src/main.ts', "import { Token } from '../../../libs/store/src/core/ring/token.js'", 'by name, not by path'],

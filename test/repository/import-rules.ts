@@ -23,12 +23,12 @@ export const LIBRARIES: readonly string[] = [
   'cache',
   'client',
   'store',
-  'films',
   'services',
   'engines',
   'observability',
   'cluster',
   'nest',
+  'films',
   'data-tools',
   'local-cluster',
   'published',
@@ -56,7 +56,6 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'contracts',
     'environment',
     'files',
-    'films',
     'list-store',
     'metrics',
     'privacy',
@@ -80,18 +79,13 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'admin-api',
     'cluster-agent',
     'http',
-    'cassandra-store',
     'files',
     'certificates',
     'contracts',
-    'engines',
     'environment',
-    'films',
-    'list-store',
     'runtime',
     'settings',
     'store',
-    'store-client',
     'terminal',
     'time',
     'wire',
@@ -115,28 +109,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   ],
   environment: ['contracts', 'files', 'terminal'],
   files: [],
-  'film-platform': [
-    'admin-api',
-    'cache',
-    'caller-context',
-    'circuit',
-    'cluster-agent',
-    'contracts',
-    'environment',
-    'films',
-    'http',
-    'list-store',
-    'nest',
-    'privacy',
-    'retention',
-    'runtime',
-    'services',
-    'settings',
-    'store-client',
-    'terminal',
-    'time',
-  ],
-  films: ['caller-context', 'circuit', 'contracts', 'list-store', 'time'],
+  films: ['caller-context', 'circuit', 'contracts', 'list-store', 'services', 'time'],
   followers: ['circuit', 'contracts', 'list-store', 'time'],
   history: ['contracts'],
   host: [
@@ -159,7 +132,6 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'contracts',
     'engines',
     'environment',
-    'films',
     'list-store',
     'migration',
     'migration-control',
@@ -176,6 +148,10 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   'local-cluster': [
     'admin-api',
     'backup',
+    'cassandra-store',
+    'engines',
+    'list-store',
+    'store-client',
     'certificates',
     'cluster-admin',
     'cluster-agent',
@@ -183,7 +159,6 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'contracts',
     'environment',
     'files',
-    'films',
     'metrics',
     'runtime',
     'store',
@@ -253,7 +228,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'wire',
   ],
   runtime: ['terminal', 'time'],
-  services: ['cache', 'caller-context', 'circuit', 'contracts', 'films', 'list-store', 'retention', 'time', 'wire'],
+  services: ['cache', 'caller-context', 'circuit', 'contracts', 'list-store', 'retention', 'time', 'wire'],
   settings: ['circuit', 'contracts', 'list-store', 'time'],
   store: ['contracts', 'files', 'runtime', 'time', 'wire'],
   'store-client': ['circuit', 'contracts', 'list-store', 'runtime', 'store', 'time', 'wire'],
@@ -308,9 +283,11 @@ export function aliasedFile(specifier: string): string | undefined {
   return ENTRY_POINTS[specifier] ?? ALIASES[`${prefix}*`]?.replace('*', rest!);
 }
 
-/** The code that serves any list or service, and the words that it must not import. */
-const GENERIC = /^libs\/(nest\/src|circuit|wire|cache|services\/src\/(client|lists|nest|remote|transports))\//;
-const OF_FILMS = /film|favorite|bookmark|(?<![a-z])rating|genre|catalog|built-in/i;
+/**
+ * The only modules that may use libs/films: the importers, the launcher of the film example, and the released entry points. Every
+ * other module of a library is the platform.
+ */
+const FILM_USERS = ['libs/data-tools/import', 'libs/local-cluster', 'libs/published'];
 
 /** Specs, their helpers, and benchmarks. They may import anything, and no production code may import them. */
 const TEST_FILE = /[.-](spec|bench)\.ts$|-contract\.ts$|\/testing\/|^(test|bench)\//;
@@ -351,8 +328,6 @@ export function forbiddenImports(file: SourceFile): string[] {
 function faultOf(from: string, imported: Import): string | null {
   const { specifier } = imported;
   const home = packageOf(from);
-  if (GENERIC.test(from) && !isTest(from) && OF_FILMS.test([specifier, ...(imported.names ?? [])].join()))
-    return 'generic code must not know about films';
   const confined = CONFINED.find(([packages]) => packages.test(specifier));
   if (confined && !confined[1].test(from) && !isTest(from)) return 'only a few files may import this package';
 
@@ -383,6 +358,7 @@ function faultOf(from: string, imported: Import): string | null {
       return 'only the server may import a gateway or a store node';
     if (/\/testing(\/|$)/.test(specifier) && !isTest(from)) return 'production code must not import testing/';
     if (home.startsWith('libs/') && !isTest(from)) {
+      if (file.startsWith('libs/films/')) return FILM_USERS.includes(home) ? null : 'the platform must not import films';
       if (levelOf(file) > levelOf(from)) return `${home} must not use a library above its own`;
       if (!MODULES[path.posix.basename(home)]?.includes(moduleOf(specifier))) return `${home} must not use this module`;
     }

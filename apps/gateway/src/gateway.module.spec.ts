@@ -28,11 +28,11 @@ import request from 'supertest';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { MemoryListStore } from '@app/list-store/testing';
-import { favoritesDeclaration } from '@app/services';
+import { favoritesDeclaration } from '@app/films/services';
 import { systemClock } from '@app/time';
 import { SECRETS } from '@app/nest/configuration/gateway-options';
 import { Admission } from '@app/nest/http/admission';
-import { inMemory, memoryConnection } from '@app/film-platform/testing/create-test-gateway';
+import { inMemory, memoryConnection } from './testing/create-test-gateway.js';
 import {
   CircuitModule,
   Context,

@@ -1,7 +1,7 @@
 import { ConfigurableModuleBuilder, type DynamicModule, Global, Module, type Type } from '@nestjs/common';
 import { CLUSTER_AGENT } from '@app/cluster-agent';
-import { WarmUpPage, WarmUpRoutes } from '@app/film-platform/process/warm-up';
-import { BUILT_IN_POLICIES } from '@app/film-platform/services/film-services.module';
+import { WarmUpPage, WarmUpRoutes } from './process/warm-up.js';
+import { BUILT_IN_POLICIES } from './services/film-services.module.js';
 import { CONFIGURATION_PROVIDERS, TRIPTYCH_OPTIONS_FACTORY } from '@app/nest/configuration/configuration-providers';
 import {
   CONFIGURATION,
@@ -14,7 +14,7 @@ import {
 import { HealthModule } from '@app/nest/health/health.module';
 import { HttpLayerModule } from '@app/nest/http/http-layer.module';
 import { PrivacyModule } from '@app/nest/privacy/privacy.module';
-import { triptychOfGateway } from '@app/film-platform/triptych.module';
+import { triptychOfGateway } from './triptych.module.js';
 import { BookmarksModule } from './bookmarks/bookmarks.module.js';
 import { FavoritesModule } from './favorites/favorites.module.js';
 import { FilmsModule } from './films/films.module.js';

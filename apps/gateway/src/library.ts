@@ -2,14 +2,18 @@
 export type { Served } from '@app/circuit';
 export { type CallContext, TriptychError } from '@app/contracts';
 export {
-  type Addresses,
   bookmarksDeclaration,
+  favoritesDeclaration,
+  filmsDeclaration,
+  ratingsDeclaration,
+  rowsDeclaration,
+} from '@app/films/services';
+export {
+  type Addresses,
   type Client,
   type ClientCall,
   defineList,
   defineService,
-  favoritesDeclaration,
-  filmsDeclaration,
   type HttpMapping,
   type HttpOptions,
   type Implementation,
@@ -21,9 +25,7 @@ export {
   overWire,
   type ProvidedService,
   provideService,
-  ratingsDeclaration,
   read,
-  rowsDeclaration,
   type ServiceDeclaration,
   type ServicePolicy,
   stream,
@@ -31,8 +33,8 @@ export {
   type WithFallback,
   write,
 } from '@app/services';
-export { defineEndpoint, type Endpoint, type EndpointInputs, type InputsOf } from '@app/film-platform/endpoints/endpoint';
+export { defineEndpoint, type Endpoint, type EndpointInputs, type InputsOf } from './endpoint-api/endpoint.js';
 export { Film } from './films/film-view.js';
 export { Id } from '@app/nest/http/schemas';
 export { eachOrMissing, orMissing } from '@app/nest/services/or-missing';
-export type { RequestServices, UserServices } from '@app/film-platform/services/request-services';
+export type { RequestServices, UserServices } from './endpoint-api/request-services.js';

@@ -1,7 +1,7 @@
 /** Entry point of the gateway process. */
 import 'reflect-metadata';
 import { disableFastApiCalls } from '@app/runtime';
-import { runGateway } from '@app/film-platform/process/run-gateway';
+import { runGateway } from './process/run-gateway.js';
 import { AppModule } from './app.module.js';
 
 disableFastApiCalls();

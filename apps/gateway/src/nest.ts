@@ -42,8 +42,8 @@ export type { SharedListPolicy } from '@app/nest/access/shared-lists';
 export { encodeId } from '@app/nest/access/user-ids';
 export { BookmarksModule } from './bookmarks/bookmarks.module.js';
 export { CONFIGURATION, type DocsOptions, type GatewayModuleOptions, LOGGER } from '@app/nest/configuration/gateway-options';
-export { defineEndpoint, type Endpoint } from '@app/film-platform/endpoints/endpoint';
-export { EndpointsModule } from '@app/film-platform/endpoints/endpoints.module';
+export { defineEndpoint, type Endpoint } from './endpoint-api/endpoint.js';
+export { EndpointsModule } from './endpoint-api/endpoints.module.js';
 export { EVENTS_OPERATION, LastEventId, RowEvents, type RowFeed } from '@app/nest/events/row-events';
 export { FavoritesModule } from './favorites/favorites.module.js';
 export { FilmDetails, FilmDetailsModule } from './films/film-details.js';
@@ -59,23 +59,17 @@ export { type ListFeature, ListsModule } from '@app/nest/lists/lists.module';
 export { PrivacyModule } from '@app/nest/privacy/privacy.module';
 export { UserData, type UserDataSource } from '@app/nest/privacy/user-data';
 export { createGateway } from '@app/nest/process/create-gateway';
-export { runGateway } from '@app/film-platform/process/run-gateway';
+export { runGateway } from './process/run-gateway.js';
 export { RatingsModule } from './ratings/ratings.module.js';
 export { Context } from '@app/nest/request/context.decorator';
 export { Operation, type OperationOptions } from '@app/nest/request/operation';
 export { Pages } from '@app/nest/request/pages';
 export { RequestContext } from '@app/nest/request/request-context';
 export { contextOf } from '@app/nest/request/request-contexts';
-export {
-  BookmarksService,
-  FavoritesService,
-  FilmsService,
-  RatingsService,
-  RowsService,
-} from '@app/film-platform/services/built-in-services';
+export { BookmarksService, FavoritesService, FilmsService, RatingsService, RowsService } from './services/built-in-services.js';
 export { orMissing } from '@app/nest/services/or-missing';
 export { implementationOf, type ServiceProvider, ServicesModule } from '@app/nest/services/services.module';
 export { StoreConnection } from '@app/nest/store/store-connection';
 export type { JoinedOptions, ReplicaOptions, TriptychModuleOptions } from '@app/nest/store/triptych-options';
-export { TriptychModule } from '@app/film-platform/triptych.module';
+export { TriptychModule } from './triptych.module.js';
 export { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '@app/nest/tokens';

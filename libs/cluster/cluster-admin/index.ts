@@ -3,7 +3,6 @@ export { adminCall, type AdminConnection } from './admin-call.js';
 export { type BackedUpCluster, readRing, wireFailureReason } from './backup/backed-up-cluster.js';
 export { type BackupReport, BACKUPS_FILE, type BackupState, readReport, writeReport } from './backup/backups-file.js';
 export { injectFault, removeFault } from './injected-faults.js';
-export { declineSamples, loadCatalog } from './catalog-loader.js';
 export type { ClusterConnection } from './cluster-connection.js';
 export {
   type BuildsRecord,

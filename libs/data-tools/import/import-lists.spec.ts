@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
 import { eraseUser } from '@app/privacy';
-import { aFilm, catalogWrites } from '@app/services/testing';
+import { aFilm, catalogWrites } from '@app/films/testing';
 import { plainOutput, streamOutput } from '@app/terminal';
 import { type Clock, SeededRandom, SimClock } from '@app/time';
 import { defer, firstValueFrom } from 'rxjs';

@@ -33,9 +33,15 @@ export const SHARDS: readonly RowKey[] = Array.from({ length: 64 }, (_, at) => r
 
 export const shardOf = (film: string): RowKey => SHARDS[crc32(film) % SHARDS.length]!;
 
-export const isFilmRow = ({ table, row }: RowKey): boolean => table === SYSTEM_TABLE && /^films(?:\.\d+)?$/.test(row);
+const isFilmRow = ({ table, row }: RowKey): boolean => table === SYSTEM_TABLE && /^films(?:\.\d+)?$/.test(row);
 
 export const newStamp = ({ row }: RowKey): NewItem => ({ item: row, value: Buffer.from(randomUUID().slice(-12)) });
+
+/** Tells a restore which rows hold films, and how to make the gateways read one again. */
+export const RESTORED_CATALOG = {
+  has: isFilmRow,
+  noticeOf: (key: RowKey): RowKey & NewItem => ({ ...FILM_STAMPS, ...newStamp(key) }),
+};
 
 /** @param order the film's place in the catalog; films of equal order are sorted by id */
 export const encodeFilm = (film: Film, order: number): Uint8Array => Buffer.from(JSON.stringify([order, film]));

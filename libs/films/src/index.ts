@@ -13,9 +13,7 @@ export {
   catalogRows,
   decodeFilm,
   genreRow,
-  FILM_STAMPS,
-  isFilmRow,
-  newStamp,
+  RESTORED_CATALOG,
   shardOf,
   TOP_RATED,
 } from './catalog-rows.js';

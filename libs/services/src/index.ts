@@ -1,38 +1,10 @@
-export type {
-  AddFavorite,
-  ClearedFavorites,
-  Favorite,
-  FavoriteChange,
-  FavoriteReply,
-  FavoriteResult,
-  FavoritesBatch,
-  FavoritesBatchReply,
-  FavoritesClear,
-  FavoritesEvent,
-  FavoritesLookup,
-  FavoritesPageRequest,
-  FavoritesService,
-  FavoritesWatch,
-  FavoriteWrite,
-  PlacedFavorite,
-} from './favorites-service.js';
-export type {
-  Bookmark,
-  BookmarksService,
-  FilmMarks,
-  MarkPath,
-  MarksLookup,
-  MarksPageRequest,
-  MarkWrite,
-  Rating,
-  RatingsService,
-} from './film-marks.js';
-export type { FilmsLookup, FilmsPage, FilmsPageRequest, FilmsService } from './films-service.js';
 export { defineList, isListDeclaration, type ListDeclaration, listRow } from './lists/list-declaration.js';
 export type {
+  ListClear,
   ListEntry,
   ListEvent,
   ListResult,
+  ListWatch,
   MapService,
   PlacedEntry,
   SetService,
@@ -42,6 +14,7 @@ export {
   LIST_NAMES,
   type EventOf,
   type ListCalls,
+  listMethods,
   type ListNames,
   type PlaceholderNames,
   type ReplyOf,
@@ -53,9 +26,10 @@ export { describeList } from './lists/list-description.js';
 export { encodeValue, storedJson } from './lists/list-value.js';
 export { requireLossless } from './lists/lossless-value.js';
 export { storedList } from './lists/stored-list.js';
-export { followableList } from './stored/followable-list.js';
-export { readInPages } from './read-in-pages.js';
-export type { FilmRow, RowFilmsRequest, RowsRequest, RowsService } from './rows-service.js';
+export { followableList } from './lists/followable-list.js';
+export { listCalls, type ListFormat, type RowStore } from './lists/list-calls.js';
+export { isoOf } from './lists/written-at.js';
+export { PAGE_MAX, readInPages } from './read-in-pages.js';
 export {
   type ConsistencyOptions,
   LOOKUP_MAX,
@@ -66,34 +40,8 @@ export {
   type ReplyMetadata,
   type ServiceCall,
 } from './service.js';
-export type { Services } from './services.js';
-export { type GenreLookup, type GenreOf, genreLookup, knownGenresFirst } from './stored/genre-lookup.js';
-export { encodeAddedFrom } from './stored/favorite-value.js';
-export { FAVORITE_NAMES, favoritesRow, storedFavorites, type StoredFavoritesOptions } from './stored/stored-favorites.js';
-export { catalogOf } from './stored/service-catalog.js';
-export { storedCatalogOf, storedFilms } from './stored/stored-films.js';
-export {
-  BOOKMARKS,
-  encodeMark,
-  MARK_NAMES,
-  type MarkKind,
-  marksRow,
-  RATINGS,
-  storedBookmarks,
-  storedMarks,
-  storedRatings,
-} from './stored/stored-marks.js';
-export { BECAUSE_ROWS_MAX, FAVORITES_LOOKED_AT, filmsOfRow, storedRows, type StoredRowsOptions } from './stored/stored-rows.js';
 export { remoteService } from './remote/remote-service.js';
 export { type HandlerHost, serveService } from './remote/serve-service.js';
-export {
-  bookmarksDeclaration,
-  favoritesDeclaration,
-  filmsDeclaration,
-  ratingsDeclaration,
-  rowsDeclaration,
-  serviceDeclarations,
-} from './declaration/built-in-declarations.js';
 export type { Addresses } from './transports/addresses.js';
 export type { HttpMapping } from './transports/http-mapping.js';
 export { type ClientProxyLike, overClientProxy } from './transports/over-client-proxy.js';

@@ -4,7 +4,7 @@ import { storeAgentRoutes } from '@app/cluster-agent';
 import { adminState as gatewayState } from '@app/nest/admin/admin-state';
 import { servicesState } from '@app/nest/admin/services-state';
 import { drainRoute } from '@app/nest/admin/drain-route';
-import { catalogRoutes } from '@app/film-platform/catalog/catalog-routes';
+import { catalogRoutes } from '../../../apps/gateway/src/films/catalog-routes.js';
 import { settingsRoutes } from '@app/nest/admin/settings-routes';
 import { adminState as storeState } from '../../../apps/favorites-service/src/admin/admin-state.js';
 import { markRoutes } from '../../../apps/favorites-service/src/admin/mark-route.js';

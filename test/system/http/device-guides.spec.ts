@@ -1,6 +1,6 @@
 /** Sends the curl examples of docs/use to a gateway, in the order in which each page shows them. */
 import { expect, it, onTestFinished } from 'vitest';
-import { CatalogReader } from '@app/film-platform/catalog/catalog-reader';
+import { CatalogReader } from '../../../libs/films/src/search/catalog-reader.js';
 import { askOverTime, testGateway } from '../../../apps/gateway/src/testing/test-gateway.js';
 import { readSource } from '../../repository/source-tree.js';
 

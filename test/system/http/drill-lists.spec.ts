@@ -6,7 +6,7 @@ import { checkHistory, HistoryRecorder } from '@app/history';
 import { defineList } from '@app/services';
 import { SeededRandom, systemClock } from '@app/time';
 import { ListsModule } from '@app/nest/lists/lists.module';
-import { createTestGateway } from '@app/film-platform/testing/create-test-gateway';
+import { createTestGateway } from '../../../apps/gateway/src/testing/create-test-gateway.js';
 import type { OwnRoutes } from '../../../apps/drill/src/load/action.js';
 import type { CheckedList } from '../../../apps/drill/src/load/checked-list.js';
 import { DEFAULT_PATIENCE } from '../../../apps/drill/src/load/device.js';

@@ -7,7 +7,7 @@ import { systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { plainOutput } from '@app/terminal';
-import { fillCatalog, loadCatalog } from '../../../libs/cluster/cluster-admin/catalog-loader.js';
+import { fillCatalog, loadCatalog } from '../../../libs/local-cluster/src/startup/catalog-loader.js';
 import { withoutSamples } from '../../../libs/local-cluster/src/startup/catalog-loading.js';
 import { eventually, localCluster, type LocalCluster } from '../../support/local-cluster.js';
 import { untilServed } from '../../support/patient-requests.js';

@@ -9,7 +9,7 @@ import { connectListStore } from '@app/store-client';
 import { readFilms } from '@app/films';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { plainOutput } from '@app/terminal';
-import { fillCatalog } from '../../../libs/cluster/cluster-admin/catalog-loader.js';
+import { fillCatalog } from '../../../libs/local-cluster/src/startup/catalog-loader.js';
 import { eventually, localCluster, type LocalCluster } from '../../support/local-cluster.js';
 import { untilServed } from '../../support/patient-requests.js';
 

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { plainOutput } from '@app/terminal';
-import { loadCatalog } from '../../../libs/cluster/cluster-admin/catalog-loader.js';
+import { loadCatalog } from '../../../libs/local-cluster/src/startup/catalog-loader.js';
 import { lacks } from '../../support/capability.js';
 import { localCluster } from '../../support/local-cluster.js';
 import { patientRequest } from '../../support/patient-requests.js';

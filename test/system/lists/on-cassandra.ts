@@ -11,7 +11,7 @@ import { LIST_STORE_METHODS } from '@app/list-store';
 import { StoreConnection } from '@app/nest/store/store-connection';
 import { type Clock, systemClock, systemRandom } from '@app/time';
 import type { Cells } from '../../../libs/engines/cassandra-store/cells.js';
-import { connectionTo } from '../../../libs/nest/film-platform/testing/create-test-gateway.js';
+import { connectionTo } from '../../../apps/gateway/src/testing/create-test-gateway.js';
 
 export function useCassandra(shared: Cells, fakes: FakeServices<Clock>, builder: TestingModuleBuilder): void {
   const cells = new LosingCells(new PrefixedCells(shared, randomUUID()));

@@ -5,6 +5,7 @@ import { ADMIN_API, callTo } from '@app/admin-api';
 import { cancelRestore, restoreLists, restoreRunningCluster, restoreStore, type RestoreScope } from '@app/backup';
 import { type ClusterChoice, openCluster, waitForWorkers } from '@app/cluster-admin';
 import { startConfiguration, storeConfiguration } from '@app/environment';
+import { RESTORED_CATALOG } from '@app/films';
 import { restoreCluster } from '@app/local-cluster';
 import { IDENTITY_FILE } from '@app/store';
 import { commandTo, counted, shellQuoted, UsageError } from '@app/terminal';
@@ -113,7 +114,7 @@ export const restore = (context: Context) =>
         else if (scope.kind !== 'lost writes') await ask(0);
         const connection = await clusterOf(options, context, { wire: true });
         const request = { ...source, isDryRun: dryRun, overwrites, fromCluster: options.fromCluster, confirm: ask };
-        if (scope) return restoreLists(connection, { ...request, scope }, output);
+        if (scope) return restoreLists(connection, { ...request, scope, sharedData: RESTORED_CATALOG }, output);
         await waitForWorkers(connection, output);
         return restoreRunningCluster(connection, source, output);
       }

@@ -74,7 +74,7 @@ export const inClone = (name: string, camel: string): Flavor => ({
   imports: '',
   ownImports: `import { defineEndpoint, Film, Id } from '../library.js';
 `,
-  testImports: `import { aFilm, marbles } from '@app/services/testing';
+  testImports: `import { aFilm, marbles } from '@app/films/testing';
 import { map } from 'rxjs';
 import { it } from 'vitest';
 import { requestServices } from '../testing/library.js';

@@ -26,7 +26,7 @@ import {
 } from 'rxjs';
 import { STORED_TABLES, serviceContext, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { storedFavorites } from '@app/services';
+import { storedFavorites } from '@app/films/services';
 import { type RunningNode, startNode } from '@app/store/server';
 import { connectListStore } from '@app/store-client';
 import { systemClock } from '@app/time';

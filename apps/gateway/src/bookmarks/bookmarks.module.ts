@@ -1,8 +1,8 @@
 import { Id } from '@app/nest/http/schemas';
 import { PAGE_FIELDS } from '@app/nest/paging/list-query';
-import { type Bookmark as StoredBookmark, BOOKMARKS } from '@app/services';
+import { type Bookmark as StoredBookmark, BOOKMARKS } from '@app/films/services';
 import { Module } from '@nestjs/common';
-import { BookmarksService } from '@app/film-platform/services/built-in-services';
+import { BookmarksService } from '../services/built-in-services.js';
 import { z } from 'zod';
 import { FilmDetailsModule, FilmsDegraded, IncludedFilm } from '../films/film-details.js';
 import { marksController } from '../films/marks.controller.js';

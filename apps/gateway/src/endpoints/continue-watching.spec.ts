@@ -1,8 +1,8 @@
-import { BOOKMARKS, marksRow } from '@app/services';
-import { aFilm, FakeServices, failingByCode, marbles } from '@app/services/testing';
+import { BOOKMARKS, marksRow } from '@app/films/services';
+import { aFilm, FakeServices, failingByCode, marbles } from '@app/films/testing';
 import { map } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { requestServices, serviceLayerOver } from '@app/film-platform/testing/request-services';
+import { requestServices, serviceLayerOver } from '../testing/request-services.js';
 import { continueWatching } from './continue-watching.js';
 
 let fakes: FakeServices;

@@ -9,12 +9,13 @@ import { map, type Observable, of, switchMap } from 'rxjs';
 import { z } from 'zod';
 import type { Served } from '@app/circuit';
 import type { Film as CatalogFilm } from '@app/films';
-import { type Bookmark, LOOKUP_MAX } from '@app/services';
+import type { Bookmark } from '@app/films/services';
+import { LOOKUP_MAX } from '@app/services';
 import { Id } from '@app/nest/http/schemas';
-import { latestFirst } from '@app/film-platform/services/bound-services';
+import { latestFirst } from '../endpoint-api/bound-services.js';
 import { eachOrMissing, orMissing } from '@app/nest/services/or-missing';
-import type { RequestServices } from '@app/film-platform/services/request-services';
-import { defineEndpoint } from '@app/film-platform/endpoints/endpoint';
+import type { RequestServices } from '../endpoint-api/request-services.js';
+import { defineEndpoint } from '../endpoint-api/endpoint.js';
 import { Film } from '../films/film-view.js';
 
 const LATEST_MAX = 100;

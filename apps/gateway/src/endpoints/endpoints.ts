@@ -1,5 +1,5 @@
 /** The built-in endpoints. Add new ones here. */
-import type { Endpoint } from '@app/film-platform/endpoints/endpoint';
+import type { Endpoint } from '../endpoint-api/endpoint.js';
 import { continueWatching } from './continue-watching.js';
 import { similarFilms } from './similar-films.js';
 

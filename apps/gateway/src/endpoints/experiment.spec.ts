@@ -1,11 +1,11 @@
 /** The example of docs/extend/endpoints.md. */
-import { aFilm, FakeServices } from '@app/services/testing';
+import { aFilm, FakeServices } from '@app/films/testing';
 import { map } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { Id } from '@app/nest/http/schemas';
-import { requestServices } from '@app/film-platform/testing/request-services';
-import { defineEndpoint } from '@app/film-platform/endpoints/endpoint';
+import { requestServices } from '../testing/request-services.js';
+import { defineEndpoint } from '../endpoint-api/endpoint.js';
 import { Film } from '../films/film-view.js';
 
 const tonight = defineEndpoint({

@@ -1,7 +1,7 @@
-import { aFilm, FakeServices } from '@app/services/testing';
+import { aFilm, FakeServices } from '@app/films/testing';
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { ServiceLayer } from '@app/film-platform/services/service-layer';
-import { requestServices, serviceLayerOver } from '@app/film-platform/testing/request-services';
+import type { ServiceLayer } from '../services/service-layer.js';
+import { requestServices, serviceLayerOver } from '../testing/request-services.js';
 import { similarFilms } from './similar-films.js';
 
 let fakes: FakeServices;

@@ -3,7 +3,7 @@ import { map, of, switchMap } from 'rxjs';
 import { z } from 'zod';
 import { TriptychError } from '@app/contracts';
 import { Id } from '@app/nest/http/schemas';
-import { defineEndpoint } from '@app/film-platform/endpoints/endpoint';
+import { defineEndpoint } from '../endpoint-api/endpoint.js';
 import { Film } from '../films/film-view.js';
 import { mostSimilar } from './most-similar.js';
 

@@ -2,7 +2,7 @@ import { AdmissionQueue } from '@app/circuit';
 import { TriptychError } from '@app/contracts';
 import { BATCH_TOKEN_MAX_LENGTH } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
-import { aFilm, memoryServices } from '@app/services/testing';
+import { aFilm, memoryServices } from '@app/films/testing';
 import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { SimClock } from '@app/time';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';

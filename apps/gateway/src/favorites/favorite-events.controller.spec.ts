@@ -4,7 +4,7 @@ import { type ErrorCode, TriptychError, type WatchRequest } from '@app/contracts
 import { SessionToken } from '@app/list-store';
 import { countingSessionMemory } from '@app/list-store/testing';
 import { systemClock } from '@app/time';
-import { TEST_SECRETS as SECRETS } from '@app/film-platform/testing/create-test-gateway';
+import { TEST_SECRETS as SECRETS } from '../testing/create-test-gateway.js';
 import { Drain } from '@app/nest/http/drain';
 import { openEventId, sealEventId } from '@app/nest/events/event-id';
 import { EventListener } from '../testing/event-listener.js';

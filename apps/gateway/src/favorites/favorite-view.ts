@@ -1,7 +1,7 @@
 /** Schemas of favorites in the REST API. */
 import { batchArray, batchBody, batchResponse, resultFields } from '@app/nest/lists/batch-schemas';
 import { z } from 'zod';
-import type { Favorite as StoredFavorite } from '@app/services';
+import type { Favorite as StoredFavorite } from '@app/films/services';
 import { Id, positionOf } from '@app/nest/http/schemas';
 import { PAGE_FIELDS } from '@app/nest/paging/list-query';
 import { GenreFilter } from '../films/film-view.js';

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { FAVORITE_NAMES } from '@app/services';
+import { FAVORITE_NAMES } from '@app/films/services';
 import { LastEventId } from '@app/nest/events/row-events';
 import { listController } from '@app/nest/lists/list.controller';
-import { FavoritesService } from '@app/film-platform/services/built-in-services';
+import { FavoritesService } from '../services/built-in-services.js';
 import { FilmItems, Include } from '../films/film-details.js';
 import {
   AddBody,

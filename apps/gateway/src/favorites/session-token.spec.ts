@@ -1,5 +1,5 @@
 import type { CallContext } from '@app/contracts';
-import { memoryServices } from '@app/services/testing';
+import { memoryServices } from '@app/films/testing';
 import { causalSessionMemory } from '@app/store-client';
 import { SimClock } from '@app/time';
 import { map } from 'rxjs';

@@ -4,12 +4,12 @@ import type { AccessPolicy } from '@app/contracts';
 import { ALL_FILMS, type Film, genreRow } from '@app/films';
 import type { PageEnd } from '@app/services';
 import { requireAccess } from '@app/nest/access/policy';
-import { CatalogReader } from '@app/film-platform/catalog/catalog-reader';
+import { CatalogReader } from '@app/films/services';
 import { Pages } from '@app/nest/request/pages';
 import type { RequestContext } from '@app/nest/request/request-context';
-import { servicesFor } from '@app/film-platform/services/bound-services';
-import { FilmsService } from '@app/film-platform/services/built-in-services';
-import { ServiceLayer } from '@app/film-platform/services/service-layer';
+import { servicesFor } from '../endpoint-api/bound-services.js';
+import { FilmsService } from '../services/built-in-services.js';
+import { ServiceLayer } from '../services/service-layer.js';
 import { ACCESS_POLICY } from '@app/nest/tokens';
 import type { FilmsPage, FilmsQuery, Genres } from './film-view.js';
 

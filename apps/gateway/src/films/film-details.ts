@@ -11,9 +11,9 @@ import type { ItemDetails } from '@app/nest/lists/list-routes';
 import { ItemListQuery } from '@app/nest/paging/list-query';
 import type { RowPage } from '@app/nest/request/pages';
 import type { RequestContext } from '@app/nest/request/request-context';
-import { servicesFor } from '@app/film-platform/services/bound-services';
+import { servicesFor } from '../endpoint-api/bound-services.js';
 import { eachOrMissing } from '@app/nest/services/or-missing';
-import { ServiceLayer } from '@app/film-platform/services/service-layer';
+import { ServiceLayer } from '../services/service-layer.js';
 import { Film } from './film-view.js';
 
 export const Include = z.literal('film', 'must be "film"').optional().describe('`film` adds the data of each film.');

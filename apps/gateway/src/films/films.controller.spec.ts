@@ -1,7 +1,7 @@
 import { ALL_FILMS, genreRow } from '@app/films';
 import { lastValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { CatalogReader } from '@app/film-platform/catalog/catalog-reader';
+import { CatalogReader } from '@app/films/services';
 import { askOverTime, testGateway, type TestGateway } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
 

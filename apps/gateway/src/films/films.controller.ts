@@ -6,7 +6,7 @@ import { Context } from '@app/nest/request/context.decorator';
 import { foundItem } from '@app/nest/request/found-item';
 import { Operation } from '@app/nest/request/operation';
 import type { RequestContext } from '@app/nest/request/request-context';
-import { FavoritesService, FilmsService } from '@app/film-platform/services/built-in-services';
+import { FavoritesService, FilmsService } from '../services/built-in-services.js';
 import { CatalogService } from './catalog.service.js';
 import { FavoritesCount, Film, FilmPath, FilmsPage, FilmsQuery } from './film-view.js';
 

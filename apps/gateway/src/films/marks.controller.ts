@@ -1,7 +1,7 @@
 /** Creates the controller of bookmarks or of ratings, which both hold one number per film. */
 import type { Type } from '@nestjs/common';
 import type { z } from 'zod';
-import { type FilmMarks, MARK_NAMES } from '@app/services';
+import { type FilmMarks, MARK_NAMES } from '@app/films/services';
 import type { ListRoutes } from '@app/nest/lists/list-routes';
 import { listController } from '@app/nest/lists/list.controller';
 import { FilmItems, FilmListQuery } from './film-details.js';

@@ -5,14 +5,13 @@ import { accessOf, TOKEN_CALLER } from '@app/admin-api';
 import { serviceContext, TriptychError } from '@app/contracts';
 import { ALL_FILMS, editCatalog, genreSlug, shardOf } from '@app/films';
 import { MemoryListStore } from '@app/list-store/testing';
-import { type FilmsService, storedFilms } from '@app/services';
-import { aFilm, loadFilms } from '@app/services/testing';
+import { CatalogReader, type FilmsService, storedFilms } from '@app/films/services';
+import { aFilm, loadFilms } from '@app/films/testing';
 import { SimClock } from '@app/time';
 import { ANONYMOUS } from '@app/nest/access/caller';
-import { catalogRoutes } from '@app/film-platform/catalog/catalog-routes';
-import { CatalogReader } from '@app/film-platform/catalog/catalog-reader';
+import { catalogRoutes } from './catalog-routes.js';
 import { openCursor, sealCursor } from '@app/nest/request/cursor';
-import { TEST_SECRETS } from '@app/film-platform/testing/create-test-gateway';
+import { TEST_SECRETS } from '../testing/create-test-gateway.js';
 import { HomePage } from '../home/home-view.js';
 import { askOverTime, testGateway, type TestGateway } from '../testing/test-gateway.js';
 

@@ -1,9 +1,9 @@
 /** Assembles the home page from the replies of its services. A reply covers many cells, and is split by cell only if it is degraded. */
 import type { Served } from '@app/circuit';
 import type { Film } from '@app/films';
-import type { Bookmark, Favorite, Rating } from '@app/services';
-import type { RowOfFilms } from '@app/film-platform/services/known-rows';
-import type { FilmRows } from '@app/film-platform/services/request-services';
+import type { Bookmark, Favorite, Rating } from '@app/films/services';
+import type { RowOfFilms } from '../services/known-rows.js';
+import type { FilmRows } from '../endpoint-api/request-services.js';
 import { causeOf } from '@app/nest/services/or-missing';
 import { CELL_PARTS, type DegradedPart, type HomeCell, type HomePage, type HomePart, type HomeRow } from './home-view.js';
 

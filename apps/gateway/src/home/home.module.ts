@@ -1,5 +1,5 @@
 import { Module } from '@nestjs/common';
-import { EndpointsModule } from '@app/film-platform/endpoints/endpoints.module';
+import { EndpointsModule } from '../endpoint-api/endpoints.module.js';
 import { ENDPOINTS } from '../endpoints/endpoints.js';
 import { HomeController } from './home.controller.js';
 

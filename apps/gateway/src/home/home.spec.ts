@@ -1,11 +1,11 @@
 import { TriptychError } from '@app/contracts';
 import type { Film } from '@app/films';
-import { aFilm, FakeServices, marbles, type Target } from '@app/services/testing';
+import { aFilm, FakeServices, marbles, type Target } from '@app/films/testing';
 import type { Clock } from '@app/time';
 import { map } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { ServiceLayer } from '@app/film-platform/services/service-layer';
-import { requestContext, serviceLayerOver, type TestCall } from '@app/film-platform/testing/request-services';
+import type { ServiceLayer } from '../services/service-layer.js';
+import { requestContext, serviceLayerOver, type TestCall } from '../testing/request-services.js';
 import { homeOver } from '../testing/home-over.js';
 import { type HomeCell, HomePage } from './home-view.js';
 

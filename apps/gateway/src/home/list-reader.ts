@@ -3,7 +3,7 @@
  * page's films in it. That read can also begin before the films are known. Only a long list then needs a lookup.
  */
 import { AsyncSubject, map, type Observable, of, Subscription, switchMap } from 'rxjs';
-import type { FilmList } from '@app/film-platform/services/stored-lists';
+import type { FilmList } from '../services/stored-lists.js';
 import type { RequestContext } from '@app/nest/request/request-context';
 
 export class ListReader<Entry extends { readonly film: string }> {

@@ -2,12 +2,12 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { forkJoin, NEVER, of, throwError } from 'rxjs';
 import { type AccessPolicy, TriptychError } from '@app/contracts';
-import { serviceDeclarations, type Services } from '@app/services';
-import { aFilm, FakeServices } from '@app/services/testing';
+import { serviceDeclarations, type Services } from '@app/films/services';
+import { aFilm, FakeServices } from '@app/films/testing';
 import { DEFAULT_SETTINGS } from '@app/settings';
-import { FavoritesService, RowsService } from '@app/film-platform/services/built-in-services';
-import { ServiceLayer } from '@app/film-platform/services/service-layer';
-import { requestContext, serviceLayerOver, type TestCall } from '@app/film-platform/testing/request-services';
+import { FavoritesService, RowsService } from '../services/built-in-services.js';
+import { ServiceLayer } from '../services/service-layer.js';
+import { requestContext, serviceLayerOver, type TestCall } from '../testing/request-services.js';
 import { StoreConnection } from '@app/nest/store/store-connection';
 import { homeOver } from '../testing/home-over.js';
 import { testGateway, type TestGateway, type TestGatewayOptions } from '../testing/test-gateway.js';

@@ -1,8 +1,8 @@
 import { Id } from '@app/nest/http/schemas';
 import { PAGE_FIELDS } from '@app/nest/paging/list-query';
-import { type Rating as StoredRating, RATINGS } from '@app/services';
+import { type Rating as StoredRating, RATINGS } from '@app/films/services';
 import { Module } from '@nestjs/common';
-import { RatingsService } from '@app/film-platform/services/built-in-services';
+import { RatingsService } from '../services/built-in-services.js';
 import { z } from 'zod';
 import { FilmDetailsModule, FilmsDegraded, IncludedFilm } from '../films/film-details.js';
 import { marksController } from '../films/marks.controller.js';

@@ -1,6 +1,6 @@
-import { BookmarksService, FavoritesService, RatingsService, RowsService } from '@app/film-platform/services/built-in-services';
-import { StoredLists } from '@app/film-platform/services/stored-lists';
-import type { ServiceLayer } from '@app/film-platform/services/service-layer';
+import { BookmarksService, FavoritesService, RatingsService, RowsService } from '../services/built-in-services.js';
+import { StoredLists } from '../services/stored-lists.js';
+import type { ServiceLayer } from '../services/service-layer.js';
 import { HomeController } from '../home/home.controller.js';
 
 /** Creates the home page's controller without Nest. It treats the layer's services as replacements, and so does not read ahead. */

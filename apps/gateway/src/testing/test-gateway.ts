@@ -11,7 +11,7 @@ import { type AccessPolicy, type Tracing, type TriptychError, zoneId } from '@ap
 import type { SealSecret, SessionMemory } from '@app/list-store';
 import { countingSessionMemory, MemoryListStore } from '@app/list-store/testing';
 import { guardedStore } from '@app/privacy';
-import type { GenreOf, Services } from '@app/services';
+import type { GenreOf, Services } from '@app/films/services';
 import { LiveSettings } from '@app/settings';
 import { type Clock, SeededRandom, SimClock } from '@app/time';
 import { AccessControl } from '@app/nest/access/access-control';
@@ -19,13 +19,13 @@ import type { Authenticator } from '@app/nest/access/caller';
 import { allowEverything } from '@app/nest/access/policy';
 import { RequestCounters } from '@app/nest/admin/request-counters';
 import { GATEWAY_ACCESS, LOGGER, SECRETS } from '@app/nest/configuration/gateway-options';
-import type { Endpoint } from '@app/film-platform/endpoints/endpoint';
-import { EndpointsModule } from '@app/film-platform/endpoints/endpoints.module';
+import type { Endpoint } from '../endpoint-api/endpoint.js';
+import { EndpointsModule } from '../endpoint-api/endpoints.module.js';
 import { Admission, type GatewayAdmissionPolicy } from '@app/nest/http/admission';
 import { Drain } from '@app/nest/http/drain';
-import { storedServices } from '@app/film-platform/services/stored-services';
+import { storedServices } from '../services/stored-services.js';
 import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, RANDOM, TRACING } from '@app/nest/tokens';
-import { inMemory, memoryConnection, start, TEST_SECRETS } from '@app/film-platform/testing/create-test-gateway';
+import { inMemory, memoryConnection, start, TEST_SECRETS } from './create-test-gateway.js';
 import { GatewayModule } from '../gateway.module.js';
 import { HomeModule } from '../home/home.module.js';
 

@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { connectCluster } from '@app/cluster-admin';
+import { RESTORED_CATALOG } from '@app/films';
 import { RemoteNode } from '@app/store/adapters';
 import { Backup } from '../format/backup.js';
 import { restoreLists } from '../restore/restore-lists.js';
@@ -163,7 +164,15 @@ it("lists are restored from an unrelated cluster's backup only if it is named, a
   const replay = (backup: string, fromCluster?: string) =>
     restoreLists(
       connectCluster(undefined, production.environment),
-      { backup, fromCluster, atMs: null, scope: { kind: 'lost writes', table: 'favorites' }, isDryRun: false, confirm },
+      {
+        backup,
+        fromCluster,
+        atMs: null,
+        scope: { kind: 'lost writes', table: 'favorites' },
+        isDryRun: false,
+        confirm,
+        sharedData: RESTORED_CATALOG,
+      },
       production.output,
     );
   await expect(replay(staging.in('backup'))).rejects.toThrow('add --from-cluster far');

@@ -6,8 +6,7 @@
  * former position among the items that are present.
  */
 import { lastValueFrom } from 'rxjs';
-import { STORED_TABLES, SYSTEM_TABLE, TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
-import { isFilmRow } from '@app/films';
+import { STORED_TABLES, TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import type { RestoredRows } from '@app/store/adapters';
 import { callContext, isErasedMember, readList, skippedMember, type Change, type ChangeOptions } from './list-changes.js';
@@ -22,14 +21,12 @@ export interface RowToFill {
 
 interface PutBackOptions extends ChangeOptions {
   /** What to do with an item that has another value than in the backup. Default: it is not even reported. */
-  readonly ifChanged?: 'keep' | 'overwrite';
+  readonly ifChanged?: 'keep' | 'overwrite' | undefined;
 }
 
-/** The value of a set's item never changes, and the cluster's own records, such as its erasures, must not go back in time. */
+/** The value of a set's item never changes. */
 const hasOverwrites = (key: RowKey): boolean =>
-  key.table === SYSTEM_TABLE
-    ? isFilmRow(key)
-    : STORED_TABLES.some(({ name, siblings }) => name === key.table && siblings === 'latest');
+  STORED_TABLES.some(({ name, siblings }) => name === key.table && siblings === 'latest');
 
 export function wholeRow(rows: RestoredRows, key: RowKey): RowToFill {
   const items = rows.items(key);

@@ -1,6 +1,5 @@
 /** `restore --undo-removals`: finds the items that existed at some point in a time range but were gone at its end. */
-import { type Item, type RowKey, SYSTEM_TABLE } from '@app/contracts';
-import { isFilmRow } from '@app/films';
+import type { Item, RowKey } from '@app/contracts';
 import { waitUntil } from '@app/runtime';
 import type { Output } from '@app/terminal';
 import { RemovedItems, type RestoredRows } from '@app/store/adapters';
@@ -25,6 +24,8 @@ export interface RemovalWindow extends Pick<
   readonly toMs: number;
   /** Given the rows at the end of the range, returns those to consider. Default: all. */
   readonly select?: (rows: RestoredRows) => Promise<RowSelection>;
+  /** Selects the rows whose removals are never undone. Default: none. */
+  readonly isSkipped?: (key: RowKey) => boolean;
 }
 
 export interface Removals {
@@ -66,7 +67,7 @@ export async function withRemovals(
       const found = { rows: written.rows, items: (key: RowKey) => erased.without(key, written.items(key), later.applied.erased) };
       const restored = { rows: before, backup: earlier, isSelected: selected.has };
       await use({
-        rows: removedBetween(before, after, found, selected),
+        rows: removedBetween(before, after, found, selected, window.isSkipped),
         selected,
         gap,
         restored,
@@ -148,14 +149,14 @@ async function* removedBetween(
   after: RestoredRows,
   written: Pick<RemovedItems, 'rows' | 'items'>,
   selected: RowSelection,
+  isSkipped: RemovalWindow['isSkipped'],
 ): AsyncGenerator<RowToFill> {
   const keys = function* (): Generator<RowKey> {
     for (const table of selected.tables) for (const key of before.rowsOf(table)) if (written.items(key).length === 0) yield key;
     for (const key of written.rows) if (written.items(key).length > 0) yield key;
   };
   for await (const key of inTurns(keys())) {
-    // The cluster removes its own records, such as open erasures, on purpose.
-    if (!selected.has(key) || (key.table === SYSTEM_TABLE && !isFilmRow(key))) continue;
+    if (!selected.has(key) || isSkipped?.(key)) continue;
     const left = after.items(key);
     const removed = new Map([...before.items(key), ...written.items(key)].map((item) => [item.item, item]));
     for (const { item } of left) removed.delete(item);

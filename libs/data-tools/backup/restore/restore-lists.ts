@@ -1,9 +1,8 @@
 /** Restores lists from a backup into a running cluster. */
 import { lastValueFrom } from 'rxjs';
 import type { ClusterConnection } from '@app/cluster-admin';
-import { zoneId, type RowKey } from '@app/contracts';
+import { type NewItem, type RowKey, SYSTEM_TABLE, zoneId } from '@app/contracts';
 import { backupConfiguration } from '@app/environment';
-import { FILM_STAMPS, isFilmRow, newStamp } from '@app/films';
 import { coveringSubjects, isOpenErasureRow, knownLists, type NamedList, registryOf, subjectOfRow } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
 import { connectListStore, whenReadable, type ListStoreConnectionOptions } from '@app/store-client';
@@ -26,7 +25,15 @@ import { hasOwner, type ListsFilter, type RowSelection, selectRows } from './row
 export type RestoreScope = ListsFilter &
   ({ readonly kind: 'items' | 'lost writes' } | { readonly kind: 'removals'; readonly fromMs: number; readonly toMs: number });
 
+/** The data that an application keeps in the system table, and that its processes copy into memory. */
+export interface SharedData {
+  readonly has: (key: RowKey) => boolean;
+  /** Returns the item to add so that the processes read a row again. */
+  readonly noticeOf: (key: RowKey) => RowKey & NewItem;
+}
+
 export interface ListRestoreRequest extends BackupSource {
+  readonly sharedData: SharedData;
   readonly scope: RestoreScope;
   /** Lists the changes without making them. */
   readonly isDryRun: boolean;
@@ -40,7 +47,9 @@ export interface ListRestoreRequest extends BackupSource {
 
 /** @throws CommandError if the backup cannot be read or has nothing to restore, or if any change could not be made */
 export async function restoreLists(connection: ClusterConnection, request: ListRestoreRequest, output: Output): Promise<void> {
-  const { scope, isDryRun } = request;
+  const { scope, isDryRun, sharedData } = request;
+  // The cluster's own records, such as its erasures, must not go back in time, and it removes them on purpose.
+  const isClusterRecord = (key: RowKey): boolean => key.table === SYSTEM_TABLE && !sharedData.has(key);
   const cluster = await storeOptionsOf(connection);
   const erasuresOfOrigin: BackupSource['erasuresOfOrigin'] = async (origin) => {
     if (origin.clusterId === cluster.clusterId) return [await erasuresOfCluster(cluster)];
@@ -48,10 +57,11 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     return [{ ...(await erasuresOfCluster(cluster)), isOtherCluster: true }, ...ofOrigin];
   };
   const source = { ...request, erasuresOfOrigin, checkOrigin: originCheck(cluster, request) };
-  const common = { cluster, isDryRun, output, areListsNamed: scope.lists !== undefined };
+  const common = { cluster, isDryRun, output, sharedData, areListsNamed: scope.lists !== undefined };
   const select = async (rows: RestoredRows): Promise<RowSelection> => selectRows(rows, scope, await listsOfCluster(cluster));
   if (scope.kind === 'removals') {
-    return withRemovals({ ...source, ...scope, select }, output, async ({ rows, selected, gap, restored, applied, leftOut }) => {
+    const window = { ...source, ...scope, select, isSkipped: isClusterRecord };
+    return withRemovals(window, output, async ({ rows, selected, gap, restored, applied, leftOut }) => {
       const erased = applied.erased.latest;
       let hasRemovals = false;
       await change({ ...common, erased, restored, nameOf: selected.nameOf }, rows, async (store, row, options, limits) => {
@@ -90,7 +100,11 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
     const keys = keysOf(selected);
     if (scope.kind === 'items')
       return change(table, keys, async (store, { key }, options, limits) =>
-        putBack(store, await limits.apply(wholeRow(rows, key), rows), { ...options, ifChanged, erased }),
+        putBack(store, await limits.apply(wholeRow(rows, key), rows), {
+          ...options,
+          ifChanged: isClusterRecord(key) ? undefined : ifChanged,
+          erased,
+        }),
       );
     const ifUnchanged = `found no lost writes in the backup ${asOf}: if data was lost before then, choose an earlier time with --at`;
     const repair: ChangeRow<{ readonly key: RowKey }> = (store, { key }, options) =>
@@ -127,6 +141,7 @@ interface Target {
   readonly cluster: ListStoreConnectionOptions;
   readonly isDryRun: boolean;
   readonly output: Output;
+  readonly sharedData: SharedData;
   /** The time of each user's latest erasure, as far as it has been applied to the backup. */
   readonly erased: ReadonlyMap<string, number>;
   readonly restored: RestoredState;
@@ -168,7 +183,7 @@ async function countRemovals<Row extends { readonly key: RowKey }>(
 }
 
 async function change<Row extends { readonly key: RowKey }>(
-  { cluster, isDryRun, output, erased, restored: state, areListsNamed, nameOf, total, ifUnchanged }: Target,
+  { cluster, isDryRun, output, sharedData, erased, restored: state, areListsNamed, nameOf, total, ifUnchanged }: Target,
   rows: Rows<Row>,
   changeRow: ChangeRow<Row>,
 ): Promise<void> {
@@ -194,7 +209,7 @@ async function change<Row extends { readonly key: RowKey }>(
           options.onChange(made);
         };
         await changeRow(store, row, { ...options, onChange }, limits);
-        if (restored.length > 0 && isFilmRow(row.key)) await announceFilms(store, row.key);
+        if (restored.length > 0 && sharedData.has(row.key)) await announce(store, sharedData.noticeOf(row.key));
         return restored;
       });
     });
@@ -221,8 +236,6 @@ async function change<Row extends { readonly key: RowKey }>(
   if (failures.length > 0) throw new CommandError(failures.join('\n'));
 }
 
-/** Makes the gateways read a row of films again. */
-function announceFilms(store: RepairedStore, key: RowKey): Promise<unknown> {
-  const { item, value } = newStamp(key);
-  return lastValueFrom(store.write({ ...FILM_STAMPS, item, operation: { kind: 'add', value }, level: 'QUORUM' }, callContext()));
+function announce(store: RepairedStore, { item, value, ...key }: RowKey & NewItem): Promise<unknown> {
+  return lastValueFrom(store.write({ ...key, item, operation: { kind: 'add', value }, level: 'QUORUM' }, callContext()));
 }

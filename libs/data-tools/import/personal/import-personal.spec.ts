@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { readFilms } from '@app/films';
 import { callContext } from '@app/migration-control';
 import { eraseUser } from '@app/privacy';
-import { encodeAddedFrom } from '@app/services';
+import { encodeAddedFrom } from '@app/films/services';
 import { SeededRandom } from '@app/time';
 import fc from 'fast-check';
 import { lastValueFrom } from 'rxjs';

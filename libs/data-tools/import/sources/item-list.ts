@@ -2,7 +2,8 @@
 import { hash } from 'node:crypto';
 import type { Item, ListRequest } from '@app/contracts';
 import type { ListReply } from '@app/list-store';
-import { encodeAddedFrom, encodeMark, storedJson } from '@app/services';
+import { encodeAddedFrom, encodeMark } from '@app/films/services';
+import { storedJson } from '@app/services';
 import { placeOf } from '@app/settings';
 import { type ItemRecord, type ListTable, MARKS, maxItemsOf, nounOf, type RecordOptions } from './item-record.js';
 import { quoted, SourceError } from './source-error.js';

@@ -2,7 +2,7 @@
 import { STORED_TABLES, ID_PATTERN } from '@app/contracts';
 import { encodeId } from '@app/nest/access/user-ids';
 import type { NamedList } from '@app/privacy';
-import { BOOKMARKS, type MarkKind, RATINGS } from '@app/services';
+import { BOOKMARKS, type MarkKind, RATINGS } from '@app/films/services';
 import type { Field } from './columns.js';
 import { type OrderOptions, readDate } from './date-order.js';
 import type { DialectName } from './dialects.js';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { CallContext } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
-import { aFilm, catalogWrites } from '@app/services/testing';
+import { aFilm, catalogWrites } from '@app/films/testing';
 import { SimClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';

@@ -1,5 +1,5 @@
 /** Converts a rating to the whole stars that are stored. A rating is rounded only if the user specifies a direction. */
-import { RATINGS } from '@app/services';
+import { RATINGS } from '@app/films/services';
 import { quoted, SourceError } from './source-error.js';
 
 export const ROUNDINGS = ['up', 'down', 'nearest'] as const;

@@ -1,7 +1,7 @@
-import { declineSamples, loadCatalog } from '@app/cluster-admin';
 import { readFilms } from '@app/films';
 import type { Output } from '@app/terminal';
 import type { DataLoader } from '../cluster-options.js';
+import { declineSamples, loadCatalog } from './catalog-loader.js';
 import { waitForCatalog } from './wait-for-catalog.js';
 
 /**

@@ -13,7 +13,7 @@ import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { SimClock } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineEndpoint } from '@app/film-platform/endpoints/endpoint';
+import { defineEndpoint } from '../../../../apps/gateway/src/endpoint-api/endpoint.js';
 import { ListsModule } from '../lists/lists.module.js';
 import { ownLists } from './policy.js';
 import { EventListener } from '../../../../apps/gateway/src/testing/event-listener.js';

@@ -8,7 +8,7 @@ import { type CanActivate, Controller, Param, Post, Put, UseGuards } from '@nest
 import { firstValueFrom, throwError } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { TriptychError, WRITE_BUDGET } from '@app/contracts';
-import { FavoritesService } from '@app/film-platform/services/built-in-services';
+import { FavoritesService } from '../../../../apps/gateway/src/services/built-in-services.js';
 import type { Caller } from '../access/caller.js';
 import { Context } from '../request/context.decorator.js';
 import type { RequestContext } from '../request/request-context.js';

@@ -4,7 +4,7 @@ import { gatewayAdmission, gatewayLimit } from '@app/circuit';
 import { defer, NEVER } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineEndpoint, type Endpoint } from '@app/film-platform/endpoints/endpoint';
+import { defineEndpoint, type Endpoint } from '../../../../apps/gateway/src/endpoint-api/endpoint.js';
 import { testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
 import { until } from '../../../../apps/gateway/src/testing/until.js';
 import { type GatewayAdmissionPolicy, isPrefetch, defaultAdmission } from './admission.js';

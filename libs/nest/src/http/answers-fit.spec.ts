@@ -10,7 +10,7 @@ import { lastValueFrom } from 'rxjs';
 import { STORED_TABLES, TriptychError } from '@app/contracts';
 import { catalogRows, readFilms } from '@app/films';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CatalogReader } from '@app/film-platform/catalog/catalog-reader';
+import { CatalogReader } from '@app/films/services';
 import { EventListener } from '../../../../apps/gateway/src/testing/event-listener.js';
 import { knownCallers } from '../../../../apps/gateway/src/testing/known-callers.js';
 import { type AskOptions, type Reply, testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';

@@ -4,7 +4,7 @@ import { NEVER, Observable } from 'rxjs';
 import request from 'supertest';
 import { expect, it, onTestFinished } from 'vitest';
 import { CircuitModule, Protect } from '@app/circuit/nest';
-import { createTestGateway } from '@app/film-platform/testing/create-test-gateway';
+import { createTestGateway } from '../../../../apps/gateway/src/testing/create-test-gateway.js';
 import { GatewayModule } from '../../../../apps/gateway/src/gateway.module.js';
 
 @Controller('v1/reports')

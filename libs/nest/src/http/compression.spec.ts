@@ -2,7 +2,7 @@ import { gunzipSync, zstdDecompressSync } from 'node:zlib';
 import { of } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineEndpoint } from '@app/film-platform/endpoints/endpoint';
+import { defineEndpoint } from '../../../../apps/gateway/src/endpoint-api/endpoint.js';
 import { testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
 import { COMPRESSED_FROM_BYTES } from './compression.js';
 

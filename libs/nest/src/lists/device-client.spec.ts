@@ -11,7 +11,7 @@ import { serviceContext } from '@app/contracts';
 import { eraseUser } from '@app/privacy';
 import { defineList } from '@app/services';
 import { systemClock, systemRandom } from '@app/time';
-import { createTestGateway } from '@app/film-platform/testing/create-test-gateway';
+import { createTestGateway } from '../../../../apps/gateway/src/testing/create-test-gateway.js';
 import { GatewayModule } from '../../../../apps/gateway/src/gateway.module.js';
 import { until } from '../../../../apps/gateway/src/testing/until.js';
 import { StoreConnection } from '../store/store-connection.js';

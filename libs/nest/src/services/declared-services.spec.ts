@@ -2,14 +2,12 @@ import { NotFoundException } from '@nestjs/common';
 import { type EndedSpan, type Principal, TriptychError } from '@app/contracts';
 import { SessionToken } from '@app/list-store';
 import { countingSessionMemory } from '@app/list-store/testing';
+import { favoritesDeclaration, favoritesRow, filmsDeclaration } from '@app/films/services';
 import {
   AS_SERVICE,
   type Client,
   clientOf,
   defineService,
-  favoritesDeclaration,
-  favoritesRow,
-  filmsDeclaration,
   type Implementation,
   isProvidedService,
   optional,
@@ -19,16 +17,16 @@ import {
   stream,
   write,
 } from '@app/services';
-import { aFilm } from '@app/services/testing';
+import { aFilm } from '@app/films/testing';
 import { DEFAULT_SETTINGS, type Settings } from '@app/settings';
 import type { Served } from '@app/circuit';
 import { concat, firstValueFrom, forkJoin, map, NEVER, type Observable, of, startWith, toArray } from 'rxjs';
 import { beforeEach, describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { FakeServices } from '@app/film-platform/testing/fake-clients';
-import { requestServices, serviceLayerOver } from '@app/film-platform/testing/request-services';
-import { servicesFor } from '@app/film-platform/services/bound-services';
-import { ServiceLayer } from '@app/film-platform/services/service-layer';
+import { FakeServices } from '../../../../apps/gateway/src/testing/fake-clients.js';
+import { requestServices, serviceLayerOver } from '../../../../apps/gateway/src/testing/request-services.js';
+import { servicesFor } from '../../../../apps/gateway/src/endpoint-api/bound-services.js';
+import { ServiceLayer } from '../../../../apps/gateway/src/services/service-layer.js';
 import { ownLists } from '../access/policy.js';
 import { RequestContext } from '../request/request-context.js';
 import { RequestScope, type RequestScopeOptions } from '../request/request-scope.js';

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { STORED_TABLES } from '@app/contracts';
 import { gatewayConfiguration } from '@app/environment';
 import { type RunningNode, startNode } from '@app/store/server';
-import { ENVIRONMENT, start, TEST_SECRETS } from '@app/film-platform/testing/create-test-gateway';
+import { ENVIRONMENT, start, TEST_SECRETS } from '../../../../apps/gateway/src/testing/create-test-gateway.js';
 import { CONFIGURATION, SECRETS } from '../configuration/gateway-options.js';
 import { GatewayModule } from '../../../../apps/gateway/src/gateway.module.js';
 import type { ClusterConnection } from './cluster-connection.js';

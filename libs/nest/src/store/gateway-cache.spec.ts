@@ -10,7 +10,7 @@ import { gatewayConfiguration } from '@app/environment';
 import type { MemoryListStore } from '@app/list-store/testing';
 import { DEFAULT_SETTINGS } from '@app/settings';
 import { SeededRandom, SimClock } from '@app/time';
-import { ENVIRONMENT } from '@app/film-platform/testing/create-test-gateway';
+import { ENVIRONMENT } from '../../../../apps/gateway/src/testing/create-test-gateway.js';
 import { recordedLog } from '../../../observability/logging/testing/recorded-log.js';
 import { lacksMemcached, startMemcached } from '../../../../test/support/memcached.js';
 import { testGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';

@@ -1,8 +1,9 @@
 import type { ZonedCache } from '@app/cache';
 import type { TriptychError } from '@app/contracts';
+import type { GatewayConfiguration } from '@app/environment';
 import type { ListStore, SessionMemory, TableScan } from '@app/list-store';
 import type { MigratingStore } from '@app/migration';
-import type { ListDeclaration, Services, Transport, TransportEnvironment } from '@app/services';
+import type { ListDeclaration, TransportEnvironment } from '@app/services';
 
 /** The connection to the cluster, whichever engine stores the lists. */
 export abstract class StoreConnection {
@@ -15,8 +16,8 @@ export abstract class StoreConnection {
   abstract readonly sessionMemory: SessionMemory;
   /** The identity and network of this process, for connections to other services. */
   abstract readonly wire: TransportEnvironment['wire'];
-  /** Replacements for built-in services: those that `TRIPTYCH_SERVICES` names, or fakes in a test. */
-  abstract readonly replacements: { readonly [Name in keyof Services]?: Services[Name] | Transport };
+  /** Replacements for built-in services: the transports to those that `TRIPTYCH_SERVICES` names, or fakes in a test. */
+  abstract readonly replacements: { readonly [Name in keyof GatewayConfiguration['hostedServices']]?: object };
   /** @internal Lets a test wrap the implementation of a declared list. */
   declare readonly hostList?: (declaration: ListDeclaration, implementation: object) => object;
   /** @internal Absent in tests, whose stores have no data of earlier releases. */

@@ -17,6 +17,8 @@ export interface ServiceDeclaration<S, C = unknown> {
   readonly policy?: ServicePolicy;
   /** @internal Passes the request's scope to the implementation, which a method with `row` or `access` otherwise does not get. */
   readonly needsScope?: boolean | undefined;
+  /** @internal Set for a list that has a table of its own, which is named after the service. Decodes an item for followers. */
+  readonly decodeValue?: (bytes: Uint8Array) => unknown;
   /** Exists only for type inference. */
   readonly types?: { readonly service: S; readonly client: C };
 }

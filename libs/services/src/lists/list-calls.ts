@@ -12,7 +12,7 @@ import {
   TriptychError,
 } from '@app/contracts';
 import type { ClearRequest, ItemResult, ListStore, RowEvent, WriteReply } from '@app/list-store';
-import { metadataOf, storedLookup, storedPage } from '../stored/stored-page.js';
+import { metadataOf, storedLookup, storedPage } from './stored-page.js';
 import type {
   EventOf,
   FieldsUpdate,

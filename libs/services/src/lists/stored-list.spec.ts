@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
 import { TriptychError } from '@app/contracts';
 import type { ListStore, WriteFailure } from '@app/list-store';
-import { FakeServices, type Outcome } from '../testing/fake-services.js';
+import { FakeServices, type Outcome } from '../../../films/src/testing/fake-services.js';
 import { defineList, type ListDeclaration } from './list-declaration.js';
 import type { ListEvent } from './list-service.js';
 import { storedList } from './stored-list.js';

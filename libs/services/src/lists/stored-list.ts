@@ -4,7 +4,7 @@ import { pause } from '@app/circuit';
 import { type CallContext, ID_PATTERN, TriptychError } from '@app/contracts';
 import { fixedLimits, limitedStore, type LimitSource } from '@app/retention';
 import type { Clock } from '@app/time';
-import { isoOf } from '../stored/written-at.js';
+import { isoOf } from './written-at.js';
 import { listCalls, type ListFormat, type RowStore } from './list-calls.js';
 import { type ListDeclaration, listRow } from './list-declaration.js';
 import { encodeUpdate } from './list-fields.js';

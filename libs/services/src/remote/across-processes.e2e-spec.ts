@@ -7,9 +7,8 @@ import type { CallContext } from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, WireClient } from '@app/wire';
 import { identityOf } from '../../../wire/src/testing/sim-wire.js';
-import type { FilmsService } from '../films-service.js';
+import { filmsDeclaration, type FilmsService } from '@app/films/services';
 import { remoteService } from './remote-service.js';
-import { filmsDeclaration } from '../declaration/built-in-declarations.js';
 
 const PROGRAM = fileURLToPath(new URL('../testing/service-child.ts', import.meta.url));
 const HOOKS = fileURLToPath(new URL('../../../wire/src/testing/typescript-hooks.mjs', import.meta.url));

@@ -7,9 +7,8 @@ import { nodeId, TriptychError, zoneId } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { tcpNetwork } from '@app/wire';
 import { WireTransport } from '@app/wire/nest';
-import type { FilmsService } from '../films-service.js';
+import { filmsDeclaration, type FilmsService } from '@app/films/services';
 import { serveService } from '../remote/serve-service.js';
-import { filmsDeclaration } from '../declaration/built-in-declarations.js';
 import type { ReplyMetadata } from '../service.js';
 
 const sendToTest = (message: object): boolean => process.send!(message);

@@ -10,7 +10,7 @@ import { defineList } from '@app/services';
 import { systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { CatalogReader } from '@app/film-platform/catalog/catalog-reader';
+import { CatalogReader } from '../../../../libs/films/src/search/catalog-reader.js';
 import { ListsModule } from '@app/nest/lists/lists.module';
 import { testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
 import { lacks } from '../../../support/capability.js';

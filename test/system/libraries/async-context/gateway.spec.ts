@@ -14,7 +14,7 @@ import { TABLES } from '@app/store';
 import { gatewayAdmission, gatewayLimit } from '@app/circuit';
 import { DECLARED_LIST_TABLES, zoneId } from '@app/contracts';
 import { defaultAdmission } from '@app/nest/http/admission';
-import { ServiceLayer } from '@app/film-platform/services/service-layer';
+import { ServiceLayer } from '../../../../apps/gateway/src/services/service-layer.js';
 import {
   AS_SERVICE,
   Context,

@@ -1,0 +1,54 @@
+import { lastValueFrom, throwError } from 'rxjs';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { ID_PATTERN, TriptychError, WRITE_BUDGET } from '@app/contracts';
+import { systemClock } from '@app/time';
+import { AchievedLevels } from '@app/nest/admin/achieved-levels';
+import { CONFIGURATION, LOGGER } from '@app/nest/configuration/gateway-options';
+import { LateArrivals } from '@app/nest/http/late-arrivals';
+import { StoreConnection } from '@app/nest/store/store-connection';
+import { FavoritesModule } from '../favorites/favorites.module.js';
+import { testGateway, type TestGateway } from '../testing/test-gateway.js';
+import { rehearse } from './rehearsal.js';
+
+let gateway: TestGateway;
+beforeEach(async () => void (gateway = await testGateway()));
+afterEach(() => gateway.close());
+
+const run = (): Promise<null> =>
+  lastValueFrom(
+    rehearse(FavoritesModule, gateway.app.get(CONFIGURATION), gateway.app.get(StoreConnection), gateway.app.get(LOGGER), 20),
+    { defaultValue: null },
+  );
+
+it('the rehearsal serves adds and lists over HTTP, but only reads rows that no user can have, and is not counted', async () => {
+  const [write, get, list] = [vi.spyOn(gateway.store, 'write'), vi.spyOn(gateway.store, 'get'), vi.spyOn(gateway.store, 'list')];
+  await run();
+  expect(gateway.logged).toMatchObject([{ msg: 'warmed up', adds: 20, lists: 20 }]);
+  const rows = [...get.mock.calls, ...list.mock.calls].map(([{ row }]) => row);
+  expect([rows.length, rows.filter((row) => ID_PATTERN.test(row)), write.mock.calls]).toEqual([40, [], []]);
+  expect([
+    gateway.counters.routes,
+    gateway.app.get(AchievedLevels).byLevel.size,
+    gateway.admission.state().lines.write.admitted,
+  ]).toEqual([[], 0, 0]);
+});
+
+it('a long rehearsal does not suspect a partition, which would delay each of its adds', async () => {
+  const hold = vi.spyOn(LateArrivals.prototype, 'hold');
+  const monotonicMs = systemClock.monotonicMs.bind(systemClock);
+  vi.spyOn(systemClock, 'monotonicMs').mockImplementation(
+    () => monotonicMs() + (hold.mock.calls.length > 0 ? WRITE_BUDGET.partitionMinMs : 0),
+  );
+  onTestFinished(() => void vi.restoreAllMocks());
+  await run();
+  expect(hold).toHaveBeenCalled();
+  expect(hold).not.toHaveReturnedWith(true);
+});
+
+it('the rehearsal ends although the store fails', async () => {
+  const failure = () => throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'down'));
+  vi.spyOn(gateway.store, 'get').mockImplementation(failure);
+  vi.spyOn(gateway.store, 'list').mockImplementation(failure);
+  await run();
+  expect(gateway.logged).toMatchObject([{ adds: 0, lists: 0 }]);
+});

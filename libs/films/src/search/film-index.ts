@@ -1,0 +1,212 @@
+/**
+ * An in-memory index for typo-tolerant title search. Matches are ranked by BM25+ (Lv and Zhai, CIKM 2011) and by popularity.
+ *
+ * Scores are summed in arrays that all searches share, and only the best films are kept. General-purpose search libraries create
+ * an object for every match, which makes a common word in a large catalog cost many milliseconds.
+ */
+import { ID_PATTERN } from '@app/contracts';
+import { type Film, firstWhere, originalTitlesOf } from '../index.js';
+import { bitCount } from './letter-sets.js';
+import { type Term, TermDictionary } from './term-dictionary.js';
+import { termsOfTitle, typedTerms } from './title-terms.js';
+
+/** If at most this many films match the earlier words, the next word is compared with their terms and not with all terms. */
+const NARROWED_FILMS_MAX = 200;
+const COSTLY = { filmsMin: 500, resultsMax: 2_000 };
+const BM25 = { k: 1.2, b: 0.7, delta: 0.5 };
+/** The weight of an inexact match, relative to an exact one. */
+const WEIGHTS = { prefix: 0.375, typo: 0.45, swap: 0.3 };
+
+/**
+ * The first pass requires every word, as a prefix or with up to two wrong letters. The lenient pass is the fallback: it accepts a
+ * match of any word, and allows more typos in long words.
+ */
+type Pass = 'careful' | 'lenient';
+
+interface Match {
+  readonly term: Term;
+  readonly weight: number;
+}
+
+export class FilmIndex {
+  readonly #dictionary = new TermDictionary();
+  /** Each film has a slot, which is its index in the arrays below. */
+  readonly #slots = new Map<string, number>();
+  readonly #freeSlots: number[] = [];
+  readonly #films: (Film | null)[] = [];
+  readonly #orders: number[] = [];
+  readonly #terms: (readonly Term[])[] = [];
+  /** The lengths of `#terms`, which scoring reads for every match. */
+  readonly #termCounts: number[] = [];
+  /** A ranking boost from 1 to about 2, because most searches are for popular films. */
+  readonly #popularities: number[] = [];
+  /** The results of searches that matched many films. There are few such queries, but they are frequent, such as "the". */
+  readonly #costlyResults = new Map<string, readonly string[]>();
+  #scored = 0;
+  #termCountSum = 0;
+  #scores = new Float64Array(0);
+  /** Bit n is set if the film matches the nth typed term. */
+  #matched = new Int32Array(0);
+
+  /** The number of films that all searches have scored. */
+  get scored(): number {
+    return this.#scored;
+  }
+
+  get size(): number {
+    return this.#slots.size;
+  }
+
+  ids(): IteratorObject<string> {
+    return this.#slots.keys();
+  }
+
+  /**
+   * Adds or updates a film, and returns whether its titles had to be indexed.
+   * @param order the film's position in the catalog, which breaks ties between matches
+   */
+  put(film: Film, order = this.size): boolean {
+    let slot = this.#slots.get(film.id);
+    const titles = titlesOf(film);
+    const hasNewTitle = slot === undefined || titlesOf(this.#films[slot]!).join('\n') !== titles.join('\n');
+    if (slot === undefined || hasNewTitle) {
+      // Search results are looked up in one batch, and one invalid id would fail the whole batch.
+      if (typeof film.id !== 'string' || !ID_PATTERN.test(film.id)) return false;
+      this.remove(film.id);
+      slot = this.#freeSlots.pop() ?? this.#films.length;
+      this.#slots.set(film.id, slot);
+      const texts = titles.length === 1 ? termsOfTitle(titles[0]!) : [...new Set(titles.flatMap(termsOfTitle))];
+      const terms = (this.#terms[slot] = texts.map((text) => this.#dictionary.add(text, slot!)));
+      this.#termCountSum += this.#termCounts[slot] = terms.length;
+    }
+    this.#forgetResults();
+    this.#films[slot] = film;
+    this.#orders[slot] = order;
+    this.#popularities[slot] = 1 + (Math.log10(1 + Number(textOf(film.imdbVotes))) / 6 || 0);
+    return hasNewTitle;
+  }
+
+  remove(film: string): void {
+    const slot = this.#slots.get(film);
+    if (slot === undefined) return;
+    for (const term of this.#terms[slot]!) this.#dictionary.remove(term, slot);
+    this.#terms[slot] = [];
+    this.#forgetResults();
+    this.#termCountSum -= this.#termCounts[slot]!;
+    this.#films[slot] = null;
+    this.#slots.delete(film);
+    this.#freeSlots.push(slot);
+  }
+
+  /** Returns the ids of the wanted films, best match first. */
+  search(text: string, limit: number, isWanted?: (film: Film) => boolean): readonly string[] {
+    const terms = typedTerms(text);
+    if (terms.length === 0) return [];
+    if (isWanted !== undefined) return this.#search(terms, limit, isWanted);
+    const key = `${limit} ${terms.join(' ')}`;
+    const scoredBefore = this.#scored;
+    const found = this.#costlyResults.get(key) ?? this.#search(terms, limit, () => true);
+    if (this.#scored - scoredBefore >= COSTLY.filmsMin) this.#costlyResults.set(key, found);
+    if (this.#costlyResults.size > COSTLY.resultsMax) this.#costlyResults.delete(this.#costlyResults.keys().next().value!);
+    return found;
+  }
+
+  #search(terms: readonly string[], limit: number, isWanted: (film: Film) => boolean): string[] {
+    const found = this.#find(terms, 'careful', limit, isWanted);
+    if (found.length > 0) return found;
+    // In a query such as "Heat 1995", the year is not part of the title, so try it as a filter.
+    const year = terms.find((term) => /^(18|19|20)\d\d$/.test(term));
+    const others = terms.filter((term) => term !== year);
+    if (year !== undefined && others.length > 0) {
+      const ofYear = this.#find(others, 'careful', limit, (film) => film.year === Number(year) && isWanted(film));
+      if (ofYear.length > 0) return ofYear;
+    }
+    return this.#find(terms, 'lenient', limit, isWanted);
+  }
+
+  #find(typed: readonly string[], pass: Pass, limit: number, isWanted: (film: Film) => boolean): string[] {
+    if (this.#scores.length < this.#films.length) {
+      this.#scores = new Float64Array(2 * this.#films.length);
+      this.#matched = new Int32Array(2 * this.#films.length);
+    }
+    const [scores, matched, orders] = [this.#scores, this.#matched, this.#orders];
+    const touched: number[] = [];
+    let required = 0;
+    // Long words tend to be rare, which leaves few films for the others to score.
+    for (const [at, word] of typed.toSorted((a, b) => b.length - a.length).entries()) {
+      let hasMatch = false;
+      const left = required === 0 ? null : touched.filter((slot) => matched[slot] === required);
+      const among = left !== null && left.length <= NARROWED_FILMS_MAX ? this.#termsOf(left) : undefined;
+      for (const match of this.#matchesOf(word, pass, among))
+        hasMatch = this.#score(match, 1 << at, required, touched) || hasMatch;
+      if (pass === 'lenient') continue;
+      required |= 1 << at;
+      if (!hasMatch) break;
+    }
+    this.#scored += touched.length;
+    const best: { readonly slot: number; readonly score: number }[] = [];
+    for (const slot of touched) {
+      const words = matched[slot]!;
+      const score = scores[slot]! * this.#popularities[slot]! * bitCount(words);
+      scores[slot] = matched[slot] = 0;
+      if ((words & required) !== required || (best.length === limit && score < best[limit - 1]!.score)) continue;
+      const place = firstWhere(best, (other) =>
+        score === other.score ? orders[slot]! < orders[other.slot]! : score > other.score,
+      );
+      if (place === limit || !isWanted(this.#films[slot]!)) continue;
+      best.splice(place, 0, { slot, score });
+      if (best.length > limit) best.pop();
+    }
+    return best.map(({ slot }) => this.#films[slot]!.id);
+  }
+
+  /** Adds a match to the score of each of its films that has the `required` words. Returns whether there is such a film. */
+  #score({ term: { films }, weight }: Match, word: number, required: number, touched: number[]): boolean {
+    const { k, b, delta } = BM25;
+    const scores = this.#scores;
+    const matched = this.#matched;
+    const meanTermCount = this.#termCountSum / this.size;
+    const rarity = Math.log(1 + (this.size - films.length + 0.5) / (films.length + 0.5));
+    let hasMatch = false;
+    for (const slot of films) {
+      if ((matched[slot]! & required) !== required) continue;
+      if (matched[slot] === 0) touched.push(slot);
+      matched[slot]! |= word;
+      scores[slot]! += weight * rarity * (delta + (k + 1) / (1 + k * (1 - b + (b * this.#termCounts[slot]!) / meanTermCount)));
+      hasMatch = true;
+    }
+    return hasMatch;
+  }
+
+  #termsOf(slots: readonly number[]): Term[] {
+    const terms = new Set<Term>();
+    for (const slot of slots) for (const term of this.#terms[slot]!) terms.add(term);
+    return [...terms];
+  }
+
+  #forgetResults(): void {
+    if (this.#costlyResults.size > 0) this.#costlyResults.clear();
+  }
+
+  #matchesOf(word: string, pass: Pass, among: readonly Term[] | undefined): Match[] {
+    const matches: Match[] = [];
+    const add = (term: Term | undefined, weight: number): void => void (term && matches.push({ term, weight }));
+    add(this.#dictionary.get(word), 1);
+    if (/^\d+$/.test(word)) return matches;
+    const isPrefix = pass === 'careful' && word.length > 1;
+    for (const term of isPrefix ? this.#dictionary.extending(word, among) : [])
+      add(term, (WEIGHTS.prefix * term.text.length) / (term.text.length + 0.3 * (term.text.length - word.length)));
+    const typosMax = word.length < 4 ? 0 : pass === 'lenient' ? Math.round(word.length / 3) : word.length < 6 ? 1 : 2;
+    for (const { term, distance } of this.#dictionary.near(word, typosMax, among))
+      if (!(isPrefix && term.text.startsWith(word))) add(term, (WEIGHTS.typo * term.text.length) / (term.text.length + distance));
+    // Swapping two adjacent letters counts as two edits, which is more than a short word is allowed.
+    if (word.length >= 3 && word.length <= 5)
+      for (let at = 1; at < word.length; at++)
+        add(this.#dictionary.get(word.slice(0, at - 1) + word[at] + word[at - 1] + word.slice(at + 1)), WEIGHTS.swap);
+    return matches;
+  }
+}
+
+/** A hosted films service may return anything in a field, and an error here would stop every gateway. */
+const textOf = (field: unknown): string => (typeof field === 'string' || typeof field === 'number' ? String(field) : '');
+const titlesOf = (film: Film): string[] => [textOf(film.title), ...originalTitlesOf(film)];
