@@ -8,7 +8,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { StoreConfiguration } from '@app/environment';
-import { nodeId, PATTERNS, zoneId } from '@app/contracts';
+import { PATTERNS } from '@app/contracts';
 import { StoreNode } from '@app/store';
 import { openLmdbEngine } from '@app/store/adapters';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
@@ -25,6 +25,7 @@ import { AdminPort } from './admin/admin-port.js';
 import { NodeFaults } from './node/node-faults.js';
 import type { StoreNodeOptions } from './store-node-options.js';
 import { StoreNodeModule } from './store-node.module.js';
+import { singleNodeOptions } from './testing/single-node-options.js';
 import { HOST, ROW, storeClient, type StoreClient } from './testing/store-client.js';
 
 const TOKEN = 'a-token-of-at-least-thirty-two-characters';
@@ -40,46 +41,17 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-function configurationOf(over: Partial<StoreConfiguration> = {}): StoreConfiguration {
-  const [node, zone] = [nodeId('a1'), zoneId('zone-a')];
-  return {
-    nodeId: node,
-    zone,
-    region: 'local',
-    host: HOST,
-    clusterId: 'cluster-1',
-    logLevel: 'silent',
-    warmsUp: false,
-    adminPort: 0,
-    wirePort: 0,
-    secretFile: 'unused',
-    adminTokenFile: 'unused',
-    members: [{ node, zone, region: 'local', host: HOST, port: 1, weight: 1 }],
-    seeds: [],
-    replicationFactor: 1,
-    survive: 'nothing',
-    dataDirectory: path.join(directory, 'data'),
-    faults: true,
-    durability: 'commit',
-    periodicSyncMs: 10_000,
-    ...over,
-  };
-}
-
 function optionsOf(over: Partial<StoreConfiguration>, died: string[] = [], logged: string[] = []): StoreNodeOptions {
   return {
-    configuration: configurationOf(over),
+    ...singleNodeOptions(directory, over),
     adminToken: () => TOKEN,
     log: pino({}, { write: (line) => logged.push((JSON.parse(line) as { msg: string }).msg) }),
     die: (why) => died.push(why),
-    release: null,
-    tracing: null,
-    signal: new AbortController().signal,
   };
 }
 
 async function expectClosedCleanly(): Promise<void> {
-  const { dataDirectory, clusterId } = configurationOf();
+  const { dataDirectory, clusterId } = optionsOf({}).configuration;
   const { engine, recovery } = openLmdbEngine({ directory: dataDirectory, clusterId, nodeId: 'a1', clock: systemClock });
   await new Promise((resolve) => engine.close(resolve));
   expect(recovery).toMatchObject({ isNew: false, cleanStop: true });
