@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type Observable, throwError, lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { nodeId, TriptychError, zoneId, type CallContext, type RingMember } from '@app/contracts';
+import { nodeId, TriptychError, zoneId, type CallContext, type RingMember, STORED_TABLES } from '@app/contracts';
 import { ClusterView, StoreNode, type StorageEngine } from '@app/store';
 import { systemClock, systemRandom } from '@app/time';
 import { openLmdbEngine } from '../../libs/store/src/adapters/lmdb-engine.js';
@@ -59,6 +59,7 @@ beforeAll(() => {
     random: systemRandom,
     digestKey: new Uint8Array(16),
     recovery: opened.recovery,
+    tables: STORED_TABLES,
   });
 });
 afterAll(async () => {

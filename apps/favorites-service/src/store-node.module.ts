@@ -1,6 +1,7 @@
 /**
- * A store node with the film tables, its health checks and its admin port. The module does not read the environment, handle
- * signals or exit the process, so it can share a process with other modules. Connect `StoreTransport` as main.ts does.
+ * A store node with the stored tables and system rows, its health checks and its admin port. The module does not read the
+ * environment, handle signals or exit the process, so it can share a process with other modules. Connect `StoreTransport` as
+ * main.ts does.
  *
  * Start: open the storage, warm up, listen for wire messages, and then open the metrics and admin ports.
  * Shutdown: stop the health checks, drain, close the admin and metrics ports, and then close the storage.

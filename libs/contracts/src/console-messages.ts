@@ -109,7 +109,7 @@ export interface NodeTold {
 
 export interface ConsoleCircuit {
   readonly gateway: string;
-  /** A service, such as `films`, or a dependency and its instance, such as `store-read/a1`. */
+  /** A service, such as `rows`, or a dependency and its instance, such as `store-read/a1`. */
   readonly circuit: string;
   readonly state: 'closed' | 'open' | 'half-open';
 }
@@ -195,7 +195,7 @@ export interface ActionAnswer {
   readonly text: string;
 }
 
-/** The gateway's result, relayed by `PUT` or `DELETE /console/zones/{zone}/users/{user}/favorites/{film}`. */
+/** The gateway's result, relayed when the console adds or removes an item. */
 export interface WriteAnswer {
   /** Null if the gateway did not respond. */
   readonly status: number | null;

@@ -65,7 +65,7 @@ export const ERRORS = {
   METHOD_NOT_ALLOWED: { applied: 'no', breaker: 'ignores', about: 'request' },
   /** The path does not exist. Action: Correct the URL. */
   ROUTE_UNKNOWN: { applied: 'no', breaker: 'ignores', about: 'request' },
-  /** The item is not in the list or the catalog. Action: Add the item, or reload. */
+  /** The item does not exist. Action: Add the item, or reload. */
   ITEM_NOT_FOUND: { applied: 'no', breaker: 'ignores', about: 'request' },
   /**
    * A custom service or controller reported a conflict (status 409, or 412 from a service), or a change was made before its list

@@ -13,6 +13,7 @@ export { replacesItem } from './replaces-item.js';
 export * from './store-messages.js';
 export * from './stored-tables.js';
 export { isSystemFile } from './system-files.js';
+export * from './system-rows.js';
 export type * from './tracing.js';
 export * from './service-context.js';
 export * from './user-rows.js';

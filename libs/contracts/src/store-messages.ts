@@ -1,6 +1,6 @@
 /**
- * Messages between a store client and its coordinator. Data is addressed as `table / row / item`: a favorites list is the user's
- * row in the `favorites` table, and each film is an item in that row.
+ * Messages between a store client and its coordinator. Data is addressed as `table / row / item`: each user's list is one row
+ * of a table, and holds the list's items.
  *
  * A write takes two calls. PREPARE has no effect and returns a delta that fully describes the operation; COMMIT applies the
  * delta. COMMIT is idempotent on every replica, so after a timeout, resend the same delta instead of preparing a new one. Callers

@@ -31,7 +31,7 @@ export interface Span {
 }
 
 export interface EndedSpan {
-  /** A name that contains no ids, such as `GET /v1/films/:filmId` or `store.commit`. */
+  /** A name that contains no ids, such as `GET /v1/users/:userId/export` or `store.commit`. */
   readonly name: string;
   readonly isFailed: boolean;
   readonly attributes: Readonly<Record<string, string | number>>;

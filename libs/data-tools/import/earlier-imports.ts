@@ -1,6 +1,6 @@
 /**
  * Records the finished imports of each list. A removal leaves no trace in a row, so only this record can show that an item which a
- * list lacks has been there before. Each list has one row in the shared table, with an item for each source.
+ * list lacks has been there before. Each list has one row in the system table, with an item for each source.
  */
 import { hash } from 'node:crypto';
 import { type CallContext, type RowKey, SYSTEM_TABLE } from '@app/contracts';

@@ -81,7 +81,7 @@ export class WriteSteps {
     const { cells, clock } = this.options;
     const inputsOf = (headStamp: number): Omit<WriteInputs, 'places'> => {
       const first = this.stamps.next(Math.max(headStamp, overrides, seen.stamp), count);
-      // An erasure's time is stored as a date in the shared table. That date must not be later than the clear that follows.
+      // An erasure's time is stored as a date in the system table. That date must not be later than the clear that follows.
       const nowMs = timeAfter(key.table === SYSTEM_TABLE ? 0 : headStamp, clock.wallMs());
       const rewritesFound = (this.options.datacenterTag?.() ?? null) !== null;
       const hasFields = table.updatable === true && read.hasFields === true;

@@ -1,5 +1,5 @@
 /**
- * How erasures are stored in the shared table. An erasure has three items, each in a row that is chosen by a hash of the user id:
+ * How erasures are stored in the system table. An erasure has three items, each in a row that is chosen by a hash of the user id:
  *
  *     open-erasures.N    item RANDOM-ID   {"user", "erasedAtMs", "bases"}            an erasure that has not been swept yet
  *     erasures.N         item USER        {"erasedAtMs"}                             the user's latest erasure; kept for ever

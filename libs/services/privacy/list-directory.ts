@@ -1,6 +1,6 @@
 /**
  * Lets commands find a list by its name. They cannot load a team's code, so each process publishes its declarations at startup, in
- * one row of the shared table. Unlike the registry, this row is not needed for an erasure to be complete.
+ * one row of the system table. Unlike the registry, this row is not needed for an erasure to be complete.
  */
 import { defer, forkJoin, map, type Observable } from 'rxjs';
 import { BUILT_IN_LIST_TABLES, type Item, LIST_DECLARATIONS, type RowKey, TriptychError } from '@app/contracts';

@@ -1,7 +1,7 @@
 /**
  * The names of all declared lists that the cluster has ever stored. Rows are partitioned by a hash, so a user's declared lists
  * cannot be found by a scan, and a process knows only the lists that it declares itself. A list is therefore registered before its
- * first write, and never unregistered. The registry is one row of the shared table, with an item `TABLE.LIST` for each list.
+ * first write, and never unregistered. The registry is one row of the system table, with an item `TABLE.LIST` for each list.
  * Shared lists have a second row, because earlier releases would take them for lists of users. The item of a dropped list has a
  * value, until the list is registered again.
  */

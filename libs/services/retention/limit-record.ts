@@ -1,5 +1,5 @@
 /**
- * The record of the limits with which each list has been declared (F41). It is one row of the shared table, with an item
+ * The record of the limits with which each list has been declared (F41). It is one row of the system table, with an item
  * `TABLE.LIST.OWNER.LIMITS` for each. Processes only add items, so concurrent declarations cannot overwrite each other.
  */
 import { concatMap, defer, forkJoin, from, map, type Observable, toArray } from 'rxjs';

@@ -66,7 +66,6 @@ export type { ChangeAnswer } from './node/membership/member-changes.js';
 export type { RegionChange } from './core/regions/region-change.js';
 export type { RegionLinkStatus, RegionsStatus } from './node/regions/region-parts.js';
 export type { Survival } from './core/ring/check-layout.js';
-export { schemaHash, TABLES } from './node/default-tables.js';
 export { LIST_LIMIT_MAX } from './node/input/client-requests.js';
 export type { StoreNodeOptions } from './node/store-node-options.js';
 export type { StoreNodeStats } from './node/store-node-stats.js';

@@ -2,7 +2,14 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { Observable } from 'rxjs';
-import { type CallContext, type CommitAllRequest, type Operation, PATTERNS, type TriptychError } from '@app/contracts';
+import {
+  type CallContext,
+  type CommitAllRequest,
+  type Operation,
+  PATTERNS,
+  type TriptychError,
+  STORED_TABLES,
+} from '@app/contracts';
 import {
   type ClearRequest,
   openBatchToken,
@@ -12,7 +19,7 @@ import {
   UncertainBatch,
   type WriteAllRequest,
 } from '@app/list-store';
-import { decodeSeen, TABLES } from '@app/store';
+import { decodeSeen } from '@app/store';
 import { favorites, TestCluster, type TestClusterOptions } from '@app/store/testing';
 import { causalSessionMemory } from './causal-session-memory.js';
 import { clientOf } from './testing/client-of-cluster.js';
@@ -212,7 +219,7 @@ describe('a batch', () => {
   });
 
   it('on nodes of an older release rejects the adds that did not fit before its removals', () => {
-    const scene = new Scene({ settings: { tables: TABLES.map((table) => ({ ...table, maxItemsPerRow: 2 })) } });
+    const scene = new Scene({ settings: { tables: STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: 2 })) } });
     scene.client.transport.isOlderRelease = () => true;
     scene.fill(['x']);
     const { results } = scene.writeAll({ ...adding(['y', 'z']), remove: ['x'] });

@@ -1,7 +1,13 @@
 /** Tests the client against the production node code, in virtual time. */
-import { TABLES } from '@app/store';
 import { describe, expect, it } from 'vitest';
-import { assert, type CallContext, type CommitAllRequest, type CommitRequest, type Operation } from '@app/contracts';
+import {
+  assert,
+  type CallContext,
+  type CommitAllRequest,
+  type CommitRequest,
+  type Operation,
+  STORED_TABLES,
+} from '@app/contracts';
 import { SeededRandom } from '@app/time';
 import { favorites, TestCluster } from '@app/store/testing';
 import type { PendingWrite, WriteRequest } from '@app/list-store';
@@ -11,7 +17,7 @@ import type { ClusterTransport } from './testing/cluster-transport.js';
 import { listStoreContract, type ListStoreHarness, type ListStoreHarnessOptions } from '@app/list-store/testing';
 
 function harnessOf({ maxItems }: ListStoreHarnessOptions, isOlderRelease: boolean): ListStoreHarness {
-  const tables = TABLES.map((table) => ({ ...table, maxItemsPerRow: maxItems }));
+  const tables = STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: maxItems }));
   const cluster = new TestCluster({ seed: 5, settings: { tables } });
   const { store, transport, clock } = clientOf(cluster);
   transport.isOlderRelease = () => isOlderRelease;

@@ -2,10 +2,9 @@
 import { BehaviorSubject } from 'rxjs';
 import { CassandraListStore } from '@app/cassandra-store';
 import { LosingCells, MemoryCells } from '@app/cassandra-store/testing';
-import { DECLARED_LIST_TABLES } from '@app/contracts';
+import { DECLARED_LIST_TABLES, STORED_TABLES } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { ListStoreDriver, updateOf, upsertOf } from '@app/list-store/testing';
-import { TABLES } from '@app/store';
 import { TestCluster } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
 import { type MigrationPlan, NOT_MIGRATING } from '../../../libs/engines/migration/migration-plan.js';
@@ -16,7 +15,7 @@ import { MADE_BY } from '../../../libs/engines/src/list-engine.js';
 import { clientOf } from '../../../libs/store/store-client/testing/client-of-cluster.js';
 
 export function migrationFrom(from: keyof typeof MADE_BY) {
-  const { store: builtIn, transport, clock } = clientOf(new TestCluster({ seed: 5, settings: { tables: TABLES } }));
+  const { store: builtIn, transport, clock } = clientOf(new TestCluster({ seed: 5, settings: { tables: STORED_TABLES } }));
   const [cells, random] = [new LosingCells(new MemoryCells()), new SeededRandom(1)];
   const stores = { triptych: builtIn, cassandra: slowStore(new CassandraListStore({ cells, clock, random }), clock, random) };
   const sideOf = (engine: typeof from) => ({ engine, store: stores[engine], ...MADE_BY[engine] });

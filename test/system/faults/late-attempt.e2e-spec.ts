@@ -11,7 +11,7 @@ import path from 'node:path';
 import { adminToken, clusterSecrets, type Current, type StoreNodeState } from '@app/admin-api';
 import { PATTERNS, type CallContext, type GetReply, type NodeId, type Operation, type PrepareReply } from '@app/contracts';
 import { sealRetryToken } from '@app/list-store';
-import { decodeClientReply, encodeClientRequest, schemaHash } from '@app/store';
+import { decodeClientReply, encodeClientRequest, processIdentity } from '@app/store';
 import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, WireClient } from '@app/wire';
 import { lastValueFrom, map } from 'rxjs';
@@ -268,7 +268,7 @@ async function call<Reply>(name: string, pattern: string, payload: unknown): Pro
   let client = clients.get(name);
   if (client === undefined) {
     const { host, port } = processOf(name);
-    const identity = { clusterId: cluster.clusterId, name: 'late-attempt-test', role: 'test', schemaHash: schemaHash() };
+    const identity = processIdentity({ clusterId: cluster.clusterId, name: 'late-attempt-test', role: 'test' });
     client = new WireClient({
       address: { host, port },
       peer: name,

@@ -57,7 +57,7 @@ export function regionRoutes(node: StoreNode, requiresTls: boolean): AdminRoute[
     adminRoute(ADMIN_API.serveRegion, {
       description:
         'Lets a joining region serve clients. The body is `{}`. The request is rejected until the region is linked to all ' +
-        'other regions and has a watermark for each. `{"force": true}` skips this check, so that films that users remove ' +
+        'other regions and has a watermark for each. `{"force": true}` skips this check, so that items that users remove ' +
         `here may return once they have been copied. ${RESPONSE}`,
       body: z.strictObject({ force: z.boolean().default(false), by }),
       handle: (body, _, caller) => apply({ kind: 'serve', force: body.force }, body.by, caller),

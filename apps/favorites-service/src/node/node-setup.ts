@@ -1,6 +1,7 @@
 import path from 'node:path';
-import { STORED_TABLES } from '@app/contracts';
+import { PLATFORM_SYSTEM_ROWS, STORED_TABLES } from '@app/contracts';
 import { ConfigurationError } from '@app/environment';
+import { FILM_SYSTEM_ROWS } from '@app/films/system-rows';
 import { checkLayout, imbalancesOf, initialMembership } from '@app/store';
 import { directoryMemoryIn, openOrSetAside } from '@app/store/adapters';
 import type { StartNodeOptions } from '@app/store/server';
@@ -38,6 +39,7 @@ export class NodeSetup implements ConfigurableModuleOptionsFactory<StartNodeOpti
       port,
       directory,
       tables: STORED_TABLES.map((table) => (table.name === 'favorites' ? { ...table, durability } : table)),
+      systemRows: [...FILM_SYSTEM_ROWS, ...PLATFORM_SYSTEM_ROWS],
       opened,
       directoryMemory: this.#directoryMemory(),
       clock,

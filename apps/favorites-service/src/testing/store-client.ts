@@ -1,6 +1,6 @@
 /** Calls one store node over the wire protocol, as a gateway does. */
 import { type CommitRequest, PATTERNS, type PrepareReply, type PrepareRequest, serviceContext } from '@app/contracts';
-import { decodeClientReply, encodeClientRequest, schemaHash } from '@app/store';
+import { decodeClientReply, encodeClientRequest, processIdentity } from '@app/store';
 import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, WireClient, type WireNetwork } from '@app/wire';
 import { lastValueFrom, map } from 'rxjs';
@@ -20,7 +20,7 @@ export interface StoreClient {
 export function storeClient(port: number, network: WireNetwork = tcpNetwork()): StoreClient {
   const wire = new WireClient({
     address: { host: HOST, port },
-    identity: { clusterId: 'cluster-1', name: 'device', role: 'store', schemaHash: schemaHash() },
+    identity: processIdentity({ clusterId: 'cluster-1', name: 'device', role: 'store' }),
     network,
     clock: systemClock,
     random: systemRandom,

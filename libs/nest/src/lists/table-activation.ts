@@ -5,7 +5,7 @@
  *
  * It then checks that no list replaces another (list-identity.ts), records the limits of the lists, publishes their declarations for
  * commands such as `import`, and registers them for export and erasure. A list's first write would register it too, but would then
- * need a quorum of the shared table, whatever its own consistency level.
+ * need a quorum of the system table, whatever its own consistency level.
  */
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
 import { concat, concatMap, defer, EMPTY, lastValueFrom, mergeMap, type Observable, retry, Subscription } from 'rxjs';

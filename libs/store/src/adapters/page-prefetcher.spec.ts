@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { TABLES } from '../node/default-tables.js';
+import { STORED_TABLES } from '@app/contracts';
 import { startNode } from '../server/start-node.js';
 import { addOf, favorites } from '../testing/operations.js';
 import { PagePrefetcher } from './page-prefetcher.js';
@@ -50,7 +50,7 @@ it('uses two threads, sends waiting requests together, and forgets cancelled one
 
 it('a node delays only the requests for a cold row, and reads and writes it correctly', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'triptych-cold-'));
-  const { node, engine, context, stop } = await startNode({ zone: 'a', directory, tables: TABLES });
+  const { node, engine, context, stop } = await startNode({ zone: 'a', directory, tables: STORED_TABLES });
   onTestFinished(() => stop().then(() => rmSync(directory, { recursive: true })));
   vi.spyOn(engine.prefetcher!, 'isNeeded').mockReturnValue(true);
   const prefetch = vi.spyOn(engine.prefetcher!, 'prefetch');

@@ -30,7 +30,7 @@ export interface RestoreOptions extends Omit<MergeOptions, 'only' | 'keeps'> {
   readonly members?: readonly RingMember[];
   /**
    * Changes the merged rows before any node receives them, so that removed items never reach a node's files. The rows are those
-   * of the restored nodes, and the whole shared table.
+   * of the restored nodes, and the whole system table.
    */
   readonly edit?: (rows: RestoredRows) => Promise<void>;
   /** The nodes to restore, each with a new, empty data directory. */

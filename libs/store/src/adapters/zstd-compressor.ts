@@ -1,5 +1,5 @@
 /**
- * Compresses checkpoints with Zstandard level 1. On favorites records, deflate level 1 takes twice as long and compresses less,
+ * Compresses checkpoints with Zstandard level 1. On typical records, deflate level 1 takes twice as long and compresses less,
  * and higher Zstandard levels are slower for a gain of a few percent. Simulations compress too, so a different Zstandard version
  * may change the run that a seed produces.
  * Source: Collet and Kucherawy, Zstandard Compression and the application/zstd Media Type, RFC 8878.

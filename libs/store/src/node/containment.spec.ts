@@ -1,4 +1,4 @@
-import { InvariantViolation, type RowKey } from '@app/contracts';
+import { InvariantViolation, type RowKey, STORED_TABLES } from '@app/contracts';
 import { seal } from '../core/codec/log-record.js';
 import { InlineItems } from '../core/row/inline-items.js';
 import { RowHasher } from '../core/row/row-header.js';
@@ -6,7 +6,6 @@ import { addOf, codeOf, favorites, testCluster, type TestCluster, testRegions } 
 import { MemoryTables } from '../testing/memory-table.js';
 import type { SealedRecord } from './backup/archived-records.js';
 import { WorkingCopy } from './backup/working-copy.js';
-import { TABLES } from './default-tables.js';
 import { SCRUB_SETTINGS } from './repair/scrubber.js';
 import { DeltaPreparation } from './replication/delta-preparation.js';
 import { RowRecords } from './rows/row-records.js';
@@ -41,7 +40,9 @@ const CASES = Object.keys(FAULTS).flatMap((fault) =>
 
 function scene(inlineRowBytes?: number, periodicTable?: string): TestCluster {
   const scrub = { ...SCRUB_SETTINGS, startAfterMs: 1_000, passEveryMs: 20_000 };
-  const tables = TABLES.map((table) => (table.name === periodicTable ? { ...table, durability: 'periodic' as const } : table));
+  const tables = STORED_TABLES.map((table) =>
+    table.name === periodicTable ? { ...table, durability: 'periodic' as const } : table,
+  );
   const cluster = testCluster({ settings: { inlineRowBytes, scrub, tables, onFault: () => {} } });
   for (const user of USERS) cluster.add(user, 'first', { level: 'ALL' });
   cluster.add('poison', 'venom', { level: 'ALL' });
@@ -202,7 +203,12 @@ describe('a row that throws on every replica', () => {
       records.push({ key: Buffer.from(key), value: seal(key, value!) });
     });
     const onSkipped = vi.fn<() => void>();
-    const copy = new WorkingCopy(new MemoryTables(null as never).create(), new RowHasher(cluster.digestKey), TABLES, onSkipped);
+    const copy = new WorkingCopy(
+      new MemoryTables(null as never).create(),
+      new RowHasher(cluster.digestKey),
+      STORED_TABLES,
+      onSkipped,
+    );
     for (const _ of cluster.nodes) Array.from(copy.merge(records));
     expect(onSkipped.mock.calls).toEqual([[favorites('poison'), new InvariantViolation('planted')]]);
     expect(Array.from(rowsIn(copy.reader), ({ row }) => row)).toEqual(USERS.toSorted());

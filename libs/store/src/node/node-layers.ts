@@ -12,10 +12,10 @@ import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
 import { featuresKnown, featuresOnDemand, isTableInUse, UPDATES_FEATURE } from '../core/membership/features.js';
 import { RowHasher } from '../core/row/row-header.js';
 import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
+import { type SystemRowOf, systemRowsIn } from '../core/row/system-rows.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { backgroundCall, type RowPeerPorts } from './ask-peer.js';
 import { dropLastBackupIfDamaged } from './backup/last-backup.js';
-import { TABLES } from './default-tables.js';
 import { ringOf } from './membership/cluster-view.js';
 import type { RegionTransport } from '../ports/region-transport.js';
 import { ANTI_ENTROPY_SETTINGS, AntiEntropy } from './repair/anti-entropy.js';
@@ -88,6 +88,7 @@ interface BaseLayer {
   readonly operations: EpochOperations;
   readonly tables: ReadonlyMap<string, TableSchema>;
   readonly hasTable: (table: string) => boolean;
+  readonly systemRowOf: SystemRowOf;
   readonly hlc: HybridLogicalClock;
   readonly latencies: LatencyTracker;
   readonly calls: PeerCalls;
@@ -99,12 +100,13 @@ export function baseLayer(options: StoreNodeOptions, upcalls: Upcalls): BaseLaye
   engine.useScheduler?.(scheduler);
   const containment = new Containment(options.onFault, upcalls.onRowQuarantined);
   const operations = new EpochOperations(containment.contain);
-  const tables = new Map((options.tables ?? TABLES).map((table) => [table.name, table]));
+  const tables = new Map(options.tables.map((table) => [table.name, table]));
   const hasTable = (table: string): boolean => tables.has(table);
+  const systemRowOf = systemRowsIn(options.systemRows ?? []);
   const hlc = new HybridLogicalClock();
   const latencies = new LatencyTracker(clock);
   const calls = new PeerCalls({ view, transport, clock, hlc, latencies, detector: upcalls.detector, fence: upcalls.members });
-  return { options, upcalls, scheduler, containment, operations, tables, hasTable, hlc, latencies, calls };
+  return { options, upcalls, scheduler, containment, operations, tables, hasTable, systemRowOf, hlc, latencies, calls };
 }
 
 /** The members of the cluster, and the tables and features that they have activated. */
@@ -183,7 +185,15 @@ export function rowLayer(below: MembershipLayer): RowLayer {
   const { view, engine, clock, random } = options;
   const siblingRuleOf = (table: string): TableSchema['siblings'] => tables.get(table)?.siblings ?? 'latest';
   const roundTimes = new RoundTimes(engine, [...tables.keys()]);
-  const room = new ReplicaRoom({ view, tables, clock, send: calls.send, hasVote: upcalls.hasVote, isDown: upcalls.isDown });
+  const room = new ReplicaRoom({
+    view,
+    tables,
+    systemRowOf: below.systemRowOf,
+    clock,
+    send: calls.send,
+    hasVote: upcalls.hasVote,
+    isDown: upcalls.isDown,
+  });
   const minter = new DotMinter(random);
   const hasher = new RowHasher(options.digestKey);
   const rows = new RowStore(

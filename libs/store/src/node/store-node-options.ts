@@ -1,5 +1,5 @@
 /** A store node's ports, identity and settings. */
-import type { NodeId } from '@app/contracts';
+import type { NodeId, SystemRows } from '@app/contracts';
 import type { Clock, Random, TokenBucketPolicy } from '@app/time';
 import type { Membership } from '../core/membership/membership.js';
 import type { TableSchema } from '../core/row/table-schema.js';
@@ -31,7 +31,9 @@ export interface StoreNodeOptions {
   readonly region?: { readonly name: string; readonly storeId: string };
   /** Without it, linked regions are unreachable. */
   readonly regionTransport?: RegionTransport;
-  readonly tables?: readonly TableSchema[];
+  readonly tables: readonly TableSchema[];
+  /** Default: none. @internal */
+  readonly systemRows?: readonly SystemRows[] | undefined;
   readonly hedgeBudget?: TokenBucketPolicy;
   readonly failureDetector?: FailureDetectorSettings;
   readonly hints?: HintSettings;

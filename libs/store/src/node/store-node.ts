@@ -37,10 +37,10 @@ import type { Cancel } from '@app/time';
 import type { NodeRestoreState } from '../core/backup/restore-messages.js';
 import { SLOT_COUNT } from '../core/ring/token-allocator.js';
 import type { UnsyncedReason } from '../core/sync/unsynced-slots.js';
+import type { SystemRowOf } from '../core/row/system-rows.js';
 import type { RegionReply, RegionRequest } from '../ports/region-transport.js';
 import type { PeerReply, PeerRequest } from '../ports/transport.js';
 import { answerRestore } from './backup/answer-restore.js';
-import { TABLES } from './default-tables.js';
 import { journalsOf, type NodeParts, startParts, statsOf, stopParts } from './node-parts.js';
 import { isObsoleteHint } from './replication/hinted-handoff.js';
 import type { StoreNodeOptions } from './store-node-options.js';
@@ -122,6 +122,11 @@ export class StoreNode {
 
   hasTable = (table: string): boolean => this.#parts.hasTable(table);
 
+  /** @internal */
+  get systemRowOf(): SystemRowOf {
+    return this.#parts.systemRowOf;
+  }
+
   get id(): NodeId {
     return this.options.view.self;
   }
@@ -172,7 +177,7 @@ export class StoreNode {
   backupRejection(): TriptychError | null {
     if (this.isStoreLost)
       return new TriptychError('STORE_NOT_SYNCED', `${this.id} has started without its store`, { node: this.id });
-    const errors = (this.options.tables ?? TABLES).map(({ name }) => this.#rejectionError({ table: name, row: '' }, false));
+    const errors = this.options.tables.map(({ name }) => this.#rejectionError({ table: name, row: '' }, false));
     return errors.find((error) => error) ?? null;
   }
 

@@ -1,18 +1,33 @@
 /** test/system/rights checks every message against real hosts. */
 import { expect, it } from 'vitest';
-import type { Operation } from '@app/contracts';
+import { type ListRights, type Operation, PLATFORM_SYSTEM_ROWS } from '@app/contracts';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
+import { systemRowsIn } from '../core/row/system-rows.js';
 import { checkRights } from './check-rights.js';
 
-const RIGHTS = { read: [], write: ['favorites'] };
+const callerWith = (rights: ListRights, systemRows = PLATFORM_SYSTEM_ROWS) => ({
+  rights,
+  replica: 'shop-1a2b',
+  systemRowOf: systemRowsIn(systemRows),
+});
+const WRITER = callerWith({ read: [], write: ['favorites'] });
+
+it('denies every system row that the node was not given', () => {
+  const caller = callerWith({ read: [], write: ['cart'] }, []);
+  for (const row of ['settings', 'erasures.1', 'declared-lists', 'list-declarations', 'followers.cart.shop']) {
+    const request = { table: 'catalog', row, items: ['user-maps.cart.user.cart'] };
+    expect(() => checkRights('store.get', request, callerWith(caller.rights))).not.toThrow();
+    expect(() => checkRights('store.get', request, caller)).toThrow('may not read');
+  }
+});
 
 it('denies a message that it does not know', () => {
-  expect(() => checkRights('store.later', { table: 'favorites', row: 'ann' }, RIGHTS)).toThrow('may not send');
+  expect(() => checkRights('store.later', { table: 'favorites', row: 'ann' }, WRITER)).toThrow('may not send');
 });
 
 it('lets an application look up only its own declarations', () => {
   const get = (items: unknown) => () =>
-    checkRights('store.get', { table: 'catalog', row: 'list-declarations', items }, { read: [], write: ['cart'] });
+    checkRights('store.get', { table: 'catalog', row: 'list-declarations', items }, callerWith({ read: [], write: ['cart'] }));
   const [own, other] = ['user-maps.cart.user.basket', 'user-maps.notes.user.cart'];
   expect(get([own])).not.toThrow();
   for (const items of [[other], [own, other], [], [[own]], own, null]) expect(get(items)).toThrow(/may not read|does not allow/);
@@ -20,22 +35,22 @@ it('lets an application look up only its own declarations', () => {
 
 it('lets an application read the record of limits, and only add to it for a list that it may write', () => {
   const key = { table: 'catalog', row: 'list-limits' };
-  const rights = { read: ['notes'], write: ['cart'] };
+  const caller = callerWith({ read: ['notes'], write: ['cart'] });
   const write = (item: string, operation: Operation) => () =>
-    checkRights('store.prepare', PREPARE.encodeRequest({ ...key, item, operation }), rights);
+    checkRights('store.prepare', PREPARE.encodeRequest({ ...key, item, operation }), caller);
   const add = { kind: 'add', value: new Uint8Array(0) } as const;
-  expect(() => checkRights('store.list', LIST.encodeRequest({ ...key, limit: 9 }), rights)).not.toThrow();
+  expect(() => checkRights('store.list', LIST.encodeRequest({ ...key, limit: 9 }), caller)).not.toThrow();
   expect(write('user-maps.cart.user.3-ever', add)).not.toThrow();
   expect(write('user-maps.notes.user.3-ever', add)).toThrow('does not allow');
   expect(write('user-maps.cart.user.all-ever', { kind: 'remove' })).toThrow('may only register');
-  expect(() => checkRights('store.commit', COMMIT.encodeRequest({ ...key, delta: new Uint8Array(1) }), rights)).toThrow(
+  expect(() => checkRights('store.commit', COMMIT.encodeRequest({ ...key, delta: new Uint8Array(1) }), caller)).toThrow(
     'may not write',
   );
 });
 
 it("lets a reader follow only its lists, and use only its own followers' progress", () => {
   const send = (pattern: string, payload: object) => () =>
-    checkRights(pattern, payload, { read: ['wishes'], write: [] }, 'shop-1a2b');
+    checkRights(pattern, payload, callerWith({ read: ['wishes'], write: [] }));
   const follow = (suffix: string) => send('store.journal', { table: 'user-sets', suffix, follower: 'sql', parts: [] });
   const progress = (row: string) => send('store.get', { table: 'catalog', row: `followers.${row}` });
   for (const allowed of [follow(':wishes'), follow('@wishes'), progress('wishes.shop')]) expect(allowed).not.toThrow();

@@ -1,18 +1,16 @@
 /**
- * Decides what an application may do, from the rights in its certificate. A message or a row that this file does not name is denied.
- * docs/reference/threat-model.md has the resulting table.
+ * Decides what an application may do, from the lists in its certificate and the node's system rows. Any other message or row is
+ * denied. docs/reference/threat-model.md has the resulting table.
  */
 import {
   applicationOfReplica,
   DECLARED_LIST_TABLES,
   isBuiltInList,
-  isProgressRow,
   type JournalRequest,
   type GetRequest,
   LIST_DECLARATIONS,
   LIST_LIMITS,
   USER_DATA_SOURCES,
-  LIST_REGISTRY,
   listOfRow,
   type ListRights,
   PATTERNS,
@@ -20,88 +18,80 @@ import {
   progressRow,
   requireList,
   type RowKey,
-  SHARED_LIST_REGISTRY,
-  SYSTEM_TABLE,
+  type SystemRight,
   TriptychError,
 } from '@app/contracts';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
+import type { SystemRowOf } from '../core/row/system-rows.js';
 import { checkItem, checkRowKey } from '../node/input/fields.js';
 import { checkJournal } from '../node/input/client-requests.js';
 
-/** The rows that every process reads, by table. None of them holds a user's list. */
-const COMMON_ROWS: ReadonlyMap<string, RegExp> = new Map([
-  // The settings, the catalog, the probe for partitions, and what a writer needs to respect limits and erasures.
-  [
-    SYSTEM_TABLE,
-    /^(?:settings|films(?:\.\d+)?|film-stamps|top-rated|loaded|genre\..+|probe-.+|declared-lists|shared-lists|list-limits|user-data-sources|open-erasures\.\d+)$/,
-  ],
-  // Empty rows that are read at startup. A user's id has no colon.
-  ['favorites', /^(?:warm-up|first-read):/],
-  [DECLARED_LIST_TABLES.set, /^activation$/],
-]);
-/** A writer asks whether one user was erased. It has no need to list all erased users. */
-const ERASURE_RECORDS = /^erasures\.\d+$/;
+interface Caller {
+  readonly rights: ListRights;
+  /** The name in the caller's certificate. */
+  readonly replica: string;
+  readonly systemRowOf: SystemRowOf;
+}
 
 /** @throws TriptychError ACCESS_DENIED, or the error for a malformed request */
-export function checkRights(pattern: string, payload: unknown, rights: ListRights, replica = ''): void {
+export function checkRights(pattern: string, payload: unknown, caller: Caller): void {
   switch (pattern) {
     case PATTERNS.ring:
       return;
     case PATTERNS.count:
-      return checkRow(rights, 'read', { ...(payload as RowKey), row: '*' });
-    case PATTERNS.list:
-      return checkRow(rights, 'read', LIST.decodeRequest(payload), replica);
+      return checkRow(caller, 'read', { ...(payload as RowKey), row: '*' });
+    case PATTERNS.list: {
+      const request = LIST.decodeRequest(payload);
+      return isOwnProgress(caller, request) ? undefined : checkRow(caller, 'read', request);
+    }
     case PATTERNS.journal: {
       const request = payload as JournalRequest;
       checkJournal(request);
-      return checkRow(rights, 'read', { table: request.table, row: `any${request.suffix}` });
+      return checkRow(caller, 'read', { table: request.table, row: `any${request.suffix}` });
     }
     case PATTERNS.watch:
-      return checkRow(rights, 'read', payload);
+      return checkRow(caller, 'read', payload as RowKey);
     case PATTERNS.get: {
-      const key = keyOf(payload);
-      if (isListRegistry(key) && key.row === LIST_DECLARATIONS.row) return checkDeclarationRead(rights, payload as GetRequest);
-      return key.table === SYSTEM_TABLE && ERASURE_RECORDS.test(key.row) ? undefined : checkRow(rights, 'read', key, replica);
+      const request = payload as GetRequest;
+      if (hasSystemRight(caller, 'look-up-declaration', request)) return checkDeclarationRead(caller.rights, request);
+      if (hasSystemRight(caller, 'look-up', request) || isOwnProgress(caller, request)) return;
+      return checkRow(caller, 'read', request);
     }
     case PATTERNS.prepare: {
       const request = PREPARE.decodeRequest(payload);
-      return isListRegistry(keyOf(request)) ? checkRegistration(rights, request) : checkRow(rights, 'write', request, replica);
+      if (hasSystemRight(caller, 'register', request)) return checkRegistration(caller.rights, request);
+      return isOwnProgress(caller, request) ? undefined : checkRow(caller, 'write', request);
     }
     case PATTERNS.prepareAll:
     case PATTERNS.prepareBatch:
     case PATTERNS.commitAll:
-      return checkRow(rights, 'write', payload);
+      return checkRow(caller, 'write', payload as RowKey);
     case PATTERNS.commit:
-      return checkRow(rights, 'write', COMMIT.decodeRequest(payload));
+      return checkRow(caller, 'write', COMMIT.decodeRequest(payload));
     default:
       throw denied('Applications may not send this message.');
   }
 }
 
-export const isCommonRow = ({ table, row }: RowKey): boolean => COMMON_ROWS.get(table)?.test(row) === true;
-
-export const isListRegistry = ({ table, row }: RowKey): boolean =>
-  [LIST_REGISTRY, SHARED_LIST_REGISTRY, LIST_DECLARATIONS, LIST_LIMITS, USER_DATA_SOURCES].some(
-    (key) => table === key.table && row === key.row,
-  );
-
-function keyOf(request: unknown): RowKey {
-  checkRowKey(request as RowKey);
-  return request as RowKey;
+function hasSystemRight({ systemRowOf }: Caller, right: SystemRight, key: RowKey): boolean {
+  checkRowKey(key);
+  return systemRowOf(key)?.rights.includes(right) === true;
 }
 
-/** @param replica the caller's name, if followers send this message for their progress (save-progress.ts) */
-function checkRow(rights: ListRights, action: keyof ListRights, request: unknown, replica?: string): void {
-  const key = keyOf(request);
-  if (action === 'read' && isCommonRow(key)) return;
+function checkRow(caller: Caller, action: keyof ListRights, key: RowKey): void {
+  checkRowKey(key);
+  if (action === 'read' && hasSystemRight(caller, 'read', key)) return;
   const list = listOfRow(key);
-  if (list === null && replica !== undefined && isOwnProgress(rights, key, replica)) return;
   if (list === null) throw denied(`Applications may not ${action} this row.`);
-  requireList(rights, action, list);
+  requireList(caller.rights, action, list);
 }
 
-const isOwnProgress = ({ read, write }: ListRights, key: RowKey, replica: string): boolean =>
-  isProgressRow(key) && [...read, ...write].some((list) => progressRow(list, applicationOfReplica(replica)).row === key.row);
+/** See save-progress.ts. */
+function isOwnProgress(caller: Caller, key: RowKey): boolean {
+  if (!hasSystemRight(caller, 'keep-progress', key)) return false;
+  const { rights, replica } = caller;
+  return [...rights.read, ...rights.write].some((list) => progressRow(list, applicationOfReplica(replica)).row === key.row);
+}
 
 const declaredList = (item: string): string | undefined => /^[^.]+\.([^.]+)\.(?:user|group)\.[^.]+$/.exec(item)?.[1];
 

@@ -1,5 +1,6 @@
 import { BACKUP_ROLE, PATTERNS, REGION_ROLE, TriptychError } from '@app/contracts';
 import type { Peer } from '@app/wire';
+import type { SystemRowOf } from '../core/row/system-rows.js';
 import { checkRights } from './check-rights.js';
 
 /**
@@ -7,8 +8,8 @@ import { checkRights } from './check-rights.js';
  * certificate.
  * @throws TriptychError ACCESS_DENIED
  */
-export function checkRole(pattern: string, { name, role, rights }: Peer, payload: unknown): void {
-  if (rights !== undefined) return checkRights(pattern, payload, rights, name);
+export function checkRole(pattern: string, { name, role, rights }: Peer, payload: unknown, systemRowOf: SystemRowOf): void {
+  if (rights !== undefined) return checkRights(pattern, payload, { rights, replica: name, systemRowOf });
   if (role === REGION_ROLE) {
     if (pattern !== PATTERNS.region) throw denied('Other regions may not send this message.', role);
   } else if (pattern === PATTERNS.region) throw denied('Only other regions may send this message.', role);

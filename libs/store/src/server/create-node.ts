@@ -11,6 +11,7 @@ import {
   PATTERNS,
   type RingMember,
   serviceContext,
+  type SystemRows,
   type Tracing,
   TriptychError,
   zoneId,
@@ -77,6 +78,8 @@ export interface StartNodeOptions extends Partial<ClusterMember> {
   readonly directory: string;
   /** Must be the same on every node and client of the cluster, except for tables marked `addedLater`. */
   readonly tables: readonly TableSchema[];
+  /** Default: none. Applications can then use only their lists, and the disk reserve applies to every row. @internal */
+  readonly systemRows?: readonly SystemRows[];
   /**
    * The cluster's initial members, identical on every node. Defaults to this node alone. A node that is not in the list waits
    * until an administrator adds it, by calling `node.members.change` on a member.
@@ -239,6 +242,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     recovery,
     directoryMemory: options.directoryMemory,
     tables,
+    systemRows: options.systemRows,
   };
   let node: StoreNode;
   try {
@@ -250,8 +254,8 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
   }
   const counts = new PeerMessageCounts();
   const sizes = new ListSizes(node, engine, clock);
-  const tenants = new Tenants({ clock, sizes, ringShare: () => ringShareOf(view.ownSlots) });
-  handleHotMessages(checkingRoles(server), node, counts, tenants);
+  const tenants = new Tenants({ clock, sizes, systemRowOf: node.systemRowOf, ringShare: () => ringShareOf(view.ownSlots) });
+  handleHotMessages(checkingRoles(server, node), node, counts, tenants);
   const backupMemory = new BackupMemory({ node, engine }, directory, !recovery.sameDirectory);
   const backups = new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler, memory: backupMemory });
   const purges = new PurgeRounds({

@@ -47,8 +47,13 @@ function handlersOf(cluster: TestCluster, name: string, directory: string) {
         map((reply) => encode?.(reply, Infinity)),
       ),
     ) as never;
-  const server = checkingRoles({ handle });
-  const tenants = new Tenants({ clock, sizes: new ListSizes(node, engine, clock), ringShare: () => 1 });
+  const server = checkingRoles({ handle }, node);
+  const tenants = new Tenants({
+    clock,
+    sizes: new ListSizes(node, engine, clock),
+    systemRowOf: node.systemRowOf,
+    ringShare: () => 1,
+  });
   // On one node, the application is at its storage limit.
   if (name === 'c1') tenants.setLimits(new Map([['shop', { maxBytes: 1 }]]));
   handleHotMessages(server, node, new PeerMessageCounts(), tenants);

@@ -15,7 +15,6 @@ import {
   type PrepareRequest,
   type RowRequest,
   type ScanRequest,
-  SYSTEM_TABLE,
 } from '@app/contracts';
 import type { Peer, WireHandler, WireServer } from '@app/wire';
 import { decodePeerRequest, encodePeerReply } from '../adapters/peer-messages.js';
@@ -25,7 +24,6 @@ import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
 import type { Demand } from '../node/rows/row-watch.js';
 import type { StoreNode } from '../node/store-node.js';
 import type { PeerReply } from '../ports/transport.js';
-import { isListRegistry } from './check-rights.js';
 import { checkRole } from './check-role.js';
 import type { PeerMessageCounts } from './peer-message-counts.js';
 import { registerList } from './register-list.js';
@@ -56,8 +54,10 @@ export function handleHotMessages(
       return tenants.admit(kind, request, context, peer, () => begin(request, context, demand, peer));
     };
   const prepare = (request: PrepareRequest, context: CallContext, _: Demand, { rights }: Peer): Observable<PrepareReply> => {
-    if (rights === undefined || request.table !== SYSTEM_TABLE) return node.prepare(request, context);
-    return (isListRegistry(request) ? registerList : saveProgress)(node, request, context);
+    const systemRights = rights && node.systemRowOf(request)?.rights;
+    if (systemRights?.includes('register')) return registerList(node, request, context);
+    if (systemRights?.includes('keep-progress')) return saveProgress(node, request, context);
+    return node.prepare(request, context);
   };
   server.handle(PATTERNS.list, inTurn(CALL_KINDS.list, node.list, LIST.decodeRequest), LIST.encodeReply);
   server.handle(PATTERNS.get, inTurn(CALL_KINDS.get, node.get));
@@ -96,11 +96,11 @@ export function handleHotMessages(
 }
 
 /** Wraps a server, so that every handler registered through the wrapper first checks the caller's role. */
-export function checkingRoles(server: Pick<WireServer, 'handle'>): Pick<WireServer, 'handle'> {
+export function checkingRoles(server: Pick<WireServer, 'handle'>, { systemRowOf }: StoreNode): Pick<WireServer, 'handle'> {
   return {
     handle(pattern, handler, encode) {
       const checked: typeof handler = (payload, context, peer, demand) => {
-        checkRole(pattern, peer, payload);
+        checkRole(pattern, peer, payload, systemRowOf);
         return handler(payload, context, peer, demand);
       };
       return server.handle(pattern, checked, encode);

@@ -21,7 +21,7 @@ function reader() {
   const node = cluster.node('a1');
   const handlers = new Map<string, WireHandler>();
   const handle = (pattern: string, handler: WireHandler): unknown => handlers.set(pattern, handler);
-  handleHotMessages(checkingRoles({ handle } as WireServer), node, new PeerMessageCounts(), {
+  handleHotMessages(checkingRoles({ handle } as WireServer, node), node, new PeerMessageCounts(), {
     admit: (...call) => call[4](),
     servedPeer() {},
   });

@@ -28,7 +28,7 @@ import { checkingRoles, handleOtherMessages } from './node-messages.js';
 export async function startNode(options: StartNodeOptions): Promise<RunningNode> {
   const { backups, setPort, tenants: _, ...running } = await createNode(options);
   const { server, node, address } = running;
-  handleOtherMessages(checkingRoles(server), node, backups);
+  handleOtherMessages(checkingRoles(server, node), node, backups);
   try {
     setPort(await firstValueFrom(server.listen(address)));
   } catch (error) {

@@ -2,7 +2,7 @@
  * Simulated machines and the faults that tests inject into them. Each machine has a simulated disk, a clock that can be skewed, a
  * production node as its process, and links to the other machines. Client operations are in test-cluster.ts.
  */
-import { assert, nodeId, zoneId, type RingMember } from '@app/contracts';
+import { assert, nodeId, zoneId, type RingMember, PLATFORM_SYSTEM_ROWS, STORED_TABLES } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import { zstdCompressor } from '../adapters/zstd-compressor.js';
 import { initialMembership, type Membership } from '../core/membership/membership.js';
@@ -61,7 +61,7 @@ interface Site {
 }
 
 type NodeSettings = Pick<
-  StoreNodeOptions,
+  Partial<StoreNodeOptions>,
   | 'antiEntropy'
   | 'failureDetector'
   | 'hedgeBudget'
@@ -227,6 +227,8 @@ export class TestMachines {
         void this.clock.after(0, () => {
           throw error;
         }),
+      tables: STORED_TABLES,
+      systemRows: PLATFORM_SYSTEM_ROWS,
       ...this.#settings,
       ...(tables && { tables }),
     });

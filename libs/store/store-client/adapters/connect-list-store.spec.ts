@@ -2,7 +2,7 @@ import CircuitBreaker from 'opossum';
 import { lastValueFrom, of } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type Achieved, type CallContext, nodeId, PATTERNS, type RingMember, zoneId } from '@app/contracts';
-import { COMMIT, LIST, PREPARE, schemaHash } from '@app/store';
+import { COMMIT, LIST, PREPARE, processIdentity } from '@app/store';
 import { type Clock, SeededRandom, SimClock, systemClock, systemRandom } from '@app/time';
 import { LinkFaults, tcpNetwork, WireServer, type WireNetwork } from '@app/wire';
 import { SimWireNetwork } from '../../../wire/src/testing/sim-wire-network.js';
@@ -43,7 +43,7 @@ class Nodes {
         ...PLAIN,
       };
       const server = new WireServer({
-        identity: { clusterId, name, role: 'store', schemaHash: schemaHash() },
+        identity: processIdentity({ clusterId, name, role: 'store' }),
         network,
         clock,
         report: () => {},

@@ -22,7 +22,7 @@ export interface ListStoreConnectionOptions {
   /** The name that this process presents to the nodes. It must be unique in the cluster, including among node names. */
   readonly nodeName: string;
   readonly zone: ZoneId;
-  /** Must match the nodes' tables, or they reject the connection. Defaults to the tables of the films product. */
+  /** Must match the nodes' tables, or they reject the connection. Defaults to the tables of a Triptych cluster. */
   readonly tables?: readonly TableSchema[];
   /** The build that this process runs, as reported to the nodes. */
   readonly release?: string;

@@ -10,9 +10,8 @@ import { Test } from '@nestjs/testing';
 import type { FastifyReply } from 'fastify';
 import { concatMap, finalize, type Observable, of, Subject } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { TABLES } from '@app/store';
 import { gatewayAdmission, gatewayLimit } from '@app/circuit';
-import { DECLARED_LIST_TABLES, zoneId } from '@app/contracts';
+import { DECLARED_LIST_TABLES, zoneId, STORED_TABLES } from '@app/contracts';
 import { defaultAdmission } from '@app/nest/http/admission';
 import { ServiceLayer } from '../../../../apps/gateway/src/services/service-layer.js';
 import {
@@ -146,7 +145,7 @@ describe("the reply to a store call arrives in its caller's async context", () =
 
   async function storeNode() {
     const directory = mkdtempSync(path.join(tmpdir(), 'async-context-'));
-    const running = await startNode({ zone: 'zone-a', directory, tables: TABLES });
+    const running = await startNode({ zone: 'zone-a', directory, tables: STORED_TABLES });
     onTestFinished(async () => {
       await running.stop();
       rmSync(directory, { recursive: true });

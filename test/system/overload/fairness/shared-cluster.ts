@@ -28,7 +28,12 @@ export class SharedCluster {
     const { clock } = cluster;
     for (const name of cluster.nodes) {
       const node = cluster.node(name);
-      const tenants = new Tenants({ clock, sizes: new ListSizes(node, cluster.engine(name), clock), ringShare: () => 1 });
+      const tenants = new Tenants({
+        clock,
+        sizes: new ListSizes(node, cluster.engine(name), clock),
+        systemRowOf: node.systemRowOf,
+        ringShare: () => 1,
+      });
       this.tenants.set(name, tenants);
       let freeAtMs = 0;
       const whenFree = <T>(begin: () => Observable<T>): Observable<T> =>

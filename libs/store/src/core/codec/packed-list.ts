@@ -7,7 +7,7 @@
  *     all names concatenated, then all positions, in ASCII
  *     for each distinct value: length u32, bytes
  *
- * Values are deduplicated because they often repeat: a favorite's value is only its device and genre. Decoded items with equal
+ * Values are deduplicated because they often repeat: many hold only a few attributes. Decoded items with equal
  * values share the same bytes.
  */
 import type { Item } from '@app/contracts';

@@ -2,8 +2,8 @@
  * Attributes are the fields by which a list can be filtered. A value with attributes consists of the byte 1 followed by a JSON
  * object. The object's string members are the attributes.
  *
- * Storing the attributes in a separate map would double the size of a favorite. There is no index per attribute, because it would
- * slow down every write, and a list of a few hundred items is quick to scan.
+ * Storing the attributes in a separate map would double the size of a small item. There is no index per attribute, because it
+ * would slow down every write, and a list of a few hundred items is quick to scan.
  */
 const FORM = 1;
 

@@ -1,7 +1,7 @@
 /**
  * Computes the hash of a single-record row's versions from its stored bytes. A version is hashed in the encoding of its delta
  * (delta.ts). The record holds the same fields in the same encoding (inline-items.ts, item-record.ts), so they are copied into
- * place instead of being decoded and encoded again. A restore does this for every favorite.
+ * place instead of being decoded and encoded again. A restore does this for every inline item.
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';

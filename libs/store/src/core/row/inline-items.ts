@@ -1,5 +1,5 @@
 /**
- * A small row stores its items inside its header record. Reading the list then takes one lookup, and a favorite needs about a
+ * A small row stores its items inside its header record. Reading the list then takes one lookup, and a small item needs about a
  * quarter of the disk space of separate records.
  *
  *     total byte length of the items
@@ -19,7 +19,7 @@ import { isCell, type LiveDelta } from './delta.js';
 import { decodeVersions, encodeVersions } from './item-record.js';
 import { sameBytes } from './row-header.js';
 
-/** Room for about 35 favorites. LMDB fits two records of this size and their keys in a page; larger records take whole pages. */
+/** Room for about 35 small items. LMDB fits two records of this size and their keys in a page; larger records take whole pages. */
 export const INLINE_ROW_BYTES = 1_900;
 
 export type RowItems = ReadonlyMap<string, readonly LiveDelta[]>;

@@ -34,7 +34,7 @@ export function deltasOf(batch: readonly PreparedItem[]): Delta[] {
 const FORMAT = 1;
 const RESULTS = ['added', 'present', 'removed', 'absent', 'rejected'] as const;
 const DELTA_KINDS = ['none', 'cell', 'removal'] as const;
-/** Typical encoded size of a favorite. */
+/** Typical encoded size of a small item. */
 const ITEM_BYTES = 96;
 
 export function encodeBatch(batch: readonly PreparedItem[]): Uint8Array {

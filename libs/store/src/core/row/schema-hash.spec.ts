@@ -6,6 +6,10 @@ import type { TableSchema } from './table-schema.js';
 const LISTS: TableSchema = { name: 'lists', siblings: 'earliest', maxItemsPerRow: 100 };
 const hashOf = (table: Partial<TableSchema>) => tableHashes([{ ...LISTS, ...table }])['lists'];
 
+it('the hash over all tables does not depend on their order', () => {
+  expect(schemaHash(STORED_TABLES.toReversed())).toBe(schemaHash(STORED_TABLES));
+});
+
 it('tables that were added later do not change the hash over all tables, which older processes compare', () => {
   expect(schemaHash([{ ...LISTS, addedLater: true }, ...STORED_TABLES])).toBe(schemaHash(STORED_TABLES));
   expect(schemaHash([LISTS, ...STORED_TABLES])).not.toBe(schemaHash(STORED_TABLES));
@@ -32,7 +36,7 @@ it('the hash of one table covers how versions are merged and whether values have
   for (const setting of settings) expect(hashOf(setting), JSON.stringify(setting)).toBe(hashOf({}));
 });
 
-it('the hashes of the films tables stay what released processes send', () => {
+it('the hashes of the stored tables stay what released processes send', () => {
   expect(tableHashes(STORED_TABLES)).toEqual({
     favorites: '0c549f78',
     catalog: '9743f6bc',

@@ -3,7 +3,7 @@
  * have been merged, the copy holds every write acknowledged before the mark. The copy is a bare table without a log, because an
  * interrupted restore starts again.
  *
- * As in repair, rows are merged whole, with their causal contexts. A removed film is therefore not brought back by a node that
+ * As in repair, rows are merged whole, with their causal contexts. A removed item is therefore not brought back by a node that
  * missed the removal, or by a device that later retries an old request. Hints are applied too, because they may be the only
  * copies of a write that was acknowledged by a sloppy quorum.
  *

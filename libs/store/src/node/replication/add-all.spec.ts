@@ -1,7 +1,6 @@
 /** Adding many items to a row at once, over a simulated cluster. Replicas a1, b1, c1; W = R = 2. */
 import { describe, expect, it } from 'vitest';
-import type { CommitAllReply, ConsistencyLevel, NewItem, PrepareAllReply } from '@app/contracts';
-import { TABLES } from '../default-tables.js';
+import { type CommitAllReply, type ConsistencyLevel, type NewItem, type PrepareAllReply, STORED_TABLES } from '@app/contracts';
 import { codeOf } from '../../testing/code-of.js';
 import { addOf, favorites, type Pending } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
@@ -103,7 +102,7 @@ describe('many adds at once', () => {
   });
 
   it('are refused only when the list has no room for the new ones', () => {
-    const cluster = testCluster({ settings: { tables: TABLES.map((table) => ({ ...table, maxItemsPerRow: 2 })) } });
+    const cluster = testCluster({ settings: { tables: STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: 2 })) } });
     // Each add was prepared on a replica whose copy of the list still had room.
     const nodes = { x: 'a1', y: 'b1', z: 'c1' };
     for (const { result } of Object.entries(nodes)

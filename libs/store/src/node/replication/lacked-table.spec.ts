@@ -1,16 +1,15 @@
 /** During an upgrade: a1 and b1 have the new table `notes`, and c1 runs the former release, which lacks it. */
 import { afterEach, expect, it } from 'vitest';
-import { nodeId, type CommitReply, type RowKey } from '@app/contracts';
+import { nodeId, type CommitReply, type RowKey, STORED_TABLES } from '@app/contracts';
 import { encodeHint } from '../../core/hints/hint-record.js';
 import { NOTHING_KNOWN } from '../../core/row/causal-map.js';
 import { encodeKnowledge } from '../../core/row/row-difference.js';
 import type { PeerMessage, PeerReply } from '../../ports/transport.js';
 import { addOf, favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
-import { TABLES } from '../default-tables.js';
 import { HINT_SETTINGS } from './hinted-handoff.js';
 
-const WITH_NOTES = [...TABLES, { name: 'notes', siblings: 'latest', maxItemsPerRow: 100 }] as const;
+const WITH_NOTES = [...STORED_TABLES, { name: 'notes', siblings: 'latest', maxItemsPerRow: 100 }] as const;
 const note = (row: string): RowKey => ({ table: 'notes', row });
 
 /** Nodes that have the new table. */
@@ -20,7 +19,7 @@ afterEach(() => upgraded.delete('c1'));
 function upgrading(settings: object = {}): TestCluster {
   const cluster = testCluster({
     settings: { tables: WITH_NOTES, ...settings },
-    tablesOf: (node) => (upgraded.has(node) ? undefined : TABLES),
+    tablesOf: (node) => (upgraded.has(node) ? undefined : STORED_TABLES),
   });
   cluster.advance(5_000);
   return cluster;

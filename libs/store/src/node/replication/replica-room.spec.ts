@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { STORED_TABLES } from '@app/contracts';
 import { SeededRandom } from '@app/time';
 import { decodeDelta } from '../../core/row/delta.js';
 import { addOf, favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import { testRegions } from '../../testing/test-regions.js';
-import { TABLES } from '../default-tables.js';
 import type { DiskLevel } from '../storage/disk-reserve.js';
 import { failureOf } from '../store-error.js';
 
@@ -44,7 +44,9 @@ describe.each(['reserve', 'spent'] as const)('[W15] with all disks at the level 
   });
 
   it('a periodic table is served again after all nodes have crashed', () => {
-    const tables = TABLES.map((table) => (table.name === 'favorites' ? { ...table, durability: 'periodic' as const } : table));
+    const tables = STORED_TABLES.map((table) =>
+      table.name === 'favorites' ? { ...table, durability: 'periodic' as const } : table,
+    );
     const cluster = testCluster({ seed: 3, settings: { tables } });
     const delta = decodeDelta(cluster.prepare('ann', 'x', addOf()).result.delta!);
     cluster.node('a1').rows.applyAll(favorites('ann'), [delta], () => {});

@@ -1,6 +1,6 @@
 /**
- * Decides which writes are rejected while disks are at their reserve (disk-reserve.ts). Removals, and the table of the cluster's own
- * rows, never are.
+ * Decides which writes are rejected while disks are at their reserve (disk-reserve.ts). Removals never are, and neither
+ * are writes to the system rows that are admitted at the reserve, such as the settings and the records of erasures.
  *
  * A coordinator rejects an add unless a quorum of the row's replicas has room. If one replica could stop adds, a stray file in one
  * zone would stop them in all zones. Each node at its reserve therefore tells its peers.
@@ -10,10 +10,11 @@
  * quorum. If there is none without this node, because a peer is down, full or still fetching its rows, it still stores the rows
  * that clients are using.
  */
-import { type NodeId, type RowKey, SYSTEM_TABLE, TriptychError, type ConsistencyLevel } from '@app/contracts';
+import { type NodeId, type RowKey, TriptychError, type ConsistencyLevel } from '@app/contracts';
 import { type Cancel, type Clock, repeat } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import type { RowItems } from '../../core/row/inline-items.js';
+import type { SystemRowOf } from '../../core/row/system-rows.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import { backgroundCall, type SendToPeer } from '../ask-peer.js';
 import type { ClusterView } from '../membership/cluster-view.js';
@@ -23,6 +24,7 @@ import { type DiskLevel, hasRoom } from '../storage/disk-reserve.js';
 export interface ReplicaRoomPorts {
   readonly view: Pick<ClusterView, 'self' | 'peers' | 'placementOf' | 'replicasOf' | 'replicationFactor'>;
   readonly tables: ReadonlyMap<string, TableSchema>;
+  readonly systemRowOf: SystemRowOf;
   readonly clock: Clock;
   readonly send: SendToPeer;
   readonly hasVote: (key: RowKey) => boolean;
@@ -120,9 +122,8 @@ export class ReplicaRoom {
     return replicasRequired('QUORUM', this.ports.view.replicationFactor);
   }
 
-  /** The table holds the settings and the records of erasures. The catalog and the progress of followers have size limits. */
-  #isExempt({ table }: RowKey): boolean {
-    return table === SYSTEM_TABLE && this.ports.tables.get(table)?.regionalRows !== undefined;
+  #isExempt(key: RowKey): boolean {
+    return this.ports.systemRowOf(key)?.isAdmittedAtReserve === true;
   }
 
   #setsOf(key: RowKey): readonly (readonly NodeId[])[] {

@@ -4,8 +4,8 @@
  * a1, b1, c1; W = R = 2.
  */
 import { describe, expect, it } from 'vitest';
+import { STORED_TABLES } from '@app/contracts';
 import { SeededRandom } from '@app/time';
-import { TABLES } from '../default-tables.js';
 import { decodeDelta } from '../../core/row/delta.js';
 import { addOf, favorites, type Pending } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
@@ -39,7 +39,7 @@ function setAt(cluster: TestCluster, value: string, reaching: readonly string[])
 
 describe('[L10] a table whose adds set a value', () => {
   it('bookmarks, ratings and the catalog are such tables; a favorite stays as it was first added', () => {
-    const rules = Object.fromEntries(TABLES.map(({ name, siblings }) => [name, siblings]));
+    const rules = Object.fromEntries(STORED_TABLES.map(({ name, siblings }) => [name, siblings]));
     expect(rules).toEqual({
       favorites: 'earliest',
       catalog: 'latest',

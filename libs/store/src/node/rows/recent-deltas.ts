@@ -16,7 +16,7 @@ import { decodeDelta, encodeDelta, type Delta } from '../../core/row/delta.js';
 
 /** How many of a row's deltas a lookup examines, unless the caller allows more. */
 export const RECENT_COUNT = 64;
-/** About 20,000 favorites. */
+/** About 20,000 small items. */
 const GENERATION_BYTES = 2_000_000;
 const NO_EARLIER = 0;
 

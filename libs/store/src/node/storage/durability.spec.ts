@@ -1,9 +1,8 @@
 /** Tests periodically synced tables, alongside tables in which every write waits for the disk. */
-import { TriptychError } from '@app/contracts';
+import { TriptychError, STORED_TABLES } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { TableSchema } from '../../core/row/table-schema.js';
-import { TABLES } from '../default-tables.js';
 import type { Durability, StorageEngine } from '../../ports/storage-engine.js';
 import { codeOf } from '../../testing/code-of.js';
 import { openMemoryEngine, type OpenedMemoryEngine } from '../../testing/memory-engine.js';
@@ -13,7 +12,7 @@ import type { EngineSettings } from './log-engine.js';
 import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 
 const SYNC_MS = 8_000;
-const PERIODIC_FAVORITES = TABLES.map((table) =>
+const PERIODIC_FAVORITES = STORED_TABLES.map((table) =>
   table.name === 'favorites' ? { ...table, durability: 'periodic' as const } : table,
 );
 
@@ -266,7 +265,7 @@ describe('[W8] a periodic table', () => {
     at.add('ann', 'x', { via: 'b1' });
     at.advance(12_000);
     at.crash('a1');
-    settings.tables = TABLES;
+    settings.tables = STORED_TABLES;
     engine.cutsTail = false;
     at.start('a1');
     at.advance(1_500);

@@ -1,5 +1,5 @@
 /**
- * Counts how many rows of a table contain an item, such as how many lists contain a film. Each node counts its own rows
+ * Counts how many rows of a table contain an item. Each node counts its own rows
  * separately for each replica set (replica-sets.ts), so querying one node per set covers the ring exactly once. Slots with the
  * same replicas share a count, so three zones of k nodes need k^2 counts per item instead of up to 4,096.
  *

@@ -70,7 +70,7 @@ it.each([
   const cluster = testCluster();
   for (const user of ['ann', 'bob']) cluster.add(user, 'heat', { level: 'ALL' });
   const after = vi.fn<Scheduler['after']>();
-  const node = { rows: {}, summary: { tree: { isReady: true } }, scheduler: { isServing: true, after } };
+  const node = { rows: {}, systemRowOf() {}, summary: { tree: { isReady: true } }, scheduler: { isServing: true, after } };
   let nowMs = 0;
   const scan: StorageEngine['scan'] = (range, visit) => ((nowMs += 20), cluster.engine('a1').scan(range, visit));
   const prefetcher = { isNeeded: () => isCold } as never;

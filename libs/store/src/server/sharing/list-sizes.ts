@@ -4,7 +4,7 @@
  *
  * The size of a damaged record is unknown, so its items count twice from their repair until the next start.
  */
-import { type RowKey, SYSTEM_TABLE } from '@app/contracts';
+import type { RowKey } from '@app/contracts';
 import { ROWS_START, rowOfRecordKey } from '../../core/row/row-keys.js';
 import { itemBytesIn } from '../../node/rows/record-growth.js';
 import { unlessCorrupt } from '../../node/rows/row-records.js';
@@ -30,7 +30,7 @@ export class ListSizes {
   #cancelStep: Cancel = () => {};
 
   constructor(
-    private readonly node: Pick<StoreNode, 'rows' | 'scheduler' | 'summary'>,
+    private readonly node: Pick<StoreNode, 'rows' | 'scheduler' | 'summary' | 'systemRowOf'>,
     private readonly engine: Pick<StorageEngine, 'scan' | 'prefetcher'>,
     private readonly clock: Pick<Clock, 'monotonicMs'>,
   ) {
@@ -51,7 +51,7 @@ export class ListSizes {
   }
 
   #add(row: RowKey, bytes: number): void {
-    if (bytes === 0 || row.table === SYSTEM_TABLE) return;
+    if (bytes === 0 || this.node.systemRowOf(row)?.isAdmittedAtReserve === true) return;
     const list = usageNameOf(row);
     const name = this.bytes.size < NAMES_MAX || this.bytes.has(list) ? list : OTHER_LISTS;
     this.bytes.set(name, (this.bytes.get(name) ?? 0) + bytes);

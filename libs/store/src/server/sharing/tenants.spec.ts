@@ -1,7 +1,8 @@
 import { defer, NEVER, Observable, of, type Subscription } from 'rxjs';
 import { expect, it } from 'vitest';
-import { serviceContext, type TriptychError } from '@app/contracts';
+import { serviceContext, type TriptychError, PLATFORM_SYSTEM_ROWS } from '@app/contracts';
 import { SimClock } from '@app/time';
+import { systemRowsIn } from '../../core/row/system-rows.js';
 import { ROW_WATCH_LIMITS } from '../../node/rows/row-watch.js';
 import type { CallKind } from './call-costs.js';
 import { NAMES_MAX } from './store-usage.js';
@@ -29,7 +30,7 @@ function scene() {
     after: (delayMs: number, task: () => void) => timers.after(Math.max(delayMs, loop.turnMs), task),
   };
   const sizes = { bytes: new Map<string, number>(), isComplete: true };
-  const tenants = new Tenants({ clock, sizes, ringShare: () => 0.5 });
+  const tenants = new Tenants({ clock, sizes, systemRowOf: systemRowsIn(PLATFORM_SYSTEM_ROWS), ringShare: () => 0.5 });
   const events: string[] = [];
   const call = (step: CallKind<never>['step'], options: CallOptions = {}): Subscription => {
     const { row = 'ann:wishes', peer = SHOP, cost = 4_000, timeoutMs = 1_000, reply$ = NEVER } = options;

@@ -15,9 +15,9 @@ import {
 } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { Peer } from '@app/wire';
+import type { SystemRowOf } from '../../core/row/system-rows.js';
 import { ROW_WATCH_LIMITS } from '../../node/rows/row-watch.js';
 import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
-import { isCommonRow } from '../check-rights.js';
 import type { CallKind } from './call-costs.js';
 import { CallCounter } from './call-counter.js';
 import { FairQueue } from './fair-queue.js';
@@ -41,6 +41,7 @@ export interface ApplicationLimits {
 export interface TenantsPorts {
   readonly clock: Clock;
   readonly sizes: Pick<ListSizes, 'bytes' | 'isComplete'>;
+  readonly systemRowOf: SystemRowOf;
   /** See `StoreUsage.ringShare`. */
   readonly ringShare: () => number;
 }
@@ -92,10 +93,12 @@ export class Tenants {
     const { table, row } = request;
     const { step } = kind;
     const isWrite = step === 'prepare' || step === 'commit';
-    const isCommon = table === SYSTEM_TABLE || (!isWrite && isCommonRow(request));
-    // The cluster's own rows must never wait: they carry the settings, and the probes for partitions.
-    if (isCommon && rights === undefined) return begin();
-    const list = isCommon ? SYSTEM_TABLE : usageNameOf(request);
+    const system = this.ports.systemRowOf(request);
+    // A write that can fill a disk counts like any other.
+    const isSystem = system !== undefined && (!isWrite || system.isAdmittedAtReserve);
+    // System rows must never wait: they carry the settings, and the probes for partitions.
+    if (isSystem && rights === undefined) return begin();
+    const list = isSystem ? SYSTEM_TABLE : usageNameOf(request);
     const owner =
       rights === undefined ? this.#ofList(list, table) : (this.#byRights.get(rights) ?? this.#ofReplica(name, rights));
     const counter = owner.counters.get(list) ?? this.#addCounter(owner, list);
@@ -107,12 +110,12 @@ export class Tenants {
       return begin();
     }
     // An application that is held back must still follow the settings and the erasures.
-    const tenant = isCommon ? this.#tenant(`${owner.id}/common`, null) : owner;
-    if (!isCommon && tenant !== this.#last) {
+    const tenant = isSystem ? this.#tenant(`${owner.id}/system`, null) : owner;
+    if (!isSystem && tenant !== this.#last) {
       if (this.#last !== null) this.#contention.untilMs = nowMs + CONTENTION_MS;
       this.#last = tenant;
     }
-    if (isWrite && !isCommon && rights !== undefined && this.#isFull(owner.id, rights.write) && kind.addsData!(request))
+    if (isWrite && !isSystem && rights !== undefined && this.#isFull(owner.id, rights.write) && kind.addsData!(request))
       throw this.#storageRejection(owner, counter, nowMs);
     if (step === 'watch') this.#checkWatches(owner, counter, nowMs);
     const { item, everyRegion } = request as { item?: string; everyRegion?: true };
@@ -127,8 +130,9 @@ export class Tenants {
   /** Notes the work of this node as a replica, because another tenant may use only other coordinators. */
   servedPeer(key: RowKey): void {
     const last = this.#last;
-    if (last === null || key.table === SYSTEM_TABLE || typeof key.row !== 'string') return;
+    if (last === null || typeof key.row !== 'string') return;
     if (last.id === BUILT_IN && last.counters.has(key.table)) return;
+    if (this.ports.systemRowOf(key)?.isAdmittedAtReserve === true) return;
     const list = usageNameOf(key);
     // Peers do not name their caller. Many tenants use the built-in lists, but a declared list usually has one.
     if (list === key.table ? last.id !== BUILT_IN : !last.counters.has(list))
