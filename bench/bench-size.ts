@@ -80,17 +80,14 @@ export interface BenchOptions {
 const optionOf = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
 const NAMES = Object.keys(SIZES) as SizeName[];
-/** Released options that no part reads. They are accepted and ignored. */
-const RETIRED = ['awaySeconds', 'drills', 'fewUsers', 'manyUsers', 'idleSeconds'];
 const flagOf = (name: string): string => `--${optionOf(name)}`;
-export const USED_SIZE_OPTIONS: readonly string[] = NAMES.map(flagOf);
-export const SIZE_OPTIONS: readonly string[] = [...NAMES, ...RETIRED].map(flagOf);
+export const SIZE_OPTIONS: readonly string[] = NAMES.map(flagOf);
 
 /** @param args `--seconds 3 --users 1000 --only start,disk --small --write --json file` */
 export function benchOptions(args: readonly string[]): BenchOptions {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean' } as const;
-  const named = Object.fromEntries([...NAMES, ...RETIRED].map((name) => [optionOf(name), text]));
+  const named = Object.fromEntries(NAMES.map((name) => [optionOf(name), text]));
   const { values } = parseArgs({
     args: [...args],
     options: { only: text, json: text, against: text, write: flag, small: flag, ...named },

@@ -11,7 +11,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { answerHelp } from '@app/terminal';
 import type { Bench } from './bench.js';
-import { type BenchOptions, benchOptions, USED_SIZE_OPTIONS } from './bench-size.js';
+import { type BenchOptions, benchOptions, SIZE_OPTIONS } from './bench-size.js';
 import { cachedLists } from './cached-lists.js';
 import { diskPerFavorite } from './disk-per-favorite.js';
 import { duet } from './duet/duet.js';
@@ -76,7 +76,7 @@ const whyNoSyncs = (): string | null =>
 /** Parses the command line. Prints the usage and exits with code 2 if it is invalid. */
 function optionsOrExit(): BenchOptions {
   const parts = Object.keys(PARTS);
-  const usage = `Usage: npm run bench -- [--only ${parts.join(',')}] [--write] [--json FILE] [--against CLONE] [--small]\n  ${USED_SIZE_OPTIONS.join(' N  ')} N`;
+  const usage = `Usage: npm run bench -- [--only ${parts.join(',')}] [--write] [--json FILE] [--against CLONE] [--small]\n  ${SIZE_OPTIONS.join(' N  ')} N`;
   answerHelp(usage);
   try {
     const options = benchOptions(process.argv.slice(2));

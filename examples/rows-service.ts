@@ -2,7 +2,7 @@
  * A custom service behind the gateway: a Nest microservice that chooses the rows of films on the home page.
  *
  *     TRIPTYCH_SERVICES=rows=127.0.0.1:4100 npm start      the gateways get their rows from this process
- *     npm run example:service                              in another terminal
+ *     node scripts/run.mjs examples/rows-service           in another terminal
  *     curl http://127.0.0.1:3001/v1/users/ann/home
  *
  * While the service is stopped, the home page shows the most recent rows and marks them as degraded.
@@ -19,7 +19,7 @@ import { MessagePattern, Payload } from '@nestjs/microservices';
 import { of } from 'rxjs';
 
 answerHelp(
-  'Usage: [TRIPTYCH_DATA=.triptych] [PORT=4100] npm run example:service\nServes the rows of the home page for a local cluster.',
+  'Usage: [TRIPTYCH_DATA=.triptych] [PORT=4100] node scripts/run.mjs examples/rows-service\nServes the rows of the home page for a local cluster.',
 );
 
 const HOLIDAYS = {

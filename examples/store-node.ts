@@ -1,6 +1,6 @@
 /**
  * Uses the store without a gateway: starts a node with a custom table, writes an item, reads it back, and stops. Run it from a
- * clone with `npm run example`.
+ * clone with `node scripts/run.mjs examples/store-node`.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,7 @@ import { answerHelp } from '@app/terminal';
 import { startNode } from '@app/store/server';
 import { firstValueFrom } from 'rxjs';
 
-answerHelp('Usage: npm run example\nStarts a store node in a temporary directory, writes and reads.');
+answerHelp('Usage: node scripts/run.mjs examples/store-node\nStarts a store node in a temporary directory, writes and reads.');
 
 const directory = mkdtempSync(path.join(tmpdir(), 'store-node-'));
 const running = await startNode({

@@ -18,14 +18,12 @@ const OPERATING = [
   'backup',
   'restore',
   'export',
-  'cluster',
 ];
 
 /** @param {string[]} args the command line  @throws SetupError */
 export async function prepareClone(args) {
-  const words = args.filter((_, at) => args[at - 1] !== '--data' && args[at] !== '--data').map((arg) => arg.split('=')[0]);
-  const [command] = words[0] === 'cluster' && words[1] === 'upgrade' ? ['upgrade'] : words;
-  const isRollback = command === 'upgrade' && (words.includes('--rollback') || words.includes('--back'));
+  const [command, ...words] = args.map((arg) => arg.split('=')[0]);
+  const isRollback = command === 'upgrade' && words.includes('--rollback');
   const needsTools =
     command === 'drill' ||
     words.includes('--dns') ||

@@ -58,11 +58,9 @@ const fetchNode = () => fetchPinnedNode(cacheDirectory(process.env));
 /** Fetches the pinned Node if it is not in the cache, and links it into node_modules/.bin. */
 export async function linkPinnedNode() {
   const stamp = path.join(binaries, `.node-${NODE_VERSION}`);
-  // A supervisor of release 0.1.0 that is still running starts its processes with this path.
-  const former = path.join(root, 'node_modules/node/bin/node');
-  if ([pinnedNode, former, stamp].every(existsSync)) return;
+  if ([pinnedNode, stamp].every(existsSync)) return;
   const node = await fetchNode();
-  for (const link of [pinnedNode, ...(existsSync(former) ? [] : [former]), stamp]) {
+  for (const link of [pinnedNode, stamp]) {
     mkdirSync(path.dirname(link), { recursive: true });
     // Replaced atomically, because another command may be about to run the link.
     symlinkSync(node, `${link}.${process.pid}`);

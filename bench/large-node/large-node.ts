@@ -36,7 +36,7 @@ export async function largeNode(bench: Bench): Promise<Finding> {
       `A node's times are measured from the start of its process. Times after a clean stop and after a kill are medians of ${starts} runs; the others are single runs.`,
       'The baseline is the time that a node needs to load its own checkpoint into an empty table.',
       'Adds during a rebuild are measured from when the node starts listening until it votes (counts toward read quorums).',
-      `The import adds ${imported.toLocaleString('en')} favorites from a CSV file. The restore is timed from \`npm start -- --restore\` until "ready", after the original cluster has been deleted.`,
+      `The import adds ${imported.toLocaleString('en')} favorites from a CSV file. The restore is timed from \`npm start\` with \`TRIPTYCH_RESTORE\` until "ready", after the original cluster has been deleted.`,
     ].join('\n'),
     goals: goalsOf(columns.at(-1)!),
     table: [

@@ -74,8 +74,9 @@ export async function measureNodes(bench: Bench, favorites: number): Promise<Nod
     await server.stop();
   }
   rmSync(server.cluster.dataDirectory, { recursive: true });
-  const options = ['--restore', backup, '--data', path.join(directory, 'restored')];
-  const restore = await timedStart(bench.root, options, { withinMs: LONGEST_STEP_MS });
+  const options = ['--data', path.join(directory, 'restored')];
+  const command = ['env', `TRIPTYCH_RESTORE=${backup}`, 'npm', 'start', '--'] as const;
+  const restore = await timedStart(bench.root, options, { command, withinMs: LONGEST_STEP_MS });
   bench.log(`${favorites} favorites, restore: ${secondsText(restore)}`);
   rmSync(directory, { recursive: true });
   return { ...figures, restore, peakMemoryBytes };

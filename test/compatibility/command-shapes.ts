@@ -1,6 +1,5 @@
-/** Reduces the command tree to what scripts rely on, including hidden commands and flags, and compares two such trees. */
+/** Reduces the command tree to what the manual shows, and compares two such trees. */
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
-import { withoutAliases } from '../../apps/cli/src/aliases.js';
 
 /** An argument or a flag. */
 export interface InputShape {
@@ -22,8 +21,7 @@ export function commandShapes(command: CommandUnknownOpts, name: string = comman
   const inputs: Record<string, InputShape> = {};
   for (const [at, { variadic, required, argChoices }] of command.registeredArguments.entries())
     inputs[`argument ${at + 1}`] = shapeOf(variadic ? 'many' : 'one', required, argChoices);
-  // Only `visibleOptions` includes the help option.
-  for (const option of [...command.options, ...command.createHelp().visibleOptions(command)]) {
+  for (const option of command.createHelp().visibleOptions(command)) {
     const value = option.variadic ? 'many' : option.required ? 'one' : option.optional ? 'optional' : 'none';
     // The program checks required options itself, and marks them in their description.
     const shape = shapeOf(value, option.mandatory || option.description.endsWith('(required)'), option.argChoices);
@@ -38,16 +36,12 @@ export function commandShapes(command: CommandUnknownOpts, name: string = comman
 /** Returns one line for each change that could break a script written against `released`. */
 export function brokenCommands(released: CommandShapes, today: CommandShapes): string[] {
   return Object.entries(released).flatMap(([command, inputs]) => {
-    // A command or flag may have been renamed, if aliases.ts translates the old spelling.
-    const [program, ...args] = command.split(' ');
-    const now = today[command] ?? today[[program, ...withoutAliases(args)].join(' ')];
+    const now = today[command];
     if (now === undefined) return [`${command}: is gone`];
-    const currentName = (input: string): string => (input in now ? input : withoutAliases([...args, input]).at(-1)!);
-    const required = Object.keys(inputs).flatMap((input) => (inputs[input]!.isRequired ? [currentName(input)] : []));
     return [
-      ...Object.entries(inputs).flatMap(([input, before]) => brokenInput(input, before, now[currentName(input)])),
+      ...Object.entries(inputs).flatMap(([input, before]) => brokenInput(input, before, now[input])),
       ...Object.keys(now).flatMap((input) =>
-        now[input]!.isRequired && !required.includes(input) ? [`now requires ${input}`] : [],
+        now[input]!.isRequired && !inputs[input]?.isRequired ? [`now requires ${input}`] : [],
       ),
     ].map((change) => `${command}: ${change}`);
   });

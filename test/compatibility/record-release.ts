@@ -1,4 +1,4 @@
-/** `npm run record-release` records the interface and the data of the checked-out commit in test/compatibility/releases/<commit>/. */
+/** Records the names in the manual and the data of the checked-out commit in test/compatibility/releases/<commit>/. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,9 +24,9 @@ const jsonLines = (object: object): string =>
 // The record is written to a temporary directory first, because a partial record from a failed run could not be replaced.
 const draft = mkdtempSync(path.join(tmpdir(), 'triptych-record-'));
 try {
-  const { names, exports, routes, adminRoutes, commands } = await currentInterface();
+  const { settings, exports, routes, adminRoutes, commands } = await currentInterface();
   const files = {
-    'settings-and-calls.txt': names.join('\n'),
+    'settings.txt': settings.join('\n'),
     'routes.json': jsonLines(routes),
     'admin-routes.json': jsonLines(adminRoutes),
     'commands.json': jsonLines(commands),

@@ -1,12 +1,12 @@
 /**
- * Programs written against a release keep working. test/compatibility/releases/<commit>/ records what each release offered. A record is plain
- * data and not a snapshot, so `--update` cannot change it.
+ * The names in the manual of the latest release still work. Its record is plain data and not a snapshot, so `--update` cannot
+ * change it.
  */
 import { Argument, Command, Option } from '@commander-js/extra-typings';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { readSource } from '../repository/source-tree.js';
 import { brokenCommands, type CommandShapes, commandShapes } from './command-shapes.js';
-import { type CurrentInterface, currentInterface, flagsIn, variablesAndFlagsIn } from './current-interface.js';
+import { type CurrentInterface, currentInterface } from './current-interface.js';
 import { recorded, requireUnrecorded } from './records.js';
 import { brokenRoutes, type RouteShape } from './route-shapes.js';
 
@@ -17,12 +17,10 @@ beforeAll(async () => {
   today = await currentInterface();
 });
 
-describe('programs written against a release', () => {
-  it.each(recorded('settings-and-calls.txt'))('find every variable, setting, script flag and admin call of %s', (at) => {
-    const offered = new Set([...today.names, ...flagsIn(readSource('test/compatibility/releases/8aafa1c/commands.txt').text)]);
+describe('programs that follow the manual of a release', () => {
+  it.each(recorded('settings.txt'))('find every variable and setting of %s', (at) => {
     expect(linesOf(at).length).toBeGreaterThan(50);
-    // Only the launcher ever set TRIPTYCH_COMMAND, to tell the programs how they had been started.
-    expect(linesOf(at).filter((line) => !offered.has(line) && line !== 'variable TRIPTYCH_COMMAND')).toEqual([]);
+    expect(linesOf(at).filter((line) => !today.settings.includes(line))).toEqual([]);
   });
 
   it.each(recorded('routes.json'))('find every route of %s, with all its parameters and response fields', (at) => {
@@ -53,7 +51,7 @@ describe('programs written against a release', () => {
 
 describe('the records', () => {
   it.each([
-    ...['settings-and-calls.txt', 'routes.json', 'admin-routes.json', 'commands.json', 'package-exports.txt'].map(
+    ...['settings.txt', 'routes.json', 'admin-routes.json', 'commands.json', 'package-exports.txt'].map(
       (file): [string, string[]] => [file, ['cde52104']],
     ),
     ['hosts/expected.json', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
@@ -71,17 +69,6 @@ describe('the records', () => {
 });
 
 describe('the comparison', () => {
-  it('reads variables and flags', () => {
-    const text = `parseArgs({ args, options: { seeds: { type: 'string' }, 'per-zone': text } });
-      const schema = z.object({ TRIPTYCH_PORT: port }); read(env['TRIPTYCH_DATA']); inject(TRIPTYCH_OPTIONS);`;
-    expect(variablesAndFlagsIn([{ path: 'bench/x.ts', text }])).toEqual([
-      'flag npm run bench --seeds',
-      'flag npm run bench --per-zone',
-      'variable TRIPTYCH_PORT',
-      'variable TRIPTYCH_DATA',
-    ]);
-  });
-
   it('finds a route that is gone, a field that is gone, and a parameter that became required', () => {
     const list: RouteShape = { takes: ['query limit'], requires: [], answers: ['items', 'items[].filmId'] };
     expect(
@@ -98,18 +85,18 @@ describe('the comparison', () => {
     ).toEqual(['GET /a: now requires query user', 'GET /a: no longer returns items[].filmId', 'GET /b: is gone']);
   });
 
-  const treeOf = (backup: Command<any, any>): CommandShapes =>
-    commandShapes(new Command('triptych').addCommand(backup, { hidden: true }));
+  const treeOf = (backup: Command<any, any>): CommandShapes => commandShapes(new Command('triptych').addCommand(backup));
   const released = treeOf(
     new Command('backup')
       .alias('save')
       .addArgument(new Argument('[kind]').choices(['full', 'quick']))
-      .addOption(new Option('--key <file>').hideHelp())
+      .option('--key <file>')
+      .addOption(new Option('--probe').hideHelp())
       .option('-q, --quiet')
       .option('--to <dir>'),
   );
 
-  it('finds what a hidden command no longer accepts', () => {
+  it('finds what a command no longer accepts', () => {
     const changed = new Command('backup')
       .addArgument(new Argument('<kind>').choices(['full']))
       .option('--quiet <level>')
@@ -126,8 +113,8 @@ describe('the comparison', () => {
     ]);
   });
 
-  it('accepts additions, and a flag whose old spelling is translated', () => {
-    const extended = new Command('backup').argument('[kinds...]').option('--key-file <file>').option('-q, --quiet');
+  it('accepts additions, and ignores hidden flags', () => {
+    const extended = new Command('backup').argument('[kinds...]').option('--key <file>').option('-q, --quiet');
     const { 'triptych save': _, ...withoutAlias } = released;
     expect(brokenCommands(withoutAlias, treeOf(extended.option('--to <dir>').option('--json')))).toEqual([]);
   });

@@ -81,7 +81,7 @@ describe('npm start', () => {
   it('builds only what it runs, and another command adds what it needs', async () => {
     const [tool, builtMs] = [inProject('dist/apps/drill/tool.js'), statSync(bundle).mtimeMs];
     expect(existsSync(tool)).toBe(false);
-    await npm(['run', 'drill']);
+    await npm(['exec', '--', 'node', 'scripts/triptych.mjs', 'drill']);
     expect([existsSync(tool), statSync(bundle).mtimeMs]).toEqual([true, builtMs]);
     writeFileSync(program, `${PROGRAM}// changed`);
     await npm(['start']);
@@ -135,15 +135,15 @@ describe('npm start', () => {
   });
 });
 
-describe('npm run cluster', () => {
+describe('the launcher', () => {
   it('builds only for an upgrade to the newest build, since other commands must respond at once', async () => {
     const isBuilding = async (...words: string[]) =>
-      (await npm(['run', 'cluster', '--', ...words])).output.includes('Building ...');
+      (await npm(['exec', '--', 'node', 'scripts/triptych.mjs', ...words])).output.includes('Building ...');
     rmSync(inProject('dist'), { recursive: true, force: true });
     expect(await isBuilding('status')).toBe(true);
     writeFileSync(program, `console.log('another command');`);
-    expect(await isBuilding('kill', 'upgrade')).toBe(false);
-    expect(await isBuilding('upgrade', '--back')).toBe(false);
-    expect(await isBuilding('--data', 'elsewhere', 'upgrade', 'zone-a')).toBe(true);
+    expect(await isBuilding('process', 'kill', 'upgrade')).toBe(false);
+    expect(await isBuilding('upgrade', '--rollback')).toBe(false);
+    expect(await isBuilding('upgrade', '--data', 'elsewhere', 'zone-a')).toBe(true);
   });
 });

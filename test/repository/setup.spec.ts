@@ -43,6 +43,7 @@ describe('the setup requires', () => {
 
 describe('package.json', () => {
   interface Manifest {
+    readonly scripts: Record<string, string>;
     readonly dependencies: Record<string, string>;
     readonly devDependencies: Record<string, string>;
     readonly peerDependencies: Record<string, string>;
@@ -54,6 +55,12 @@ describe('package.json', () => {
   }
   const manifest = JSON.parse(readSource('package.json').text) as Manifest;
   const { packages } = JSON.parse(readSource('package-lock.json').text) as Lock;
+
+  it('has at most 15 scripts, and only `start` repeats a command of `triptych`', () => {
+    const scripts = Object.entries(manifest.scripts);
+    expect(scripts.length).toBeLessThanOrEqual(15);
+    expect(scripts.filter(([, command]) => command.includes('triptych.mjs')).map(([name]) => name)).toEqual(['start']);
+  });
 
   it('has users install only what the built programs and libraries import; everything in the bundles is a development dependency', () => {
     expect(Object.keys(manifest.dependencies)).toEqual(['@fastify/static', 'jiti', 'lmdb', 'msgpackr', 'pino', 'zod']);

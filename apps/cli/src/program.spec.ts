@@ -27,7 +27,7 @@ it.each([
   ['stats', "unknown command 'stats'", 'status'],
   ['members remvoe a1', "unknown command 'remvoe'", 'remove'],
   ['status --jsno', "unknown option '--jsno'", '--json'],
-  ['cluster status --jsno', "unknown option '--jsno'", '--json'],
+  ['members --jsno', "unknown option '--jsno'", '--json'],
   ['backup --too x', "unknown option '--too'", '--to'],
   ['help stats', "unknown command 'stats'", 'status'],
   ['migrate chek', "unknown command 'chek'", 'check'],
@@ -47,9 +47,14 @@ it('shows the help of a subcommand for `help members add`', async () => {
   expect((await triptych(['help', 'members', 'add'])).lines[0]).toMatch(/^Usage: triptych members add /);
 });
 
-it('exits with 1 if a valid command fails', async () => {
-  const { code, errors } = await triptych(['status', '--data', 'no-such-directory']);
+it.each(['status', 'members'])('exits with 1 if the valid command `%s` fails', async (name) => {
+  const { code, errors } = await triptych([name, '--data', 'no-such-directory']);
   expect([code, errors]).toEqual([1, [expect.stringMatching(/^triptych: no cluster is running in /)]]);
+});
+
+it('`token` addresses the local cluster even if the variables name a production deployment', async () => {
+  const { errors } = await triptych(['token', 'ann'], { TRIPTYCH_SEEDS: '127.0.0.1:1', TRIPTYCH_DATA: 'no-such-directory' });
+  expect(errors).toEqual([expect.stringMatching(/^triptych: no cluster is running in \S*no-such-directory/)]);
 });
 
 it.each([

@@ -2,7 +2,6 @@
 import { Command, CommanderError, type CommandUnknownOpts } from '@commander-js/extra-typings';
 import { CommandError, UsageError } from '@app/terminal';
 import manifest from '../../../package.json' with { type: 'json' };
-import { environmentFor, withoutAliases } from './aliases.js';
 import { COMMANDS } from './commands.js';
 import type { Context } from './context.js';
 
@@ -39,6 +38,11 @@ function configure(command: CommandUnknownOpts, context: Context): void {
       if (command.getOptionValue(option.attributeName()) === undefined) throw new UsageError(`${option.flags} is required`);
     });
   }
+  // Commander passes a mistyped subcommand to the default one, which would only report too many arguments.
+  command.hook('preSubcommand', ({ args: [first] }, chosen) => {
+    if (first !== undefined && first !== chosen.name() && !first.startsWith('-') && chosen.registeredArguments.length === 0)
+      (command as unknown as { unknownCommand(): never }).unknownCommand();
+  });
   for (const subcommand of command.commands) configure(subcommand, context);
 }
 
@@ -47,14 +51,13 @@ function configure(command: CommandUnknownOpts, context: Context): void {
  * @throws any error that is not a CommandError, because it is a bug and needs its stack trace
  */
 export async function runCommand(args: readonly string[], ports: Omit<Context, 'exitCode'>): Promise<number> {
-  const context: Context = { ...ports, environment: environmentFor(args, ports.environment), exitCode: 0 };
+  const context: Context = { ...ports, exitCode: 0 };
   try {
-    const current = withoutAliases(args);
     // Commander's own help command ignores subcommands, and does not name an unknown command.
-    const isHelp = current[0] === 'help' && current.length > 1;
+    const isHelp = args[0] === 'help' && args.length > 1;
     const program = programOf(context);
-    const isKnown = program.commands.some((command) => command.name() === current[1]);
-    await program.parseAsync(isHelp ? [...current.slice(1), ...(isKnown ? ['--help'] : [])] : current, { from: 'user' });
+    const isKnown = program.commands.some((command) => command.name() === args[1]);
+    await program.parseAsync(isHelp ? [...args.slice(1), ...(isKnown ? ['--help'] : [])] : args, { from: 'user' });
     return context.exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;

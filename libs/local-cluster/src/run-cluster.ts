@@ -42,7 +42,7 @@ export async function runCluster(
   if (configuration.hasCache) requireMemcached(ports.environment);
   if (restore !== undefined) {
     const layout = { ...(isGiven.zones && { zones }), ...(isGiven.nodesPerZone && { nodesPerZone }) };
-    await restoreCluster({ ...restore, keyFile, dataDirectory, layout }, ports.output);
+    await restoreCluster({ ...restore, timeOption: 'TRIPTYCH_RESTORE_AT', keyFile, dataDirectory, layout }, ports.output);
   }
   const options = await optionsOf(configuration, ports);
   const nodes = options.cassandra ? '--engine cassandra' : `--nodes-per-zone ${options.nodesPerZone}`;

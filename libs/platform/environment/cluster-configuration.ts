@@ -52,7 +52,7 @@ export const clusterSchema = z
   .superRefine((read, context) => {
     const reject = (name: string, message: string): void => context.addIssue({ code: 'custom', path: [name], message });
     if (read.TRIPTYCH_RESTORE_AT !== undefined && read.TRIPTYCH_RESTORE === undefined)
-      reject('TRIPTYCH_RESTORE_AT', '--restore DIR as well');
+      reject('TRIPTYCH_RESTORE_AT', 'TRIPTYCH_RESTORE as well');
     const isCassandraUsed = read.TRIPTYCH_ENGINE === 'cassandra' || read.TRIPTYCH_MIGRATE_TO === 'cassandra';
     if ((read.TRIPTYCH_REGIONS ?? 1) > 1 && isCassandraUsed)
       reject('TRIPTYCH_REGIONS', '1 with Cassandra, because a local cluster has only one Cassandra data centre');
@@ -115,8 +115,7 @@ export interface StartFlag {
   /** The placeholder for the flag's value. A flag without one is a switch, which sets its variable to `switchedOn` or `on`. */
   readonly value?: string;
   readonly switchedOn?: string;
-  /** A flag without help text is hidden. */
-  readonly help?: string;
+  readonly help: string;
 }
 
 export const START_FLAGS: Readonly<Record<string, StartFlag>> = {
@@ -145,9 +144,6 @@ export const START_FLAGS: Readonly<Record<string, StartFlag>> = {
     value: 'file',
     help: 'run your application as the gateways, as in dist/main.js (default: the built-in gateway)',
   },
-  restore: { variable: 'TRIPTYCH_RESTORE', value: 'dir' },
-  at: { variable: 'TRIPTYCH_RESTORE_AT', value: 'time' },
-  'key-file': { variable: 'TRIPTYCH_BACKUP_KEY', value: 'file' },
   survive: {
     variable: 'TRIPTYCH_SURVIVE',
     value: 'zone|node|nothing',

@@ -108,16 +108,24 @@ describe('the configuration of a cluster', () => {
   });
 
   it('takes a backup to restore, and a time with or without a zone', () => {
-    const restoreAt = (at: string) => startConfiguration({ restore: 'backup', at }, {}).restore?.atMs;
-    expect(startConfiguration({ restore: 'backup' }, {}).restore).toEqual({ backup: path.resolve('backup'), atMs: null });
+    const restoreAt = (at: string) =>
+      startConfiguration({}, { TRIPTYCH_RESTORE: 'backup', TRIPTYCH_RESTORE_AT: at }).restore?.atMs;
+    expect(startConfiguration({}, { TRIPTYCH_RESTORE: 'backup' }).restore).toEqual({
+      backup: path.resolve('backup'),
+      atMs: null,
+    });
     expect(restoreAt('2026-12-24T18:00:00Z')).toBe(Date.UTC(2026, 11, 24, 18));
     expect(restoreAt('2026-12-24T18:00+01:00')).toBe(Date.UTC(2026, 11, 24, 17));
     expect(restoreAt('2026-12-24 18:00:30')).toBe(new Date(2026, 11, 24, 18, 0, 30).getTime());
     for (const wrong of ['yesterday', '24.12.2026 18:00', '2026-12-24', '2026-13-24T18:00', '18:00']) {
-      expect(() => restoreAt(wrong)).toThrow(`--at is "${wrong}": expected a date and time of day, such as 2026-12-24T18:00:00Z`);
+      expect(() => restoreAt(wrong)).toThrow(
+        `TRIPTYCH_RESTORE_AT is "${wrong}": expected a date and time of day, such as 2026-12-24T18:00:00Z`,
+      );
     }
-    expect(() => startConfiguration({ at: '2026-12-24T18:00Z' }, {})).toThrow('expected --restore DIR as well');
-    expect(() => startConfiguration({ restore: 'backup', fresh: true }, {})).toThrow(
+    expect(() => startConfiguration({}, { TRIPTYCH_RESTORE_AT: '2026-12-24T18:00Z' })).toThrow(
+      'expected TRIPTYCH_RESTORE as well',
+    );
+    expect(() => startConfiguration({ fresh: true }, { TRIPTYCH_RESTORE: 'backup' })).toThrow(
       'expected no --fresh: choose an empty directory with --data',
     );
   });

@@ -58,15 +58,15 @@ describe('the location of a backup', () => {
 
 describe('a setting with a path', () => {
   it('expands ~', () => {
-    expect(startConfiguration({ data: '~/d', restore: '~/r' }, { TRIPTYCH_BACKUP_KEY: '~/k' })).toMatchObject({
+    expect(startConfiguration({ data: '~/d' }, { TRIPTYCH_BACKUP_KEY: '~/k' })).toMatchObject({
       dataDirectory: '/people/ann/d',
       backupKey: '/people/ann/k',
     });
   });
 
-  it.each(['data', 'key-file', 'restore'])('--%s rejects what is not a path', (flag) => {
+  it.each(['TRIPTYCH_DATA', 'TRIPTYCH_BACKUP_KEY', 'TRIPTYCH_RESTORE'])('%s rejects what is not a path', (name) => {
     for (const text of NOT_PATHS)
-      expect(() => startConfiguration({ [flag]: text }, {})).toThrow(`--${flag} is ${JSON.stringify(text)}`);
+      expect(() => startConfiguration({}, { [name]: text })).toThrow(`${name} is ${JSON.stringify(text)}`);
   });
 
   it.each<[string, (environment: Record<string, string>) => unknown]>([

@@ -91,7 +91,7 @@ export function configurationPage(): string {
 
 function variableRow([name, description]: [string, string]): string[] {
   const readers = Object.entries(PROGRAMS).flatMap(([program, { [name]: schema }]) => (schema ? [{ program, schema }] : []));
-  const flag = Object.entries(START_FLAGS).find(([, { variable, help }]) => variable === name && help !== undefined)?.[0];
+  const flag = Object.entries(START_FLAGS).find(([, { variable }]) => variable === name)?.[0];
   const defaults = [...Map.groupBy(readers, ({ schema }) => defaultOf(schema))];
   const namesOf = (some: typeof readers): string => some.map(({ program }) => program).join(', ');
   return [

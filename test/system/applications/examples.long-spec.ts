@@ -9,8 +9,11 @@ import { untilServed } from '../../support/patient-requests.js';
 
 const root = path.resolve(import.meta.dirname, '../../..');
 
-it('`npm run example` starts a store node, writes an item, reads it back and ends', async () => {
-  const { stdout, stderr } = await promisify(execFile)('npm', ['run', '--silent', 'example'], { cwd: root, timeout: 100_000 });
+it('the example `store-node` starts a store node, writes an item, reads it back and ends', async () => {
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, ['scripts/run.mjs', 'examples/store-node'], {
+    cwd: root,
+    timeout: 100_000,
+  });
   expect(stdout).toBe('wrote milk: two litres\nread milk: two litres\n');
   expect(stderr.replace(/^Building .*\n/, '')).toBe('');
 });

@@ -158,7 +158,7 @@ it('runs a cluster that a program uses through two zones, with a service and an 
     );
     service = installed.start({}, process.execPath, 'service.js');
     await eventually(() => /^ready$/m.test(output) || cluster.exitCode !== null, START_MS, 'the cluster is ready');
-    const { processes } = JSON.parse(await installed.run('npx', 'triptych', 'cluster', 'status', '--json')) as ClusterRecord;
+    const { processes } = JSON.parse(await installed.run('npx', 'triptych', 'status', '--json')) as ClusterRecord;
     const gateways = processes.filter(({ role }) => role === 'gateway').map(({ host, port }) => `http://${host}:${port}`);
     installed.write(
       'two-zones.ts',

@@ -1,4 +1,4 @@
-/** Changes the members of a real cluster with `npm run cluster` while devices use it. No request may fail. */
+/** Changes the members of a real cluster with `triptych members` while devices use it. No request may fail. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ADMIN_API } from '@app/admin-api';

@@ -1,4 +1,4 @@
-/** `npm run cluster -- settings` on a cluster that devices use: every gateway follows at once, and none needs a restart. */
+/** `triptych settings` on a cluster that devices use: every gateway follows at once, and none needs a restart. */
 import path from 'node:path';
 import { PATTERNS } from '@app/contracts';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';

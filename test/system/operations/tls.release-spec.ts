@@ -1,4 +1,4 @@
-/** `npm run cluster -- tls required` and `tls off` on a cluster that devices use. */
+/** `triptych tls required` and `tls off` on a cluster that devices use. */
 import { connect } from 'node:net';
 import type { CommonState } from '@app/admin-api';
 import { processIdentity } from '@app/store';

@@ -1,4 +1,4 @@
-/** `npm run cluster -- upgrade` on a cluster that devices use: to a build under another name, and back. */
+/** `triptych upgrade` on a cluster that devices use: to a build under another name, and back. */
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

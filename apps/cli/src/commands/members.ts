@@ -32,7 +32,7 @@ export function members(context: Context): Command {
     return (await connect(choice, context)).changeMembers(command, context.output);
   };
 
-  subcommand('list', 'list the store nodes (the default)')
+  withClusterOptions(group.command('list', { isDefault: true }).description('list the store nodes (the default)'))
     .addOption(jsonOption())
     .action(async ({ json, ...choice }) => {
       const nodes = await listMembers(await connect(choice, context));

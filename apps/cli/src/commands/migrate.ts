@@ -24,7 +24,7 @@ export function migrate(context: Context) {
     });
 
   command
-    .command('status')
+    .command('status', { isDefault: true })
     .summary('show the state of the migration')
     .description('Shows which store is serving, how far the copy has progressed, and which step is safe to run next.')
     .addOption(jsonOption())

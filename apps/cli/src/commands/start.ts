@@ -37,7 +37,7 @@ export function dev(context: Context): CommandUnknownOpts {
 function addFlags(command: CommandUnknownOpts, names: readonly string[], { environment }: Context): () => ClusterConfiguration {
   for (const name of names) {
     const { value, help } = START_FLAGS[name]!;
-    command.addOption(new Option(value ? `--${name} <${value}>` : `--${name}`, help).hideHelp(help === undefined));
+    command.addOption(new Option(value ? `--${name} <${value}>` : `--${name}`, help));
   }
   return () => {
     const flags = command.options.map((option) => [option.name(), command.getOptionValue(option.attributeName())] as const);

@@ -1,5 +1,5 @@
 import { Command, Option } from '@commander-js/extra-typings';
-import { connectCluster, TOKEN_ROLES } from '@app/cluster-admin';
+import { connectCluster, dataDirectoryOf, TOKEN_ROLES } from '@app/cluster-admin';
 import type { Context } from '../context.js';
 import { dataOption } from '../options.js';
 
@@ -20,5 +20,7 @@ export const token = (context: Context) =>
     )
     .addOption(dataOption())
     .action(async (user, { role, profiles, data }) => {
-      context.output.print(await connectCluster(data, context.environment).supervisor().tokenFor({ user, role, profiles }));
+      // Only a local cluster issues tokens, so the variables of a production deployment are ignored.
+      const cluster = connectCluster(dataDirectoryOf(data, context.environment), context.environment);
+      context.output.print(await cluster.supervisor().tokenFor({ user, role, profiles }));
     });

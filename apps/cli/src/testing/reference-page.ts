@@ -7,8 +7,7 @@ const INTRODUCTION = `# Command line
 <!-- Generated from apps/cli/src/commands by \`npm run docs\`. Do not edit. -->
 
 A clone and an installed package have the same commands. Run them as \`npx triptych COMMAND\`, or as \`triptych COMMAND\` after
-\`npm install --global\` or \`npm link\`. Every command accepts \`-h\` and \`--help\`. The commands and flags of release 0.1.0 still
-work; the [changelog](../../CHANGELOG.md) lists their current names.
+\`npm install --global\` or \`npm link\`. Every command accepts \`-h\` and \`--help\`.
 
 ## Choosing a cluster
 

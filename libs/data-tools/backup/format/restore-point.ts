@@ -152,7 +152,7 @@ export function decodeRestorePoint(file: string, text: string, cipher: ArchiveCi
     throw new CommandError(`${backup} is not encrypted: omit --key-file and TRIPTYCH_BACKUP_KEY, or choose another location`);
   }
   const { key, moment } = decoded(file, () => encryptedSchema.parse(content));
-  if (cipher === null) throw new CommandError(`${backup} is encrypted: specify its key with --key-file`);
+  if (cipher === null) throw new CommandError(`${backup} is encrypted: specify its key with --key-file or TRIPTYCH_BACKUP_KEY`);
   if (cipher.id !== key)
     throw new CommandError(
       `${backup} is encrypted with a different key (${key}, not ${cipher.id}): specify the right key with --key-file`,
