@@ -12,6 +12,9 @@ import { brokenRoutes, type RouteShape } from './route-shapes.js';
 
 const linesOf = (at: string): string[] => readSource(at).text.trim().split('\n');
 
+/** Admin calls that have been removed on purpose. The changelog must name each. */
+const REMOVED_CALLS = ['GET /admin/backup-standing', 'POST /admin/marks', 'POST /admin/completed-marks'];
+
 let today: CurrentInterface;
 beforeAll(async () => {
   today = await currentInterface();
@@ -32,7 +35,8 @@ describe('programs that follow the manual of a release', () => {
   it.each(recorded('admin-routes.json'))('find every admin call of %s on the same role, with all its request fields', (at) => {
     const released = JSON.parse(readSource(at).text) as Record<string, RouteShape>;
     expect(Object.keys(released).length).toBeGreaterThan(50);
-    expect(brokenRoutes(released, today.adminRoutes)).toEqual([]);
+    expect(brokenRoutes(released, today.adminRoutes)).toEqual(REMOVED_CALLS.map((call) => `store ${call}: is gone`));
+    for (const call of REMOVED_CALLS) expect(readSource('CHANGELOG.md').text).toContain(`\`${call}\``);
   });
 
   it.each(recorded('commands.json'))('find every command of %s, with all its arguments and flags', (at) => {

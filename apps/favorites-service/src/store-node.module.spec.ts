@@ -143,36 +143,6 @@ describe('the admin port of a store node', () => {
     });
   });
 
-  it('writes the mark of a backup into its log, and names the file that has it', async () => {
-    const node = await started();
-    await node.add('alien-1979');
-    const { status, body } = await node.ask('POST', '/admin/marks', { id: 'mark-1', sentAtMs: 1 });
-    expect(status).toBe(200);
-    expect(body).toMatchObject({
-      isComplete: true,
-      phase: 'stable',
-      members: [{ node: 'a1' }],
-      directory: expect.stringMatching(/^[0-9a-f]+$/),
-    });
-    const file = path.join(directory, 'data', body.segment as string);
-    const content = readFileSync(file, 'latin1');
-    expect(content).toContain('mark-1');
-    await node.add('brazil-1985');
-    expect(readFileSync(file, 'latin1')).toBe(content);
-    expect((await node.ask('POST', '/admin/marks', { id: 'a/b', sentAtMs: 1 })).status).toBe(400);
-  });
-
-  it('tells a backup its state, and accepts the news that the backup is complete', async () => {
-    const node = await started();
-    await node.add('alien-1979');
-    expect((await node.ask('GET', '/admin/backup-standing')).body).toMatchObject({
-      isComplete: true,
-      phase: 'stable',
-      next: null,
-    });
-    expect((await node.ask('POST', '/admin/completed-marks', { id: 'mark-1', sentAtMs: 1 })).status).toBe(200);
-  });
-
   it('requires the token', async () => {
     const { store } = await started();
     expect((await fetch(`http://${HOST}:${store.ports.admin}/admin/state`)).status).toBe(401);

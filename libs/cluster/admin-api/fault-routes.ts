@@ -146,7 +146,6 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
   };
   const liftOne = (id: string) => {
     if (injected.has(id)) return lift([id]);
-    // The drill of release 0.1.0 matches on "no such fault".
     throw new TriptychError('ROUTE_UNKNOWN', 'no such fault is active', { id }, { reasonCode: 'unknown-fault' });
   };
   const renewAll = ({ ids, leaseMs: lease }: z.infer<typeof Renewal>) => {

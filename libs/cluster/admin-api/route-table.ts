@@ -7,7 +7,6 @@
  */
 import type { HeldRow } from '@app/contracts';
 import type { ChangedSettings } from '@app/settings';
-import type { Mark, MarkAnswer, NodeBackupState } from '@app/store';
 import { type AdminCall, endpoint } from './admin-endpoint.js';
 import type { CommonState, GatewayReport, StoreReport } from './admin-state.js';
 import type * as agent from './messages/agent-messages.js';
@@ -66,9 +65,6 @@ export const ADMIN_API = {
   restore: endpoint('GET', 'restore')<backup.RestoreState | { state: null }>(),
   changeRestore: endpoint('PUT', 'restore')<{ pending: string[] }, backup.RestoreRequest>(),
   tokenSecrets: endpoint('GET', 'token-secrets')<{ secrets: readonly string[] }>(),
-  backupState: endpoint('GET', 'backup-standing')<NodeBackupState>(),
-  placeMark: endpoint('POST', 'marks')<MarkAnswer, Mark>(),
-  completeMark: endpoint('POST', 'completed-marks')<Empty, Mark>(),
 
   // Store nodes: the cluster state.
   cluster: endpoint('GET', 'cluster')<cluster.ClusterDescription>(),

@@ -77,13 +77,11 @@ export {
   ACTIONS,
   type MemberCommand,
   type ProcessControl,
-  PROGRESS_HEADER,
   socketPathOf,
   type StreamedLine,
   type SupervisorApi,
   TOKEN_ROLES,
   type TokenRequest,
-  UNKNOWN_REQUEST,
   type UpgradeCommand,
 } from './supervisor-protocol.js';
 export { type ClusterChoice, connectCluster, dataDirectoryOf, describeChoice, openCluster } from './open-cluster.js';

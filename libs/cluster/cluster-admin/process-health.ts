@@ -24,7 +24,7 @@ export async function gatewayNotReadyReason({ host, port }: ProcessRecord, signa
     const text = await response.text();
     if (response.ok) return null;
     const { detail: message = '', reasonCode } = JSON.parse(text) as { detail?: string; reasonCode?: string };
-    return { message, reasonCode: reasonCodeOf({ message, reasonCode }) };
+    return { message, reasonCode: reasonCodeOf({ reasonCode }) };
   } catch {
     return { message: '' };
   }

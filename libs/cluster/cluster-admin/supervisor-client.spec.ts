@@ -49,7 +49,7 @@ describe('a supervisor that dies during a call', () => {
 });
 
 it('an older supervisor, which does not know a command, is reported as such', async () => {
-  answer = (outgoing) => void outgoing.writeHead(409).end('{"error":"unknown request"}');
+  answer = (outgoing) => void outgoing.writeHead(409).end('{"error":"no","reasonCode":"unknown-supervisor-call"}');
   await expect(
     supervisorClient(socket).upgrade(
       { build: null },

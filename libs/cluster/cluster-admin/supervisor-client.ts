@@ -5,7 +5,7 @@ import path from 'node:path';
 import { CommandError, commandTo, type Output, type Progress } from '@app/terminal';
 import type { ClusterRecord } from './cluster-file.js';
 import { reasonCodeOf } from './reason-code.js';
-import { PROGRESS_HEADER, socketPathOf, type StreamedLine, type SupervisorApi } from './supervisor-protocol.js';
+import { socketPathOf, type StreamedLine, type SupervisorApi } from './supervisor-protocol.js';
 
 export function supervisorClient(socket: string): SupervisorApi & { status(): Promise<ClusterRecord> } {
   const call = async <T>(url: string, body?: object): Promise<T> => bodyOf<T>(await send(socket, url, body));
@@ -21,7 +21,8 @@ export function supervisorClient(socket: string): SupervisorApi & { status(): Pr
 }
 
 async function send(socket: string, url: string, body?: object): Promise<IncomingMessage> {
-  const headers = { [PROGRESS_HEADER]: 'on' };
+  // A supervisor of 0.4.0 reports progress only with this header.
+  const headers = { 'triptych-progress': 'on' };
   const outgoing = request({ socketPath: socketPathOf(socket), method: body ? 'POST' : 'GET', path: url, headers, agent: false });
   // If the connection breaks later, reading the response reports it.
   outgoing.on('error', () => {});

@@ -69,7 +69,7 @@ export interface SupervisorApi extends Pick<ProcessControl, 'act'> {
 /**
  * One line of the response to a long operation. The last line is `end`, which holds the error message, or null on success.
  * An error has a `reasonCode` if its cause is known, both here and in the body `{error}` of a failed call.
- * `task` starts or ends a progress report, and `state` updates it. Both are sent only if the request has `PROGRESS_HEADER`.
+ * `task` starts or ends a progress report, and `state` updates it.
  */
 export type StreamedLine =
   | { readonly say: string }
@@ -77,9 +77,6 @@ export type StreamedLine =
   | { readonly state: Parameters<Progress['update']>[0] }
   | { readonly end: string | null; readonly reasonCode?: string | undefined };
 
-export const PROGRESS_HEADER = 'triptych-progress';
-/** The message for an unknown route. Clients of earlier releases match this text. */
-export const UNKNOWN_REQUEST = 'unknown request';
 /** The maximum length of a socket path on macOS, not counting the terminating zero byte. Linux allows longer paths. */
 const SOCKET_PATH_LIMIT_BYTES = 103;
 

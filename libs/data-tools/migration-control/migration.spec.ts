@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import type { ListEngine } from '@app/engines';
-import { isUnmarkedCutover, type MigrationPlan, type Side } from '@app/migration';
+import { type MigrationPlan, type Side } from '@app/migration';
 import { type Output, plainOutput } from '@app/terminal';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readList } from '@app/list-store';
@@ -119,9 +119,8 @@ describe('a cutover', () => {
     expectPlans({ serving: 'old', holdsWrites: false });
   });
 
-  it('is accepted by a gateway with declared lists, and completes a backfill that omitted them', async () => {
+  it('completes a backfill that omitted the declared lists, and marks the step as gateways of 0.4.0 require', async () => {
     const { migrating, settings } = cluster.gateways[0]!;
-    migrating.blockStepsWhile(() => isUnmarkedCutover(settings.changes));
     const key = { table: 'user-sets', row: 'ann:hidden' };
     cluster.run(migrating.store.write({ ...key, item: 'alien', operation: { kind: 'add', value: Uint8Array.of(1) } }, context()));
     const { migration } = command();
@@ -133,6 +132,8 @@ describe('a cutover', () => {
     expect(await finish(migration.cutOver('new'))).toBe(true);
     expectPlans({ serving: 'new', holdsWrites: false });
     expect(cluster.run(readList(cluster.sides.new.store, key, context))).toMatchObject([{ item: 'alien' }]);
+    const hold = settings.changes.findLast(({ set }) => set['migration.holds-writes'] === 'on');
+    expect(hold?.reason).toBe('cutover, including declared lists');
   });
 
   it('makes no request that activates the tables of declared lists, if there are none', async () => {

@@ -5,7 +5,6 @@ import type { RowKey } from '@app/contracts';
 import type { ConfiguredEngine } from '@app/engines';
 import type { ListStore } from '@app/list-store';
 import {
-  CUTOVER_MARK,
   type GatewayReport,
   isComplete,
   type MigratingStore,
@@ -30,6 +29,9 @@ import { copyRounds } from './copy-rounds.js';
 import { callContext, type JobPorts, type ListTarget, MIGRATED_PARTS } from './job.js';
 import { requireCurrentRelease, requireDualWrites, requireSameRouting } from './safety-rules.js';
 import { laggingGateways, type MigrationStatus } from './status.js';
+
+/** A gateway of 0.4.0 with declared lists confirms the first step of a cutover only if the change has this reason. */
+const CUTOVER_MARK = 'cutover, including declared lists';
 
 const ROUND_PAUSE_MS = 1_000;
 /** Timeout for reading reports from the standby (the store that is not serving), which may have failed. */

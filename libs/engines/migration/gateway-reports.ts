@@ -32,7 +32,7 @@ export interface GatewayReport {
   readonly at: MigrationSide['engine'];
   /** The settings version that the gateway has applied, or null if it has not read the settings yet. */
   readonly version: number | null;
-  /** True if no write is in flight under an earlier plan, and the gateway does not block the step (cutover-mark.ts). */
+  /** True if no write is in flight under an earlier plan. */
   readonly isSettled: boolean;
   /** Absent for release 0.4.0 and earlier. */
   readonly release?: string | undefined;

@@ -4,7 +4,6 @@ export { checkPart, type ComparedList, ComparedRows } from './check-part.js';
 export type { Checkpoints, CopyCounts, CopyPorts, TablePart } from './copy-part.js';
 export { addCounts, countsOfCopied, countsOfFailed, NO_COPIES } from './copy-part.js';
 export { copyRound, type CopyRound, isComplete, partsOf, roundOf } from './copy-table.js';
-export { CUTOVER_MARK, isUnmarkedCutover } from './cutover-mark.js';
 export { GatewayReporter, type GatewayReport, readReports, SILENT_MS } from './gateway-reports.js';
 export { withLastWrites } from './last-writes.js';
 export { listDifference, type ListStep } from './list-difference.js';
@@ -15,5 +14,3 @@ export { applySteps } from './repair-list.js';
 export { repairLists } from './repair-lists.js';
 export type { ShadowCounts } from './shadow-calls.js';
 export { writeUntilCertain } from './write-until-certain.js';
-/** Part of this entry point in earlier releases. */
-export { readList } from '@app/list-store';

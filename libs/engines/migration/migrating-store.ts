@@ -41,7 +41,6 @@ export class MigratingStore {
   #isMember: boolean;
   #joining: Subscription | undefined;
   #cancelRelease: Cancel = () => {};
-  #blocksSteps = (): boolean => false;
 
   constructor(private readonly ports: MigratingStorePorts) {
     const { sides, clock, gateway, settings } = ports;
@@ -60,11 +59,7 @@ export class MigratingStore {
       gateway,
       store: this.store.unheld,
       clock,
-      state: () => ({
-        version: settings.version,
-        isSettled: this.store.isSettled && !this.#blocksSteps(),
-        release: ports.release,
-      }),
+      state: () => ({ version: settings.version, isSettled: this.store.isSettled, release: ports.release }),
       onArrival: (hasLapsed) => {
         if (hasLapsed) this.#leave();
         this.#join();
@@ -103,11 +98,6 @@ export class MigratingStore {
       const store = change.writesBoth === false ? sides[this.plan.serving].store : this.unheld;
       return changeSettings({ set: planTexts(change, sides), by, reason, isMigration: true }, { store, clock, random, copies });
     }).pipe(map(({ version }) => version));
-  }
-
-  /** While `condition` holds, this gateway follows the plan but does not confirm it, so that no migration step can complete. */
-  blockStepsWhile(condition: () => boolean): void {
-    this.#blocksSteps = condition;
   }
 
   /** Call this after every settings change. */

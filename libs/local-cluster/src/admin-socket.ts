@@ -5,15 +5,11 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import {
   ACTIONS,
   type AdminConnection,
-  PROGRESS_HEADER,
-  readFeatures,
-  readMembers,
   reasonCodeOf,
   socketPathOf,
   type StreamedLine,
   type SupervisorApi,
   type TokenRequest,
-  UNKNOWN_REQUEST,
 } from '@app/cluster-admin';
 import { CommandError, type Output, streamOutput } from '@app/terminal';
 import { systemClock } from '@app/time';
@@ -35,13 +31,8 @@ export async function serveAdmin(socket: string, cluster: AdminConnection, super
   const respond = async (route: string, request: IncomingMessage): Promise<unknown> => {
     if (route === 'GET /status') return cluster.status();
     if (route === 'POST /token') return { token: await supervisor.tokenFor(await bodyOf<TokenRequest>(request)) };
-    // Current commands read the members and features from the store nodes. Commands of older releases use these two routes
-    // instead.
-    if (route === 'GET /members') return readMembers(cluster);
-    if (route === 'GET /features')
-      return (await readFeatures(cluster)) ?? Promise.reject(new CommandError('no store node responds'));
     const action = ACTIONS.find((candidate) => route === `POST /${candidate}`);
-    if (action === undefined) throw new CommandError(UNKNOWN_REQUEST, { cause: { reasonCode: 'unknown-supervisor-call' } });
+    if (action === undefined) throw new CommandError('unknown request', { cause: { reasonCode: 'unknown-supervisor-call' } });
     return supervisor.act(action, (await bodyOf<{ target: string }>(request)).target);
   };
   const server = createServer((request, response) => {
@@ -63,9 +54,7 @@ export async function serveAdmin(socket: string, cluster: AdminConnection, super
   return () => server.close().closeAllConnections();
 }
 
-/**
- * Runs a long operation, and streams its output. Progress is sent as plain text unless the client requests structured reports.
- */
+/** Runs a long operation, and streams its output. */
 async function stream(operation: Operation, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const disconnected = new AbortController();
   response.once('close', () => disconnected.abort());
@@ -75,7 +64,7 @@ async function stream(operation: Operation, request: IncomingMessage, response: 
     send({ task });
     return { update: (state) => send({ state }), end: () => send({ task: null }) };
   };
-  const output = { ...streamOutput(text, text, systemClock), ...(PROGRESS_HEADER in request.headers && { progress }) };
+  const output = { ...streamOutput(text, text, systemClock), progress };
   try {
     await operation(await bodyOf<never>(request), output, disconnected.signal);
     send({ end: null });

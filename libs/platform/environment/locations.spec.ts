@@ -65,7 +65,8 @@ describe('a setting with a path', () => {
   });
 
   it.each(['TRIPTYCH_DATA', 'TRIPTYCH_BACKUP_KEY', 'TRIPTYCH_RESTORE'])('%s rejects what is not a path', (name) => {
-    for (const text of NOT_PATHS)
+    // An empty variable counts as unset.
+    for (const text of NOT_PATHS.filter((one) => one !== ''))
       expect(() => startConfiguration({}, { [name]: text })).toThrow(`${name} is ${JSON.stringify(text)}`);
   });
 

@@ -56,7 +56,7 @@ export type { NodeRestoreState } from './core/backup/restore-messages.js';
 export { mergeHistories, recordedLocation } from './core/backup/history-record.js';
 export type { Mark } from './core/backup/mark.js';
 export { missingFor } from './core/backup/mark-coverage.js';
-export { backupStateOf, markNode } from './node/backup/backup-state.js';
+export { markNode } from './node/backup/backup-state.js';
 export { judgeMark, latestOf } from './node/backup/judge-mark.js';
 export { lastBackupMs } from './node/backup/last-backup.js';
 export { placeMark } from './node/backup/place-mark.js';

@@ -5,7 +5,7 @@ const INTRODUCTION = `# Admin API
 
 <!-- Generated from the admin routes of the gateway and the store node by \`npm run docs\`. Do not edit. -->
 
-Every gateway and store node serves an HTTP API for operators. The routes remain compatible across releases, and
+Every gateway and store node serves an HTTP API for operators. The [compatibility guarantee](../start/guarantees.md#compatibility-between-releases) covers its routes, and
 \`GET /admin/openapi.json\` describes them in OpenAPI. An error has a \`code\`, and often a [reason code](errors.md#reason-codes).
 
 ## Access

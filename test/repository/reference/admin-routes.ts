@@ -7,7 +7,6 @@ import { drainRoute } from '@app/nest/admin/drain-route';
 import { catalogRoutes } from '../../../apps/gateway/src/films/catalog-routes.js';
 import { settingsRoutes } from '@app/nest/admin/settings-routes';
 import { adminState as storeState } from '../../../apps/favorites-service/src/admin/admin-state.js';
-import { markRoutes } from '../../../apps/favorites-service/src/admin/mark-route.js';
 import { memberRoutes } from '../../../apps/favorites-service/src/admin/member-routes.js';
 import { possibleLossRoute } from '../../../apps/favorites-service/src/admin/possible-loss-route.js';
 import { regionRoutes } from '../../../apps/favorites-service/src/admin/region-routes.js';
@@ -35,7 +34,6 @@ export const STORE = [
   regionRoutes,
   rowRoutes,
   possibleLossRoute,
-  markRoutes,
   scheduleRoutes,
   restoreRoutes,
   keysRoute,

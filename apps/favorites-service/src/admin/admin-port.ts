@@ -14,7 +14,6 @@ import { NodeFaults } from '../node/node-faults.js';
 import { NodeNetwork } from '../node/node-network.js';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 import { adminState } from './admin-state.js';
-import { markRoutes } from './mark-route.js';
 import { memberRoutes } from './member-routes.js';
 import { possibleLossRoute } from './possible-loss-route.js';
 import { regionRoutes } from './region-routes.js';
@@ -56,7 +55,6 @@ export class AdminPort implements OnApplicationShutdown {
       ...memberRoutes(running.node, configuration.region, resize, () => agent?.state.get('restore')?.state === 'running'),
       ...regionRoutes(running.node, configuration.tls?.mode === 'required'),
       possibleLossRoute(running.node),
-      ...markRoutes(running),
       keysRoute(() => reloadKeys(agent, configuration.secretFile, this.network.tls)),
       ...(agent === null ? [] : [...scheduleRoutes(agent, this.backups, this.histories), ...restoreRoutes(agent)]),
       loopDelayRoute(),

@@ -157,11 +157,8 @@ it('stops the new node if its change is refused', async () => {
   expect(done).toEqual(['POST /admin/members', 'b3 stopped']);
 });
 
-it.each([
-  ['a reason code', { detail: 'any wording', reasonCode: 'members-behind' }],
-  ['the message of an earlier release', { detail: 'c1 is not known to have left the epoch before 3' }],
-])('retries a temporary rejection that it recognizes by %s, but not a permanent one', async (_, temporary) => {
-  rejections = [temporary, NOT_A_MEMBER];
+it('retries a temporary rejection that it recognizes by its reason code, but not a permanent one', async () => {
+  rejections = [{ detail: 'any wording', reasonCode: 'members-behind' }, NOT_A_MEMBER];
   const error = await change({ kind: 'drain', node: 'b2' }, () => {}).catch((thrown: unknown) => thrown);
   expect([reasonCodeOf(error as Error), done]).toEqual(['not-a-member', ['POST /admin/members', 'POST /admin/members']]);
 });

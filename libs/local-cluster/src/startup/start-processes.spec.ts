@@ -3,7 +3,6 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import type { AdminConnection, ClusterRecord } from '@app/cluster-admin';
-import { RESTORE_PENDING } from '@app/cluster-agent';
 import { type Output, plainOutput } from '@app/terminal';
 import type { SupervisedProcess } from '../supervisor/supervised-process.js';
 import { startProcesses } from './start-processes.js';
@@ -41,10 +40,8 @@ it('fails if a gateway makes no progress', async () => {
   await expect(start(() => 'stuck', 100)).rejects.toThrow('gateway-a listens but was not ready in 0.1 s; see its log');
 });
 
-it('does not wait for a gateway that waits for a restore, whichever release it runs', async () => {
+it('does not wait for a gateway that waits for a restore', async () => {
   await expect(start(() => 'any wording', 5_000, 'restore-pending')).resolves.toContain('waiting for gateway-a');
-  server.close().closeAllConnections();
-  await expect(start(() => RESTORE_PENDING, 5_000)).resolves.toContain('waiting for gateway-a');
 });
 
 it('waits beyond the timeout while a gateway makes progress, and reports that progress', async () => {

@@ -15,11 +15,11 @@ import { ListsModule } from './lists.module.js';
 const SEEN = { service: defineList('seen', { kind: 'set' }), routes: false };
 
 /** Runs ListsModule in gateway-a, and returns its warnings. */
-async function start(cluster: SimulatedMigration, lists = [SEEN]): Promise<string[]> {
+async function start(cluster: SimulatedMigration): Promise<string[]> {
   const { migrating: migration, settings } = cluster.gateways[0]!;
   const warnings: string[] = [];
   const builder = Test.createTestingModule({
-    imports: [TriptychModule.forRoot({ seeds: [], clusterId: 'test', zone: 'zone-a' }), ListsModule.forFeature(...lists)],
+    imports: [TriptychModule.forRoot({ seeds: [], clusterId: 'test', zone: 'zone-a' }), ListsModule.forFeature(SEEN)],
   });
   builder.overrideProvider(StoreConnection).useValue(memoryConnection({ store: migration.store, migration, replacements: {} }));
   builder.overrideProvider(LiveSettings).useValue(settings);
@@ -38,20 +38,4 @@ it('requests the tables from both stores, and names the store that lacks them', 
   cluster.clock.advance(30_000);
   expect(old.mock.calls.filter(([{ table }]) => table === 'user-sets')).toHaveLength(1);
   expect(warnings).toEqual([expect.stringMatching(/the new store \(triptych\).*every store node/)]);
-});
-
-it('makes the cutover of an earlier release fail before any gateway switches, and logs why', async () => {
-  const cluster = new SimulatedMigration(1);
-  const warnings = await start(cluster);
-  // Like an earlier release, `serve` copies only some tables and does not mark its changes.
-  expect(() => cluster.serve('new')).toThrow('gateway-a did not apply the change in time');
-  for (const { migrating } of cluster.gateways) expect(migrating.plan).toMatchObject({ serving: 'old', holdsWrites: false });
-  expect(warnings).toEqual([expect.stringContaining('does not copy declared lists')]);
-});
-
-it('accepts the cutover of an earlier release if no list is declared', async () => {
-  const cluster = new SimulatedMigration(1);
-  await start(cluster, []);
-  cluster.serve('new');
-  expect(cluster.gateways.map(({ migrating }) => migrating.plan.serving)).toEqual(['new', 'new']);
 });

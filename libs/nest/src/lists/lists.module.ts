@@ -17,7 +17,6 @@ import { ProtectedServices } from '../services/protected-services.js';
 import { ServicesModule } from '../services/services.module.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK } from '../tokens.js';
-import { CutoverCheck } from './cutover-check.js';
 import { declaredRoutes } from './declared-routes.js';
 import { listController } from './list.controller.js';
 import { identityOf } from './list-identity.js';
@@ -98,7 +97,7 @@ function controllerOf({ service, policy }: Feature): Type {
 }
 
 /** All `forFeature` calls share this module, so the tables are activated once. */
-@Module({ providers: [TableActivation, CutoverCheck], exports: [TableActivation] })
+@Module({ providers: [TableActivation], exports: [TableActivation] })
 class ListTablesModule {}
 
 /** Stores the lists that you declare with `defineList`, and provides their clients and REST routes. */

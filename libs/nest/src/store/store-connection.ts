@@ -9,7 +9,7 @@ import type { ListDeclaration, TransportEnvironment } from '@app/services';
 export abstract class StoreConnection {
   abstract readonly store: ListStore;
   /** Present only while a migration is configured. */
-  abstract readonly migration?: Pick<MigratingStore, 'sides' | 'blockStepsWhile'> | undefined;
+  abstract readonly migration?: Pick<MigratingStore, 'sides'> | undefined;
   /** The cache that the settings describe. A test may omit it. */
   abstract readonly cache?: ZonedCache | undefined;
   /** Defines how sessions record what they have seen, which depends on the engine. */

@@ -1,4 +1,3 @@
-export { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
 export { ArchiveCipher } from './archive-cipher.js';
 export { verifyArchivedFile } from './verify-archived-file.js';
 export { removeUnfinishedFiles } from './archive-folder.js';

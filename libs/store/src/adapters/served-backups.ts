@@ -7,11 +7,18 @@ import { TriptychError } from '@app/contracts';
 import { freeSentBuffers } from '@app/runtime';
 import type { Cancel, Clock } from '@app/time';
 import { catchError, concat, concatMap, defer, map, Observable, of } from 'rxjs';
-import { type BackupRequest, type NodeBackupState, type BegunBackup, type MarkedLog } from '../core/backup/backup-messages.js';
-import { backupStateOf } from '../node/backup/backup-state.js';
+import {
+  type BackupRequest,
+  type NodeBackupState,
+  type BegunBackup,
+  type MarkAnswer,
+  type MarkedLog,
+} from '../core/backup/backup-messages.js';
+import type { Mark } from '../core/backup/mark.js';
+import { backupStateOf, type MarkedNode, markNode } from '../node/backup/backup-state.js';
+import { recordLastBackup } from '../node/backup/last-backup.js';
 import { isCheckpoint, offeredCheckpoints } from '../node/backup/copy-files.js';
 import { listSegments } from '../node/storage/log-recovery.js';
-import { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
 import type { BackupMemory } from './backup-memory.js';
 import { HeldFiles } from './held-files.js';
 import { beginLater } from '../node/background/begin-later.js';
@@ -161,4 +168,33 @@ function readPiece(
   return files
     .readLater(name, offset, length)
     .pipe(map((bytes) => (hash?.equals(createHash('sha256').update(bytes).digest()) === true ? null : bytes)));
+}
+
+/**
+ * Writes a backup mark (core/backup/mark.ts) to the log, and emits once the mark is durable in a closed segment. Unsubscribing
+ * only drops the response.
+ */
+function answerMark(marked: MarkedNode, mark: Mark): Observable<MarkAnswer> {
+  return new Observable((subscriber) => {
+    markNode(marked, mark, (answer) => {
+      if (answer instanceof Error) return subscriber.error(answer);
+      subscriber.next(answer);
+      subscriber.complete();
+    });
+  });
+}
+
+/**
+ * Durably records that a backup is complete. Unsubscribing only drops the response.
+ * @param sentAtMs time of the backup's mark, in ms since 1970. Capped at the current time, so that a wrong clock cannot silence
+ *   the backup alert.
+ */
+function answerCompleted({ engine }: MarkedNode, sentAtMs: number, clock: Pick<Clock, 'wallMs'>): Observable<null> {
+  return new Observable((subscriber) => {
+    recordLastBackup(engine, Math.min(sentAtMs, Math.floor(clock.wallMs())), (error) => {
+      if (error !== undefined) return subscriber.error(error);
+      subscriber.next(null);
+      subscriber.complete();
+    });
+  });
 }
