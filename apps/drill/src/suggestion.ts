@@ -1,8 +1,10 @@
+import leven from 'leven';
+
 /** Returns "did you mean X?" if one of `known` is close to a misspelt name, and otherwise lists all of them. */
 export function suggestion(name: string, known: readonly string[]): string {
   const typed = normalized(name);
   const [closest] = known
-    .map((candidate) => ({ candidate, distance: editDistance(typed, normalized(candidate)) }))
+    .map((candidate) => ({ candidate, distance: leven(typed, normalized(candidate)) }))
     .filter(({ candidate, distance }) => distance <= Math.max(2, candidate.length / 3) && distance < candidate.length)
     .sort((a, b) => a.distance - b.distance);
   // A name may also lack its prefix or its unit, as "p99" does.
@@ -12,7 +14,7 @@ export function suggestion(name: string, known: readonly string[]): string {
 
 /** Whether `name` differs from `known` by at most two letters, and does not add a word to it as "zone-kill-b" does. */
 export const isMisspelling = (name: string, known: string): boolean =>
-  name.split('-').length <= known.split('-').length && editDistance(normalized(name), normalized(known)) <= 2;
+  name.split('-').length <= known.split('-').length && leven(normalized(name), normalized(known)) <= 2;
 
 const LETTERS_COMPARED = 100;
 const normalized = (name: string): string =>
@@ -20,14 +22,3 @@ const normalized = (name: string): string =>
     .slice(0, LETTERS_COMPARED)
     .toLowerCase()
     .replace(/[\s._-]/g, '');
-
-/** The Levenshtein distance. */
-function editDistance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, index) => index);
-  for (let i = 0; i < a.length; i++) {
-    const next = [i + 1];
-    for (let j = 0; j < b.length; j++) next.push(Math.min(row[j + 1]! + 1, next[j]! + 1, row[j]! + Number(a[i] !== b[j])));
-    row = next;
-  }
-  return row[b.length]!;
-}
