@@ -10,6 +10,8 @@ import { LIBRARY_SOURCES } from '../../scripts/library-sources.mjs';
 
 const SMALL = ['rxjs', 'zod', 'msgpackr', 'opossum', '@noble/hashes'];
 const NEST = [...SMALL, 'jose', 'pino', '@nestjs/common', '@nestjs/core', 'reflect-metadata'];
+/** An application's replica reads its credential file, and creates a certificate. Together, these load in about 13 ms. */
+const ENROLLMENT = ['@exodus/bytes', '@peculiar/asn1-x509', '@peculiar/asn1-schema', '@peculiar/utils', 'asn1js'];
 const ALLOWED: Readonly<Record<keyof typeof LIBRARY_SOURCES, readonly string[]>> = {
   client: [],
   'client/offline': [],
@@ -19,9 +21,9 @@ const ALLOWED: Readonly<Record<keyof typeof LIBRARY_SOURCES, readonly string[]>>
   services: SMALL,
   gateway: SMALL,
   'gateway/testing': SMALL,
-  nest: NEST,
+  nest: [...NEST, ...ENROLLMENT],
   'nest/microservices': [...NEST, '@nestjs/microservices'],
-  'nest/testing': [...NEST, '@nestjs/testing'],
+  'nest/testing': [...NEST, ...ENROLLMENT, '@nestjs/testing'],
 };
 
 let output: unknown;
@@ -41,7 +43,8 @@ it('the package exports every library', () =>
   ));
 
 it('the libraries use nothing that Node 20 lacks', () => {
-  const newer = /\.valid(?:To|From)Date\b|\b(?:Map|Object)\.groupBy\(|Promise\.(?:withResolvers|try)\(|Array\.fromAsync\(/g;
+  const newer =
+    /\.valid(?:To|From)Date\b|\b(?:Map|Object)\.groupBy\(|Promise\.(?:withResolvers|try)\(|Array\.fromAsync\(|\bTemporal\.[A-Z]/g;
   const chunks: { readonly code: string }[] = Object.keys(LIBRARY_SOURCES).flatMap((name) => loadedWith(name, output).chunks);
   expect([...new Set(chunks.flatMap(({ code }) => code.match(newer) ?? []))]).toEqual([]);
 });

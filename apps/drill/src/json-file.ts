@@ -1,6 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { parseJson } from '@app/contracts';
 import { localPath } from '@app/environment';
+import { decodeText } from '@app/files';
 import { z } from 'zod';
 import { CommandError } from '@app/terminal';
 import { suggestion } from './suggestion.js';
@@ -23,7 +24,7 @@ export function readUserFile(file: string): Buffer {
 export function parseJsonFile<T>(content: Uint8Array, name: string, schema: z.ZodType<T>): T {
   let json: unknown;
   try {
-    json = parseJson(asUtf8(content), name);
+    json = parseJson(decodeText(content, name), name);
   } catch (error) {
     throw new CommandError((error as Error).message);
   }
@@ -33,13 +34,6 @@ export function parseJsonFile<T>(content: Uint8Array, name: string, schema: z.Zo
     ({ path, message }) => `${name}: ${path.length === 0 ? '' : `${path.join('.')}: `}${message}`,
   );
   throw new CommandError(lines.join('\n'));
-}
-
-/** Converts UTF-16, which Windows PowerShell writes, with or without a byte order mark. JSON starts with an ASCII character. */
-export function asUtf8(content: Uint8Array): Uint8Array {
-  const [first, second] = content;
-  const encoding = first === 0xff || second === 0 ? 'utf-16le' : first === 0xfe || first === 0 ? 'utf-16be' : null;
-  return encoding === null ? content : Buffer.from(new TextDecoder(encoding).decode(content));
 }
 
 function describeUnknownKeys(issue: z.core.$ZodRawIssue): string | undefined {

@@ -22,7 +22,7 @@ import {
   publicKeysIn,
   textOfAddresses,
 } from '@app/environment';
-import { replaceFile } from '@app/files';
+import { decodeText, replaceFile } from '@app/files';
 import { usableMemoryBytes } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
 import { availableCores } from './available-cores.js';
@@ -149,7 +149,7 @@ export function sharedKeys(place: string, option = '--auth-keys'): string {
   try {
     const bytes = readFileSync(place);
     if (bytes.length > KEYS_MAX_BYTES) throw new Error(`${name} is larger than ${KEYS_MAX_BYTES} bytes`);
-    const keys = publicKeysIn(new TextDecoder().decode(bytes), name);
+    const keys = publicKeysIn(decodeText(bytes, name), name);
     if (keys.length === 0) throw noKeysIn(name);
     return JSON.stringify({ keys });
   } catch (error) {

@@ -10,7 +10,7 @@ import {
   replicaSettings,
   textOfAddresses,
 } from '@app/environment';
-import { processDirectory, replaceFile } from '@app/files';
+import { decodeText, processDirectory, replaceFile } from '@app/files';
 import { systemClock } from '@app/time';
 import { memberOf, regionIn } from './bootstrap.js';
 import { inheritedAccess } from './gateway-access.js';
@@ -63,15 +63,14 @@ export async function replicaConfiguration(environment: Environment): Promise<Ga
 function credentialIn(text: string | undefined, file: string | undefined): ApplicationCredential {
   if (file === undefined) return readCredential(text ?? '', 'TRIPTYCH_CREDENTIAL');
   if (text !== undefined) throw new ConfigurationError('set either TRIPTYCH_CREDENTIAL or TRIPTYCH_CREDENTIAL_FILE, not both');
-  let bytes: Buffer;
   try {
-    bytes = readFileSync(file);
+    text = decodeText(readFileSync(file), 'it');
   } catch (error) {
     // The path is not repeated, in case it is the credential itself.
-    throw new ConfigurationError(`the file in TRIPTYCH_CREDENTIAL_FILE cannot be read: ${(error as NodeJS.ErrnoException).code}`);
+    const { code, message } = error as NodeJS.ErrnoException;
+    throw new ConfigurationError(`the file in TRIPTYCH_CREDENTIAL_FILE cannot be read: ${code ?? message}`);
   }
-  // PowerShell redirects output as UTF-16.
-  return readCredential(bytes.toString(bytes[0] === 0xff ? 'utf16le' : 'utf8'), file);
+  return readCredential(text, file);
 }
 
 function temporaryDirectory(): string {

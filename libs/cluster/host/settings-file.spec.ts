@@ -37,6 +37,17 @@ describe('the settings file', () => {
     expect(() => readSettings(file)).toThrow(`${file}, line 3: ${message}`);
   });
 
+  it.each([
+    ['latin1', 'is not valid UTF-8'],
+    ['utf16le', 'has NUL bytes'],
+  ] as const)('is neither misread nor rewritten in %s without a byte order mark', (encoding, cause) => {
+    const content = Buffer.from('TRIPTYCH_PORT=4000\nPASSWORD=süß\n', encoding);
+    writeFileSync(file, content);
+    expect(() => readSettings(file)).toThrow(`${file} ${cause}`);
+    expect(() => saveSetting(file, 'TRIPTYCH_PORT', '1')).toThrow(cause);
+    expect(readFileSync(file)).toEqual(content);
+  });
+
   it('keeps the other lines when a setting is saved', () => {
     writeFileSync(file, '# mine\r\nexport TRIPTYCH_ADVERTISE="old"\r\nOTHER=1');
     saveSetting(file, 'TRIPTYCH_ADVERTISE', 'new');

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { parseEnv } from 'node:util';
 import { ConfigurationError, type Environment, type HostAddress, PROCESS_VARIABLES } from '@app/environment';
-import { replaceFile } from '@app/files';
+import { decodeText, EncodingError, replaceFile } from '@app/files';
 
 /** The variables that `serve` derives from the data directory, the port and the cluster state. */
 const DERIVED = [
@@ -75,9 +75,12 @@ export function saveWorkers(file: string, count: number): void {
   replaceFile(file, `${others.join('\n')}\n`);
 }
 
-/** Accepts UTF-8 with or without a byte order mark, UTF-16 as Windows saves it, and any line endings. */
 function linesOf(file: string): string[] {
-  const bytes = readFileSync(file);
-  const text = new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(bytes);
-  return text.trimEnd().split(/\r\n?|\n/);
+  try {
+    return decodeText(readFileSync(file), file)
+      .trimEnd()
+      .split(/\r\n?|\n/);
+  } catch (error) {
+    throw error instanceof EncodingError ? new ConfigurationError(error.message) : error;
+  }
 }

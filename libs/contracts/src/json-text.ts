@@ -1,40 +1,25 @@
-/** Parses hand-edited JSON: UTF-8, with or without a byte order mark. Errors name the likely encoding or the position. */
+/** Parses hand-edited JSON. Errors name the position of the mistake. */
 import { TriptychError } from './errors.js';
 
-const MARK = '\ufeff';
-const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
+/** Removes a byte order mark, and rejects invalid UTF-8. */
+const utf8 = new TextDecoder('utf-8', { fatal: true });
 
 /**
+ * @param json text, or bytes in UTF-8
  * @param what how error messages refer to the text, such as `the body`
  * @throws TriptychError REQUEST_INVALID
  */
-export function parseJson(bytes: Uint8Array, what: string): unknown {
-  if (isUtf16(bytes)) throw invalid(`${what} must be UTF-8, but is UTF-16`);
-  const decoded = utf8.decode(bytes);
-  const badLine = lineOfBadByte(bytes, decoded);
-  if (badLine !== null) throw invalid(`${what} must be UTF-8, but line ${badLine} is not; it may be Latin-1 or Windows-1252`);
-  const text = decoded.startsWith(MARK) ? decoded.slice(MARK.length) : decoded;
+export function parseJson(json: Uint8Array | string, what: string): unknown {
+  let text: string;
+  try {
+    text = typeof json === 'string' ? json : utf8.decode(json);
+  } catch {
+    throw invalid(`${what} is not valid UTF-8`);
+  }
   try {
     return JSON.parse(text);
   } catch (error) {
     throw invalid(`${what} is not valid JSON: ${withPlace(text, (error as Error).message)}`);
-  }
-}
-
-/** Detects UTF-16 by its byte order mark, or by a NUL byte next to the first character. */
-function isUtf16([first, second]: Uint8Array): boolean {
-  const isMarked = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
-  return isMarked || (second !== undefined && (first === 0) !== (second === 0));
-}
-
-function lineOfBadByte(bytes: Uint8Array, decoded: string): number | null {
-  const at = decoded.indexOf('\ufffd');
-  if (at < 0) return null;
-  try {
-    new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-    return null; // The input contains a literal U+FFFD.
-  } catch {
-    return decoded.slice(0, at).split('\n').length;
   }
 }
 

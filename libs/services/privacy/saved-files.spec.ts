@@ -5,19 +5,11 @@ import { erasureView, parseErasures, parseUserIds } from './saved-files.js';
 
 const ANN = { user: 'ann', erasedAtMs: 1_700_000_000_123 };
 const LINE = JSON.stringify(erasureView(ANN));
-const ENCODINGS = [
-  (text: string) => Buffer.from(text),
-  (text: string) => Buffer.from(`\ufeff${text}`),
-  (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le'),
-  (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
-];
 
 it('reads records and ids as editors and shells save them', () => {
-  for (const encode of ENCODINGS) {
-    expect(parseErasures(encode(`[\r\n${LINE}\r\n]\r\n`))).toEqual([ANN]);
-    expect(parseErasures(encode(`${LINE}\n\n${LINE}`))).toEqual([ANN, ANN]);
-    expect(parseUserIds(encode('# ticket 7\r\n ann \r\n\r\n"Bob"\r007'))).toEqual(['ann', 'Bob', '007']);
-  }
+  expect(parseErasures(`[\r\n${LINE}\r\n]\r\n`)).toEqual([ANN]);
+  expect(parseErasures(`${LINE}\n\n${LINE}`)).toEqual([ANN, ANN]);
+  expect(parseUserIds('# ticket 7\r\n ann \r\n\r\n"Bob"\r007')).toEqual(['ann', 'Bob', '007']);
 });
 
 it.each([
@@ -27,27 +19,24 @@ it.each([
   ['[null]', 'userId of record 1'],
   ['[{"userId":"ann","erasedAt":"12/24/2026"}]', 'erasedAt of record 1'],
 ])('names the fault in the records %j', (text, fault) => {
-  expect(() => parseErasures(Buffer.from(text))).toThrow(fault);
+  expect(() => parseErasures(text)).toThrow(fault);
 });
 
 it('names a line that is not a user id', () => {
-  expect(() => parseUserIds(Buffer.from('ann\n\nbob,2026-12-24'))).toThrow('line 3 is "bob,2026-12-24"');
+  expect(() => parseUserIds('ann\n\nbob,2026-12-24')).toThrow('line 3 is "bob,2026-12-24"');
 });
 
 it('returns only valid ids, or names the fault, whatever the input', () => {
-  const text = fc.oneof(
+  const input = fc.oneof(
+    fc.string({ unit: 'binary' }),
     fc.string(),
     fc.json(),
     fc.nat(LINE.length).map((at) => LINE.slice(0, at) + LINE.slice(at + 1)),
   );
-  const input = fc.oneof(
-    fc.uint8Array(),
-    text.map((one) => Buffer.from(one)),
-  );
-  const parsers = [parseUserIds, (bytes: Uint8Array) => parseErasures(bytes).map(({ user }) => user)];
-  const holds = (bytes: Uint8Array, parse: (typeof parsers)[number]): boolean => {
+  const parsers = [parseUserIds, (text: string) => parseErasures(text).map(({ user }) => user)];
+  const holds = (text: string, parse: (typeof parsers)[number]): boolean => {
     try {
-      return parse(bytes).every((id) => ID_PATTERN.test(id));
+      return parse(text).every((id) => ID_PATTERN.test(id));
     } catch (error) {
       return /^(the file|line \d+|\w+ of record \d+)/.test((error as Error).message);
     }

@@ -35,8 +35,8 @@ const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
  * Parses erasures in the form of `savedErasure`, given as a JSON array or as one object per line.
  * @throws Error that names the first invalid record
  */
-export function parseErasures(bytes: Uint8Array): Erasure[] {
-  const text = textOf(bytes).trim();
+export function parseErasures(content: string): Erasure[] {
+  const text = content.trim();
   // A failed command leaves an empty file, which must not be mistaken for a cluster without erasures.
   if (text === '') throw new Error('the file is empty; a file without records contains []');
   const records = text.startsWith('[')
@@ -61,20 +61,14 @@ export function parseErasures(bytes: Uint8Array): Erasure[] {
  * Parses one user id per line, which may be in double quotes. Empty lines and lines that start with # are skipped.
  * @throws Error that names the first invalid line
  */
-export function parseUserIds(bytes: Uint8Array): string[] {
-  return linesOf(textOf(bytes))
+export function parseUserIds(content: string): string[] {
+  return linesOf(content)
     .filter(({ line }) => !line.startsWith('#'))
     .map(({ line, number }) => {
       const id = line.replace(/^"(.*)"$/, '$1');
       if (ID_PATTERN.test(id)) return id;
       throw new Error(`line ${number} is ${JSON.stringify(line.slice(0, 140))}: ${ID_EXPECTED}`);
     });
-}
-
-/** Decodes UTF-8, or UTF-16 with a byte order mark, which Windows PowerShell writes. */
-function textOf(bytes: Uint8Array): string {
-  const encoding = { 0xff: 'utf-16le', 0xfe: 'utf-16be' }[bytes[0] ?? 0] ?? 'utf-8';
-  return new TextDecoder(encoding).decode(bytes);
 }
 
 const linesOf = (text: string): { line: string; number: number }[] =>

@@ -6,6 +6,7 @@ import { type BackupSource, type ErasureSource, erasuresOfStoppedCluster } from 
 import { type ClusterChoice, Contexts, dataDirectoryOf, readClusterFile } from '@app/cluster-admin';
 import { serviceContext } from '@app/contracts';
 import { type Environment, localPath } from '@app/environment';
+import { decodeText } from '@app/files';
 import { storeNodesOfHost } from '@app/host';
 import { withConnection } from '@app/migration-control';
 import { listErasures, parseErasures } from '@app/privacy';
@@ -28,7 +29,7 @@ export const erasuresOption = () =>
 export function savedErasures(files: readonly string[] = []): ErasureSource[] {
   return files.map((name) => {
     try {
-      return { name, erasures: parseErasures(readFileSync(name)), isFile: true };
+      return { name, erasures: parseErasures(decodeText(readFileSync(name), 'the file')), isFile: true };
     } catch (error) {
       throw new CommandError(`${name} cannot be used: ${(error as Error).message}`, { cause: error });
     }

@@ -14,7 +14,7 @@ export const headerOption = () =>
     text.split(','),
   );
 export const encodingOption = () =>
-  new Option('--encoding <name>', 'the encoding of a file that is not Unicode, such as windows-1252');
+  new Option('--encoding <name>', 'the encoding of a file without a byte order mark, such as windows-1252 (default: UTF-8)');
 export const dialectOption = () =>
   choice('--dialect <name>', 'the format of a text table (default: detected)', DIALECT_NAMES).conflicts('escapes');
 export const escapesOption = () =>

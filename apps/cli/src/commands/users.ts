@@ -6,7 +6,7 @@ import { lastValueFrom } from 'rxjs';
 import { purgeStatusOf, surveyCluster } from '@app/cluster-admin';
 import { ID_PATTERN } from '@app/contracts';
 import { localPath } from '@app/environment';
-import { replaceFile } from '@app/files';
+import { decodeText, replaceFile } from '@app/files';
 import type { Connection } from '@app/migration-control';
 import {
   eraseUsers,
@@ -168,7 +168,8 @@ function readUser(text: string): string {
 
 async function readIds(file: string): Promise<string[]> {
   try {
-    return parseUserIds(file === '-' ? await buffer(process.stdin) : readFileSync(localPath(file, '--file')));
+    const bytes = file === '-' ? await buffer(process.stdin) : readFileSync(localPath(file, '--file'));
+    return parseUserIds(decodeText(bytes, 'the file'));
   } catch (error) {
     throw new CommandError(`${file} cannot be used: ${(error as Error).message}`, { cause: error });
   }

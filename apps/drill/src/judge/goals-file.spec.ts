@@ -45,8 +45,6 @@ it.each([
   ['UTF-8 with a byte order mark', Buffer.from(`\ufeff${TEXT}`)],
   ['UTF-16LE', Buffer.from(`\ufeff${TEXT}`, 'utf16le')],
   ['UTF-16BE', Buffer.from(`\ufeff${TEXT}`, 'utf16le').swap16()],
-  ['UTF-16LE without a mark', Buffer.from(TEXT, 'utf16le')],
-  ['UTF-16BE without a mark', Buffer.from(TEXT, 'utf16le').swap16()],
 ])('reads %s', (_, content) => expect(readGoals(content, 'slo.json')).toEqual([{ ...GOAL, except: [] }]));
 
 it('knows exactly the measurements that a verdict can have', () => {

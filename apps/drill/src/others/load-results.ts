@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { parse } from 'csv-parse';
+import { decodeChunks } from '@app/files';
 import { CommandError } from '@app/terminal';
 
 /** A request made by another load tool. Times are in ms since the Unix epoch. */
@@ -24,11 +25,13 @@ export async function readResults(file: string, isWanted: (request: OtherRequest
   const source = createReadStream(file);
   const content = file.endsWith('.gz') ? source.pipe(createGunzip()) : source;
   source.on('error', (error) => content.destroy(error));
-  const lines = createInterface({ input: content, crlfDelay: Infinity })[Symbol.asyncIterator]();
+  // JMeter may write its labels in the machine's code page. Only times and outcomes are read, which are ASCII.
+  const input = Readable.from(decodeChunks(content, { isLossy: true }));
+  const lines = createInterface({ input, crlfDelay: Infinity })[Symbol.asyncIterator]();
   try {
     let first = await lines.next();
-    while (first.done !== true && first.value.replace('\uFEFF', '').trim() === '') first = await lines.next();
-    const head = first.done === true ? '' : first.value.replace('\uFEFF', '');
+    while (first.done !== true && first.value.trim() === '') first = await lines.next();
+    const head = first.done === true ? '' : first.value;
     for await (const request of requestsIn(file, head, lines)) if (isWanted(request)) requests.push(request);
     return requests;
   } catch (error) {

@@ -46,6 +46,8 @@ describe('results', () => {
     ['k6 as JSON, gzipped', gzipSync(K6_JSON), 'k6.json.gz'],
     ['k6 as CSV', K6_CSV],
     ['JMeter as CSV', JTL],
+    ['JMeter in a code page', Buffer.from(JTL.replaceAll('Service', 'Dépôt'), 'latin1')],
+    ['k6, redirected by PowerShell', Buffer.from(`\uFEFF${K6_JSON}`, 'utf16le')],
     ['JMeter, saved by a spreadsheet', `\uFEFF\r\n${JTL.replaceAll(/(?<!Service),/g, ';').replaceAll('\n', '\r\n')}`],
     [
       'JMeter, with dates',

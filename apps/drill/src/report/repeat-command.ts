@@ -1,8 +1,9 @@
 /** The shell commands that repeat a run: they write its script and goals to files, and start the drill with the same options. */
 import path from 'node:path';
+import { decodeText } from '@app/files';
 import { commandTo, shellQuoted } from '@app/terminal';
 import { DEFAULT_OPTIONS, type DrillOptions, textOfMix } from '../drill-options.js';
-import { asUtf8, readUserFile } from '../json-file.js';
+import { readUserFile } from '../json-file.js';
 import { readScript } from '../script/drill-script.js';
 
 export interface Repeat {
@@ -22,10 +23,7 @@ export function repeatOf({ drills, ...options }: DrillOptions, words: readonly s
   const files: Record<string, string> = {};
   // The copies have their own names, so that pasting the commands cannot overwrite the originals.
   const copy = (file: string, name: string): string => {
-    files[name] = new TextDecoder()
-      .decode(asUtf8(readUserFile(file)))
-      .replace(/\r\n?/g, '\n')
-      .trim();
+    files[name] = decodeText(readUserFile(file), file).replace(/\r\n?/g, '\n').trim();
     return name;
   };
   const { script, slo, push, mix } = options;

@@ -3,7 +3,7 @@ import { CsvScanner } from './csv-records.js';
 import { type CsvOptions, type DialectName, dialectsFor } from './dialects.js';
 import { within } from './field-rows.js';
 import { quoted, SourceError } from './source-error.js';
-import { nameOf, type TextFile } from './text-file.js';
+import { type TextFile, WrongEncoding } from './text-file.js';
 import type { ColumnsOf, NamesOf } from './vocabulary.js';
 
 export interface Header<F extends string> {
@@ -54,10 +54,10 @@ async function firstRecords(file: TextFile, separator: string, dialect: DialectN
   try {
     scan: for await (const batch of new CsvScanner(file, separator, dialect).batches(HEADER_WITHIN_LINES))
       for (const { cells, line } of batch)
-        if (records.push({ line, cells: cells.map((cell) => nameOf(cell ?? '')) }) === count) break scan;
+        if (records.push({ line, cells: cells.map((cell) => cell ?? '') }) === count) break scan;
     return { separator, records, error: null };
   } catch (error) {
-    if (!(error instanceof SourceError)) throw error;
+    if (!(error instanceof SourceError) || error instanceof WrongEncoding) throw error;
     return { separator, records, error };
   }
 }

@@ -6,7 +6,7 @@ import { type CsvOptions, type DialectName, dialectsFor } from './dialects.js';
 import { within } from './field-rows.js';
 import { bare, type RecordOptions } from './item-record.js';
 import { quoted, SourceError } from './source-error.js';
-import { nameOf, type TextFile, textOf } from './text-file.js';
+import type { TextFile } from './text-file.js';
 import type { NamesOf } from './vocabulary.js';
 
 export interface CsvRule<F extends string> extends HeaderRule<F> {
@@ -25,7 +25,7 @@ export interface CsvTable<F extends string> extends Header<F> {
   readonly notes: readonly string[];
   /**
    * Like `CsvScanner.batches`, without the repeated headers of concatenated files.
-   * @param convert receives one decoded cell for each column, and returns null to skip the row
+   * @param convert receives one cell for each column, and returns null to skip the row
    */
   batches<Row>(convert: (cells: readonly Cell[], line: number) => Row | null): AsyncGenerator<Iterable<Row>>;
 }
@@ -63,12 +63,9 @@ export async function openCsv<F extends string>(
       const help = `put values that contain ${quoted(separator)} in quotes`;
       throw new SourceError(`${cells.length} values, but the header has ${names.length} names: ${help}`);
     }
-    const decoded = names.map((_, at) => {
-      const cell = cellAt(cells, at, dialect);
-      return cell && (rule.importsAll || fields.has(at) ? textOf : nameOf)(cell);
-    });
-    if (imported.every((at) => bare(decoded[at] ?? '') === '')) return null;
-    if (cells.length >= names.length || /[\r\n]$/.test(written) || imported.every((at) => at < cells.length - 1)) return decoded;
+    const values = names.map((_, at) => cellAt(cells, at, dialect));
+    if (imported.every((at) => bare(values[at] ?? '') === '')) return null;
+    if (cells.length >= names.length || /[\r\n]$/.test(written) || imported.every((at) => at < cells.length - 1)) return values;
     const cause = `its last row has only ${cells.length} of ${names.length} values`;
     throw new SourceError(`the file seems to be truncated: ${cause}. If it is complete, end it with a line break`);
   }
@@ -94,7 +91,7 @@ function headerTest(header: readonly string[], imported: readonly number[], iden
   const keyOf = isExact || header.length === 1 ? bare : (name: string): string => withoutTextMarks(bare(name)).toLowerCase();
   const names = header.map(keyOf);
   return (cells: readonly Cell[]): boolean => {
-    const keyAt = (at: number): string => keyOf(nameOf(cells[at] ?? ''));
+    const keyAt = (at: number): string => keyOf(cells[at] ?? '');
     if (!names.includes(keyAt(identifying[0]!))) return false;
     if (imported.every((at) => keyAt(at) === names[at])) return true;
     const keys = identifying.map(keyAt);

@@ -14,7 +14,6 @@ import { chunksOf, lineEndsIn, type TextFile } from './text-file.js';
 export type Cell = string | null | undefined;
 
 export interface CsvRecord {
-  /** The bytes as Latin-1, regardless of the file's encoding. Decode them with `textOf`. */
   readonly cells: readonly Cell[];
   /** The record as it is in the file, with its line break if it has one. */
   readonly written: string;
@@ -136,7 +135,7 @@ export class CsvScanner {
       if (name === '' || !`\\${escapes}`.includes(name[0]!))
         throw new SourceError(`${quoted(escape)} is not a valid escape in ${this.name}: choose another --dialect`);
       if (name.length === 1) return CONTROLS[name] ?? name;
-      return Buffer.from(String.fromCharCode(Number.parseInt(name.slice(1), 16))).toString('latin1');
+      return String.fromCharCode(Number.parseInt(name.slice(1), 16));
     });
   }
 

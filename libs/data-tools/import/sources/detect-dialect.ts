@@ -4,7 +4,7 @@ import type { Header } from './csv-header.js';
 import { type Cell, type CsvRecord, CsvScanner } from './csv-records.js';
 import { type DialectName, DIALECTS } from './dialects.js';
 import { quoted, SourceError } from './source-error.js';
-import { nameOf, type TextFile } from './text-file.js';
+import { type TextFile, WrongEncoding } from './text-file.js';
 
 interface Comparison {
   readonly file: TextFile;
@@ -38,7 +38,7 @@ class Reading {
       scan: for await (const records of scanner.batches()) {
         for (const record of records) {
           const { cells, line, written } = record;
-          if (line === header.line && cells.some((cell, at) => nameOf(cell ?? '') !== header.cells[at])) this.fit = 'none';
+          if (line === header.line && cells.some((cell, at) => (cell ?? '') !== header.cells[at])) this.fit = 'none';
           if (this.fit === 'none' || count++ > rowsMax) break scan;
           if (line <= header.line) scanner.nulls.clear();
           if (line <= header.line) continue;
@@ -51,7 +51,7 @@ class Reading {
       // Without its word for NULL, this dialect is plain CSV.
       if (this.name === 'csv-null' && scanner.nulls.size === 0) this.fit = 'none';
     } catch (error) {
-      if (!(error instanceof SourceError)) throw error;
+      if (!(error instanceof SourceError) || error instanceof WrongEncoding) throw error;
       this.fit = 'none';
     }
   }
@@ -92,7 +92,7 @@ export async function detectDialect(names: readonly DialectName[], comparison: C
   if (groups.length === 1) return groups[0]![0]!.name;
   const choices = (exact ?? loose).map(({ name }) => `--dialect ${name}`).join(' or ');
   const { line, written } = await firstDifference(groups.map(([reading]) => reading!));
-  const cause = `the meaning of the quotes, backslashes or missing values in ${quoted(nameOf(written))} depends on the format`;
+  const cause = `the meaning of the quotes, backslashes or missing values in ${quoted(written)} depends on the format`;
   throw new SourceError(`${comparison.file.name}, line ${line}: ${cause}: add ${choices} (a spreadsheet writes csv)`);
 }
 

@@ -70,7 +70,8 @@ describe('the same lists come from', () => {
     ['CSV with a byte-order mark and Windows line ends', `\uFEFF${CSV.replaceAll('\n', '\r\n')}`],
     ['CSV with the line ends of old Macs', CSV.replaceAll('\n', '\r')],
     ['UTF-16', utf16(`\uFEFF${separated('\t')}`), { dialect: 'csv' }],
-    ['UTF-16 without a mark', utf16(CSV)],
+    ['UTF-16 without a mark', utf16(CSV), { encoding: 'utf-16le' }],
+    ['a file whose mark contradicts --encoding', `\uFEFF${CSV}`, { encoding: 'windows-1252' }],
     ['big-endian UTF-16', utf16(`\uFEFF${CSV}`).swap16()],
     ['Windows-1252', Buffer.from(CSV, 'latin1'), { encoding: 'windows-1252' }],
     ['semicolons', separated(';')],
@@ -134,14 +135,18 @@ describe('the same lists come from', () => {
 });
 
 it('a column is known by its name in Windows-1252', async () => {
-  const options: Options = { columns: { device: 'Gerät' }, undatedMs: 0 };
+  const options: Options = { columns: { device: 'Gerät' }, undatedMs: 0, encoding: 'windows-1252' };
   expect(await read(Buffer.from('user,film,Gerät\nann,a,TV', 'latin1'), options)).toEqual({
     ann: ['a 1970-01-01T00:00:00Z {"zone":null,"device":"TV"}'],
   });
 });
 
-it('a title in Windows-1252 matters to nobody', async () => {
-  expect(Object.keys(await read(Buffer.from('user,film,title\nann,a,Gefährten 2', 'latin1')))).toEqual(['ann']);
+it.each([
+  ['windows-1252', '8096', '€–'],
+  ['shift_jis', '9790', '乱'],
+])('a text in %s keeps its characters', async (encoding, hex, device) => {
+  const content = Buffer.concat([Buffer.from('user,film,device\nann,a,'), Buffer.from(hex, 'hex')]);
+  expect(await read(content, { encoding, undatedMs: 0 })).toEqual({ ann: [expect.stringContaining(`"device":"${device}"`)] });
 });
 
 describe('a file is rejected, with the place and what helps:', () => {
@@ -185,11 +190,13 @@ describe('a file is rejected, with the place and what helps:', () => {
     ],
     ['many errors', `user,film\n${'ann,x y\n'.repeat(9)}`, /^(FILE, line \d: .*\n){5}The rest was not checked\.$/],
     ['a rounded id', 'user,film\n1.23457E+12,a\n', /line 2: the user "1.23457E\+12" is a number that a spreadsheet has rounded/],
+    ['a code page', Buffer.from(CSV, 'latin1'), /^FILE, line 2 is not valid UTF-8: .* --encoding NAME, such as windows-1252/],
     [
-      'a code page',
-      Buffer.from(CSV, 'latin1'),
-      /line 2: "Küche" is not UTF-8: if it looks correct here, add --encoding windows-1252/,
+      'a code page that first shows late, in a column that is not imported',
+      Buffer.from(`user,film,title\r\n${'ann,a,Ran\r\n'.repeat(60_000)}ann,b,Léon\r\n`, 'latin1'),
+      /^FILE, line 60002 is not valid UTF-8/,
     ],
+    ['UTF-16 without a mark', utf16('user,film\nann,a\n'), /^FILE, line 1 has NUL bytes, like UTF-16 .* --encoding .* utf-16le/],
     [
       'values without quotes',
       'user,film,title\nann,a,Good, bad\n',
@@ -239,6 +246,7 @@ describe('a file is rejected, with the place and what helps:', () => {
     ['JSON that ends early', `${ann1}\n${bob1.slice(0, 30)}`, /line 2: .* is not a JSON object/],
     ['an unknown encoding', CSV, /--encoding "klingon" is unknown/, { encoding: 'klingon' }],
     ['an unknown time zone', CSV, /--time-zone "Mars" is unknown/, { timeZone: 'Mars' }],
+    ['a time zone that may be British or Bangladeshi', CSV, /--time-zone "BST" is unknown/, { timeZone: 'BST' }],
   ])('%s', async (_, content, message, options) => expect(await refusal(content, options)).toMatch(message));
 
   it('what does not exist, or is a directory', async () => {

@@ -16,7 +16,7 @@ import {
   tooManyValues,
 } from './record-limits.js';
 import { quoted, SourceError } from './source-error.js';
-import { chunksOf, lineEndsIn, type TextFile, textOf } from './text-file.js';
+import { chunksOf, lineEndsIn, type TextFile } from './text-file.js';
 
 /** Preserves the digits of a number. Converting to a double would change ids such as 1.10 and 12345678901234567890. */
 export class JsonNumber {
@@ -131,18 +131,18 @@ export async function* jsonRecords(
       }
       const extent = within(file, startLine, () => extentOf(text, start, isLast));
       if (extent === null) break;
-      const bytes = text.slice(start, extent.end);
+      const record = text.slice(start, extent.end);
       // A doubled backslash no longer escapes a quote, so the object may only seem to end here. This check passes once per file.
-      if (mayBeCopied && /(?<!\\)\\\\"/.test(bytes.replaceAll(DOUBLED_ESCAPES, ''))) {
+      if (mayBeCopied && /(?<!\\)\\\\"/.test(record.replaceAll(DOUBLED_ESCAPES, ''))) {
         if (!isLast && text.length < start + RECORD_MAX_BYTES) break;
         if (beginsWithRecord(uncopied(text.slice(start)))) throw askForDialect(startLine);
       }
-      const object = within(file, startLine, () => parsed(textOf(bytes), extent.keyCount));
+      const object = within(file, startLine, () => parsed(record, extent.keyCount));
       yield { object, line: startLine };
       // COPY writes each value on one line.
-      mayBeCopied &&= !(isInArray && startLine > line) && !/[\\\n]/.test(bytes.replaceAll(DOUBLED_ESCAPES, ''));
-      if (bytes.includes('\\') && !isExportedLine(object) && !isOwnersExport(object)) escapedLine ||= startLine;
-      [done, line] = [extent.end, startLine + lineEndsIn(bytes)];
+      mayBeCopied &&= !(isInArray && startLine > line) && !/[\\\n]/.test(record.replaceAll(DOUBLED_ESCAPES, ''));
+      if (record.includes('\\') && !isExportedLine(object) && !isOwnersExport(object)) escapedLine ||= startLine;
+      [done, line] = [extent.end, startLine + lineEndsIn(record)];
     }
     rest = text.slice(done);
     scannedLength = rest.length;

@@ -14,7 +14,6 @@ import { DIALECT_NAMES } from './dialects.js';
 import { jsonRecords } from './json-records.js';
 import { numberOf, unambiguous } from './number-text.js';
 import { SourceError } from './source-error.js';
-import { textOf } from './text-file.js';
 
 const RUNS = { seed: 4_180, numRuns: 300 };
 /** Each run writes and opens a file. */
@@ -24,11 +23,10 @@ const NOW_MS = Date.parse('2025-06-01');
 const textOfUnits = (...units: string[]): fc.Arbitrary<string> => fc.string({ unit: fc.constantFrom(...units), maxLength: 12 });
 const awkward = textOfUnits('a', 'n', '_', '(', ' ', '"', '\\', ',', ';', '\t', '|', '\n', '\r', 'à', '乱', '{', ']', ':');
 const separators = fc.constantFrom(',', ';', '\t', '|');
-const chunkBytes = fc.integer({ min: 1, max: 40 });
+const chunkLengths = fc.integer({ min: 1, max: 40 });
 
 function inChunks(text: string, size: number): { readonly name: string; stream(): Readable } {
-  const bytes = Buffer.from(text);
-  const chunks = Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) => bytes.subarray(at * size, (at + 1) * size));
+  const chunks = Array.from({ length: Math.ceil(text.length / size) }, (_, at) => text.slice(at * size, (at + 1) * size));
   return { name: 'FILE', stream: () => Readable.from(chunks) };
 }
 
@@ -63,11 +61,11 @@ describe('CSV', () => {
         tables,
         separators,
         fc.constantFrom('\n', '\r\n', '\r'),
-        chunkBytes,
+        chunkLengths,
         async (rows, separator, end, size) => {
           const text = rows.map((cells) => cells.map((cell) => WRITERS[dialect](cell, separator)).join(separator)).join(end);
           const read = await all(csvRecords(inChunks(text, size), separator, dialect));
-          expect(read instanceof Error ? read : read.map(({ cells }) => cells.map((cell) => textOf(cell ?? '')))).toEqual(rows);
+          expect(read instanceof Error ? read : read.map(({ cells }) => cells.map((cell) => cell ?? ''))).toEqual(rows);
           if (dialect === 'csv')
             expect(parse(text, { delimiter: separator, record_delimiter: end, relax_column_count: true })).toEqual(rows);
         },
@@ -78,9 +76,9 @@ describe('CSV', () => {
 
   it('gives the same records and lines for any text, wherever chunks end', () =>
     fc.assert(
-      fc.asyncProperty(fc.array(awkward), fc.constantFrom(...DIALECT_NAMES), chunkBytes, async (parts, dialect, size) => {
-        const read = async (bytes: number) => {
-          const records = await all(csvRecords(inChunks(parts.join(''), bytes), ',', dialect));
+      fc.asyncProperty(fc.array(awkward), fc.constantFrom(...DIALECT_NAMES), chunkLengths, async (parts, dialect, size) => {
+        const read = async (length: number) => {
+          const records = await all(csvRecords(inChunks(parts.join(''), length), ',', dialect));
           return records instanceof Error ? records.message.split(':')[0] : records;
         };
         expect(await read(size)).toEqual(await read(1e6));
@@ -117,7 +115,7 @@ describe('JSON', () => {
 
   it('is read as JSON.parse reads it, in any layout and wherever chunks end', () =>
     fc.assert(
-      fc.asyncProperty(objects, layouts, chunkBytes, async (values, layout, size) => {
+      fc.asyncProperty(objects, layouts, chunkLengths, async (values, layout, size) => {
         const read = await all(jsonRecords(inChunks(layout(values), size)));
         expect(read instanceof Error ? read : JSON.stringify(read.map(({ object }) => object))).toEqual(JSON.stringify(values));
       }),
@@ -126,7 +124,7 @@ describe('JSON', () => {
 
   it('is rejected if an array is cut off anywhere', () =>
     fc.assert(
-      fc.asyncProperty(objects, fc.nat(), chunkBytes, async (values, cut, size) => {
+      fc.asyncProperty(objects, fc.nat(), chunkLengths, async (values, cut, size) => {
         const text = JSON.stringify(values);
         expect(await all(jsonRecords(inChunks(text.slice(0, 1 + (cut % (text.length - 1))), size)))).toBeInstanceOf(SourceError);
       }),

@@ -1,7 +1,7 @@
 /** Limits on a single record, which bound the memory and time that any input can consume. docs/reference/file-formats.md lists them. */
 import { SourceError } from './source-error.js';
 
-/** The maximum size of a CSV row, a JSON object or a Redis entry. */
+/** The maximum size of a CSV row, a JSON object or a Redis entry. In a file, a UTF-16 code unit counts as one byte. */
 export const RECORD_MAX_BYTES: number = 2 ** 20;
 /** The maximum size of the export of a user or a group, which is one JSON object. */
 export const EXPORT_MAX_BYTES: number = 2 ** 28;

@@ -1,14 +1,11 @@
-/**
- * Opens a text file for repeated reading. The file may be gzipped, and encoded in UTF-8, UTF-16 or a legacy code page.
- *
- * Unless the file is UTF-16 or has a declared encoding, its bytes are passed through unchanged. Separators and ids are ASCII, and
- * `textOf` checks that the few other values are UTF-8. A file in another code page is therefore rejected only if an imported
- * value is not valid UTF-8.
- */
+/** Opens a text file, which may be gzipped, for repeated reading. */
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { addAbortSignal, pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
+// This entry point also adds the large tables of encodings such as Shift JIS to the decoder.
+import { normalizeEncoding } from '@exodus/bytes/encoding.js';
+import { decodeChunks, EncodingError } from '@app/files';
 import { quoted, SourceError } from './source-error.js';
 
 export interface TextFile {
@@ -19,9 +16,15 @@ export interface TextFile {
   /** The first non-blank character, or '' for an empty file. */
   readonly firstCharacter: string;
   readonly modifiedMs: number;
-  /** Streams the content from the start, without a byte order mark. It is UTF-8, or an unknown ASCII-compatible code page. */
-  stream(): AsyncIterable<Buffer>;
+  /**
+   * Streams the text from the start, without a byte order mark.
+   * @throws WrongEncoding
+   */
+  stream(): AsyncIterable<string>;
 }
+
+/** No other separator or dialect can make such a file readable. */
+export class WrongEncoding extends SourceError {}
 
 /** The magic numbers of other formats that users may try to import. */
 const FOREIGN: readonly (readonly [start: string, help: string])[] = [
@@ -42,17 +45,21 @@ const SQL = new RegExp(`^(?:${SQL_PREAMBLE})*?(?:${SQL_DUMP})`, 'i');
 const SAMPLE_BYTES = 4_096;
 
 /**
- * @param encoding a label from the WHATWG Encoding Standard
+ * @param encoding a label from the WHATWG Encoding Standard, for a file without a byte order mark
  * @param signal aborts every stream of the file
  * @throws SourceError
  */
 export async function openText(file: string, encoding?: string, signal?: AbortSignal): Promise<TextFile> {
+  if (encoding !== undefined && (normalizeEncoding(encoding) ?? 'replacement') === 'replacement') {
+    const expected = 'expected a name such as utf-8, utf-16le, windows-1252 or shift_jis';
+    throw new SourceError(`--encoding ${quoted(encoding)} is unknown: ${expected}`);
+  }
   const stats = await stat(file).catch((error: unknown) => {
     throw unreadable(file, error);
   });
   if (!stats.isFile())
     throw new SourceError(`${file} is not a file: it is read more than once, so it cannot be a pipe or a directory`);
-  const start = await firstChunk(createReadStream(file, { end: SAMPLE_BYTES - 1 }), file);
+  const start = (await firstChunk<Buffer>(createReadStream(file, { end: SAMPLE_BYTES - 1 }), file)) ?? Buffer.alloc(0);
   const foreign = FOREIGN.find(([bytes]) => start.toString('hex').startsWith(bytes));
   if (foreign !== undefined) throw new SourceError(`${file} ${foreign[1]}`);
   const isGzipped = start[0] === 0x1f && start[1] === 0x8b;
@@ -62,10 +69,17 @@ export async function openText(file: string, encoding?: string, signal?: AbortSi
     const unpacked = isGzipped ? pipeline(source, createGunzip({ chunkSize: 1 << 18 }), () => {}) : source;
     return signal === undefined ? unpacked : addAbortSignal(signal, unpacked);
   };
-  const sample = isGzipped ? await firstChunk(raw(), file) : start;
-  const { name, markBytes } = encodingOf(file, sample, encoding);
-  const stream = (): AsyncIterable<Buffer> => decoded(raw(), name, markBytes, file);
-  const text = (await firstChunk(stream(), file)).toString('latin1');
+  async function* stream(): AsyncGenerator<string> {
+    try {
+      yield* decodeChunks(raw(), { encoding });
+    } catch (error) {
+      if (!(error instanceof EncodingError)) throw error;
+      const line = await damagedLine(decodeChunks(raw(), { encoding, isLossy: true })).catch(() => 1);
+      const help = 'save the file as UTF-8, or import it with --encoding NAME, such as windows-1252 or utf-16le';
+      throw new WrongEncoding(`${file}, line ${line} ${error.message}: ${help}`);
+    }
+  }
+  const text = (await firstChunk(stream(), file)) ?? '';
   if (SQL.test(text.slice(0, SAMPLE_BYTES)))
     throw new SourceError(`${file} is an SQL dump: load it, and export its table as CSV`);
   return {
@@ -78,24 +92,37 @@ export async function openText(file: string, encoding?: string, signal?: AbortSi
   };
 }
 
-async function firstChunk(stream: AsyncIterable<Buffer>, file: string): Promise<Buffer> {
+async function firstChunk<Chunk>(stream: AsyncIterable<Chunk>, file: string): Promise<Chunk | undefined> {
   try {
     for await (const chunk of stream) return chunk;
-    return Buffer.alloc(0);
+    return undefined;
   } catch (error) {
     throw unreadable(file, error);
   }
 }
 
+/** Returns the number of the first line with a replacement character. */
+async function damagedLine(chunks: AsyncIterable<string>): Promise<number> {
+  let [line, last] = [1, ''];
+  for await (const chunk of chunks) {
+    const [valid = ''] = chunk.split('\uFFFD', 1);
+    // A CRLF may span two chunks.
+    line += lineEndsIn(last + valid) - lineEndsIn(last);
+    if (valid !== chunk) break;
+    last = chunk.slice(-1);
+  }
+  return line;
+}
+
 /**
- * Yields the file's bytes as Latin-1 strings. The last chunk is empty.
+ * Yields the file's text. The last chunk is empty.
  * @throws SourceError
  */
 export async function* chunksOf(
   file: Pick<TextFile, 'name' | 'stream'>,
 ): AsyncGenerator<{ readonly chunk: string; readonly isLast: boolean }> {
   try {
-    for await (const bytes of file.stream()) yield { chunk: bytes.toString('latin1'), isLast: false };
+    for await (const chunk of file.stream()) yield { chunk, isLast: false };
   } catch (error) {
     throw unreadable(file.name, error);
   }
@@ -111,79 +138,3 @@ const unreadable = (file: string, error: unknown): Error => {
     code === 'Z_BUF_ERROR' ? `${file} is truncated: its gzip data is incomplete` : `${file} cannot be read: ${message}`,
   );
 };
-
-const MARKS: readonly (readonly [bytes: string, encoding: string])[] = [
-  ['efbbbf', 'utf-8'],
-  ['fffe', 'utf-16le'],
-  ['feff', 'utf-16be'],
-];
-
-/** `name` is null if the file is UTF-8, or is assumed to be. */
-function encodingOf(file: string, sample: Buffer, asked: string | undefined): { name: string | null; markBytes: number } {
-  const label = asked === undefined ? undefined : labelOf(asked);
-  const [mark = '', marked] = MARKS.find(([bytes]) => sample.toString('hex', 0, 3).startsWith(bytes)) ?? [];
-  // Ignore the "le" or "be" suffix, because the byte order mark always determines the byte order of UTF-16.
-  if (marked !== undefined && label !== undefined && label.slice(0, 6) !== marked.slice(0, 6)) {
-    throw new SourceError(`${file} is marked as ${marked}, not as ${label}: remove --encoding`);
-  }
-  const known = marked ?? label;
-  if (known !== undefined) return { name: known === 'utf-8' ? null : known, markBytes: mark.length / 2 };
-  // The text is mostly ASCII, so in UTF-16 every other byte is 0.
-  const zeros = (first: number): number => sample.filter((byte, at) => byte === 0 && at % 2 === first).length;
-  if (zeros(1) > sample.length / 4) return { name: 'utf-16le', markBytes: 0 };
-  if (zeros(0) > sample.length / 4) return { name: 'utf-16be', markBytes: 0 };
-  return { name: null, markBytes: 0 };
-}
-
-function labelOf(name: string): string {
-  try {
-    return new TextDecoder(name).encoding;
-  } catch {
-    const expected = 'expected a name such as utf-8, utf-16le, windows-1252 or shift_jis';
-    throw new SourceError(`--encoding ${quoted(name)} is unknown: ${expected}`);
-  }
-}
-
-/** Removes the byte order mark, and converts from the encoding `name`, if there is one, to UTF-8. */
-async function* decoded(chunks: AsyncIterable<Buffer>, name: string | null, markBytes: number, file: string) {
-  const decoder = name === null ? null : new TextDecoder(name, { fatal: true, ignoreBOM: true });
-  try {
-    for await (const chunk of chunks) {
-      const rest = chunk.subarray(markBytes);
-      markBytes -= chunk.length - rest.length;
-      yield decoder === null ? rest : Buffer.from(decoder.decode(rest, { stream: true }));
-    }
-    if (decoder !== null) yield Buffer.from(decoder.decode());
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ERR_ENCODING_INVALID_ENCODED_DATA') throw error;
-    throw new SourceError(`${file} has bytes that are not ${name}: specify its encoding with --encoding`);
-  }
-}
-
-const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-const windows1252 = new TextDecoder('windows-1252');
-
-/**
- * Decodes UTF-8 bytes that are given as a Latin-1 string.
- * @throws SourceError if they are not valid UTF-8
- */
-export function textOf(bytes: string): string {
-  if (!/[^\0-\x7f]/.test(bytes)) return bytes;
-  try {
-    return utf8.decode(Buffer.from(bytes, 'latin1'));
-  } catch {
-    const guess = windows1252.decode(Buffer.from(bytes, 'latin1'));
-    throw new SourceError(
-      `${quoted(guess)} is not UTF-8: if it looks correct here, add --encoding windows-1252; otherwise specify the file's encoding with --encoding`,
-    );
-  }
-}
-
-/** Decodes a column name, falling back to windows-1252. A wrong guess only means that the column is not recognized. */
-export function nameOf(bytes: string): string {
-  try {
-    return textOf(bytes);
-  } catch {
-    return windows1252.decode(Buffer.from(bytes, 'latin1'));
-  }
-}
