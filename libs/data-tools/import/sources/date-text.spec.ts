@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { readDate } from './date-order.js';
 import { dateOf, type DayOrder } from './date-text.js';
-import { TimeZone } from './time-zone.js';
+import { timeZoneOf } from './time-zone.js';
 
 const at = (text: string, order: DayOrder = 'day-first'): string | null => {
   const date = dateOf(text, order);
@@ -59,7 +59,7 @@ describe('a date', () => {
 });
 
 it('a time zone has its summer and winter time', () => {
-  const berlin = new TimeZone('Europe/Berlin');
+  const berlin = timeZoneOf('Europe/Berlin')!;
   const moment = (local: string): string => new Date(berlin.toUtc(Date.parse(`${local}Z`))).toISOString().slice(0, 16);
   expect(
     ['2024-01-05T12:00', '2024-07-05T12:00', '2024-03-31T01:59', '2024-03-31T03:00', '2024-10-27T02:30', '2024-10-27T03:00'].map(
