@@ -1,7 +1,7 @@
 /**
  * The certificate authority of a cluster, which signs a certificate for each process. Every certificate is X.509 version 3 with
- * ECDSA P-256 (RFC 5280 and 5480). That one form is encoded here, because the libraries for it would add about twenty packages.
- * RSA would make every handshake several times as expensive.
+ * ECDSA P-256 (RFC 5280 and 5480). RSA would make every handshake several times as expensive. @peculiar/x509 is not used,
+ * because it signs asynchronously, and simulated code issues certificates.
  */
 import {
   createHash,
@@ -13,8 +13,9 @@ import {
   X509Certificate,
   type KeyObject,
 } from 'node:crypto';
+import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
+import * as x509 from '@peculiar/asn1-x509';
 import { certificateUri, type CertifiedName } from '@app/contracts';
-import { bitString, element, numbered, oid, sequence, Tag, time } from './der.js';
 
 /** Both fields are PEM. */
 export interface CertifiedKey {
@@ -27,10 +28,8 @@ const AUTHORITY_DAYS = 3650;
 /** Certificates are backdated to allow for clock skew. */
 const BACKDATED_MS = DAY_MS;
 
-const ECDSA_WITH_SHA256 = sequence(oid('1.2.840.10045.4.3.2'));
+const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2';
 const COMMON_NAME = '2.5.4.3';
-const SERVER_AND_CLIENT = sequence(oid('1.3.6.1.5.5.7.3.1'), oid('1.3.6.1.5.5.7.3.2'));
-const TRUE = element(Tag.boolean, Buffer.from([0xff]));
 
 export function newAuthority(clusterId: string, nowMs: number, untilMs?: number): CertifiedKey {
   // The name is unique, so that processes can trust an old and a new authority at the same time.
@@ -104,9 +103,7 @@ export function newCredential(nowMs: number): CertifiedKey {
 /** Returns the SHA-256 hash of a certificate's public key (SPKI), in base64url. */
 export function fingerprintOf(certificate: string | X509Certificate): string {
   const { publicKey } = typeof certificate === 'string' ? new X509Certificate(certificate) : certificate;
-  return createHash('sha256')
-    .update(publicKey.export({ type: 'spki', format: 'der' }))
-    .digest('base64url');
+  return createHash('sha256').update(spkiOf(publicKey)).digest('base64url');
 }
 
 interface Contents {
@@ -118,42 +115,50 @@ interface Contents {
 }
 
 function signed({ issuer, subject, nowMs, untilMs, isAuthority }: Contents): string {
-  const extensions = [
-    extension('2.5.29.19', isAuthority ? sequence(TRUE, integer(Buffer.from([0]))) : sequence(), { isCritical: true }),
-    // Key usage: an authority signs certificates and revocation lists, and a process signs handshakes.
-    extension('2.5.29.15', isAuthority ? bitString(Buffer.from([0x06]), 1) : bitString(Buffer.from([0x80]), 7), {
-      isCritical: true,
-    }),
-    ...(isAuthority ? [] : [extension('2.5.29.37', SERVER_AND_CLIENT)]),
-    extension('2.5.29.17', sequence(...subject.uris.map((uri) => element(numbered(6, false), Buffer.from(uri, 'latin1'))))),
-    extension('2.5.29.14', element(Tag.octetString, idOf(subject.key))),
-    extension('2.5.29.35', sequence(element(numbered(0, false), idOf(createPublicKey(issuer.key))))),
-  ];
-  const contents = sequence(
-    element(numbered(0, true), integer(Buffer.from([2]))),
+  const { keyCertSign, cRLSign, digitalSignature } = x509.KeyUsageFlags;
+  const uris = subject.uris.map((uri) => new x509.GeneralName({ uniformResourceIdentifier: uri }));
+  const keyIdentifier = new x509.KeyIdentifier(idOf(createPublicKey(issuer.key)));
+  const purposes = new x509.ExtendedKeyUsage([x509.id_kp_serverAuth, x509.id_kp_clientAuth]);
+  const signatureAlgorithm = new x509.AlgorithmIdentifier({ algorithm: ECDSA_WITH_SHA256 });
+  const tbsCertificate = new x509.TBSCertificate({
+    version: x509.Version.v3,
     // The serial number must be positive.
-    integer(Buffer.concat([Buffer.from([1]), randomBytes(15)])),
-    ECDSA_WITH_SHA256,
-    nameOf(issuer.name),
-    sequence(time(new Date(nowMs - BACKDATED_MS)), time(new Date(untilMs))),
-    nameOf(subject.name),
-    subject.key.export({ type: 'spki', format: 'der' }),
-    element(numbered(3, true), sequence(...extensions)),
-  );
-  return new X509Certificate(sequence(contents, ECDSA_WITH_SHA256, bitString(sign('sha256', contents, issuer.key)))).toString();
+    serialNumber: Uint8Array.of(1, ...randomBytes(15)).buffer,
+    signature: signatureAlgorithm,
+    issuer: nameOf(issuer.name),
+    validity: new x509.Validity({ notBefore: wholeSecondOf(nowMs - BACKDATED_MS), notAfter: wholeSecondOf(untilMs) }),
+    subject: nameOf(subject.name),
+    subjectPublicKeyInfo: AsnConvert.parse(spkiOf(subject.key), x509.SubjectPublicKeyInfo),
+    extensions: new x509.Extensions([
+      extension(
+        x509.id_ce_basicConstraints,
+        new x509.BasicConstraints(isAuthority ? { cA: true, pathLenConstraint: 0 } : {}),
+        true,
+      ),
+      extension(x509.id_ce_keyUsage, new x509.KeyUsage(isAuthority ? keyCertSign | cRLSign : digitalSignature), true),
+      ...(isAuthority ? [] : [extension(x509.id_ce_extKeyUsage, purposes)]),
+      extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(uris)),
+      extension(x509.id_ce_subjectKeyIdentifier, new x509.SubjectKeyIdentifier(idOf(subject.key))),
+      extension(x509.id_ce_authorityKeyIdentifier, new x509.AuthorityKeyIdentifier({ keyIdentifier })),
+    ]),
+  });
+  const signatureValue = Uint8Array.from(sign('sha256', derOf(tbsCertificate), issuer.key)).buffer;
+  return new X509Certificate(derOf(new x509.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue }))).toString();
 }
 
-const integer = (bytes: Uint8Array): Buffer => element(Tag.integer, bytes);
-const nameOf = (commonName: string): Buffer =>
-  sequence(element(Tag.set, sequence(oid(COMMON_NAME), element(Tag.utf8String, Buffer.from(commonName)))));
-const extension = (id: string, value: Uint8Array, { isCritical = false } = {}): Buffer =>
-  sequence(oid(id), ...(isCritical ? [TRUE] : []), element(Tag.octetString, value));
+function nameOf(commonName: string): x509.Name {
+  const value = new x509.AttributeValue({ utf8String: commonName });
+  return new x509.Name([new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type: COMMON_NAME, value })])]);
+}
+
+const extension = (extnID: string, value: object, critical = false): x509.Extension =>
+  new x509.Extension({ extnID, critical, extnValue: new OctetString(derOf(value)) });
+const derOf = (value: object): Buffer => Buffer.from(AsnConvert.serialize(value));
+/** RFC 5280 forbids fractions of a second. */
+const wholeSecondOf = (ms: number): Date => new Date(Math.floor(ms / 1_000) * 1_000);
+const spkiOf = (key: KeyObject): Buffer => key.export({ type: 'spki', format: 'der' });
 /** Returns the identifier by which certificates refer to a key. */
-const idOf = (key: KeyObject): Buffer =>
-  createHash('sha256')
-    .update(key.export({ type: 'spki', format: 'der' }))
-    .digest()
-    .subarray(0, 20);
+const idOf = (key: KeyObject): Buffer => createHash('sha256').update(spkiOf(key)).digest().subarray(0, 20);
 
 const newKeys = (): { privateKey: KeyObject; publicKey: KeyObject } => generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const pemOf = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'pem' }) as string;
