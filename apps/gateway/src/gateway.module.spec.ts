@@ -6,11 +6,13 @@ import {
   Catch,
   ConflictException,
   Controller,
+  type DynamicModule,
   type ExceptionFilter,
   type ExecutionContext,
   ForbiddenException,
   Get,
   HttpException,
+  type INestApplicationContext,
   Logger,
   type MiddlewareConsumer,
   Module,
@@ -32,22 +34,27 @@ import { favoritesDeclaration } from '@app/films/services';
 import { systemClock } from '@app/time';
 import { SECRETS } from '@app/nest/configuration/gateway-options';
 import { Admission } from '@app/nest/http/admission';
+import { FeatureWork } from '@app/nest/process/background-work';
+import { ProtectedServices } from '@app/nest/services/protected-services';
 import { inMemory, memoryConnection } from './testing/create-test-gateway.js';
 import {
   CircuitModule,
   Context,
   defineEndpoint,
+  defineList,
   FavoritesModule,
   FavoritesService,
   GatewayModule,
   Id,
+  ListsModule,
   Operation,
   RatingsService,
   type RequestContext,
   TriptychError,
+  TriptychModule,
 } from './nest.js';
 import { knownCallers } from './testing/known-callers.js';
-import { createTestGateway } from './testing/nest.js';
+import { createTestGateway, withMemoryStore } from './testing/nest.js';
 import { testGateway, type TestGatewayOptions } from './testing/test-gateway.js';
 import { until } from './testing/until.js';
 
@@ -358,6 +365,42 @@ it('a gateway serves only the chosen features', async () => {
   await http.put(`${LIST}/heat`).expect(200);
   await http.get('/health/ready').expect(200);
   expect((await http.get('/v1/users/ada/ratings')).body.code).toBe('ROUTE_UNKNOWN');
+});
+
+describe('with films: false', () => {
+  const wishes = ListsModule.forFeature(defineList('wishes', { kind: 'set' }));
+  const cluster = { seeds: [], clusterId: 'test', zone: 'zone-a', principalOf: () => undefined };
+  const gateway = (root: DynamicModule) => createTestGateway(Test.createTestingModule({ imports: [root, wishes] }));
+  const embedded = async (root: DynamicModule) =>
+    (await withMemoryStore(Test.createTestingModule({ imports: [root, wishes] })).compile()).init();
+
+  it.each<[string, (films: boolean | undefined) => Promise<INestApplicationContext>]>([
+    ['GatewayModule.forRoot', (films) => gateway(GatewayModule.forRoot({ films, features: [] }))],
+    ['GatewayModule.forRootAsync', (films) => gateway(GatewayModule.forRootAsync({ films, useFactory: () => ({}) }))],
+    ['TriptychModule.forRoot', (films) => embedded(TriptychModule.forRoot({ ...cluster, films }))],
+    ['TriptychModule.forRootAsync', (films) => embedded(TriptychModule.forRootAsync({ films, useFactory: () => cluster }))],
+  ])('%s omits the film services, which it otherwise provides', async (_, create) => {
+    const servicesOf = async (films: boolean | undefined): Promise<string[]> => {
+      const app = await create(films);
+      onTestFinished(() => app.close());
+      return app
+        .get(ProtectedServices)
+        .statistics()
+        .services.map(({ service }) => service)
+        .sort();
+    };
+    expect(await servicesOf(false)).toEqual(['wishes']);
+    expect(await servicesOf(undefined)).toEqual(['bookmarks', 'favorites', 'films', 'ratings', 'rows', 'wishes']);
+  });
+
+  it('a gateway has no background work for films, and does not describe them', async () => {
+    const app = await gateway(GatewayModule.forRoot({ films: false }));
+    onTestFinished(() => app.close());
+    expect(() => app.get(FeatureWork)).toThrow('could not find');
+    const { text } = await request(app.getHttpServer()).get('/docs/json').expect(200);
+    expect(text).toContain('wishes');
+    expect(text.match(/.{0,60}(film|favorite|bookmark|catalog).{0,20}/gi)).toBeNull();
+  });
 });
 
 describe('an application', () => {

@@ -1,75 +1,76 @@
-import { ConfigurableModuleBuilder, type DynamicModule, Global, Module, type Type } from '@nestjs/common';
-import { CLUSTER_AGENT } from '@app/cluster-agent';
-import { WarmUpPage, WarmUpRoutes } from './process/warm-up.js';
-import { BUILT_IN_POLICIES } from './services/film-services.module.js';
-import { CONFIGURATION_PROVIDERS, TRIPTYCH_OPTIONS_FACTORY } from '@app/nest/configuration/configuration-providers';
-import {
-  CONFIGURATION,
-  GATEWAY_ACCESS,
-  GATEWAY_OPTIONS,
-  type GatewayModuleOptions,
-  LOGGER,
-  SECRETS,
-} from '@app/nest/configuration/gateway-options';
-import { HealthModule } from '@app/nest/health/health.module';
-import { HttpLayerModule } from '@app/nest/http/http-layer.module';
+/** The released root modules. Each adds the films to the platform's module of the same name, unless an application opts out. */
+import { type ConfigurableModuleAsyncOptions, type DynamicModule, Module, type Type } from '@nestjs/common';
+import type { GatewayModuleOptions } from '@app/nest/configuration/gateway-options';
+import { GatewayModule as PlatformGatewayModule } from '@app/nest/gateway.module';
 import { PrivacyModule } from '@app/nest/privacy/privacy.module';
-import { triptychOfGateway } from './triptych.module.js';
+import type { JoinedOptions, ReplicaOptions, TriptychModuleOptions } from '@app/nest/store/triptych-options';
+import { TriptychModule as PlatformTriptychModule } from '@app/nest/triptych.module';
 import { BookmarksModule } from './bookmarks/bookmarks.module.js';
 import { FavoritesModule } from './favorites/favorites.module.js';
+import { FilmWorkModule } from './film-work.module.js';
 import { FilmsModule } from './films/films.module.js';
-import { CIRCUITS, HomeController } from './home/home.controller.js';
 import { HomeModule } from './home/home.module.js';
 import { RatingsModule } from './ratings/ratings.module.js';
+import { FilmServicesModule } from './services/film-services.module.js';
 
-/** Selects the built-in routes that `GatewayModule` serves. */
+/** Selects the built-in services and routes of `GatewayModule`. */
 export interface GatewayFeatures {
+  /**
+   * Whether to provide the five film services, which the film modules and endpoints need. `TriptychModule` has this option too.
+   * Default: true.
+   */
+  readonly films?: boolean;
   /**
    * The built-in feature modules to serve. Health checks are always served. Default: `FavoritesModule`, `FilmsModule`,
    * `BookmarksModule`, `RatingsModule`, `HomeModule` and `PrivacyModule`, which serves the export and erasure of declared lists too.
+   * With `films: false`, the default is none.
    */
   readonly features?: readonly (Type | DynamicModule)[];
 }
 
 const FEATURES = [FavoritesModule, FilmsModule, BookmarksModule, RatingsModule, HomeModule, PrivacyModule];
 
-const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<GatewayModuleOptions>({
-  optionsInjectionToken: GATEWAY_OPTIONS,
-})
-  .setClassMethodName('forRoot')
-  .setExtras<GatewayFeatures>({}, (module, { features = FEATURES }) => ({
-    ...module,
-    imports: [...(module.imports ?? []), ...features],
-  }))
-  .build();
+const adding = (module: DynamicModule, more: readonly (Type | DynamicModule)[]): DynamicModule => ({
+  ...module,
+  imports: [...(module.imports ?? []), ...more],
+});
+
+const modulesOf = ({ films = true, features }: GatewayFeatures): readonly (Type | DynamicModule)[] =>
+  films ? [FilmServicesModule, FilmWorkModule, ...(features ?? FEATURES)] : (features ?? []);
 
 /**
  * A complete gateway: the store connection, the services, admission control, authentication and the built-in routes. Import it
  * once, and start the application with `runGateway`.
  */
-@Global()
-@Module({
-  imports: [triptychOfGateway(TRIPTYCH_OPTIONS_FACTORY), HttpLayerModule, HealthModule],
-  providers: [
-    ...CONFIGURATION_PROVIDERS,
-    { provide: WarmUpRoutes, useValue: { favorites: FavoritesModule } },
-    { provide: WarmUpPage, useClass: HomeController },
-    { provide: BUILT_IN_POLICIES, useValue: CIRCUITS },
-  ],
-  exports: [
-    WarmUpRoutes,
-    WarmUpPage,
-    BUILT_IN_POLICIES,
-    GATEWAY_OPTIONS,
-    CONFIGURATION,
-    GATEWAY_ACCESS,
-    LOGGER,
-    SECRETS,
-    CLUSTER_AGENT.gateway,
-  ],
-})
-export class GatewayModule extends ConfigurableModuleClass {
+@Module({})
+export class GatewayModule extends PlatformGatewayModule {
   static override forRoot(options: GatewayModuleOptions & GatewayFeatures = {}): DynamicModule {
-    return super.forRoot(options);
+    return adding(super.forRoot(options), modulesOf(options));
+  }
+
+  static override forRootAsync(options: ConfigurableModuleAsyncOptions<GatewayModuleOptions> & GatewayFeatures): DynamicModule {
+    return adding(super.forRootAsync(options), modulesOf(options));
+  }
+}
+
+const servicesOf = ({ films = true }: GatewayFeatures = {}): readonly Type[] => (films ? [FilmServicesModule] : []);
+
+/**
+ * Connects a Nest application to a Triptych cluster, and provides the five film services to all of its modules unless `films` is
+ * false. It adds no routes, and works on any HTTP platform. `GatewayModule` includes it.
+ */
+@Module({})
+export class TriptychModule extends PlatformTriptychModule {
+  static override forRoot(
+    options: (TriptychModuleOptions | JoinedOptions | ReplicaOptions) & Pick<GatewayFeatures, 'films'>,
+  ): DynamicModule {
+    return adding(super.forRoot(options), servicesOf(options));
+  }
+
+  static override forRootAsync(
+    options: ConfigurableModuleAsyncOptions<TriptychModuleOptions | JoinedOptions | ReplicaOptions> &
+      Pick<GatewayFeatures, 'films'>,
+  ): DynamicModule {
+    return adding(super.forRootAsync(options), servicesOf(options));
   }
 }

@@ -1,8 +1,8 @@
 /** Entry point of the gateway process. */
 import 'reflect-metadata';
 import { disableFastApiCalls } from '@app/runtime';
-import { runGateway } from './process/run-gateway.js';
 import { AppModule } from './app.module.js';
+import { runGateway } from './run-gateway.js';
 
 disableFastApiCalls();
 await runGateway(AppModule);

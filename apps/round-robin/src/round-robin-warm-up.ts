@@ -18,7 +18,13 @@ export async function warmUpRoundRobin(): Promise<WarmUpCounts> {
     request.resume().on('end', () => response.setHeader('content-type', 'application/json').end('{}'));
   });
   const roundRobin = createRoundRobin([{ host: HOST, port: await listen(stub) }]);
-  const counts = await sendWarmUpRequests(await listen(roundRobin), { rounds: ROUNDS, signal: AbortSignal.timeout(TIMEOUT_MS) });
+  const port = await listen(roundRobin);
+  const counts = await sendWarmUpRequests(port, {
+    list: 'any',
+    body: '{}',
+    rounds: ROUNDS,
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  });
   for (const server of [roundRobin, stub]) server.close().closeAllConnections();
   return counts;
 }

@@ -1,6 +1,6 @@
 import type { Environment } from '@app/environment';
 import { StoreNodeModule, type StoreNodeOptions } from '@app/favorites-service';
-import { createGateway, GatewayModule, LOCAL_NODE, ProcessModule } from '@app/gateway';
+import { createGateway, EndpointFilesModule, GatewayModule, LOCAL_NODE, ProcessModule } from '@app/gateway';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
 import { type DynamicModule, Global, Module } from '@nestjs/common';
@@ -21,7 +21,8 @@ class ServerModule {
 
 /** Creates the hybrid application, and opens the store node's storage. Neither role is listening yet. */
 export async function createServerApplication(store: StoreNodeOptions, gateway: Environment): Promise<NestFastifyApplication> {
-  const app = await createGateway(await ProcessModule.around(ServerModule.forRoot(store, gateway), gateway));
+  const endpoints = await EndpointFilesModule.load(gateway);
+  const app = await createGateway(ProcessModule.around(ServerModule.forRoot(store, gateway), ...endpoints));
   app.connectMicroservice({ strategy: app.get(StoreTransport) });
   return app;
 }

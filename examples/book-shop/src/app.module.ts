@@ -2,5 +2,5 @@ import { Module } from '@nestjs/common';
 import { GatewayModule } from '@triptych-queue/triptych/nest';
 import { bookLists } from './lists.js';
 
-@Module({ imports: [GatewayModule.forRoot({ features: [] }), bookLists] })
+@Module({ imports: [GatewayModule.forRoot({ films: false }), bookLists] })
 export class AppModule {}

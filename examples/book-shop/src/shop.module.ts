@@ -5,7 +5,7 @@ import { bookLists } from './lists.js';
 import { TokenGuard } from './token.guard.js';
 
 @Module({
-  imports: [TriptychModule.forRoot({ principalOf: ({ principal }) => principal }), HealthModule, bookLists],
+  imports: [TriptychModule.forRoot({ films: false, principalOf: ({ principal }) => principal }), HealthModule, bookLists],
   providers: [{ provide: APP_GUARD, useClass: TokenGuard }],
 })
 export class ShopModule {}

@@ -37,7 +37,7 @@ const inSystemTable = (row: string | RegExp, ...rights: SystemRight[]): SystemRo
 /** The system rows of every cluster. The last entry matches the rest of the system table, so put further entries before these. */
 export const PLATFORM_SYSTEM_ROWS: readonly SystemRows[] = [
   // Empty rows that a process reads at startup. A user's id has no colon.
-  { table: BUILT_IN_LIST_TABLES[0], row: /^first-read:/, rights: ['read'], isAdmittedAtReserve: false },
+  { table: BUILT_IN_LIST_TABLES[0], row: /^(?:first-read|warm-up):/, rights: ['read'], isAdmittedAtReserve: false },
   { table: DECLARED_LIST_TABLES.set, row: 'activation', rights: ['read'], isAdmittedAtReserve: false },
   inSystemTable('settings', 'read'),
   // A gateway reads this row to detect a partition.

@@ -9,6 +9,4 @@ export const FILM_SYSTEM_ROWS: readonly SystemRows[] = [
     rights: ['read'],
     isAdmittedAtReserve: true,
   },
-  // Empty rows that a gateway reads while it warms up. A user's id has no colon.
-  { table: 'favorites', row: /^warm-up:/, rights: ['read'], isAdmittedAtReserve: false },
 ];

@@ -18,7 +18,7 @@ export const CIRCUIT_MACHINE = Symbol.for('triptych.circuit-machine');
 /** Injects the `LocalNode`. Only a process that also runs a store node provides it. */
 export const LOCAL_NODE = Symbol.for('triptych.local-node');
 
-/** Injects a function that returns the `AdminRoute[]` of the built-in services. */
+/** Injects a function that returns the `AdminRoute[]` that a feature module adds. Optional. */
 export const FEATURE_ADMIN_ROUTES = Symbol.for('triptych.feature-admin-routes');
 
 /** A structured logger. A pino logger has this shape. */

@@ -2,6 +2,10 @@
 import { connect } from 'node:net';
 
 export interface WarmUpLoad {
+  /** The name in `/v1/users/:userId/NAME`. */
+  readonly list: string;
+  /** The JSON body of every second add, in ASCII. */
+  readonly body: string;
   /** Each round is one add and one list, on a new connection. */
   readonly rounds: number;
   /** Aborts the rounds in progress and skips the rest. */
@@ -15,18 +19,18 @@ export interface WarmUpCounts {
 }
 
 const CONCURRENCY = 8;
-const ADD_BODY = '{"device":"tv"}';
 
 /**
  * Never rejects. The server must not persist the data that it receives.
  * @param port the server's port on 127.0.0.1
  */
-export async function sendWarmUpRequests(port: number, { rounds, signal }: WarmUpLoad): Promise<WarmUpCounts> {
+export async function sendWarmUpRequests(port: number, load: WarmUpLoad): Promise<WarmUpCounts> {
+  const { rounds, signal } = load;
   const counts = { adds: 0, lists: 0 };
   let next = 0;
   const sendRounds = async (): Promise<void> => {
     while (next < rounds && !signal.aborted) {
-      const [add, list] = await exchange(port, requestsOf(next++), signal);
+      const [add, list] = await exchange(port, requestsOf(load, next++), signal);
       if (add === 200) counts.adds++;
       if (list === 200) counts.lists++;
     }
@@ -35,12 +39,11 @@ export async function sendWarmUpRequests(port: number, { rounds, signal }: WarmU
   return counts;
 }
 
-/** Every second add has a body. */
-function requestsOf(round: number): string[] {
-  const list = `/v1/users/user-${round}/favorites`;
+function requestsOf({ list: name, body }: WarmUpLoad, round: number): string[] {
+  const list = `/v1/users/user-${round}/${name}`;
   const head = 'HTTP/1.1\r\nHost: localhost\r\nAccept: */*\r\n';
-  const rest = round % 2 === 0 ? '0\r\n\r\n' : `${ADD_BODY.length}\r\nContent-Type: application/json\r\n\r\n${ADD_BODY}`;
-  return [`PUT ${list}/film-${round} ${head}Content-Length: ${rest}`, `GET ${list}?limit=20 ${head}\r\n`];
+  const rest = round % 2 === 0 ? '0\r\n\r\n' : `${body.length}\r\nContent-Type: application/json\r\n\r\n${body}`;
+  return [`PUT ${list}/item-${round} ${head}Content-Length: ${rest}`, `GET ${list}?limit=20 ${head}\r\n`];
 }
 
 /**

@@ -11,11 +11,13 @@ const factoryNames = new Set(
 );
 
 it.each([
-  ['libs/nest/', GATEWAY],
-  ['apps/favorites-service/', STORE],
-])('the reference includes every route that %s serves', (folder, factories) => {
+  [['libs/nest/', 'apps/gateway/'], GATEWAY],
+  [['apps/favorites-service/'], STORE],
+])('the reference includes every route that %s serves', (folders, factories) => {
   const text = sources
-    .filter((file) => file.path.startsWith(folder) && /serveAdmin\(|FEATURE_ADMIN_ROUTES/.test(file.text))
+    .filter(
+      (file) => folders.some((folder) => file.path.startsWith(folder)) && /serveAdmin\(|FEATURE_ADMIN_ROUTES/.test(file.text),
+    )
     .map((file) => file.text)
     .join();
   const served = [...factoryNames].filter((name) => text.includes(`${name}(`));

@@ -145,7 +145,8 @@ describe('the home page', () => {
   });
 
   it('needs only a handful of calls', async () => {
-    const lookups = async () => (await admin('gateway-b', 'GET', 'services')).filmLookups;
+    const lookups = async () =>
+      (await admin('gateway-b', 'GET', 'services')).services.find(({ service }: any) => service === 'films').batches.lookup;
     let [before, page, after] = [await lookups(), await home('b'), await lookups()];
     // A page that is late also looks up films that it does not show.
     while (!isWhole(page)) [before, page, after] = [await lookups(), await home('b'), await lookups()];

@@ -6,6 +6,7 @@ import { LOOKUP_MAX } from '@app/services';
 import { aFilm, FakeServices } from '@app/films/testing';
 import { forkJoin, type Observable, of } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { ProtectedServices } from '@app/nest/services/protected-services';
 import { causeOf, orMissing } from '@app/nest/services/or-missing';
 import { requestServices, serviceLayerOver, type TestCall } from '../testing/request-services.js';
 import type { BoundServices } from './bound-services.js';
@@ -13,7 +14,7 @@ import { ServiceLayer } from '../services/service-layer.js';
 
 let fakes: FakeServices;
 let layer: ServiceLayer;
-const stateOf = (name: string) => layer.statistics().circuits.find(({ circuit }) => circuit === name)!.state;
+const stateOf = (name: string) => layer.registry.statistics().circuits.find(({ circuit }) => circuit === name)!.state;
 beforeEach(() => {
   fakes = new FakeServices();
   fakes.catalog(aFilm('heat'), aFilm('alien'), aFilm('emma', { genre: 'Romantic Comedy' }));
@@ -356,9 +357,8 @@ describe('a bug in a service', () => {
 
   it('makes rows missing from the page too, if it replies with something else', () => {
     const rowsOf = (reply: unknown) => {
-      const { ports } = layer;
-      const services = { ...ports.services, rows: { ...ports.services.rows, rows: () => of(reply) as Observable<never> } };
-      layer = new ServiceLayer({ ...ports, services });
+      const services = { ...fakes.services, rows: { ...fakes.services.rows, rows: () => of(reply) as Observable<never> } };
+      layer = new ServiceLayer(new ProtectedServices(layer.ports), { services });
       return all(request().user('ada').rows(2).pipe(orMissing(null))).value?.[0];
     };
     for (const reply of [null, { rows: [] }, { rows: null, missing: [] }])
@@ -374,7 +374,7 @@ describe('the load of retries', () => {
       .failing('ratings', { error: new TriptychError('WIRE_UNREACHABLE', 'no way there') });
     for (let page = 0; page < 200; page++) all(request().film(`film-${page}`));
     for (let page = 0; page < 200; page++) all(request().user('ada').rating('heat'));
-    const { calls, retries } = layer.statistics().extraLoad;
+    const { calls, retries } = layer.registry.statistics().extraLoad;
     expect(calls).toBe(400);
     expect(retries).toBeGreaterThan(10);
     expect(retries).toBeLessThanOrEqual(20 + 40);

@@ -1,4 +1,5 @@
 import { type DynamicModule, Module } from '@nestjs/common';
+import { type Environment, localPath } from '@app/environment';
 import { clientOf } from '@app/services';
 import { ListsModule } from '@app/nest/lists/lists.module';
 import { ServicesModule } from '@app/nest/services/services.module';
@@ -9,22 +10,21 @@ import { exportsIn } from './own-endpoints.js';
 @Module({})
 export class EndpointFilesModule {
   /**
-   * @param from the absolute path of a file or a directory
+   * Returns no module if the variable is not set.
    * @throws ConfigurationError if a file cannot be loaded, or if no file exports an endpoint, a service or a list
    */
-  static async load(from: string): Promise<DynamicModule> {
-    const { endpoints, services, lists } = await exportsIn(from);
+  static async load({ TRIPTYCH_ENDPOINTS: given }: Environment): Promise<DynamicModule[]> {
+    if (!given) return [];
+    const { endpoints, services, lists } = await exportsIn(localPath(given, 'TRIPTYCH_ENDPOINTS'));
     const providers = services.map(({ declaration, implementation }) => ({
       service: clientOf(declaration),
       useValue: implementation,
     }));
-    return {
-      module: EndpointFilesModule,
-      imports: [
-        ServicesModule.forFeature(...providers),
-        ListsModule.forFeature(...lists),
-        EndpointsModule.forFeature(...endpoints),
-      ],
-    };
+    const imports = [
+      ServicesModule.forFeature(...providers),
+      ListsModule.forFeature(...lists),
+      EndpointsModule.forFeature(...endpoints),
+    ];
+    return [{ module: EndpointFilesModule, imports }];
   }
 }

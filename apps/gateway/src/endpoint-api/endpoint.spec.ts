@@ -274,7 +274,7 @@ describe('an endpoint', () => {
   it('shows in the admin state: circuits, extra load, combined lookups', async () => {
     const gateway = await gatewayWith([seeing([])]);
     expect((await answered(gateway)).status).toBe(200);
-    const state: any = servicesState(gateway.app.get(ServiceLayer)).handle(undefined, {}, TOKEN_CALLER);
+    const state: any = servicesState(gateway.app.get(ServiceLayer).protection).handle(undefined, {}, TOKEN_CALLER);
     expect(state.circuits.map(({ circuit, state: now, totals }: any) => [circuit, now, totals.success])).toEqual([
       ['films', 'closed', 0],
       ['favorites', 'closed', 1],
@@ -282,7 +282,8 @@ describe('an endpoint', () => {
       ['ratings', 'closed', 0],
       ['rows', 'closed', 0],
     ]);
-    expect(state).toMatchObject({ extraLoad: { calls: 1, retries: 0 }, filmLookups: { batches: 0 } });
+    expect(state).toMatchObject({ extraLoad: { calls: 1, retries: 0 } });
+    expect(state.services[0]).toMatchObject({ service: 'films', batches: { lookup: { batches: 0 } } });
   });
 });
 

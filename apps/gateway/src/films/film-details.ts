@@ -95,7 +95,7 @@ export class FilmItems implements ItemDetails {
   /** Uses the gateway's copy of the catalog, and fails if it is incomplete or outdated, because the order could be wrong. */
   titles(context: RequestContext): Observable<(film: string) => string | null> {
     const { catalog } = this.layer;
-    this.layer.requireAccess('read', ALL_FILMS, context);
+    this.layer.protection.requireAccess('read', ALL_FILMS, context);
     if (catalog.isUnreadable) throw noTitles();
     return catalog.films(context).pipe(
       map(() => {

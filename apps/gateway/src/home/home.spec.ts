@@ -22,7 +22,8 @@ const CATALOG: Film[] = [
 
 let fakes: FakeServices;
 let layer: ServiceLayer;
-const stateOf = (name: string) => layer.statistics().circuits.find(({ circuit }) => circuit === name)!.state;
+const filmLookups = () => layer.registry.statistics().services.find(({ service }) => service === 'films')!.batches['lookup']!;
+const stateOf = (name: string) => layer.registry.statistics().circuits.find(({ circuit }) => circuit === name)!.state;
 beforeEach(() => {
   fakes = new FakeServices();
   fakes.catalog(...CATALOG);
@@ -44,7 +45,7 @@ function ask(call: TestCall = {}, rows = 6, columns = 25) {
 /** The circuits' timers run out by themselves. */
 function expectNothingLeft(): void {
   expect(DEPENDENCIES.map((name) => fakes.calls(name).inFlight)).toEqual([0, 0, 0, 0, 0]);
-  expect(layer.statistics().circuits.map(({ inFlight }) => inFlight)).toEqual([0, 0, 0, 0, 0]);
+  expect(layer.registry.statistics().circuits.map(({ inFlight }) => inFlight)).toEqual([0, 0, 0, 0, 0]);
   fakes.clock.advance(120);
   expect(fakes.clock.pending).toBe(0);
 }
@@ -91,14 +92,14 @@ describe('the home page', () => {
     expect(new Set(cells.map(({ filmId }) => filmId)).size).toBe(150);
     expect(LOOKUPS.map((name) => fakes.calls(`${name}.lookup`).made)).toEqual([1, 1, 1, 1]);
     expect(fakes.calls('rows.films')).toMatchObject({ made: 6, inFlightMost: 6 });
-    expect(layer.statistics().filmLookups).toEqual({ callers: 150, batches: 1, keys: 150 });
+    expect(filmLookups()).toEqual({ callers: 150, batches: 1, keys: 150 });
   });
 
   it('looks up a film in two rows once', () => {
     fakes.favorite('ada', 'g0-1');
     const { cells } = ask({}, 3);
     expect(cells.map(({ filmId }) => filmId).filter((id) => id === 'g0-2')).toHaveLength(2);
-    expect(layer.statistics().filmLookups.keys).toBe(new Set(cells.map(({ filmId }) => filmId)).size);
+    expect(filmLookups().keys).toBe(new Set(cells.map(({ filmId }) => filmId)).size);
   });
 
   it('takes at most a tenth longer than its slowest path', () => {
@@ -353,7 +354,7 @@ describe('a device that hangs up', () => {
     const leaving = page$().subscribe();
     fakes.clock.advance(50);
     leaving.unsubscribe();
-    for (const { totals } of layer.statistics().circuits) expect([totals.failure, totals.timeout]).toEqual([0, 0]);
+    for (const { totals } of layer.registry.statistics().circuits) expect([totals.failure, totals.timeout]).toEqual([0, 0]);
   });
 });
 

@@ -90,7 +90,7 @@ it('keeps those rows if the request waits for a zone that does not respond', asy
 it('makes one call per service, and shows the same films while the rows service is down', async () => {
   const { ask, layer } = await setUp(3);
   const { rows } = ask().value!;
-  expect(layer.statistics().circuits.map(({ totals }) => totals.success)).toEqual([0, 1, 1, 1, 1]);
+  expect(layer.registry.statistics().circuits.map(({ totals }) => totals.success)).toEqual([0, 1, 1, 1, 1]);
   const { faults } = layer.registry;
   faults.add({ service: 'rows', share: 1, fail: true, requests: 'all' });
   const page = ask().value!;
@@ -115,7 +115,7 @@ it('fails for a client error', async () => {
 it('cancels its reads if the device hangs up', async () => {
   const { page$, layer, breakReads } = await setUp(3);
   breakReads(() => true);
-  const inFlight = () => layer.statistics().circuits.map((circuit) => circuit.inFlight);
+  const inFlight = () => layer.registry.statistics().circuits.map((circuit) => circuit.inFlight);
   const page = page$().subscribe();
   expect(inFlight()).toEqual([0, 1, 1, 1, 1]);
   page.unsubscribe();
@@ -162,7 +162,7 @@ it('does not wait for the lists if the page has no films', async () => {
   }));
   breakReads(() => true);
   expect(ask().tookMs).toBe(0);
-  expect(layer.statistics().circuits.map(({ inFlight }) => inFlight)).toEqual([0, 0, 0, 0, 0]);
+  expect(layer.registry.statistics().circuits.map(({ inFlight }) => inFlight)).toEqual([0, 0, 0, 0, 0]);
 });
 
 it("keeps the request's session and headers from a replaced rows service", async () => {

@@ -1,24 +1,11 @@
 /** Provides the protected clients of the built-in services. */
 import { Global, Module, type Provider } from '@nestjs/common';
 import { ModuleRef } from '@nestjs/core';
-import type { CircuitStatistics } from '@app/circuit';
-import type { AccessPolicy, Tracing } from '@app/contracts';
 import { CatalogReader, type GenreOf, serviceDeclarations, type Services } from '@app/films/services';
-import { type ServiceDeclaration, ServiceRegistry } from '@app/services';
-import { LiveSettings } from '@app/settings';
-import type { Clock, Random } from '@app/time';
+import type { ServiceDeclaration } from '@app/services';
+import type { Clock } from '@app/time';
 import { StoreConnection } from '@app/nest/store/store-connection';
-import {
-  ACCESS_POLICY,
-  CIRCUIT_MACHINE,
-  CLOCK,
-  FEATURE_ADMIN_ROUTES,
-  type Log,
-  LOG,
-  ProcessName,
-  RANDOM,
-  TRACING,
-} from '@app/nest/tokens';
+import { CLOCK, FEATURE_ADMIN_ROUTES, ProcessName } from '@app/nest/tokens';
 import { ProtectedServices } from '@app/nest/services/protected-services';
 import { implementationOf, ServicesModule } from '@app/nest/services/services.module';
 import { CatalogFilms } from './catalog-films.js';
@@ -38,36 +25,21 @@ const STORED_SERVICES = Symbol('stored services');
 const layerProvider: Provider = {
   provide: ServiceLayer,
   inject: [
-    ProcessName,
+    ProtectedServices,
     StoreConnection,
-    LiveSettings,
-    CLOCK,
-    RANDOM,
-    LOG,
-    TRACING,
-    ACCESS_POLICY,
-    CIRCUIT_MACHINE,
     STORED_SERVICES,
     { token: BUILT_IN_POLICIES, optional: true },
     ...BUILT_IN_SERVICES.map(implementationOf),
   ],
   useFactory(
-    { name, zone }: ProcessName,
-    { wire, sessionMemory, cache }: StoreConnection,
-    settings: LiveSettings,
-    clock: Clock,
-    random: Random,
-    log: Log,
-    tracing: Tracing | null,
-    accessPolicy: AccessPolicy,
-    circuitMachine: CircuitStatistics['machine'],
+    protection: ProtectedServices,
+    { sessionMemory }: StoreConnection,
     stored: Services,
     policies: BuiltInPolicies | undefined,
     ...[films, favorites, bookmarks, ratings, rows]: [object, object, object, object, object]
   ): ServiceLayer {
-    const process = { name, zone, wire, settings, clock, random, log, tracing, accessPolicy, circuitMachine };
     const services = { films, favorites, bookmarks, ratings, rows };
-    return new ServiceLayer({ ...process, services, policies, sessionMemory, cache, hasBuiltInRows: rows === stored.rows });
+    return new ServiceLayer(protection, { services, policies, sessionMemory, hasBuiltInRows: rows === stored.rows });
   },
 };
 
@@ -80,16 +52,16 @@ const builtInProviders: Provider[] = BUILT_IN_SERVICES.flatMap((service) => [
   },
   {
     provide: service,
-    inject: [ServiceRegistry],
-    useFactory: (registry: ServiceRegistry) =>
+    inject: [ServiceLayer],
+    useFactory: ({ registry }: ServiceLayer) =>
       new service(registry.client<ServiceDeclaration<unknown>>(service.declaration) as never),
   },
 ]);
 
 const storedListsProvider: Provider = {
   provide: StoredLists,
-  inject: [StoreConnection, ServiceRegistry, STORED_SERVICES],
-  useFactory(connection: StoreConnection, registry: ServiceRegistry, stored: Services): StoredLists {
+  inject: [StoreConnection, ServiceLayer, STORED_SERVICES],
+  useFactory(connection: StoreConnection, { registry }: ServiceLayer, stored: Services): StoredLists {
     // A list is recognized by its method, so that a client that an application has overridden is not.
     const tables = new Map<unknown, string>();
     for (const name of ['favorites', 'bookmarks', 'ratings'] as const) {
@@ -114,7 +86,6 @@ const storedListsProvider: Provider = {
       },
     },
     layerProvider,
-    { provide: ProtectedServices, useExisting: ServiceLayer },
     {
       provide: FEATURE_ADMIN_ROUTES,
       inject: [StoreConnection, CLOCK, CatalogReader],
@@ -123,23 +94,12 @@ const storedListsProvider: Provider = {
         () =>
           catalogRoutes({ store, clock, followed: source }),
     },
-    { provide: ServiceRegistry, inject: [ServiceLayer], useFactory: ({ registry }: ServiceLayer) => registry },
     { provide: CatalogReader, inject: [ServiceLayer], useFactory: ({ catalog }: ServiceLayer) => catalog },
     { provide: CatalogFilms, inject: [ServiceLayer], useFactory: ({ films }: ServiceLayer) => films },
     { provide: KnownRows, inject: [ServiceLayer], useFactory: ({ knownRows }: ServiceLayer) => knownRows },
     storedListsProvider,
     ...builtInProviders,
   ],
-  exports: [
-    FEATURE_ADMIN_ROUTES,
-    ProtectedServices,
-    ServiceRegistry,
-    ServiceLayer,
-    CatalogReader,
-    CatalogFilms,
-    KnownRows,
-    StoredLists,
-    ...BUILT_IN_SERVICES,
-  ],
+  exports: [FEATURE_ADMIN_ROUTES, ServiceLayer, CatalogReader, CatalogFilms, KnownRows, StoredLists, ...BUILT_IN_SERVICES],
 })
 export class FilmServicesModule {}

@@ -47,7 +47,7 @@ const statusesOf = async (replies: Promise<Reply>[]): Promise<Set<number>> =>
 const circuitOf = (name: string): string | undefined =>
   gateway.app
     .get(ServiceLayer)
-    .statistics()
+    .registry.statistics()
     .circuits.find(({ circuit }) => circuit === name)?.state;
 
 it.each(['GET', 'PUT'])('fail at once after %s requests have hung, and recover with the service', async (method) => {

@@ -13,7 +13,8 @@ it('a failing service opens its opossum circuit, which the admin state shows and
   const shutDown = vi.spyOn(CircuitBreaker.prototype, 'shutdown');
   const fakes = new FakeServices(systemClock);
   const gateway = await testGateway({ clock: systemClock, services: fakes.services });
-  const circuits = () => (servicesState(gateway.app.get(ServiceLayer)).handle(undefined, {}, TOKEN_CALLER) as any).circuits;
+  const circuits = () =>
+    (servicesState(gateway.app.get(ServiceLayer).protection).handle(undefined, {}, TOKEN_CALLER) as any).circuits;
   expect(circuits().map(({ circuit, machine, state }: any) => [circuit, machine, state])).toEqual(
     ['films', 'favorites', 'bookmarks', 'ratings', 'rows'].map((name) => [name, 'opossum', 'closed']),
   );

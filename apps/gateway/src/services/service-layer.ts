@@ -1,14 +1,14 @@
-/** The parts of the service layer that all requests share: the protected clients, the catalog, and their fallbacks. */
+/** Registers the five film services with their circuit breakers, and holds what all requests share: the catalog and the fallbacks. */
+import { CatalogReader, catalogOf, serviceDeclarations, type Services } from '@app/films/services';
 import type { SessionMemory } from '@app/list-store';
-import { catalogOf, CatalogReader, serviceDeclarations, type Services } from '@app/films/services';
-import type { RegistryStatistics, ServicePolicy, ServiceStatistics } from '@app/services';
-import { ProtectedServices, type ProtectionPorts } from '@app/nest/services/protected-services';
+import type { ProtectedServices, ProtectionPorts } from '@app/nest/services/protected-services';
+import type { ServicePolicy, ServiceRegistry } from '@app/services';
 import { CatalogFilms } from './catalog-films.js';
 import { KnownRows } from './known-rows.js';
 
 export type BuiltInPolicies = Readonly<Record<keyof Services, ServicePolicy>>;
 
-export interface ServiceLayerPorts extends ProtectionPorts {
+export interface ServiceLayerOptions {
   /** The implementations of the built-in services, each an object or a `Transport`. */
   readonly services: Readonly<Record<keyof Services, object>>;
   /** @internal Whether `services.rows` derives the rows from the layer's catalog. Default: false. */
@@ -18,7 +18,9 @@ export interface ServiceLayerPorts extends ProtectionPorts {
   readonly sessionMemory?: SessionMemory;
 }
 
-export class ServiceLayer extends ProtectedServices {
+export class ServiceLayer {
+  readonly registry: ServiceRegistry;
+  readonly ports: ProtectionPorts;
   /** The films in memory, and the search index. */
   readonly catalog: CatalogReader;
   /** @internal */
@@ -26,23 +28,21 @@ export class ServiceLayer extends ProtectedServices {
   /** @internal */
   readonly knownRows: KnownRows;
 
-  constructor(override readonly ports: ServiceLayerPorts) {
-    super(ports);
-    const { clock, services, policies, hasBuiltInRows } = ports;
+  constructor(
+    readonly protection: ProtectedServices,
+    { services, policies, hasBuiltInRows, sessionMemory }: ServiceLayerOptions,
+  ) {
+    this.registry = protection.registry;
+    this.ports = protection.ports;
     for (const declaration of Object.values(serviceDeclarations)) {
       const name = declaration.name as keyof Services;
       const policy = policies?.[name] ?? declaration.policy;
       this.registry.register({ ...declaration, policy, needsScope: name === 'rows' && hasBuiltInRows }, services[name]);
     }
+    const { clock } = this.ports;
     const films = this.registry.unprotected(serviceDeclarations.films);
-    this.catalog = new CatalogReader(catalogOf(films, clock, ports.sessionMemory), clock);
-    this.films = new CatalogFilms(this, this.catalog);
-    this.knownRows = new KnownRows(this, hasBuiltInRows ? this.catalog.source : null);
-  }
-
-  override statistics(): RegistryStatistics & { readonly filmLookups: ServiceStatistics['batches'][string] } {
-    const statistics = this.registry.statistics();
-    const films = statistics.services.find(({ service }) => service === 'films')!;
-    return { ...statistics, filmLookups: films.batches['lookup']! };
+    this.catalog = new CatalogReader(catalogOf(films, clock, sessionMemory), clock);
+    this.films = new CatalogFilms(protection, this.catalog);
+    this.knownRows = new KnownRows(protection, hasBuiltInRows ? this.catalog.source : null);
   }
 }

@@ -9,6 +9,7 @@ import { type Clock, SeededRandom } from '@app/time';
 import { allowEverything } from '@app/nest/access/policy';
 import { RequestContext } from '@app/nest/request/request-context';
 import { RequestScope } from '@app/nest/request/request-scope';
+import { ProtectedServices } from '@app/nest/services/protected-services';
 import type { Log } from '@app/nest/tokens';
 import { type BoundServices, servicesFor } from '../endpoint-api/bound-services.js';
 import { ServiceLayer } from '../services/service-layer.js';
@@ -23,10 +24,9 @@ export function serviceLayerOver(
   log: Partial<Log> = {},
 ): ServiceLayer {
   const { services, clock } = fakes;
-  const layer = new ServiceLayer({
+  const protection = new ProtectedServices({
     name: 'test',
     zone: zoneId('zone-a'),
-    services,
     accessPolicy,
     clock,
     random: new SeededRandom(1),
@@ -37,6 +37,7 @@ export function serviceLayerOver(
     // Fakes open no connections.
     wire: undefined as never,
   });
+  const layer = new ServiceLayer(protection, { services });
   for (const declaration of fakes.declarations)
     if (!layer.registry.has(declaration)) layer.registry.register(declaration, fakes.implementation(declaration) as object);
   return layer;

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nodeId, TriptychError, zoneId } from '@app/contracts';
 import { NOT_MIGRATING } from '@app/migration';
 import { LatencyHistogram } from '@app/time';
-import { ServiceLayer } from '../../../../apps/gateway/src/services/service-layer.js';
+import { ProtectedServices } from '../services/protected-services.js';
 import { lacks } from '../../../../test/support/capability.js';
 import { NO_PROMETHEUS, promtool } from '../../../../test/support/prometheus.js';
 import { testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
@@ -47,7 +47,7 @@ function metrics(): string {
     counters,
     levels: app.get(AchievedLevels),
     admission,
-    services: app.get(ServiceLayer),
+    services: app.get(ProtectedServices),
     store,
     settings: { version: 7 },
     migration: { plan: { ...NOT_MIGRATING, serving: 'new' }, shadow: { reads: shadow, writes: shadow } },

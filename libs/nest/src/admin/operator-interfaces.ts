@@ -52,7 +52,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     @Inject(RANDOM) private readonly random: Random,
     @Inject(LOGGER) private readonly log: Logger,
     @Inject(CLUSTER_AGENT.gateway) private readonly agent: ClusterAgent | null,
-    @Inject(FEATURE_ADMIN_ROUTES) private readonly featureRoutes: () => AdminRoute[],
+    @Optional() @Inject(FEATURE_ADMIN_ROUTES) private readonly featureRoutes: (() => AdminRoute[]) | undefined,
     private readonly process: ProcessName,
     private readonly settings: LiveSettings,
     private readonly services: ProtectedServices,
@@ -153,7 +153,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
         isSharedByRegions,
         isMigrating: migration !== null,
       }),
-      ...this.featureRoutes(),
+      ...(this.featureRoutes?.() ?? []),
       ...faultRoutes(hasFaults ? { links: faults ?? undefined, services: this.services.registry.faults } : null, this.log, clock),
     ];
   }

@@ -162,7 +162,8 @@ function watchOperation(title: string, entry: z.ZodObject): ListOperation {
     summary: 'Streams changes to the list as server-sent events',
     description:
       'The first event is `list`, with all entries. It is followed by `added`, `moved` and `removed`. `added` replaces an ' +
-      'entry that is already known. Reconnects and errors work as in the event stream of favorites.',
+      'entry that is already known. After a reconnect with the id of the last event, the stream continues with the changes ' +
+      'missed, or starts again with `list`. With `Accept: text/event-stream`, a temporary error is an `unavailable` event.',
     query: z.strictObject({ lastEventId: LastEventId }),
     events: { list, added: placed, moved: placed, removed: RemovedItem },
   };

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { TriptychError } from '@app/contracts';
 import { defineList } from '@app/services';
 import { LiveSettings } from '@app/settings';
-import { TriptychModule } from '../../../../apps/gateway/src/triptych.module.js';
+import { TriptychModule } from '../triptych.module.js';
 import { memoryConnection } from '../../../../apps/gateway/src/testing/create-test-gateway.js';
 import { SimulatedMigration } from '../../../engines/migration/testing/simulated-migration.js';
 import { StoreConnection } from '../store/store-connection.js';

@@ -8,7 +8,7 @@ import { MemoryListStore } from '@app/list-store/testing';
 import { guardedStore, markDropped, registryOf } from '@app/privacy';
 import { clientOf, defineList, type ListDeclaration } from '@app/services';
 import { systemClock } from '@app/time';
-import { TriptychModule } from '../../../../apps/gateway/src/triptych.module.js';
+import { TriptychModule } from '../triptych.module.js';
 import { memoryConnection } from '../../../../apps/gateway/src/testing/create-test-gateway.js';
 import { Readiness } from '../health/readiness.js';
 import { StoreConnection } from '../store/store-connection.js';

@@ -21,7 +21,7 @@ import { MemoryListStore } from '@app/list-store/testing';
 import { AS_SERVICE, clientOf, defineList } from '@app/services';
 import { SimClock } from '@app/time';
 import { defineEndpoint } from '../../../../apps/gateway/src/endpoint-api/endpoint.js';
-import { TriptychModule } from '../../../../apps/gateway/src/triptych.module.js';
+import { TriptychModule } from '../triptych.module.js';
 import { memoryConnection } from '../../../../apps/gateway/src/testing/create-test-gateway.js';
 import { ownLists } from '../access/policy.js';
 import { isEventStream } from '../http/refusal.js';
@@ -373,9 +373,7 @@ describe('an updatable map', () => {
     const { http, app, logged } = await start({ store, imports: [ListsModule.forFeature(cart)] });
     for (const _ of [1, 2]) expect((await http.get(RICE)).body.value).toBeNull();
     expect(logged.filter(({ msg }) => msg.includes('does not fit'))).toMatchObject([{ list: 'cart' }]);
-    expect(app.get(ProtectedServices).registry.statistics().services.at(-1)).toMatchObject({
-      service: 'cart',
-      unreadableValues: 2,
-    });
+    const { services } = app.get(ProtectedServices).registry.statistics();
+    expect(services.find(({ service }) => service === 'cart')).toMatchObject({ unreadableValues: 2 });
   });
 });

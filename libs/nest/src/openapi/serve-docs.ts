@@ -12,7 +12,7 @@ import { convertSchema } from './json-schema.js';
 import { describe } from './openapi.js';
 import { withDecorators } from './swagger-decorators.js';
 
-const BUILT_IN = { title: 'Triptych', description: 'A favorites queue that survives losing a zone.' };
+const BUILT_IN = { title: 'Triptych', description: 'Lists that survive losing a zone.' };
 
 /** Adds the documentation routes. Call it before the application is initialized. */
 export function serveDocs(app: NestFastifyApplication, hasAccessControl: boolean, options: DocsOptions = {}): void {

@@ -27,6 +27,7 @@ import { FakeServices } from '../../../../apps/gateway/src/testing/fake-clients.
 import { requestServices, serviceLayerOver } from '../../../../apps/gateway/src/testing/request-services.js';
 import { servicesFor } from '../../../../apps/gateway/src/endpoint-api/bound-services.js';
 import { ServiceLayer } from '../../../../apps/gateway/src/services/service-layer.js';
+import { ProtectedServices } from './protected-services.js';
 import { ownLists } from '../access/policy.js';
 import { RequestContext } from '../request/request-context.js';
 import { RequestScope, type RequestScopeOptions } from '../request/request-scope.js';
@@ -76,7 +77,7 @@ beforeEach(() => {
     info: (fields) => logged.push(fields),
   });
   const tracing = { begin: () => ({ id: 'child', end: (span: EndedSpan) => void spans.push(span) }), stop: async () => {} };
-  layer = new ServiceLayer({ ...ports, settings, tracing });
+  layer = new ServiceLayer(new ProtectedServices({ ...ports, settings, tracing }), { services: fakes.services });
   recs = layer.registry.register(declaration, fakes.implementation(declaration));
   favorites = layer.registry.client(favoritesDeclaration);
 });
@@ -92,7 +93,7 @@ function request(principal = ANN, options: Partial<RequestScopeOptions> = {}, sp
   return new RequestContext({ deadlineMs, traceId, priority, principal, span }, scope, fakes.clock.monotonicMs());
 }
 const run = <T>(call$: Observable<T>) => fakes.outcome(call$);
-const circuitOf = (name: string) => layer.statistics().circuits.find(({ circuit }) => circuit === name)!;
+const circuitOf = (name: string) => layer.registry.statistics().circuits.find(({ circuit }) => circuit === name)!;
 const override = (services: Settings['services']): void => void (settings.current = { ...DEFAULT_SETTINGS, services });
 const repeat = (count: number, call: () => Observable<unknown>) => Array.from({ length: count }, () => run(call()));
 
@@ -155,7 +156,7 @@ describe('a failing service', () => {
     expect(outcomes.map(({ tookMs }) => tookMs)).toEqual([...Array<number>(10).fill(200), 0]);
     expect(outcomes[10]!.value).toMatchObject({ value: { films: ['instead-of-heat'] }, cause: { code: 'CIRCUIT_OPEN' } });
     expect(fakes.calls('recs').inFlight).toBe(0);
-    expect(layer.statistics().services.at(-1)).toMatchObject({ service: 'recs', transport: 'local', fallbacks: 11 });
+    expect(layer.registry.statistics().services.at(-1)).toMatchObject({ service: 'recs', transport: 'local', fallbacks: 11 });
     fakes.healed().clock.advance(1_000);
     expect(run(recs.similar(HEAT, request())).value).toEqual({ value: { films: ['like-heat'] }, degraded: false });
   });

@@ -2,6 +2,7 @@
 import {
   type DynamicModule,
   type FactoryProvider,
+  Global,
   Inject,
   type InjectionToken,
   Module,
@@ -11,8 +12,14 @@ import {
   type Provider,
   type Type,
 } from '@nestjs/common';
-import { assert } from '@app/contracts';
+import type { CircuitStatistics } from '@app/circuit';
+import { type AccessPolicy, assert, type Tracing } from '@app/contracts';
 import { type Implementation, type ServiceDeclaration, ServiceRegistry, type Transport } from '@app/services';
+import { LiveSettings } from '@app/settings';
+import type { Clock, Random } from '@app/time';
+import { StoreConnection } from '../store/store-connection.js';
+import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '../tokens.js';
+import { ProtectedServices } from './protected-services.js';
 
 type Declaration = ServiceDeclaration<unknown>;
 type Source<D> = NoInfer<Implementation<D>> | Transport;
@@ -49,7 +56,30 @@ function singletonCheck({ declaration }: { readonly declaration: Declaration }):
 @Module({})
 class ServicesFeatureModule {}
 
-@Module({})
+const protectedServices: Provider = {
+  provide: ProtectedServices,
+  inject: [ProcessName, StoreConnection, LiveSettings, CLOCK, RANDOM, LOG, TRACING, ACCESS_POLICY, CIRCUIT_MACHINE],
+  useFactory: (
+    { name, zone }: ProcessName,
+    { wire, cache }: StoreConnection,
+    settings: LiveSettings,
+    clock: Clock,
+    random: Random,
+    log: Log,
+    tracing: Tracing | null,
+    accessPolicy: AccessPolicy,
+    circuitMachine: CircuitStatistics['machine'],
+  ) => new ProtectedServices({ name, zone, wire, cache, settings, clock, random, log, tracing, accessPolicy, circuitMachine }),
+};
+
+@Global()
+@Module({
+  providers: [
+    protectedServices,
+    { provide: ServiceRegistry, inject: [ProtectedServices], useFactory: ({ registry }: ProtectedServices) => registry },
+  ],
+  exports: [ProtectedServices, ServiceRegistry],
+})
 export class ServicesModule implements OnApplicationShutdown {
   constructor(@Inject(ServiceRegistry) private readonly registry: ServiceRegistry) {}
 

@@ -13,7 +13,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { gatewayAdmission, gatewayLimit } from '@app/circuit';
 import { DECLARED_LIST_TABLES, zoneId, STORED_TABLES } from '@app/contracts';
 import { defaultAdmission } from '@app/nest/http/admission';
-import { ServiceLayer } from '../../../../apps/gateway/src/services/service-layer.js';
+import { ProtectedServices } from '@app/nest/services/protected-services';
 import {
   AS_SERVICE,
   Context,
@@ -129,7 +129,7 @@ it("a request continues in its own async context after a policy's verdict", asyn
   const notes = new Notes();
   const gateway = await testGateway();
   onTestFinished(() => gateway.close());
-  const { sharedLists } = gateway.app.get(ServiceLayer);
+  const { sharedLists } = gateway.app.get(ProtectedServices);
   const verdicts = new Subject<boolean>();
   sharedLists.policies.set('queue', { mayAccess: (_principal, _action, group) => (notes.at('policy', group), verdicts) });
   const rowOf = (group: string) => ({ table: DECLARED_LIST_TABLES.set, row: `${group}@queue` });

@@ -17,33 +17,34 @@ import {
 } from '@app/runtime';
 import { answerHelp, usageOfProcess } from '@app/terminal';
 import { systemClock } from '@app/time';
-import { CONFIGURATION, LOGGER } from '@app/nest/configuration/gateway-options';
-import { Readiness } from '@app/nest/health/readiness';
-import { Drain } from '@app/nest/http/drain';
-import { Listener } from '@app/nest/http/listener';
-import { ProcessName } from '@app/nest/tokens';
-import { createGateway } from '@app/nest/process/create-gateway';
-import { shareWhileReady } from '@app/nest/process/share-while-ready';
-import { stopOnSignals } from '@app/nest/process/stop-on-signals';
+import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
+import { Readiness } from '../health/readiness.js';
+import { Drain } from '../http/drain.js';
+import { Listener } from '../http/listener.js';
+import { ProcessName } from '../tokens.js';
+import { createGateway } from './create-gateway.js';
+import { shareWhileReady } from './share-while-ready.js';
+import { stopOnSignals } from './stop-on-signals.js';
 import { ProcessModule } from './process.module.js';
 import { type StopEvent, untilWarm } from './warm-up.js';
 
 /**
- * Starts the application of a module that imports `GatewayModule`, and drains it on SIGTERM or SIGINT. If the start fails, it
- * prints the reason and exits: with code 2 for an invalid configuration, and 1 otherwise.
- * @param configure runs before the routes are registered, for calls such as `useGlobalGuards`
+ * Runs a module that imports `GatewayModule` until a signal stops it. A failed start prints the reason and exits.
+ * @param configure runs before the routes are registered
+ * @param loadMore returns further modules. Its failure is a failure of the start
  * @returns the application once it is listening, which can be before it is ready
  */
 export async function runGateway(
   module: Type | DynamicModule,
   configure: (app: NestFastifyApplication) => unknown = () => {},
+  loadMore: () => Promise<readonly DynamicModule[]> = async () => [],
 ): Promise<NestFastifyApplication> {
   answerHelp(usageOfProcess('Serves the REST API of one zone.', PROCESS_VARIABLES.gateway));
   try {
     requireRecentNode('A gateway');
     saveMemoryWhenIdle(systemClock.activity);
     ignoreHangUps();
-    const app = await createGateway(await ProcessModule.around(module, process.env));
+    const app = await createGateway(ProcessModule.around(module, ...(await loadMore())));
     exitWhenExpelled(app.get(CLUSTER_AGENT.gateway), app.get<Logger>(LOGGER));
     await configure(app);
     const stopEvent = await startGateway(app);

@@ -3,30 +3,27 @@ import { TriptychError } from '@app/contracts';
 import { countingSessionMemory } from '@app/list-store/testing';
 import { readFilms } from '@app/films';
 import { FakeServices } from '@app/films/testing';
-import { NEVER } from 'rxjs';
+import { EMPTY, NEVER, type Observable } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Readiness } from '@app/nest/health/readiness';
-import { StoreConnection } from '@app/nest/store/store-connection';
-import { homeOver } from '../testing/home-over.js';
-import { ServiceLayer } from '../services/service-layer.js';
-import { serviceLayerOver } from '../testing/request-services.js';
-import { testGateway } from '../testing/test-gateway.js';
-import { untilWarm, WarmUp, WarmUpPage } from './warm-up.js';
+import { Readiness } from '../health/readiness.js';
+import { homeOver } from '../../../../apps/gateway/src/testing/home-over.js';
+import { warmUpHome } from '../../../../apps/gateway/src/home/home-warm-up.js';
+import { serviceLayerOver } from '../../../../apps/gateway/src/testing/request-services.js';
+import { testGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
+import { FeatureWork } from './background-work.js';
+import { untilWarm, WarmUp } from './warm-up.js';
 
 let fakes: FakeServices;
 let unavailable: TriptychError | null;
 let warmUp: WarmUp;
+let home$: Observable<never>;
 beforeEach(() => {
   fakes = new FakeServices();
   fakes.catalog(...readFilms().slice(0, 60));
   unavailable = null;
   const layer = serviceLayerOver(fakes);
-  warmUp = new WarmUp(layer, {
-    home: homeOver(layer),
-    clock: fakes.clock,
-    sessionMemory: countingSessionMemory,
-    unavailableReason: () => unavailable,
-  });
+  warmUp = new WarmUp(fakes.clock, () => unavailable);
+  home$ = warmUpHome(layer, homeOver(layer), countingSessionMemory);
 });
 
 /** Advances the clock until the warm-up is over, and returns the elapsed time in ms. */
@@ -38,7 +35,7 @@ function tookMs(): number {
 
 describe('the warm-up of a gateway', () => {
   it('ends with the first whole page', () => {
-    warmUp.begin();
+    warmUp.begin(EMPTY, home$);
     expect(warmUp.isOver).toBe(false);
     expect(tookMs()).toBeLessThan(20);
     expect(fakes.calls('rows.films').made).toBeGreaterThan(10);
@@ -46,7 +43,7 @@ describe('the warm-up of a gateway', () => {
 
   it('reads lists that take longer than a page has time', () => {
     fakes.slow('rows.films', 200);
-    warmUp.begin();
+    warmUp.begin(EMPTY, home$);
     fakes.clock.advance(1_000);
     expect([warmUp.isOver, fakes.calls('bookmarks.lookup').made]).toEqual([false, 0]);
     fakes.healed();
@@ -55,7 +52,7 @@ describe('the warm-up of a gateway', () => {
 
   it('begins when the store can be reached', () => {
     unavailable = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few');
-    warmUp.begin();
+    warmUp.begin(EMPTY, home$);
     fakes.clock.advance(30_000);
     expect([warmUp.isOver, fakes.calls('rows.rows').made]).toEqual([false, 0]);
     unavailable = null;
@@ -64,12 +61,12 @@ describe('the warm-up of a gateway', () => {
 
   it('ends after five seconds, whatever is down', () => {
     fakes.hanging('ratings');
-    warmUp.begin();
+    warmUp.begin(EMPTY, home$);
     expect(tookMs()).toBe(5_000);
   });
 
   it('rehearses adds and lists first, for at most eight seconds', () => {
-    warmUp.begin(NEVER);
+    warmUp.begin(NEVER, home$);
     fakes.clock.advance(7_999);
     expect([warmUp.isOver, fakes.calls('rows.rows').made]).toEqual([false, 0]);
     expect(tookMs()).toBeLessThan(20);
@@ -77,7 +74,7 @@ describe('the warm-up of a gateway', () => {
 
   it('can be ended, and leaves nothing behind', () => {
     fakes.hanging('rows');
-    warmUp.begin()();
+    warmUp.begin(EMPTY, home$)();
     fakes.clock.advance(1);
     expect(fakes.clock.pending).toBe(0);
   });
@@ -86,14 +83,9 @@ describe('the warm-up of a gateway', () => {
 it('a gateway is not ready before', async () => {
   const gateway = await testGateway();
   gateway.store.delayMs = 1;
-  const ofGateway = new WarmUp(gateway.app.get(ServiceLayer), {
-    ...gateway.app.get(StoreConnection),
-    unavailableReason: () => null,
-    home: gateway.app.get(WarmUpPage),
-    clock: gateway.clock,
-  });
+  const ofGateway = new WarmUp(gateway.clock, () => null);
   gateway.app.get(Readiness).waitFor(ofGateway);
-  ofGateway.begin();
+  ofGateway.begin(EMPTY, gateway.app.get(FeatureWork).warmUp$);
   const ready = await gateway.ask('GET', '/health/ready');
   expect([ready.status, ready.body.code]).toEqual([503, 'GATEWAY_STARTING']);
   for (let ms = 0; ms < 300 && !ofGateway.isOver; ms++) gateway.clock.advance(1);

@@ -7,46 +7,64 @@
  * for warm-up requests. The temporary loopback port requires no token, but gives access to no data (see `rehearsalStore`).
  */
 import type { AddressInfo } from 'node:net';
-import { type Item, type RowKey, TriptychError } from '@app/contracts';
+import { BUILT_IN_LIST_TABLES, type Item, type RowKey, TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { type DynamicModule, Module, type Type, type ValueProvider } from '@nestjs/common';
+import { type DynamicModule, Module, type ValueProvider } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { pino } from 'pino';
 import { map, Observable, throwError } from 'rxjs';
 import type { GatewayConfiguration } from '@app/environment';
 import { sendWarmUpRequests } from '@app/http';
+import { clientOf, defineList, storedList } from '@app/services';
 import { LiveSettings } from '@app/settings';
 import { type Clock, systemClock, systemRandom } from '@app/time';
-import { allowEverything } from '@app/nest/access/policy';
-import { CONFIGURATION, GATEWAY_ACCESS, LOGGER, SECRETS } from '@app/nest/configuration/gateway-options';
-import { HttpLayerModule } from '@app/nest/http/http-layer.module';
-import { StoreConnection } from '@app/nest/store/store-connection';
-import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '@app/nest/tokens';
-import { applicationOf } from '@app/nest/process/create-gateway';
-import { FilmServicesModule, GENRE_OF } from '../services/film-services.module.js';
+import { allowEverything } from '../access/policy.js';
+import { CONFIGURATION, GATEWAY_ACCESS, LOGGER, SECRETS } from '../configuration/gateway-options.js';
+import { HttpLayerModule } from '../http/http-layer.module.js';
+import { StoreConnection } from '../store/store-connection.js';
+import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '../tokens.js';
+import { applicationOf } from './create-gateway.js';
+import { declaredRoutes } from '../lists/declared-routes.js';
+import { listController } from '../lists/list.controller.js';
+import { ServicesModule } from '../services/services.module.js';
 
 export const ROUNDS = 400;
 const PAGE_LENGTH = 5;
 
+/** An ordered set whose routes the rehearsal calls. */
+export interface RehearsedList {
+  readonly routes: DynamicModule;
+  /** The name in `/v1/users/:userId/NAME`. */
+  readonly list: string;
+  /** The JSON body of an add. */
+  readonly body: string;
+}
+
 /**
  * Returns a cold observable that logs the result and completes, even after a failure. Unsubscribe to end the warm-up early.
  * @param rounds the number of rounds, each with one add and one list
+ * @param list default: a declared set
  */
 export function rehearse(
-  routes: Type,
   configuration: GatewayConfiguration,
   connection: StoreConnection,
   log: Log,
   rounds = ROUNDS,
+  list?: RehearsedList,
 ): Observable<never> {
   const run = async (signal: AbortSignal): Promise<void> => {
     const beganMs = systemClock.monotonicMs();
+    const { routes, ...requests } = list ?? declaredList();
     const module = { ...RehearsalModule.over(configuration, connection), imports: [routes] };
     // Nest's logger is global, so this application must not set it.
     const app = await applicationOf((adapter) => NestFactory.create(module, adapter, { abortOnError: false }));
     try {
       await app.listen(0, '127.0.0.1');
-      const counts = await sendWarmUpRequests((app.getHttpServer().address() as AddressInfo).port, { rounds, signal });
+      const counts = await sendWarmUpRequests((app.getHttpServer().address() as AddressInfo).port, {
+        ...requests,
+        rounds,
+        signal,
+      });
       log.info({ ...counts, durationMs: Math.round(systemClock.monotonicMs() - beganMs) }, 'warmed up');
     } finally {
       app.getHttpServer().closeAllConnections();
@@ -62,8 +80,21 @@ export function rehearse(
   });
 }
 
+@Module({})
+class RehearsedListModule {}
+
+/** `ListsModule` would record the list in the cluster. */
+function declaredList(): RehearsedList {
+  const declaration = defineList('triptych-warm-up', { kind: 'set' });
+  const service = clientOf(declaration);
+  const useFactory = ({ store }: StoreConnection) => storedList(declaration, store, systemClock);
+  const imports = [ServicesModule.forFeature({ service, inject: [StoreConnection], useFactory })];
+  const routes = { module: RehearsedListModule, imports, controllers: [listController(declaredRoutes(service))] };
+  return { routes, list: declaration.name, body: '{}' };
+}
+
 /** Has fixed values in place of the providers of `GatewayModule` and `TriptychModule`. */
-@Module({ imports: [FilmServicesModule, HttpLayerModule] })
+@Module({ imports: [ServicesModule, HttpLayerModule] })
 class RehearsalModule {
   static over(configuration: GatewayConfiguration, { store, sessionMemory, wire }: StoreConnection): DynamicModule {
     const silent = pino({ enabled: false }, { write() {} });
@@ -82,8 +113,6 @@ class RehearsalModule {
       { provide: GATEWAY_ACCESS, useValue: { auth: null } },
       { provide: ProcessName, useValue: { name: configuration.nodeId, zone: configuration.zone, release: null } },
       { provide: SECRETS, useValue: [{ id: 'warm-up', key: systemRandom.bytes(32) }] },
-      // A running gateway finds the genre in its index. Without this value, every add would rehearse a failed lookup instead.
-      { provide: GENRE_OF, useValue: () => 'drama' },
       { provide: LiveSettings, useValue: new LiveSettings() },
       { provide: ACCESS_POLICY, useValue: allowEverything },
       { provide: CIRCUIT_MACHINE, useValue: 'opossum' },
@@ -103,7 +132,8 @@ class RehearsalModule {
  * store nodes warm up their own write path.
  */
 function rehearsalStore(store: Pick<ListStore, 'list' | 'get'>, clock: Pick<Clock, 'wallMs'>): ListStore {
-  const unwritten = ({ row }: RowKey): RowKey => ({ table: 'favorites', row: `warm-up:${row}` });
+  // Unlike the tables of declared lists, this one is active in every cluster. Every application may read these rows.
+  const unwritten = ({ row }: RowKey): RowKey => ({ table: BUILT_IN_LIST_TABLES[0], row: `warm-up:${row}` });
   /** The most recently added items. Every `list` call returns them, so that responses have items to encode. */
   let items: readonly Item[] = [];
   return {

@@ -2,27 +2,29 @@ import { lastValueFrom, throwError } from 'rxjs';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { ID_PATTERN, TriptychError, WRITE_BUDGET } from '@app/contracts';
 import { systemClock } from '@app/time';
-import { AchievedLevels } from '@app/nest/admin/achieved-levels';
-import { CONFIGURATION, LOGGER } from '@app/nest/configuration/gateway-options';
-import { LateArrivals } from '@app/nest/http/late-arrivals';
-import { StoreConnection } from '@app/nest/store/store-connection';
-import { FavoritesModule } from '../favorites/favorites.module.js';
-import { testGateway, type TestGateway } from '../testing/test-gateway.js';
-import { rehearse } from './rehearsal.js';
+import { AchievedLevels } from '../admin/achieved-levels.js';
+import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
+import { LateArrivals } from '../http/late-arrivals.js';
+import { StoreConnection } from '../store/store-connection.js';
+import { testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
+import { FeatureWork } from './background-work.js';
+import { rehearse, type RehearsedList } from './rehearsal.js';
 
 let gateway: TestGateway;
 beforeEach(async () => void (gateway = await testGateway()));
 afterEach(() => gateway.close());
 
-const run = (): Promise<null> =>
-  lastValueFrom(
-    rehearse(FavoritesModule, gateway.app.get(CONFIGURATION), gateway.app.get(StoreConnection), gateway.app.get(LOGGER), 20),
-    { defaultValue: null },
-  );
+const run = (list?: RehearsedList): Promise<null> =>
+  lastValueFrom(rehearse(gateway.app.get(CONFIGURATION), gateway.app.get(StoreConnection), gateway.app.get(LOGGER), 20, list), {
+    defaultValue: null,
+  });
 
-it('the rehearsal serves adds and lists over HTTP, but only reads rows that no user can have, and is not counted', async () => {
+it.each([
+  ['a declared list', () => undefined],
+  ['the favorites', () => gateway.app.get(FeatureWork).rehearsedList],
+])('the rehearsal of %s uses HTTP, but only reads rows that no user can have, and is not counted', async (_, listOf) => {
   const [write, get, list] = [vi.spyOn(gateway.store, 'write'), vi.spyOn(gateway.store, 'get'), vi.spyOn(gateway.store, 'list')];
-  await run();
+  await run(listOf());
   expect(gateway.logged).toMatchObject([{ msg: 'warmed up', adds: 20, lists: 20 }]);
   const rows = [...get.mock.calls, ...list.mock.calls].map(([{ row }]) => row);
   expect([rows.length, rows.filter((row) => ID_PATTERN.test(row)), write.mock.calls]).toEqual([40, [], []]);

@@ -13,29 +13,19 @@ import { HttpErrorsModule } from '@app/circuit/nest';
 import { zoneId } from '@app/contracts';
 import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { systemClock, systemRandom } from '@app/time';
-import { allowEverything } from '@app/nest/access/policy';
-import { ApplicationModule } from '@app/nest/application/application.module';
-import {
-  ACCESS_POLICY,
-  CIRCUIT_MACHINE,
-  CLOCK,
-  DEFAULT_CLOCK,
-  LOG,
-  type Log,
-  ProcessName,
-  RANDOM,
-  TRACING,
-} from '@app/nest/tokens';
-import { ClusterConnection } from '@app/nest/store/cluster-connection';
-import { StoreConnection } from '@app/nest/store/store-connection';
+import { allowEverything } from './access/policy.js';
+import { ApplicationModule } from './application/application.module.js';
+import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, DEFAULT_CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from './tokens.js';
+import { ClusterConnection } from './store/cluster-connection.js';
+import { StoreConnection } from './store/store-connection.js';
 import {
   GIVEN_OPTIONS,
   type JoinedOptions,
   type ReplicaOptions,
   TRIPTYCH_OPTIONS,
   type TriptychModuleOptions,
-} from '@app/nest/store/triptych-options';
-import { FilmServicesModule } from './services/film-services.module.js';
+} from './store/triptych-options.js';
+import { ServicesModule } from './services/services.module.js';
 
 const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<TriptychModuleOptions | JoinedOptions | ReplicaOptions>({
   optionsInjectionToken: GIVEN_OPTIONS,
@@ -73,13 +63,10 @@ const CACHE: FactoryProvider<ZonedCache> = {
   useFactory: ({ cache }: StoreConnection, { zone }: ProcessName) => cache ?? connectCache({ zone, nodes: [] }),
 };
 
-/**
- * Connects a Nest application to a Triptych cluster, and provides the favorites, bookmarks, ratings, films and rows services to
- * all of the application's modules. It adds no routes, and works on any HTTP platform. `GatewayModule` includes it.
- */
+/** Connects a Nest application to a cluster. It adds no routes, and works on any HTTP platform. `GatewayModule` includes it. */
 @Global()
 @Module({
-  imports: [FilmServicesModule, HttpErrorsModule],
+  imports: [ServicesModule, HttpErrorsModule],
   providers: [...ENVIRONMENT, { provide: StoreConnection, useClass: ClusterConnection }, CACHE],
   exports: [...ENVIRONMENT.map(({ provide }) => provide), StoreConnection, ZonedCache],
 })

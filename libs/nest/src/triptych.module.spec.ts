@@ -3,9 +3,9 @@ import { type AddressInfo, createServer } from 'node:net';
 import { Test } from '@nestjs/testing';
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
-import { ProcessName } from '@app/nest/tokens';
-import { recordedLog } from '../../../libs/observability/logging/testing/recorded-log.js';
-import { FavoritesService, TriptychModule, type TriptychModuleOptions } from './nest.js';
+import { ProcessName } from './tokens.js';
+import { recordedLog } from '../../observability/logging/testing/recorded-log.js';
+import { FavoritesService, TriptychModule, type TriptychModuleOptions } from '../../../apps/gateway/src/nest.js';
 
 const compile = (options: TriptychModuleOptions) =>
   Test.createTestingModule({ imports: [TriptychModule.forRootAsync({ useFactory: () => options })] }).compile();
