@@ -38,10 +38,10 @@ describe('the settings file', () => {
   });
 
   it.each([
-    ['latin1', 'is not valid UTF-8'],
-    ['utf16le', 'has NUL bytes'],
-  ] as const)('is neither misread nor rewritten in %s without a byte order mark', (encoding, cause) => {
-    const content = Buffer.from('TRIPTYCH_PORT=4000\nPASSWORD=süß\n', encoding);
+    ['latin1', 'süß', 'is not valid UTF-8'],
+    ['utf16le', 'sweet', 'has NUL bytes'],
+  ] as const)('is neither misread nor rewritten in %s without a byte order mark', (encoding, password, cause) => {
+    const content = Buffer.from(`TRIPTYCH_PORT=4000\nPASSWORD=${password}\n`, encoding);
     writeFileSync(file, content);
     expect(() => readSettings(file)).toThrow(`${file} ${cause}`);
     expect(() => saveSetting(file, 'TRIPTYCH_PORT', '1')).toThrow(cause);

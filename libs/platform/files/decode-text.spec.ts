@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { decodeChunks, decodeText } from './decode-text.js';
 
 const TEXT = 'Küche 乱 😀\r\n';
+const NULS = 'has NUL bytes, like UTF-16 without a byte order mark, or UTF-32';
 const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
 
 async function inChunks(bytes: Buffer, at: number): Promise<string> {
@@ -25,9 +26,10 @@ it.each([
   ['a code page', Buffer.from('Küche', 'latin1'), 'is not valid UTF-8'],
   ['half a character at the end', Buffer.from('ann 乱').subarray(0, -1), 'is not valid UTF-8'],
   ['truncated UTF-16', utf16('\ufeffann').subarray(0, -1), 'is not valid UTF-16LE'],
-  ['UTF-16LE without a mark', utf16('ann'), 'has NUL bytes, like UTF-16 without a byte order mark'],
-  ['UTF-16BE without a mark', utf16('ann').swap16(), 'has NUL bytes, like UTF-16 without a byte order mark'],
+  ['UTF-16LE without a mark', utf16('ann'), NULS],
+  ['UTF-16BE without a mark', utf16('ann').swap16(), NULS],
+  ['UTF-32', utf16('\ufeff\0a\0n\0n\0'), NULS],
 ])('rejects %s, and names the cause', async (_, bytes, cause) => {
   expect(() => decodeText(bytes, 'FILE')).toThrow(`FILE ${cause}: save it as UTF-8`);
-  await expect(inChunks(bytes, 3)).rejects.toThrow(cause);
+  await expect(inChunks(bytes, 4)).rejects.toThrow(cause);
 });

@@ -35,14 +35,18 @@ export async function* decodeChunks(chunks: AsyncIterable<Uint8Array>, decoding:
 
 function decoderFor(start: Uint8Array, { encoding, isLossy }: Decoding): (bytes?: Uint8Array, stream?: boolean) => string {
   const decoder = new TextDecoder(getBOMEncoding(start) ?? encoding, { fatal: !isLossy });
-  // ASCII text in UTF-16 is also valid UTF-8, so the decoder would not reject it.
-  if (decoder.encoding === 'utf-8' && start.subarray(0, 2).includes(0))
-    throw new EncodingError('has NUL bytes, like UTF-16 without a byte order mark');
+  let isFirst = true;
   return (bytes, stream) => {
+    let text: string;
     try {
-      return decoder.decode(bytes, { stream });
+      text = decoder.decode(bytes, { stream });
     } catch (cause) {
       throw new EncodingError(`is not valid ${decoder.encoding.toUpperCase()}`, { cause });
     }
+    // ASCII text in a wider encoding is also valid in a narrower one, so the decoder does not reject it.
+    if (isFirst && text.slice(0, 2).includes('\0'))
+      throw new EncodingError('has NUL bytes, like UTF-16 without a byte order mark, or UTF-32');
+    isFirst = false;
+    return text;
   };
 }
