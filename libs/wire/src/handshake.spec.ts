@@ -77,6 +77,27 @@ describe('the handshake', () => {
       });
   });
 
+  it.each([
+    ['store', '0.1.0-8aafa1c', false],
+    ['store', '0.3.0-dev-5f1c09a', false],
+    ['store', '0.4.0-pre-797764c', false],
+    ['region', '0.3.0-89ff074', false],
+    ['store', '0.4.0-cde5210', true],
+    ['store', '0.4.0-dev-5f1c09a', true],
+    ['store', '0.5.0-pre-5bb93e4', true],
+    ['store', '0.10.0-5f1c09a', true],
+    ['store', '1.0.0-5f1c09a', true],
+    // A program that calls `startNode` may report its own version, or none.
+    ['store', '0.1.0', true],
+    ['store', undefined, true],
+    ['gateway', '0.3.0-89ff074', true],
+  ])('with a %s of release %s: %s', (role, release, isAccepted) => {
+    const refused = refusalOf(ours, decodeGreeting(encodeGreeting({ ...ours, role, ...(release && { release }) })));
+    if (isAccepted) return expect(refused).toBeUndefined();
+    expect(refused).toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'version', theirs: release } });
+    expect(refused!.message).toContain(`${release}. Upgrade every process to 0.4.0 first`);
+  });
+
   it('compares the cluster first: versions and schemas of another cluster mean nothing', () => {
     expect(refusalOf(ours, { ...ours, clusterId: 'd', schemaHash: 't', maxVersion: 1 })).toMatchObject({
       details: { reason: 'cluster', ours: 'c', theirs: 'd' },

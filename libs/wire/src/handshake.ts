@@ -1,8 +1,8 @@
 /**
  * The first frame in each direction. The client sends HELLO, and the server responds with WELCOME, or with REFUSE and a reason.
  * Both ends check that they belong to the same cluster, share a protocol version and have the same restore point. They also check
- * that the tables they have in common have the same schemas. The connection then uses the highest common version. Release db38a0a
- * sends one hash of all tables instead of a hash per table, and that hash must match.
+ * that the tables they have in common have the same schemas. The connection then uses the highest common version. A store node
+ * before 0.4.0 is rejected even if it shares a version, because it would silently ignore fields that limits and erasures rely on.
  *
  * Without TLS, these checks prevent mistakes but not attacks, because anyone who knows the cluster id is trusted. With TLS
  * (adapters/tls-network.ts), the cluster, role and name in the greeting must match the certificate.
@@ -10,7 +10,7 @@
  * Layout: four magic bytes, the lowest and highest version (2 bytes each), and a msgpack map whose unknown keys are ignored. This
  * layout must never change, or an old process could not reject a new one cleanly.
  */
-import { certificateUri, type ListRights, TriptychError } from '@app/contracts';
+import { certificateUri, type ListRights, REGION_ROLE, TriptychError } from '@app/contracts';
 import { Packr } from 'msgpackr';
 import type { PeerCertificate } from './byte-channel.js';
 import { OLDEST_WIRE_VERSION, WIRE_VERSION } from './frame.js';
@@ -77,6 +77,8 @@ const MAGIC = Buffer.from('TRIP', 'latin1');
 const RELEASE_MAX_CHARACTERS = 100;
 /** Keeps the greeting within HANDSHAKE_MAX_FRAME_BYTES. */
 const TABLES_MAX_BYTES = 3_000;
+/** The names of Triptych's builds before 0.4.0. A program that runs a node of its own may report another kind of name, or none. */
+const UNSUPPORTED_RELEASE = /^0\.([0-3]\.\d+(-pre)?|4\.0-pre)(-dev)?-[\da-f]{7,}$/;
 const packr = new Packr({ useRecords: false });
 
 export function greetingOf(identity: WireIdentity, maxFrameBytes: number, maxVersion = WIRE_VERSION): Greeting {
@@ -141,6 +143,12 @@ export const commonVersion = (ours: Greeting, theirs: Greeting): number => Math.
 
 export function refusalOf(ours: Greeting, theirs: Greeting): TriptychError | undefined {
   if (theirs.clusterId !== ours.clusterId) return refusal('cluster', ours.clusterId, theirs.clusterId);
+  const { name, role, release = '' } = theirs;
+  if ((role === 'store' || role === REGION_ROLE) && UNSUPPORTED_RELEASE.test(release)) {
+    const remedy = 'Upgrade every process to 0.4.0 first, or stop the whole cluster and start it with the new release.';
+    const details = { reason: 'version', theirs: release };
+    return new TriptychError('WIRE_HANDSHAKE_REFUSED', `The peer ${name} runs ${release}. ${remedy}`, details);
+  }
   if (theirs.minVersion > ours.maxVersion || theirs.maxVersion < ours.minVersion) {
     return refusal('version', `${ours.minVersion}-${ours.maxVersion}`, `${theirs.minVersion}-${theirs.maxVersion}`);
   }
