@@ -7,7 +7,7 @@ import { PATTERNS, type CallContext, type NodeId } from '@app/contracts';
 import type { StoreNode } from '@app/store';
 import { encodePeerReply, encodePeerRequest } from '@app/store/adapters';
 import type { TestCluster } from '@app/store/testing';
-import { FRAME_HEADER_BYTES, WIRE_VERSION } from '../../libs/wire/src/frame.js';
+import { FRAME_HEADER_BYTES } from '../../libs/wire/src/frame.js';
 import { PayloadEncoder } from '../../libs/wire/src/payload-codec.js';
 import { requestHeadBytes, writeRequestHead } from '../../libs/wire/src/request-head.js';
 import { STAMP_BYTES } from '../../libs/wire/src/transit-delay.js';
@@ -34,7 +34,7 @@ export class Traffic {
       const { peer } = node;
       node.peer = (request, context) => {
         const kind = 'confirmed' in request ? 'confirm' : request.kind;
-        this.#count(kind, this.#requests, encodePeerRequest(request, WIRE_VERSION), STAMP_BYTES + headBytes(context));
+        this.#count(kind, this.#requests, encodePeerRequest(request), STAMP_BYTES + headBytes(context));
         return peer(request, context).pipe(tap((reply) => this.#count(kind, this.#replies, encodePeerReply(reply), 0)));
       };
     }

@@ -50,8 +50,7 @@ export interface WriteRequest extends ListStoreRequest {
   readonly writtenAtMs?: number;
   /**
    * Limits a remove to the versions of the item that are dated before this time, in ms since 1970. Such a remove needs no
-   * `pending`, because repeating it is harmless. During a migration, send it to each of the two stores directly. Fails
-   * without any effect if it reaches a store node of an older release.
+   * `pending`, because repeating it is harmless. During a migration, send it to each of the two stores directly.
    */
   readonly writtenBeforeMs?: number;
   /**

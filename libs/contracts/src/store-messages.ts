@@ -115,7 +115,7 @@ export interface PrepareRequest extends RowRequest {
    * omitted or more than a minute in the future.
    */
   readonly writtenAtMs?: number;
-  /** Limits a remove to the versions that are dated before this time, in ms since 1970. Nodes of older releases ignore it. */
+  /** Limits a remove to the versions that are dated before this time, in ms since 1970. */
   readonly writtenBeforeMs?: number;
   /** @internal See `WriteRequest.refreshAtMs`. */
   readonly refreshAtMs?: number;
@@ -130,7 +130,7 @@ export interface PrepareReply extends RowReply {
   readonly seen: Uint8Array;
   /** Confirms that the node received and applied `writtenBeforeMs`. */
   readonly isLimited?: true;
-  /** @internal Confirms that the node applied `refreshAtMs`. Nodes of older releases ignore it. */
+  /** @internal Confirms that the node applied `refreshAtMs`. Only clients of 0.4.0 check it. */
   readonly knowsLimits?: true;
 }
 
@@ -141,7 +141,7 @@ export interface CommitRequest extends RowRequest {
 
 export type CommitReply = RowReply;
 
-/** PREPARE for 1 to BATCH_ITEMS_MAX distinct items of one row, after one read. Older releases reject it with ROUTE_UNKNOWN. */
+/** PREPARE for 1 to BATCH_ITEMS_MAX distinct items of one row, after one read. */
 export interface PrepareBatchRequest extends RowRequest {
   readonly add: readonly NewItem[];
   readonly remove: readonly string[];
@@ -154,7 +154,7 @@ export interface PrepareBatchReply extends RowReply {
   readonly batch: Uint8Array;
   /** @internal The updates and creations that the removals found, each with a write that ends with it. Absent if none. */
   readonly updates?: readonly Readonly<Record<'dot' | 'cell', { readonly actor: string; readonly counter: number }>>[];
-  /** @internal Confirms that the node applied `refreshAtMs`. Nodes of older releases ignore it. */
+  /** @internal Confirms that the node applied `refreshAtMs`. Only clients of 0.4.0 check it. */
   readonly knowsLimits?: true;
 }
 
@@ -184,7 +184,7 @@ export interface PrepareAllReply {
   readonly achieved: Achieved;
   /** One delta per changed item, to be passed unchanged to a single COMMIT. Items already in the row need no delta. */
   readonly deltas: readonly Uint8Array[];
-  /** Set if the request has `onlyIfNew` and the row has none of the items. Older releases ignore `onlyIfNew` and omit this. */
+  /** Set if the request has `onlyIfNew` and the row has none of the items. */
   readonly areNew?: true;
 }
 
@@ -209,11 +209,11 @@ export interface ListRequest extends RowRequest {
    */
   readonly where?: Readonly<Record<string, string>>;
   /**
-   * Return the last items of the list in reverse order. Cannot be combined with `after` or `where`. Nodes of older releases
+   * Return the last items of the list in reverse order. Cannot be combined with `after` or `where`. A custom store may
    * return the first page instead, so check `fromEnd` in the reply.
    */
   readonly fromEnd?: true;
-  /** With `fromEnd`, return only items that precede this place. Nodes of older releases ignore it, so check the first item. */
+  /** With `fromEnd`, return only items that precede this place. */
   readonly before?: { readonly position: string; readonly item: string };
   /**
    * The caller is going to read all remaining pages. A ListStore for which that is cheaper may ignore `limit` and return all the
@@ -224,7 +224,7 @@ export interface ListRequest extends RowRequest {
   readonly anchor?: { readonly position: string; readonly item: string };
   /** Guarantees that a ListStore's reply has `total`, even if that takes further reads. */
   readonly withTotal?: true;
-  /** @internal Asks for `hidden` on the first and the last page of a map. Nodes of older releases ignore it. */
+  /** @internal Asks for `hidden` on the first and the last page of a map. */
   readonly withHidden?: true;
   /** Also read every linked region, as EACH_QUORUM does. At level ALL, all replicas of every region must respond. */
   readonly everyRegion?: true;
@@ -247,9 +247,9 @@ export interface ListReply extends RowReply {
    * the engine that replied, or null if the item is gone or may have moved, in which case `before` was ignored.
    */
   readonly translated?: { readonly position: string; readonly item: string } | null;
-  /** The number of items in the whole row, regardless of `after` and `where`. Nodes of older releases omit it. */
+  /** The number of items in the whole row, regardless of `after` and `where`. A store may omit it without `withTotal`. */
   readonly total?: number;
-  /** @internal Confirms that the node applied `forLimits`. Nodes of older releases ignore it. */
+  /** @internal Confirms that the node applied `forLimits`. Only clients of 0.4.0 check it. */
   readonly knowsLimits?: true;
   /** @internal The absent items that have an update waiting for a pending write. Absent if there are none. */
   readonly hidden?: readonly string[];
@@ -292,7 +292,7 @@ export interface GetReply extends RowReply {
   readonly total?: number;
   /** @internal Replaces `total` if the engine would have to count the items. */
   readonly estimatedTotal?: number;
-  /** @internal Confirms that the node applied `forLimits`. Nodes of older releases ignore it. */
+  /** @internal Confirms that the node applied `forLimits`. Only clients of 0.4.0 check it. */
   readonly knowsLimits?: true;
 }
 
@@ -374,8 +374,8 @@ export interface RingReply {
   readonly members: readonly RingMember[];
   /** Set if the cluster is linked to another region. */
   readonly isLinked?: true;
-  /** @internal The node's wall clock, in ms since 1970. Nodes of older releases omit it. */
-  readonly wallMs?: number;
+  /** @internal The node's wall clock, in ms since 1970. */
+  readonly wallMs: number;
 }
 
 export interface RingMember {

@@ -178,18 +178,6 @@ describe('an add that only a cut-off zone has, after an erasure by an older rele
     expect(user.items()).toEqual(['brazil']);
   });
 
-  it('stays until the sweep reaches a node that can keep a new add of the same film', () => {
-    const { cluster, user, transport } = erasedDuringPartition();
-    user.add('contact');
-    cluster.heal();
-    transport.isOlderRelease = () => true;
-    expect(user.sweep()).toBeGreaterThan(0);
-    expect(user.items()).toContain('contact');
-    transport.isOlderRelease = () => false;
-    user.sweep();
-    expect(user.items()).toEqual(['contact']);
-  });
-
   it('does not keep more than the latest erasure of a user open', () => {
     const { user } = erasedDuringPartition();
     user.erase();

@@ -1,5 +1,5 @@
 /** Races, wrong clocks and costs, on simulated nodes of the built-in engine. */
-import { concatMap, map, type Observable, of } from 'rxjs';
+import { concatMap, map, type Observable, of, tap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { pause } from '@app/circuit';
 import { STORED_TABLES, type ListReply, type ListRequest, type Operation, PATTERNS } from '@app/contracts';
@@ -272,21 +272,13 @@ it('an add to a full list costs about as many calls as an add to an empty one', 
   expect(stored.items().length).toBeLessThanOrEqual(132);
 });
 
-it.each([PATTERNS.list, PATTERNS.get, PATTERNS.prepare, PATTERNS.prepareBatch])(
-  'a node that ignores limits in %s is not trusted',
-  (ignored) => {
-    const { list, transport } = gatewayOf(testCluster(OPTIONS), { keepNewest: 1 });
-    const call = transport.call.bind(transport);
-    transport.call = (to, pattern, ...rest) =>
-      call(to, pattern, ...rest).pipe(
-        map((reply) => (pattern === ignored ? { ...Object(reply), knowsLimits: undefined } : reply)),
-      );
-    const calls = {
-      [PATTERNS.list]: list.page({ limit: 1 }),
-      [PATTERNS.get]: list.get('a'),
-      [PATTERNS.prepare]: list.write('a', list.add()),
-      [PATTERNS.prepareBatch]: list.writeAll({ add: ['a'] }),
-    };
-    expect(list.failure(calls[ignored]).code).toBe('STORE_TABLE_UNKNOWN');
-  },
-);
+it('a node confirms the limits in each kind of reply, as a client of 0.4.0 requires', () => {
+  const { list, transport } = gatewayOf(testCluster(OPTIONS), { keepNewest: 1 });
+  const confirmed = new Set<string>();
+  const call = transport.call.bind(transport);
+  transport.call = (to, pattern, ...rest) =>
+    call(to, pattern, ...rest).pipe(tap((reply) => Object(reply).knowsLimits === true && confirmed.add(pattern)));
+  list.added('a');
+  for (const call$ of [list.page({ limit: 1 }), list.get('a'), list.writeAll({ add: ['b'] })]) list.answer<unknown>(call$);
+  expect(confirmed).toEqual(new Set([PATTERNS.list, PATTERNS.get, PATTERNS.prepare, PATTERNS.prepareBatch]));
+});

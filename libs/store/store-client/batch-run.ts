@@ -17,8 +17,6 @@ import {
   type ListRequest,
   type PrepareBatchReply,
   type PrepareBatchRequest,
-  type PrepareReply,
-  type PrepareRequest,
   type RowReply,
   type RowRequest,
   TriptychError,
@@ -45,7 +43,6 @@ type Call<Request, Reply> = (request: Request, context: CallContext) => Observab
 export interface BatchCalls {
   readonly list: Call<ListRequest, ListReply>;
   readonly get: Call<GetRequest, GetReply>;
-  readonly prepare: Call<PrepareRequest, PrepareReply>;
   readonly prepareBatch: Call<PrepareBatchRequest, PrepareBatchReply>;
   /** @param isSent whether any part of the batch may already have been applied */
   readonly commitAll: (

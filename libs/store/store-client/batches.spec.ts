@@ -2,14 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { Observable } from 'rxjs';
-import {
-  type CallContext,
-  type CommitAllRequest,
-  type Operation,
-  PATTERNS,
-  type TriptychError,
-  STORED_TABLES,
-} from '@app/contracts';
+import { type CallContext, type CommitAllRequest, type Operation, PATTERNS, type TriptychError } from '@app/contracts';
 import {
   type ClearRequest,
   openBatchToken,
@@ -217,15 +210,6 @@ describe('a batch', () => {
     scene.writeAll({ ...ANN, add: films(500).map((item) => ({ item, value: new Uint8Array(8 * 1024) })) });
     expect([sizes.length, Math.max(...sizes) < 2 * 1024 * 1024]).toEqual([3, true]);
   });
-
-  it('on nodes of an older release rejects the adds that did not fit before its removals', () => {
-    const scene = new Scene({ settings: { tables: STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: 2 })) } });
-    scene.client.transport.isOlderRelease = () => true;
-    scene.fill(['x']);
-    const { results } = scene.writeAll({ ...adding(['y', 'z']), remove: ['x'] });
-    expect(results).toMatchObject([{ result: 'added' }, { error: { code: 'LIST_FULL' } }, { result: 'removed' }]);
-    expect(scene.list()).toEqual(['y']);
-  });
 });
 
 describe('a clear', () => {
@@ -241,10 +225,9 @@ describe('a clear', () => {
     expect([sizes.length, Math.max(...sizes), scene.list()]).toEqual([50, 200, []]);
   });
 
-  it.each([false, true])('resumes past the films that were added since it began (older release: %s)', (isOlder) => {
+  it('resumes past the films that were added since it began', () => {
     const scene = new Scene();
     scene.fill(films(450));
-    scene.client.transport.isOlderRelease = () => isOlder;
     const { pending } = scene.interrupted(ANN, 1);
     const later = [...films(220, 'later'), films(450)[0]!];
     scene.fill(later);

@@ -1,7 +1,6 @@
 /** Updates of fields in a simulated cluster, in the schedules that the simulator rarely finds. */
-import { throwError } from 'rxjs';
-import { describe, expect, it, vi } from 'vitest';
-import { STORED_TABLES, TriptychError } from '@app/contracts';
+import { describe, expect, it } from 'vitest';
+import { STORED_TABLES } from '@app/contracts';
 import { openRetryToken, sealRetryToken } from '@app/list-store';
 import { setOf, updateOf } from '@app/list-store/testing';
 import { decodeDelta, decodeSeen, encodeSeen } from '@app/store';
@@ -159,14 +158,6 @@ describe('[M28] the format of updates', () => {
     cluster.advance(10_000);
     expect(() => commit(openCart().prepare(updateOf({ count: 2 })))).toThrow('field updates are not active yet');
     expect(cluster.node('a1').members.status().features.waiting).toEqual([{ feature: 'field updates', for: ['c1'] }]);
-  });
-
-  it("is not reported as the caller's mistake by a node that cannot decode it", () => {
-    const cluster = testCluster();
-    const { store, transport } = clientOf(cluster);
-    vi.spyOn(transport, 'call').mockReturnValue(throwError(() => new TriptychError('REQUEST_INVALID', 'malformed message')));
-    const update$ = store.write({ ...CART, item: 'rice', operation: updateOf({ count: 2 }) }, cluster.context());
-    expect(() => cluster.run(update$)).toThrow('a store node does not support field updates');
   });
 
   it('reaches another region only after its upgrade, and other lists do not wait', () => {

@@ -16,11 +16,10 @@ import { clientOf } from './testing/client-of-cluster.js';
 import type { ClusterTransport } from './testing/cluster-transport.js';
 import { listStoreContract, type ListStoreHarness, type ListStoreHarnessOptions } from '@app/list-store/testing';
 
-function harnessOf({ maxItems }: ListStoreHarnessOptions, isOlderRelease: boolean): ListStoreHarness {
+function harnessOf({ maxItems }: ListStoreHarnessOptions): ListStoreHarness {
   const tables = STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: maxItems }));
   const cluster = new TestCluster({ seed: 5, settings: { tables } });
   const { store, transport, clock } = clientOf(cluster);
-  transport.isOlderRelease = () => isOlderRelease;
   const lost: boolean[] = [];
   const losing = new Map<string, number>();
   transport.lose = (pattern, payload) => {
@@ -44,11 +43,7 @@ function harnessOf({ maxItems }: ListStoreHarnessOptions, isOlderRelease: boolea
   return { store, clock, loseNextReply: (applied) => lost.push(applied), forgetSteps };
 }
 
-listStoreContract('ReplicatedListStore over a simulated cluster', (options) => harnessOf(options, false));
-listStoreContract('ReplicatedListStore over nodes of an older release', (options) => harnessOf(options, true), {
-  only: 'batches',
-  notKept: { 'limits lists': 'the removals of a batch make no room for its adds; see batches.spec.ts' },
-});
+listStoreContract('ReplicatedListStore over a simulated cluster', harnessOf);
 
 const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };
 const REMOVE: Operation = { kind: 'remove' };

@@ -51,8 +51,6 @@ import { addAll } from './add-all.js';
 import type { BatchCalls } from './batch-run.js';
 import { clearRow } from './clear-row.js';
 import { gatherCount } from './count-gather.js';
-import { listWithTotal } from './count-items.js';
-import { requireLimits } from './knows-limits.js';
 import type { NodeHealth } from './node-health.js';
 import { asItIs, type AttemptStats, type Phase, ReplicaCalls, type ReplicatedListStoreOptions } from './replica-calls.js';
 import { clockProbes, evict, withChanged } from './retention.js';
@@ -84,7 +82,6 @@ export class ReplicatedListStore implements ListStore, TableScan {
     this.#batchCalls = {
       list: (request, context) => this.list(request, context),
       get: (request, context) => this.get(request, context),
-      prepare: (request, context) => this.prepare(request, context),
       prepareBatch: (request, context) => calls.ask(calls.phases.prepareBatch, request, context, asItIs<PrepareBatchReply>),
       commitAll: (...call) => calls.commitAll(calls.phases.commitBatch, ...call),
       atLevels: (...call) => calls.atLevels(...call),
@@ -137,7 +134,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
     const foreign = foreignCursorError(request, 'cassandra');
     if (foreign !== null) return throwError(() => foreign);
-    const page$ = listWithTotal((page) => this.#readAtLevels<ListReply>(this.#calls.phases.list, page, context), request);
+    const page$ = this.#readAtLevels<ListReply>(this.#calls.phases.list, request, context);
     return request.since === undefined ? page$ : page$.pipe(map((page) => withChanged(page, request.since!)));
   }
 
@@ -193,14 +190,13 @@ export class ReplicatedListStore implements ListStore, TableScan {
 
   #readAtLevels<T extends RowReply>(
     phase: Phase,
-    request: ListStoreRequest & Pick<ListRequest, 'withTotal' | 'forLimits'>,
+    request: ListStoreRequest & Pick<ListRequest, 'withTotal'>,
     context: CallContext,
   ): Observable<T> {
     const { fallback, withTotal: _, ...asked } = request;
-    const reply$ = this.#calls.atLevels({ level: asked.level, fallback, seen: asked.seen }, context, (level, until) =>
+    return this.#calls.atLevels({ level: asked.level, fallback, seen: asked.seen }, context, (level, until) =>
       this.#calls.ask(phase, level === asked.level ? asked : { ...asked, level }, until, asItIs<T>),
     );
-    return asked.forLimits ? reply$.pipe(map(requireLimits)) : reply$;
   }
 }
 

@@ -1,10 +1,9 @@
-/** `Retention` for the built-in engine. An eviction is a batch of ordinary removals, so every release can apply it. */
+/** `Retention` for the built-in engine. An eviction is a batch of ordinary removals. */
 import { concatMap, defer, from, map, type Observable, reduce } from 'rxjs';
 import { type CallContext, type ListReply, PATTERNS, type RingMember, type RingReply } from '@app/contracts';
 import type { ClockProbe, EvictRequest } from '@app/list-store';
 import { decodeSeen, type Delta, deltasOf, type Dot, encodeSeen, seenAfterWrites } from '@app/store';
 import { type BatchCalls, BatchRun, inParts } from './batch-run.js';
-import { limitsUnsupported } from './knows-limits.js';
 import { prepareBatch } from './prepare-batch.js';
 import type { StoreTransport } from './store-transport.js';
 
@@ -16,10 +15,7 @@ export function clockProbes(members: readonly RingMember[], transport: StoreTran
       zone: host.zone,
       isUp: !transport.isDown(host),
       wallMs$: defer(() => transport.call(host, PATTERNS.ring, {}, context) as Observable<RingReply>).pipe(
-        map(({ wallMs }) => {
-          if (wallMs === undefined) throw limitsUnsupported();
-          return wallMs;
-        }),
+        map(({ wallMs }) => wallMs),
       ),
     }));
 }

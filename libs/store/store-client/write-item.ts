@@ -29,11 +29,10 @@ import {
 } from '@app/contracts';
 import { type PendingWrite, retryAfterRemoval, sameOperation, UncertainWrite, type WriteRequest } from '@app/list-store';
 import { decodeDelta, decodeSeen, type Delta, encodeSeen, isEncodedSeen, seenStillAhead } from '@app/store';
-import { catchError, map, type Observable, of, throwError } from 'rxjs';
+import { catchError, map, type Observable, of } from 'rxjs';
 import { uncertainFailure } from './attempt-failure.js';
 import type { AttemptsFailed } from './attempt-run.js';
 import { decoded } from './batch-run.js';
-import { limitsUnsupported } from './knows-limits.js';
 import { mustStartOver } from './must-start-over.js';
 import { removedSince } from './removed-since.js';
 import { asItIs, type ReplicaCalls } from './replica-calls.js';
@@ -80,23 +79,18 @@ export function writeItem(calls: ReplicaCalls, request: WriteRequest, context: C
         refreshAtMs,
       };
       const prepare = () => calls.ask(calls.phases.prepare, payload, until, (value: PrepareReply, node) => ({ value, node }));
-      return deferThen(
-        operation.kind === 'update' ? () => prepare().pipe(catchError(explainOlderNode)) : prepare,
-        ({ value: { delta, item: result, achieved, seen: seenThen, isLimited, knowsLimits }, node }) => {
-          if (refreshAtMs !== undefined && knowsLimits !== true) return throwError(limitsUnsupported);
-          if (delta === null) return of({ item: result, achieved, seen: seenThen });
-          if (writtenBeforeMs !== undefined && isLimited !== true) return throwError(() => cannotLimit(node));
-          const prepared: PendingWrite = { table, row, item, operation, delta, result };
-          known = {
-            pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared,
-            seen: seenThen,
-            first: node,
-            isTokenAhead: achieved.tokenAhead,
-            effect: 'write',
-          };
-          return commitDelta(calls, known, rowRequest, until);
-        },
-      );
+      return deferThen(prepare, ({ value: { delta, item: result, achieved, seen: seenThen }, node }) => {
+        if (delta === null) return of({ item: result, achieved, seen: seenThen });
+        const prepared: PendingWrite = { table, row, item, operation, delta, result };
+        known = {
+          pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared,
+          seen: seenThen,
+          first: node,
+          isTokenAhead: achieved.tokenAhead,
+          effect: 'write',
+        };
+        return commitDelta(calls, known, rowRequest, until);
+      });
     };
     if (known === null) return begin();
     const earlier = known;
@@ -183,17 +177,3 @@ function commitDelta(
   };
   return calls.run(calls.phases.commit, payload, context, { effect, answer, failure }, first);
 }
-
-/** A node of an older release cannot decode an update, and gives no reason code. The caller should retry after the upgrade. */
-function explainOlderNode(cause: unknown): never {
-  if (!(cause instanceof TriptychError) || cause.code !== 'REQUEST_INVALID' || cause.message !== 'malformed message') throw cause;
-  throw new TriptychError(
-    'STORE_TABLE_UNKNOWN',
-    'a store node does not support field updates or upserts: upgrade it',
-    {},
-    { cause },
-  );
-}
-
-const cannotLimit = (node: NodeId): TriptychError =>
-  new TriptychError('STORE_QUORUM_UNAVAILABLE', `${node} cannot limit a removal by date; it may run an older release`);

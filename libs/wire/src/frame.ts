@@ -24,14 +24,10 @@ import { TriptychError } from '@app/contracts';
 /**
  * The latest protocol version. It covers this library's formats (see test/compatibility/golden/wire) and the store's messages. A connection
  * uses the highest version that both ends support (handshake.ts).
- *
- * - 3: release db38a0a.
- * - 4: the store's binary messages can end with optional fields, which readers skip if unknown (optional-fields.ts in
- *   libs/store). Frames are unchanged.
  */
 export const WIRE_VERSION = 4;
 /** The version used by the oldest release that can run in the same cluster. */
-export const OLDEST_WIRE_VERSION = 3;
+export const OLDEST_WIRE_VERSION = 4;
 
 export const FrameKind = {
   hello: 1,

@@ -36,11 +36,11 @@ const failed = new TriptychError('STORE_WRITE_TIMEOUT', 'late', {
 });
 const row = (n: number) => ({ row: `user:${n}`, delta: Buffer.of(1, 2, 255), nested: { level: 'QUORUM', more: true, n } });
 
-const greetingOf4 = greetingOf(
-  { ...identity, release: '1.4.0', tables: { favorites: '01234567', notes: '89abcdef' } },
-  4 * 1024 * 1024,
-  4,
-);
+// 0.4.0 also offers version 3.
+const greetingOf4 = {
+  ...greetingOf({ ...identity, release: '1.4.0', tables: { favorites: '01234567', notes: '89abcdef' } }, 4 * 1024 * 1024, 4),
+  minVersion: 3,
+};
 
 type Send = (link: FrameLink) => void;
 type Read = (kind: number, id: number, body: Buffer) => unknown;

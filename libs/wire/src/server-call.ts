@@ -217,9 +217,9 @@ export class ServerCall extends Subscription implements Observer<unknown>, Deman
   }
 
   sendError(error: TriptychError): void {
-    const { link, version } = this.session;
+    const { link } = this.session;
     try {
-      link.sendPayload(FrameKind.error, this.id, encodeError(error, version), this.pattern);
+      link.sendPayload(FrameKind.error, this.id, encodeError(error), this.pattern);
     } catch (cause) {
       // The error's details are too large or cannot be encoded.
       this.#report(cause);
@@ -229,7 +229,7 @@ export class ServerCall extends Subscription implements Observer<unknown>, Deman
         {},
         { reasonCode: error.reasonCode },
       );
-      link.sendPayload(FrameKind.error, this.id, encodeError(bare, version), this.pattern);
+      link.sendPayload(FrameKind.error, this.id, encodeError(bare), this.pattern);
     }
   }
 

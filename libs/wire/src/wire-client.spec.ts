@@ -1,9 +1,7 @@
-import { TriptychError } from '@app/contracts';
-import { NEVER, of, throwError } from 'rxjs';
+import { NEVER, of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { LinkFaults } from './link-faults.js';
 import { identityOf, RawPeer, SimWire } from './testing/sim-wire.js';
-import type { WireHandler } from './wire-handler.js';
 
 describe('a client', () => {
   it('connects with its first call, and not before', () => {
@@ -173,9 +171,9 @@ describe('the version of a connection', () => {
   const encoded = (value: string, version: number) => `${value} in version ${version}`;
 
   it.each([
-    [3, 4, 3],
-    [4, 3, 3],
-    [4, 4, 4],
+    [4, 5, 4],
+    [5, 4, 4],
+    [5, 5, 5],
   ])('is the highest that both ends know: client up to %i, server up to %i', (clientMax, serverMax, spoken) => {
     const wire = new SimWire({ limits: { maxVersion: clientMax }, serverLimits: { maxVersion: serverMax } });
     wire.server.handle('echo', echo, encoded);
@@ -189,28 +187,15 @@ describe('the version of a connection', () => {
     expect(wire.client.version).toBeNull();
   });
 
-  it('decides which code reports a cause that older peers know under another one', () => {
-    const refuse: WireHandler = () =>
-      throwError(() => new TriptychError('STORE_TABLE_UNKNOWN', 'no notes here', { table: 'notes' }));
-    const codes = [3, 4].map((maxVersion) => {
-      const wire = new SimWire({ handlers: { refuse }, limits: { maxVersion } });
-      const seen = wire.call('refuse');
-      wire.settle();
-      expect(seen.error).toMatchObject({ message: 'no notes here', applied: 'no', details: { table: 'notes' } });
-      return seen.error!.code;
-    });
-    expect(codes).toEqual(['REQUEST_INVALID', 'STORE_TABLE_UNKNOWN']);
-  });
-
   it('is agreed anew after the peer was replaced by an older release, and unknown in between', () => {
-    const wire = new SimWire().connected();
+    const wire = new SimWire({ limits: { maxVersion: 5 }, serverLimits: { maxVersion: 5 } }).connected();
     const versions: (number | null)[] = [];
     wire.client.state$.subscribe(() => versions.push(wire.client.version));
-    const older = wire.serverNamed('b1', {}, { maxVersion: 3 });
+    const older = wire.serverNamed('b1', {}, { maxVersion: 4 });
     wire.server.close();
     older.listen({ host: 'sim', port: wire.port }).subscribe();
-    expect(wire.clock.runUntil(() => wire.client.version === 3, 5_000)).toBe(true);
-    expect(new Set(versions)).toEqual(new Set([4, null, 3]));
+    expect(wire.clock.runUntil(() => wire.client.version === 4, 5_000)).toBe(true);
+    expect(new Set(versions)).toEqual(new Set([5, null, 4]));
   });
 });
 

@@ -1,19 +1,13 @@
 /**
- * An error is encoded as [code, message, details, applied], followed by its reason code unless the details already hold it. Older
- * releases ignore that element. A handler failure that is not a TriptychError becomes INTERNAL, so that no internals leak.
+ * An error is encoded as [code, message, details, applied], followed by its reason code unless the details already hold it. A
+ * handler failure that is not a TriptychError becomes INTERNAL, so that no internals leak.
  * An unknown code from a newer peer also becomes INTERNAL, with the original code in the details.
  */
 import { ERRORS, knownReasonCode, TriptychError, type ErrorCode, type ErrorDetails } from '@app/contracts';
-import { WIRE_VERSION } from './frame.js';
 import { encodeSelfContained, type EncodedPayload } from './payload-codec.js';
 
-/** Maps each error code that protocol version 3 lacks to the code that version 3 used for the same cause. */
-const CODES_BEFORE_4: Readonly<Partial<Record<ErrorCode, ErrorCode>>> = { STORE_TABLE_UNKNOWN: 'REQUEST_INVALID' };
-
-/** @param version the connection's protocol version */
-export function encodeError(error: TriptychError, version = WIRE_VERSION): EncodedPayload {
-  const code = (version < 4 ? CODES_BEFORE_4[error.code] : undefined) ?? error.code;
-  const { message, details, applied, reasonCode } = error;
+export function encodeError(error: TriptychError): EncodedPayload {
+  const { code, message, details, applied, reasonCode } = error;
   const last = reasonCode === undefined || reasonCode === details['reason'] ? [] : [reasonCode];
   return encodeSelfContained([code, message, details, applied, ...last]);
 }

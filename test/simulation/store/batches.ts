@@ -179,10 +179,9 @@ export class DeviceBatches {
     });
   }
 
-  /** Nodes of an older release prepare the adds one by one, so their order also depends on the nodes' clocks. */
   #checkOrder({ results }: WriteAllReply, { operations }: Batch): void {
     const positions = results.flatMap((each) => (each.result === 'added' ? each.item.position : []));
-    if (this.world.profile.olderRelease === 'none' && positions.join() !== positions.toSorted().join())
+    if (positions.join() !== positions.toSorted().join())
       this.world.report('order-differs', `the batch of ${operations[0]!.id} has the positions ${positions.join()}`);
   }
 }

@@ -63,7 +63,7 @@ export class ClusterScene implements FaultScene, CheckedRun {
       this.trace(`${cluster.clock.monotonicMs()} ${from} ${to} ${kind}`);
       return this.#faults.springTraps(message);
     };
-    this.clients = ZONES.map((zone) => gatewayIn(zone, cluster, random, (node) => releases.isOlder(node)));
+    this.clients = ZONES.map((zone) => gatewayIn(zone, cluster, random));
   }
 
   beginFaults(): void {

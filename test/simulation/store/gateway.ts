@@ -3,7 +3,7 @@ import { NEVER } from 'rxjs';
 import { PATTERNS, zoneId } from '@app/contracts';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
 import { defaultListStorePolicy, ReplicatedListStore } from '@app/store-client';
-import { asOlderRelease, ProcessClock, type TestCluster } from '@app/store/testing';
+import { ProcessClock, type TestCluster } from '@app/store/testing';
 import type { Clock, SeededRandom } from '@app/time';
 
 export interface Gateway {
@@ -25,15 +25,11 @@ export const LOST_COMMIT_TIMEOUT_MS = 50;
 /** The range of delays after which such a COMMIT may still arrive. */
 export const LATE_COMMIT_MS: readonly [number, number] = [50, 8_000];
 
-/**
- * The caller must stop its store: until then it keeps polling the ring.
- * @param isOlder whether a node runs a release that predates batches
- */
+/** The caller must stop its store: until then it keeps polling the ring. */
 export function gatewayIn(
   zone: string,
   { clock: machineClock, network, nodes, regionName: region }: TestCluster,
   random: SeededRandom,
-  isOlder: (node: string) => boolean = () => false,
 ): Gateway {
   const name = `gateway-${zone}`;
   const clock = new ProcessClock(machineClock);
@@ -46,8 +42,7 @@ export function gatewayIn(
     transport: {
       call: (to, pattern, payload, context) => {
         if ((pattern === PATTERNS.commit || pattern === PATTERNS.commitAll) && context.traceId === LOSES_COMMITS) return NEVER;
-        const answer$ = network.call(name, to.host, pattern, payload, context);
-        return isOlder(to.host) ? asOlderRelease(pattern, answer$) : answer$;
+        return network.call(name, to.host, pattern, payload, context);
       },
       isDown: (to) => !network.isUp(to.host),
     },

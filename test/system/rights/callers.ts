@@ -20,7 +20,7 @@ import { serviceContext, type TriptychError } from '@app/contracts';
 import { retried } from '@app/runtime';
 import { encodeClientRequest, processIdentity } from '@app/store';
 import { systemClock, systemRandom } from '@app/time';
-import { tlsNetwork, WIRE_VERSION, WireClient } from '@app/wire';
+import { tlsNetwork, WireClient } from '@app/wire';
 import { type LoopbackHosts, POLL } from '../../support/hosts/loopback-hosts.js';
 
 export interface TestCaller {
@@ -115,7 +115,7 @@ const isUndecided = (error: Error): boolean =>
 export async function maySend({ wires }: TestCaller, pattern: string, message: object): Promise<boolean> {
   const send = (wire: WireClient): Promise<boolean> => {
     const context = serviceContext('test', systemClock.monotonicMs() + 30_000);
-    return firstValueFrom(wire.call(pattern, encodeClientRequest(pattern, message, WIRE_VERSION), context)).then(
+    return firstValueFrom(wire.call(pattern, encodeClientRequest(pattern, message), context)).then(
       () => true,
       (error: TriptychError) => (isUndecided(error) ? Promise.reject(error) : !DENIALS.includes(error.code)),
     );

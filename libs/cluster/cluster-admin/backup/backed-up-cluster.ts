@@ -135,7 +135,6 @@ export async function readRing(
 /** Explains why a store node rejected a call of the process with this identity. */
 export function wireFailureReason(error: unknown, { role, name }: WireIdentity): string {
   const { code, reasonCode, message } = error as TriptychError;
-  if (code === 'ROUTE_UNKNOWN') return 'it runs a release that does not support backups over the network: upgrade it';
   if (code !== 'WIRE_HANDSHAKE_REFUSED' || reasonCode !== 'certificate') return message;
   return `${message} This process needs a certificate for ${role}/${name}: ${commandTo('certificates', `${role}/${name}`)}`;
 }

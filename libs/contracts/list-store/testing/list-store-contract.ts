@@ -30,8 +30,6 @@ export interface ContractLimits {
   readonly notKept?: Readonly<Partial<Record<OptionalPromise, string>>>;
   /** Consistency levels that the engine rejects. */
   readonly levelsRefused?: Readonly<Partial<Record<ConsistencyLevel, string>>>;
-  /** Runs only part of the suite, for a second harness that differs only in that part. */
-  readonly only?: 'batches';
 }
 
 const LEVELS: readonly ConsistencyLevel[] = ['ONE', 'SESSION', 'QUORUM', 'ALL', 'LINEARIZABLE'];
@@ -41,7 +39,7 @@ const encoder = new TextEncoder();
 export function listStoreContract(
   name: string,
   open: (options: ListStoreHarnessOptions) => ListStoreHarness,
-  { notKept = {}, levelsRefused = {}, only }: ContractLimits = {},
+  { notKept = {}, levelsRefused = {} }: ContractLimits = {},
 ): void {
   const levels = LEVELS.filter((level) => levelsRefused[level] === undefined);
   const expectKept = (test: (list: ListStoreDriver) => void): void => {
@@ -61,7 +59,6 @@ export function listStoreContract(
     const batchClause: typeof clause = (title, test, promise) =>
       clause(title, test, notKept['writes batches'] ? 'writes batches' : promise);
     batchContract(batchClause, MAX_ITEMS);
-    if (only === 'batches') return;
 
     clause('does nothing until subscribed', (list) => {
       void list.write('film-1', { kind: 'add', value: encoder.encode('x') });
@@ -322,7 +319,7 @@ export function listStoreContract(
       const { position, item } = list.answer(list.page({ limit: 4 })).items[3]!;
       const before = (limit: number): unknown[] => {
         const { items, more, fromEnd } = list.answer(list.page({ limit, fromEnd: true, before: { position, item } }));
-        // A node of an older release returns the first page.
+        // A store that ignores `fromEnd` returns the first page.
         return fromEnd ? [items.map((each) => each.item).join(''), more] : ['cba'.slice(0, limit), limit < 3];
       };
       expect(before(2)).toEqual(['cb', true]);

@@ -6,8 +6,8 @@ import { PATTERNS } from '@app/contracts';
 import { lastBackupMs, processIdentity } from '@app/store';
 import { plainOutput } from '@app/terminal';
 import { systemClock, systemRandom } from '@app/time';
-import { tcpNetwork, tlsNetwork, WireClient, WireServer } from '@app/wire';
-import { firstValueFrom, lastValueFrom } from 'rxjs';
+import { tlsNetwork, WireClient } from '@app/wire';
+import { firstValueFrom } from 'rxjs';
 import { describe, expect, onTestFinished, vi } from 'vitest';
 import { type ClusterRecord, connectCluster, readClusterFile, readReport } from '@app/cluster-admin';
 import { DirectoryStorage } from '../storage/directory-storage.js';
@@ -100,23 +100,6 @@ describe('a backup over the network', () => {
     await cluster.backUp();
     expect(filesOf(cluster, 'a1').get(name)).not.toBe(inode);
     expect(await cluster.films()).toEqual(['alien', 'brazil']);
-  });
-
-  it.concurrent('names nodes of older releases, which do not know its messages', async ({ cluster }) => {
-    await cluster.add('alien', 'brazil');
-    await cluster.stopNode('c1');
-    const { host, port } = cluster.members[2]!;
-    const identity = processIdentity({ clusterId: CLUSTER_ID, name: 'c1', role: 'store' });
-    const old = new WireServer({ identity, network: tcpNetwork(), clock: systemClock, report: () => {} });
-    await firstValueFrom(old.listen({ host, port }));
-    try {
-      await cluster.backUp();
-      expect(cluster.printed).toContain(
-        'c1 cannot be backed up (it runs a release that does not support backups over the network: upgrade it); skipping this node',
-      );
-    } finally {
-      await lastValueFrom(old.drain(0), { defaultValue: null });
-    }
   });
 
   it.concurrent('can be restored as a local cluster, with new keys if it has none', async ({ cluster }) => {

@@ -214,10 +214,8 @@ it('fails to sort by title unless the catalog has been read within the last minu
   expect((await get('/v1/genres', {}, starting)).headers['cache-control']).toBe('no-store');
 });
 
-it.each([
-  ['`before`', { before: undefined }],
-  ['`fromEnd`', { before: undefined, fromEnd: undefined }],
-])('pages backwards on store nodes that ignore %s', async (_, ignored) => {
+it('pages backwards on a store that ignores `fromEnd`', async () => {
+  const ignored = { before: undefined, fromEnd: undefined };
   const list = gateway.store.list.bind(gateway.store);
   vi.spyOn(gateway.store, 'list').mockImplementation((request, call) => list({ ...request, ...ignored }, call));
   expect(await walk('/v1/users/ann/bookmarks?order=desc')).toEqual(ADDED.toReversed());

@@ -1,9 +1,9 @@
 /** Turns store replies into the pages and lookups of a service. */
 import { deferMap } from '@app/circuit';
 import type { CallContext, Item, ListRequest, RowKey } from '@app/contracts';
-import type { ListReply, ListStore, ListStoreRequest, RowReply } from '@app/list-store';
+import type { ListStore, ListStoreRequest, RowReply } from '@app/list-store';
 import type { Observable } from 'rxjs';
-import type { ConsistencyOptions, LookupReply, PageEnd, PageReply, PageRequest, ReplyMetadata } from '../service.js';
+import type { ConsistencyOptions, LookupReply, PageReply, PageRequest, ReplyMetadata } from '../service.js';
 
 export const metadataOf = ({ achieved, seen }: RowReply): ReplyMetadata => ({ achieved, seen });
 
@@ -47,7 +47,7 @@ export function storedPage<T>(
       const last = reply.lookedTo ?? reply.items.at(-1);
       if (reply.fromEnd && !descending) page.hasEarlier = reply.more;
       else if (reply.more && last !== undefined) page.next = { position: last.position, item: last.item };
-      if (descending && isDescendingAfter(after, reply)) page.descending = true;
+      if (descending && reply.fromEnd) page.descending = true;
       if (isCounted && reply.total !== undefined) page.total = reply.total;
       if (whole && reply.translated !== undefined) page.translated = reply.translated;
       return page;
@@ -63,14 +63,6 @@ const withPosition =
     const entry = shown(item);
     return entry && { ...entry, position: item.position };
   };
-
-/** A node of an older release ignores `before`, and returns the end of the list again. */
-function isDescendingAfter(after: PageEnd | undefined, { fromEnd, translated, items: [first] }: ListReply): boolean {
-  const bound = translated === undefined ? after : translated;
-  if (fromEnd !== true) return false;
-  if (!bound || first === undefined) return true;
-  return first.position === bound.position ? first.item < bound.item : first.position < bound.position;
-}
 
 function allShown<T>(items: readonly Item[], shown: (item: Item) => T | null): T[] {
   const all: T[] = [];

@@ -50,14 +50,13 @@ describe('a frequent message between replicas', () => {
     );
   });
 
-  it('carries the tracking of a write, except to a release that cannot skip it', () => {
+  it('carries the tracking of a write', () => {
     const tracking = fc.record({ serial: fc.maxSafeNat(), confirmed: fc.array(fc.maxSafeNat()) }, { noNullPrototype: true });
     fc.assert(
       fc.property(requests, tracking, (request, drawn) => {
         fc.pre(request.kind === 'apply');
         const tracked = { ...request, tracking: drawn };
-        expect(decodePeerRequest(encodePeerRequest(tracked, 4))).toEqual(tracked);
-        expect(decodePeerRequest(encodePeerRequest(tracked, 3))).toEqual(request);
+        expect(decodePeerRequest(encodePeerRequest(tracked))).toEqual(tracked);
       }),
     );
   });

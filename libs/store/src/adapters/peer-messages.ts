@@ -27,12 +27,10 @@ const APPLY = 1;
 const DIGEST = 2;
 const HEAD_BYTES = 96;
 
-/** Returns bytes, or the request itself if it is sent as msgpack. The protocol `version` is null until negotiated. */
-export function encodePeerRequest(request: PeerRequest, version: number | null = null): Uint8Array | PeerRequest {
+/** Returns bytes, or the request itself if it is sent as msgpack. */
+export function encodePeerRequest(request: PeerRequest): Uint8Array | PeerRequest {
   if (request.kind !== 'apply' && request.kind !== 'digest') return request;
   const isApply = request.kind === 'apply';
-  // Optional fields need a known version, and a write without its tracking would not be relayed. Every release accepts msgpack.
-  if (isApply && version === null && request.tracking !== undefined) return request;
   const writer = new ByteWriter(HEAD_BYTES + (isApply ? request.delta.length : 0));
   writer.u8(isApply ? APPLY : DIGEST);
   writer.varint(request.hlc);
@@ -41,8 +39,8 @@ export function encodePeerRequest(request: PeerRequest, version: number | null =
   writer.string(request.row);
   if (isApply) {
     writer.bytes(request.delta);
-    LATER_FIELDS.apply.write(writer, request, version);
-  } else LATER_FIELDS.digest.write(writer, request, version);
+    LATER_FIELDS.apply.write(writer, request);
+  } else LATER_FIELDS.digest.write(writer, request);
   return writer.finish();
 }
 
@@ -76,8 +74,7 @@ function readTracking(reader: ByteReader): WriteTracking {
   return { serial, confirmed };
 }
 
-/** @param version the connection's protocol version, or null if not yet negotiated */
-export function encodePeerReply(reply: PeerReply, version: number | null = null): Uint8Array | PeerReply {
+export function encodePeerReply(reply: PeerReply): Uint8Array | PeerReply {
   if (reply.kind !== 'applied' && reply.kind !== 'digest') return reply;
   const writer = new ByteWriter(32);
   writer.u8(reply.kind === 'applied' ? APPLY : DIGEST);
@@ -85,8 +82,8 @@ export function encodePeerReply(reply: PeerReply, version: number | null = null)
   if (reply.kind === 'digest') {
     writer.u8(reply.vote ? 1 : 0);
     writer.bytes(reply.digest);
-    LATER_FIELDS.digestReply.write(writer, reply, version);
-  } else LATER_FIELDS.applied.write(writer, reply, version);
+    LATER_FIELDS.digestReply.write(writer, reply);
+  } else LATER_FIELDS.applied.write(writer, reply);
   return writer.finish();
 }
 

@@ -80,7 +80,7 @@ export class RemoteNode {
 
   /**
    * Starts a run. Call this before sending the mark, because later checkpoints may contain writes made after the mark.
-   * @throws TriptychError, with code ROUTE_UNKNOWN if the node's release does not support remote backups
+   * @throws TriptychError
    */
   static async begin(options: RemoteNodeOptions): Promise<RemoteNode> {
     const node = new RemoteNode(options);

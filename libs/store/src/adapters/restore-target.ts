@@ -37,7 +37,7 @@ export class RestoreTarget {
     this.#client = new WireClient({ ...wire, address: { host, port }, peer, clock: systemClock, random: systemRandom });
   }
 
-  /** Rejects with a TriptychError, whose code is ROUTE_UNKNOWN if the node's release is too old. */
+  /** Rejects with a TriptychError. */
   async inspect(activate: readonly string[]): Promise<NodeRestoreState> {
     return (await this.#call({ kind: 'inspect', activate }, INSPECT_TIMEOUT_MS)) as NodeRestoreState;
   }

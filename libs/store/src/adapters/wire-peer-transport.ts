@@ -87,7 +87,7 @@ export class WirePeerTransport implements PeerTransport {
       const sink = new ReplySink(subscriber, this.options.clock, decodePeerReply);
       if (client === undefined)
         sink.error(new TriptychError('WIRE_UNREACHABLE', `${to} is not a peer of this node`, { peer: to }));
-      const call = client?.begin(PATTERNS.peer, encodePeerRequest(request, client.version), context, sink);
+      const call = client?.begin(PATTERNS.peer, encodePeerRequest(request), context, sink);
       sink.isStarting = false;
       return call;
     });

@@ -1,7 +1,4 @@
-/**
- * Tests the optional fields of hot-path messages with the real codecs, handlers and transports, between processes that use the
- * old and the new protocol version.
- */
+/** Tests the optional fields of hot-path messages with the real codecs, handlers and transports. */
 import {
   nodeId,
   PATTERNS,
@@ -61,13 +58,13 @@ afterEach(() => {
 });
 
 /** Starts a node that records the `note` field of each request, and adds its own `note` to each reply. */
-async function served(maxVersion: number): Promise<{ heard: (string | undefined)[]; member: RingMember }> {
+async function served(): Promise<{ heard: (string | undefined)[]; member: RingMember }> {
   const heard: (string | undefined)[] = [];
   const answer = <Reply>(request: object, reply: Reply) => {
     heard.push((request as Noted).note);
     return of({ ...reply, note: 'from the node' });
   };
-  const server = new WireServer({ ...ports, identity: identityOf('b1'), report: () => {}, limits: { maxVersion } });
+  const server = new WireServer({ ...ports, identity: identityOf('b1'), report: () => {} });
   const seen = new Uint8Array(0);
   const node = {
     hasTable: () => true,
@@ -90,31 +87,23 @@ const ROW = { table: 'favorites', row: 'ann' };
 const NOTE = { note: 'from the caller' };
 const delta = new Uint8Array(1);
 
-it.each([
-  [4, 'from the caller', 'from the node'],
-  [3, undefined, undefined],
-])('in version %i, a node hears %s, and a client hears %s', async (version, toNode, toClient) => {
-  const { heard, member } = await served(version);
+it("a node and a client receive each other's optional fields", async () => {
+  const { heard, member } = await served();
   const client = new WireClient({ ...ports, identity: identityOf('client'), address: member });
   cleanups.push(() => client.close());
   const call = async (pattern: string, request: object) => {
-    const payload = encodeClientRequest(pattern, { ...ROW, ...request, ...NOTE }, client.version);
+    const payload = encodeClientRequest(pattern, { ...ROW, ...request, ...NOTE });
     return (decodeClientReply(pattern, await firstValueFrom(client.call(pattern, payload, contextOf()))) as Noted).note;
   };
-  // The first request is encoded before the connection exists, so it uses the oldest protocol version.
-  expect(await call(PATTERNS.list, { limit: 1 })).toBe(toClient);
-  expect(heard.splice(0)).toEqual([undefined]);
-  expect(await call(PATTERNS.list, { limit: 1 })).toBe(toClient);
-  expect(await call(PATTERNS.prepare, { item: 'x', operation: { kind: 'remove' } })).toBe(toClient);
-  expect(await call(PATTERNS.commit, { delta })).toBe(toClient);
-  expect(heard).toEqual([toNode, toNode, toNode]);
+  // The first request is encoded before the connection exists.
+  expect(await call(PATTERNS.list, { limit: 1 })).toBe('from the node');
+  expect(await call(PATTERNS.prepare, { item: 'x', operation: { kind: 'remove' } })).toBe('from the node');
+  expect(await call(PATTERNS.commit, { delta })).toBe('from the node');
+  expect(heard).toEqual([NOTE.note, NOTE.note, NOTE.note]);
 });
 
-it.each([
-  [4, 'from the caller', 'from the node'],
-  [3, undefined, undefined],
-])('in version %i, a replica hears %s, and its peer hears %s', async (version, toReplica, toPeer) => {
-  const { heard, member } = await served(version);
+it("two replicas receive each other's optional fields", async () => {
+  const { heard, member } = await served();
   const transport = new WirePeerTransport({ ...ports, identity: identityOf('a1'), self: a1, members: [member] });
   cleanups.push(() => transport.close());
   const ask = async (request: object) =>
@@ -125,7 +114,7 @@ it.each([
     ).note;
   await ask({ kind: 'ping' });
   heard.length = 0;
-  expect(await ask({ kind: 'apply', delta })).toBe(toPeer);
-  expect(await ask({ kind: 'digest' })).toBe(toPeer);
-  expect(heard).toEqual([toReplica, toReplica]);
+  expect(await ask({ kind: 'apply', delta })).toBe('from the node');
+  expect(await ask({ kind: 'digest' })).toBe('from the node');
+  expect(heard).toEqual([NOTE.note, NOTE.note]);
 });

@@ -2,7 +2,7 @@ export { MemoryRow } from './memory-row.js';
 export { codeOf } from './code-of.js';
 export { SimDisk } from './sim-disk.js';
 export { GOOD_LINK, type LinkQuality, type SimMessage } from './sim-network.js';
-export { addOf, answerOf, asOlderRelease, favorites, type Pending } from './operations.js';
+export { addOf, answerOf, favorites, type Pending } from './operations.js';
 export { testCluster, TestCluster, type OperationOptions } from './test-cluster.js';
 export { testRegions, TestRegions, type TestRegionsOptions } from './test-regions.js';
 export type { TestClusterOptions } from './test-machines.js';

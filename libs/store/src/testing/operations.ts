@@ -1,5 +1,5 @@
 /** Support for operations on a simulated cluster: tracking a call, dispatching it to a node, and building common requests. */
-import { defer, map, of, throwError, type Observable, type Subscription } from 'rxjs';
+import { defer, of, type Observable, type Subscription } from 'rxjs';
 import {
   type AddAllRequest,
   assert,
@@ -93,14 +93,6 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
     default:
       throw new InvariantViolation(`no handler for ${pattern}`);
   }
-}
-
-/** Makes a node respond like a release that has no PREPARE for batches, no journals, no `total` and no `isLimited`. */
-export function asOlderRelease(pattern: string, answer$: Observable<unknown>): Observable<unknown> {
-  if (pattern === PATTERNS.prepareBatch || pattern === PATTERNS.journal)
-    return throwError(() => new TriptychError('ROUTE_UNKNOWN', 'This process has no handler for the pattern.', { pattern }));
-  if (pattern === PATTERNS.prepare) return answer$.pipe(map((reply) => ({ ...(reply as object), isLimited: undefined })));
-  return pattern === PATTERNS.list ? answer$.pipe(map((page) => ({ ...(page as object), total: undefined }))) : answer$;
 }
 
 export const favorites = (user: string): RowKey => ({ table: 'favorites', row: user });

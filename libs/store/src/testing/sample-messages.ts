@@ -95,8 +95,8 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     { where: { a: 'b' } },
   ];
   const newItems = [{ item, value, writtenAtMs: nowMs }];
-  const binary = (codec: { encodeRequest(request: never, version: number): unknown }, request: object): unknown =>
-    encoded(request, (changed) => codec.encodeRequest(changed, Infinity));
+  const binary = (codec: { encodeRequest(request: never): unknown }, request: object): unknown =>
+    encoded(request, (changed) => codec.encodeRequest(changed));
 
   const { leaf, slot, keys } = namesOf(key);
   const [from, after, leaves] = ['b1', random.pick([null, key]), encoded([leaf], encodeLeaves)];

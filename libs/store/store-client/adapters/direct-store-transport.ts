@@ -5,7 +5,7 @@
  */
 import { type CallContext, PATTERNS } from '@app/contracts';
 import { encodeClientRequest } from '@app/store';
-import { type DirectClient, WIRE_VERSION, type WireIdentity, type WireServer, type WireState } from '@app/wire';
+import { type DirectClient, type WireIdentity, type WireServer, type WireState } from '@app/wire';
 import { Observable } from 'rxjs';
 import type { NodeAddress } from '../store-transport.js';
 import { Decoding, WireStoreTransport, type WireStoreTransportOptions } from './wire-store-transport.js';
@@ -32,7 +32,7 @@ export class DirectStoreTransport extends WireStoreTransport {
   override call(to: NodeAddress, pattern: string, payload: unknown, context: CallContext): Observable<unknown> {
     if (to.node !== this.#name || pattern === PATTERNS.watch) return super.call(to, pattern, payload, context);
     return new Observable((caller) => {
-      const request = encodeClientRequest(pattern, payload, WIRE_VERSION);
+      const request = encodeClientRequest(pattern, payload);
       const call = this.#direct.begin(
         pattern,
         request,

@@ -1,10 +1,8 @@
-import { EMPTY, Observable, of } from 'rxjs';
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { type CallContext, nodeId, PATTERNS, type TriptychError } from '@app/contracts';
-import { COMMIT } from '@app/store';
+import { Observable, of } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { type CallContext, nodeId, type TriptychError } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import { type WireIdentity, type WireLimits, WireServer } from '@app/wire';
-import { addNotes, type Noted } from '../../../store/src/testing/noted-messages.js';
 import { SimWireNetwork } from '../../../wire/src/testing/sim-wire-network.js';
 import type { NodeAddress } from '../store-transport.js';
 import { WireStoreTransport } from './wire-store-transport.js';
@@ -156,23 +154,4 @@ describe('the wire as a store transport', () => {
     bench.clock.advance(10_000);
     expect(bench.network.connections).toBe(0);
   });
-});
-
-it('sends an optional field of a binary request only on connections of version 4', () => {
-  onTestFinished(addNotes());
-  const heard = [4, 3].map((maxVersion) => {
-    const bench = new Bench();
-    const b1 = bench.node('b1', { maxVersion });
-    const notes: (string | undefined)[] = [];
-    b1.server.handle(PATTERNS.commit, (payload) => {
-      notes.push((COMMIT.decodeRequest(payload) as Noted).note);
-      return EMPTY;
-    });
-    bench.call(b1);
-    bench.clock.advance(20);
-    bench.call(b1, PATTERNS.commit, { table: 'favorites', row: 'ann', delta: new Uint8Array(1), note: 'to b1' });
-    bench.clock.advance(20);
-    return notes;
-  });
-  expect(heard).toEqual([['to b1'], [undefined]]);
 });

@@ -45,7 +45,7 @@ export class WireStoreTransport implements StoreTransport {
       const { client } = this.#connectionTo(to);
       return client.begin(
         pattern,
-        encodeClientRequest(pattern, payload, client.version),
+        encodeClientRequest(pattern, payload),
         context,
         new Decoding(pattern, caller, this.options.identity),
       );

@@ -13,7 +13,7 @@ export function member(name: string, zone = `zone-${name[0]}`, region = 'region-
 }
 
 export function ringOf(names: readonly string[], epoch = 1): RingReply {
-  return { clusterId: 'test', epoch, replicationFactor: 3, members: names.map((name) => member(name)) };
+  return { clusterId: 'test', epoch, wallMs: 0, replicationFactor: 3, members: names.map((name) => member(name)) };
 }
 
 /** Finds a row whose replicas are exactly these nodes, in this order. */

@@ -3,7 +3,7 @@
  * connections. A stopped process (SIGSTOP) queues requests and handles them when it resumes, even if they were cancelled.
  */
 import { type CallContext, type NodeId, PATTERNS, TriptychError } from '@app/contracts';
-import { answerOf, asOlderRelease, type TestCluster } from '@app/store/testing';
+import { answerOf, type TestCluster } from '@app/store/testing';
 import { Observable, type Subscriber } from 'rxjs';
 import type { NodeAddress, StoreTransport } from '../store-transport.js';
 
@@ -23,8 +23,6 @@ export class ClusterTransport implements StoreTransport {
   readonly log: string[] = [];
   /** Injects a connection loss. Return true to lose the response, false to lose the request, or null to lose nothing. */
   lose: (pattern: string, payload: unknown) => boolean | null = () => null;
-  /** Whether a node responds like the releases before batches: it rejects their PREPARE, and omits `total` from a page. */
-  isOlderRelease: (node: NodeId) => boolean = () => false;
 
   constructor(readonly cluster: TestCluster) {}
 
@@ -77,7 +75,7 @@ export class ClusterTransport implements StoreTransport {
 
   #serve(call: Call, pattern: string, payload: unknown, context: CallContext, loseAnswer: boolean): void {
     const answer$ = answerOf(this.cluster.node(call.node), pattern, payload, context);
-    const answering = (this.isOlderRelease(call.node) ? asOlderRelease(pattern, answer$) : answer$).subscribe({
+    const answering = answer$.subscribe({
       next: (value) =>
         this.#later(() => {
           if (loseAnswer) return this.#fail(call, 'WIRE_CONNECTION_LOST');

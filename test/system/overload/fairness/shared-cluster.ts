@@ -4,7 +4,7 @@ import { type CallContext, PATTERNS, type RowKey, type TriptychError } from '@ap
 import { encodeClientRequest } from '@app/store';
 import type { ReplicatedListStore } from '@app/store-client';
 import { testCluster } from '@app/store/testing';
-import { type Peer, WIRE_VERSION, type WireHandler, type WireServer } from '@app/wire';
+import { type Peer, type WireHandler, type WireServer } from '@app/wire';
 import { UNLIMITED_DEMAND } from '../../../../libs/store/src/node/rows/row-watch.js';
 import { handleHotMessages } from '../../../../libs/store/src/server/node-messages.js';
 import { PeerMessageCounts } from '../../../../libs/store/src/server/peer-message-counts.js';
@@ -64,7 +64,7 @@ export class SharedCluster {
     const transport = new ClusterTransport(this.cluster);
     transport.call = ({ node }, pattern, request, context) =>
       new Observable((subscriber) => {
-        const payload = encodeClientRequest(pattern, request, WIRE_VERSION);
+        const payload = encodeClientRequest(pattern, request);
         const reply$ = defer(() => this.#handlers.get(`${node} ${pattern}`)!(payload, context, peer, UNLIMITED_DEMAND));
         return this.cluster.clock.after(0.5, () => reply$.subscribe(subscriber));
       });

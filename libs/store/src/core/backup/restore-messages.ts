@@ -4,7 +4,7 @@
  *     inspect  reports whether the node can take rows and which tables have rows, and starts to activate the given tables
  *     merge    merges rows with their causal contexts, and responds once all of them are durable
  *
- * Every request is safe to retry. Older releases reject the pattern with ROUTE_UNKNOWN.
+ * Every request is safe to retry.
  */
 import type { RingReply, RowKey } from '@app/contracts';
 

@@ -222,19 +222,14 @@ it('an unknown level arrives under its name, so the coordinator can refuse it', 
   expect(COMMIT.decodeRequest(COMMIT.encodeRequest(request))).toEqual({ ...request, seen: undefined });
 });
 
-it('a page from the end is asked for and given only where both sides know it', () => {
-  const request: ListRequest = { table: 'favorites', row: 'ann', limit: 1, fromEnd: true };
-  expect([3, 4].map((version) => LIST.decodeRequest(LIST.encodeRequest(request, version)).fromEnd)).toEqual([undefined, true]);
+it('LIST carries `fromEnd` and `everyRegion`', () => {
+  const request: ListRequest = { table: 'favorites', row: 'ann', limit: 1, fromEnd: true, everyRegion: true };
+  expect(LIST.decodeRequest(LIST.encodeRequest(request))).toMatchObject(request);
 });
 
-it('sends `everyRegion` even before the protocol version is known', () => {
-  const request: ListRequest = { table: 'favorites', row: 'ann', limit: 1, everyRegion: true };
-  expect(LIST.decodeRequest(LIST.encodeRequest(request, null)).everyRegion).toBe(true);
-});
-
-it('LIST carries the hidden items of a map, even if it is sent before the version of the peer is known', () => {
+it('LIST carries the hidden items of a map', () => {
   const request = { table: 'user-maps', row: 'ann:cart', limit: 1, withHidden: true } as const;
   expect(LIST.decodeRequest(LIST.encodeRequest(request))).toMatchObject(request);
   const reply = { ...fc.sample(list.reply, { seed: 1, numRuns: 1 })[0]!, hidden: ['rice', 'a.b~c'] };
-  expect(LIST.decodeReply(LIST.encodeReply(reply, Infinity)).hidden).toEqual(reply.hidden);
+  expect(LIST.decodeReply(LIST.encodeReply(reply)).hidden).toEqual(reply.hidden);
 });

@@ -6,7 +6,6 @@
  * missing level is encoded as the empty string.
  */
 import {
-  DECLARED_LIST_TABLES,
   PATTERNS,
   TriptychError,
   type Achieved,
@@ -88,28 +87,25 @@ export const LATER_FIELDS = {
     .add(5, 'changed', writeNames, (reader) => reader.list(() => reader.string())),
 };
 
-/**
- * Decoded byte arrays are views of the payload. Encoders take the connection's protocol version. If no version is given, they
- * write only the fields that the oldest supported peer knows.
- */
+/** Decoded byte arrays are views of the payload. */
 export interface MessageCodec<Request, Reply> {
   /** @throws TriptychError REQUEST_INVALID on an unpaired surrogate, or a limit that is not a non-negative integer */
-  readonly encodeRequest: (request: Request, version?: number | null) => Uint8Array;
+  readonly encodeRequest: (request: Request) => Uint8Array;
   /** @throws TriptychError REQUEST_INVALID if the payload is malformed */
   readonly decodeRequest: (payload: unknown) => Request;
-  readonly encodeReply: (reply: Reply, version?: number | null) => Uint8Array;
+  readonly encodeReply: (reply: Reply) => Uint8Array;
   /** @throws TriptychError WIRE_PROTOCOL if the payload is malformed */
   readonly decodeReply: (payload: unknown) => Reply;
 }
 
 export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
-  encodeRequest: (request, version = null) => {
+  encodeRequest: (request) => {
     const writer = new ByteWriter();
     writeRowRequest(writer, request);
     writer.string(request.item);
     writeOperation(writer, request.operation);
     writeOptionalBytes(writer, request.pending);
-    LATER_FIELDS.prepareRequest.write(writer, request, version ?? (request.refreshAtMs === undefined ? null : Infinity));
+    LATER_FIELDS.prepareRequest.write(writer, request);
     return writer.finish();
   },
   decodeRequest: (payload) =>
@@ -127,12 +123,12 @@ export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
         refreshAtMs: undefined,
       }),
     ),
-  encodeReply: (reply, version = null) => {
+  encodeReply: (reply) => {
     const writer = new ByteWriter(256);
     writeRowReply(writer, reply);
     writeOptionalBytes(writer, reply.delta ?? undefined);
     writeItem(writer, reply.item);
-    LATER_FIELDS.prepareReply.write(writer, reply, version);
+    LATER_FIELDS.prepareReply.write(writer, reply);
     return writer.finish();
   },
   decodeReply: (payload) =>
@@ -149,11 +145,11 @@ export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
 };
 
 export const COMMIT: MessageCodec<CommitRequest, CommitReply> = {
-  encodeRequest: (request, version = null) => {
+  encodeRequest: (request) => {
     const writer = new ByteWriter(256);
     writeRowRequest(writer, request);
     writer.bytes(request.delta);
-    LATER_FIELDS.commitRequest.write(writer, request, version);
+    LATER_FIELDS.commitRequest.write(writer, request);
     return writer.finish();
   },
   decodeRequest: (payload) =>
@@ -166,10 +162,10 @@ export const COMMIT: MessageCodec<CommitRequest, CommitReply> = {
         delta: reader.bytes(),
       }),
     ),
-  encodeReply: (reply, version = null) => {
+  encodeReply: (reply) => {
     const writer = new ByteWriter();
     writeRowReply(writer, reply);
-    LATER_FIELDS.commitReply.write(writer, reply, version);
+    LATER_FIELDS.commitReply.write(writer, reply);
     return writer.finish();
   },
   decodeReply: (payload) =>
@@ -179,7 +175,7 @@ export const COMMIT: MessageCodec<CommitRequest, CommitReply> = {
 };
 
 export const LIST: MessageCodec<ListRequest, ListReply> = {
-  encodeRequest: (request, version = null) => {
+  encodeRequest: (request) => {
     const writer = new ByteWriter();
     writeRowRequest(writer, request);
     if (!Number.isSafeInteger(request.limit) || request.limit < 0)
@@ -192,13 +188,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
       writer.string(attribute);
       writer.string(text);
     }
-    // Dropping `everyRegion` would weaken the read unnoticed. If the peer turns out to be too old for it, the request fails.
-    const mayHide = request.withHidden && request.table === DECLARED_LIST_TABLES.map;
-    LATER_FIELDS.listRequest.write(
-      writer,
-      request,
-      version ?? (request.everyRegion || request.forLimits || mayHide ? Infinity : null),
-    );
+    LATER_FIELDS.listRequest.write(writer, request);
     return writer.finish();
   },
   decodeRequest: (payload) =>
@@ -222,14 +212,14 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         since: undefined,
       }),
     ),
-  encodeReply: (reply, version = null) => {
+  encodeReply: (reply) => {
     const items = packItems(reply.items);
     const writer = new ByteWriter(256 + items.length);
     writeRowReply(writer, reply);
     writer.u8(reply.more ? 1 : 0);
     writePlace(writer, reply.lookedTo);
     writer.bytes(items);
-    LATER_FIELDS.listReply.write(writer, reply, version);
+    LATER_FIELDS.listReply.write(writer, reply);
     return writer.finish();
   },
   decodeReply: (payload) =>
@@ -257,12 +247,12 @@ const CODECS: Readonly<Record<string, Pick<MessageCodec<never, unknown>, 'encode
 };
 
 /**
- * Encodes the three patterns above; other requests go as msgpack. The protocol `version` is null until negotiated.
+ * Encodes the three patterns above; other requests go as msgpack.
  * @throws TriptychError REQUEST_INVALID
  */
-export function encodeClientRequest(pattern: string, request: unknown, version: number | null = null): unknown {
+export function encodeClientRequest(pattern: string, request: unknown): unknown {
   try {
-    return CODECS[pattern]?.encodeRequest(request as never, version) ?? request;
+    return CODECS[pattern]?.encodeRequest(request as never) ?? request;
   } catch (cause) {
     if (cause instanceof TriptychError) throw cause;
     throw new TriptychError('REQUEST_INVALID', 'a field of the request has the wrong type, or is out of range', {}, { cause });

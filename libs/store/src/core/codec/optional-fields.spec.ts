@@ -32,10 +32,10 @@ const newer = new OptionalFields<Message>()
     (reader) => reader.varint(),
   );
 
-function written(fields: OptionalFields<Message>, message: Message, version: number | null): Uint8Array {
+function written(fields: OptionalFields<Message>, message: Message): Uint8Array {
   const writer = new ByteWriter();
   writer.string(message.row);
-  fields.write(writer, message, version);
+  fields.write(writer, message);
   return writer.finish();
 }
 
@@ -50,18 +50,11 @@ it('a field that both releases know arrives, and a reader skips one that it does
   });
   fc.assert(
     fc.property(messages, (message) => {
-      expect(read(newer, written(newer, message, 4))).toEqual(message);
-      expect(read(older, written(newer, message, 5))).toEqual({ ...message, count: undefined });
-      expect(read(newer, written(older, message, 4))).toEqual({ ...message, count: undefined });
+      expect(read(newer, written(newer, message))).toEqual(message);
+      expect(read(older, written(newer, message))).toEqual({ ...message, count: undefined });
+      expect(read(newer, written(older, message))).toEqual({ ...message, count: undefined });
     }),
   );
-});
-
-it('no field is sent in version 3, nor while the version is not known', () => {
-  const message = { row: 'ann', note: 'x', count: 7 };
-  const plain = written(new OptionalFields<Message>(), message, 4);
-  expect([written(newer, message, 3), written(newer, message, null)]).toEqual([plain, plain]);
-  expect(written(newer, message, 4).length).toBeGreaterThan(plain.length);
 });
 
 const x = Buffer.from('\u0001x', 'latin1');
@@ -86,7 +79,7 @@ it.each<[string, Uint8Array]>([
   ['with bytes that do not belong to it', fieldBytes([[2, Buffer.concat([x, x])]])],
   ['that is no valid text', fieldBytes([[2, Uint8Array.of(1, 0xff)]])],
 ])('a field %s is refused', (_title, fields) => {
-  const message = Buffer.concat([written(newer, { row: 'ann' }, 4), fields]);
+  const message = Buffer.concat([written(newer, { row: 'ann' }), fields]);
   expect(codeOf(() => read(newer, message))).toBe('STORE_RECORD_CORRUPT');
 });
 

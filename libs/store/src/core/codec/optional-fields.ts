@@ -11,14 +11,11 @@
  *
  *     listRequest: new OptionalFields<ListRequest>().add(1, 'note', (w, note) => w.string(note), (r) => r.string()),
  *
- * The field is never sent to an older peer, or before the peer's version is known, so correctness must not depend on it.
+ * A peer of an older release skips the field, so correctness must not depend on it unless the reply confirms it.
  */
 import { assert } from '@app/contracts';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
-
-/** The first protocol version (WIRE_VERSION in libs/wire) whose readers accept optional fields. */
-const FIRST_VERSION = 4;
 
 /**
  * The message type with every optional key made mandatory, so that a decoder cannot forget one. The values may still be
@@ -48,9 +45,8 @@ export class OptionalFields<Message extends object> {
     return this;
   }
 
-  /** Writes the fields that are set. `version` is the connection's protocol version, or null if not yet negotiated. */
-  write(writer: ByteWriter, message: Message, version: number | null): void {
-    if (this.#fields.length === 0 || version === null || version < FIRST_VERSION) return;
+  /** Writes the fields that are set. */
+  write(writer: ByteWriter, message: Message): void {
     for (const { tag, name, write } of this.#fields) {
       const value = message[name as keyof Message];
       if (value === undefined) continue;

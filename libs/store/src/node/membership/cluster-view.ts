@@ -199,7 +199,7 @@ export class ClusterView {
     return members.map((member) => this.located(member)).map(({ node, host, port }) => ({ node, host, port }));
   }
 
-  describe(): RingReply {
+  describe(): Omit<RingReply, 'wallMs'> {
     const { members = [] } = this.#membership ?? {};
     // During a membership change, clients are given the old members, because all of them still serve requests and the new members
     // are not ready.
