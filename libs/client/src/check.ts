@@ -82,7 +82,7 @@ export function checkFields(fields: unknown): object {
   throw mistake('an update needs an object with at least one field');
 }
 
-/** Returns the body of an update. It omits a false `upsert`, which gateways of earlier releases reject. */
+/** Returns the body of an update. It omits a false `upsert`. */
 export const checkUpdate = (fields: unknown, options: unknown): object => ({
   fields: checkFields(fields),
   upsert: checkBody(Object(options).upsert || undefined),

@@ -151,27 +151,6 @@ describe('adds and removals', () => {
     await gateways.settle(Promise.all([favorites.add('a'), favorites.add('b'), favorites.remove('x')]));
     expect([requests().at(-1), gateways.sent.at(-1)!.request.headers['session-token']]).toEqual(['DELETE x', 'covers-x']);
   });
-
-  it('are sent one by one to gateways of earlier releases', async () => {
-    const { cluster, gateways, favorites, requests } = setUp();
-    cluster.hasBatches = false;
-    await gateways.settle(Promise.all(FIFTY.map((film) => favorites.add(film))));
-    expect([cluster.films, requests().length]).toEqual([FIFTY, 51]);
-    expect(gateways.client.status.gateways[0]!.state).toBe('well');
-  });
-
-  it('resume their batch at a gateway that has batches', async () => {
-    const { gateways, favorites, requests } = setUp(({ method }, gateway) =>
-      method === 'POST' ? (['uncertain', problem(405, 'METHOD_NOT_ALLOWED'), undefined] as const)[gateway] : undefined,
-    );
-    await gateways.settle(Promise.all(['a', 'b', 'c'].map((film) => favorites.add(film))));
-    expect(requests().map((request) => /^\w+(?:.*(retry-0))?/.exec(request)![1])).toEqual([
-      undefined,
-      undefined,
-      'retry-0',
-      'retry-0',
-    ]);
-  });
 });
 
 describe('after a batch with an unknown outcome', () => {
@@ -239,11 +218,10 @@ it('writes made at once have the results that they have one after another, whate
   const steps = fc.array(fc.record({ type, film, position, waitMs: fc.constantFrom(0, 0, 0, 120) }), { maxLength: 25 });
   const faults = fc.array(fc.constantFrom<Reply | 'uncertain' | undefined>(undefined, 'uncertain', lost), { maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(steps, faults, fc.boolean(), async (script, failures, hasBatches) => {
+    fc.asyncProperty(steps, faults, async (script, failures) => {
       const run = async (isAtOnce: boolean) => {
         const left = isAtOnce ? [...failures] : [];
         const { cluster, gateways, favorites } = setUp(() => left.shift());
-        cluster.hasBatches = hasBatches;
         const results: Promise<unknown>[] = [];
         for (const { type, film, position, waitMs } of script) {
           const options = { deadlineMs: 50_000 };

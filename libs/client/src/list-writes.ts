@@ -86,9 +86,9 @@ export function listWrites(environment: CallEnvironment, path: string, shape: Li
       const status = outcome.code && outcome.status;
       const { retryToken, mayHaveApplied } = flight.machine;
       if (asked.query && !outcome.code) isMap = true;
-      // After 400 or 405, the gateways no longer accept the retry token.
-      if (!outcome.code || status === 400 || status === 405) open = null;
-      const isSplit = isCombined && /400|405|413/.test(`${status}`) && !retryToken;
+      // After 400, the gateways no longer accept the retry token.
+      if (!outcome.code || status === 400) open = null;
+      const isSplit = isCombined && /400|413/.test(`${status}`) && !retryToken;
       if (isResuming ? open : !isSplit) return tickets.forEach((ticket) => ticket.finish(outcome));
       if (isSplit) {
         tickets.forEach((ticket) => singles.add(Object.assign(ticket, { flight: null, mayHaveApplied })));

@@ -2,8 +2,8 @@
  * The responses to `GET /admin/state`. Every producer and every reader uses these types, so a field that is renamed on one side
  * fails to compile.
  *
- * During a rolling upgrade, a reader also receives the state of older releases. A field that an older release may lack is
- * therefore optional, and every new field must be optional too. Nested objects declare only the fields that some reader uses.
+ * During a rolling upgrade, a reader also receives the state of the previous release. A field that this release added is therefore
+ * optional. Nested objects declare only the fields that some reader uses.
  */
 import type { CacheState } from '@app/cache';
 import type { FollowerLag, RingMember } from '@app/contracts';
@@ -14,17 +14,17 @@ import type { CallAccount } from '@app/wire';
 
 /** The fields that store nodes and gateways share. */
 export interface CommonState {
-  readonly release?: string | null;
+  readonly release: string | null;
   readonly zone: string;
   /** Null if TLS is off. */
-  readonly tls?: { readonly unprotectedConnections: number } | null;
+  readonly tls: { readonly unprotectedConnections: number } | null;
   readonly draining: boolean;
   /** Null if the process is ready. */
-  readonly notReadyReason?: string | null;
-  readonly problems?: readonly ProcessProblem[];
-  readonly handshakeFailures?: readonly object[];
+  readonly notReadyReason: string | null;
+  readonly problems: readonly ProcessProblem[];
+  readonly handshakeFailures: readonly object[];
   /** The clock of the process, as Unix time in ms. */
-  readonly wallMs?: number;
+  readonly wallMs: number;
 }
 
 export interface StoreNodeState extends CommonState {
@@ -33,27 +33,27 @@ export interface StoreNodeState extends CommonState {
   readonly clusterId: string;
   readonly replicationFactor: number;
   /** The number of workers that the node's host is configured to run. */
-  readonly workers?: number;
+  readonly workers: number;
   /** Whether an operator has cancelled the change to that number since the host started. Only the first worker reports this. */
-  readonly isResizeCancelled?: boolean;
+  readonly isResizeCancelled: boolean;
   /** Why the members reject the change to that number until an operator intervenes, or null. Only the first worker reports this. */
-  readonly resizeObstacle?: string | null;
+  readonly resizeObstacle: string | null;
   readonly faults: 'on' | 'off';
   /** What recovery found at startup, including how the previous run ended. */
   readonly recovery: object;
   /** Null unless the data directory was restored from a backup. */
-  readonly restorePoint?: string | null;
+  readonly restorePoint: string | null;
   readonly storage: {
     readonly state: StorageEngine['state'] | 'full';
-    readonly failure?: string | null;
-    readonly durableLsn?: number;
+    readonly failure: string | null;
+    readonly durableLsn: number;
   };
   /** The file system of the data directory. Null if it cannot be read. */
-  readonly disk?: { readonly usedBytes: number; readonly freeBytes: number } | null;
+  readonly disk: { readonly usedBytes: number; readonly freeBytes: number } | null;
   /** Unix time, or null if the node has recorded no backup. */
-  readonly lastBackupMs?: number | null;
-  readonly usage?: StoreUsage;
-  readonly purge?: {
+  readonly lastBackupMs: number | null;
+  readonly usage: StoreUsage;
+  readonly purge: {
     /** The node's files hold nothing that was deleted before this Unix time. Null until its second purge. */
     readonly purgedBeforeMs: number | null;
     /** The setting `purge-within`. */
@@ -63,33 +63,33 @@ export interface StoreNodeState extends CommonState {
   };
   readonly store: {
     /** The requests sent to peers, by kind. */
-    readonly asked?: { readonly apply: number };
+    readonly asked: { readonly apply: number };
     readonly damagedRows: number;
     /** `table/row` */
-    readonly firstDamagedRow?: string | null;
+    readonly firstDamagedRow: string | null;
     readonly hints: {
       readonly waitingCount: number;
-      readonly stored?: number;
+      readonly stored: number;
       readonly replayed: number;
-      readonly dropped?: number;
+      readonly dropped: number;
       readonly targets: Readonly<Record<string, { readonly waitingCount: number }>>;
     };
     readonly antiEntropy: {
-      readonly isReady?: boolean;
+      readonly isReady: boolean;
       readonly rowsRepaired: number;
       readonly agreedAgoMs: Readonly<Record<string, number | null>>;
     };
-    readonly summary?: { readonly isTreeReady: boolean; readonly areCountsReady: boolean };
+    readonly summary: { readonly isTreeReady: boolean; readonly areCountsReady: boolean };
     readonly slotSync: {
       readonly waitingSlots: number;
-      readonly syncedSlots?: number;
-      readonly rowsCompared?: number;
-      readonly rowsPulled?: number;
+      readonly syncedSlots: number;
+      readonly rowsCompared: number;
+      readonly rowsPulled: number;
     };
-    readonly witness?: Pick<StoreNodeStats['witness'], 'standing'> & { readonly directory?: { readonly id: string } };
+    readonly witness: Pick<StoreNodeStats['witness'], 'standing'> & { readonly directory?: { readonly id: string } };
     readonly membership: ReportedMembership;
-    readonly watches?: { readonly watches: number };
-    readonly followers?: readonly FollowerLag[];
+    readonly watches: { readonly watches: number };
+    readonly followers: readonly FollowerLag[];
   };
   readonly wire: {
     readonly connections: number;
@@ -109,7 +109,7 @@ export interface ReportedMembership {
   readonly survive: Survival | null;
   readonly members: readonly RingMember[];
   readonly next: readonly RingMember[] | null;
-  readonly features?: Features;
+  readonly features: Features;
 }
 
 /** A feature is a capability of a newer release that older releases would misinterpret. */
@@ -122,9 +122,9 @@ export interface Features {
 export interface GatewayState extends CommonState {
   readonly gateway: string;
   /** The `NAME@VERSION` of a team's own program. Null for the built-in gateway. */
-  readonly application?: string | null;
+  readonly application: string | null;
   /** True for an existing application that embeds `TriptychModule`, and does not serve the REST API. */
-  readonly isEmbedded?: boolean;
+  readonly isEmbedded: boolean;
   /** Absent in 0.4.0, whose processes delete by the limits that they declare themselves. */
   readonly declaredLimits?: readonly DeclaredLimit[] | undefined;
   /** Whether the gateway serves every caller. Absent in 0.4.0. */
@@ -132,12 +132,12 @@ export interface GatewayState extends CommonState {
   /** Whether it has TRIPTYCH_AUTH=off. */
   readonly isOpenByChoice?: boolean;
   /** Also true during a migration. */
-  readonly usesCassandra?: boolean;
+  readonly usesCassandra: boolean;
   /** The runtime setting `drained`. */
-  readonly drained?: boolean;
+  readonly drained: boolean;
   /** Null until the settings have been read. */
-  readonly settingsVersion?: number | null;
-  /** The code of the error with which the gateway rejects requests, or null. Older releases report no other reason. */
+  readonly settingsVersion: number | null;
+  /** The code of the error with which the gateway rejects requests, or null. */
   readonly obstacle: string | null;
   /** `answered` counts the responses by status class, such as `2xx`. */
   readonly requests: {
@@ -146,16 +146,17 @@ export interface GatewayState extends CommonState {
     readonly abandoned: number;
   };
   /** The number of requests since the process started, excluding health checks. */
-  readonly clientRequests?: number;
+  readonly clientRequests: number;
   /** The latency histograms, by status class. */
   readonly latencies: Readonly<Record<string, LatencyCounts>>;
   readonly admission: object;
   /** The followers that scan their store. Store nodes report the others. */
-  readonly followers?: readonly FollowerLag[];
+  readonly followers: readonly FollowerLag[];
   /** Null if the gateway has no cache nodes. */
-  readonly cache?: CacheState | null;
+  readonly cache: CacheState | null;
   readonly store: {
-    readonly nodes?: readonly { readonly node: string; readonly connection: string }[];
+    readonly nodes: readonly { readonly node: string; readonly connection: string }[];
+    /** The checked report of an application's replica omits them. */
     readonly attempts?: {
       readonly requests: number;
       readonly attempts: number;
@@ -167,7 +168,7 @@ export interface GatewayState extends CommonState {
 }
 
 /** What a host reports for both of its roles while it waits for the cluster to bootstrap. */
-export type WaitingState = Pick<Current<CommonState>, 'release' | 'notReadyReason'>;
+export type WaitingState = Pick<CommonState, 'release' | 'notReadyReason'>;
 
 /** The state of a store node or a gateway that may still be a waiting host. */
 export type StoreReport = Partial<StoreNodeState>;

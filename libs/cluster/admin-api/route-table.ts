@@ -3,7 +3,7 @@
  * on one side fails to compile on the other. A route's permission, input validation and description are beside its handler.
  *
  * Responses are not validated against these types, because `status` must still work with processes of other releases. Instead, a
- * field that an older release omits is optional, and so is every new field. An older release rejects an unknown route with 404.
+ * field that the previous release omits is optional. An older release rejects an unknown route with 404.
  */
 import type { HeldRow } from '@app/contracts';
 import type { ChangedSettings } from '@app/settings';
@@ -77,7 +77,7 @@ export const ADMIN_API = {
   setAccessControl: endpoint('PUT', 'access-control')<Empty, { variables: Record<string, string> }>(),
   operators: endpoint('GET', 'operators')<{
     operators: { name: string; role: cluster.OperatorRole; key: string }[];
-    /** Absent in earlier releases. */
+    /** Absent in 0.4.0. */
     departures?: cluster.Departure[];
   }>(),
   revokeOperator: endpoint('DELETE', 'operators/:name')<Empty>(),

@@ -35,8 +35,7 @@ export async function syncProgress(cluster: AdminConnection): Promise<string | n
   const reports = await readReports(cluster);
   if (reports.some(isStoreLost)) return `store nodes have lost their data directories: run ${commandTo('status')}`;
   const stores = reports.flatMap(({ store }) => store ?? []);
-  const sum = (key: keyof StoreStats['slotSync']): number =>
-    stores.reduce((total, { slotSync }) => total + (slotSync[key] ?? 0), 0);
+  const sum = (key: keyof StoreStats['slotSync']): number => stores.reduce((total, { slotSync }) => total + slotSync[key], 0);
   if (sum('waitingSlots') === 0) return null;
   const percent = Math.floor((100 * sum('syncedSlots')) / (sum('syncedSlots') + sum('waitingSlots')));
   return `store nodes are comparing their rows: ${percent}%, ${sum('rowsCompared')} rows compared individually`;

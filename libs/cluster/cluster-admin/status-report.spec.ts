@@ -24,8 +24,8 @@ it('status says that a change reduces fault tolerance, and for how long', () => 
   );
 });
 
-it('status names only the change if the node runs an older release, and says nothing without one', () => {
-  expect(changeLines({ next: [], history })).toEqual(['in progress: b2 joins']);
+it('status names only the change if the node does not report its progress, and says nothing without one', () => {
+  expect(changeLines({ next: [], history, change: null })).toEqual(['in progress: b2 joins']);
   expect(changeLines({ next: null, history, change: null })).toEqual([]);
 });
 

@@ -27,8 +27,6 @@ export interface ProvisionedHost {
   /** The name of the store node, or null if the token was only for a gateway. */
   readonly store: string | null;
   readonly gateway: string;
-  /** Whether the store node that admitted the host runs a release with workers. */
-  readonly supportsWorkers: boolean;
 }
 
 /**
@@ -50,7 +48,7 @@ export function createCluster(clusterId: string, { zone, directories }: HostRequ
     state.set(change(`process/${name}`, { role, zone, key: fingerprintOf(credential.certificate), address: null }));
   for (const process of processes)
     createAgentDirectory(directories[process.role], { clusterId, ...process }, state.entriesFor(process.role));
-  return { clusterId, ...names, supportsWorkers: true };
+  return { clusterId, ...names };
 }
 
 /**
@@ -66,15 +64,10 @@ export async function redeemInvitation(
   if (token.for === 'operator') throw new UsageError('this token is for an operator: use it with triptych context add');
   const [store, gateway] = [newCredential(clock.wallMs()), newCredential(clock.wallMs())];
   const invited = { invitation: token.id, zone, isNewZone };
-  const {
-    clusterId,
-    names,
-    entries,
-    supportsWorkers = false,
-  } = await (token.for === 'host'
+  const { clusterId, names, entries } = await (token.for === 'host'
     ? redeem(token, store, { for: 'host', ...invited, gatewayKey: fingerprintOf(gateway.certificate) }, ports)
     : redeem(token, gateway, { for: 'gateway', ...invited }, ports));
-  const host = { clusterId, store: token.for === 'host' ? names[0]! : null, gateway: names.at(-1)!, supportsWorkers };
+  const host = { clusterId, store: token.for === 'host' ? names[0]! : null, gateway: names.at(-1)! };
   const shared = new ClusterState(entries, clock).entriesFor('gateway');
   createAgentDirectory(
     directories.gateway,

@@ -121,8 +121,7 @@ async function createHost(
     const host = await provision({ zone, directories: { store: files.agent('store'), gateway: files.agent('gateway') } });
     replaceFile(files.adminToken, `${randomBytes(32).toString('hex')}\n`);
     createSettings(files.settings, address);
-    // A host that joins a cluster of an earlier release could not become a member with several workers.
-    const workers = chosen ?? (host.supportsWorkers ? defaultWorkers(address) : 1);
+    const workers = chosen ?? defaultWorkers(address);
     saveWorkers(files.settings, workers);
     return { ...host, workers };
   } catch (error) {

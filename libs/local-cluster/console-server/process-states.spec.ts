@@ -64,7 +64,7 @@ it('a store node reports its problems and the peers it cannot reach', () => {
 
 it('the members are those of the node with the highest epoch', () => {
   const member = { node: nodeId('a1'), zone: zoneId('zone-a'), region: 'local', host: 'h', port: 1, weight: 1 };
-  expect(membershipOf({ a1: storeState({ epoch: 3 }), b1: storeState({ epoch: 4, members: [member] }) })).toEqual({
+  expect(membershipOf({ a1: storeState({ epoch: 3 }), b1: storeState({ epoch: 4, members: [member] }) })).toMatchObject({
     epoch: 4,
     phase: 'stable',
     survive: 'zone',
@@ -150,7 +150,7 @@ it('the cache summary sums the reads of all gateways, and names those that canno
   sim.server('c').kill();
   sim.clock.advance(1);
   const gateways = Object.fromEntries(caches.map((cache, at) => [`g${at}`, { cache: cache.state() }]));
-  expect(cacheSummaryOf({ ...gateways, old: {} })).toMatchObject({
+  expect(cacheSummaryOf({ ...gateways, uncached: { cache: null } })).toMatchObject({
     zones: [
       { zone: 'a', isWriteOnly: false, hitRate: 0.5, nodes: [{ address: 'a:1', downFor: [], failure: null }] },
       { zone: 'b', isWriteOnly: true, hitRate: 1 },
@@ -158,5 +158,5 @@ it('the cache summary sums the reads of all gateways, and names those that canno
     ],
     apps: [{ app: 'films', reads: { hit: 1, fallback: 1, miss: 1, stale: 0 } }],
   });
-  expect(cacheSummaryOf({ old: {}, new: { cache: null } })).toBeNull();
+  expect(cacheSummaryOf({ uncached: { cache: null } })).toBeNull();
 });

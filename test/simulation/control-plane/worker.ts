@@ -135,7 +135,7 @@ export class Worker {
       const storage = host.world.store.engine(name).state;
       isMembershipConfirmed ||= store.membership.adopted.length > 1;
       return {
-        ...{ peers, store, replicationFactor: 3, storage: { state: storage }, workers: host.count },
+        ...{ peers, store, replicationFactor: 3, storage: { state: storage, failure: null, durableLsn: 0 }, workers: host.count },
         isResizeCancelled: this.number === 1 && host.isResizeCancelled,
         resizeObstacle: resize.reason,
         notReadyReason: notReadyReason({

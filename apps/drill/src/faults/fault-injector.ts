@@ -328,7 +328,7 @@ export class FaultInjector {
           if (state === null) return false;
           if (process.role === 'cache') return !isCacheDown(state, process);
           const name = nodeNameOf({ ...process, name: peerNameOf(process, other) });
-          return state.store?.nodes?.find(({ node }) => node === name)?.connection !== 'down';
+          return state.store?.nodes.find(({ node }) => node === name)?.connection !== 'down';
         }
         const state = await tryAdmin(this.cluster, other, ADMIN_API.storeState);
         if (state === null) return false;

@@ -73,8 +73,8 @@ async function emptiedDirectories(agent: Agent): Promise<string[]> {
   const reports = responses.flat();
   const lost = reports.filter(({ problems }) => problems?.some(({ kind }) => kind === 'lost-store'));
   // A node reports the problem only a few seconds after its start.
-  const starting = lost.length === 0 ? [] : reports.filter(({ store }) => store?.witness?.standing === 'unknown');
-  return [...new Set([...lost, ...starting])].flatMap(({ store }) => store?.witness?.directory?.id ?? []);
+  const starting = lost.length === 0 ? [] : reports.filter(({ store }) => store?.witness.standing === 'unknown');
+  return [...new Set([...lost, ...starting])].flatMap(({ store }) => store?.witness.directory?.id ?? []);
 }
 
 /** Rejects any change that would mix two restores, or serve the lists of an incomplete restore. */

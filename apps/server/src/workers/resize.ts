@@ -143,7 +143,7 @@ function changeMembers(ports: ResizePorts, store: RoleRegistration): Promise<Out
 function mayBeOutdated({ members, next, adopted, hasVoted }: MembersState): boolean {
   const hosts = hostsIn(members);
   const isConfirmed = 2 * hosts.filter(({ node }) => adopted.includes(node)).length > hosts.length;
-  return next === null && (hasVoted === true || !isConfirmed);
+  return next === null && (hasVoted || !isConfirmed);
 }
 
 function phaseAfter(phase: Phase, { members, next }: MembersState, { node, workers }: WantedHost): Phase {

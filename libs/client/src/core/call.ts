@@ -120,12 +120,10 @@ export class Call {
       this.failure = { result, verdict };
       this.failedMs = nowMs;
       if (plan.isWrite && verdict.mayHaveApplied) this.mayHaveApplied = true;
-      // During an upgrade, a gateway may lack the route of a write that another gateway has begun.
-      const isTooOld = (result as HttpAnswer).status === 405 && this.retryToken;
       if (next === 'new-session' && plan.canRenewSession && !this.hasRenewed) {
         this.refuser = attempt.gateway;
         this.hasRenewed = true;
-      } else if ((next === 'stop' && !isTooOld) || next === 'new-session') this.isOver = true;
+      } else if (next === 'stop' || next === 'new-session') this.isOver = true;
       else {
         noteFailure(gateway, policy, nowMs);
         this.closedUntilMs.set(attempt.gateway, nowMs + verdict.retryAfterMs);

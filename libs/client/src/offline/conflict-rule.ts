@@ -97,8 +97,7 @@ export function listStampOf({ items, version }: ListState): ListStamp {
 }
 
 /** Whether the list may have been emptied since `base`, because none of its earlier entries remains. */
-export const mayBeEmptied = (base: ListStamp | null, { items }: ListState): boolean =>
-  items.every((item) => !!base && writeOf(item) > base.newest);
+const mayBeEmptied = (base: ListStamp, { items }: ListState): boolean => items.every((item) => writeOf(item) > base.newest);
 
 /**
  * Whether the erasure is later than everything that the device had seen when the user made the change. If the device knew no

@@ -104,9 +104,9 @@ describe('changes made offline', () => {
     ]);
   });
 
-  it('reach gateways of earlier releases, also without an event stream', async () => {
-    const { world, tv, reconnect, list, told } = await offline();
-    world.cluster.hasBatches = tv.canStream = false;
+  it('reach the gateways without an event stream', async () => {
+    const { tv, reconnect, list, told } = await offline();
+    tv.canStream = false;
     await Promise.all([tv.client.favorites.add('x'), tv.client.favorites.remove('a')]);
     await reconnect();
     expect([list(), told()]).toEqual(['bcx', ['unknown applied', 'unknown applied']]);
@@ -280,22 +280,7 @@ describe('a later change by another device', () => {
     expect(list()).toBe('y');
   });
 
-  it('is noticed if it erases a user, even by an earlier gateway whose export fails at first', async () => {
-    const { world, tv, reconnect, list, told } = await offline({}, '');
-    world.cluster.hasErasureQuery = false;
-    await add(tv.client);
-    play(world, 'POST erase');
-    const respond = world.cluster.respond.bind(world.cluster);
-    world.cluster.respond = (request, ...rest) =>
-      request.path.endsWith('export') ? { kind: 'answer', status: 503, headers: {}, body: '' } : respond(request, ...rest);
-    await reconnect();
-    expect([list(), told()]).toEqual(['', []]);
-    world.cluster.respond = respond;
-    await world.settle(tv.client.queue.flush());
-    expect([list(), told()]).toEqual(['', ['erased']]);
-  });
-
-  it('holds an add to an emptied list if an earlier gateway cannot rule out the erasure of that list', async () => {
+  it('holds an add to an emptied list if the gateway does not rule out the erasure of that list', async () => {
     const { world, tv, reconnect, list, told } = await offline();
     world.cluster.hasErasureQuery = false;
     await add(tv.client);

@@ -1,7 +1,6 @@
 /** Reads the current list with its version and positions, which only the event stream has. */
 import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
-import type { ClientError } from '../client-error.js';
 import { FollowedList, idOf } from '../core/followed-list.js';
 import { openEventStream } from '../event-stream.js';
 import { shapeOf } from '../list-shape.js';
@@ -24,13 +23,10 @@ export async function readListState(parts: ClientParts, name: string, options: A
   const { methods, path } = parts.listOf(name);
   const atQuorum = { ...options, consistency: 'quorum' } as const;
   // A stream may start from one stale replica, but never from a state older than its session.
-  const { items, erasedAt, isLimited }: Omit<ListState, 'version'> = await parts
-    .ask<Omit<ListState, 'version'>>({ method: 'GET', path: `${path}?limit=1&erasure=latest` }, atQuorum)
-    .catch((error: ClientError) => {
-      // A gateway of an earlier release rejects the parameter.
-      if (error.status !== 400) throw error;
-      return methods.list(atQuorum);
-    });
+  const { items, erasedAt, isLimited } = await parts.ask<Omit<ListState, 'version'>>(
+    { method: 'GET', path: `${path}?limit=1&erasure=latest` },
+    atQuorum,
+  );
   if (shapeOf(name).isItemwise) return { items, erasedAt, isLimited, version: null };
   const streamed = await new Promise<ListState | null>((resolve) => {
     const list = new FollowedList();

@@ -7,7 +7,7 @@ import type { ClientParts } from '../client.js';
 import type { ClientError } from '../client-error.js';
 import { idOf, type Listed } from '../core/followed-list.js';
 import type { Asked } from '../flight.js';
-import { FILM_LISTS, shapeOf, splitKey } from '../list-shape.js';
+import { FILM_LISTS, shapeOf } from '../list-shape.js';
 import { batchOf } from '../list-writes.js';
 import { type BatchResponse, type BatchResult, entryIn } from '../outcome.js';
 import type { AbortSignalLike } from '../platform.js';
@@ -23,7 +23,6 @@ import {
   LIKELY,
   type ListState,
   listStampOf,
-  mayBeEmptied,
   NONE,
   type Placed,
   stampAfterUpdate,
@@ -165,17 +164,7 @@ export class SendRun {
         await this.dropErased(name, (error as ClientError).details['erasedAt'] as string | undefined);
         return this.rejectList(name, error as ClientError);
       }
-      let { erasedAt } = list;
-      // With gateways of an earlier release, only the export reveals an erasure, and only that of the whole user.
-      if (erasedAt === undefined && !splitKey(name)[1] && own.some(({ listBase }) => mayBeEmptied(listBase, list))) {
-        try {
-          ({ erasedAt } = await parts.client.exportUser(this.options));
-        } catch (error) {
-          // Sending without this check could restore an erased user's data.
-          if ((error as ClientError).advice === 'retry') throw error;
-        }
-      }
-      await this.dropErased(name, erasedAt);
+      await this.dropErased(name, list.erasedAt);
       const stamp = listStampOf(list);
       const ids = new Set(list.items.map(idOf));
       for (const entry of own) {
@@ -337,7 +326,7 @@ export class SendRun {
       if (error.applied === 'no') await update(({ wasSent }) => ({ wasSent }));
       // One invalid value or erased change rejects a whole batch, so send its changes one by one.
       const isInvalid = group.length > 1 && /^(REQUEST_INVALID|REQUEST_CONFLICT|STORE_VALUE_TOO_LARGE)$/.test(error.code);
-      if (isInvalid || (error.status === 405 && request.isBatch)) this.hasBatches = false;
+      if (isInvalid) this.hasBatches = false;
       else if (error.status === 409 && error.details['erasedAt']) await this.end([{ entry: group[0]!, conflict: ERASED }]);
       else if (error.code === 'NEIGHBOUR_NOT_FOUND' && group[0]!.type !== 'move') await update(() => ({ position: undefined }));
       else if (error.code !== 'RETRY_TOKEN_INVALID') return this.reject(group, error);

@@ -22,8 +22,7 @@ const problem = (status: number, code: string): Result => [
 export class ModelCluster {
   readonly effects: Effect[] = [];
   readonly marks: Record<string, Map<string, object>> = { bookmarks: new Map(), ratings: new Map() };
-  /** False models a gateway of an earlier release. */
-  hasBatches = true;
+  /** False makes the gateway ignore `erasure=latest`. */
   hasErasureQuery = true;
   capacity = Infinity;
   #entries: { readonly favorite: Favorite; readonly place: number }[] = [];
@@ -87,12 +86,11 @@ export class ModelCluster {
     const [, , , , list = '', filmId] = url.pathname.split('/');
     const ids = url.searchParams.get('ids')?.split(',');
     const marks = this.marks[list];
-    const erasure = url.searchParams.has('erasure') && { erasedAt: this.#erasedAt };
+    const erasure = this.hasErasureQuery && url.searchParams.has('erasure') && { erasedAt: this.#erasedAt };
     const pageOf = (all: readonly any[]): Result => {
       const items = ids ? ids.flatMap((id) => all.filter((item) => item.filmId === id)) : all;
       return [200, { items, nextCursor: null, total: items.length, ...erasure }];
     };
-    if (erasure && !this.hasErasureQuery) return problem(400, 'REQUEST_INVALID');
     if (list === 'erase') {
       for (const film of this.films) this.#remove(film, by);
       for (const [name, each] of Object.entries(this.marks)) for (const film of each.keys()) this.#mark(name, film, null, by);
@@ -105,7 +103,7 @@ export class ModelCluster {
       return method === 'DELETE' ? [204] : marks.has(filmId) ? [200, marks.get(filmId)] : problem(404, 'ITEM_NOT_FOUND');
     }
     if (method === 'GET') return pageOf(this.#entries.map(({ favorite }) => favorite));
-    if (method === 'POST') return this.hasBatches ? this.#batch(body, by) : problem(405, 'METHOD_NOT_ALLOWED');
+    if (method === 'POST') return this.#batch(body, by);
     if (method === 'DELETE') return (this.#remove(filmId!, by), [204]);
     return method === 'PATCH' && !this.#find(filmId!) ? problem(404, 'ITEM_NOT_FOUND') : this.#put(filmId!, body, by);
   }

@@ -38,8 +38,8 @@ export interface Enrolled {
   readonly names: readonly string[];
   /** The part of the cluster state that the applicant may have. */
   readonly entries: StateEntries;
-  /** Absent in earlier releases. */
-  readonly supportsWorkers?: true;
+  /** `triptych join` of 0.4.0 starts only one worker without it. */
+  readonly supportsWorkers: true;
 }
 
 export interface SyncRequest {
@@ -120,7 +120,6 @@ export interface EnrolledReplica {
   readonly host: string;
   readonly entries: StateEntries;
   readonly issued: IssuedCertificate;
-  /** Absent in earlier releases. */
   readonly savedKeys?: SavedKeys | null;
   /** The gateways and applications that require tokens. Absent in 0.4.0. */
   readonly guardedGateways?: readonly string[];

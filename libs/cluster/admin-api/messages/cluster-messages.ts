@@ -79,8 +79,8 @@ export interface ClusterDescription {
   /** The names of the CAs of managed certificates. The first one signs. */
   readonly authorities: readonly string[];
   readonly processes: readonly NamedProcess[];
-  /** The credentials of applications, and the replicas that use them. Absent in earlier releases. */
-  readonly credentials?: readonly DescribedCredential[];
+  /** The credentials of applications, and the replicas that use them. */
+  readonly credentials: readonly DescribedCredential[];
   readonly replicas?: readonly Replica[];
   /** The applications that have token secrets which other gateways accept. */
   readonly secretHolders?: readonly string[];

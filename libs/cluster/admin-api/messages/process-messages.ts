@@ -55,8 +55,7 @@ export interface ListedFault {
 
 /** Declares only the fields that some caller reads. */
 export interface ServicesReport extends Pick<GatewayState['store'], 'circuits'> {
-  /** Absent in older releases. */
-  readonly services?: readonly { readonly service: string; readonly fallbacks: number }[];
+  readonly services: readonly { readonly service: string; readonly fallbacks: number }[];
 }
 
 export interface GatewaySettings {

@@ -4,8 +4,8 @@ import type { ChangeStatus, HistoryEntry, MemberChange, RegionsStatus, Survival 
 
 /** Part of a store node's response to `GET /admin/members`. */
 export interface MembersState {
-  /** The region of the responding node. Absent in older releases. */
-  readonly region?: string;
+  /** The region of the responding node. */
+  readonly region: string;
   readonly epoch: number;
   readonly phase: 'unknown' | 'stable' | 'joint';
   readonly survive: Survival | null;
@@ -13,11 +13,10 @@ export interface MembersState {
   readonly next: readonly RingMember[] | null;
   /** The members that are known to have adopted this epoch. */
   readonly adopted: readonly string[];
-  /** Whether the responding node has accepted a proposal for the next epoch. Absent in older releases. */
-  readonly hasVoted?: boolean;
+  /** Whether the responding node has accepted a proposal for the next epoch. */
+  readonly hasVoted: boolean;
   readonly slotsLeft: Readonly<Record<string, number>>;
-  /** Absent in older releases. */
-  readonly change?: ChangeStatus | null;
+  readonly change: ChangeStatus | null;
   readonly imbalances: readonly { readonly node: string; readonly share: number; readonly deviation: number }[];
   readonly history: readonly HistoryEntry[];
   readonly waiting: { readonly slots: number; readonly hints: number };

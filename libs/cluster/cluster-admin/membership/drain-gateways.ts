@@ -7,7 +7,7 @@ const CALLS_MAX = 12;
 
 /**
  * Waits until the named gateways and their workers have lost their clients, because a revoked gateway fails every request that it
- * still receives. Skips a gateway that does not respond or cannot drain, such as one of an earlier release.
+ * still receives. Skips a gateway that does not respond or cannot drain.
  */
 export async function drainGateways({ cluster, output }: StepPorts, names: readonly string[]): Promise<void> {
   const named = (await runningProcesses(cluster, 'gateway')).filter(({ name, workerOf = name }) =>

@@ -31,7 +31,7 @@ afterEach(async () => {
 });
 
 interface FakeGateway {
-  /** Undefined for a gateway of an older release. */
+  /** Undefined for a host that is waiting for the initial members. */
   version?: number | null;
   readonly posted: unknown[];
 }
@@ -95,7 +95,7 @@ it('sends a change to the gateway that knows most, and names those that do not f
     'read-level: unset -> one',
     expect.stringMatching(/^version 8 of the settings is in effect on gateway-b after \d\.\d s$/),
     'gateway-a still runs version 4 of the settings, not 8: it may be cut off from the store',
-    'gateway-c runs an older release, which has no runtime settings',
+    'gateway-c has not read the settings yet',
   ]);
 });
 
@@ -115,8 +115,6 @@ it('turns to the next gateway if one fails, but not if the change is refused', a
 
 it('says so if no gateway can do it', async () => {
   await expect(change({ a: '1' })).rejects.toThrow('no gateway responds');
-  await gateway('gateway-a');
-  await expect(change({ a: '1' })).rejects.toThrow('all gateways run a release without runtime settings: upgrade them first');
   await gateway('gateway-b', 1, () => {
     throw new TriptychError('STORE_WRITE_UNCERTAIN', 'who knows');
   });

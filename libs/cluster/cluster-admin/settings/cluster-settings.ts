@@ -91,10 +91,8 @@ export async function changeSettings(
 /** Tries the gateway with the newest settings first, and then the others. Sending a change twice is safe: it is idempotent. */
 async function callAnyGateway<T>(cluster: AdminConnection, versions: readonly GatewayVersion[], call: AdminCall<T>): Promise<T> {
   const rank = ({ version }: GatewayVersion): number => (typeof version === 'number' ? version : -1);
-  const usable = versions.filter(({ gateway, version }) => !gateway.replicaOf && version !== 'older' && version !== 'silent');
-  let failure = versions.some(({ version }) => version === 'older')
-    ? 'all gateways run a release without runtime settings: upgrade them first'
-    : 'no gateway responds';
+  const usable = versions.filter(({ gateway, version }) => !gateway.replicaOf && version !== 'silent');
+  let failure = 'no gateway responds';
   for (const { gateway } of usable.toSorted((a, b) => rank(b) - rank(a))) {
     try {
       return await cluster.admin(gateway, call);

@@ -5,8 +5,8 @@ import { pollProcesses, runningProcesses } from '../poll-processes.js';
 
 export interface GatewayVersion {
   readonly gateway: ProcessRecord;
-  /** `silent`: no response. `unread`: the gateway has not read the settings yet. `older`: its release has no runtime settings. */
-  readonly version: number | 'silent' | 'unread' | 'older';
+  /** `silent`: no response. `unread`: the gateway has not read the settings yet. */
+  readonly version: number | 'silent' | 'unread';
 }
 
 const RESPONSE_TIMEOUT_MS = 1_000;
@@ -20,7 +20,7 @@ export async function readVersions(cluster: AdminConnection): Promise<GatewayVer
 
 export const versionOf = (gateway: ProcessRecord, state: GatewayReport | null): GatewayVersion => ({
   gateway,
-  version: state === null ? 'silent' : state.settingsVersion === undefined ? 'older' : (state.settingsVersion ?? 'unread'),
+  version: state === null ? 'silent' : (state.settingsVersion ?? 'unread'),
 });
 
 /** Returns a line for each gateway that has not applied version `latest`, with the reason. */
@@ -29,7 +29,6 @@ export function lagLines(versions: readonly GatewayVersion[], latest: number = l
   return versions.flatMap(({ gateway: { name }, version }) => {
     if (version === 'silent') return `${name} does not respond: it will read the settings when it recovers`;
     if (version === 'unread') return `${name} has not read the settings yet`;
-    if (version === 'older') return `${name} runs an older release, which has no runtime settings`;
     if (version >= latest) return [];
     return `${name} still runs version ${version} of the settings, not ${latest}: it may be cut off from the store`;
   });

@@ -16,7 +16,7 @@ export function storeFault(name: string, report: StoreReport | undefined): Fault
   if (storage.state !== 'open') return { kind: 'storage', detail: `the storage of ${name} is ${storage.state}` };
   if (isStoreLost(report))
     return { kind: 'lost-store', detail: `${name} finds only empty stores for some lists, so their requests fail` };
-  const { waitingSlots, rowsPulled = 0 } = store.slotSync;
+  const { waitingSlots, rowsPulled } = store.slotSync;
   // An empty node completes no slot until it has copied most rows.
   const progress = rowsPulled > 0 ? ` (${rowsPulled} rows fetched)` : '';
   if (waitingSlots > 0)
@@ -39,7 +39,7 @@ export function catchUpProblem(name: string, peer: string, { peers, store }: Sto
   return hints > 0 ? `${peer} still has ${hints} hints for ${name}` : null;
 }
 
-/** @param inferred the reason to use for an older release, which does not report `notReadyReason` */
+/** @param inferred the reason to use if the process reports none */
 function readinessFault(name: string, report: StoreReport | GatewayReport, inferred: string | null): Fault | null {
   const reason = report.notReadyReason ?? (report.draining ? 'it is shutting down' : inferred);
   return reason === null ? null : notReady(name, reason);

@@ -7,6 +7,7 @@ import type { AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { credentialLines } from './credentials.js';
 import { pendingOf, workerChangesOf } from './findings.js';
+import { IDLE_STORE } from '../../../../test/support/idle-store.js';
 import { lastBackupLine, lastBackupOf, productionLines } from './process-table.js';
 import { type Survey, surveyCluster } from './survey.js';
 import { stopVerdict, survivalVerdict, verdictLines } from './verdicts.js';
@@ -58,17 +59,16 @@ function surveyOf(world: World): Survey {
   const store = (name: string): StoreReport => ({
     replicationFactor,
     notReadyReason: faults[name] === 'not-ready' ? 'it is cut off' : null,
-    storage: { state: faults[name] === 'full' ? 'failed' : 'open' },
+    storage: { state: faults[name] === 'full' ? 'failed' : 'open', failure: null, durableLsn: 0 },
     store: {
+      ...IDLE_STORE,
       damagedRows: faults[name] === 'damaged' ? 2 : 0,
-      slotSync: { waitingSlots: faults[name] === 'syncing' ? 7 : 0 },
-      antiEntropy: { rowsRepaired: 0, agreedAgoMs: {} },
+      slotSync: { ...IDLE_STORE.slotSync, waitingSlots: faults[name] === 'syncing' ? 7 : 0 },
       hints: {
-        waitingCount: 0,
-        replayed: 0,
+        ...IDLE_STORE.hints,
         targets: Object.fromEntries(nodes.map((to) => [to, { waitingCount: hints.includes(`${name}>${to}`) ? 5 : 0 }])),
       },
-      membership: { epoch: 1, phase: 'stable', survive, members: membersOf(members), next: next && membersOf(next) },
+      membership: { ...IDLE_STORE.membership, survive, members: membersOf(members), next: next && membersOf(next) },
     },
     peers: Object.fromEntries(nodes.filter((to) => to !== name).map((to) => [to, { state: reach(name, to) }])),
   });

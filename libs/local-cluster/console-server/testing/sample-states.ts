@@ -1,6 +1,7 @@
 /** Sample responses to `GET /admin/state`. They are healthy by default. */
 import type { ConsoleCircuit, RingMember } from '@app/contracts';
 import type { PolledGateway, PolledStore } from '../process-states.js';
+import { IDLE_STORE } from '../../../../test/support/idle-store.js';
 
 export interface GatewayFigures {
   readonly ok?: number;
@@ -25,7 +26,8 @@ export function gatewayState({
     latencies: Object.fromEntries(
       Object.entries(latencies).map(([status, counts]) => [status, { lowestMs: 1, perDoubling: 1, counts }]),
     ),
-    store: { circuits: Object.entries(circuits).map(([circuit, state]) => ({ circuit, state })) },
+    cache: null,
+    store: { nodes: [], circuits: Object.entries(circuits).map(([circuit, state]) => ({ circuit, state })) },
   };
 }
 
@@ -47,13 +49,12 @@ export function storeState({
   members = [],
 }: StoreFigures = {}): PolledStore {
   return {
-    storage: { state: 'open' },
+    storage: { state: 'open', failure: null, durableLsn: 0 },
     store: {
-      damagedRows: 0,
-      hints: { waitingCount: hintsWaiting, replayed: 0, targets: {} },
-      antiEntropy: { rowsRepaired, agreedAgoMs },
-      slotSync: { waitingSlots: 0 },
-      membership: { epoch, phase: 'stable', survive: 'zone', members, next: null },
+      ...IDLE_STORE,
+      hints: { ...IDLE_STORE.hints, waitingCount: hintsWaiting },
+      antiEntropy: { isReady: true, rowsRepaired, agreedAgoMs },
+      membership: { ...IDLE_STORE.membership, epoch, members },
     },
     peers: Object.fromEntries(down.map((node) => [node, { state: 'down' as const }])),
   };

@@ -35,7 +35,7 @@ function storeState() {
   const peers = members.map(({ node }) => [node, { state: 'up' }]);
   const store = {
     damagedRows: 0,
-    slotSync: { waitingSlots: isListedIn('BEHIND') ? 3 : 0 },
+    slotSync: { waitingSlots: isListedIn('BEHIND') ? 3 : 0, syncedSlots: 0, rowsCompared: 0, rowsPulled: 0 },
     hints: { waitingCount: 0, replayed: 0, targets: {} },
     antiEntropy: { rowsRepaired: 0, agreedAgoMs: {} },
     membership: { ...membership, ...JSON.parse(process.env.STUB_MEMBERSHIP ?? '{}') },
