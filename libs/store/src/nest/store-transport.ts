@@ -6,6 +6,7 @@ import { WireTransport } from '@app/wire/nest';
 import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { defer } from 'rxjs';
 import { type CreatedNode, DRAIN_GRACE_MS } from '../server/create-node.js';
+import { HOT_MESSAGES } from '../server/node-messages.js';
 import { RUNNING_NODE } from './tokens.js';
 
 @Injectable()
@@ -15,6 +16,7 @@ export class StoreTransport extends WireTransport implements OnApplicationShutdo
 
   constructor(@Inject(RUNNING_NODE) private readonly running: CreatedNode) {
     super({ server: running.server, address: running.address, drainGraceMs: DRAIN_GRACE_MS });
+    running.messages.serveDirectly(running.server, HOT_MESSAGES);
   }
 
   /** Adds a task that runs once the node is listening. `listen` waits for each task in turn, and fails if a task fails. */

@@ -1,11 +1,17 @@
 import {
   type AddAllRequest,
-  type CommitAllRequest,
   type CommitAllReply,
+  type CommitAllRequest,
   type CountReply,
   type CountRequest,
+  type GetReply,
+  type GetRequest,
+  type JournalPartReply,
+  type JournalRequest,
   PATTERNS,
   type PrepareAllReply,
+  type PrepareBatchReply,
+  type PrepareBatchRequest,
   type RingReply,
   type ScanReply,
   type ScanRequest,
@@ -13,66 +19,77 @@ import {
   type WatchRequest,
 } from '@app/contracts';
 import { WireContext, WireExceptionFilter } from '@app/wire/nest';
-import { Controller, Injectable, type PipeTransform, UseFilters, UseGuards } from '@nestjs/common';
+import { Controller, UseFilters, UseGuards } from '@nestjs/common';
 import { Ctx, MessagePattern, Payload } from '@nestjs/microservices';
-import { type Observable, of } from 'rxjs';
+import type { Observable } from 'rxjs';
 import type { NodeRestoreState } from '../core/backup/restore-messages.js';
-import { StoreNode } from '../node/store-node.js';
-import { ofKnownTable } from '../server/requested-table.js';
+import { NodeMessages } from '../server/node-messages.js';
 import { RoleGuard } from './role.guard.js';
 
-/** Rejects a request with STORE_TABLE_UNKNOWN if this node lacks its table. */
-@Injectable()
-class KnownTablePipe implements PipeTransform {
-  constructor(private readonly node: StoreNode) {}
-
-  transform(request: unknown): unknown {
-    return ofKnownTable(this.node, request);
-  }
-}
-
-/**
- * Handles the client messages that are not on the hot path (see ../server/node-messages.ts). The node validates requests.
- * `prepareAll`, `commitAll`, `count` and `watch` arrive here only with `StoreModule.forNode`, whose server has no direct handlers.
- */
+/** Handles every message except the HOT_MESSAGES. `NodeMessages` applies the caller's quota, and the node validates requests. */
 @Controller()
 @UseGuards(RoleGuard)
 @UseFilters(WireExceptionFilter)
 export class StoreController {
-  constructor(private readonly node: StoreNode) {}
+  constructor(private readonly messages: NodeMessages) {}
 
-  @MessagePattern(PATTERNS.prepareAll)
-  prepareAll(@Payload(KnownTablePipe) request: AddAllRequest, @Ctx() wire: WireContext): Observable<PrepareAllReply> {
-    return this.node.prepareAll(request, wire.call);
-  }
-
-  @MessagePattern(PATTERNS.commitAll)
-  commitAll(@Payload(KnownTablePipe) request: CommitAllRequest, @Ctx() wire: WireContext): Observable<CommitAllReply> {
-    return this.node.commitAll(request, wire.call);
-  }
-
-  @MessagePattern(PATTERNS.count)
-  count(@Payload(KnownTablePipe) request: CountRequest): Observable<CountReply> {
-    return of(this.node.count(request));
-  }
-
-  @MessagePattern(PATTERNS.scan)
-  scan(@Payload(KnownTablePipe) request: ScanRequest): Observable<ScanReply> {
-    return of(this.node.scan(request));
+  @MessagePattern(PATTERNS.get)
+  get(@Payload() request: GetRequest, @Ctx() { call, peer }: WireContext): Observable<GetReply> {
+    return this.messages.get(request, call, peer);
   }
 
   @MessagePattern(PATTERNS.watch)
-  watch(@Payload(KnownTablePipe) request: WatchRequest, @Ctx() wire: WireContext): Observable<WatchEvent> {
-    return this.node.watch(request, wire.call, wire.demand);
+  watch(@Payload() request: WatchRequest, @Ctx() { call, peer, demand }: WireContext): Observable<WatchEvent> {
+    return this.messages.watch(request, call, peer, demand);
   }
 
-  @MessagePattern(PATTERNS.restore)
-  restore(@Payload() request: unknown): Observable<NodeRestoreState | null> {
-    return this.node.restore(request);
+  @MessagePattern(PATTERNS.count)
+  count(@Payload() request: CountRequest, @Ctx() { call, peer }: WireContext): Observable<CountReply> {
+    return this.messages.count(request, call, peer);
+  }
+
+  @MessagePattern(PATTERNS.journal)
+  journal(@Payload() request: JournalRequest, @Ctx() { call, peer }: WireContext): Observable<JournalPartReply[]> {
+    return this.messages.journal(request, call, peer);
+  }
+
+  @MessagePattern(PATTERNS.prepareBatch)
+  prepareBatch(@Payload() request: PrepareBatchRequest, @Ctx() { call, peer }: WireContext): Observable<PrepareBatchReply> {
+    return this.messages.prepareBatch(request, call, peer);
+  }
+
+  @MessagePattern(PATTERNS.prepareAll)
+  prepareAll(@Payload() request: AddAllRequest, @Ctx() { call, peer }: WireContext): Observable<PrepareAllReply> {
+    return this.messages.prepareAll(request, call, peer);
+  }
+
+  @MessagePattern(PATTERNS.commitAll)
+  commitAll(@Payload() request: CommitAllRequest, @Ctx() { call, peer }: WireContext): Observable<CommitAllReply> {
+    return this.messages.commitAll(request, call, peer);
   }
 
   @MessagePattern(PATTERNS.ring)
   ring(): Observable<RingReply> {
-    return of(this.node.ring());
+    return this.messages.ring();
+  }
+
+  @MessagePattern(PATTERNS.scan)
+  scan(@Payload() request: ScanRequest): Observable<ScanReply> {
+    return this.messages.scan(request);
+  }
+
+  @MessagePattern(PATTERNS.restore)
+  restore(@Payload() request: unknown): Observable<NodeRestoreState | null> {
+    return this.messages.restore(request);
+  }
+
+  @MessagePattern(PATTERNS.backup)
+  backup(@Payload() request: unknown): Observable<unknown> {
+    return this.messages.backup(request);
+  }
+
+  @MessagePattern(PATTERNS.region)
+  region(@Payload() request: unknown, @Ctx() { call, peer }: WireContext): Observable<unknown> {
+    return this.messages.region(request, call, peer);
   }
 }

@@ -1,32 +1,34 @@
 import 'reflect-metadata';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { BACKUP_ROLE, PATTERNS, type TriptychError } from '@app/contracts';
+import { BACKUP_ROLE, PATTERNS, STORED_TABLES, type TriptychError } from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
-import { tcpNetwork, WireClient, type WireReport } from '@app/wire';
-import { WireExceptionFilter, WireTransport } from '@app/wire/nest';
-import { NestFactory } from '@nestjs/core';
+import { type Peer, tcpNetwork, WireClient, type WireReport } from '@app/wire';
+import type { WireContext } from '@app/wire/nest';
+import type { CanActivate, Provider } from '@nestjs/common';
+import { APP_GUARD } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
-import { finalize, firstValueFrom, lastValueFrom, tap } from 'rxjs';
+import { defer, finalize, firstValueFrom, lastValueFrom, type Observable, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { processIdentity } from '../adapters/process-identity.js';
-import { StoreNode } from '../node/store-node.js';
-import type { RunningNode, StartNodeOptions } from '../server/create-node.js';
+import { encodeClientRequest } from '../core/codec/client-messages.js';
+import { UNLIMITED_DEMAND } from '../node/rows/row-watch.js';
+import type { CreatedNode, StartNodeOptions } from '../server/create-node.js';
 import { startNode } from '../server/start-node.js';
 import { StoreTransport } from './store-transport.js';
 import { StoreModule } from './store.module.js';
 import { RUNNING_NODE } from './tokens.js';
 
-const HOST = '127.0.0.1';
 const ROW = { table: 'notes', row: 'ann', item: 'x' };
 const tables = [{ name: 'notes', siblings: 'latest', maxItemsPerRow: 100, counted: true }] as const;
 const ports = { network: tcpNetwork(), clock: systemClock, random: systemRandom };
 
-async function inNest(options: StartNodeOptions): Promise<RunningNode> {
-  const module = await Test.createTestingModule({ imports: [StoreModule.forRoot(options)] }).compile();
+async function inNest(options: StartNodeOptions, providers: Provider[] = []): Promise<CreatedNode> {
+  const module = await Test.createTestingModule({ imports: [StoreModule.forRoot(options)], providers }).compile();
   const app = module.createNestMicroservice({ strategy: module.get(StoreTransport) });
   await app.listen();
-  return { ...app.get<RunningNode>(RUNNING_NODE), stop: () => app.close() };
+  let closed: Promise<void> | undefined;
+  return { ...app.get<CreatedNode>(RUNNING_NODE), stop: () => (closed ??= app.close()) };
 }
 
 async function started(start: typeof startNode) {
@@ -98,36 +100,88 @@ describe('a stream', () => {
   });
 });
 
-it('gives a Nest microservice the node, and answers clients there', async () => {
-  const directory = mkdtempSync(`${tmpdir()}/store-module-`);
-  const running = await startNode({ zone: 'zone-a', directory, tables });
-  const identityOf = (name: string) => processIdentity({ clusterId: 'store', name, role: 'store', tables });
-  const strategy = new WireTransport({
-    ...ports,
-    identity: identityOf('hosted'),
-    address: { host: HOST, port: 0 },
-    drainGraceMs: 0,
-    report: () => {},
+describe('every message', () => {
+  const KEY = { table: 'favorites', row: 'ann' };
+  const [item, value] = ['x', new Uint8Array(1)];
+  const REQUESTS: Record<keyof typeof PATTERNS, object> = {
+    list: { ...KEY, limit: 1 },
+    get: { ...KEY, items: [item] },
+    watch: KEY,
+    count: { table: KEY.table, item },
+    journal: { table: KEY.table, suffix: '', follower: 'sql', parts: [] },
+    prepare: { ...KEY, item, operation: { kind: 'add', value } },
+    prepareBatch: { ...KEY, add: [{ item, value }], remove: [] },
+    prepareAll: { ...KEY, items: [{ item, value }] },
+    commit: { ...KEY, delta: value },
+    commitAll: { ...KEY, deltas: [value] },
+    ring: {},
+    scan: { table: KEY.table, fromSlot: 0, toSlot: 1, limit: 1 },
+    restore: {},
+    backup: {},
+    peer: {},
+    region: {},
+  };
+  const NAMES = Object.keys(PATTERNS) as (keyof typeof PATTERNS)[];
+  const application = (...write: string[]): Peer => ({
+    name: 'shop-1a2b',
+    role: 'application',
+    remote: '',
+    rights: { read: [], write },
   });
-  const app = await NestFactory.createMicroservice(StoreModule.forNode(running.node), { strategy, logger: false });
-  app.useGlobalFilters(new WireExceptionFilter());
-  await app.listen();
-  const client = new WireClient({ ...ports, identity: identityOf('client'), address: { host: HOST, port: strategy.port! } });
-  const ask = (pattern: string, payload: object) => firstValueFrom(client.call(pattern, payload, running.context()));
-  try {
-    expect(app.get(StoreNode)).toBe(running.node);
-    const { deltas } = (await ask(PATTERNS.prepareAll, { ...ROW, items: [{ item: 'milk', value: new Uint8Array(1) }] })) as {
-      deltas: Uint8Array[];
+
+  /** Calls the server's handlers directly, because a peer with rights would need a certificate. */
+  async function served() {
+    const directory = mkdtempSync(`${tmpdir()}/store-module-`);
+    const throughNest = new Set<string>();
+    const guard: CanActivate = {
+      canActivate: (context) => !!throughNest.add(context.switchToRpc().getContext<WireContext>().getPattern()),
     };
-    await ask(PATTERNS.commitAll, { ...ROW, deltas });
-    expect(await ask(PATTERNS.count, ROW)).toMatchObject({ sets: expect.any(Array) as unknown });
-    expect(await ask(PATTERNS.ring, {})).toMatchObject({ members: [{ node: 'zone-a' }] });
-    expect(await ask(PATTERNS.watch, ROW)).toMatchObject({ kind: 'full', items: [{ item: 'milk' }] });
-    await expect(ask(PATTERNS.count, { ...ROW, table: 'unheard-of' })).rejects.toMatchObject({ code: 'STORE_TABLE_UNKNOWN' });
-  } finally {
-    client.close();
-    await app.close();
-    await running.stop(0);
-    rmSync(directory, { recursive: true });
+    const running = await inNest({ zone: 'zone-a', directory, tables: STORED_TABLES }, [{ provide: APP_GUARD, useValue: guard }]);
+    onTestFinished(() => running.stop(0).then(() => rmSync(directory, { recursive: true })));
+    const send = (name: keyof typeof PATTERNS, peer: Peer, timeoutMs?: number): Observable<unknown> => {
+      const { handler } = running.server.handlerFor(PATTERNS[name])!;
+      const payload = encodeClientRequest(PATTERNS[name], REQUESTS[name]);
+      return defer(() => handler(payload, running.context(timeoutMs), peer, UNLIMITED_DEMAND));
+    };
+    const outcomesFor = async (peer: Peer): Promise<Record<string, string>> => {
+      const outcomes: Record<string, string> = {};
+      for (const name of NAMES)
+        outcomes[name] = await firstValueFrom(send(name, peer, 40)).then(
+          () => 'served',
+          ({ code }: TriptychError) => code,
+        );
+      return outcomes;
+    };
+    return { running, throughNest, send, outcomesFor };
   }
+  const all = (outcome: string, names: readonly string[] = NAMES) => Object.fromEntries(names.map((name) => [name, outcome]));
+
+  it('is dispatched by Nest, except for the four that are measured to need a bypass', async () => {
+    const { throughNest, outcomesFor } = await served();
+    await outcomesFor(application());
+    expect(NAMES.filter((name) => !throughNest.has(PATTERNS[name])).sort()).toEqual(['commit', 'list', 'peer', 'prepare']);
+  });
+
+  it('is denied to an application without rights, except for the ring', async () => {
+    const { outcomesFor } = await served();
+    expect(await outcomesFor(application('cart'))).toEqual({ ...all('ACCESS_DENIED'), ring: 'served' });
+  });
+
+  it("that an application may send counts toward the application's quota, except for the ring", async () => {
+    const { running, send, outcomesFor } = await served();
+    running.tenants.setLimits(new Map([['shop', { callsPerSecond: 0.001 }]]));
+    await firstValueFrom(send('count', application(KEY.table)));
+    expect(await outcomesFor(application(KEY.table))).toEqual({
+      ...all('TOO_MANY_REQUESTS'),
+      ...all('ACCESS_DENIED', ['scan', 'restore', 'backup', 'peer', 'region']),
+      ring: 'served',
+    });
+  });
+
+  it('leaves no watch in the quota if its caller cancels before Nest has dispatched it', async () => {
+    const { running, send } = await served();
+    send('watch', application(KEY.table)).subscribe().unsubscribe();
+    await firstValueFrom(send('count', application(KEY.table)));
+    expect(running.tenants.usage().calls).toMatchObject([{ application: 'shop', watches: 0 }]);
+  });
 });

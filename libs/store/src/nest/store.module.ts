@@ -10,11 +10,10 @@
  * A hybrid application passes the same object to `connectMicroservice`. The transport depends on the node, so it cannot listen
  * before the storage is open. Closing the application drains the node, and then closes the storage.
  */
-import { ConfigurableModuleBuilder, type DynamicModule, Module } from '@nestjs/common';
-import { ServedBackups } from '../adapters/served-backups.js';
+import { ConfigurableModuleBuilder, Module } from '@nestjs/common';
 import { StoreNode } from '../node/store-node.js';
 import { type CreatedNode, createNode, type StartNodeOptions } from '../server/create-node.js';
-import { BackupController } from './backup.controller.js';
+import { NodeMessages } from '../server/node-messages.js';
 import { StoreTransport } from './store-transport.js';
 import { StoreController } from './store.controller.js';
 import { RUNNING_NODE } from './tokens.js';
@@ -23,24 +22,16 @@ const OPTIONS = Symbol('OPTIONS');
 
 const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<StartNodeOptions>({ optionsInjectionToken: OPTIONS })
   .setClassMethodName('forRoot')
-  .setExtras({}, (definition) => ({
-    ...definition,
-    controllers: [BackupController],
-    providers: [
-      ...(definition.providers ?? []),
-      { provide: RUNNING_NODE, inject: [OPTIONS], useFactory: createNode },
-      { provide: StoreNode, inject: [RUNNING_NODE], useFactory: ({ node }: CreatedNode) => node },
-      { provide: ServedBackups, inject: [RUNNING_NODE], useFactory: ({ backups }: CreatedNode) => backups },
-      StoreTransport,
-    ],
-    exports: [RUNNING_NODE, StoreNode, StoreTransport],
-  }))
   .build();
 
-@Module({ controllers: [StoreController] })
-export class StoreModule extends ConfigurableModuleClass {
-  /** Provides a node that the caller starts and stops, and serves `StoreController` on the application's own `WireTransport`. */
-  static forNode(node: StoreNode): DynamicModule {
-    return { module: StoreModule, providers: [{ provide: StoreNode, useValue: node }], exports: [StoreNode] };
-  }
-}
+@Module({
+  controllers: [StoreController],
+  providers: [
+    { provide: RUNNING_NODE, inject: [OPTIONS], useFactory: createNode },
+    { provide: StoreNode, inject: [RUNNING_NODE], useFactory: ({ node }: CreatedNode) => node },
+    { provide: NodeMessages, inject: [RUNNING_NODE], useFactory: ({ messages }: CreatedNode) => messages },
+    StoreTransport,
+  ],
+  exports: [RUNNING_NODE, StoreNode, StoreTransport],
+})
+export class StoreModule extends ConfigurableModuleClass {}

@@ -48,8 +48,7 @@ import type { StoreNodeOptions } from '../node/store-node-options.js';
 import { StoreNode } from '../node/store-node.js';
 import type { DirectoryMemory } from '../ports/directory-memory.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
-import { checkingRoles, handleHotMessages } from './node-messages.js';
-import { PeerMessageCounts } from './peer-message-counts.js';
+import { NodeMessages } from './node-messages.js';
 import { ListSizes } from './sharing/list-sizes.js';
 import { ringShareOf } from './sharing/store-usage.js';
 import { Tenants } from './sharing/tenants.js';
@@ -161,7 +160,8 @@ export interface RunningNode {
 }
 
 export interface CreatedNode extends RunningNode {
-  readonly backups: ServedBackups;
+  /** @internal */
+  readonly messages: NodeMessages;
   /** @internal */
   readonly backupMemory: BackupMemory;
   /** @internal */
@@ -171,7 +171,7 @@ export interface CreatedNode extends RunningNode {
 }
 
 /**
- * Returns a node whose server handles the hot messages, but is not listening yet. The node already connects to its peers, so the
+ * Returns a node whose server has no handlers, and is not listening yet. The node already connects to its peers, so the
  * caller should listen without delay. Throws the same errors as `startNode`, except for a failure to listen.
  */
 export async function createNode(options: StartNodeOptions): Promise<CreatedNode> {
@@ -252,12 +252,11 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     await closed(engine);
     throw error;
   }
-  const counts = new PeerMessageCounts();
   const sizes = new ListSizes(node, engine, clock);
   const tenants = new Tenants({ clock, sizes, systemRowOf: node.systemRowOf, ringShare: () => ringShareOf(view.ownSlots) });
-  handleHotMessages(checkingRoles(server, node), node, counts, tenants);
   const backupMemory = new BackupMemory({ node, engine }, directory, !recovery.sameDirectory);
   const backups = new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler, memory: backupMemory });
+  const messages = new NodeMessages(node, tenants, backups);
   const purges = new PurgeRounds({
     engine,
     clock,
@@ -311,7 +310,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     reserve,
     server,
     context: (timeoutMs = CALL_TIMEOUT_MS) => serviceContext(self.node, clock.monotonicMs() + timeoutMs, 'write'),
-    peerMessages: () => counts.counts(),
+    peerMessages: () => messages.peerCounts.counts(),
     peerCalls: () => transport.account(),
     setAddresses: (current) => {
       view.setAddresses(current);
@@ -321,7 +320,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     },
     drain,
     stop,
-    backups,
+    messages,
     backupMemory,
     setPort: (bound) => void (address.port = onlyMember.port = bound),
   };

@@ -19,8 +19,7 @@ import { extremeOf } from '../testing/extremes.js';
 import { codeOf, type TestCluster, testRegions } from '../testing/index.js';
 import { MemoryTable, MemoryTables } from '../testing/memory-table.js';
 import { SAMPLE_ITEMS, SAMPLE_VALUE, sampleMessages } from '../testing/sample-messages.js';
-import { checkingRoles, handleHotMessages, handleOtherMessages } from './node-messages.js';
-import { PeerMessageCounts } from './peer-message-counts.js';
+import { NodeMessages } from './node-messages.js';
 import { ListSizes } from './sharing/list-sizes.js';
 import { Tenants } from './sharing/tenants.js';
 
@@ -47,7 +46,6 @@ function handlersOf(cluster: TestCluster, name: string, directory: string) {
         map((reply) => encode?.(reply, Infinity)),
       ),
     ) as never;
-  const server = checkingRoles({ handle }, node);
   const tenants = new Tenants({
     clock,
     sizes: new ListSizes(node, engine, clock),
@@ -56,9 +54,9 @@ function handlersOf(cluster: TestCluster, name: string, directory: string) {
   });
   // On one node, the application is at its storage limit.
   if (name === 'c1') tenants.setLimits(new Map([['shop', { maxBytes: 1 }]]));
-  handleHotMessages(server, node, new PeerMessageCounts(), tenants);
   const memory = new BackupMemory({ node, engine }, directory);
-  handleOtherMessages(server, node, new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler, memory }));
+  const backups = new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler, memory });
+  new NodeMessages(node, tenants, backups).serveDirectly({ handle });
   return handlers;
 }
 

@@ -1,123 +1,191 @@
 /**
- * A store node's wire message handlers. Each returns the node's Observable, so the work stops when the caller cancels.
+ * What a store node does for each wire message, once the caller's role has been checked. Every call for a list waits for its turn
+ * in the caller's quota (sharing/tenants.ts). Each method returns the node's Observable, so the work stops when the caller cancels.
  *
- * Messages on the hot path are always registered directly with the server, because Nest's dispatch costs 15 to 25 microseconds
- * per message. In a Nest microservice, the controllers in ../nest handle the other messages.
+ * In a Nest microservice, ../nest/store.controller.ts calls these methods, except those of the HOT_MESSAGES. A node without Nest
+ * serves all of them directly.
  */
-import { of, type Observable } from 'rxjs';
+import { defer, map, of, type Observable } from 'rxjs';
 import {
+  type AddAllRequest,
   applicationOfReplica,
   type CallContext,
+  type CommitAllReply,
+  type CommitAllRequest,
+  type CommitReply,
+  type CountReply,
   type CountRequest,
+  type GetReply,
+  type GetRequest,
+  type JournalPartReply,
   type JournalRequest,
+  type ListReply,
   PATTERNS,
+  type PrepareAllReply,
+  type PrepareBatchReply,
+  type PrepareBatchRequest,
   type PrepareReply,
-  type PrepareRequest,
+  type RingReply,
   type RowRequest,
+  type ScanReply,
   type ScanRequest,
+  type WatchEvent,
+  type WatchRequest,
 } from '@app/contracts';
 import type { Peer, WireHandler, WireServer } from '@app/wire';
 import { decodePeerRequest, encodePeerReply } from '../adapters/peer-messages.js';
 import { decodeRegionRequest, encodeRegionReply } from '../adapters/region-messages.js';
 import type { ServedBackups } from '../adapters/served-backups.js';
+import type { NodeRestoreState } from '../core/backup/restore-messages.js';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
+import { checkJournal } from '../node/input/client-requests.js';
+import { tableUnknown } from '../node/rows/row-records.js';
 import type { Demand } from '../node/rows/row-watch.js';
 import type { StoreNode } from '../node/store-node.js';
 import type { PeerReply } from '../ports/transport.js';
 import { checkRole } from './check-role.js';
-import type { PeerMessageCounts } from './peer-message-counts.js';
+import { PeerMessageCounts } from './peer-message-counts.js';
 import { registerList } from './register-list.js';
-import { ofKnownTable } from './requested-table.js';
 import { saveProgress } from './save-progress.js';
 import { CALL_KINDS, type CallKind, JOURNAL_CALL } from './sharing/call-costs.js';
 import type { Tenants } from './sharing/tenants.js';
-import { checkJournal } from '../node/input/client-requests.js';
 
-/**
- * Registers the handlers for the calls that applications can make, and for those of peers. `list`, `prepare`, `commit` and the messages
- * of peers have their own binary codecs.
- */
-export function handleHotMessages(
-  server: Pick<WireServer, 'handle'>,
-  node: StoreNode,
-  counts: PeerMessageCounts,
-  tenants: Pick<Tenants, 'admit' | 'servedPeer'>,
-): void {
-  const inTurn =
-    <Request extends RowRequest, Reply>(
-      kind: CallKind<Request>,
-      begin: (request: Request, context: CallContext, demand: Demand, peer: Peer) => Observable<Reply>,
-      decode?: (payload: unknown) => Request,
-    ): WireHandler<Reply> =>
-    (payload, context, peer, demand) => {
-      const request = ofKnownTable(node, decode === undefined ? (payload as Request) : decode(payload));
-      return tenants.admit(kind, request, context, peer, () => begin(request, context, demand, peer));
-    };
-  const prepare = (request: PrepareRequest, context: CallContext, _: Demand, { rights }: Peer): Observable<PrepareReply> => {
-    const systemRights = rights && node.systemRowOf(request)?.rights;
-    if (systemRights?.includes('register')) return registerList(node, request, context);
-    if (systemRights?.includes('keep-progress')) return saveProgress(node, request, context);
-    return node.prepare(request, context);
-  };
-  server.handle(PATTERNS.list, inTurn(CALL_KINDS.list, node.list, LIST.decodeRequest), LIST.encodeReply);
-  server.handle(PATTERNS.get, inTurn(CALL_KINDS.get, node.get));
-  server.handle(PATTERNS.prepare, inTurn(CALL_KINDS.prepare, prepare, PREPARE.decodeRequest), PREPARE.encodeReply);
-  server.handle(PATTERNS.prepareBatch, inTurn(CALL_KINDS.prepareBatch, node.prepareBatch));
-  server.handle(PATTERNS.commit, inTurn(CALL_KINDS.commit, node.commit, COMMIT.decodeRequest), COMMIT.encodeReply);
-  server.handle(PATTERNS.prepareAll, inTurn(CALL_KINDS.prepareAll, node.prepareAll));
-  server.handle(PATTERNS.commitAll, inTurn(CALL_KINDS.commitAll, node.commitAll));
-  server.handle(
-    PATTERNS.watch,
-    inTurn(CALL_KINDS.watch, (request, context, demand) => node.watch(request, context, demand)),
-  );
-  server.handle(PATTERNS.count, (payload, context, peer) => {
-    const request = ofKnownTable(node, payload as CountRequest);
-    return tenants.admit(CALL_KINDS.count, { table: request?.table, row: '' }, context, peer, () => of(node.count(request)));
-  });
-  server.handle(PATTERNS.journal, (payload, context, peer) => {
-    const request = ofKnownTable(node, payload as JournalRequest);
+type MessageName = keyof typeof PATTERNS;
+
+/** These have binary codecs, and bypass Nest's dispatch. docs/internals/architecture.md has the measurement. */
+const HOT_ENCODERS: Partial<Record<MessageName, (reply: never, version: number) => unknown>> = {
+  list: LIST.encodeReply,
+  prepare: PREPARE.encodeReply,
+  commit: COMMIT.encodeReply,
+  peer: encodePeerReply,
+};
+const ALL_MESSAGES = Object.keys(PATTERNS) as readonly MessageName[];
+export const HOT_MESSAGES = Object.keys(HOT_ENCODERS) as readonly MessageName[];
+
+export class NodeMessages {
+  readonly peerCounts = new PeerMessageCounts();
+
+  constructor(
+    private readonly node: StoreNode,
+    private readonly tenants: Pick<Tenants, 'admit' | 'servedPeer'>,
+    private readonly backups: Pick<ServedBackups, 'answer'>,
+  ) {}
+
+  /** Registers messages with the server, each behind the check of the caller's role. */
+  serveDirectly(server: Pick<WireServer, 'handle'>, names: readonly MessageName[] = ALL_MESSAGES): void {
+    const { systemRowOf } = this.node;
+    for (const name of names) {
+      const [pattern, respond] = [PATTERNS[name], this[name].bind(this) as WireHandler<never>];
+      const handler: WireHandler<never> = (payload, context, peer, demand) => {
+        checkRole(pattern, peer, payload, systemRowOf);
+        return respond(payload, context, peer, demand);
+      };
+      server.handle(pattern, handler, HOT_ENCODERS[name]);
+    }
+  }
+
+  list(payload: unknown, context: CallContext, peer: Peer): Observable<ListReply> {
+    const request = LIST.decodeRequest(payload);
+    return this.#inTurn(CALL_KINDS.list, request, context, peer, () => this.node.list(request, context));
+  }
+
+  get(request: GetRequest, context: CallContext, peer: Peer): Observable<GetReply> {
+    return this.#inTurn(CALL_KINDS.get, request, context, peer, () => this.node.get(request, context));
+  }
+
+  /** Deferred, because the quota counts a watch from its admission, and Nest's caller may cancel before it subscribes. */
+  watch(request: WatchRequest, context: CallContext, peer: Peer, demand: Demand): Observable<WatchEvent> {
+    return defer(() => this.#inTurn(CALL_KINDS.watch, request, context, peer, () => this.node.watch(request, context, demand)));
+  }
+
+  count(request: CountRequest, context: CallContext, peer: Peer): Observable<CountReply> {
+    return this.#inTurn(CALL_KINDS.count, { table: request?.table, row: '' }, context, peer, () => of(this.node.count(request)));
+  }
+
+  journal(request: JournalRequest, context: CallContext, peer: Peer): Observable<JournalPartReply[]> {
+    this.#checkTable(request);
     checkJournal(request);
     const call = { table: request.table, row: `any${request.suffix}`, parts: request.parts };
     const application = peer.rights ? applicationOfReplica(peer.name) : null;
-    return tenants.admit(JOURNAL_CALL, call, context, peer, () => of(node.journal(request, application)));
-  });
-  const answerPeer = (payload: unknown, context: CallContext, peer: Peer): Observable<PeerReply> => {
+    return this.#inTurn(JOURNAL_CALL, call, context, peer, () => of(this.node.journal(request, application)));
+  }
+
+  prepare(payload: unknown, context: CallContext, peer: Peer): Observable<PrepareReply> {
+    const request = PREPARE.decodeRequest(payload);
+    return this.#inTurn(CALL_KINDS.prepare, request, context, peer, () => {
+      const systemRights = peer.rights && this.node.systemRowOf(request)?.rights;
+      if (systemRights?.includes('register')) return registerList(this.node, request, context);
+      if (systemRights?.includes('keep-progress')) return saveProgress(this.node, request, context);
+      return this.node.prepare(request, context);
+    });
+  }
+
+  prepareBatch(request: PrepareBatchRequest, context: CallContext, peer: Peer): Observable<PrepareBatchReply> {
+    return this.#inTurn(CALL_KINDS.prepareBatch, request, context, peer, () => this.node.prepareBatch(request, context));
+  }
+
+  prepareAll(request: AddAllRequest, context: CallContext, peer: Peer): Observable<PrepareAllReply> {
+    return this.#inTurn(CALL_KINDS.prepareAll, request, context, peer, () => this.node.prepareAll(request, context));
+  }
+
+  commit(payload: unknown, context: CallContext, peer: Peer): Observable<CommitReply> {
+    const request = COMMIT.decodeRequest(payload);
+    return this.#inTurn(CALL_KINDS.commit, request, context, peer, () => this.node.commit(request, context));
+  }
+
+  commitAll(request: CommitAllRequest, context: CallContext, peer: Peer): Observable<CommitAllReply> {
+    return this.#inTurn(CALL_KINDS.commitAll, request, context, peer, () => this.node.commitAll(request, context));
+  }
+
+  /** Has no quota, because clients also use it to check that the node is alive. */
+  ring(): Observable<RingReply> {
+    return of(this.node.ring());
+  }
+
+  // --- Applications may not send the remaining messages, so no quota applies. ---
+
+  scan(request: ScanRequest): Observable<ScanReply> {
+    this.#checkTable(request);
+    return of(this.node.scan(request));
+  }
+
+  restore(request: unknown): Observable<NodeRestoreState | null> {
+    return this.node.restore(request);
+  }
+
+  backup(request: unknown): Observable<unknown> {
+    return this.backups.answer(request);
+  }
+
+  peer(payload: unknown, context: CallContext, peer: Peer): Observable<PeerReply> {
     const request = decodePeerRequest(payload);
-    counts.count(peer.name, request.kind);
-    if ('row' in request && context.priority !== 'background') tenants.servedPeer(request);
-    return node.peer(request, context);
-  };
-  server.handle(PATTERNS.peer, answerPeer, encodePeerReply);
-  server.handle(
-    PATTERNS.region,
-    (payload, context, peer) => node.region(peer.name, decodeRegionRequest(payload), context),
-    encodeRegionReply,
-  );
-}
+    this.peerCounts.count(peer.name, request.kind);
+    if ('row' in request && context.priority !== 'background') this.tenants.servedPeer(request);
+    return this.node.peer(request, context);
+  }
 
-/** Wraps a server, so that every handler registered through the wrapper first checks the caller's role. */
-export function checkingRoles(server: Pick<WireServer, 'handle'>, { systemRowOf }: StoreNode): Pick<WireServer, 'handle'> {
-  return {
-    handle(pattern, handler, encode) {
-      const checked: typeof handler = (payload, context, peer, demand) => {
-        checkRole(pattern, peer, payload, systemRowOf);
-        return handler(payload, context, peer, demand);
-      };
-      return server.handle(pattern, checked, encode);
-    },
-  };
-}
+  region(payload: unknown, context: CallContext, peer: Peer): Observable<unknown> {
+    return this.node.region(peer.name, decodeRegionRequest(payload), context).pipe(map(encodeRegionReply));
+  }
 
-type PlainNode = Pick<StoreNode, 'scan' | 'ring' | 'restore' | 'hasTable'>;
+  #inTurn<Request extends RowRequest, Reply>(
+    kind: CallKind<Request>,
+    request: Request,
+    context: CallContext,
+    peer: Peer,
+    begin: () => Observable<Reply>,
+  ): Observable<Reply> {
+    this.#checkTable(request);
+    return this.tenants.admit(kind, request, context, peer, begin);
+  }
 
-/** Registers the remaining messages for a node that runs without Nest. */
-export function handleOtherMessages(
-  server: Pick<WireServer, 'handle'>,
-  node: PlainNode,
-  backups: Pick<ServedBackups, 'answer'>,
-): void {
-  server.handle(PATTERNS.scan, (request) => of(node.scan(ofKnownTable(node, request as ScanRequest))));
-  server.handle(PATTERNS.ring, () => of(node.ring()));
-  server.handle(PATTERNS.restore, (request) => node.restore(request));
-  server.handle(PATTERNS.backup, (request) => backups.answer(request));
+  /**
+   * A missing table has its own error code, because a client of a newer release may use a table that only some nodes have. For
+   * callers of the node's own methods, an unknown table is a mistake, and the node reports REQUEST_INVALID.
+   * @throws TriptychError STORE_TABLE_UNKNOWN
+   */
+  #checkTable(request: { readonly table?: unknown } | null | undefined): void {
+    const table = request?.table;
+    if (typeof table === 'string' && !this.node.hasTable(table)) throw tableUnknown(table);
+  }
 }

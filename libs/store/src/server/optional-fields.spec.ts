@@ -11,15 +11,14 @@ import {
 } from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, WireClient, WireServer } from '@app/wire';
-import { firstValueFrom, of } from 'rxjs';
+import { EMPTY, firstValueFrom, of } from 'rxjs';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { processIdentity } from '../adapters/process-identity.js';
 import { WirePeerTransport } from '../adapters/wire-peer-transport.js';
 import { decodeClientReply, encodeClientRequest } from '../core/codec/client-messages.js';
 import type { PeerReply, PeerRequest } from '../ports/transport.js';
 import { addNotes, type Noted } from '../testing/noted-messages.js';
-import { handleHotMessages } from './node-messages.js';
-import { PeerMessageCounts } from './peer-message-counts.js';
+import { NodeMessages } from './node-messages.js';
 
 let removeNotes: () => void;
 beforeAll(() => {
@@ -76,8 +75,8 @@ async function served(): Promise<{ heard: (string | undefined)[]; member: RingMe
         request,
         request.kind === 'apply' ? { hlc: 1, kind: 'applied' } : { hlc: 1, kind: 'digest', vote: true, digest: seen },
       ),
-  } as unknown as Parameters<typeof handleHotMessages>[1];
-  handleHotMessages(server, node, new PeerMessageCounts(), { admit: (...call) => call[4](), servedPeer: () => {} });
+  } as unknown as ConstructorParameters<typeof NodeMessages>[0];
+  new NodeMessages(node, { admit: (...call) => call[4](), servedPeer: () => {} }, { answer: () => EMPTY }).serveDirectly(server);
   const port = await firstValueFrom(server.listen({ host: HOST, port: 0 }));
   cleanups.push(() => server.close());
   return { heard, member: { node: b1, zone: zoneId('b'), region: 'local', host: HOST, port, weight: 1 } };

@@ -1,11 +1,10 @@
-import { catchError, concatMap, defer, forkJoin, map, type Observable, of } from 'rxjs';
+import { catchError, concatMap, defer, EMPTY, forkJoin, map, type Observable, of } from 'rxjs';
 import { expect, it } from 'vitest';
 import { type Operation, PATTERNS, type PrepareReply, progressRow, type TriptychError } from '@app/contracts';
 import type { Peer, WireHandler, WireServer } from '@app/wire';
 import { COMMIT, PREPARE } from '../core/codec/client-messages.js';
 import { testCluster } from '../testing/test-cluster.js';
-import { checkingRoles, handleHotMessages } from './node-messages.js';
-import { PeerMessageCounts } from './peer-message-counts.js';
+import { NodeMessages } from './node-messages.js';
 
 const ROW = progressRow('wishes', 'shop');
 const READER = { name: 'shop-1a2b', rights: { read: ['wishes'], write: [] } } as unknown as Peer;
@@ -21,10 +20,8 @@ function reader() {
   const node = cluster.node('a1');
   const handlers = new Map<string, WireHandler>();
   const handle = (pattern: string, handler: WireHandler): unknown => handlers.set(pattern, handler);
-  handleHotMessages(checkingRoles({ handle } as WireServer, node), node, new PeerMessageCounts(), {
-    admit: (...call) => call[4](),
-    servedPeer() {},
-  });
+  const messages = new NodeMessages(node, { admit: (...call) => call[4](), servedPeer() {} }, { answer: () => EMPTY });
+  messages.serveDirectly({ handle } as WireServer);
   const send = (pattern: string, payload: Uint8Array) =>
     defer(() => handlers.get(pattern)!(payload, cluster.context(), READER, null as never) as Observable<PrepareReply>);
   const commit = (delta: Uint8Array) => send(PATTERNS.commit, COMMIT.encodeRequest({ ...ROW, delta }));

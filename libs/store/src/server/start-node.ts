@@ -17,7 +17,6 @@
  */
 import { firstValueFrom } from 'rxjs';
 import { createNode, type RunningNode, type StartNodeOptions } from './create-node.js';
-import { checkingRoles, handleOtherMessages } from './node-messages.js';
 
 /**
  * Resolves once the node is listening. If the node cannot be created or cannot listen, the storage engine is closed again.
@@ -26,9 +25,9 @@ import { checkingRoles, handleOtherMessages } from './node-messages.js';
  * @throws the errors of `openLmdbEngine`, or a system error if the node cannot listen
  */
 export async function startNode(options: StartNodeOptions): Promise<RunningNode> {
-  const { backups, setPort, tenants: _, ...running } = await createNode(options);
-  const { server, node, address } = running;
-  handleOtherMessages(checkingRoles(server, node), node, backups);
+  const { messages, setPort, tenants: _, ...running } = await createNode(options);
+  const { server, address } = running;
+  messages.serveDirectly(server);
   try {
     setPort(await firstValueFrom(server.listen(address)));
   } catch (error) {

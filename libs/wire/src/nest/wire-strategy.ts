@@ -1,7 +1,7 @@
 /**
  * A Nest microservice transport for the wire protocol: `{ strategy: new WireTransport({...}) }`. Handlers are ordinary
- * `@MessagePattern` methods whose Observables are unsubscribed when the caller cancels. Nest's dispatch costs 15 to 25 us per
- * message, so hot handlers can bypass it with `handle`.
+ * `@MessagePattern` methods whose Observables are unsubscribed when the caller cancels. A handler for which Nest's dispatch
+ * costs too much can bypass it with `handle`.
  */
 import { type CustomTransportStrategy, Server, type MessageHandler } from '@nestjs/microservices';
 import { EMPTY, finalize, lastValueFrom, Observable, throwError, type Subscriber } from 'rxjs';

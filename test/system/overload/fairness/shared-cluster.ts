@@ -1,13 +1,12 @@
 /** Three simulated nodes behind their real message handlers, and store clients that call them as applications. */
-import { catchError, defer, map, Observable, of, repeat } from 'rxjs';
-import { type CallContext, PATTERNS, type RowKey, type TriptychError } from '@app/contracts';
+import { catchError, defer, EMPTY, map, Observable, of, repeat } from 'rxjs';
+import { type CallContext, type RowKey, type TriptychError } from '@app/contracts';
 import { encodeClientRequest } from '@app/store';
 import type { ReplicatedListStore } from '@app/store-client';
 import { testCluster } from '@app/store/testing';
 import { type Peer, type WireHandler, type WireServer } from '@app/wire';
 import { UNLIMITED_DEMAND } from '../../../../libs/store/src/node/rows/row-watch.js';
-import { handleHotMessages } from '../../../../libs/store/src/server/node-messages.js';
-import { PeerMessageCounts } from '../../../../libs/store/src/server/peer-message-counts.js';
+import { NodeMessages } from '../../../../libs/store/src/server/node-messages.js';
 import { ListSizes } from '../../../../libs/store/src/server/sharing/list-sizes.js';
 import { type ApplicationLimits, Tenants } from '../../../../libs/store/src/server/sharing/tenants.js';
 import { clientOf } from '../../../../libs/store/store-client/testing/client-of-cluster.js';
@@ -42,11 +41,9 @@ export class SharedCluster {
           return clock.after(freeAtMs - clock.monotonicMs(), () => defer(begin).subscribe(subscriber));
         });
       const handle = (pattern: string, handler: WireHandler): unknown => this.#handlers.set(`${name} ${pattern}`, handler);
-      handle(PATTERNS.ring, () => of(node.ring()));
-      handleHotMessages({ handle } as WireServer, node, new PeerMessageCounts(), {
-        admit: (kind, request, context, peer, begin) => tenants.admit(kind, request, context, peer, () => whenFree(begin)),
-        servedPeer: () => {},
-      });
+      const admit: Tenants['admit'] = (kind, request, context, peer, begin) =>
+        tenants.admit(kind, request, context, peer, () => whenFree(begin));
+      new NodeMessages(node, { admit, servedPeer: () => {} }, { answer: () => EMPTY }).serveDirectly({ handle } as WireServer);
     }
     // The first request activates the tables of declared lists.
     cluster.begin(cluster.node('a1').list({ ...rowOf('ann', 'wishes'), limit: 1 }, cluster.context()));

@@ -77,7 +77,8 @@ export class Tenants {
   }
 
   /**
-   * Runs `begin` when it is the call's turn. Subscribe at once. Fails with TOO_MANY_REQUESTS if the call has waited too long.
+   * Runs `begin` when it is the call's turn. Fails with TOO_MANY_REQUESTS if the call has waited too long. Subscribe in the same
+   * turn of the event loop. A watch counts from now on, so it must be subscribed to.
    * @throws TriptychError LIST_FULL, WATCH_LIMIT
    */
   admit<Request extends RowRequest, T>(
