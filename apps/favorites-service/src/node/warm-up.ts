@@ -24,9 +24,8 @@ import {
   takeUntil,
   timer,
 } from 'rxjs';
-import { STORED_TABLES, serviceContext, zoneId } from '@app/contracts';
+import { PLATFORM_SYSTEM_ROWS, serviceContext, STORED_TABLES, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { storedFavorites } from '@app/films/services';
 import { type RunningNode, startNode } from '@app/store/server';
 import { connectListStore } from '@app/store-client';
 import { systemClock } from '@app/time';
@@ -44,6 +43,9 @@ const SIZE: WarmUpSize = { rounds: 200, timeoutMs: 5_000 };
 const CONCURRENCY = 8;
 const USERS = 16;
 const RETRY_MS = 20;
+/** This table uses the most code, because it has attributes and counts. */
+const TABLE = 'favorites';
+const VALUE = Buffer.from('\x01{"zone":"a"}');
 const HOST = '127.0.0.1';
 /** The ports are placeholders: see `onFreePorts`. */
 const MEMBERS = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: HOST, port: index + 1 }));
@@ -94,7 +96,8 @@ async function runScratchCluster(directory: string, signal: AbortSignal, size: W
   const nodes: RunningNode[] = [];
   try {
     for (const { zone } of MEMBERS) {
-      nodes.push(await startNode({ ...shared, zone, members: MEMBERS, directory: path.join(directory, zone) }));
+      const own = { zone, directory: path.join(directory, zone) };
+      nodes.push(await startNode({ ...shared, ...own, members: MEMBERS, systemRows: PLATFORM_SYSTEM_ROWS }));
     }
     const client = connectListStore({ ...shared, seeds: MEMBERS, nodeName: 'warm-up', zone: zoneId('a') });
     return await lastValueFrom(addAndList(client.store, signal, size)).finally(() => client.close());
@@ -105,13 +108,12 @@ async function runScratchCluster(directory: string, signal: AbortSignal, size: W
 
 /** Emits the number of completed rounds. Failed rounds are retried, because the new cluster needs a moment to form. */
 function addAndList(store: ListStore, signal: AbortSignal, { rounds, timeoutMs }: WarmUpSize): Observable<number> {
-  const favorites = storedFavorites(store, { zone: zoneId('a'), genreOf: () => 'drama' });
   const deadlineMs = systemClock.monotonicMs() + timeoutMs;
   const context = serviceContext('warm-up', deadlineMs, 'write');
   const run = (round: number): Observable<unknown> => {
-    const user = `user-${round % USERS}`;
-    return favorites.add({ user, film: `film-${round}` }, context).pipe(
-      concatMap(() => favorites.page({ user, limit: 20 }, context)),
+    const key = { table: TABLE, row: `user-${round % USERS}` };
+    return store.write({ ...key, item: `item-${round}`, operation: { kind: 'add', value: VALUE } }, context).pipe(
+      concatMap(() => store.list({ ...key, limit: 20 }, context)),
       retry({ delay: RETRY_MS }),
     );
   };
