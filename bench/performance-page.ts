@@ -86,33 +86,26 @@ export function withFiguresOf(page: string, readme: string): string {
     return value;
   };
   const link = (text: string, heading: string): string => `[${text}](${PAGE}#${heading.toLowerCase().replaceAll(' ', '-')})`;
-  const { failover, duet, housekeeping, scaling, 'cross-zone': crossZone } = SECTIONS;
-  const cpu = (what: string, row: string): string[] => [link(what, duet), cell(duet, row, 'Relative to Nest + PostgreSQL'), '1'];
-  const latency = (what: string, column: string): string[] => [
-    link(what, housekeeping),
-    ...['Calm', 'PostgreSQL, calm'].map((row) => cell(housekeeping, row, column)),
-  ];
-  const traffic = (row: string): string[] => [
-    link(row, crossZone),
-    ...['Triptych', 'PostgreSQL'].map((column) => cell(crossZone, row, column)),
-  ];
-  const throughput = (hosts: string): string[] => [
-    link(`Requests per second, ${hosts} throttled hosts`, scaling),
-    ...['Triptych', 'Nest + PostgreSQL'].map((system) => cell(scaling, `${system}, requests per second`, hosts)),
-  ];
-  const hostCounts = tableOf(scaling)[0]?.slice(1) ?? [];
+  const { failover, duet, housekeeping, scaling } = SECTIONS;
+  const hosts = tableOf(scaling)[0]?.at(-1) ?? '';
   return withBlock(readme, [
     markdownOf(tableOf(failover)),
-    'Without a fault, the two systems compare as follows. Each row links to its method.',
+    'Without a fault, PostgreSQL is cheaper and faster. Each row links to its method.',
     markdownOf([
       ['', 'Triptych', 'PostgreSQL'],
-      cpu('Relative CPU per request, saturated', 'Mixed, 100,000 users'),
-      cpu('Relative CPU per request, light load', 'The same at 100 per second'),
-      latency('Median latency, light load, ms', 'p50, ms'),
-      latency('p99 latency, light load, ms', 'p99, ms'),
-      traffic('Bytes between zones per add'),
-      traffic('Bytes between zones per read'),
-      ...hostCounts.filter((_, at) => at === 0 || at === hostCounts.length - 1).map(throughput),
+      [
+        link('Relative CPU per request, light load', duet),
+        cell(duet, 'The same at 100 per second', 'Relative to Nest + PostgreSQL'),
+        '1',
+      ],
+      [
+        link('p99 latency, light load, ms', housekeeping),
+        ...['Calm', 'PostgreSQL, calm'].map((row) => cell(housekeeping, row, 'p99, ms')),
+      ],
+      [
+        link(`Requests per second, ${hosts} throttled hosts`, scaling),
+        ...['Triptych', 'Nest + PostgreSQL'].map((system) => cell(scaling, `${system}, requests per second`, hosts)),
+      ],
     ]),
   ]);
 }
