@@ -117,3 +117,25 @@ it('the rate limit covers verifying a copy as well as copying it', async () => {
     fs.rmSync(directory, { recursive: true });
   }
 });
+
+it('a run begins although a busy machine misses the timeout of the first handshake', async () => {
+  const tcp = tcpNetwork();
+  const server = new WireServer({ identity: identityOf('a1', 'store'), network: tcp, clock: systemClock, report: () => {} });
+  server.handle(PATTERNS.backup, () => of({ checkpoints: [] }));
+  const connect = vi.fn<typeof tcp.connect>((address, events) => tcp.connect(address, events));
+  connect.mockImplementationOnce((address) => tcp.connect(address, { opened() {}, received() {}, closed() {} }));
+  try {
+    const port = await firstValueFrom(server.listen({ host: '127.0.0.1', port: 0 }));
+    const node = await RemoteNode.begin({
+      member: { node: nodeId('a1'), host: '127.0.0.1', port },
+      identity: identityOf('backup', 'backup'),
+      network: { ...tcp, connect },
+      run: 'one',
+      bytesPerSecond: 1e9,
+    });
+    await node.close();
+    expect(connect).toHaveBeenCalledTimes(2);
+  } finally {
+    await lastValueFrom(server.drain(0), { defaultValue: null });
+  }
+});

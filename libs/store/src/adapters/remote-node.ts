@@ -29,6 +29,8 @@ const ANSWER_TIMEOUT_MS = 10_000;
 /** How long a copy waits for an unreachable node. A node that has restarted no longer holds the files. */
 const LOST_TIMEOUT_MS = 30_000;
 const RETRY_MS = 500;
+/** A backup has the lowest CPU priority, so on a busy host its own slowness can make a handshake time out. */
+const HANDSHAKES_MAX = 3;
 /** Number of chunk requests in flight, enough to hide the latency of a distant node. */
 const PIECES_AHEAD = 4;
 /**
@@ -82,7 +84,15 @@ export class RemoteNode {
    * Starts a run. Call this before sending the mark, because later checkpoints may contain writes made after the mark.
    * @throws TriptychError
    */
-  static async begin(options: RemoteNodeOptions): Promise<RemoteNode> {
+  static begin(options: RemoteNodeOptions): Promise<RemoteNode> {
+    return retried(() => RemoteNode.#beginOnce(options), {
+      intervalMs: 0,
+      attemptsMax: HANDSHAKES_MAX,
+      isTemporary: ({ cause }) => cause instanceof TriptychError && 'connectTimeoutMs' in cause.details,
+    });
+  }
+
+  static async #beginOnce(options: RemoteNodeOptions): Promise<RemoteNode> {
     const node = new RemoteNode(options);
     try {
       node.#checkpoints = (await node.#ask<BegunBackup>({ kind: 'begin', run: options.run })).checkpoints;
