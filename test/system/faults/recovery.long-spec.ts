@@ -83,7 +83,13 @@ it('the loss of two disks is reported in the log, the state and the metrics, unt
     expect(await processes.admin(name, 'DELETE', 'possible-loss')).toMatchObject({ dismissed: { nodes: ['b1', 'c1'] } });
     expect((await stateOf(name)).problems).not.toContainEqual(line({ kind: 'data-loss' }));
   }
-  await runMachinesProgram(['restore', '--from', backup, '--table', 'favorites'], { ...cluster.shared, TRIPTYCH_ZONE: 'zone-a' });
+  const restore = (...flags: string[]) =>
+    runMachinesProgram(['restore', '--from', backup, '--table', 'favorites', ...flags], {
+      ...cluster.shared,
+      TRIPTYCH_ZONE: 'zone-a',
+    });
+  await expect(restore()).rejects.toThrow(/every node that knew it has lost its disk.*--from-cluster own/);
+  await restore('--from-cluster', 'own');
   expect(await filmsOf('ann')).toEqual(['added']);
 });
 

@@ -27,7 +27,7 @@ export function originCheck(
     const isOwn = evidence.directories.size === 0 || points.slice(points.indexOf(chosen)).some(isKnown);
     if ((hasSameName && isOwn) || wasRestoredFrom(points, evidence.restoredFrom)) return;
     const origin = hasSameName
-      ? `another cluster named ${name}, such as a staging copy (or it is an outdated copy of this cluster's backup)`
+      ? `another cluster named ${name}, such as a staging copy (or it is an outdated copy of this cluster's backup, or every node that knew it has lost its disk)`
       : `the cluster ${name}`;
     throw new CommandError(
       `${backup} is a backup of ${origin}, but the target is the cluster ${cluster.clusterId}, so nothing was changed: ` +
