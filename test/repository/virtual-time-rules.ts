@@ -17,6 +17,7 @@ const SIMULATED = [
   /^libs\/contracts\/list-store\//,
   /^libs\/store\/store-client\/(?!adapters\/)/,
   /^libs\/services\/src\/(?!transports\/adapters\/)/,
+  /^libs\/films\/src\/services\//,
   /^libs\/wire\/src\/(?!adapters\/|nest\/)/,
   /^libs\/client\/src\/core\//,
 ];
