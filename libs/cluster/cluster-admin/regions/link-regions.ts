@@ -69,7 +69,7 @@ export async function serveRegion(
 ): Promise<void> {
   const view = await requireRegions(cluster);
   if (view.state !== 'joining' || view.links.length > 0) return serveAfterCopy(cluster, output, 1);
-  await confirm(`${view.name} has copied no other region, so films that users remove there may return if you link it later`);
+  await confirm(`${view.name} has copied no other region, so items that users remove there may return if you link it later`);
   await changeRegion(cluster, view, callTo(ADMIN_API.serveRegion, { body: { force: true }, timeoutMs: RESPONSE_TIMEOUT_MS }));
   output.print(`The region ${view.name} is serving.`);
 }

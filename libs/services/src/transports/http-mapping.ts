@@ -51,7 +51,7 @@ export function requestMapper(
   const [, method, template] = ROUTE.exec(route) ?? [];
   if (route?.includes('?')) throw invalid('contains a query. Use the `query` option instead');
   if (method === undefined || template === undefined)
-    throw invalid('is not valid. Write GET, DELETE, POST, PUT or PATCH and a path, such as "GET /films/{film}"');
+    throw invalid('is not valid. Write GET, DELETE, POST, PUT or PATCH and a path, such as "GET /items/{id}"');
   if (method === 'GET' && body !== undefined) throw invalid('cannot have a body');
   const parameters = [...template.matchAll(PARAMETER)].map(([, parameter]) => parameter!);
   const unknown = parameters.find((parameter) => fields?.includes(parameter) === false);
