@@ -27,7 +27,7 @@ const SUBJECTS = {
   cassandra: ['test/system/engines/'],
   deploy: ['test/system/deploy/'],
   kubelets: ['test/system/deploy/kubelets'],
-  upgrades: ['test/system/deploy/kubelets-upgrade', 'test/system/deploy/credential-move'],
+  upgrades: ['test/system/deploy/kubelets-upgrade'],
 };
 const PREFIXES = [MUTANTS, ...Object.values(SUBJECTS).flat()].sort((a, b) => b.length - a.length);
 const SLOW_FILES = ['apps', 'libs', 'test', 'bench']

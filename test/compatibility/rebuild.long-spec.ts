@@ -1,5 +1,5 @@
 /**
- * A store process loses its disk and is rebuilt from two others, with release 8aafa1c on either side or on neither. The clusters
+ * A store process loses its disk and is rebuilt from two others, with the former release on either side or on neither. The clusters
  * run at the same time, because each spends most of its time waiting for writes in flight.
  */
 import { randomBytes } from 'node:crypto';
@@ -18,10 +18,9 @@ import { planOnPorts } from '../../libs/local-cluster/src/plan/plan-on-ports.js'
 import { type Entries, entriesIn } from '../../libs/local-cluster/src/supervisor/entries.js';
 import { SupervisedProcess } from '../../libs/local-cluster/src/supervisor/supervised-process.js';
 import { lacks } from '../support/capability.js';
-import { buildRelease, whyNoRelease } from '../support/former-release.js';
+import { buildRelease, FORMER_RELEASE, whyNoRelease } from '../support/former-release.js';
 import { eventually } from '../support/local-cluster.js';
 
-const RELEASE = '8aafa1c';
 const TIMEOUT_MS = 90_000;
 /** Lists that are one record, a list that is split into records, and a list that is too large for a page. */
 const LISTS = [...Array.from({ length: 30 }, () => 5), 100, 500].map((length, index) => ({
@@ -44,14 +43,14 @@ async function until(what: string, check: () => Promise<unknown>): Promise<void>
   });
 }
 
-describe.skipIf(lacks('release', whyNoRelease(RELEASE)))('a store process that has lost its disk', () => {
-  const programs = { today: path.resolve('dist/apps'), [RELEASE]: '' };
+describe.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))('a store process that has lost its disk', () => {
+  const programs = { today: path.resolve('dist/apps'), former: '' };
   const started: SupervisedProcess[] = [];
   let scratch: string;
 
   beforeAll(async () => {
     scratch = fs.mkdtempSync(path.join(tmpdir(), 'triptych-rebuild-'));
-    programs[RELEASE] = await buildRelease(RELEASE, path.join(scratch, 'sources'));
+    programs.former = await buildRelease(FORMER_RELEASE, path.join(scratch, 'sources'));
   });
 
   afterAll(async () => {
@@ -61,8 +60,8 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))('a store process that h
 
   it.concurrent.for([
     { receiver: 'today', sources: 'today' },
-    { receiver: 'today', sources: RELEASE },
-    { receiver: RELEASE, sources: 'today' },
+    { receiver: 'today', sources: 'former' },
+    { receiver: 'former', sources: 'today' },
   ] as const)(
     'runs $receiver and is rebuilt from $sources',
     { timeout: 4 * TIMEOUT_MS },
@@ -138,7 +137,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))('a store process that h
       const { rowsPulled, rowsStreamed, rowsSorted } = await syncOf(rebuilt);
       // A write that was slow to reach a1 leaves a hint, which can deliver its list before the sync does.
       if (receiver === sources) expect(rowsSorted).toBeGreaterThan(LISTS.length / 2);
-      else expect(rowsStreamed).toBe(receiver === 'today' ? 0 : undefined);
+      else expect(rowsStreamed).toBeGreaterThan(LISTS.length / 2);
       expect(rowsPulled).toBeGreaterThan(LISTS.length / 2);
     },
   );

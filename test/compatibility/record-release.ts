@@ -6,7 +6,7 @@ import path from 'node:path';
 import { ROOT } from '../repository/source-tree.js';
 import { currentInterface } from './current-interface.js';
 import { recordData } from './record-data.js';
-import { RELEASES, requireUnrecorded } from './records.js';
+import { recorded, RELEASES, requireUnrecorded } from './records.js';
 
 const git = (...args: string[]): string => execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trim();
 
@@ -35,9 +35,11 @@ try {
   for (const [name, text] of Object.entries(files)) writeFileSync(path.join(draft, name), `${text.trimEnd()}\n`);
   execFileSync('npm', ['run', 'build'], { cwd: ROOT, stdio: 'inherit' });
   await recordData(draft);
+  // Only the manual of the latest release is guaranteed.
+  for (const at of Object.keys(files).flatMap(recorded)) rmSync(path.join(ROOT, at));
   const folder = path.join(RELEASES, commit.slice(0, 8));
   cpSync(draft, path.join(ROOT, folder), { recursive: true });
-  console.log(`Recorded the release in ${folder}. Commit that folder.`);
+  console.log(`Recorded the release in ${folder}. Commit ${RELEASES}.`);
 } finally {
   rmSync(draft, { recursive: true });
 }

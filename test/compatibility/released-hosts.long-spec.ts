@@ -3,8 +3,7 @@
  * first runs alone, so that replication from the other region cannot hide data loss. Each test depends on the previous tests.
  */
 import { X509Certificate } from 'node:crypto';
-import { chmodSync, cpSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { openState, readIdentity } from '@app/cluster-agent';
 import { systemClock } from '@app/time';
@@ -14,28 +13,9 @@ import { ROOT } from '../repository/source-tree.js';
 import { requireCurrentBuild } from '../support/current-build.js';
 import type { ExpectedOfHosts } from './record-data.js';
 import { patiently, readCart, withCart } from './recorded-application.js';
-import { recorded } from './records.js';
+import { copyOfRecord, recorded } from './records.js';
 import { AS_SERVICE } from '@app/services';
 import { HOSTS, hostsOf, type Region, REGIONS, TwoRegions } from './two-regions.js';
-
-/** Makes a copy that the hosts accept as the original. */
-function copyOf(source: string): string {
-  const directory = mkdtempSync(path.join(tmpdir(), 'released-hosts-'));
-  cpSync(source, directory, { recursive: true });
-  // Git does not keep permissions.
-  for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true }))
-    chmodSync(path.join(entry.parentPath, entry.name), entry.isDirectory() ? 0o700 : 0o600);
-  for (const lock of globSync(path.join(directory, '*/store/**/LOCK'))) {
-    // A node recognizes its directory by the inode and creation time of the lock file.
-    const { ino, birthtimeMs } = statSync(lock);
-    const file = path.join(lock, '../identity.json');
-    const identity = JSON.parse(readFileSync(file, 'utf8')) as { format: number };
-    expect(identity.format).toBeGreaterThanOrEqual(5);
-    writeFileSync(file, JSON.stringify({ ...identity, fingerprint: `${ino}-${Math.floor(birthtimeMs)}` }));
-  }
-  for (const region of REGIONS) extendExpiringAuthority(directory, region);
-  return directory;
-}
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
@@ -67,7 +47,8 @@ describe.each(recorded('hosts'))('the deployment in %s', (at) => {
 
   beforeAll(async () => {
     await requireCurrentBuild('cluster');
-    directory = copyOf(path.join(ROOT, at));
+    directory = copyOfRecord(at);
+    for (const region of REGIONS) extendExpiringAuthority(directory, region);
     regions = new TwoRegions(directory, expected.workers ?? 1);
     await regions.untilPortsAreFree();
   });

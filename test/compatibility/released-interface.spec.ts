@@ -54,10 +54,11 @@ describe('programs that follow the manual of a release', () => {
 });
 
 describe('the records', () => {
+  it.each(['settings.txt', 'routes.json', 'admin-routes.json', 'commands.json', 'package-exports.txt'])('include one %s', (file) =>
+ expect(recorded(file)).toHaveLength(1));
+
   it.each([
-    ...['settings.txt', 'routes.json', 'admin-routes.json', 'commands.json', 'package-exports.txt'].map(
-      (file): [string, string[]] => [file, ['cde52104']],
-    ),
+    ['cluster/tokens.json', ['db38a0a', '8aafa1c']],
     ['hosts/expected.json', ['4ea50b27', 'ea14239d', '797764cc', 'cde52104']],
   ])('include %s of %j', (file, releases) =>
     expect(recorded(file)).toEqual(

@@ -1,4 +1,4 @@
-/** Each release with recorded hosts creates a cluster from its own package. The cluster is upgraded and rolled back under load. */
+/** The former release creates a cluster from its own package. The cluster is upgraded and rolled back under load. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkHistory } from '@app/history';
@@ -7,18 +7,17 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { lacks } from '../support/capability.js';
 import { COMMIT } from '../support/commit-under-test.js';
 import { expectServed } from '../support/failed-requests.js';
-import { whyNoRelease } from '../support/former-release.js';
+import { FORMER_RELEASE, whyNoRelease } from '../support/former-release.js';
 import { urlOf } from '../support/hosts/launcher.js';
 import { LoopbackHosts, untilReady, ZONES } from '../support/hosts/loopback-hosts.js';
 import { installPackage, packageIn } from '../support/installed-package.js';
 import { RecordedDevices } from '../support/load/recorded-devices.js';
-import { recorded } from './records.js';
 
 const releaseIn = (root: string): string => JSON.parse(readFileSync(path.join(root, 'dist/build.json'), 'utf8')).release;
 
-describe.each(recorded('hosts').map((at) => at.split('/').at(-2)!))('hosts of release %s', (commit) => {
-  it.skipIf(lacks('release', whyNoRelease(commit)))('are upgraded and rolled back without a failed request', async () => {
-    const former = await installPackage(commit);
+describe('hosts of the former release', () => {
+  it.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))('are upgraded and rolled back without a failed request', async () => {
+    const former = await installPackage(FORMER_RELEASE);
     onTestFinished(() => former.remove());
     const hosts = new LoopbackHosts(packageIn(former));
     onTestFinished(() => hosts.remove());

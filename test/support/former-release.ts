@@ -6,8 +6,9 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
-/** The commit of release 0.3.0. It differs from the recorded ea14239d only in its version. */
-export const RELEASE_0_3 = '89ff0744';
+/** The release from which a rolling upgrade is supported. Its programs are those of 5bb93e4b, which differs in its version. */
+export const FORMER_RELEASE = 'cde52104';
+export const FORMER_VERSION = '0.4.0';
 
 /** Runs in the release's directory, with the release's own bundler configuration. Its arguments are the programs' sources. */
 const BUILD = `

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { RELEASE_0_3 } from '../../support/former-release.js';
+import { FORMER_RELEASE, FORMER_VERSION } from '../../support/former-release.js';
 import { type InstalledPackage, installPackage, packageIn, packedTarball } from '../../support/installed-package.js';
 import { SANDBOX_IMAGE } from '../../support/kubelets/kubelet-cluster.js';
 import { ImageBuilder } from './image-builder.js';
@@ -22,7 +22,7 @@ export const IMAGES = {
   brokenGateway: 'registry.example/my-gateway:0.0.3',
 };
 
-export const FORMER_IMAGES = { release: 'registry.example/triptych:0.3.0', gateway: 'registry.example/my-gateway:0.0.0' };
+export const FORMER_IMAGE = `registry.example/triptych:${FORMER_VERSION}`;
 
 export const archiveOf = (directory: string, image: string): string => path.join(directory, `${image.replace(/\W/g, '-')}.tar`);
 
@@ -61,21 +61,18 @@ export async function buildImages(directory: string): Promise<void> {
   }
 }
 
-/** Builds release 0.3.0 and a project that it has generated, each from its own Containerfile. */
-export async function buildFormerImages(directory: string): Promise<void> {
+/** Builds the former release from its own Containerfile. */
+export async function buildFormerImage(directory: string): Promise<void> {
   const builder = new ImageBuilder();
-  // These Containerfiles take no secret.
-  const npmrc = ['--volume', `${writeNpmrc(builder)}:/run/npmrc:ro`, '--env', 'NPM_CONFIG_USERCONFIG=/run/npmrc'];
-  const build = (image: string, folder: string, context: string): Promise<string> =>
-    builder.buildah('build', '--pull-never', ...npmrc, '-t', image, '-f', `${folder}/Containerfile`, context);
-  const [installed] = await Promise.all([installPackage(RELEASE_0_3), builder.addBaseImages()]);
+  const secret = `id=npmrc,src=${writeNpmrc(builder)}`;
+  const [installed] = await Promise.all([installPackage(FORMER_RELEASE), builder.addBaseImages()]);
   try {
-    const deploy = path.join(packageIn(installed), 'deploy');
-    await Promise.all([
-      build(FORMER_IMAGES.release, deploy, path.dirname(await packedTarball(RELEASE_0_3))),
-      newProject(installed).then((project) => build(FORMER_IMAGES.gateway, project, project)),
-    ]);
-    await save(builder, FORMER_IMAGES, directory);
+    const [file, context] = [
+      path.join(packageIn(installed), 'deploy/Containerfile'),
+      path.dirname(await packedTarball(FORMER_RELEASE)),
+    ];
+    await builder.buildah('build', '--pull-never', '--secret', secret, '-t', FORMER_IMAGE, '-f', file, context);
+    await save(builder, { FORMER_IMAGE }, directory);
   } finally {
     installed.remove();
     builder.remove();

@@ -1,8 +1,8 @@
 /**
- * A production deployment of release 0.1.0 is upgraded, gains a second region, and loses it again. The hosts are network namespaces
+ * A production deployment of the former release is upgraded, gains a second region, and loses it again. The hosts are network namespaces
  * that run the installed package, and the operator uses the commands of docs/operate/regions.md. Devices write throughout.
  *
- * Release 0.1.0 has no `triptych init`, so the first region is configured by variables. Each test depends on those before it.
+ * The first region is configured by variables. Each test depends on those before it.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,14 +16,13 @@ import { lacks } from '../../support/capability.js';
 import { COMMIT } from '../../support/commit-under-test.js';
 import { DeploymentGuide, type Values } from '../../support/deployment-guide.js';
 import { expectNoFailures } from '../../support/failed-requests.js';
-import { buildRelease, whyNoRelease } from '../../support/former-release.js';
+import { buildRelease, FORMER_RELEASE, whyNoRelease } from '../../support/former-release.js';
 import { Dialer } from '../../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../../support/hosts/host-network.js';
 import type { Host, RunningCommand } from '../../support/hosts/host.js';
 import { RemoteDevices } from '../../support/load/remote-devices.js';
 import { installPackage, type InstalledPackage } from '../../support/installed-package.js';
 
-const RELEASE = '8aafa1c';
 const ZONES = ['a', 'b', 'c'];
 const DATA = '--data /var/lib/triptych';
 const KEYS = 'https://id.example/.well-known/jwks.json';
@@ -143,7 +142,7 @@ async function restart(host: Host, tls = 'required'): Promise<void> {
   await expectStatus([host], '/health/ready', 200);
 }
 
-/** Waits for the conditions that docs/operate/variables.md gives for releases that `ok-to-stop` cannot check. */
+/** Waits for the conditions that docs/operate/variables.md gives for a deployment without remote operation. */
 async function expectCaughtUp(dialers: readonly Dialer[]): Promise<void> {
   const headers = { authorization: `Bearer ${readFileSync(inDirectory('admin.token'), 'utf8')}` };
   const hasCaughtUp = async ({ dispatcher }: Dialer): Promise<boolean> => {
@@ -230,14 +229,14 @@ function startDevices(devices: RemoteDevices, hosts: readonly Host[]): void {
   devices.recorded.start();
 }
 
-const isSkipped = lacks('namespaces', whyNoNamespaces()) || lacks('release', whyNoRelease(RELEASE));
+const isSkipped = lacks('namespaces', whyNoNamespaces()) || lacks('release', whyNoRelease(FORMER_RELEASE));
 
 describe.skipIf(isSkipped)('two regions on production hosts', () => {
   let hasFailed = false;
 
   beforeAll(async () => {
     directory = mkdtempSync(path.join(tmpdir(), 'triptych-regions-'));
-    [installed, formerPrograms] = await Promise.all([installPackage(), buildRelease(RELEASE, inDirectory('former'))]);
+    [installed, formerPrograms] = await Promise.all([installPackage(), buildRelease(FORMER_RELEASE, inDirectory('former'))]);
     // The hosts cannot reach a registry, so the pinned Node is downloaded first.
     await installed.run('npx', 'triptych', 'node', '--version');
     network = await HostNetwork.create(directory);
@@ -268,7 +267,7 @@ describe.skipIf(isSkipped)('two regions on production hosts', () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  it(`writes lists with release ${RELEASE}`, async () => {
+  it(`writes lists with release ${FORMER_RELEASE}`, async () => {
     for (const name of ['cluster.secret', 'admin.token'])
       writeFileSync(inDirectory(name), randomBytes(32).toString('hex'), { mode: 0o600 });
     for (const [at, host] of us.entries()) {

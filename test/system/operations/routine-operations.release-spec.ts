@@ -12,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { lacks } from '../../support/capability.js';
 import { DeploymentGuide } from '../../support/deployment-guide.js';
 import { expectServed } from '../../support/failed-requests.js';
-import { whyNoRelease } from '../../support/former-release.js';
+import { FORMER_RELEASE, FORMER_VERSION, whyNoRelease } from '../../support/former-release.js';
 import { NO_HAPROXY } from '../../support/haproxy.js';
 import { Dialer } from '../../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../../support/hosts/host-network.js';
@@ -23,7 +23,6 @@ import { installFromGit, installPackage, type InstalledPackage } from '../../sup
 import { patientCall } from '../../support/patient-requests.js';
 import { unitOf } from '../../support/systemd-unit.js';
 
-const FORMER_RELEASE = '89ff0744';
 const DATA = '--data /var/lib/triptych';
 const KEYS = 'https://id.example/.well-known/jwks.json';
 const AUTH = `--auth-issuer https://id.example/ --auth-audience triptych --auth-keys ${KEYS}`;
@@ -218,11 +217,11 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
 
   procedure('a rollback to the former release', async () => {
     await restartWith(former);
-    await expectRows(/ 0\.3\.0/g, 6);
+    await expectRows(new RegExp(` ${FORMER_VERSION}`, 'g'), 6);
   });
 
   procedure('an upgrade from the former release', async () => {
-    expect(await restartWith(current)).not.toContain(' 0.3.0');
+    expect(await restartWith(current)).not.toContain(` ${FORMER_VERSION}`);
   });
 
   for (const count of [3, 2])

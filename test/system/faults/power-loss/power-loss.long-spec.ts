@@ -6,11 +6,10 @@ import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { Recovery } from '../../../../libs/store/src/ports/storage-engine.js';
 import { lacks } from '../../../support/capability.js';
-import { buildAgainstRelease, whyNoRelease } from '../../../support/former-release.js';
+import { buildAgainstRelease, FORMER_RELEASE, whyNoRelease } from '../../../support/former-release.js';
 import { LoopMachine, whyNoLoop } from '../../../support/loop-machine.js';
 import { buildWriter, Writer } from './writer-process.js';
 
-const RELEASE = '8aafa1c';
 const IDENTIFIES_CACHE = ['/proc/thread-self/io', '/sys/class/block', '/sys/fs/ext4'].every((name) => fs.existsSync(name));
 /** A reason for a rebuild that a test cannot prevent. The kernel may evict a page at any time. */
 const SYSTEM_REASON = IDENTIFIES_CACHE ? /evicted from the page cache/ : /cannot be verified on this/;
@@ -195,21 +194,25 @@ describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose pow
     await rebuildsAfter(/replaced or changed/, ['cp', '-r', data, copy], ['cp', '-r', `${copy}/.`, data]);
   });
 
-  it.skipIf(lacks('release', whyNoRelease(RELEASE)))(
-    `pass between release ${RELEASE} and today's build in any order`,
+  it.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))(
+    `pass between release ${FORMER_RELEASE} and today's build in any order`,
     async () => {
-      const former = await buildAgainstRelease(RELEASE, path.join(scratch, 'release'), 'test/system/faults/power-loss/writer.ts');
+      const former = await buildAgainstRelease(
+        FORMER_RELEASE,
+        path.join(scratch, 'release'),
+        'test/system/faults/power-loss/writer.ts',
+      );
       const { data } = newMachine();
       // T is today's build and R the release. A run in upper case is killed, and one in lower case stops cleanly. Every pair of
-      // these four occurs, and every sequence of three kills.
-      const runs = 'TTTRTRRRTTttrrTrRtRrtT';
+      // these four occurs. A fourth kill in a row would cause a rebuild.
+      const runs = 'TTRtTtRTrRRrttrrT';
       let acknowledged = 0;
       for (const [index, run] of runs.split('').entries()) {
         const isToday = /t/i.test(run);
         const signal = /[TR]/.test(run) ? 'SIGKILL' : 'SIGTERM';
         const found = await runOnce(data, acknowledged, { of: isToday ? program : former, signal });
         const before = runs[index - 1] ?? 'new';
-        const method = isToday ? ({ T: 'log-tail', R: 'checkpoint' }[before] ?? 'none') : undefined;
+        const method = /[TR]/.test(before) ? 'log-tail' : 'none';
         expect([found.method, found.cleanStop], `${runs.slice(0, index + 1)}: ${found.reason}`).toEqual([
           methodFor(found, method),
           /[tr]/.test(before),
