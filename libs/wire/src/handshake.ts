@@ -20,11 +20,11 @@ export interface WireIdentity {
   readonly clusterId: string;
   /** The node id for a store node. Other processes can use any name that is unique in the cluster. */
   readonly name: string;
-  /** The kind of process, such as 'store' or 'gateway'. It is passed to handlers and not validated here. */
+  /** The kind of process, such as 'store' or 'gateway'. It is passed to handlers. */
   readonly role: string;
   /** A hash of all table schemas. Compared only if either end sends no `tables`. */
   readonly schemaHash: string;
-  /** The build that the process runs, for display and logs. Only the first 100 characters are sent. */
+  /** The build that the process runs. Only the first 100 characters are sent. */
   readonly release?: string;
   /**
    * A short schema hash for each table name. Peers may have different sets of tables, but common tables must have equal hashes.

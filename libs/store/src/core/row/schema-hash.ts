@@ -1,6 +1,6 @@
 /**
  * Hashes table schemas, so that processes that disagree about a table can reject each other. Each table has its own hash, which
- * allows a newer process to have additional tables. Release db38a0a knows only the combined hash of all tables.
+ * allows a newer process to have additional tables. The combined hash serves a process with too many tables to list.
  */
 import { ByteWriter } from '../codec/byte-writer.js';
 import { sipHash128 } from '../codec/sip-hash.js';

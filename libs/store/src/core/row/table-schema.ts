@@ -37,8 +37,8 @@ export interface TableSchema {
   readonly sloppy?: boolean;
   /**
    * Set this when adding a table to a running cluster. Requests for the table are then rejected until every member has it
-   * (features.ts). Without the flag, each node that has the table uses it immediately. Never remove the flag: release db38a0a
-   * compares one hash over all unflagged tables, and would reject this process.
+   * (features.ts). Without the flag, each node that has the table uses it immediately. Never remove the flag, because it changes
+   * the schema hash that peers compare.
    */
   readonly addedLater?: boolean;
   /**
