@@ -90,6 +90,6 @@ it('a new result changes the README, and a missing one is an error', () => {
   ];
   const readmeWith = (some: string[]): string =>
     withFiguresOf(withSection(published, { machine, text: `### Adding hosts\n\n${some.join('\n')}` }), readme);
-  expect(readmeWith(rows)).toMatch(/ 9 throttled hosts.* \| 3 \| 6 \|\n/);
+  expect(readmeWith(rows)).toMatch(/ 9 hosts.* \| 3 \| 6 \|\n/);
   expect(() => readmeWith(rows.slice(0, 2))).toThrow('has no value for "Nest + PostgreSQL, requests per second"');
 });

@@ -94,7 +94,7 @@ export function withFiguresOf(page: string, readme: string): string {
     markdownOf([
       ['', 'Triptych', 'PostgreSQL'],
       [
-        link('Relative CPU per request, light load', duet),
+        link('CPU per request, light load, as a multiple of PostgreSQL', duet),
         cell(duet, 'The same at 100 per second', 'Relative to Nest + PostgreSQL'),
         '1',
       ],
@@ -103,7 +103,7 @@ export function withFiguresOf(page: string, readme: string): string {
         ...['Calm', 'PostgreSQL, calm'].map((row) => cell(housekeeping, row, 'p99, ms')),
       ],
       [
-        link(`Requests per second, ${hosts} throttled hosts`, scaling),
+        link(`Requests per second, ${hosts} hosts with limited CPU`, scaling),
         ...['Triptych', 'Nest + PostgreSQL'].map((system) => cell(scaling, `${system}, requests per second`, hosts)),
       ],
     ]),

@@ -1,6 +1,6 @@
 /**
  * The home page: rows of films, with all the data that each cell shows. Five services supply it, in three stages: the rows, the films
- * of each row, and the cells. Every call of an injected client passes through that service's circuit breaker, and is followed here by
+ * of each row, and the cells. Each call on this page passes through its service's circuit breaker, and is followed here by
  * its fallback. The user's lists are read during the first stage, so a page normally waits for the store only once.
  */
 import { Controller, Get, Param, Query } from '@nestjs/common';
