@@ -1,6 +1,5 @@
 /** Follows upgrade.md on three real kubelets, from the image and manifests of the former release, under clients that never repeat a request. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import manifest from '../../../package.json' with { type: 'json' };
 import { lacks } from '../../support/capability.js';
 import { FORMER_RELEASE, FORMER_VERSION, whyNoRelease } from '../../support/former-release.js';
 import { type InstalledPackage, installPackage, packageIn } from '../../support/installed-package.js';
