@@ -1,6 +1,6 @@
 import { pack } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
-import { HANDSHAKE_MAX_FRAME_BYTES, FRAME_HEADER_BYTES } from './frame.js';
+import { HANDSHAKE_MAX_FRAME_BYTES, FRAME_HEADER_BYTES, OLDEST_WIRE_VERSION } from './frame.js';
 import { commonVersion, decodeGreeting, encodeGreeting, greetingOf, refusalOf, type Greeting } from './handshake.js';
 
 const ours: Greeting = {
@@ -92,7 +92,9 @@ describe('the handshake', () => {
     ['store', undefined, true],
     ['gateway', '0.3.0-89ff074', true],
   ])('with a %s of release %s: %s', (role, release, isAccepted) => {
-    const refused = refusalOf(ours, decodeGreeting(encodeGreeting({ ...ours, role, ...(release && { release }) })));
+    const current = { ...ours, minVersion: OLDEST_WIRE_VERSION, role, ...(release && { release }) };
+    expect(refusalOf(current, current)).toBeUndefined();
+    const refused = refusalOf(ours, decodeGreeting(encodeGreeting({ ...current, minVersion: ours.minVersion })));
     if (isAccepted) return expect(refused).toBeUndefined();
     expect(refused).toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'version', theirs: release } });
     expect(refused!.message).toContain(`${release}. Upgrade every process to 0.4.0 first`);

@@ -144,7 +144,9 @@ export const commonVersion = (ours: Greeting, theirs: Greeting): number => Math.
 export function refusalOf(ours: Greeting, theirs: Greeting): TriptychError | undefined {
   if (theirs.clusterId !== ours.clusterId) return refusal('cluster', ours.clusterId, theirs.clusterId);
   const { name, role, release = '' } = theirs;
-  if ((role === 'store' || role === REGION_ROLE) && UNSUPPORTED_RELEASE.test(release)) {
+  // A current build needs no check, so its program may give it any name.
+  const isOlder = theirs.minVersion < OLDEST_WIRE_VERSION;
+  if (isOlder && (role === 'store' || role === REGION_ROLE) && UNSUPPORTED_RELEASE.test(release)) {
     const remedy = 'Upgrade every process to 0.4.0 first, or stop the whole cluster and start it with the new release.';
     const details = { reason: 'version', theirs: release };
     return new TriptychError('WIRE_HANDSHAKE_REFUSED', `The peer ${name} runs ${release}. ${remedy}`, details);

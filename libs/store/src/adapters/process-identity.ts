@@ -7,7 +7,7 @@ import type { TableSchema } from '../core/row/table-schema.js';
 export interface ProcessIdentityOptions extends Pick<WireIdentity, 'clusterId' | 'name' | 'role'> {
   /** The tables that the process knows. Defaults to the tables of a Triptych cluster. */
   readonly tables?: readonly TableSchema[] | undefined;
-  /** The build that the process runs. Informational only. */
+  /** The build that the process runs. */
   readonly release?: string | undefined;
 }
 

@@ -53,7 +53,7 @@ import type { Tenants } from './sharing/tenants.js';
 type MessageName = keyof typeof PATTERNS;
 
 /** These have binary codecs, and bypass Nest's dispatch. docs/internals/architecture.md has the measurement. */
-const HOT_ENCODERS: Partial<Record<MessageName, (reply: never, version: number) => unknown>> = {
+const HOT_ENCODERS: Partial<Record<MessageName, (reply: never) => unknown>> = {
   list: LIST.encodeReply,
   prepare: PREPARE.encodeReply,
   commit: COMMIT.encodeReply,
