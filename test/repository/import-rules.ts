@@ -92,7 +92,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   ],
   'console-server': ['admin-api', 'cluster-admin', 'contracts', 'http', 'store', 'terminal', 'time'],
   contracts: [],
-  dns: ['admin-api', 'cluster-admin', 'contracts', 'environment', 'runtime', 'terminal', 'time'],
+  dns: ['admin-api', 'cluster-admin', 'contracts', 'environment', 'files', 'runtime', 'terminal', 'time'],
   engines: [
     'cache',
     'caller-context',
@@ -195,6 +195,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'contracts',
     'engines',
     'environment',
+    'files',
     'host',
     'followers',
     'http',

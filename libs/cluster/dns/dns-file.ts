@@ -5,6 +5,7 @@ import path from 'node:path';
 import { z } from 'zod';
 import { jsonErrorPosition } from '@app/contracts';
 import { readAddresses } from '@app/environment';
+import { decodeText } from '@app/files';
 import { UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { DnsProvider } from './dns-provider.js';
@@ -136,7 +137,7 @@ export function readDnsFile(file: string): ManagedName {
 
 function readFile<T>(file: string, parse: (text: string) => T): T {
   try {
-    return parse(readFileSync(file, 'utf8'));
+    return parse(decodeText(readFileSync(file), 'it'));
   } catch (error) {
     throw new UsageError(`cannot read ${file}: ${(error as Error).message}`);
   }

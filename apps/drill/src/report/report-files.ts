@@ -7,6 +7,7 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { isSystemFile, parseJson } from '@app/contracts';
+import { decodeText } from '@app/files';
 import { z } from 'zod';
 import { CommandError, counted } from '@app/terminal';
 import type { DrillReport } from './drill-report.js';
@@ -104,7 +105,7 @@ export function readOwnReports(file: string): DrillReport | readonly DrillReport
 function readJson(file: string): [json: string, content: unknown] {
   const json = file.replace(/\.html$/, '.json');
   try {
-    return [json, parseJson(readFileSync(json), json)];
+    return [json, parseJson(decodeText(readFileSync(json), 'it'), json)];
   } catch (error) {
     throw new CommandError(`cannot read ${json}: ${(error as Error).message}`);
   }

@@ -1,6 +1,7 @@
 /** Sources of the keys that verify tokens: a file, or the JWKS URL of an identity provider. */
 import { readFile } from 'node:fs/promises';
 import { readSavedKeys, saveKeys } from '@app/cluster-agent';
+import { decodeText } from '@app/files';
 import { type KeyCopy, type KeySource, KeysUnreachable } from './key-ring.js';
 
 const FILE_EVERY_MS = 10_000;
@@ -40,9 +41,12 @@ function fileSource(path: string, name: string): KeySource {
     name,
     everyMs: FILE_EVERY_MS,
     read: () =>
-      readFile(path, 'utf8').catch(({ code }: NodeJS.ErrnoException) => {
-        throw new Error(`${name} cannot be read: ${code}`);
-      }),
+      readFile(path).then(
+        (bytes) => decodeText(bytes, name),
+        ({ code }: NodeJS.ErrnoException) => {
+          throw new Error(`${name} cannot be read: ${code}`);
+        },
+      ),
   };
 }
 
