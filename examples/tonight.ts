@@ -1,4 +1,4 @@
-/** The controller that the README shows. test/system/applications/readme.spec.ts runs it. */
+/** The controller that the README shows. docs/extend/pages.md shows how to register its lists and its service in a module. */
 import { Controller, Get, Param } from '@nestjs/common';
 import { clientOf, Context, defineList, defineService, optional, read, type RequestContext } from '@triptych-queue/triptych/nest';
 import { forkJoin, map } from 'rxjs';

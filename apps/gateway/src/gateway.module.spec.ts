@@ -36,12 +36,14 @@ import { SECRETS } from '@app/nest/configuration/gateway-options';
 import { Admission } from '@app/nest/http/admission';
 import { FeatureWork } from '@app/nest/process/background-work';
 import { ProtectedServices } from '@app/nest/services/protected-services';
+import { similarFilms } from './endpoints/similar-films.js';
 import { inMemory, memoryConnection } from './testing/create-test-gateway.js';
 import {
   CircuitModule,
   Context,
   defineEndpoint,
   defineList,
+  EndpointsModule,
   FavoritesModule,
   FavoritesService,
   GatewayModule,
@@ -400,6 +402,12 @@ describe('with films: false', () => {
     const { text } = await request(app.getHttpServer()).get('/docs/json').expect(200);
     expect(text).toContain('wishes');
     expect(text.match(/.{0,60}(film|favorite|bookmark|catalog).{0,20}/gi)).toBeNull();
+  });
+
+  it('film routes and endpoints do not start, and name the option', async () => {
+    expect(() => GatewayModule.forRoot({ films: false, features: [FavoritesModule] })).toThrow('remove films: false');
+    const imports = [GatewayModule.forRoot({ films: false }), EndpointsModule.forFeature(similarFilms)];
+    await expect(createTestGateway(Test.createTestingModule({ imports }))).rejects.toThrow('remove films: false');
   });
 });
 

@@ -1,5 +1,6 @@
 /** The released root modules. Each adds the films to the platform's module of the same name, unless an application opts out. */
 import { type ConfigurableModuleAsyncOptions, type DynamicModule, Module, type Type } from '@nestjs/common';
+import { ConfigurationError } from '@app/environment';
 import type { GatewayModuleOptions } from '@app/nest/configuration/gateway-options';
 import { GatewayModule as PlatformGatewayModule } from '@app/nest/gateway.module';
 import { PrivacyModule } from '@app/nest/privacy/privacy.module';
@@ -28,15 +29,19 @@ export interface GatewayFeatures {
   readonly features?: readonly (Type | DynamicModule)[];
 }
 
-const FEATURES = [FavoritesModule, FilmsModule, BookmarksModule, RatingsModule, HomeModule, PrivacyModule];
+const FILM_FEATURES: readonly Type[] = [FavoritesModule, FilmsModule, BookmarksModule, RatingsModule, HomeModule];
 
 const adding = (module: DynamicModule, more: readonly (Type | DynamicModule)[]): DynamicModule => ({
   ...module,
   imports: [...(module.imports ?? []), ...more],
 });
 
-const modulesOf = ({ films = true, features }: GatewayFeatures): readonly (Type | DynamicModule)[] =>
-  films ? [FilmServicesModule, FilmWorkModule, ...(features ?? FEATURES)] : (features ?? []);
+function modulesOf({ films = true, features }: GatewayFeatures): readonly (Type | DynamicModule)[] {
+  if (films) return [FilmServicesModule, FilmWorkModule, ...(features ?? [...FILM_FEATURES, PrivacyModule])];
+  const conflict = FILM_FEATURES.find((module) => features?.includes(module));
+  if (conflict) throw new ConfigurationError(`${conflict.name} needs the built-in services: remove films: false`);
+  return features ?? [];
+}
 
 /**
  * A complete gateway: the store connection, the services, admission control, authentication and the built-in routes. Import it

@@ -87,6 +87,7 @@ async function optionsOf(configuration: ClusterConfiguration, { build, environme
   const cassandra = engine === 'cassandra' && !migration ? await prepareCassandra(contactPoints, environment, output) : undefined;
   // After a migration, the directory of a Cassandra cluster also contains store nodes. The layout must then keep their number.
   const hasStores = !cassandra || (!fresh && readClusterFile(dataDirectory)?.hadBothEngines === true);
+  const hasFilms = !(configuration.application && configuration.withoutSamples);
   const settings = { port, dataDirectory, fresh, survive, tls, auth, cassandra, migration, build, output };
   return {
     ...layoutFor(configuration),
@@ -97,7 +98,8 @@ async function optionsOf(configuration: ClusterConfiguration, { build, environme
     ...(cassandra && { startTimeoutMs: 300_000 }),
     entries: entriesIn(programs),
     application: configuration.application,
-    ...(configuration.console && { console: path.join(programs, 'console'), tv: path.join(programs, 'tv') }),
+    ...(configuration.console && { console: path.join(programs, 'console') }),
+    ...(configuration.console && hasFilms && { tv: path.join(programs, 'tv') }),
     environment: { ...environment, TRIPTYCH_CORS: cors, TRIPTYCH_LOG_LEVEL: logLevel, TRIPTYCH_FAULTS: faults ? 'on' : 'off' },
     ...(configuration.withoutSamples ? withoutSamples() : catalogLoading(output)),
   };

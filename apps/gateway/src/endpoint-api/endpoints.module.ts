@@ -9,11 +9,13 @@ import {
   Param,
   Patch,
   Post,
+  type Provider,
   Put,
   Query,
   type Type,
 } from '@nestjs/common';
 import { defer, type Observable } from 'rxjs';
+import { ConfigurationError } from '@app/environment';
 import { Context } from '@app/nest/request/context.decorator';
 import { Operation } from '@app/nest/request/operation';
 import type { RequestContext } from '@app/nest/request/request-context';
@@ -23,10 +25,20 @@ import type { Endpoint, EndpointInputs, InputsOf } from './endpoint.js';
 
 const METHODS = { GET: Get, POST: Post, PUT: Put, PATCH: Patch, DELETE: Delete };
 
+/** Nest creates providers before controllers, so this error comes before its own, which would not name the option. */
+const SERVICES_CHECK: Provider = {
+  provide: Symbol('the services of endpoints'),
+  inject: [{ token: ServiceLayer, optional: true }],
+  useFactory(layer?: ServiceLayer): void {
+    if (layer === undefined) throw new ConfigurationError('endpoints need the built-in services: remove films: false');
+  },
+};
+
 @Module({})
 export class EndpointsModule {
   static forFeature(...endpoints: readonly Endpoint[]): DynamicModule {
-    return { module: EndpointsModule, controllers: endpoints.map(controllerOf) };
+    if (endpoints.length === 0) return { module: EndpointsModule };
+    return { module: EndpointsModule, providers: [SERVICES_CHECK], controllers: endpoints.map(controllerOf) };
   }
 }
 
