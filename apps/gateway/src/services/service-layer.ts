@@ -30,8 +30,10 @@ export class ServiceLayer {
 
   constructor(
     readonly protection: ProtectedServices,
-    { services, policies, hasBuiltInRows, sessionMemory }: ServiceLayerOptions,
+    options: ServiceLayerOptions,
   ) {
+    // A pattern in the parameter would put the internal names into the package's declarations.
+    const { services, policies, hasBuiltInRows, sessionMemory } = options;
     this.registry = protection.registry;
     this.ports = protection.ports;
     for (const declaration of Object.values(serviceDeclarations)) {

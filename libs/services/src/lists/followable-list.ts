@@ -4,7 +4,6 @@ import { assert, type CallContext, type FollowedList, type Item } from '@app/con
 import { readRow } from '@app/list-store';
 import { limitedStore, type LimitSource } from '@app/retention';
 import type { Clock } from '@app/time';
-import type { ServiceDeclaration } from '../declaration/service-declaration.js';
 import type { RowStore } from './list-calls.js';
 import { isListDeclaration, listRow } from './list-declaration.js';
 import type { ListEntry } from './list-service.js';
@@ -23,7 +22,10 @@ export interface FollowableList extends FollowedList {
 }
 
 /** @throws InvariantViolation if the service is not a list */
-export function followableList(declaration: Pick<ServiceDeclaration<unknown>, 'name' | 'decodeValue'>): FollowableList {
+export function followableList(declaration: {
+  readonly name: string;
+  readonly decodeValue?: (bytes: Uint8Array) => unknown;
+}): FollowableList {
   const declared = isListDeclaration(declaration) ? declaration : null;
   const decode = declared ? (bytes: Uint8Array) => decodeValue(declared, bytes) : declaration?.decodeValue;
   assert(decode !== undefined, 'only a list can be followed');
