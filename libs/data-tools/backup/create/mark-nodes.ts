@@ -68,16 +68,14 @@ function failBetweenEpochs(): never {
 }
 
 interface NodeStates extends Pick<MarkedCluster, 'correctionMs'> {
-  /** Of the nodes that respond; null if a node's release reports none. */
-  readonly states: ReadonlyMap<string, NodeBackupState | null>;
-  readonly known: ReadonlyMap<string, NodeBackupState>;
+  /** Of the nodes that respond. */
+  readonly states: ReadonlyMap<string, NodeBackupState>;
   readonly absences: readonly string[];
 }
 
 export async function readStates(nodes: Responses<RemoteNode>): Promise<NodeStates> {
   const offsets = new Map<string, number>();
-  const states = new Map<string, NodeBackupState | null>();
-  const known = () => new Map([...states].filter((entry): entry is [string, NodeBackupState] => entry[1] !== null));
+  const states = new Map<string, NodeBackupState>();
   const absences = [...nodes.absences];
   const ask = (node: string, remote: RemoteNode) =>
     remote.backupState().then(
@@ -86,28 +84,21 @@ export async function readStates(nodes: Responses<RemoteNode>): Promise<NodeStat
     );
   const waiting = new Map([...nodes.byNode].map(([node, remote]) => [node, ask(node, remote)]));
   // Wait only for members, because a node that is joining may hang.
-  while (waiting.size > 0 && (latestOf(known().values())?.members.some(({ node }) => waiting.has(node)) ?? true)) {
+  while (waiting.size > 0 && (latestOf(states.values())?.members.some(({ node }) => waiting.has(node)) ?? true)) {
     const { node, state } = await Promise.race(waiting.values());
     waiting.delete(node);
     if (typeof state === 'string') absences.push(state);
     else states.set(node, state);
-    if (typeof state === 'object' && state?.wallMs !== undefined) offsets.set(node, state.wallMs - Date.now());
+    if (typeof state === 'object' && state.wallMs !== undefined) offsets.set(node, state.wallMs - Date.now());
   }
-  return {
-    states,
-    known: known(),
-    absences,
-    correctionMs: clockCorrectionMs(latestOf(known().values())?.members ?? [], offsets),
-  };
+  return { states, absences, correctionMs: clockCorrectionMs(latestOf(states.values())?.members ?? [], offsets) };
 }
 
 /** Returns the nodes to send a mark to; null if the nodes are between two epochs. */
 async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: number): Promise<ReadyNodes | null> {
-  const { states, known, absences, correctionMs } = await readStates(nodes);
+  const { states, absences, correctionMs } = await readStates(nodes);
   const ready = [...nodes.byNode].filter(([node]) => states.has(node));
-  // A node of an earlier release reports its status only in response to the mark, so the check cannot be made in advance.
-  if (known.size < states.size) return { byNode: new Map(ready), absences, correctionMs };
-  const verdict = requireComplete({ byNode: known, absences }, replicationFactor);
+  const verdict = requireComplete({ byNode: states, absences }, replicationFactor);
   return verdict && { byNode: new Map(ready.filter(([node]) => isAmong(verdict.members, node))), absences, correctionMs };
 }
 

@@ -187,7 +187,7 @@ it('a backup of a local cluster skips stopped nodes, is reported, and keeps the 
   const status = async () =>
     ({ ...settings, clusterId: CLUSTER_ID, replicationFactor: 1, processes }) as unknown as ClusterRecord;
 
-  // An older release has no cluster state, so the keys come from the file.
+  // A store node without an agent has no cluster state, so the keys come from the file.
   const call = () => Promise.reject(new Error('unknown admin call', { cause: { status: 404 } }));
 
   await runBackup({ ...connectCluster(data, {}), status, call }, { ...cluster.request, release: null }, cluster.output);

@@ -22,7 +22,7 @@ export interface Evidence {
  */
 export type Origin = 'own' | 'inherited' | 'unconfirmed' | 'other';
 
-/** @param states by node; null for a release that reports none */
+/** @param states by node; null for a node of 0.4.0 that a restore has asked */
 export function evidenceOf(states: ReadonlyMap<string, NodeBackupState | null>): Evidence {
   const known = [...states.values()].filter((state) => state !== null);
   const histories = known.flatMap(({ history }) => history ?? []);

@@ -94,15 +94,14 @@ async function ask(
   { settings }: BackedUpCluster,
   isInDoubt: (evidence: Evidence) => boolean,
 ): Promise<Evidence & Pick<OwnBackup, 'correctionMs'>> {
-  const { states, known, absences, correctionMs } = await readStates(nodes);
+  const { states, absences, correctionMs } = await readStates(nodes);
   const evidence = {
     ...evidenceOf(states),
-    correctionMs: [...known.values()].some(({ wallMs }) => wallMs !== undefined) ? correctionMs : null,
+    correctionMs: [...states.values()].some(({ wallMs }) => wallMs !== undefined) ? correctionMs : null,
   };
   const isNeeded = states.size === 0 || evidence.isCopy || isInDoubt(evidence);
   if (!isNeeded) return evidence;
-  if (known.size === states.size && (absences.length > 0 || states.size === 0))
-    requireComplete({ byNode: known, absences }, settings.replicationFactor);
+  if (absences.length > 0 || states.size === 0) requireComplete({ byNode: states, absences }, settings.replicationFactor);
   // A node of 0.4.0 names its directory only in response to a mark.
   const older = [...nodes.byNode].filter(([node]) => states.has(node) && states.get(node)?.history === undefined);
   const marked = await Promise.allSettled(older.map(([, remote]) => remote.mark({ id: randomUUID(), sentAtMs: Date.now() })));

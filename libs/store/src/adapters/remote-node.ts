@@ -103,15 +103,12 @@ export class RemoteNode {
     }
   }
 
-  /**
-   * Returns the state that determines whether this node's copy counts towards a restore point, or null if the node's release is
-   * too old to report it. Rejects with a TriptychError.
-   */
-  backupState(): Promise<NodeBackupState | null> {
-    return this.#ask<NodeBackupState>({ kind: 'standing', run: this.options.run }).catch(nullIfUnknown);
+  /** Returns the state that determines whether this node's copy counts towards a restore point. Rejects with a TriptychError. */
+  backupState(): Promise<NodeBackupState> {
+    return this.#ask<NodeBackupState>({ kind: 'standing', run: this.options.run });
   }
 
-  /** Like `backupState`, without a run. Also resolves to null for 0.4.0, which denies this request to a restore. */
+  /** Like `backupState`, without a run. Resolves to null for 0.4.0, which denies this request to a restore. */
   static stateOf(options: Pick<RemoteNodeOptions, 'member' | 'identity' | 'network'>): Promise<NodeBackupState | null> {
     const node = new RemoteNode({ ...options, run: 'none', bytesPerSecond: Infinity });
     const nullIfDenied = (error: TriptychError): null | Promise<never> =>
@@ -127,9 +124,9 @@ export class RemoteNode {
     await this.#ask({ kind: 'remember', run: this.options.run, records });
   }
 
-  /** Tells the node that the backup is complete up to `mark`. Older releases ignore this. Rejects with a TriptychError. */
+  /** Tells the node that the backup is complete up to `mark`. Rejects with a TriptychError. */
   async completed(mark: Mark): Promise<void> {
-    await this.#ask({ kind: 'completed', run: this.options.run, mark }).catch(nullIfUnknown);
+    await this.#ask({ kind: 'completed', run: this.options.run, mark });
   }
 
   /** Writes a mark to the node's log, and starts sending keepalives. Rejects with a TriptychError. */
@@ -267,11 +264,6 @@ export class RemoteNode {
     const context = backgroundCall(systemClock, 'backup', ANSWER_TIMEOUT_MS);
     return firstValueFrom(this.#client.call(PATTERNS.backup, request, context).pipe(map(take)));
   }
-}
-
-function nullIfUnknown(error: unknown): null {
-  if (error instanceof TriptychError && error.code === 'REQUEST_INVALID') return null;
-  throw error;
 }
 
 const copyOfBytes = (bytes: unknown): Uint8Array | null => (bytes === null ? null : new Uint8Array(bytes as Uint8Array));

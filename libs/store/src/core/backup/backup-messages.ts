@@ -11,8 +11,8 @@
  *     completed  records that the backup is complete up to the mark
  *     end        releases the files
  *
- * Every request is safe to retry, and requires the role `backup`, except that a restore sends `standing` as a gateway. Older
- * releases reject `standing`, `remember` and `completed` with REQUEST_INVALID.
+ * Every request is safe to retry, and requires the role `backup`, except that a restore sends `standing` as a gateway. A node
+ * of 0.4.0 denies that, and rejects `remember` with REQUEST_INVALID.
  */
 import type { HistoryRecord, RingMember } from '@app/contracts';
 import type { OfferedCheckpoint, OfferedSegment } from './copy-plan.js';
@@ -57,10 +57,10 @@ export interface NodeBackupState {
   readonly phase: 'unknown' | 'stable' | 'joint';
   /** During a membership change, the old members. */
   readonly members: readonly RingMember[];
-  /** The new members during a membership change, otherwise null. Older releases omit this field. */
-  readonly next?: readonly RingMember[] | null;
-  /** False only if the node has definitely not accepted a proposal for the next epoch. Older releases omit this field. */
-  readonly mayHaveVoted?: boolean;
+  /** The new members during a membership change, otherwise null. */
+  readonly next: readonly RingMember[] | null;
+  /** False only if the node has definitely not accepted a proposal for the next epoch. */
+  readonly mayHaveVoted: boolean;
   /** The node's clock, in ms since 1970. Only the response to `standing` has it, and not in 0.4.0. */
   readonly wallMs?: number;
   /** Present where `wallMs` is. */

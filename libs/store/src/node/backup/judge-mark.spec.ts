@@ -12,8 +12,7 @@ const before: NodeBackupState = { isComplete: true, epoch: 1, phase: 'stable', m
 const joint: NodeBackupState = { ...before, epoch: 2, phase: 'joint', next: NEW };
 const voted: NodeBackupState = { ...joint, mayHaveVoted: true };
 const after: NodeBackupState = { ...before, epoch: 3, members: NEW };
-const ofEarlierRelease: NodeBackupState = { isComplete: true, epoch: 2, phase: 'joint', members: OLD };
-const stranger: NodeBackupState = { isComplete: false, epoch: 0, phase: 'unknown', members: [] };
+const stranger: NodeBackupState = { ...before, isComplete: false, epoch: 0, phase: 'unknown', members: [], mayHaveVoted: true };
 
 const judged = (states: Record<string, NodeBackupState>) => judgeMark(new Map(Object.entries(states)), 3);
 
@@ -27,8 +26,6 @@ it('[B8] a mark is rejected if the change may have ended, and the new replicas a
   // a1 and b1 have voted to end the change. a1 and c2 know that it has ended, and acknowledge a write.
   expect(judged({ b1: voted, c1: joint })).toEqual({ kind: 'between-epochs' });
   expect(judged({ a1: voted, b1: voted })).toMatchObject({ kind: 'complete' });
-  expect(judged({ b1: ofEarlierRelease, c1: ofEarlierRelease })).toEqual({ kind: 'between-epochs' });
-  expect(judged({ a1: ofEarlierRelease, b1: ofEarlierRelease, c1: ofEarlierRelease })).toMatchObject({ kind: 'complete' });
 });
 
 it('[B8] once one node knows that the change has ended, only nodes that know it count', () => {

@@ -16,7 +16,6 @@ import type { NodeBackupState } from '../../core/backup/backup-messages.js';
 import { missingFor } from '../../core/backup/mark-coverage.js';
 import { hostsIn } from '../../core/membership/hosts.js';
 import { latestFirst } from '../../core/membership/latest-first.js';
-import { rowHolders } from '../../core/membership/membership.js';
 import { replicaSets } from '../../core/ring/replica-sets.js';
 import { ringOf } from '../membership/cluster-view.js';
 
@@ -70,10 +69,7 @@ function mayHaveEnded(
   const withoutVote = voters.filter(({ node }) => states.get(node)?.mayHaveVoted === false);
   if (2 * withoutVote.length >= voters.length) return false;
   // A write in the next epoch needs a majority of the new replicas.
-  if (next) return missingAmong(next, replicationFactor, complete) !== null;
-  // Older releases report neither their vote nor the new members. A change adds at most one node, so every majority of the new
-  // replicas includes an old member.
-  return replicationFactor === 1 || rowHolders(members).some(({ node }) => !complete.has(node));
+  return next === null || missingAmong(next, replicationFactor, complete) !== null;
 }
 
 const missingAmong = (
