@@ -123,8 +123,7 @@ export class FaultInjector {
     for (const one of injected) this.#injected.delete(one);
     const recovery = this.#recover(span, async () => {
       if (kind === 'kill' || kind === 'pause' || kind === 'stop') this.#recordAbsence(processes, span.inForceMs, span.healMs);
-      if (kind === 'disk-full') await this.#recoverDisks(undos, processes);
-      else await this.undoList.undo(undos);
+      await this.undoList.undo(undos);
       if (kind === 'kill' || kind === 'stop' || kind === 'disk-full') await this.#untilBack(processes);
       if (kind === 'exec' || kind === 'external') {
         await sleep(1_000 * fault.recoverS, { signal: this.signal });
@@ -199,10 +198,7 @@ export class FaultInjector {
         );
       case 'disk-full': {
         const stores = processes.filter(({ role }) => role === 'store');
-        const starts: Undo[] = stores.map(({ name }) => ({ kind: 'act', directory, action: 'start', target: name }));
-        this.undoList.add(...starts);
-        const { undos, injected } = await this.#apply(stores, () => ({ disk: 'full' }));
-        return { undos: [...starts, ...undos], injected };
+        return this.#apply(stores, () => ({ disk: 'full' }));
       }
       case 'cut':
       case 'lossy': {
@@ -283,21 +279,6 @@ export class FaultInjector {
         await this.#untilBack([process]);
       });
     }
-  }
-
-  /** A node of an earlier release fails on a full disk, and exits once space is available. This restarts it, as a service manager would. */
-  async #recoverDisks(undos: readonly Undo[], stores: readonly ProcessRecord[]): Promise<void> {
-    const states = await Promise.all(stores.map((store) => tryAdmin(this.cluster, store, ADMIN_API.storeState)));
-    const failed = stores.filter((_, index) => states[index]?.storage?.state === 'failed');
-    const lifts = undos.filter(({ kind }) => kind === 'lift');
-    await this.undoList.undo(lifts);
-    for (const { name } of failed) {
-      await this.#until(
-        async () => (await this.cluster.status()).processes.find((one) => one.name === name)?.state === 'exited',
-        `${name} exits to recover its storage`,
-      );
-    }
-    await this.undoList.undo(undos.filter((undo) => !lifts.includes(undo)));
   }
 
   async #untilZoneBack(zone: string): Promise<void> {

@@ -60,7 +60,7 @@ export async function chooseList(
   return { name, kind: isMap ? 'map' : 'set', body, ...(isFixed && { isFixed }), ...(choices && { fields: choices }) };
 }
 
-/** Moves an item in an empty set. That fails with 404, but for a map with 400, or with 405 in an earlier release. */
+/** Moves an item in an empty set. That fails with 404, but for a map with 400, or with 405 if the list has no PATCH route. */
 async function statusOfMove(api: Api, name: string): Promise<number> {
   const { status, body } = await patchAbsentItem(api, name, 'set', { position: 'first' });
   if ([400, 404, 405].includes(status)) return status;

@@ -10,7 +10,7 @@ import { filmName, plainUsers } from '../load/population.js';
 
 /**
  * Call it after the lists have been checked, because the add is not in the history.
- * @returns null if the gateway did not drop the response, as with an earlier release, or if another request failed
+ * @returns null if the gateway did not drop the response, or if another request failed
  */
 export async function repeatsWrites(
   plan: Pick<LoadPlan, 'gateways' | 'userPrefix' | 'list' | 'films'>,

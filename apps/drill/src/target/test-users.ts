@@ -109,7 +109,7 @@ class ListCleaner {
     const { list } = this.testUsers;
     const path = listPath(list, user);
     const batch = await this.#send({ method: 'POST', path, body: '{"clear":true}' }, true);
-    // Older releases have no batches.
+    // The list may have no batch route, as in an application of 0.4.0 that has its own POST on this path.
     const response = batch.status === 200 ? batch : await this.#send({ method: 'GET', path: `${path}?limit=${PAGE}` });
     const items = [
       ...(response === batch ? [] : filmsIn(response.body, list).map((film) => `${nameOf(list)}/${film}`)),
