@@ -50,7 +50,7 @@ export interface ReportedProblem {
   readonly detail: string;
 }
 
-/** Returns the problems that gateways and store nodes report. Unresponsive processes and older releases report none. */
+/** Returns the problems that gateways and store nodes report. Unresponsive processes report none. */
 export function problemsOf({ record, stores, gateways, clocks }: Survey): ReportedProblem[] {
   const [guarded] = [...gateways].find(([, { isOpen, isEmbedded }]) => isOpen === false && !isEmbedded) ?? [];
   return record.processes.flatMap(({ name }) => {

@@ -47,13 +47,3 @@ describe('a supervisor that dies during a call', () => {
     }
   });
 });
-
-it('an older supervisor, which does not know a command, is reported as such', async () => {
-  answer = (outgoing) => void outgoing.writeHead(409).end('{"error":"no","reasonCode":"unknown-supervisor-call"}');
-  await expect(
-    supervisorClient(socket).upgrade(
-      { build: null },
-      plainOutput(() => {}),
-    ),
-  ).rejects.toThrow('this cluster was started by an older release: stop it and run npx triptych start');
-});

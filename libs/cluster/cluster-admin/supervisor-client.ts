@@ -4,7 +4,6 @@ import { request, type IncomingMessage } from 'node:http';
 import path from 'node:path';
 import { CommandError, commandTo, type Output, type Progress } from '@app/terminal';
 import type { ClusterRecord } from './cluster-file.js';
-import { reasonCodeOf } from './reason-code.js';
 import { socketPathOf, type StreamedLine, type SupervisorApi } from './supervisor-protocol.js';
 
 export function supervisorClient(socket: string): SupervisorApi & { status(): Promise<ClusterRecord> } {
@@ -41,9 +40,7 @@ async function bodyOf<T>(response: IncomingMessage): Promise<T> {
   for await (const chunk of chunksOf(response)) text += chunk;
   const body = JSON.parse(text) as T & { error: string; reasonCode?: string };
   if (response.statusCode === 200) return body;
-  const error = failure(body.error, body.reasonCode);
-  if (reasonCodeOf(error) !== 'unknown-supervisor-call') throw error;
-  throw new CommandError(`this cluster was started by an older release: stop it and run ${commandTo('start')}`);
+  throw failure(body.error, body.reasonCode);
 }
 
 /** Relays the messages and progress of a long operation to `output` until the operation ends. */

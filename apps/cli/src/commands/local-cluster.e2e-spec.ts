@@ -170,7 +170,7 @@ describe('the command line', () => {
       connectCluster(stubs.directory, {})
         .supervisor()
         .act('explode' as never, 'a1'),
-    ).rejects.toThrow('this cluster was started by an older release: stop it and run npx triptych start');
+    ).rejects.toThrow('unknown request');
     await expect(connectCluster(stubs.directory, {}).supervisor().act('kill', 'x'.repeat(5_000))).rejects.toThrow(
       'the request is too long',
     );

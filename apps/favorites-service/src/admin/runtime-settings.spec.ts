@@ -53,9 +53,8 @@ it('a store node and its child loggers follow the newest log-level, and return t
   expect(log.level).toBe('warn');
 });
 
-it('a store node follows rebuild-rate, and keeps it when a gateway of an earlier release does not list the setting', async () => {
-  const { responses, rates, askAll } = polling(['current', 'earlier']);
-  responses['earlier'] = { version: 2, settings: [] };
+it('a store node follows rebuild-rate', async () => {
+  const { responses, rates, askAll } = polling(['current']);
   for (const value of ['2.5MB/s', 'none']) {
     responses['current'] = { version: 2, settings: [{ name: 'rebuild-rate', value, from: 'changed' }] };
     await askAll();
@@ -64,18 +63,16 @@ it('a store node follows rebuild-rate, and keeps it when a gateway of an earlier
 });
 
 it('a store node follows purge-within', async () => {
-  const { responses, limits, askAll } = polling(['current', 'earlier']);
-  responses['earlier'] = { version: 2, settings: [] };
+  const { responses, limits, askAll } = polling(['current']);
   responses['current'] = { version: 2, settings: [{ name: 'purge-within', value: '2d', from: 'changed' }] };
   await askAll();
   expect(limits).toEqual([172_800_000]);
 });
 
-it("a store node follows the limits of applications, which an earlier release's gateway does not lift", async () => {
-  const { responses, applications, askAll } = polling(['current', 'earlier']);
+it('a store node follows the limits of applications', async () => {
+  const { responses, applications, askAll } = polling(['current']);
   const texts = { 'book-shop.rate': '50', 'book-shop.storage': '1.5 gb', 'job.storage': '20kB', 'free.rate': 'none' };
   const settings = Object.entries(texts).map(([name, value]) => ({ name: `application.${name}`, value }));
-  responses['earlier'] = { version: 2, settings: [] };
   responses['current'] = { version: 2, settings };
   await askAll();
   responses['current'] = { version: 3, settings: [] };

@@ -62,14 +62,11 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
     if (response.version == null || response.version < this.#version) return;
     this.#applyLogLevel(response.settings);
     this.#applyLimits(response.settings);
-    const limits = applicationLimitsOf(response.settings);
-    // A gateway of an earlier release lists no limits, which must not lift them.
-    if (limits.size > 0 || response.version > this.#version) this.running.tenants.setLimits(limits);
+    this.running.tenants.setLimits(applicationLimitsOf(response.settings));
     this.#version = response.version;
   }
 
   #applyLimits(settings: readonly DescribedSetting[]): void {
-    // A gateway of an earlier release does not list these settings.
     const textOf = (wanted: string): string => settings.find(({ name }) => name === wanted)?.value ?? '';
     const [bytesPerSecond, withinMs] = [byteRate.read(textOf('rebuild-rate')), purgeLimit.read(textOf('purge-within'))];
     if (bytesPerSecond !== undefined) this.running.node.setRebuildRate(bytesPerSecond);

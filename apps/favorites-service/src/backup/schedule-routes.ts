@@ -43,7 +43,7 @@ export function scheduleRoutes(
         'the store nodes that did not respond.',
       body: ScheduleRequest,
       async handle(schedule) {
-        // The schema accepts null, because a store node of an earlier release may send it in a probe.
+        // The schema accepts null, because a store node of 0.4.0 may send it in a probe.
         if (schedule.keepMs === null)
           throw new TriptychError('REQUEST_INVALID', 'a schedule needs a retention: add keepMs, or --keep to the command');
         const unchecked = await checkLocation(agent, schedule);

@@ -103,7 +103,7 @@ async function managedSecrets(cluster: ClusterAccess): Promise<Uint8Array | null
     const { secrets } = await cluster.call(callTo(ADMIN_API.tokenSecrets, { timeoutMs: 5_000 }));
     return Buffer.from(`${secrets.join('\n')}\n`);
   } catch (error) {
-    // Older releases have no cluster state.
+    // A store node without an agent has no cluster state.
     if (((error as Error).cause as { status?: number } | undefined)?.status === 404) return null;
     throw error;
   }

@@ -58,7 +58,7 @@ beforeEach(async () => {
   stores = [await store('a1'), await store('b2')];
   cluster = {
     status: async () => ({ processes: stores }) as unknown as ClusterRecord,
-    // An older release has no cluster state.
+    // A store node without an agent has no cluster state.
     call: () => Promise.reject(new CommandError('not found', { cause: { status: 404 } })),
     // A hung node gets a tenth of the real timeout.
     admin: (process, call) =>

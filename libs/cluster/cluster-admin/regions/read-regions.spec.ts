@@ -28,8 +28,7 @@ it.each([
     /c1 has not been bootstrapped yet: waiting for 2 more zones$/,
     { a1: { state: { notReadyReason: 'waiting for 2 more zones' } } },
   ],
-  [/c1 runs a release that does not support regions/, { a1: { state: { notReadyReason: 'syncing', store: {} } }, b1: null }],
-  [/c1 is unreachable \(a1 did not report its state\)/, { a1: { state: new Error('timed out') } }],
+  [/c1 is unreachable \(a1 did not report its region\)/, { a1: { state: new Error('timed out') } }],
   [/c1 has no store nodes/, { gateway: {} }],
 ])('names the cause if no store node reports its region: %s', (message, responses) =>
   expect(requireRegions(clusterOf(responses))).rejects.toThrow(message),

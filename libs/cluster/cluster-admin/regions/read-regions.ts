@@ -44,7 +44,7 @@ export interface RegionStatus extends RegionsView {
 /** For a poll whose failure ends the command, because a busy cluster can exceed the usual timeout. */
 export const SLOW_POLL_TIMEOUT_MS = 10_000;
 
-/** Combines the responses of all store nodes. Returns null if none responds, or if their release has no regions. */
+/** Combines the responses of all store nodes. Returns null if none responds. */
 export async function readRegions(cluster: AdminConnection): Promise<RegionsView | null> {
   const stores = await runningProcesses(cluster, 'store');
   return combinedViews(stores, await pollProcesses(cluster, stores, ADMIN_API.regions));
@@ -70,13 +70,11 @@ export async function requireRegions(cluster: AdminConnection): Promise<RegionsV
     });
   const view = combinedViews(running, await Promise.all(running.map(ask)));
   if (view !== null) return view;
-  // A host that is waiting for the initial members also responds with 404. Unlike an older release, it reports no `store`.
+  // A host that is waiting for the initial members responds with 404, and reports no `store`.
   const reports = await pollProcesses(cluster, withoutRoute, ADMIN_API.storeState, SLOW_POLL_TIMEOUT_MS);
   const waiting = reports.find((report) => report?.notReadyReason && report.store === undefined);
   if (waiting) throw new CommandError(`the cluster ${clusterId} has not been bootstrapped yet: ${waiting.notReadyReason}`);
-  if (reports.some((report) => report !== null))
-    throw new CommandError(`the cluster ${clusterId} runs a release that does not support regions: upgrade it first`);
-  if (withoutRoute[0] !== undefined) failure = `${withoutRoute[0].name} did not report its state`;
+  if (withoutRoute[0] !== undefined) failure = `${withoutRoute[0].name} did not report its region`;
   throw new CommandError(
     `the cluster ${clusterId} is unreachable (${failure}): run ${commandTo('status')} with the --data or --context of that cluster`,
   );

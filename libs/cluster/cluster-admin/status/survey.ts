@@ -19,7 +19,7 @@ export interface Survey {
   /** The reports by process name. A process that is not running, or does not respond, has no report. */
   readonly stores: ReadonlyMap<string, StoreReport>;
   readonly gateways: ReadonlyMap<string, GatewayReport>;
-  /** The offset of each process's clock from this machine's. Older releases do not report their clocks. */
+  /** The offset of each process's clock from this machine's. */
   readonly clocks?: ReadonlyMap<string, ClockOffset>;
   /** The risks of the runtime settings. Null if settings have been changed, but no gateway reports them. */
   readonly risks?: readonly SettingRisk[] | null;

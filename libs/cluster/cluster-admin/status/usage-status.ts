@@ -20,7 +20,7 @@ export interface UsageStatus {
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
 const distinct = (names: readonly string[]): string[] => [...new Set(names)].sort();
 
-/** Returns null if no node reports its usage, as on Cassandra and in earlier releases. */
+/** Returns null if no node reports its usage, as on Cassandra. */
 export function usageStatusOf({ stores, record: { credentials = [] } }: Survey): UsageStatus | null {
   const reports = [...stores.values()].flatMap(({ usage }) => usage ?? []);
   if (reports.length === 0) return null;

@@ -409,7 +409,7 @@ describe('a host with several workers', () => {
 
   it('keeps other hosts from stopping while its change of workers is about to begin', () => {
     const survey = surveyOf(world);
-    const wanting = (counts: Record<string, number | undefined>): Survey => ({
+    const wanting = (counts: Record<string, number>): Survey => ({
       ...survey,
       stores: new Map(
         [...survey.stores].map(([name, report]) => [name, { ...report, workers: counts[hostIn(name)]!, resizeObstacle: null }]),
@@ -431,9 +431,6 @@ describe('a host with several workers', () => {
       findings: [{ remedy: 'a firewall' }],
     });
     expect(stopVerdict(stuck, ['c1']).ok).toBe(false);
-    const { resizeObstacle: _, ...ofEarlierRelease } = both.stores.get('a1')!;
-    expect(stopVerdict({ ...both, stores: new Map(both.stores).set('a1', ofEarlierRelease) }, ['b1']).ok).toBe(true);
-    expect(stopVerdict(wanting({ a1: 4, b1: 1, c1: undefined }), ['c1']).ok, 'c1 awaits its upgrade').toBe(true);
   });
 
   it('stops, and is lost, as a whole', () => {

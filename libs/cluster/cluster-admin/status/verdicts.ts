@@ -165,19 +165,15 @@ function applicationsInterrupted(
 }
 
 /**
- * A host begins to join or to change its workers by itself, and needs both other zones until that change has ended. A change of workers
- * cannot begin while a store node runs a release without workers, so stopping such a node must remain possible. If the changes of
- * several hosts are stuck, it must also be possible to revert them one by one. A node that is down delays a change too, but it may
+ * A host begins to join or to change its workers by itself, and needs both other zones until that change has ended. If the changes of
+ * several hosts are stuck, it must be possible to revert them one by one. A node that is down delays a change too, but it may
  * return between the verdict and the stop.
  */
 function imminentChange(survey: Survey, stopping: readonly string[]): string | null {
   const members = membershipOf(survey)?.members ?? [];
   if (!members.some(({ node }) => stopping.includes(node))) return null;
-  const reports = members.map(({ node }) => survey.stores.get(node));
-  if (reports.some((report) => report?.store !== undefined && report.workers === undefined)) return null;
   const changes = pendingChangesOf(survey);
   const isReverting = changes.some(({ process }) => stopping.includes(process));
-  // A host of an earlier release does not report what blocks it, so it may be stuck.
   const mayBegin = ({ process }: Finding): boolean => !isReverting || survey.stores.get(process)?.resizeObstacle === null;
   const change = changes.find((one) => !stopping.includes(one.process) && mayBegin(one));
   if (change === undefined) return null;

@@ -227,7 +227,12 @@ it("a gateway's audit entries cannot pass for an operator's, or displace them", 
   const { store, startGateway, callAs, call } = await scene();
   const { credential, options } = await startGateway();
   const audit = Array.from({ length: 60 }, () => ({ by: 'ann', call: 'POST /admin/members', outcome: 'done' }));
-  await callAs(credential).post('cluster/sync', { digest: '', address: options.address, audit });
+  await callAs(credential).post('cluster/sync', {
+    digest: '',
+    address: options.address,
+    startedAtMs: options.startedAtMs,
+    audit,
+  });
   const { entries } = await call<{ entries: { by: string }[] }>('GET', 'audit');
   expect(entries.map(({ by }) => by)).toEqual(Array(50).fill('gateway-a1 for ann'));
   expect(store.state.list('audit')).toEqual([]);

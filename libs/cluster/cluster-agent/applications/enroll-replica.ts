@@ -75,9 +75,7 @@ function failureOf(errors: readonly Error[]): Error {
   );
   const final = denials.find(({ reasonCode }) => reasonCode === 'revoked' || denials.length === errors.length);
   if (final !== undefined) return new ConfigurationError(final.message);
-  const reasons = errors.map((error) =>
-    (error as TriptychError).code === 'AUTHENTICATION_REQUIRED' ? 'a store node runs an earlier release' : error.message,
-  );
+  const reasons = errors.map(({ message }) => message);
   return new Error(
     `cannot enroll in the cluster: ${[...new Set(reasons)].join('; ')}. If the store nodes have moved, set TRIPTYCH_ADMIN_SEEDS`,
   );

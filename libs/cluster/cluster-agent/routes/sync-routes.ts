@@ -17,7 +17,7 @@ const Audited = z.object({ by: text, call: text, body: text.optional(), outcome:
 const Sync = z.object({
   digest: z.string(),
   address: AddressSchema.nullable(),
-  startedAtMs: z.number().optional(),
+  startedAtMs: z.number(),
   audit: z.array(Audited),
   requiresTokens: z.boolean().optional(),
 });
@@ -56,17 +56,14 @@ export function syncRoutes(agent: StoreAgent): AdminRoute[] {
           agent.recordGatewayCall({ ...entry, by, at: new Date(agent.clock.wallMs()).toISOString(), via: name });
         }
         const hasMoved = !isDeepStrictEqual(address, held.address);
-        // A process of an earlier release sends no `startedAtMs`, and makes no claims.
-        const makesClaims = address !== null && startedAtMs !== undefined;
-        if (address === null ? held.isTransient : hasMoved && !makesClaims)
-          agent.write(change(`process/${name}`, address && { ...held, address })).catch(() => {});
+        if (address === null && held.isTransient) agent.write(change(`process/${name}`, null)).catch(() => {});
         else if (!hasMoved && requiresTokens !== (held.requiresTokens ?? false))
           agent.write(change(`process/${name}`, { ...held, requiresTokens: requiresTokens || undefined })).catch(() => {});
         const guardedApplications = agent.replicas.guardedApplications();
         return {
           ...(guardedApplications.length > 0 && { guardedApplications }),
           ...(state.digestFor(role as ProcessRole) !== digest && { entries: state.entriesFor(role as ProcessRole) }),
-          ...(makesClaims && (hasMoved || accepted.get(name) !== startedAtMs) && { mustClaim: true }),
+          ...(address !== null && (hasMoved || accepted.get(name) !== startedAtMs) && { mustClaim: true }),
         };
       },
     }),
