@@ -54,8 +54,10 @@ describe('programs that follow the manual of a release', () => {
 });
 
 describe('the records', () => {
-  it.each(['settings.txt', 'routes.json', 'admin-routes.json', 'commands.json', 'package-exports.txt'])('include one %s', (file) =>
- expect(recorded(file)).toHaveLength(1));
+  it.each(['settings.txt', 'routes.json', 'admin-routes.json', 'commands.json', 'package-exports.txt'])(
+    'include one %s',
+    (file) => expect(recorded(file)).toHaveLength(1),
+  );
 
   it.each([
     ['cluster/tokens.json', ['db38a0a', '8aafa1c']],

@@ -14,7 +14,7 @@ const entryPoints = Object.values(ENTRY_POINTS)
 describe('the entry point of a library', () => {
   it('lists its exports by name', () => {
     expect(entryPoints.length).toBeGreaterThanOrEqual(5);
-    const unlisted = entryPoints.filter(({ at, wholesale }) => wholesale.length > 0);
+    const unlisted = entryPoints.filter(({ wholesale }) => wholesale.length > 0);
     expect(unlisted.filter(({ at }) => !WHOLESALE_ALLOWED.includes(at))).toEqual([]);
   });
 

@@ -12,13 +12,7 @@ import { ROOT } from './source-tree.js';
 
 const NEST = 'node_modules/@nestjs/cli/bin/nest.js';
 const FOLDERS = ['apps', 'libs', 'data', 'examples', 'scripts', 'test/support'];
-const FILES = [
-  'package.json',
-  'tsconfig.json',
-  'rspack.config.mjs',
-  'nest-cli.json',
-  'vitest.config.ts',
-];
+const FILES = ['package.json', 'tsconfig.json', 'rspack.config.mjs', 'nest-cli.json', 'vitest.config.ts'];
 const WAIT = { timeout: 120_000, interval: 100 };
 
 const copy = mkdtempSync(path.join(tmpdir(), 'triptych-nest-build-'));

@@ -48,7 +48,7 @@ function recordOf({
   replicationFactor,
   tls,
   processes,
-  credentials = [],
+  credentials,
   replicas = [],
   secretHolders = [],
 }: ClusterDescription): ClusterRecord {
