@@ -254,7 +254,7 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     // Files that are replaced meanwhile do not matter, as in a snapshot of a running machine.
     await clone.shell(`cp -a ${host('b').directory}/data . || test -f data/triptych.env`);
     const conflict = (copy: string) =>
-      new RegExp(`b1 is running at b\\.example:300\\d, so a second b1 at ${copy}:300\\d was rejected.*triptych join`);
+      new RegExp(`b1 is running at b\\.example:300\\d, so a second (gateway-)?b1 at ${copy}:300\\d was rejected.*triptych join`);
     expect((await guide.run(clone, SERVE, {}, 2)).output).toMatch(conflict('192\\.0\\.2\\.\\d+'));
     const moved = await guide.run(clone, `${SERVE} --advertise f.example`, { 'f.example': clone.name }, 2);
     expect(moved.output).toMatch(conflict(clone.name));

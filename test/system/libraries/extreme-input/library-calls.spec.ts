@@ -199,7 +199,7 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
         ...inContext({ ...ofRows, prepareBatch: batch, prepareAll: { ...key, items: newItems } }),
         ...inContext({ commit: { ...key, ...options, delta }, commitAll: { ...key, deltas: [delta] } }),
         ...{ scan: [{ table: key.table, fromSlot: 0, toSlot: 1, limit: 1, after: key }], hasTable: [key.table] },
-        ...{ heldRow: [key], acceptRow: [key, () => {}] },
+        ...{ systemRowOf: [key], heldRow: [key], acceptRow: [key, () => {}] },
         // extreme-messages.spec.ts covers these.
         ...without('peer', 'region', 'restore', 'ring', 'journal'),
         // These are the controls of the process that embeds the node.
