@@ -39,3 +39,10 @@ export function uncheckedGuarantees({ history, run }: Evidence, figures: Figures
   };
   return Object.entries(hasData).flatMap(([figure, isChecked]) => (!isChecked && figures[figure] === 0 ? figure : []));
 }
+
+/** Returns a sentence for each part of the load whose results the drill did not check. */
+export function uncheckedOperations({ plan: { routes = {} } }: Evidence): string[] {
+  return Object.entries(routes).flatMap(([name, { checkedAs }]) =>
+    checkedAs === undefined ? `Only the status of the route ${name} was checked.` : [],
+  );
+}

@@ -15,7 +15,7 @@ import {
 } from '@app/history';
 import type { Sample } from '../load/sample.js';
 import { cacheFigures, cacheGaps } from './cache-figures.js';
-import { checkedFigures, uncheckedGuarantees } from './checked-operations.js';
+import { checkedFigures, uncheckedGuarantees, uncheckedOperations } from './checked-operations.js';
 import { divergentLists } from './divergence.js';
 import type { Evidence } from './evidence.js';
 import type { Bounds, Figures } from './figures.js';
@@ -36,8 +36,10 @@ export interface Verdict {
   readonly stopReason?: string;
   /** What the drill could not check or measure on this cluster. These notes do not affect the verdict. */
   readonly notes?: readonly string[];
-  /** The guarantees for which the run had no operations. A report omits their goals. Absent in reports from earlier releases. */
-  readonly notChecked?: readonly string[];
+  /** What the verdict does not cover, as whole sentences. They end the report's opening paragraph. */
+  readonly notChecked: readonly string[];
+  /** The measurements of the guarantees for which the run had no operations. A report omits their goals. */
+  readonly uncheckedGoals: readonly string[];
   /** Failures after the warm-up, grouped by client, operation and last response, most frequent first. */
   readonly failures: readonly FailureCount[];
   /** Unexpected failures, and the slowest operations in a zone that was cut off. */
@@ -126,7 +128,8 @@ export function judge(evidence: Evidence): Verdict {
     violations: byRuleInTurn(violations).slice(0, VIOLATIONS_KEPT),
     faultsOfTheDrill: [...faultsOfTheDrill(evidence), ...regionGaps(evidence), ...cacheGaps(evidence)],
     ...(evidence.stopReason !== undefined && { stopReason: evidence.stopReason }),
-    notChecked: uncheckedGuarantees(evidence, figures),
+    notChecked: [...uncheckedOperations(evidence)],
+    uncheckedGoals: uncheckedGuarantees(evidence, figures),
     notes: notesOn(evidence),
     failures: failuresIn(counted, evidence),
     operations: notable([...devices, ...survivors], cutOff, evidence),

@@ -15,8 +15,12 @@ export interface Answers {
   readonly service: 'good' | 'bad' | 'not measured';
 }
 
-export interface DrillReport extends Verdict {
+export interface DrillReport extends Omit<Verdict, 'notChecked' | 'uncheckedGoals'> {
   readonly format: 1;
+  /** The sentences of the opening paragraph. Absent in reports from earlier releases. */
+  readonly summary?: { readonly notChecked: readonly string[] };
+  /** The verdict's `uncheckedGoals`, under the name that the manual gives them. Absent in reports from earlier releases. */
+  readonly notChecked?: readonly string[];
   readonly drill: string;
   readonly about: string;
   readonly outcome: Outcome;
@@ -67,9 +71,11 @@ export function reportOf(
   startedAtMs: number,
 ): DrillReport {
   const { script, plan } = evidence;
+  const { notChecked, uncheckedGoals, ...results } = verdict;
   const answers = { ...answersOf(verdict, goals), ...(verdict.stopReason !== undefined && { service: 'bad' as const }) };
   return {
     format: 1,
+    summary: { notChecked },
     drill: script.name,
     about: script.about,
     outcome: outcomeOf(answers),
@@ -87,8 +93,9 @@ export function reportOf(
       mix: plan.mix,
       peakPerS: evidence.peakPerS,
     },
-    goals: goals.filter(({ figure }) => !verdict.notChecked?.includes(figure)),
-    ...verdict,
+    goals: goals.filter(({ figure }) => !uncheckedGoals.includes(figure)),
+    ...results,
+    notChecked: uncheckedGoals,
     bands: bandsOf(evidence),
     stalls: stallsOf(evidence),
     series: allSeries(evidence),
