@@ -27,7 +27,7 @@ const Search = z
   .optional()
   .describe(
     'Returns up to `limit` films whose titles best match this text, best match first. Tolerates typos. ' +
-      'Cannot be combined with `cursor`.',
+      'A title that matches as a whole comes before longer ones. Cannot be combined with `cursor`.',
   );
 
 export const FilmsQuery = Page.extend({ genre: GenreFilter, ids: FilmIds, search: Search })

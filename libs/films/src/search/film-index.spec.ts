@@ -1,4 +1,5 @@
 import { type Film, readFilms } from '../index.js';
+import { SeededRandom } from '@app/time';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { FilmIndex } from './film-index.js';
 
@@ -100,6 +101,55 @@ describe('a search by title', () => {
   });
 });
 
+describe('the order of the results', () => {
+  const titles = new Map(readFilms().map(({ id, title }) => [id, title]));
+  const found = (typed: string, limit: number): string[] => index.search(typed, limit).map((id) => titles.get(id)!);
+
+  it('starts with a film of the typed title, for every sample film', () => {
+    expect([...titles.values()].filter((title) => found(title, 1)[0] !== title)).toEqual([]);
+  });
+
+  it.each([
+    ['alien', 'Alien'],
+    ['the matrix', 'The Matrix'],
+    ['matrix', 'The Matrix'],
+    ['ROCKY', 'Rocky'],
+    ['heat', 'Heat'],
+    ['spiderman', 'Spider-Man'],
+    ['alien 1979', 'Alien'],
+  ])('starts with the whole title for %s', (typed, title) => expect(found(typed, 10)[0]).toBe(title));
+
+  it.each<[string, (title: string, at: number, letter: string) => string]>([
+    ['a wrong character', (title, at, letter) => title.slice(0, at) + letter + title.slice(at + 1)],
+    ['a missing character', (title, at) => title.slice(0, at) + title.slice(at + 1)],
+    ['an extra character', (title, at, letter) => title.slice(0, at) + letter + title.slice(at)],
+    ['two swapped characters', (title, at) => title.slice(0, at) + title.charAt(at + 1) + title[at] + title.slice(at + 2)],
+  ])('has the title among the first three, 95 times in 100, with %s anywhere', (_, mistype) => {
+    const random = new SeededRandom(66);
+    const missed = [...titles.values()].filter((title) => {
+      const typed = mistype(title, random.below(title.length), String.fromCharCode(97 + random.below(26)));
+      return !found(typed, 3).includes(title);
+    });
+    expect(missed.length / titles.size).toBeLessThan(0.05);
+  });
+
+  it('does not take a word of many titles for a typo in another title', () => {
+    const own = new FilmIndex();
+    for (const title of ['Stay', 'Star Trek', 'Star Wars']) own.put(aFilm(title.replace(' ', '-'), title));
+    expect([own.search('star', 2), own.search('stat', 1)]).toEqual([['Star-Trek', 'Star-Wars'], ['Stay']]);
+  });
+
+  it('prefers the typed punctuation, and a title to an original title, however popular the other film is', () => {
+    const own = new FilmIndex();
+    own.put(aFilm('exclaimed', 'Mother!', { imdbVotes: 1e6 }));
+    own.put(aFilm('plain', 'Mother', { imdbVotes: 1 }));
+    own.put(aFilm('translated', 'Madeo', { imdbVotes: 1e6, custom: { originalTitle: 'Mother' } }));
+    own.put(aFilm('longer', 'Mother and Mother', { imdbVotes: 1e9 }));
+    expect(own.search('mother', 4)).toEqual(['plain', 'exclaimed', 'translated', 'longer']);
+    expect(own.search('mother!', 1)).toEqual(['exclaimed']);
+  });
+});
+
 it('after changes and removals, ranks like an index that was built anew', () => {
   const [changed, built] = [new FilmIndex(), new FilmIndex()];
   const films = readFilms().slice(0, 600);
@@ -118,7 +168,7 @@ it('examines a small part of the films that match a common word, and remembers t
   expect(large.search('love', 10, () => ++examined > 0)).toHaveLength(10);
   expect(examined).toBeLessThan(200);
   const [best] = large.search('love', 10);
-  expect([large.search('Love!', 10)[0], large.scored]).toEqual([best, 2 * 5_000]);
+  expect([large.search(' Love', 10)[0], large.scored]).toEqual([best, 2 * 5_000]);
   large.remove(best!);
   expect(large.search('love', 10)).not.toContain(best);
 });

@@ -1,5 +1,6 @@
 /**
- * An in-memory index for typo-tolerant title search. Matches are ranked by BM25+ (Lv and Zhai, CIKM 2011) and by popularity.
+ * An in-memory index for typo-tolerant title search. Titles that match as a whole come first (whole-title.ts). Among equals,
+ * matches are ranked by BM25+ (Lv and Zhai, CIKM 2011) and by popularity.
  *
  * Scores are summed in arrays that all searches share, and only the best films are kept. General-purpose search libraries create
  * an object for every match, which makes a common word in a large catalog cost many milliseconds.
@@ -8,7 +9,8 @@ import { ID_PATTERN } from '@app/contracts';
 import { type Film, firstWhere, originalTitlesOf } from '../index.js';
 import { bitCount } from './letter-sets.js';
 import { type Term, TermDictionary } from './term-dictionary.js';
-import { termsOfTitle, typedTerms } from './title-terms.js';
+import { readTitle, typedTerms, typedWords } from './title-terms.js';
+import { CLOSENESS, closenessOf, lengthsOf, spellingsOf } from './whole-title.js';
 
 /** If at most this many films match the earlier words, the next word is compared with their terms and not with all terms. */
 const NARROWED_FILMS_MAX = 200;
@@ -16,12 +18,20 @@ const COSTLY = { filmsMin: 500, resultsMax: 2_000 };
 const BM25 = { k: 1.2, b: 0.7, delta: 0.5 };
 /** The weight of an inexact match, relative to an exact one. */
 const WEIGHTS = { prefix: 0.375, typo: 0.45, swap: 0.3 };
+/** The score for each step of CLOSENESS. It exceeds any score of words. */
+const CLOSENESS_STEP = 1e6;
 
 /**
  * The first pass requires every word, as a prefix or with up to two wrong letters. The lenient pass is the fallback: it accepts a
  * match of any word, and allows more typos in long words.
  */
 type Pass = 'careful' | 'lenient';
+
+interface Query {
+  /** In lower case. */
+  readonly text: string;
+  readonly words: readonly string[];
+}
 
 interface Match {
   readonly term: Term;
@@ -36,6 +46,9 @@ export class FilmIndex {
   readonly #films: (Film | null)[] = [];
   readonly #orders: number[] = [];
   readonly #terms: (readonly Term[])[] = [];
+  readonly #spellings: (readonly string[])[] = [];
+  /** The `lengthsOf` the spellings. They rule out most matches without following a pointer. */
+  readonly #spellingLengths: number[] = [];
   /** The lengths of `#terms`, which scoring reads for every match. */
   readonly #termCounts: number[] = [];
   /** A ranking boost from 1 to about 2, because most searches are for popular films. */
@@ -75,7 +88,10 @@ export class FilmIndex {
       this.remove(film.id);
       slot = this.#freeSlots.pop() ?? this.#films.length;
       this.#slots.set(film.id, slot);
-      const texts = titles.length === 1 ? termsOfTitle(titles[0]!) : [...new Set(titles.flatMap(termsOfTitle))];
+      const read = titles.map(readTitle);
+      const texts = read.length === 1 ? read[0]!.terms : [...new Set(read.flatMap((title) => title.terms))];
+      this.#spellings[slot] = read.length === 1 ? spellingsOf(read[0]!.words) : read.flatMap(({ words }) => spellingsOf(words));
+      this.#spellingLengths[slot] = lengthsOf(this.#spellings[slot]!);
       const terms = (this.#terms[slot] = texts.map((text) => this.#dictionary.add(text, slot!)));
       this.#termCountSum += this.#termCounts[slot] = terms.length;
     }
@@ -90,7 +106,7 @@ export class FilmIndex {
     const slot = this.#slots.get(film);
     if (slot === undefined) return;
     for (const term of this.#terms[slot]!) this.#dictionary.remove(term, slot);
-    this.#terms[slot] = [];
+    this.#terms[slot] = this.#spellings[slot] = [];
     this.#forgetResults();
     this.#termCountSum -= this.#termCounts[slot]!;
     this.#films[slot] = null;
@@ -100,31 +116,31 @@ export class FilmIndex {
 
   /** Returns the ids of the wanted films, best match first. */
   search(text: string, limit: number, isWanted?: (film: Film) => boolean): readonly string[] {
-    const terms = typedTerms(text);
-    if (terms.length === 0) return [];
-    if (isWanted !== undefined) return this.#search(terms, limit, isWanted);
-    const key = `${limit} ${terms.join(' ')}`;
+    const query = { text: text.trim().toLowerCase(), words: typedWords(text) };
+    if (query.words.length === 0) return [];
+    if (isWanted !== undefined) return this.#search(query, limit, isWanted);
+    const key = `${limit} ${query.text}`;
     const scoredBefore = this.#scored;
-    const found = this.#costlyResults.get(key) ?? this.#search(terms, limit, () => true);
+    const found = this.#costlyResults.get(key) ?? this.#search(query, limit, () => true);
     if (this.#scored - scoredBefore >= COSTLY.filmsMin) this.#costlyResults.set(key, found);
     if (this.#costlyResults.size > COSTLY.resultsMax) this.#costlyResults.delete(this.#costlyResults.keys().next().value!);
     return found;
   }
 
-  #search(terms: readonly string[], limit: number, isWanted: (film: Film) => boolean): string[] {
-    const found = this.#find(terms, 'careful', limit, isWanted);
+  #search(query: Query, limit: number, isWanted: (film: Film) => boolean): string[] {
+    const found = this.#find(query, 'careful', limit, isWanted);
     if (found.length > 0) return found;
     // In a query such as "Heat 1995", the year is not part of the title, so try it as a filter.
-    const year = terms.find((term) => /^(18|19|20)\d\d$/.test(term));
-    const others = terms.filter((term) => term !== year);
-    if (year !== undefined && others.length > 0) {
+    const year = query.words.find((word) => /^(18|19|20)\d\d$/.test(word));
+    const others = { ...query, words: query.words.filter((word) => word !== year) };
+    if (year !== undefined && others.words.length > 0) {
       const ofYear = this.#find(others, 'careful', limit, (film) => film.year === Number(year) && isWanted(film));
       if (ofYear.length > 0) return ofYear;
     }
-    return this.#find(terms, 'lenient', limit, isWanted);
+    return this.#find(query, 'lenient', limit, isWanted);
   }
 
-  #find(typed: readonly string[], pass: Pass, limit: number, isWanted: (film: Film) => boolean): string[] {
+  #find(query: Query, pass: Pass, limit: number, isWanted: (film: Film) => boolean): string[] {
     if (this.#scores.length < this.#films.length) {
       this.#scores = new Float64Array(2 * this.#films.length);
       this.#matched = new Int32Array(2 * this.#films.length);
@@ -133,7 +149,9 @@ export class FilmIndex {
     const touched: number[] = [];
     let required = 0;
     // Long words tend to be rare, which leaves few films for the others to score.
-    for (const [at, word] of typed.toSorted((a, b) => b.length - a.length).entries()) {
+    for (const [at, word] of typedTerms(query.words)
+      .sort((a, b) => b.length - a.length)
+      .entries()) {
       let hasMatch = false;
       const left = required === 0 ? null : touched.filter((slot) => matched[slot] === required);
       const among = left !== null && left.length <= NARROWED_FILMS_MAX ? this.#termsOf(left) : undefined;
@@ -144,12 +162,15 @@ export class FilmIndex {
       if (!hasMatch) break;
     }
     this.#scored += touched.length;
+    const closenessAt = this.#closenessTo(query);
     const best: { readonly slot: number; readonly score: number }[] = [];
     for (const slot of touched) {
       const words = matched[slot]!;
-      const score = scores[slot]! * this.#popularities[slot]! * bitCount(words);
+      const ofWords = scores[slot]! * this.#popularities[slot]! * bitCount(words);
       scores[slot] = matched[slot] = 0;
-      if ((words & required) !== required || (best.length === limit && score < best[limit - 1]!.score)) continue;
+      if ((words & required) !== required) continue;
+      const score = ofWords + CLOSENESS_STEP * closenessAt(slot);
+      if (best.length === limit && score < best[limit - 1]!.score) continue;
       const place = firstWhere(best, (other) =>
         score === other.score ? orders[slot]! < orders[other.slot]! : score > other.score,
       );
@@ -158,6 +179,19 @@ export class FilmIndex {
       if (best.length > limit) best.pop();
     }
     return best.map(({ slot }) => this.#films[slot]!.id);
+  }
+
+  #closenessTo({ text, words }: Query): (slot: number) => number {
+    const typed = spellingsOf(words);
+    // A single word that titles contain is more likely the start of a title than a typo: "star" does not mean "Stay".
+    const mayHaveTypo = words.length > 1 || this.#dictionary.get(words[0]!) === undefined;
+    const lengths = lengthsOf(typed, -1) | lengthsOf(typed) | lengthsOf(typed, 1);
+    return (slot) => {
+      if ((this.#spellingLengths[slot]! & lengths) === 0) return CLOSENESS.none;
+      const closeness = closenessOf(typed, this.#spellings[slot]!, mayHaveTypo);
+      const isSameText = closeness === CLOSENESS.sameLetters && textOf(this.#films[slot]!.title).toLowerCase() === text;
+      return isSameText ? CLOSENESS.sameText : closeness;
+    };
   }
 
   /** Adds a match to the score of each of its films that has the `required` words. Returns whether there is such a film. */

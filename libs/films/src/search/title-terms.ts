@@ -40,8 +40,8 @@ const UNSPACED = /(?:[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Thai}\p{sc=Laoo}\p{s
 const UNSPACED_RUNS = new RegExp(UNSPACED, 'gu');
 const HIRAGANA_TO_KATAKANA = 0x60;
 
-/** Returns the distinct terms of a title. */
-export function termsOfTitle(title: string): string[] {
+/** Returns the words of a title in their order, and its distinct terms. */
+export function readTitle(title: string): { readonly words: readonly string[]; readonly terms: readonly string[] } {
   const parts = title.split(/\s+/).map(wordsOf);
   const words: string[] = [];
   for (const part of parts) words.push(...part);
@@ -54,12 +54,14 @@ export function termsOfTitle(title: string): string[] {
   const unspaced = words.filter((word) => UNSPACED.test(word)).join('');
   for (const term of [...Array.from(unspaced), ...pairsOf(unspaced)]) terms.add(term);
   terms.delete('');
-  return [...terms];
+  return { words, terms: [...terms] };
 }
 
+export const typedWords = (text: string): string[] => wordsOf(text.replaceAll(APOSTROPHES, ''));
+
 /** Returns the distinct terms of a query. Stop words are dropped, unless the query has no other words. */
-export function typedTerms(text: string): string[] {
-  const words = [...new Set(mainWords(wordsOf(text.replaceAll(APOSTROPHES, ''))))].slice(0, TYPED_WORDS_MAX);
+export function typedTerms(typed: readonly string[]): string[] {
+  const words = [...new Set(mainWords(typed))].slice(0, TYPED_WORDS_MAX);
   if (!words.some((word) => UNSPACED.test(word))) return words;
   return [...new Set(words.flatMap((word) => (UNSPACED.test(word) ? pairsOf(word) : word)))].slice(0, TYPED_TERMS_MAX);
 }
