@@ -404,6 +404,13 @@ describe('with films: false', () => {
     expect(text.match(/.{0,60}(film|favorite|bookmark|catalog).{0,20}/gi)).toBeNull();
   });
 
+  it('the address of a built-in service is rejected instead of ignored', async () => {
+    // The module is only compiled, so nothing connects to this address.
+    const unused = { host: '127.0.0.1', port: 1 };
+    const root = TriptychModule.forRoot({ ...cluster, seeds: [unused], films: false, hostedServices: { rows: unused } });
+    await expect(Test.createTestingModule({ imports: [root] }).compile()).rejects.toThrow('remove films: false');
+  });
+
   it('film routes and endpoints do not start, and name the option', async () => {
     expect(() => GatewayModule.forRoot({ films: false, features: [FavoritesModule] })).toThrow('remove films: false');
     const imports = [GatewayModule.forRoot({ films: false }), EndpointsModule.forFeature(similarFilms)];

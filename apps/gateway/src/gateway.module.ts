@@ -4,6 +4,7 @@ import { ConfigurationError } from '@app/environment';
 import type { GatewayModuleOptions } from '@app/nest/configuration/gateway-options';
 import { GatewayModule as PlatformGatewayModule } from '@app/nest/gateway.module';
 import { PrivacyModule } from '@app/nest/privacy/privacy.module';
+import { StoreConnection } from '@app/nest/store/store-connection';
 import type { JoinedOptions, ReplicaOptions, TriptychModuleOptions } from '@app/nest/store/triptych-options';
 import { TriptychModule as PlatformTriptychModule } from '@app/nest/triptych.module';
 import { BookmarksModule } from './bookmarks/bookmarks.module.js';
@@ -36,11 +37,21 @@ const adding = (module: DynamicModule, more: readonly (Type | DynamicModule)[]):
   imports: [...(module.imports ?? []), ...more],
 });
 
+/** Takes the place of the film services. Without it, their addresses would be silently ignored. */
+@Module({})
+class WithoutFilmsModule {
+  constructor({ replacements, isInMemory }: StoreConnection) {
+    // A test's fakes include the film services, whether or not it uses them.
+    if (!isInMemory && Object.keys(replacements).length > 0)
+      throw new ConfigurationError('TRIPTYCH_SERVICES and hostedServices need the built-in services: remove films: false');
+  }
+}
+
 function modulesOf({ films = true, features }: GatewayFeatures): readonly (Type | DynamicModule)[] {
   if (films) return [FilmServicesModule, FilmWorkModule, ...(features ?? [...FILM_FEATURES, PrivacyModule])];
   const conflict = FILM_FEATURES.find((module) => features?.includes(module));
   if (conflict) throw new ConfigurationError(`${conflict.name} needs the built-in services: remove films: false`);
-  return features ?? [];
+  return [WithoutFilmsModule, ...(features ?? [])];
 }
 
 /**
@@ -58,7 +69,8 @@ export class GatewayModule extends PlatformGatewayModule {
   }
 }
 
-const servicesOf = ({ films = true }: GatewayFeatures = {}): readonly Type[] => (films ? [FilmServicesModule] : []);
+const servicesOf = ({ films = true }: GatewayFeatures = {}): readonly Type[] =>
+  films ? [FilmServicesModule] : [WithoutFilmsModule];
 
 /**
  * Connects a Nest application to a Triptych cluster, and provides the five film services to all of its modules unless `films` is

@@ -17,3 +17,10 @@ it('a declaration gives the stored name of a list, or shows that the service is 
   expect(() => checkHostedRights({ read: ['wishes'], write: [] }, 'wishes.page', renamed)).toThrow('the list notes');
   checkHostedRights({ read: [], write: [] }, 'own.anything', defineService<unknown>('own', {}));
 });
+
+it("a team's service that is named like a built-in one is treated like any other", () => {
+  const none = { read: [], write: [] };
+  checkHostedRights(none, 'rows.ofSeats', defineService<unknown>('rows', {}));
+  checkHostedRights({ read: [], write: ['rows'] }, 'rows.ofSeats');
+  expect(() => checkHostedRights(none, 'films.develop')).toThrow('the list films');
+});

@@ -5,6 +5,9 @@ import { isListDeclaration } from '../lists/list-declaration.js';
 
 /** Every other method of a list needs the right to write. */
 const READS = ['page', 'lookup', 'count', 'watch'];
+/** The messages of the two built-in services that are not lists. A team's service of the same name has other methods. */
+const PUBLIC = ['films.lookup', 'films.page', 'films.topRated'];
+const DERIVED_FROM_FAVORITES = ['rows.rows', 'rows.films'];
 
 /**
  * A team's own service decides for itself whom it serves.
@@ -13,8 +16,8 @@ const READS = ['page', 'lookup', 'count', 'watch'];
  */
 export function checkHostedRights(rights: ListRights, pattern: string, declaration?: ServiceDeclaration<unknown>): void {
   const [name = '', method = ''] = pattern.split('.');
-  if (name === 'rows') return requireList(rights, 'read', 'favorites');
+  if (DERIVED_FROM_FAVORITES.includes(pattern)) return requireList(rights, 'read', 'favorites');
   const list = isListDeclaration(declaration) ? declaration.list : undefined;
-  if (name === 'films' || (declaration !== undefined && list === undefined && !isBuiltInList(name))) return;
+  if (PUBLIC.includes(pattern) || (declaration !== undefined && list === undefined && !isBuiltInList(name))) return;
   requireList(rights, READS.includes(method) ? 'read' : 'write', list?.storedAs ?? name);
 }
