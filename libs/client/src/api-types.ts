@@ -358,7 +358,6 @@ export interface UserExport {
 export type ErrorCode =
   | 'REQUEST_INVALID'
   | 'LEVEL_UNKNOWN'
-  | 'LEVEL_NEEDS_REGIONS'
   | 'LEVEL_NOT_ALLOWED'
   | 'SESSION_TOKEN_INVALID'
   | 'RETRY_TOKEN_INVALID'

@@ -104,11 +104,8 @@ async function callAnyStore<T>({ status, admin }: AdminConnection, call: AdminCa
   const stores = (await status()).processes.filter(({ role, state }) => role === 'store' && state === 'running');
   const probe = callTo(ADMIN_API.cluster, { timeoutMs: PROBE_TIMEOUT_MS });
   const store = await Promise.any(stores.map((one) => admin(one, probe).then(() => one))).catch((error: AggregateError) => {
-    const isOlder = error.errors.some((failure) => failure instanceof CommandError);
-    const message = isOlder
-      ? 'the cluster was started by an older release: stop it and start it again'
-      : 'no store node responds';
-    throw new CommandError(message, { cause: isOlder ? { status: 404 } : error });
+    const rejection = error.errors.find((failure) => failure instanceof CommandError);
+    throw rejection ?? new CommandError('no store node responds', { cause: error });
   });
   return admin(store, call).catch((error: Error) => {
     throw error instanceof CommandError ? error : new CommandError(error.message, { cause: error.cause });

@@ -24,11 +24,6 @@ export const ERRORS = {
   /** `Consistency` names an unknown level or several fallbacks. Action: Use a level from `known`. */
   LEVEL_UNKNOWN: { applied: 'no', breaker: 'ignores', about: 'request' },
   /**
-   * A process of an earlier release received `local_one`, `local_quorum` or `each_quorum`. Action: Use `one` or `quorum` until
-   * the upgrade is complete.
-   */
-  LEVEL_NEEDS_REGIONS: { applied: 'no', breaker: 'ignores', about: 'request' },
-  /**
    * `any` works only for writes to sloppy tables. `linearizable` works only for a first page that [takes one
    * read](docs/reference/http.md#cost-of-a-page), and not on Cassandra. Action: Use another level.
    */

@@ -15,7 +15,6 @@ interface ProblemKind {
 export const PROBLEMS: Readonly<Record<ErrorCode, ProblemKind>> = {
   REQUEST_INVALID: { status: 400, title: 'The request is not valid' },
   LEVEL_UNKNOWN: { status: 400, title: 'Unknown consistency level' },
-  LEVEL_NEEDS_REGIONS: { status: 400, title: 'This level needs regions' },
   LEVEL_NOT_ALLOWED: { status: 400, title: 'This level is not available here' },
   SESSION_TOKEN_INVALID: { status: 400, title: 'The session token is not valid' },
   RETRY_TOKEN_INVALID: { status: 400, title: 'The retry token cannot be used for this request' },

@@ -77,7 +77,7 @@ export class TransitDelays {
   /** In the order of their last connections. */
   readonly #senders = new Map<string, TransitDelay>();
 
-  /** Returns the delays of a sender that has just connected. Earlier releases send no `clockId`, and are not remembered. */
+  /** Returns the delays of a sender that has just connected. One that sends no `clockId` is not remembered. */
   connected(name: string, clockId: number | undefined, stamp: number, nowMs: number): TransitDelay {
     if (clockId === undefined) return new TransitDelay(stamp, nowMs);
     const key = `${name} ${clockId}`;

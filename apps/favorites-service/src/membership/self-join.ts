@@ -86,7 +86,6 @@ export class SelfJoin {
     const wanted: MemberChange = {
       ...(replaces === undefined ? { kind: 'join' } : { kind: 'replace', node: nodeId(replaces) }),
       member: { node: nodeId(node), zone: zoneId(zone), region, host: address.host, port: address.port, weight: 1 },
-      // Earlier releases reject the field.
       ...(workers.length > 0 && { workers }),
       gone: lost,
     };

@@ -10,7 +10,6 @@ const ofCode = (code: ErrorCode) => new TriptychError(code, code);
 const MISTAKES: readonly ErrorCode[] = [
   'REQUEST_INVALID',
   'LEVEL_UNKNOWN',
-  'LEVEL_NEEDS_REGIONS',
   'LEVEL_NOT_ALLOWED',
   'SESSION_TOKEN_INVALID',
   'RETRY_TOKEN_INVALID',

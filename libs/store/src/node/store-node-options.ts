@@ -23,7 +23,7 @@ export interface StoreNodeOptions {
   readonly transport: PeerTransport;
   readonly clock: Clock;
   readonly random: Random;
-  /** Compresses slot streams. Without it, the node syncs row by row, both as a source and as a receiver, like earlier releases. */
+  /** Compresses slot streams. Without it, the node syncs row by row, both as a source and as a receiver. */
   readonly compressor?: Compressor | undefined;
   /** Hash key for row digests: 16 bytes, identical on all nodes of the cluster. */
   readonly digestKey: Uint8Array;

@@ -46,7 +46,7 @@ export type RowRequestBody =
   | { readonly kind: 'pull'; readonly knowledge: Uint8Array }
   /** Merges a difference into the row. The receiver replies once it is durable. */
   | { readonly kind: 'push'; readonly difference: Uint8Array; readonly tracking?: WriteTracking | undefined };
-/** Accompanies a client's quorum write (write-relay.ts). Older releases omit it and ignore it. */
+/** Accompanies a client's quorum write (write-relay.ts). */
 export interface WriteTracking {
   readonly serial: number;
   /** The serial numbers of the sender's earlier writes that have reached their quorum. */
@@ -66,14 +66,14 @@ export type TreeRequestBody =
       readonly from: NodeId;
       readonly leaves: Uint8Array;
       readonly after: RowKey | null;
-      /** The sender's lag (scheduler.ts), once it is high enough to raise a share. Older releases ignore it. */
+      /** The sender's lag (scheduler.ts), once it is high enough to raise a share. */
       readonly lag?: number;
     };
 
 /**
  * Lists the rows and digests of some slots, paged like `leaves`, for a node that must fetch all of them. `hash` is the sender's
  * Merkle hash of these slots. If it matches the receiver's, no rows are listed. If it does not, and `canStream` is set, the
- * reply is `hashes` instead of a list. Older releases ignore `hash` and `canStream`.
+ * reply is `hashes` instead of a list.
  */
 export type SlotsRequestBody = {
   readonly kind: 'slots';
@@ -159,13 +159,13 @@ export type PeerReplyBody =
   | { readonly kind: 'leaves'; readonly rows: Uint8Array; readonly more: boolean }
   /**
    * Like `leaves`. `vote` is false if rows in one of the slots may lack acknowledged writes. In that case, `isKept` is true if
-   * the cause is not a lost, old or damaged disk. Older releases omit `isKept`. `isEmptied` is set if the node has lost its whole
-   * disk, and has not synced the slots since.
+   * the cause is not a lost, old or damaged disk. `isEmptied` is set if the node has lost its whole disk, and has not
+   * synced the slots since.
    */
   | {
       readonly kind: 'slots';
       readonly vote: boolean;
-      readonly isKept?: boolean;
+      readonly isKept: boolean;
       /** @internal */
       readonly isEmptied?: true;
       readonly rows: Uint8Array;
@@ -179,8 +179,8 @@ export type PeerReplyBody =
       /** @internal */
       readonly isEmptied?: true;
       readonly leaves: Uint8Array | null;
-      /** The number of slots that the node holds. Releases that cannot stream in key order omit it. @internal */
-      readonly slotCount?: number;
+      /** The number of slots that the node holds. @internal */
+      readonly slotCount: number;
     }
   /**
    * `records` holds whole rows (stream-page.ts). `rows` lists the rows that must be pulled instead (leaf-rows.ts). `last` is the
@@ -206,19 +206,19 @@ export type MemberReply =
   | { readonly kind: 'gossip'; readonly digest: EpochDigest; readonly membership: Uint8Array | null }
   | { readonly kind: 'learnt'; readonly epoch: number }
   | { readonly kind: 'vote'; readonly epoch: number; readonly vote: VoteAnswer; readonly membership: Uint8Array | null }
-  /** `zone` is the zone of the responding node. Older releases omit it. `problem` says why a probed node cannot join. */
+  /** `zone` is the zone of the responding node. `problem` says why a probed node cannot join. */
   | ({
       readonly kind: 'progress';
       readonly epoch: number;
       readonly isSynced: boolean;
-      readonly zone?: string;
+      readonly zone: string;
       readonly problem?: string;
     } & SyncProgress);
 
 export interface SyncProgress {
   readonly slotsLeft: number;
-  /** Total since the node started. Older releases omit it. */
-  readonly rowsPulled?: number;
+  /** Total since the node started. */
+  readonly rowsPulled: number;
 }
 
 export interface PeerTransport {

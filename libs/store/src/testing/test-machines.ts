@@ -40,7 +40,7 @@ export interface TestClusterOptions {
   readonly settings?: NodeSettings;
   /** Overrides `settings.tables` for one node, to simulate a different release. Called on every start. */
   readonly tablesOf?: (node: string) => readonly TableSchema[] | undefined;
-  /** Returns false for a node that syncs row by row, like earlier releases. Called on every start. */
+  /** Returns false for a node that syncs row by row. Called on every start. */
   readonly canStream?: (node: string) => boolean;
   /** Whether nodes become idle, as servers do. Default: false. */
   readonly mayIdle?: boolean;

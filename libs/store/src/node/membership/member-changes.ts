@@ -193,7 +193,7 @@ export class MemberChanges {
     const finish = (): void => {
       if (mayFinish) this.#finish(known, encodeMembership(endChange(known.membership, 'done', clock.wallMs())));
     };
-    const heard = (node: NodeId, epoch: number, { slotsLeft: slots, rowsPulled = 0 }: SyncProgress): void => {
+    const heard = (node: NodeId, epoch: number, { slotsLeft: slots, rowsPulled }: SyncProgress): void => {
       if (keeper.known !== known || this.#isFinishing || epoch !== known.membership.epoch) return;
       this.#progress()?.report(node, slots, rowsPulled, clock.monotonicMs());
       if (slots > 0) return;

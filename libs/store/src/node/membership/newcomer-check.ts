@@ -43,7 +43,7 @@ export function checkNewcomer(
   let cancel: Cancel;
   const probe = (): void => {
     const call = ask(node, { kind: 'progress' }, ASK_TIMEOUT_MS, (reply, error) => {
-      if (reply?.kind === 'progress' && (reply.zone ?? zone) !== zone) {
+      if (reply?.kind === 'progress' && reply.zone !== zone) {
         return settle(
           rejected(
             'zone-mismatch',

@@ -10,7 +10,6 @@ import { RESPOND_WITHIN_MS } from './newcomer-check.js';
 const ASK_TIMEOUT_MS = RESPOND_WITHIN_MS + 3_000;
 
 /**
- * Peers of earlier releases respond without checking.
  * @param mustVote whether a peer that does not respond, or lacks rows, prevents the change
  * @param settle receives the reason why the change cannot begin, or null if it can
  */

@@ -1,6 +1,6 @@
 /**
  * Pulls rows from a sync source one by one, with the request that read repair uses. This is much slower than a stream, and is
- * used only for rows that a stream cannot carry, and for sources that run an earlier release. A large row arrives in parts, and
+ * used only for rows that a stream cannot carry, and if a node has no compressor. A large row arrives in parts, and
  * its context comes last, from one snapshot (row model, C7).
  */
 import { assert, type RowKey } from '@app/contracts';

@@ -7,7 +7,7 @@
  * the data, and a step that was interrupted skips what has already arrived. A node that lacks most rows first copies them in key
  * order (sorted-copy.ts), and then starts over with the same source.
  *
- * A source that runs an earlier release ignores `canStream` and lists its row digests. Its rows are pulled one by one.
+ * A source without a compressor ignores `canStream` and lists its row digests. Its rows are pulled one by one.
  *
  * A row that cannot be processed (containment.ts) would keep its whole slot from voting. If the other sources are not enough, the step
  * therefore completes without that row, and marks only the row as damaged.
@@ -119,8 +119,7 @@ export class SlotPull {
           const { leaves, slotCount } = reply;
           const tree = ports.treeOver(slotMap(slots));
           const ranges = differingRanges(slots, leaves, tree);
-          const copy =
-            slotCount === undefined ? null : this.batch.copies.next(session.source, { slotCount, ...countLacked(leaves, tree) });
+          const copy = this.batch.copies.next(session.source, { slotCount, ...countLacked(leaves, tree) });
           if (copy !== null) return this.#copyFirst(session.source, copy, compressor);
           return new SlotStream(ports, compressor, session, ranges).start();
         }

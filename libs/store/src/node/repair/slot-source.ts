@@ -82,7 +82,7 @@ export class SlotSource {
       return { kind: 'slots', ...status, rows: encodeLeafRows([]), more: false };
     if (request.canStream === true && this.ports.compressor !== undefined)
       return { kind: 'hashes', ...status, leaves: tree && encodeLeafHashes(tree, slots), slotCount: this.#slotCount };
-    // The peer runs an earlier release, and pulls each row that differs.
+    // One of the nodes has no compressor, so the peer pulls each row that differs.
     const listed: LeafRow[] = [];
     let more = false;
     const ranges = rangesOfSlots(slots);

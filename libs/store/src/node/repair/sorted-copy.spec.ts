@@ -177,17 +177,11 @@ describe('[W14] a copy in key order', () => {
     expect(sent).toEqual(USERS.filter((user) => cluster.replicasOf(user).includes(joined)));
   });
 
-  it('is not requested from an earlier release, or from a source that has many more slots', () => {
-    for (const offer of [{}, { slotCount: 6 * 4096 }]) {
-      const scene = new Scene();
-      scene.edit = (reply) => {
-        if (reply.kind !== 'hashes') return reply;
-        const { slotCount: _, ...earlier } = reply;
-        return { ...earlier, ...offer };
-      };
-      scene.wipe().expectRebuilt();
-      expect(scene.sent).toEqual([]);
-    }
+  it('is not requested from a source that has many more slots', () => {
+    const scene = new Scene();
+    scene.edit = (reply) => (reply.kind === 'hashes' ? { ...reply, slotCount: 6 * 4096 } : reply);
+    scene.wipe().expectRebuilt();
+    expect(scene.sent).toEqual([]);
   });
 
   it('is not requested by a node that has most rows', () => {

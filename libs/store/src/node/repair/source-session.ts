@@ -56,7 +56,7 @@ export class SourceSession {
   /** `onReply` receives null if the request fails. */
   askSlots(body: SlotsRequestBody | StreamRequestBody, onReply: (reply: PeerReply | null) => void): void {
     const settle: SettleReply = (reply) => {
-      if (reply !== null && 'vote' in reply && !(('isKept' in reply ? reply.isKept : null) ?? reply.vote)) this.hasKept = false;
+      if (reply !== null && 'isKept' in reply && !reply.isKept) this.hasKept = false;
       if (reply !== null && 'isEmptied' in reply) this.isEmptied = true;
       this.#replied(reply, onReply);
     };
