@@ -65,9 +65,10 @@ export { detailLines, historyLines, openByMistake, problemLines, problemsOf, typ
 export { cacheLines, cacheStatusOf, cacheZonesOf } from './status/cache-status.js';
 export { invitationOf, rightsText, secretsWarning } from './status/credentials.js';
 export { healthOf, lastBackupLine, lastBackupOf } from './status/process-table.js';
+export { isAtReserve } from './status/process-faults.js';
 export { type PurgeStatus, purgeStatusOf } from './status/purge-status.js';
 export { type Survey, surveyCluster } from './status/survey.js';
-export { stopVerdict, survivalVerdict, type Verdict, verdictLines } from './status/verdicts.js';
+export { isUnqualified, stopVerdict, survivalVerdict, type Verdict, verdictLines } from './status/verdicts.js';
 export { waitForWorkers } from './status/wait-for-workers.js';
 export { pendingOf } from './status/findings.js';
 export { waitForVerdict } from './status/wait-for-verdict.js';

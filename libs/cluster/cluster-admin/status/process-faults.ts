@@ -28,6 +28,9 @@ export function storeFault(name: string, report: StoreReport | undefined): Fault
 
 export const isStoreLost = ({ problems = [] }: StoreReport): boolean => problems.some(({ kind }) => kind === 'lost-store');
 
+/** A node at its disk reserve counts toward the quorums of reads and removals, but not of adds. */
+export const isAtReserve = ({ problems = [] }: StoreReport): boolean => problems.some(({ kind }) => kind === 'disk-reserve');
+
 export function gatewayFault(name: string, report: GatewayReport | undefined): Fault | null {
   return report === undefined ? unresponsive(name) : readinessFault(name, report, report.obstacle ?? null);
 }

@@ -24,7 +24,7 @@ interface World {
   readonly replicationFactor?: number;
   readonly survive?: Survival;
   readonly gateways?: readonly string[];
-  readonly faults?: Readonly<Record<string, (typeof FAULTS)[number]>>;
+  readonly faults?: Readonly<Record<string, (typeof FAULTS)[number] | 'at-reserve'>>;
   /** `x>y` means that x reports that it cannot reach y. */
   readonly cuts?: readonly string[];
   /** `x>y` means that x holds hints for y. */
@@ -59,6 +59,7 @@ function surveyOf(world: World): Survey {
   const store = (name: string): StoreReport => ({
     replicationFactor,
     notReadyReason: faults[name] === 'not-ready' ? 'it is cut off' : null,
+    problems: faults[name] === 'at-reserve' ? [{ kind: 'disk-reserve', detail: '' }] : [],
     storage: { state: faults[name] === 'full' ? 'failed' : 'open', failure: null, durableLsn: 0 },
     store: {
       ...IDLE_STORE,
@@ -100,6 +101,27 @@ describe('the verdict of status', () => {
       'does not survive the loss of zone c',
     ]);
     expect(summaryOf({ faults: { a1: 'full', b1: 'damaged' } })).toBe('some lists may be unavailable now');
+  });
+
+  it('is negative if adds fail for lack of room, or would fail without a zone, but lets a host stop for a larger disk', () => {
+    const verdictOf = (faults: World['faults']) => survivalVerdict(surveyOf({ faults }));
+    const two = { a1: 'at-reserve', b1: 'at-reserve' } as const;
+    expect(verdictOf(two)).toMatchObject({ ok: false, summary: 'adds fail now for lack of room on a1, b1' });
+    expect(verdictOf({ a1: 'at-reserve', b1: 'silent' }).summary).toBe('adds fail now for lack of room on a1');
+    expect(verdictOf({ a1: 'at-reserve' })).toMatchObject({
+      ok: false,
+      summary: 'does not survive the loss of zone b or zone c, because adds would fail for lack of room on a1',
+    });
+    expect(stopLines({ faults: two }, 'a')).toEqual(['ok to stop a1, gateway-a1, but adds may fail for lack of room on b1']);
+  });
+
+  it('is negative if all zones are partitioned, if two are silent, and if none responds', () => {
+    const cuts = THREE.flatMap((from) => THREE.map((to) => `${from}>${to}`));
+    expect(summaryOf({ cuts })).toBe('some lists may be unavailable now');
+    expect(summaryOf({ faults: { b1: 'silent', c1: 'silent' } })).toBe('some lists may be unavailable now');
+    expect(summaryOf({ faults: { a1: 'silent', b1: 'silent', c1: 'silent' } })).toBe(
+      'cannot tell, because no store node responds',
+    );
   });
 
   it('names a gateway that is not ready, and fails once only one zone has a ready gateway', () => {

@@ -5,7 +5,7 @@ import { UsageError } from '@app/terminal';
 import { apiGatewaysOf, applicationsOf, multiZoneApplicationsOf } from './applications.js';
 import { cassandraRingOf, hasGateways, type OutageCheck, outageCheckOf } from './availability.js';
 import { type Finding, findingsOf, pendingChangesOf } from './findings.js';
-import { catchUpProblem, gatewayFault, storeFault } from './process-faults.js';
+import { catchUpProblem, gatewayFault, isAtReserve, storeFault } from './process-faults.js';
 import { membershipOf, type Survey } from './survey.js';
 
 export interface Verdict {
@@ -43,6 +43,9 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
   const risks = survey.risks ?? [];
   if (outageWithout(new Set()) !== null || risks.some(({ effect }) => effect === 'failing'))
     return verdict(false, 'some lists may be unavailable now');
+  const full = nodesWithoutRoom(survey);
+  const cause = `for lack of room on ${full.join(', ')}`;
+  if (full.length > 0 && outageWithout(new Set(full)) !== null) return verdict(false, `adds fail now ${cause}`);
   const places = placesOf(survey);
   const losses = {
     zone: places.map(({ zone }) => zone),
@@ -50,15 +53,17 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
     nothing: [],
   };
   const named = (loss: string): string => (loss.startsWith(survive) ? loss : `${survive} ${loss}`);
-  const weaknessOf = (serving?: readonly string[]): string | null => {
+  const weaknessOf = (serving?: readonly string[], absent: readonly string[] = []): string | null => {
     const fatal = [...new Set(losses[survive])].filter((loss) => {
       const lost = places.filter(({ name, zone, workerOf }) => (survive === 'zone' ? zone : (workerOf ?? name)) === loss);
-      return outageWithout(new Set(lost.map(({ name }) => name)), serving) !== null;
+      return outageWithout(new Set([...absent, ...lost.map(({ name }) => name)]), serving) !== null;
     });
     return fatal.length === 0 ? null : `does not survive the loss of ${fatal.sort().map(named).join(' or ')}`;
   };
   const weakness = weaknessOf();
   if (weakness !== null) return verdict(false, weakness);
+  const weaknessOfAdds = full.length === 0 ? null : weaknessOf(undefined, full);
+  if (weaknessOfAdds !== null) return verdict(false, `${weaknessOfAdds}, because adds would fail ${cause}`);
   const weakApplications = applicationsOf(survey).flatMap(({ name, processes, onlyZone }) => {
     const problem = outageWithout(new Set(), processes) === null ? weaknessOf(processes) : 'is unavailable now';
     return problem === null ? [] : { detail: `${name} ${problem}`, isFatal: onlyZone === null };
@@ -83,6 +88,10 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
   const isExternal = places.every(({ isGateway }) => isGateway);
   return verdict(true, `${SURVIVES[survive]}${isExternal ? ', provided that Cassandra does, which is not checked' : ''}`);
 }
+
+/** Returns whether a verdict is positive without any finding or caveat. */
+export const isUnqualified = ({ summary, survive, findings }: SurvivalVerdict): boolean =>
+  summary === SURVIVES[survive] && findings.length === 0;
 
 /**
  * Decides whether every list would keep its quorums, and a gateway would remain ready, without the given processes and zones.
@@ -137,12 +146,13 @@ function undecidedReason(survey: Survey): string | null {
   return survey.stores.size === 0 ? 'cannot tell, because no store node responds' : 'the cluster is not serving yet';
 }
 
-/** This is only a caveat, because hosts may have to restart in order to get larger disks. */
-function lackOfRoom({ stores }: Survey, stopping: readonly string[] = []): string[] {
-  const names = [...stores].flatMap(([name, { problems }]) =>
-    !stopping.includes(name) && problems?.some(({ kind }) => kind === 'disk-reserve') ? name : [],
-  );
-  return names.length === 0 ? [] : [`adds may fail for lack of room on ${names.sort().join(', ')}`];
+const nodesWithoutRoom = ({ stores }: Survey): string[] =>
+  [...stores].flatMap(([name, report]) => (isAtReserve(report) ? name : [])).sort();
+
+/** For `ok-to-stop`, this is only a caveat, because hosts may have to restart in order to get larger disks. */
+function lackOfRoom(survey: Survey, stopping: readonly string[] = []): string[] {
+  const names = nodesWithoutRoom(survey).filter((name) => !stopping.includes(name));
+  return names.length === 0 ? [] : [`adds may fail for lack of room on ${names.join(', ')}`];
 }
 
 function unreadyGateway(survey: Survey, stopping: readonly string[]): string | null {

@@ -12,8 +12,9 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
     await expect.poll(() => filler.output(), PATIENCE).toContain('stopped by');
     expect(filler.output()).toContain('stopped by STORE_FULL');
     await expect.poll(() => send('PUT', 'bob', 'heat-1995'), PATIENCE).toBe('STORE_FULL');
-    // All nodes are ready, or the command would fail.
-    expect(await triptych(a, 'status')).toMatch(/has a problem: its disk has reached the reserve.*except that .*adds may fail/s);
+    const whileFull = await status();
+    expect(whileFull).toMatch(/has a problem: its disk has reached the reserve.*verdict: adds fail now for lack of room/s);
+    expect(whileFull).not.toMatch(/not-ready|unreachable/);
 
     expect(await send('DELETE', 'bob', 'alien-1979')).toBe('ok');
     await triptych(a, 'users', 'erase', 'eve', '--yes');
@@ -23,7 +24,7 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
     await filler.stop();
     await setUp(await network.add('c2.example', a.environment), 1);
     await expect.poll(status, PATIENCE).toMatch(/^c2 +store .* ready/m);
-    await triptych(a, 'status', '--wait', '2m');
+    await expect.poll(status, PATIENCE).not.toMatch(/in progress|about to join|not-ready|unreachable/);
     await expectNoReadFailed();
 
     await triptych(a, 'lists', 'drop', 'photos', '--yes');
