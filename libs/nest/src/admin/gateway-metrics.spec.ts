@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nodeId, TriptychError, zoneId } from '@app/contracts';
 import { NOT_MIGRATING } from '@app/migration';
 import { LatencyHistogram } from '@app/time';
+import { Drain } from '../http/drain.js';
 import { ProtectedServices } from '../services/protected-services.js';
 import { lacks } from '../../../../test/support/capability.js';
 import { NO_PROMETHEUS, promtool } from '../../../../test/support/prometheus.js';
@@ -77,6 +78,37 @@ describe('the metrics of a gateway', () => {
       'triptych_http_request_duration_seconds_count{method="PUT",route="/v1/users/:userId/favorites/:filmId",status="200"} 2\n',
     );
     expect(text).not.toMatch(/\b(ann|bob|alien|secret)\b/);
+  });
+
+  it.each([[{ accept: 'text/event-stream' }], [{}]])(
+    'count an event stream with %j as no request, error or latency',
+    async (headers) => {
+      const open = async () => {
+        const leave = new AbortController();
+        await fetch(`${url}/v1/users/ann/favorites/events`, { headers, signal: leave.signal });
+        return leave;
+      };
+      const streams = await Promise.all(Array.from({ length: 10 }, open));
+      expect(metrics()).toContain('triptych_event_streams_open 10\n');
+      const whileOpen = metrics();
+      // The devices close half of the streams, and the gateway ends the others.
+      for (const stream of streams.slice(5)) stream.abort();
+      await expect.poll(metrics).toContain('triptych_event_streams_open 5\n');
+      gateway.app.get(Drain).endStreams();
+      await expect.poll(metrics).toContain('triptych_event_streams_open 0\n');
+      expect(gateway.counters.counts()).toEqual({ inFlight: 0, answered: {}, abandoned: 0 });
+      expect(gateway.counters.latencies()).toEqual({});
+      expect(metrics()).not.toContain('/events');
+      expect(whileOpen).toContain('triptych_http_requests_in_flight 0\n');
+      expect(whileOpen).toContain('triptych_service_calls_in_flight{dependency="favorites"} 0\n');
+      // A region is not idle while streams arrive.
+      expect(gateway.counters.clientRequests).toBe(10);
+    },
+  );
+
+  it('count a request for a stream that is rejected with an error status', async () => {
+    expect(await ask('/v1/users/a%20b/favorites/events', 'GET', { accept: 'text/event-stream' })).toBe(400);
+    await expect.poll(() => gateway.counters.counts()).toEqual({ inFlight: 0, answered: { '4xx': 1 }, abandoned: 0 });
   });
 
   it('count a request that is refused before its route is reached', async () => {

@@ -103,10 +103,10 @@ function requests(text: MetricsText, { routes, inFlight }: GatewayFigures['count
     [...statuses].map(([status, counted]) => ({ labels: { method, route: path, status: String(status) }, counted })),
   );
   text
-    .gauge('triptych_http_requests_in_flight', 'Requests in flight, including event streams.', inFlight)
+    .gauge('triptych_http_requests_in_flight', 'Requests in flight, excluding event streams.', inFlight)
     .counter(
       'triptych_http_requests_total',
-      'Completed requests. The route is empty for unknown paths and for requests rejected before routing.',
+      'Completed requests, excluding event streams. The route is empty for unknown paths and for requests rejected before routing.',
       byStatus.map(({ labels, counted }) => [labels, counted.count]),
     )
     .counter(
@@ -116,7 +116,7 @@ function requests(text: MetricsText, { routes, inFlight }: GatewayFigures['count
     )
     .counter(
       'triptych_http_requests_abandoned_total',
-      'Requests whose client disconnected before the response was complete.',
+      'Requests whose client disconnected before the response was complete, excluding event streams.',
       routes.map(({ method, path, abandoned }) => [{ method, route: path }, abandoned]),
     )
     .latencies(

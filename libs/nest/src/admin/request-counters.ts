@@ -1,6 +1,14 @@
-/** Counts the gateway's requests since the process started, by route and status, for the admin API and the metrics. */
+/**
+ * Counts the gateway's requests since the process started, by route and status, for the admin API and the metrics.
+ *
+ * A request stops counting when it becomes an event stream. A stream's age is no latency, its end is no error, and its status is 200
+ * even if it only reports a failure. A request for a stream counts as usual if it gets an error status, or no response.
+ */
 import type { ServerResponse } from 'node:http';
+import { acceptsEvents, EVENT_STREAM } from '@app/http';
 import { type Clock, type LatencyCounts, LatencyHistogram } from '@app/time';
+import { isEventStream } from '../http/refusal.js';
+import { beforeHead, type ReplyHeaders } from '../request/response-head.js';
 
 export interface RequestCounts {
   readonly inFlight: number;
@@ -12,7 +20,7 @@ export interface RequestCounts {
 /** The responses of one route with one status. */
 export interface StatusCount {
   count: number;
-  /** Time from receiving the headers to writing the last byte. Excludes event streams, whose duration is not a latency. */
+  /** Time from receiving the headers to writing the last byte. */
   readonly latencies: LatencyHistogram;
 }
 
@@ -38,10 +46,13 @@ export class RouteCounter {
 export interface CountedRequest {
   /** Set when the router matches the request. */
   route: RouteCounter;
+  /** Set when the headers of an event stream are sent. */
+  isStream: boolean;
 }
 
 export class RequestCounters {
   #inFlight = 0;
+  #streamCount = 0;
   readonly #routes: RouteCounter[] = [];
   /** Requests for unknown paths, and requests that were rejected or abandoned before routing. */
   readonly #unrouted = this.routeOf('', '');
@@ -55,15 +66,20 @@ export class RequestCounters {
   }
 
   follow(response: ServerResponse): CountedRequest {
-    const request: CountedRequest = { route: this.#unrouted };
+    const request: CountedRequest = { route: this.#unrouted, isStream: false };
     if (response.closed) {
       this.#unrouted.abandoned++;
       return request;
     }
     const beganMs = this.clock.monotonicMs();
     this.#inFlight++;
+    // Node does not keep the headers that are passed to `writeHead`, so they cannot be read afterwards.
+    if (acceptsEvents(response.req.headers) || isEventStream(response.req))
+      beforeHead(response, (head) => this.#checkForStream(request, head));
     // Use `on`, because `once` costs several times as much and a response emits `close` only one time anyway.
     response.on('close', () => {
+      this.#checkForStream(request, response);
+      if (request.isStream) return;
       this.#inFlight--;
       const { route } = request;
       if (!response.writableFinished) {
@@ -72,22 +88,28 @@ export class RequestCounters {
       }
       const answered = route.answered(response.statusCode);
       answered.count++;
-      if (response.getHeader('content-type')?.toString().startsWith('text/event-stream')) return;
       answered.latencies.record(this.clock.monotonicMs() - beganMs);
     });
     return request;
+  }
+
+  #checkForStream(request: CountedRequest, head: Pick<ReplyHeaders, 'getHeader'>): void {
+    if (request.isStream || !String(head.getHeader('content-type')).startsWith(EVENT_STREAM)) return;
+    request.isStream = true;
+    this.#inFlight--;
+    this.#streamCount++;
   }
 
   get inFlight(): number {
     return this.#inFlight;
   }
 
-  /** Completed and abandoned requests to any route except the health checks, which continue in a drained region. */
+  /** Event streams, and completed and abandoned requests to any route except the health checks, which continue in a drained region. */
   get clientRequests(): number {
     return this.#routes
       .filter(({ path }) => path !== '' && !path.startsWith('/health/'))
       .flatMap(({ byStatus, abandoned }) => [abandoned, ...[...byStatus.values()].map(({ count }) => count)])
-      .reduce((sum, count) => sum + count, 0);
+      .reduce((sum, count) => sum + count, this.#streamCount);
   }
 
   /** The routes that have received at least one request. */

@@ -43,6 +43,11 @@ it('a request is a child of its caller, and is named after its route', async () 
   );
 });
 
+it('an event stream that its client closes has not failed', async () => {
+  await (await fetch(`${url}/v1/users/ann/favorites/events`)).body!.cancel();
+  await vi.waitFor(() => expect(ended).toMatchObject([{ isFailed: false }]), 30_000);
+});
+
 it('a request without a caller begins a trace with its own id', async () => {
   const headers = await list();
   expect(begun).toEqual([{ traceId: headers.get('trace-id') }]);

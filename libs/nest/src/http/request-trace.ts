@@ -14,15 +14,17 @@ export function traceRequest(request: FastifyRequest, { raw }: FastifyReply, tra
   exchangeOf(request).trace = { traceId: parent.traceId, span: span.id };
   raw.once('close', () => {
     const { method, path } = request.counted.route;
+    // A stream normally ends because its client disconnects.
+    const hasResponse = raw.writableFinished || request.counted.isStream;
     const attributes = {
       'http.request.method': request.method,
       'http.route': path,
-      ...(raw.writableFinished && { 'http.response.status_code': raw.statusCode }),
+      ...(hasResponse && { 'http.response.status_code': raw.statusCode }),
       ...(parent.traceId !== request.id && { 'triptych.request_id': request.id }),
     };
     span.end({
       name: path === '' ? request.method : `${method} ${path}`,
-      isFailed: !raw.writableFinished || raw.statusCode >= 500,
+      isFailed: !hasResponse || raw.statusCode >= 500,
       attributes,
     });
   });
