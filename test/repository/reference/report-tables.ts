@@ -1,9 +1,10 @@
 /** The fields of the reports that `triptych drill` and `triptych status` write. */
 import path from 'node:path';
 import ts from 'typescript';
+import { FIGURES } from '../../../apps/drill/src/judge/figure-names.js';
 import { DEFAULT_GOALS, type Goal, PROMISES, targetOf } from '../../../apps/drill/src/judge/slo.js';
 import { ROOT } from '../source-tree.js';
-import { code, constantIn, nodesIn, requiredCommentOf, tableOf, type Tables } from './generated-tables.js';
+import { code, nodesIn, tableOf, type Tables } from './generated-tables.js';
 import { programOf } from './typescript-page.js';
 
 const REPORTS = {
@@ -15,11 +16,7 @@ let program: ts.Program | undefined;
 export const statusTables = (): Tables => ({ status: fieldTable('StatusReport', ['regions', 'usage.lists']) });
 
 export function drillReportTables(): Tables {
-  const [, ...groups] = nodesIn(constantIn('apps/drill/src/judge/figure-names.ts', 'FIGURE_NAMES'), ts.isArrayLiteralExpression);
-  const measurements = groups.map((group) => [
-    code(...nodesIn(group, ts.isStringLiteral).map(({ text }) => text)),
-    requiredCommentOf(group),
-  ]);
+  const measurements = FIGURES.map(([names, meaning]) => [code(...names), meaning]);
   const goals = [...Map.groupBy(new Set([...PROMISES, ...DEFAULT_GOALS]), drillsOf)].map(([drills, ofDrills]) => [
     drills,
     code(...ofDrills.map((goal) => `${goal.figure} ${targetOf(goal)}`)),
