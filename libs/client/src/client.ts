@@ -6,6 +6,7 @@ import { mistake } from './client-error.js';
 import { conditionalReads } from './conditional-reads.js';
 import type { Cancel } from './core/index.js';
 import { type CallEnvironment, SLOW_MS } from './flight.js';
+import { bookmarksFollower } from './follow-bookmarks.js';
 import { gatewayTimes } from './gateway-times.js';
 import type { Client, ClientOptions, Query } from './interfaces.js';
 import { listKey, shapeOf, splitKey } from './list-shape.js';
@@ -66,9 +67,11 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
   /** The gateway decides what the entries of a list are, and `Client` declares it. */
   const methodsOf = <Typed>(key: string): Typed => listOf(key).methods as Typed;
 
+  const bookmarks = methodsOf<Client['bookmarks']>('bookmarks');
+
   const client: Client = {
     favorites: methodsOf('favorites'),
-    bookmarks: methodsOf('bookmarks'),
+    bookmarks: { ...bookmarks, follow: bookmarksFollower(environment, (page) => bookmarks.list(page)) },
     ratings: methodsOf('ratings'),
     list: (name, options) => methodsOf(keyOf(name, options)),
     films: {

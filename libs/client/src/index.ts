@@ -13,6 +13,7 @@ export { encodeId } from './encode-id.js';
 export type { AddOptions, CallOptions, ConsistencyLevel, PageOptions } from './call-options.js';
 export type {
   BatchChanges,
+  Bookmarks,
   Client,
   ClientOptions,
   Favorites,

@@ -138,6 +138,19 @@ export interface Marks<Mark, Page> {
   list(options?: SortOptions): Promise<Page>;
 }
 
+/** How far the user has watched each film, in seconds, as `client.bookmarks`. */
+export interface Bookmarks extends Marks<Bookmark, BookmarksPage> {
+  /**
+   * Calls `listener` with the 100 most recent bookmarks, latest first, initially and whenever they change. The client reads them every
+   * 5 s while the page is visible. The offline client adds the queued bookmarks, and any others that the device has stored.
+   * @returns a function that unsubscribes
+   */
+  follow(
+    listener: (update: { readonly items: readonly Bookmark[] }) => void,
+    options?: Omit<FollowOptions, 'include'>,
+  ): () => void;
+}
+
 /** Reads and searches the film catalog, as `client.films`. */
 export interface Films {
   /** Returns null if the film is not in the catalog. */
@@ -164,7 +177,7 @@ export interface Client {
    */
   list<Value = undefined>(name: string, options?: { readonly group: string }): List<Value>;
   /** How far the user has watched, in seconds. */
-  readonly bookmarks: Marks<Bookmark, BookmarksPage>;
+  readonly bookmarks: Bookmarks;
   /** 1 to 5 stars. */
   readonly ratings: Marks<Rating, RatingsPage>;
   readonly films: Films;

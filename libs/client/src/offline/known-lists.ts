@@ -30,6 +30,8 @@ interface StoredCopy {
 export class KnownLists {
   /** Entries that were seen individually, least recent first; null means absent. Empty once the whole list is known. */
   readonly singles = new Map<string, Listed | null>();
+  /** The bookmarks whose last lookup failed. The user may not have seen their values, so a change is checked like a delayed one. */
+  readonly unconfirmed = new Set<string>();
   /** Incremented by every update that makes a read in progress stale. */
   revision = 0;
   /** The `onlineMs` for changes that are made after a restart, until a gateway responds. */
@@ -162,6 +164,7 @@ export class KnownLists {
   /** Records one entry of a list that is not known as a whole. */
   remember(id: string, item: Listed | null): void {
     const { singles } = this;
+    this.unconfirmed.delete(id);
     singles.delete(id);
     singles.set(id, item && withoutFilm(item));
     if (singles.size > SINGLES_MAX) singles.delete(singles.keys().next().value!);

@@ -66,7 +66,11 @@ export function openListCopy(
       return result;
     },
     acknowledge(change) {
-      if (isItemwise) return known.remember(idOf(change), change.entry || null);
+      if (isItemwise) {
+        // A read that is in progress may still return the previous value.
+        known.revision++;
+        return known.remember(idOf(change), change.entry || null);
+      }
       const expire = (waitedMs: number): void => {
         if (!known.isAwaited(change) || signal.aborted) return;
         const limitMs = SHOWN_MS[board.followed.get(path)!];

@@ -1,11 +1,13 @@
 /** The client's methods with an offline queue: single writes are queued, and reads include the queued changes. */
-import type { Bookmark, HomeCell, Rating } from '../api-types.js';
+import type { Bookmark, HomeCell, HomePage, Rating } from '../api-types.js';
 import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
 import type { ClientError } from '../client-error.js';
+import type { Listed } from '../core/followed-list.js';
 import type { ListMethods } from '../open-list.js';
 import type { AnyChange } from './change.js';
 import type { OfflineClient, OfflineOptions } from './interfaces.js';
+import { offlineBookmarks } from './offline-bookmarks.js';
 import { offlineList, type QueuedRead } from './offline-list.js';
 import { openOfflineQueue } from './offline-queue.js';
 import { queuedEntries } from './overlay.js';
@@ -42,16 +44,23 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
   const listOf = <Typed>(key: string): Typed =>
     (lists.get(key) || lists.set(key, offlineList(parts, queueParts, read, key)).get(key)) as Typed;
 
+  /** Stores the bookmarks or the ratings of a home page. */
+  const storingMarks = (part: 'bookmark' | 'rating', call: () => Promise<HomePage>): Promise<HomePage> => {
+    const { known, callAndStore } = copyOf(`${part}s`);
+    return callAndStore(call, ({ rows }) => {
+      const marks = new Map<string, Listed | null>();
+      for (const { cells } of rows)
+        for (const { filmId, degraded, [part]: mark } of cells)
+          if (mark || (known.singles.has(filmId) && !degraded.includes(part))) marks.set(filmId, mark && { filmId, ...mark });
+      return marks;
+    });
+  };
+
   const withQueued = (changes: readonly AnyChange[]): ((cell: HomeCell) => HomeCell) => {
     const favorites = queuedEntries('favorites', changes);
     const [bookmarks, ratings] = [queuedEntries('bookmarks', changes), queuedEntries('ratings', changes)];
     return (cell) => {
-      const { filmId, degraded } = cell;
-      for (const part of ['bookmark', 'rating'] as const) {
-        const { known } = copyOf(`${part}s`);
-        if (cell[part] || (known.singles.has(filmId) && !degraded.includes(part)))
-          known.remember(filmId, cell[part] && { filmId, ...cell[part] });
-      }
+      const { filmId } = cell;
       return {
         ...cell,
         ...(bookmarks.has(filmId) && { bookmark: bookmarks.get(filmId) as Bookmark | null }),
@@ -71,29 +80,17 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
     get favorites() {
       return listOf<OfflineClient['favorites']>('favorites');
     },
-    bookmarks: listOf('bookmarks'),
+    ...offlineBookmarks(parts, queueParts, read, listOf('bookmarks')),
     ratings: listOf('ratings'),
     list: (name, given) => listOf(parts.keyOf(name, given)),
     async home(given) {
       // The page shows the favorites, so the user may change them next.
       copyOf('favorites');
-      const [page, changes] = await read(given, (each) => client.home(each));
+      const [page, changes] = await read(given, (each) =>
+        storingMarks('bookmark', () => storingMarks('rating', () => client.home(each))),
+      );
       const overlay = withQueued(changes);
       return { ...page, rows: page.rows.map((row) => ({ ...row, cells: row.cells.map(overlay) })) };
-    },
-    async continueWatching(given) {
-      const [page, changes] = await read(given, (each) => client.continueWatching(each));
-      page.items.forEach(({ filmId, secondsWatched, at }) =>
-        copyOf('bookmarks').known.remember(filmId, { filmId, secondsWatched, at }),
-      );
-      const own = queuedEntries('bookmarks', changes);
-      const films = new Map(page.items.map(({ filmId, film }) => [filmId, film]));
-      const first = ([...own.values()].filter(Boolean) as Bookmark[]).map((mark) => ({
-        ...mark,
-        film: films.get(mark.filmId) || null,
-      }));
-      const items = [...first.reverse(), ...page.items.filter(({ filmId }) => !own.has(filmId))];
-      return { ...page, items: items.slice(0, given && given.limit) };
     },
     eraseUser: (given) => erase(() => client.eraseUser(given)),
     close() {

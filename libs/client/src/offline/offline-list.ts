@@ -188,7 +188,11 @@ function lookups(list: DeviceList): Pick<ListMethods, 'get' | 'getMany' | 'has'>
   ): Promise<Listed[]> => {
     const [base, changes] = await list.read(
       given,
-      ask,
+      (options) =>
+        ask(options).catch((error: ClientError) => {
+          if (list.name === 'bookmarks' && error.advice === 'retry') ids.forEach((id) => list.copy.known.unconfirmed.add(id));
+          throw error;
+        }),
       (found) => entriesOf(found, ids),
       () => list.offlineBase() || (ids.every(isKnown) ? list.partialCopy() : undefined),
     );

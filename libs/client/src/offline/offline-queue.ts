@@ -233,7 +233,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       isUnsure: false,
       ...held,
     };
-    if (!sender.isDelayed) madeMs.set(entry.id, clock.monotonicMs());
+    if (!sender.isDelayed && !known.unconfirmed.has(idOf(asked))) madeMs.set(entry.id, clock.monotonicMs());
     let isFull = false;
     let isWithdrawn = false;
     const saved = store.record((state) => {
