@@ -25,6 +25,8 @@ export interface CommonState {
   readonly handshakeFailures: readonly object[];
   /** The clock of the process, as Unix time in ms. */
   readonly wallMs: number;
+  /** When the process started, as Unix time in ms. Absent in 0.4.0. */
+  readonly startedAtMs?: number;
 }
 
 export interface StoreNodeState extends CommonState {

@@ -1,14 +1,46 @@
 /** What a fault affects, and how it is described to the user. */
 import type { ProcessRecord } from '@app/cluster-admin';
-import { type Fault, targetsRegion } from '../script/drill-script.js';
-import { processesNamed } from '../target/cluster-processes.js';
+import { type Fault, isOperatorFault, targetsRegion } from '../script/drill-script.js';
+import { isNode, processesNamed } from '../target/cluster-processes.js';
 
 /** Returns the processes that a fault affects, as far as they are known. */
 export function affectedBy(fault: Fault, processes: readonly ProcessRecord[]): ProcessRecord[] {
   if (fault.kind === 'load') return [];
-  if (fault.kind === 'exec' || fault.kind === 'external') return processes.filter(({ zone }) => zone === fault.zone);
+  if (isOperatorFault(fault)) {
+    const { zone, target } = fault;
+    if (target === undefined) return processes.filter((process) => process.zone === zone);
+    const inZone = processes.filter((process) => process.zone === (zone ?? process.zone));
+    return inZone.filter(({ role, name, workerOf }) => [role, name, workerOf].includes(target));
+  }
   const named = processesNamed(fault.target, processes);
   return fault.kind === 'service' ? named.filter(({ role }) => role === 'gateway') : named;
+}
+
+/** What the drill must observe of a fault. */
+export interface FaultScope {
+  readonly processes: readonly ProcessRecord[];
+  /** The zones in which the fault affects every gateway, or every node. These are known even if the processes are not. */
+  readonly gatewayZones: readonly string[];
+  readonly storeZones: readonly string[];
+}
+
+export function scopeOf(fault: Fault, all: readonly ProcessRecord[]): FaultScope {
+  const processes = affectedBy(fault, all);
+  const zonesOf = (role: string, hasRole: (process: ProcessRecord) => boolean): string[] => {
+    if (isOperatorFault(fault) && fault.zone !== undefined && (fault.target ?? role) === role) return [fault.zone];
+    return [...Map.groupBy(all.filter(hasRole), ({ zone }) => zone)].flatMap(([zone, ofZone]) =>
+      ofZone.every((process) => processes.includes(process)) ? (zone ?? []) : [],
+    );
+  };
+  return { processes, gatewayZones: zonesOf('gateway', ({ role }) => role === 'gateway'), storeZones: zonesOf('store', isNode) };
+}
+
+/** Returns whether the affected processes must be down until the undo, or must restart. Null if they may keep serving. */
+export function expectationOf(fault: Fault): 'down' | 'restart' | null {
+  if (isOperatorFault(fault))
+    return (fault.zone ?? fault.target) === undefined || fault.expect === 'degraded' ? null : (fault.expect ?? 'down');
+  if (fault.kind === 'rolling-restart') return 'restart';
+  return ['kill', 'stop', 'pause'].includes(fault.kind) || (fault.kind === 'cut' && !targetsRegion(fault)) ? 'down' : null;
 }
 
 const HARMLESS: ReadonlySet<Fault['kind']> = new Set(['load', 'disk-full', 'clock-skew', 'rolling-restart', 'service']);
@@ -18,14 +50,14 @@ const HARMLESS: ReadonlySet<Fault['kind']> = new Set(['load', 'disk-full', 'cloc
  * a zone's clients, and a failing service must be covered by fallbacks. A region that is cut off must continue to serve.
  */
 export function harmedBy(fault: Fault, affected: readonly ProcessRecord[]): string[] {
-  if (fault.kind === 'exec' || fault.kind === 'external') return fault.zone === undefined ? [] : [fault.zone];
+  if (isOperatorFault(fault)) return fault.zone === undefined ? [] : [fault.zone];
   if (HARMLESS.has(fault.kind) || (fault.kind === 'cut' && targetsRegion(fault))) return [];
   return [...new Set(affected.filter(({ role }) => role === 'gateway').flatMap(({ zone }) => zone ?? []))];
 }
 
 /** Returns the zones in which the fault affects a process. A rolling restart and a service fault leave every zone working. */
 export function faultyZonesOf(fault: Fault, affected: readonly ProcessRecord[]): string[] {
-  if (fault.kind === 'exec' || fault.kind === 'external') return harmedBy(fault, affected);
+  if (isOperatorFault(fault) && fault.zone !== undefined) return [fault.zone];
   if (fault.kind === 'rolling-restart' || fault.kind === 'service') return [];
   return [...new Set(affected.flatMap(({ zone }) => zone ?? []))];
 }
@@ -53,9 +85,9 @@ export function describeFault(fault: Fault): string {
     case 'load':
       return `${fault.factor} times the rate`;
     case 'exec':
-      return fault.about ?? `${fault.zone ?? 'the deployment'} has a scripted fault`;
+      return fault.about ?? `${fault.zone ?? fault.target ?? 'the deployment'} has a scripted fault`;
     case 'external':
-      return fault.about ?? `${fault.zone ?? 'the deployment'} has an external fault`;
+      return fault.about ?? `${fault.zone ?? fault.target ?? 'the deployment'} has an external fault`;
     case 'service': {
       const effects = [fault.delayMs !== undefined && `is slow (+${fault.delayMs} ms)`, fault.fail && 'fails'].filter(Boolean);
       const share = fault.share === 1 ? '' : ` in ${Number((100 * fault.share).toPrecision(3))}% of its calls`;

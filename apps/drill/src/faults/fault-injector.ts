@@ -14,6 +14,7 @@ import type { Fault } from '../script/drill-script.js';
 import { ADMIN_TIMEOUT_MS, isNode, nodeNameOf, processesNamed, tryAdmin } from '../target/cluster-processes.js';
 import { homeOf, peerNameOf } from '../target/regions.js';
 import { affectedBy, describeFault, faultyZonesOf, harmedBy } from './fault-effects.js';
+import type { Sightings } from './fault-watch.js';
 import { beginOperatorFault } from './operator-faults.js';
 import { callsHitBy, serviceFaultBody } from './service-fault.js';
 import type { UndoList } from './undo-list.js';
@@ -34,6 +35,8 @@ export interface FaultSpan {
   endMs: number;
   /** The number of calls that a service fault delayed or failed. */
   callsHit?: number;
+  /** What the drill saw while the fault lasted. Absent for the parts of a rolling restart. */
+  sightings?: Sightings;
 }
 
 const LEASE_MS = 8_000;
@@ -106,11 +109,14 @@ export class FaultInjector {
       if (!(await recovery)) throw new CommandError(`cannot start the next step, because this fault has not ended: ${what}`);
   }
 
-  /** @param tracePrefix identifies the drill's requests, for a service fault */
-  async begin(fault: Fault, tracePrefix?: string): Promise<ActiveFault> {
+  /**
+   * @param tracePrefix identifies the drill's requests, for a service fault
+   * @param early ends a rolling restart after the current process
+   */
+  async begin(fault: Fault, tracePrefix?: string, early?: AbortSignal): Promise<ActiveFault> {
     const processes = affectedBy(fault, this.processes);
     const span = this.#startSpan(fault, describeFault(fault), processes);
-    const { undos, injected } = await this.#inject(fault, processes, tracePrefix);
+    const { undos, injected } = await this.#inject(fault, processes, tracePrefix, early);
     span.inForceMs = clock.monotonicMs();
     return { span, undos, injected, processes };
   }
@@ -164,7 +170,12 @@ export class FaultInjector {
     }
   }
 
-  async #inject(fault: Fault, processes: readonly ProcessRecord[], tracePrefix?: string): Promise<Injection> {
+  async #inject(
+    fault: Fault,
+    processes: readonly ProcessRecord[],
+    tracePrefix?: string,
+    early?: AbortSignal,
+  ): Promise<Injection> {
     if (fault.kind === 'load') return { undos: [], injected: [] };
     if (fault.kind === 'exec' || fault.kind === 'external')
       return { undos: [await beginOperatorFault(fault, this.undoList, this.signal)], injected: [] };
@@ -187,7 +198,7 @@ export class FaultInjector {
         return { undos: [...(clocks?.undos ?? []), ...undos], injected: [] };
       }
       case 'rolling-restart':
-        await this.#rollingRestart(processes);
+        await this.#rollingRestart(processes, early);
         return { undos: [], injected: [] };
       case 'slow':
         return this.#apply(processes, () => ({ peer: '*', fault: { delayMs: fault.delayMs, jitterMs: fault.jitterMs } }));
@@ -262,13 +273,14 @@ export class FaultInjector {
     );
   }
 
-  async #rollingRestart(processes: readonly ProcessRecord[]): Promise<void> {
+  async #rollingRestart(processes: readonly ProcessRecord[], early?: AbortSignal): Promise<void> {
     const directory = this.cluster.dataDirectory!;
     for (const process of [
       ...processes.filter(({ role }) => role === 'store'),
       ...processes.filter(({ role }) => role === 'gateway'),
     ]) {
       this.signal.throwIfAborted();
+      if (early?.aborted) return;
       const undo: Undo = { kind: 'act', directory, action: 'start', target: process.name };
       const span = this.#startSpan({ kind: 'stop', target: process.name }, `${process.name} is restarted`, [process]);
       this.undoList.add(undo);

@@ -7,6 +7,7 @@ import { carryOutScript } from '../script/carry-out-script.js';
 import { checkScript } from '../script/check-script.js';
 import { type Command, type DrillScript, readScript, withoutArguments } from '../script/drill-script.js';
 import { FaultInjector } from './fault-injector.js';
+import { watchFault } from './fault-watch.js';
 import { timetableOf } from './operator-faults.js';
 import { runCommand } from './run-command.js';
 import { UndoList } from './undo-list.js';
@@ -116,7 +117,9 @@ describe('an exec fault', SLOW, () => {
     };
     const steps = [step('c', 0.009, 0), step('b', 0.001, 0.008), step('a', 0, 0)];
     const script = { name: 'mine', about: '', warmUpS: 0, durationS: 2, steps };
-    await carryOutScript(script, injector, interruption.signal, interruption.signal);
+    const tested = { cluster: null, processes: [], zones: [], gateways: [], access: {}, isBalanced: false };
+    const { signal } = interruption;
+    await carryOutScript(script, injector, signal, signal, (fault) => watchFault(fault, tested, undefined, signal));
     expect(logged()).toEqual(['cut a', 'heal a', 'cut b', 'heal b', 'cut c', 'heal c']);
   });
 

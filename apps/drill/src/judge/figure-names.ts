@@ -37,7 +37,7 @@ export const FIGURES: readonly (readonly [names: readonly string[], meaning: str
   [['cutOff.slowestPageMs'], 'The latency of the slowest home page.'],
   [
     ['faultyZone.servedShare'],
-    'The fraction of successful requests during a fault that the faulty zone served. The report notes a value above half of its usual share.',
+    'The fraction of successful requests during a fault that the faulty zone served.',
   ],
   [['checked.reads', 'checked.writes', 'checked.updates'], 'The operations on which the guarantees were checked.'],
   [

@@ -20,11 +20,11 @@ it('passes a run in which only the clients of the zone with an external fault fa
   expect(new Set(failures.map(({ who }) => who))).toEqual(new Set(['clients of zone-b, affected']));
 });
 
-it('notes a fault that had no effect on its zone', () => {
+it('measures the share of the requests that a faulty zone served', () => {
   const verdictWith = (...gateways: number[]) =>
     judge(evidence({ spans, run: { claims: [claim(1), ...gateways.map((gateway) => claim(gateway, during))] } }));
   expect(verdictWith(0, 2)).toMatchObject({ figures: { 'faultyZone.servedShare': 0 }, notes: [] });
-  expect(verdictWith(0, 1, 2).notes).toEqual([expect.stringContaining('the faulty zone served 33% of the requests')]);
+  expect(verdictWith(0, 1, 2).figures['faultyZone.servedShare']).toBe(1 / 3);
 });
 
 it('does not pass a goal for the clients of a zone through a load balancer', () => {

@@ -1,11 +1,7 @@
 /** Determines which measurements are available on a cluster that the drill does not control. */
 import type { LoadPlan } from '../load/load-plan.js';
 import { zoneIn } from '../load/node-http.js';
-import type { Fault } from '../script/drill-script.js';
 import type { Evidence } from './evidence.js';
-
-/** Whether the operator causes the fault, so that the drill knows only its zone. */
-export const isOperatorFault = ({ kind }: Fault): boolean => kind === 'exec' || kind === 'external';
 
 /** Behind a load balancer, no client belongs to a zone. */
 export const isMeasurable = (figure: string, { isBalanced }: Pick<LoadPlan, 'isBalanced'>): boolean =>
@@ -13,7 +9,7 @@ export const isMeasurable = (figure: string, { isBalanced }: Pick<LoadPlan, 'isB
 
 /**
  * Of the successful requests that were sent and completed during a fault, returns the fraction that a gateway of the faulty zone
- * served. Returns null if there were none. This shows whether a fault took effect, even behind a load balancer.
+ * served. Returns null if there were none.
  */
 export function servedByFaultyZone({ run, spans }: Evidence): number | null {
   const faulty = spans.filter(({ harmedZones }) => harmedZones.length > 0);
@@ -27,10 +23,9 @@ export function servedByFaultyZone({ run, spans }: Evidence): number | null {
 }
 
 export function notesOn(evidence: Evidence): string[] {
-  const { plan, notCompared, spans, zones, run, repeatsWrites } = evidence;
+  const { plan, notCompared, zones, run, repeatsWrites } = evidence;
   const used = new Set(run.claims.map(({ servedBy }) => zoneIn(servedBy)));
   const unused = plan.isBalanced ? zones.filter((zone) => !used.has(zone)) : [];
-  const share = spans.some(({ fault }) => isOperatorFault(fault)) ? (servedByFaultyZone(evidence) ?? 0) : 0;
   return [
     plan.isBalanced && 'survivors.* and cutOff.* cannot be measured through a load balancer, so their default goals do not apply',
     repeatsWrites === true &&
@@ -42,7 +37,5 @@ export function notesOn(evidence: Evidence): string[] {
       `no update of ${plan.list.name} succeeded, so updates were not checked`,
     unused.length > 0 && `no response came from a gateway of ${unused.join(' or ')}, so the load did not test those gateways`,
     notCompared !== undefined && `the replicas were not compared, only the responses of the gateways: ${notCompared}`,
-    share > 0.5 / zones.length &&
-      `the faulty zone served ${Math.round(100 * share)}% of the requests during the fault: check that the fault took effect`,
   ].filter((note) => typeof note === 'string');
 }

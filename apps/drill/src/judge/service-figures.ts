@@ -7,11 +7,11 @@
 import type { FaultSpan } from '../faults/fault-injector.js';
 import type { Sample } from '../load/sample.js';
 import type { Stall } from '../load/stall-detector.js';
+import { isOperatorFault } from '../script/drill-script.js';
 import type { Evidence } from './evidence.js';
 import type { Bounds, Figures } from './figures.js';
 import { overallFigures } from './overall-figures.js';
 import { routeFigures } from './route-figures.js';
-import { isOperatorFault } from './observability.js';
 import { longestDarkMs, slowestMs } from './waiting.js';
 import { backWithinMs, windowsOf, worstWindowMs, type Window } from './windows.js';
 

@@ -13,11 +13,13 @@ import {
   type Rule,
   type Violation,
 } from '@app/history';
+import { expectationOf } from '../faults/fault-effects.js';
 import type { Sample } from '../load/sample.js';
 import { cacheFigures, cacheGaps } from './cache-figures.js';
 import { checkedFigures, uncheckedGuarantees, uncheckedOperations } from './checked-operations.js';
 import { divergentLists } from './divergence.js';
 import type { Evidence } from './evidence.js';
+import { faultGaps, type FaultObservation, observeFaults, uncheckedEffects } from './fault-observation.js';
 import type { Bounds, Figures } from './figures.js';
 import { coveredHistory, reversedCount } from './late-writes.js';
 import { isMeasurable, notesOn, servedByFaultyZone } from './observability.js';
@@ -32,6 +34,8 @@ export interface Verdict {
   readonly violations: readonly Violation[];
   /** Gaps in the run's coverage that make it inconclusive. Empty for a valid run. */
   readonly faultsOfTheDrill: readonly string[];
+  /** What the drill observed of each fault. Absent in reports from earlier releases. */
+  readonly faults?: readonly FaultObservation[];
   /** Why the load and the faults ended early, which fails the drill. */
   readonly stopReason?: string;
   /** What the drill could not check or measure on this cluster. These notes do not affect the verdict. */
@@ -82,6 +86,7 @@ export function judge(evidence: Evidence): Verdict {
   const undone = new Set(violations.filter(({ rule }) => rule === 'late-write').map(({ operations }) => operations[0]));
   const stale = staleReads(evidence.history);
   const service = serviceFigures(evidence);
+  const faults = observeFaults(evidence);
   const figures: Record<string, number | null> = {
     ...Object.fromEntries(Object.entries(service.figures).filter(([name]) => isMeasurable(name, plan))),
     'faultyZone.servedShare': servedByFaultyZone(evidence),
@@ -126,9 +131,10 @@ export function judge(evidence: Evidence): Verdict {
     figures,
     bounds: service.bounds,
     violations: byRuleInTurn(violations).slice(0, VIOLATIONS_KEPT),
-    faultsOfTheDrill: [...faultsOfTheDrill(evidence), ...regionGaps(evidence), ...cacheGaps(evidence)],
+    faults,
+    faultsOfTheDrill: [...faultGaps(faults), ...faultsOfTheDrill(evidence), ...regionGaps(evidence), ...cacheGaps(evidence)],
     ...(evidence.stopReason !== undefined && { stopReason: evidence.stopReason }),
-    notChecked: [...uncheckedOperations(evidence)],
+    notChecked: [...uncheckedEffects(faults), ...uncheckedOperations(evidence)],
     uncheckedGoals: uncheckedGuarantees(evidence, figures),
     notes: notesOn(evidence),
     failures: failuresIn(counted, evidence),
@@ -261,9 +267,9 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
   for (const { what, healMs } of evidence.spans)
     if (evidence.stopReason === undefined && healMs > loadedUntilMs + TIMERS_APART_MS)
       faults.push(`${what}: the load ended before the fault did; use a longer --duration, or durationS in a script`);
-  for (const { fault, what, inForceMs, healMs, callsHit } of evidence.spans) {
-    if (callsHit === 0) faults.push(`${what}: the fault did not affect any call; add a route that uses the service to --mix`);
-    if (fault.kind !== 'exec' && fault.kind !== 'external') continue;
+  for (const { fault, what, inForceMs, healMs } of evidence.spans) {
+    // A restart is over when its command returns.
+    if ((fault.kind !== 'exec' && fault.kind !== 'external') || expectationOf(fault) === 'restart') continue;
     const forS = evidence.script.steps.find((step) => step.fault === fault)?.forS ?? 0;
     if (evidence.stopReason === undefined && healMs - inForceMs < ACTIVE_SHARE_MIN * 1_000 * forS)
       faults.push(`${what}: the fault started too late, after a slow command or an earlier recovery; use a longer forS`);

@@ -4,7 +4,7 @@ import { decodeText } from '@app/files';
 import { commandTo, shellQuoted } from '@app/terminal';
 import { DEFAULT_OPTIONS, type DrillOptions, textOfMix } from '../drill-options.js';
 import { readUserFile } from '../json-file.js';
-import { readScript } from '../script/drill-script.js';
+import { commandsOf, readScript } from '../script/drill-script.js';
 
 export interface Repeat {
   readonly command: string;
@@ -47,7 +47,7 @@ export function repeatOf({ drills, ...options }: DrillOptions, words: readonly s
 }
 
 const hasCommands = (file: string): boolean =>
-  readScript(readUserFile(file), file).steps.some(({ fault }) => fault.kind === 'exec');
+  readScript(readUserFile(file), file).steps.some(({ fault }) => commandsOf(fault).length > 0);
 
 function relative(text: string): string {
   const directory = `${process.cwd()}${path.sep}`;

@@ -1,17 +1,20 @@
 import { sleep } from '@app/runtime';
 import type { FaultInjector } from '../faults/fault-injector.js';
+import type { FaultWatch } from '../faults/fault-watch.js';
 import { machineClock as clock } from '../load/machine-clock.js';
-import type { DrillScript, Step } from './drill-script.js';
+import type { DrillScript, Fault, Step } from './drill-script.js';
 
 /**
  * Runs each step on its own schedule, and resolves when all are undone. If a step fails to start, all steps are aborted.
  * @param early ends the active steps at once, and skips the remaining ones
+ * @param watch starts to watch a fault that is about to begin
  */
 export async function carryOutScript(
   { steps }: DrillScript,
   injector: FaultInjector,
   signal: AbortSignal,
   early: AbortSignal,
+  watch: (fault: Fault) => Promise<FaultWatch>,
   tracePrefix?: string,
 ): Promise<void> {
   const startMs = clock.monotonicMs();
@@ -25,11 +28,18 @@ export async function carryOutScript(
     await sleepUntil(atS);
     await Promise.all(earlier);
     if (!early.aborted) await injector.untilSafeToBegin();
-    stopped.throwIfAborted();
     if (early.aborted) return;
-    const activeFault = await injector.begin(fault, tracePrefix);
-    await sleepUntil(atS + forS);
-    await injector.end(activeFault);
+    const watching = await watch(fault);
+    try {
+      stopped.throwIfAborted();
+      if (early.aborted) return;
+      const activeFault = await injector.begin(fault, tracePrefix, early);
+      activeFault.span.sightings = watching.sightings;
+      await sleepUntil(atS + forS);
+      await injector.end(activeFault);
+    } finally {
+      await watching.finish();
+    }
   };
   const scheduled: { readonly step: Step; readonly ended: Promise<void> }[] = [];
   for (const step of steps.toSorted((a, b) => a.atS - b.atS)) {

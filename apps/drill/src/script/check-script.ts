@@ -5,7 +5,15 @@ import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 import { affectedBy } from '../faults/fault-effects.js';
 import { commandLineOf, valueOf } from '../faults/run-command.js';
-import { type Command, type DrillScript, type Fault, targetsCache } from './drill-script.js';
+import {
+  type Command,
+  commandsOf,
+  type DrillScript,
+  type Fault,
+  type FaultOf,
+  isOperatorFault,
+  targetsCache,
+} from './drill-script.js';
 
 export interface ScriptTarget {
   /** Empty if the zones are unknown. */
@@ -31,10 +39,12 @@ export function checkScript(script: DrillScript, target: ScriptTarget): DrillScr
 
 function checkFault(fault: Fault, { zones, processes, cluster }: ScriptTarget): Fault {
   if (fault.kind === 'load') return fault;
-  if (fault.kind === 'exec') for (const field of ['run', 'undo'] as const) checkCommand(field, fault[field]);
-  if (fault.kind === 'exec' || fault.kind === 'external') {
+  for (const [field, command] of commandsOf(fault)) checkCommand(field, command);
+  if (isOperatorFault(fault)) {
     const known = [...new Set([...zones, ...processes.flatMap(({ zone }) => zone ?? [])])];
-    return fault.zone === undefined || known.length === 0 ? fault : { ...fault, zone: zoneNamed(fault.zone, known) };
+    const named = fault.zone === undefined || known.length === 0 ? fault : { ...fault, zone: zoneNamed(fault.zone, known) };
+    checkTarget(named, processes);
+    return named;
   }
   if (fault.kind === 'service' && cluster === null)
     throw new CommandError('a service fault needs admin access to the gateways: add --context NAME or --data DIR');
@@ -43,6 +53,19 @@ function checkFault(fault: Fault, { zones, processes, cluster }: ScriptTarget): 
     throw new CommandError(`a "${fault.kind}" fault cannot target a cache: use kill, stop or pause`);
   if (affectedBy(fault, processes).length === 0) throw new CommandError(`${fault.target} has no gateway`);
   return fault;
+}
+
+function checkTarget(fault: FaultOf<'exec' | 'external'>, processes: readonly ProcessRecord[]): void {
+  const { zone, target, expect = 'degraded' } = fault;
+  if ((zone ?? target) === undefined && expect !== 'degraded')
+    throw new CommandError(`"expect": "${expect}" needs a zone or a target`);
+  if (target === undefined) return;
+  const isRole = target === 'store' || target === 'gateway';
+  if (isRole && zone === undefined) throw new CommandError(`the target "${target}" needs a zone`);
+  if (isRole || affectedBy(fault, processes).length > 0) return;
+  if (processes.length === 0) throw new CommandError('a target that names a process needs --context NAME or --data DIR');
+  const names = processes.flatMap((one) => (one.zone !== null && one.zone === (zone ?? one.zone) ? one.name : []));
+  throw new CommandError(`unknown target ${JSON.stringify(target)}: expected one of store, gateway, ${names.join(', ')}`);
 }
 
 export const needsLocalCluster = (what: string): CommandError =>

@@ -33,6 +33,18 @@ export type Command = z.output<typeof Command>;
 const declared = {
   /** The zone that becomes unavailable; `b` also matches `zone-b`. If omitted, the clients of every zone must still be served. */
   zone: z.string().min(1).max(128).optional(),
+  /**
+   * Narrows the fault to a role (`store` or `gateway`) of `zone`, or to one process and its workers. Without `zone`, only a process
+   * can be named.
+   */
+  target: z.string().min(1).max(128).optional(),
+  /**
+   * What the drill must observe in `zone` or `target`: that it is `down` until the undo, or that it goes through a `restart`. With
+   * `degraded`, it may keep serving, and only `probe` is checked. The default is `down`.
+   */
+  expect: z.enum(['down', 'restart', 'degraded']).optional(),
+  /** A command in the same form as `run`, which must fail before the fault, and succeed while the fault is in effect. */
+  probe: Command.optional(),
   /** A description for the report. */
   about: z.string().min(1).max(200).optional(),
   /** How long the zone still counts as affected after the undo. The drill then waits up to a minute for it to serve again. */
@@ -139,19 +151,30 @@ export function readScript(content: Uint8Array, name: string): DrillScript {
   return parseJsonFile(content, name, Script);
 }
 
+/** Whether the operator causes the fault, so that the drill knows only what the script declares. */
+export const isOperatorFault = (fault: Fault): fault is FaultOf<'exec' | 'external'> =>
+  fault.kind === 'exec' || fault.kind === 'external';
+
 /** Whether a fault targets a region of a local cluster, such as `region-2`. */
 export const targetsRegion = (fault: Fault): fault is Fault & { readonly target: `region-${number}` } =>
-  'target' in fault && /^region-\d$/.test(fault.target);
+  !isOperatorFault(fault) && 'target' in fault && /^region-\d$/.test(fault.target);
 
 /** Whether a fault targets only caches of a local cluster: `cache-b`, or `cache` for all of them. */
-export const targetsCache = (fault: Fault): boolean => 'target' in fault && /^cache(-[a-z])?$/.test(fault.target);
+export const targetsCache = (fault: Fault): boolean =>
+  !isOperatorFault(fault) && 'target' in fault && /^cache(-[a-z])?$/.test(fault.target);
+
+/** Returns the commands of a fault, each with the name of its field. */
+export function commandsOf(fault: Fault): [field: string, command: Command][] {
+  const own = fault.kind === 'exec' ? { run: fault.run, undo: fault.undo } : {};
+  return Object.entries({ ...own, ...(isOperatorFault(fault) && fault.probe && { probe: fault.probe }) });
+}
 
 /** Returns a copy of the script for a report. Command arguments are omitted, because they may contain secrets. */
 export function withoutArguments(script: DrillScript): DrillScript {
   const hidden = (command: Command): Command => (command.length > 1 ? [command[0]!, OMITTED] : command);
   const steps = script.steps.map(({ fault, ...step }) => ({
     ...step,
-    fault: fault.kind === 'exec' ? { ...fault, run: hidden(fault.run), undo: hidden(fault.undo) } : fault,
+    fault: { ...fault, ...Object.fromEntries(commandsOf(fault).map(([field, command]) => [field, hidden(command)])) },
   }));
   return { ...script, steps };
 }

@@ -50,7 +50,7 @@ export class AdminPort implements OnApplicationShutdown {
     const { configuration, release, adminToken, log } = options;
     const resize = new ResizeBlocker(running.node);
     const routes = [
-      adminState(configuration, release, running, this.network, this.health, resize),
+      adminState(configuration, release, running, this.network, this.health, resize, this.faults.injectable?.clock),
       ...rowRoutes(running.node),
       ...memberRoutes(running.node, configuration.region, resize, () => agent?.state.get('restore')?.state === 'running'),
       ...regionRoutes(running.node, configuration.tls?.mode === 'required'),

@@ -6,7 +6,7 @@ import { lastBackupMs } from '@app/store';
 import { diskSpaceOf } from '@app/files';
 import { setAsideDirectories } from '@app/store/adapters';
 import type { CreatedNode } from '@app/store/server';
-import { systemClock } from '@app/time';
+import { type Clock, systemClock } from '@app/time';
 import { storageStateOf } from '../health/storage-watch.js';
 import type { NodeNetwork } from '../node/node-network.js';
 import type { ResizeBlocker } from './resize-blocker.js';
@@ -18,6 +18,7 @@ export function adminState(
   { tls, blackHoles }: Pick<NodeNetwork, 'tls' | 'blackHoles'>,
   monitor: Pick<ProcessMonitor, 'status'>,
   resize: ResizeBlocker,
+  clock: Pick<Clock, 'wallMs'> = systemClock,
 ): AdminRoute {
   const { nodeId, zone, region, clusterId, replicationFactor, faults } = configuration;
   const channel = workerChannel();
@@ -56,7 +57,8 @@ export function adminState(
         tls: tls?.state() ?? null,
         draining: server.draining,
         ...monitor.status(),
-        wallMs: systemClock.wallMs(),
+        wallMs: clock.wallMs(),
+        startedAtMs: performance.timeOrigin,
         recovery,
         restorePoint,
         storage: { state: storageStateOf(engine), failure: engine.failure?.message ?? null, durableLsn: engine.durableLsn },

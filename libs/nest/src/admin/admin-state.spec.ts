@@ -30,6 +30,7 @@ it("the admin state has the gateway's identity, readiness, requests served and s
     declaredLimits: [],
     followers: [],
     wallMs: expect.any(Number),
+    startedAtMs: performance.timeOrigin,
     release: '0.1.0-5f1c09a',
     application: 'shop@1.2.0',
     isEmbedded: false,

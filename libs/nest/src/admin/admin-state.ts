@@ -69,6 +69,7 @@ export function adminState({
       obstacle: readiness.unavailableReason()?.code ?? null,
       ...monitor.status(),
       wallMs: systemClock.wallMs(),
+      startedAtMs: performance.timeOrigin,
       requests: counters.counts(),
       clientRequests: counters.clientRequests,
       latencies: counters.latencies(),
