@@ -1,11 +1,15 @@
-/** The user's actions. Each returns a one-line description of its outcome. */
+/** The user's actions. Each returns its outcome as one line that names what it acted on. */
 import type { ActionAnswer, WriteAnswer, ZoneAction } from '@app/contracts';
+import type { Notice } from './console-model.js';
 import { milliseconds } from './quantities.js';
 
 export interface ConsoleActions {
   act(zone: string, action: ZoneAction): void;
   write(method: 'PUT' | 'DELETE', zone: string, user: string, film: string): void;
   watch(user: string): void;
+  /** Records the text of the User field. */
+  type(user: string): void;
+  dismiss(): void;
 }
 
 async function call<T>(token: string, method: string, url: string): Promise<T> {
@@ -15,10 +19,13 @@ async function call<T>(token: string, method: string, url: string): Promise<T> {
   return answer;
 }
 
-export async function actOnZone(token: string, zone: string, action: ZoneAction): Promise<string> {
+export async function actOnZone(token: string, zone: string, action: ZoneAction): Promise<Notice> {
   const { done, text } = await call<ActionAnswer>(token, 'POST', `/console/zones/${encodeURIComponent(zone)}/${action}`);
-  return done ? text : `${action} ${zone} failed: ${text}`;
+  return done ? { text, tone: 'done' } : { text: `${action} ${zone} failed: ${text}`, tone: 'failed' };
 }
+
+export const nameOfWrite = (method: 'PUT' | 'DELETE', user: string, film: string): string =>
+  `${method === 'PUT' ? 'Adding' : 'Removing'} ${film} for ${user}`;
 
 export async function writeFavorite(
   token: string,
@@ -26,19 +33,10 @@ export async function writeFavorite(
   zone: string,
   user: string,
   film: string,
-): Promise<string> {
+): Promise<Notice> {
   const url = `/console/zones/${encodeURIComponent(zone)}/users/${encodeURIComponent(user)}/favorites/${encodeURIComponent(film)}`;
-  return describeWrite(method, zone, film, await call<WriteAnswer>(token, method, url));
-}
-
-export function describeWrite(
-  method: 'PUT' | 'DELETE',
-  zone: string,
-  film: string,
-  { status, tookMs, achieved, problem }: WriteAnswer,
-): string {
-  const what = method === 'PUT' ? `Adding ${film}` : `Removing ${film}`;
-  const took = `${what} through ${zone} took ${milliseconds(tookMs)}`;
-  if (problem !== null) return `${took} and failed: ${status === null ? '' : `${status} `}${problem}`;
-  return achieved === null ? `${took}.` : `${took}: ${achieved}.`;
+  const { status, tookMs, achieved, problem } = await call<WriteAnswer>(token, method, url);
+  const what = `${nameOfWrite(method, user, film)} through ${zone}`;
+  if (problem !== null) return { text: `${what} failed: ${status === null ? '' : `${status} `}${problem}`, tone: 'failed' };
+  return { text: `${what} took ${milliseconds(tookMs)}${achieved === null ? '' : `: ${achieved}`}.`, tone: 'done' };
 }

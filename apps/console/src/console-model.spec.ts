@@ -1,6 +1,6 @@
-import type { ConsoleState, ZoneSample } from '@app/contracts';
+import { type ConsoleState, ID_PATTERN, type ZoneSample } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
-import { initialModel, summaryOf, withEvent } from './console-model.js';
+import { idProblem, initialModel, withEvent, writeObstacle } from './console-model.js';
 
 const sample = (atMs: number): ZoneSample => ({
   atMs,
@@ -11,10 +11,11 @@ const sample = (atMs: number): ZoneSample => ({
   inFlight: 0,
 });
 const zones = (atMs: number | null): ConsoleState['zones'] => [
-  { zone: 'zone-a', sample: atMs === null ? null : sample(atMs), harm: null },
+  { zone: 'zone-a', state: 'up', sample: atMs === null ? null : sample(atMs), harm: null },
 ];
 const STATE: ConsoleState = {
   cluster: { clusterId: 'c', replicationFactor: 3, epoch: 1, phase: 'stable', faults: false },
+  verdict: null,
   processes: [],
   zones: zones(1),
   nodes: [],
@@ -37,12 +38,23 @@ describe('the page', () => {
     expect(withEvent(empty, 'other', '{}')).toBe(empty);
   });
 
-  it('sums up the zones in one line, and says when it has lost the connection', () => {
-    const processes: ConsoleState['processes'] = [{ name: 'a1', role: 'store', zone: 'zone-a', state: 'running' }];
-    const live = withEvent(begun, 'changed', JSON.stringify({ processes }));
-    expect(summaryOf(live)).toBe('zone-a up');
-    expect(summaryOf({ ...live, connection: 'lost' })).toBe('Connection lost. Showing the last known state.');
-    expect(summaryOf(initialModel('ann'))).toBe('');
+  it('changes a list only if it is the one that is shown, watched and typed', () => {
+    expect(writeObstacle(begun, 'ann', 'heat')).toBeNull();
+    for (const model of [{ typedUser: 'bob' }, { user: 'bob' }])
+      expect(writeObstacle({ ...begun, ...model }, 'ann', 'heat')).toContain('Press Watch first');
+    expect(writeObstacle(begun, 'ann', 'a/b')).toContain('the film id contains "/"');
+  });
+
+  it.each([
+    ['José', 'contains "é"'],
+    ['x'.repeat(129), 'has 129 characters'],
+    ['', 'is empty'],
+    ['..', 'cannot be ".."'],
+    ['...', null],
+    ['x'.repeat(128), null],
+  ])('rejects the same ids as the server, and gives the cause: %s', (id, cause) => {
+    expect(idProblem('user', id)).toEqual(cause && expect.stringContaining(cause));
+    expect(ID_PATTERN.test(id)).toBe(cause === null);
   });
 
   it('keeps a minute of samples for each zone, without duplicates', () => {

@@ -3,12 +3,13 @@ import { h, type JSX } from './preact.js';
 import type { ConsoleState } from '@app/contracts';
 import { cacheView } from './cache-view.js';
 import type { ConsoleActions } from './console-actions.js';
-import { summaryOf, type ConsoleModel } from './console-model.js';
+import type { ConsoleModel } from './console-model.js';
 import { listView } from './list-view.js';
 import { regionsView } from './regions-view.js';
 import { replicaTable } from './replica-table.js';
 import { ringView } from './ring-view.js';
 import { circuitTable, nodeTable, timeline } from './state-tables.js';
+import { verdictView } from './verdict-view.js';
 import { zoneCard } from './zone-card.js';
 
 const CONNECTIONS: Readonly<Record<ConsoleModel['connection'], string>> = {
@@ -22,8 +23,9 @@ const CONNECTIONS: Readonly<Record<ConsoleModel['connection'], string>> = {
 const shortId = (clusterId: string): string => clusterId.replace(/^([0-9a-f]{8})-[0-9a-f-]{27}$/, '$1');
 
 export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.Element {
-  const { connection, state, user, samples, notice } = model;
+  const { connection, state, samples, notice } = model;
   const list = state?.list ?? null;
+  const user = list?.user ?? '';
   const own = state?.regions?.find(({ isOwn }) => isOwn);
   const nowMs = Math.max(0, ...Object.values(samples).map((own) => own.at(-1)?.atMs ?? 0));
   return h('main', { class: connection }, [
@@ -33,20 +35,16 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
         ? null
         : h(
             'p',
-            { class: 'quiet' },
+            { class: 'quiet cluster' },
             `${own === undefined ? '' : `${own.name}, `}cluster ${shortId(state.cluster.clusterId)}, ${state.cluster.epoch === null ? 'membership unknown' : `epoch ${state.cluster.epoch}`}${state.cluster.phase === 'joint' ? ', membership changing' : ''}, ${state.cluster.replicationFactor} replicas`,
           ),
       h('p', { class: 'connection', role: 'status' }, CONNECTIONS[connection]),
     ]),
-    h('p', { class: 'summary', role: 'status' }, summaryOf(model)),
-    h('p', { class: 'said', role: 'status' }, notice),
-    connection === 'refused'
-      ? h(
-          'p',
-          { class: 'notice' },
-          'This page needs a token. Open the URL that the cluster printed at startup, or that `triptych console` printed.',
-        )
-      : null,
+    verdictView(model),
+    h('div', { class: `said ${notice?.tone ?? ''}` }, [
+      h('p', { role: 'status' }, notice?.text),
+      notice?.tone === 'failed' ? h('button', { type: 'button', onClick: () => actions.dismiss() }, 'Dismiss') : null,
+    ]),
     state === null
       ? null
       : [
@@ -54,11 +52,11 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
           h('div', { key: 'overview', class: 'overview' }, [
             h('section', { class: 'panel ring-panel', 'aria-labelledby': 'ring-title' }, [
               h('h2', { id: 'ring-title' }, 'Ring'),
-              ringView(state, list === null ? null : replicaTable(list), list === null ? '' : user),
+              ringView(state, list === null ? null : replicaTable(list), user),
               h('p', { class: 'legend quiet' }, [
                 list === null
                   ? null
-                  : `Lines from the centre lead to the replicas of ${user}'s list: solid if they agree, dashed if one differs, dotted if one does not respond. `,
+                  : `Lines from the centre lead to the replicas of the watched list: solid if they agree, dashed if one differs, dotted if one does not respond. `,
                 'Red arcs join nodes that cannot reach each other.',
               ]),
             ]),
@@ -67,13 +65,16 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
               h(
                 'div',
                 { class: 'cards' },
-                state.zones.map(({ zone }, index) =>
-                  zoneCard(state, { zone, index, samples: samples[zone] ?? [], nowMs }, actions),
+                state.zones.map((zone, index) =>
+                  zoneCard(state, { zone, index, samples: samples[zone.zone] ?? [], nowMs }, actions),
                 ),
               ),
               missingControls(state),
             ]),
-            listView({ user, list, zones: state.cluster.readOnly ? [] : state.zones.map(({ zone }) => zone) }, actions),
+            listView(
+              { list, nodes: state.nodes, zones: state.cluster.readOnly ? [] : state.zones.map(({ zone }) => zone) },
+              actions,
+            ),
           ]),
           nodeTable(state),
           cacheView(state),

@@ -1,13 +1,12 @@
 /** One user's list: forms to choose and change it, and a table with a column for each replica. */
 import { h, type JSX } from './preact.js';
-import type { ConsoleList } from '@app/contracts';
+import type { ConsoleList, ConsoleNode } from '@app/contracts';
 import { FormData, type Submission } from './browser.js';
 import type { ConsoleActions } from './console-actions.js';
 import { shortDot, timeOfDay } from './quantities.js';
 import { replicaTable, summarize, type FilmCell, type ReplicaColumn } from './replica-table.js';
 
-/** Pattern of a user or film id. It excludes '.' and '..', which URL normalization would remove. */
-const NAME = '(?!\\.{1,2}$)[A-Za-z0-9._~\\-]{1,128}';
+const ID_FIELD = { autocomplete: 'off', autocapitalize: 'none', spellcheck: false };
 /** Suggestions; any other film id can be typed. */
 const FILMS = [
   'inception-2010',
@@ -21,24 +20,24 @@ const FILMS = [
 ];
 
 export interface ListPanel {
-  readonly user: string;
+  readonly nodes: readonly ConsoleNode[];
   /** Null if the credential may not read lists. */
   readonly list: ConsoleList | null;
   /** The zones through which the list can be changed. Empty if the console is read-only. */
   readonly zones: readonly string[];
 }
 
-export function listView({ user, list, zones }: ListPanel, actions: ConsoleActions): JSX.Element {
+export function listView({ list, nodes, zones }: ListPanel, actions: ConsoleActions): JSX.Element {
   return h('section', { class: 'panel list', 'aria-labelledby': 'list-title' }, [
     h('h2', { id: 'list-title' }, 'Replicas of a list'),
     list === null
       ? h('p', { class: 'quiet' }, 'A read-only credential cannot read the lists of users.')
       : [
           h('div', { key: 'forms', class: 'forms' }, [
-            watchForm(user, actions),
-            zones.length === 0 ? null : writeForm(user, zones, actions),
+            watchForm(list.user, actions),
+            zones.length === 0 ? null : writeForm(list.user, zones, actions),
           ]),
-          replicas(list),
+          replicas(list, nodes),
         ],
   ]);
 }
@@ -48,11 +47,9 @@ function watchForm(user: string, actions: ConsoleActions): JSX.Element {
     event.preventDefault();
     actions.watch(field(event, 'user'));
   };
-  return h('form', { onSubmit, 'aria-label': 'Select a user' }, [
-    h('label', {}, [
-      'User',
-      h('input', { name: 'user', defaultValue: user, required: true, pattern: NAME, autocomplete: 'off', spellcheck: false }),
-    ]),
+  const onInput = (event: Pick<Submission, 'currentTarget'>): void => actions.type(field(event, 'user'));
+  return h('form', { onSubmit, onInput, 'aria-label': 'Select a user' }, [
+    h('label', {}, ['User', h('input', { name: 'user', defaultValue: user, ...ID_FIELD })]),
     h('button', { type: 'submit' }, 'Watch'),
   ]);
 }
@@ -64,17 +61,9 @@ function writeForm(user: string, zones: readonly string[], actions: ConsoleActio
     actions.write(isRemoval ? 'DELETE' : 'PUT', field(event, 'zone'), user, field(event, 'film'));
   };
   return h('form', { onSubmit, 'aria-label': `Change the list of ${user}` }, [
-    h('label', {}, [
-      'Film',
-      h('input', {
-        name: 'film',
-        list: 'films',
-        defaultValue: FILMS[0],
-        required: true,
-        pattern: NAME,
-        autocomplete: 'off',
-        spellcheck: false,
-      }),
+    h('label', { class: 'film' }, [
+      h('span', {}, `Film for ${user}`),
+      h('input', { name: 'film', list: 'films', defaultValue: FILMS[0], ...ID_FIELD }),
     ]),
     h(
       'datalist',
@@ -89,17 +78,18 @@ function writeForm(user: string, zones: readonly string[], actions: ConsoleActio
         zones.map((zone) => h('option', { key: zone, value: zone }, zone)),
       ),
     ]),
-    h('button', { type: 'submit', value: 'add', class: 'primary' }, 'Add'),
-    h('button', { type: 'submit', value: 'remove' }, 'Remove'),
+    h('button', { type: 'submit', value: 'add', class: 'primary', 'aria-label': `Add for ${user}` }, 'Add'),
+    h('button', { type: 'submit', value: 'remove', 'aria-label': `Remove for ${user}` }, 'Remove'),
   ]);
 }
 
-const field = (event: Submission, name: string): string => (new FormData(event.currentTarget).get(name) ?? '').trim();
+const field = (event: Pick<Submission, 'currentTarget'>, name: string): string =>
+  (new FormData(event.currentTarget).get(name) ?? '').trim();
 
-function replicas(list: ConsoleList): JSX.Element {
+function replicas(list: ConsoleList, nodes: readonly ConsoleNode[]): JSX.Element {
   const table = replicaTable(list);
   const { replicas: columns, films } = table;
-  const { text, tone } = summarize(table);
+  const { text, tone } = summarize(table, nodes);
   return h('div', {}, [
     h('p', { class: 'verdict', id: 'verdict' }, [`Favorites of ${list.user}. `, h('strong', { class: tone }, text)]),
     h(
@@ -108,6 +98,18 @@ function replicas(list: ConsoleList): JSX.Element {
       h('table', { class: 'replicas', 'aria-labelledby': 'verdict' }, [
         h('thead', {}, h('tr', {}, [h('th', { scope: 'col' }, 'Film'), ...columns.map(heading)])),
         h('tbody', {}, [
+          table.differsInRest
+            ? h('tr', { key: 'the rest', class: 'different' }, [
+                h('th', { scope: 'row' }, 'films that are not shown'),
+                ...columns.map(({ node, films: count, status }) =>
+                  h(
+                    'td',
+                    { key: node, class: status === 'different' ? 'bad' : '' },
+                    count === null ? '–' : `${count.held - count.told} more`,
+                  ),
+                ),
+              ])
+            : null,
           ...films.map(({ film, cells, isEqual: isAlike }) =>
             h('tr', { key: film, class: isAlike ? '' : 'different' }, [
               h('th', { scope: 'row' }, film),
@@ -122,7 +124,7 @@ function replicas(list: ConsoleList): JSX.Element {
           ),
           films.length === 0
             ? h('tr', { key: 'empty' }, [
-                h('th', { scope: 'row', class: 'quiet' }, 'no films'),
+                h('th', { scope: 'row', class: 'quiet' }, columns.some(({ vote }) => vote) ? 'no films' : 'unknown'),
                 ...columns.map(({ node }) => h('td', { key: node }, '–')),
               ])
             : null,
@@ -131,7 +133,7 @@ function replicas(list: ConsoleList): JSX.Element {
           footing('films', columns, ({ films: count }) =>
             count === null ? '–' : count.told < count.held ? `first ${count.told} of ${count.held}` : String(count.held),
           ),
-          footing('digest', columns, ({ digest }) => (digest === null ? '–' : h('code', {}, digest.slice(0, 8)))),
+          footing('digest', columns, ({ digest }) => (digest === null ? '–' : h('code', {}, digest.slice(0, 8))), !table.isEqual),
           footing('operations applied', columns, ({ applied }) => (applied === null ? '–' : String(applied))),
           footing('counts towards a quorum', columns, ({ vote, status }) => (status === 'silent' ? '–' : vote ? 'yes' : 'no')),
         ]),
@@ -147,12 +149,17 @@ const footing = (
   name: string,
   columns: readonly ReplicaColumn[],
   shown: (column: ReplicaColumn) => JSX.Element | string,
+  isDifferent = false,
 ): JSX.Element =>
-  h('tr', {}, [h('th', { scope: 'row' }, name), ...columns.map((column) => h('td', { key: column.node }, shown(column)))]);
+  h('tr', { class: isDifferent ? 'different' : '' }, [
+    h('th', { scope: 'row' }, name),
+    ...columns.map((column) => h('td', { key: column.node }, shown(column))),
+  ]);
 
 /** Shows each version as its dot, with the details in a tooltip that screen readers can also read. */
 function cell(versions: FilmCell): JSX.Element {
   if (versions === 'absent') return h('span', { class: 'missing' }, 'missing');
+  if (versions === 'elsewhere') return h('span', { class: 'missing' }, 'missing or moved');
   if (versions === 'unknown') return h('span', { class: 'quiet' }, 'unknown');
   return h(
     'span',

@@ -1,13 +1,18 @@
 /** Entry point: takes the token from the URL, subscribes to the event stream, and renders the model on every change. */
 import { render } from './preact.js';
 import { document, history, location, onFragment, sessionStorage } from './browser.js';
-import { actOnZone, type ConsoleActions, writeFavorite } from './console-actions.js';
-import { initialModel, withEvent, type ConsoleModel } from './console-model.js';
+import { actOnZone, type ConsoleActions, nameOfWrite, writeFavorite } from './console-actions.js';
+import { type ConsoleModel, idProblem, initialModel, type Notice, withEvent, writeObstacle } from './console-model.js';
 import { consoleView } from './console-view.js';
 import { readEvents, TokenRefused } from './event-stream.js';
 
 const RETRY_MS = 1_000;
+/** How long a success is shown. A failure remains until it is dismissed. */
+const NOTICE_MS = 10_000;
 const TOKEN_KEY = 'triptych-console-token';
+const REMEDY = 'Open the URL that the cluster printed at startup, or that "triptych console" printed.';
+const NO_TOKEN = `This page needs a token. ${REMEDY}`;
+const WRONG_TOKEN = `The token is wrong: it is incomplete, or belongs to another console or an earlier run. ${REMEDY}`;
 
 /** Moves the token from the URL to session storage, so that it survives a reload but stays out of history and bookmarks. */
 function takeToken(): string | null {
@@ -35,40 +40,53 @@ function start(root: object): void {
       render(consoleView(model, actions), root);
     });
   };
-  const say = (notice: string): void => show({ ...model, notice });
+  const say = (notice: Notice | null): void => {
+    show({ ...model, notice });
+    if (notice?.tone === 'done') setTimeout(() => model.notice === notice && say(null), NOTICE_MS);
+  };
+  const fail = (text: string): void => say({ text, tone: 'failed' });
 
   async function follow(): Promise<void> {
     const { signal } = (leave = new AbortController());
     while (!signal.aborted && token !== null) {
-      try {
-        const url = `/console/events?user=${encodeURIComponent(model.user)}`;
-        await readEvents(url, token, signal, (event, data) => show(withEvent(model, event, data)));
-      } catch (error) {
-        if (error instanceof TokenRefused) return show({ ...model, connection: 'refused', state: null });
-      }
+      const url = `/console/events?user=${encodeURIComponent(model.user)}`;
+      const end = await readEvents(url, token, signal, (event, data) => show(withEvent(model, event, data))).catch(
+        (error: Error) => error,
+      );
       if (signal.aborted) return;
-      show({ ...model, connection: 'lost' });
+      if (end instanceof TokenRefused) return show({ ...model, connection: 'refused', cause: WRONG_TOKEN, state: null });
+      show({ ...model, connection: 'lost', cause: end.message });
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     }
   }
 
-  const attempt = (doing: string, work: Promise<string>): void => {
-    say(doing);
-    work.then(say, (error: unknown) => say(`${doing} failed: ${(error as Error).message}`));
+  const attempt = (doing: string, work: () => Promise<Notice>): void => {
+    // A paused server would carry out the action whenever it resumes.
+    if (model.connection !== 'live') return fail(`${doing} was not sent, because the connection is lost.`);
+    say({ text: `${doing} …`, tone: 'pending' });
+    work().then(say, (error: Error) => fail(`${doing} failed: ${error.message}`));
   };
   const actions: ConsoleActions = {
-    act: (zone, action) => attempt(`${action} ${zone} …`, actOnZone(token ?? '', zone, action)),
-    write: (method, zone, user, film) =>
-      attempt(`${method === 'PUT' ? 'Adding' : 'Removing'} ${film} …`, writeFavorite(token ?? '', method, zone, user, film)),
+    act: (zone, action) => attempt(`${action} ${zone}`, () => actOnZone(token ?? '', zone, action)),
+    write(method, zone, user, film) {
+      const obstacle = writeObstacle(model, user, film);
+      if (obstacle !== null) return fail(`Nothing was changed: ${obstacle}`);
+      attempt(nameOfWrite(method, user, film), () => writeFavorite(token ?? '', method, zone, user, film));
+    },
     watch(user) {
+      const problem = idProblem('user', user);
+      if (problem !== null) return fail(`Cannot watch this user: ${problem}`);
+      say(null);
       if (user === model.user) return;
       leave.abort();
       show({ ...model, user });
       void follow();
     },
+    type: (typedUser) => void (model = { ...model, typedUser }),
+    dismiss: () => say(null),
   };
 
-  show(token === null ? { ...model, connection: 'refused' } : model);
+  show(token === null ? { ...model, connection: 'refused', cause: NO_TOKEN } : model);
   void follow();
 }
 

@@ -4,7 +4,7 @@ import type { ConsoleRegion, ConsoleRegionLink, ConsoleState } from '@app/contra
 import type { ConsoleActions } from './console-actions.js';
 import { milliseconds, timeOfDay } from './quantities.js';
 import { faultButtons, type Harm } from './zone-card.js';
-import { MARKS, statusOf } from './zone-status.js';
+import { MARKS } from './zone-status.js';
 
 const HARMS: readonly Harm[] = [
   ['kill', 'Kill', 'Send SIGKILL to all its processes'],
@@ -21,14 +21,21 @@ export function regionsView({ regions = [], cluster }: ConsoleState, actions: Co
     h(
       'div',
       { class: 'cards' },
-      regions.map((region) => regionCard(region, cluster.faults ? HARMS : [], actions)),
+      regions.map((region) => regionCard(region, regions, cluster.faults ? HARMS : [], actions)),
     ),
   ]);
 }
 
-function regionCard(region: ConsoleRegion, harms: readonly Harm[], actions: ConsoleActions): JSX.Element {
-  const { name, isOwn, states, isJoining, isCut, pages, links } = region;
-  const status = isJoining ? 'starting' : statusOf(states, isCut ? 'cut' : null);
+function regionCard(
+  region: ConsoleRegion,
+  all: readonly ConsoleRegion[],
+  harms: readonly Harm[],
+  actions: ConsoleActions,
+): JSX.Element {
+  const { name, isOwn, state, isJoining, pages, links } = region;
+  const status = isJoining ? 'starting' : state;
+  // A card with buttons keeps its height while its region does not respond, so that no button moves.
+  const linked = (pages === null ? links : all.filter((other) => other !== region)).map((other) => other.name);
   const page = (text: string, href: string | null = null) => href && h('a', { href, 'aria-label': `${text} of ${name}` }, text);
   return h('section', { key: name, class: `card region ${isOwn ? 'own ' : ''}${status.replace(' ', '-')}`, 'aria-label': name }, [
     h('header', {}, [
@@ -42,21 +49,27 @@ function regionCard(region: ConsoleRegion, harms: readonly Harm[], actions: Cons
         isJoining ? 'joining' : status,
       ]),
     ]),
-    ...links.map(linkView),
+    ...linked.map((other) =>
+      linkView(
+        other,
+        links.find((link) => link.name === other),
+      ),
+    ),
     pages === null ? null : faultButtons(name, harms, actions),
   ]);
 }
 
-function linkView({ name, isReachable, watermark, shippingDelayMs }: ConsoleRegionLink): JSX.Element {
+function linkView(name: string, link: ConsoleRegionLink | undefined): JSX.Element {
+  const { isReachable, watermark = null, shippingDelayMs = null } = link ?? {};
   const figure = (term: string, value: string, isBad = false) =>
     h('div', {}, [h('dt', {}, term), h('dd', { class: isBad ? 'bad' : '' }, value)]);
   return h('dl', { key: name, class: 'figures' }, [
     figure(
       `has all writes of ${name} before`,
-      watermark === null ? 'no watermark yet' : `${timeOfDay(watermark.atMs)}, ${watermark.ageS} s ago`,
+      watermark === null ? (link ? 'no watermark yet' : '–') : `${timeOfDay(watermark.atMs)}, ${watermark.ageS} s ago`,
       watermark !== null && watermark.ageS >= OLD_WATERMARK_S,
     ),
     figure('shipping delay', milliseconds(shippingDelayMs)),
-    figure('link', isReachable ? 'up' : 'down', !isReachable),
+    figure('link', isReachable ? 'up' : link ? 'down' : '–', isReachable === false),
   ]);
 }

@@ -1,4 +1,4 @@
-import type { HeldItem, HeldRow, ReplicaRow } from '@app/contracts';
+import type { ConsoleNode, HeldItem, HeldRow, NodeTold, ReplicaRow } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
 import { replicaTable, summarize } from './replica-table.js';
 
@@ -21,6 +21,9 @@ const row = (digest: string, ...items: HeldItem[]): HeldRow => ({
 });
 const replica = (node: string, held: HeldRow | null): ReplicaRow => ({ node, zone: `zone-${node[0]}`, row: held });
 const shown = (...replicas: ReplicaRow[]) => replicaTable({ user: 'ann', replicas });
+
+const nodes = (told: Partial<NodeTold> = {}) =>
+  ['a0', 'a1', 'a2'].map((node) => ({ node, told: { isReady: true, down: [], ...told } }) as ConsoleNode);
 
 describe('one list side by side', () => {
   it('has a line for each film and a column for each replica, and is equal if the digests are', () => {
@@ -88,7 +91,7 @@ describe('one list side by side', () => {
       vote: false,
       films: null,
     });
-    expect(shown()).toEqual({ replicas: [], films: [], isEqual: true });
+    expect(shown()).toEqual({ replicas: [], films: [], isEqual: true, differsInRest: false });
   });
 
   it('does not know whether a replica that sent only a part of its list has a film', () => {
@@ -101,6 +104,30 @@ describe('one list side by side', () => {
     ]);
     expect(table.replicas[1]!.films).toEqual({ held: 340, told: 1 });
   });
+
+  it('marks a difference beyond the films that are shown', () => {
+    const long = (digest: string, itemCount: number) => ({ ...row(digest, item('heat', 'x:1')), itemCount });
+    const table = shown(replica('a0', long('d1', 250)), replica('a1', long('d1', 250)), replica('a2', long('d2', 249)));
+    expect(table.differsInRest).toBe(true);
+    expect(summarize(table, nodes())).toEqual({ text: 'The replicas differ beyond the films that are shown.', tone: 'bad' });
+  });
+
+  it('marks a film that the shown part of a long list lacks, and lists it first', () => {
+    const [a, b, c] = ['a', 'b', 'c'].map((name) => ({ ...item(name, `${name}:1`), position: name }));
+    const table = shown(
+      replica('a0', { ...row('d1', a!, b!), itemCount: 9 }),
+      replica('a1', { ...row('d2', a!, c!), itemCount: 8 }),
+    );
+    expect(table.films.map(({ film, isEqual }) => `${film} ${isEqual}`)).toEqual(['b false', 'a true', 'c true']);
+  });
+
+  it.each<Partial<NodeTold>>([{ isReady: false }, { down: ['a0', 'a1', 'a2'] }])(
+    'is not green if equal replicas report %j',
+    (told) => {
+      const table = shown(...['a0', 'a1', 'a2'].map((node) => replica(node, row('d1'))));
+      expect(summarize(table, nodes(told))).toEqual({ text: expect.stringContaining('Too few replicas'), tone: 'bad' });
+    },
+  );
 
   it('marks every replica as different if no row has a majority among those that answered', () => {
     const statuses = (...digests: (string | null)[]) =>
@@ -117,13 +144,13 @@ describe('one list side by side', () => {
     [[], 'No replica has responded yet.', 'quiet'],
     [[null, null, null], 'No replica is responding.', 'bad'],
     [['d1'], 'There is only one replica.', 'quiet'],
-    [['d1', 'd2', null], 'The replicas differ.', 'bad'],
+    [['d1', 'd2', null], 'The replicas differ; a2 is not responding.', 'bad'],
+    [['d1', 'd1', null], '2 replicas have this list; a2 is not responding.', 'warning'],
     [['d1', 'd1', 'd1'], 'All 3 replicas agree.', 'alike'],
-    [['d1', null, null], '1 replica has this list; a1, a2 are not responding.', 'alike'],
+    [['d1', null, null], 'Too few replicas are ready for a quorum. 1 replica has this list; a1, a2 are not responding.', 'bad'],
   ])('of %j is summed up: %s', (digests, text, tone) => {
-    expect(summarize(shown(...digests.map((digest, i) => replica(`a${i}`, digest === null ? null : row(digest)))))).toEqual({
-      text,
-      tone,
-    });
+    expect(
+      summarize(shown(...digests.map((digest, i) => replica(`a${i}`, digest === null ? null : row(digest)))), nodes()),
+    ).toEqual({ text, tone });
   });
 });

@@ -4,7 +4,7 @@ import type { ConsoleState } from '@app/contracts';
 import { plural } from './quantities.js';
 import type { ReplicaTable } from './replica-table.js';
 import { ringLayout } from './ring-layout.js';
-import { cutLinks, describeZones, zoneStatus } from './zone-status.js';
+import { cutLinks, describeZones } from './zone-status.js';
 
 const SIZE = 420;
 const CENTRE = SIZE / 2;
@@ -30,7 +30,11 @@ export function ringView(state: ConsoleState, list: ReplicaTable | null, user: s
     },
     [
       ...zones.map(({ zone, index, arc, label }) => [
-        h('path', { key: `arc ${zone}`, class: `arc zone-${index % 6} ${cssName(zoneStatus(state, zone))}`, d: arc }),
+        h('path', {
+          key: `arc ${zone}`,
+          class: `arc zone-${index % 6} ${cssName(state.zones.find((one) => one.zone === zone)?.state ?? 'checking')}`,
+          d: arc,
+        }),
         h(
           'text',
           {

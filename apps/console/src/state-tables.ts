@@ -51,8 +51,14 @@ function nodeLine({ node, zone, share, told }: ConsoleNode, state: ConsoleProces
     h('th', { scope: 'row' }, [node, ' ', h('span', { class: 'quiet' }, zone)]),
     figure(
       'state',
-      told === null && state === 'running' ? 'no response' : state === 'exited' ? 'dead' : state,
-      state !== 'running' || told === null,
+      told === null && state === 'running'
+        ? 'no response'
+        : state === 'exited'
+          ? 'dead'
+          : state === 'running' && !told?.isReady
+            ? 'not ready'
+            : state,
+      state !== 'running' || !told?.isReady,
     ),
     figure('share', share === null ? 'not a member' : percent(share)),
     figure('storage', told?.storage, told !== null && told.storage !== 'open'),
@@ -96,7 +102,7 @@ export function circuitTable({ circuits }: ConsoleState): JSX.Element {
   return h('section', { class: 'panel', 'aria-labelledby': 'circuits-title' }, [
     h('h2', { id: 'circuits-title' }, 'Circuits'),
     circuits.length === 0
-      ? h('p', { class: 'quiet' }, 'No gateway has made a call yet.')
+      ? h('p', { class: 'quiet' }, 'No gateway reports a circuit.')
       : h(
           'div',
           { class: 'scroll', role: 'region', 'aria-labelledby': 'circuits-title', tabIndex: 0 },

@@ -1,10 +1,10 @@
 /** A zone's card: its status, its gateway's traffic, and the fault buttons. */
 import { h, type JSX } from './preact.js';
-import type { ConsoleState, ZoneAction, ZoneSample } from '@app/contracts';
+import type { ConsoleState, ConsoleZone, ZoneAction, ZoneSample } from '@app/contracts';
 import type { ConsoleActions } from './console-actions.js';
 import { milliseconds, rate } from './quantities.js';
 import { sparkline } from './sparkline.js';
-import { MARKS, zoneStatus } from './zone-status.js';
+import { MARKS } from './zone-status.js';
 
 const WIDTH = 240;
 const HEIGHT = 44;
@@ -17,16 +17,16 @@ const HARMS: readonly Harm[] = [
 ];
 
 export interface ZoneCard {
-  readonly zone: string;
+  readonly zone: ConsoleZone;
   readonly index: number;
   readonly samples: readonly ZoneSample[];
   /** Time of the newest sample from any zone. */
   readonly nowMs: number;
 }
 
-export function zoneCard(state: ConsoleState, { zone, index, samples, nowMs }: ZoneCard, actions: ConsoleActions): JSX.Element {
-  const status = zoneStatus(state, zone);
-  const sample = state.zones.find((one) => one.zone === zone)?.sample ?? null;
+export function zoneCard(state: ConsoleState, card: ZoneCard, actions: ConsoleActions): JSX.Element {
+  const { index, samples, nowMs } = card;
+  const { zone, state: status, sample, harm } = card.zone;
   const { line, area, errors, top } = sparkline(samples, nowMs, WIDTH, HEIGHT);
   const figure = (name: string, value: string, isBad = false) =>
     h('div', {}, [h('dt', {}, name), h('dd', { class: isBad ? 'bad' : '' }, value)]);
@@ -65,13 +65,21 @@ export function zoneCard(state: ConsoleState, { zone, index, samples, nowMs }: Z
         figure('p50', milliseconds(sample?.p50Ms ?? null)),
         figure('p99', milliseconds(sample?.p99Ms ?? null)),
       ]),
-      state.cluster.readOnly ? null : faultButtons(zone, state.cluster.faults ? HARMS : [], actions),
+      state.cluster.readOnly ? null : faultButtons(zone, state.cluster.faults ? HARMS : [], actions, harm),
     ],
   );
 }
 
-/** @param zone a zone or a region */
-export function faultButtons(zone: string, harms: readonly Harm[], actions: ConsoleActions): JSX.Element {
+/**
+ * @param zone a zone or a region
+ * @param injected the fault whose button is marked, because this console has injected it
+ */
+export function faultButtons(
+  zone: string,
+  harms: readonly Harm[],
+  actions: ConsoleActions,
+  injected: ConsoleZone['harm'] = null,
+): JSX.Element {
   return h('div', { class: 'buttons', role: 'group', 'aria-label': `Actions on ${zone}` }, [
     ...harms.map(([action, name, title]) =>
       h(
@@ -81,6 +89,7 @@ export function faultButtons(zone: string, harms: readonly Harm[], actions: Cons
           type: 'button',
           class: 'harm',
           title,
+          'aria-current': action === injected,
           'aria-label': `${name} ${zone}`,
           onClick: () => actions.act(zone, action),
         },

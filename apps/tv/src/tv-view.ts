@@ -6,7 +6,7 @@ import { MY_LIST, type Row } from './rows.js';
 import { factsOf, lengthOf, type TvFilm } from './tv-film.js';
 import { type Button, buttonsOf, filmOf, filmsOf, isInList, rowsOf, type TvModel } from './tv-model.js';
 import { unlessChanged } from './unless-changed.js';
-import type { LastAnswer, ZoneLight } from './zone-lights.js';
+import { isRunning, type LastAnswer, type ZoneLight } from './zone-lights.js';
 
 /** State that the view needs in addition to the model. */
 export interface Surroundings {
@@ -196,7 +196,15 @@ const placeholders = (text: string): JSX.Element[] =>
   );
 
 function zonesView(model: TvModel, { lights, lastAnswer, listFrom, isOffline, canSwitch, links }: Surroundings): JSX.Element {
-  const words = { well: '', silent: 'no response', dead: 'down', starting: 'starting', cut: 'cut off' } as const;
+  const words = {
+    well: '',
+    unknown: 'not checked',
+    silent: 'no response',
+    failing: 'degraded',
+    dead: 'down',
+    starting: 'starting',
+    cut: 'cut off',
+  } as const;
   const nameOf = (zone: string): JSX.Element =>
     h('span', { class: `name zone-${lights.findIndex((light) => light.zone === zone) % 6}` }, zone);
   return h('section', { key: 'zones', class: 'zones', 'aria-label': 'Zones' }, [
@@ -207,7 +215,7 @@ function zonesView(model: TvModel, { lights, lastAnswer, listFrom, isOffline, ca
         const name = [h('i', { 'aria-hidden': 'true' }), zone, words[state] === '' ? null : h('em', {}, words[state])];
         const classes = `light zone-${index % 6} ${state}${isRegion ? ' region' : ''}${model.area === 'zones' && model.zone === index ? ' on' : ''}`;
         if (!canSwitch) return h('span', { key: zone, class: classes }, name);
-        const label = state === 'well' || state === 'silent' ? `Take ${zone} down` : `Bring ${zone} back`;
+        const label = isRunning(state) ? `Take ${zone} down` : `Bring ${zone} back`;
         return h(
           'button',
           {

@@ -23,7 +23,7 @@ import {
 import { tvView } from './tv-view.js';
 import { filmsIn, MY_LIST, NO_HOME, withHome, withNewCatalog } from './rows.js';
 import { load, save, storage } from './memory.js';
-import { answerOf, type LastAnswer, lightsOf, stateOf, urlsByRegion } from './zone-lights.js';
+import { answerOf, isRunning, type LastAnswer, lightsOf, stateOf, urlsByRegion } from './zone-lights.js';
 import { userToken } from './user-token.js';
 import { switchZone, watchZones, type ZoneStates } from './zone-switches.js';
 import { filmFromId, type TvFilm } from './tv-film.js';
@@ -55,6 +55,7 @@ export class Tv {
   /** The gateway that is streaming the list. */
   private source: Pick<Activity, 'gateway' | 'zone'> | null = null;
   private zones: ZoneStates = { canSwitch: false, of: {}, links: [] };
+  private readonly lastAttempts: Record<string, Activity> = {};
   private readonly lights: ReturnType<typeof lightsOf>;
   private isDrawDue = false;
   private reloadsDue = 0;
@@ -89,6 +90,7 @@ export class Tv {
       const activity = reported && this.located(reported);
       const answer = activity && answerOf(activity, (film) => filmOf(this.model, film).title);
       if (answer) this.lastAnswer = answer;
+      if (activity) this.lastAttempts[activity.gateway] = activity;
       if (activity && activity.type === 'following') this.source = activity;
       this.draw();
     });
@@ -296,7 +298,7 @@ export class Tv {
     const light = this.lights[index];
     if (token === null || !this.zones.canSwitch || light === undefined) return;
     const { zone } = light;
-    const isOn = this.zones.of[zone] === 'well';
+    const isOn = isRunning(this.zones.of[zone]);
     this.say(isOn ? `Taking ${zone} down …` : `Bringing ${zone} back …`);
     switchZone(token, zone, isOn).then(
       (said) => this.say(said),
@@ -378,8 +380,10 @@ export class Tv {
     const isOffline = status.state === 'offline' && status.following !== 'live';
     const source = status.following === 'live' ? this.source : null;
     const lights = this.lights.map((light) => {
-      const isWell = (url: string): boolean => (source !== null && source.gateway === url) || stateOf(url, status) === 'well';
-      return { ...light, state: this.zones.of[light.zone] || (!isOffline && light.urls.some(isWell) ? 'well' : 'silent') };
+      const isSource = source !== null && light.urls.indexOf(source.gateway) >= 0;
+      const own = stateOf(light.urls, status, this.lastAttempts);
+      const observed = isOffline && own !== 'failing' ? 'silent' : own === 'unknown' && isSource ? 'well' : own;
+      return { ...light, state: this.zones.of[light.zone] || observed };
     });
     const drawn = tvView(this.model, {
       lights,

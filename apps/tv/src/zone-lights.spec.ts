@@ -32,13 +32,14 @@ it('has a light for each zone of its own region, and for each region only if the
   expect(lights(3, 'eu')).toEqual(['a: eu/a', 'us: us/a,us/b', 'eu: eu/a']);
 });
 
-it('shows a gateway as silent while the client avoids it', () => {
-  const status = (state: string) =>
-    ({
-      gateways: [
-        { url: 'http://a', state },
-        { url: 'http://b', state: 'well' },
-      ],
-    }) as unknown as ClientStatus;
-  expect([stateOf('http://a', status('avoided')), stateOf('http://b', status('avoided'))]).toEqual(['silent', 'well']);
+it.each<[Partial<Activity> | null, string, string]>([
+  [{ type: 'answered' }, 'well', 'well'],
+  [null, 'unknown', 'unknown'],
+  [{ type: 'failed', status: null }, 'avoided', 'silent'],
+  [{ type: 'failed', status: 503 }, 'avoided', 'failing'],
+  // The client would try this gateway again, which does not show that it is back.
+  [{ type: 'failed', status: null }, 'well', 'unknown'],
+])('after the attempt %j at a gateway that is %s, its light is %s', (attempt, state, light) => {
+  const status = { gateways: [{ url: 'a', state }] } as unknown as ClientStatus;
+  expect(stateOf(['a'], status, attempt ? { a: { gateway: 'a', ...attempt } as Activity } : {})).toBe(light);
 });

@@ -1,5 +1,6 @@
 /** The zone indicators: one light per zone of the TV's region and one per region, and who served the last write and the list. */
 import type { Activity, ClientStatus } from '@app/client';
+import type { ZoneState } from '@app/contracts';
 import type { Setup } from './setup.js';
 
 export interface ZoneLight {
@@ -8,8 +9,8 @@ export interface ZoneLight {
   readonly isRegion: boolean;
   /** The gateways behind the light. */
   readonly urls: readonly string[];
-  /** `silent` means that the gateway did not respond to this TV. The states after it require the console token. */
-  readonly state: 'well' | 'silent' | 'dead' | 'starting' | 'cut';
+  /** `unknown` means that nothing recent is known. The states after `failing` require the console token. */
+  readonly state: 'well' | 'unknown' | 'silent' | 'failing' | 'dead' | 'starting' | 'cut';
 }
 
 export interface LastAnswer {
@@ -43,6 +44,37 @@ export function answerOf({ type, request, zone, tookMs }: Activity, titleOf: (fi
   return { text: `${title} ${done}`, zone, tookMs };
 }
 
-/** Derives a gateway's light from the client's status. */
-export const stateOf = (url: string, { gateways }: ClientStatus): 'well' | 'silent' =>
-  gateways.some((gateway) => gateway.url === url && gateway.state === 'avoided') ? 'silent' : 'well';
+/** The light for each state that the console reports. */
+export const LIGHTS: Readonly<Record<ZoneState, ZoneLight['state']>> = {
+  up: 'well',
+  checking: 'unknown',
+  unreachable: 'silent',
+  'partly up': 'failing',
+  'no quorum': 'failing',
+  'disk full': 'failing',
+  'not ready': 'failing',
+  paused: 'dead',
+  dead: 'dead',
+  starting: 'starting',
+  'cut off': 'cut',
+};
+
+/** Whether the light's switch takes the zone down. Otherwise it brings the zone back. */
+export const isRunning = (state: ZoneLight['state'] | undefined): boolean =>
+  state !== 'dead' && state !== 'starting' && state !== 'cut';
+
+/**
+ * Derives a light from this TV's own requests. It is lit only if the last attempt at one of its gateways succeeded.
+ * @param lastAttempts by the URL of the gateway
+ */
+export function stateOf(
+  urls: readonly string[],
+  { gateways }: ClientStatus,
+  lastAttempts: Readonly<Record<string, Activity>>,
+): ZoneLight['state'] {
+  const attempts = urls.map((url) => lastAttempts[url]).filter(Boolean) as Activity[];
+  if (attempts.some(({ type }) => type === 'answered' || type === 'following' || type === 'refused')) return 'well';
+  const recent = attempts.filter(({ gateway }) => gateways.some(({ url, state }) => url === gateway && state === 'avoided'));
+  if (recent.length === 0) return 'unknown';
+  return recent.some(({ status }) => status !== null) ? 'failing' : 'silent';
+}

@@ -1,19 +1,11 @@
 /** Kills and heals zones and regions through the console's API, using the console token. */
 import { eventParser } from '@app/client/core';
-import type { ActionAnswer, ConsoleProcess, ConsoleRegion, ConsoleRegionLink, ConsoleState } from '@app/contracts';
-import type { ZoneLight } from './zone-lights.js';
+import type { ActionAnswer, ConsoleRegionLink, ConsoleState } from '@app/contracts';
+import { LIGHTS, type ZoneLight } from './zone-lights.js';
 
 const RETRY_MS = 1_000;
-
-const OF_GATEWAY: Readonly<Record<ConsoleProcess['state'], ZoneLight['state']>> = {
-  waiting: 'starting',
-  starting: 'starting',
-  running: 'well',
-  paused: 'dead',
-  stopping: 'dead',
-  exited: 'dead',
-  unreachable: 'silent',
-};
+/** The console sends an event every second. */
+const SILENCE_MS = 5_000;
 
 export interface ZoneStates {
   /** Whether this page may kill zones. */
@@ -25,28 +17,30 @@ export interface ZoneStates {
 
 type Known = Pick<ConsoleState, 'cluster' | 'processes' | 'zones' | 'regions'>;
 
-/** From a TV's point of view, a zone is up if its gateway is up. */
 export function statesOf({ cluster, processes, zones, regions = [] }: Known): ZoneStates {
   const of: Record<string, ZoneLight['state']> = {};
-  for (const { zone, harm } of zones) {
-    const gateway = processes.filter((process) => process.zone === zone && process.role === 'gateway')[0];
-    of[zone] = gateway && harm !== 'cut' ? OF_GATEWAY[gateway.state] : 'dead';
+  for (const { zone, state } of zones) {
+    // For a TV, a zone is down if its gateway is.
+    const isDown = processes.some(
+      (one) => one.zone === zone && one.role === 'gateway' && /exited|paused|stopping/.test(one.state),
+    );
+    of[zone] = isDown && state === 'partly up' ? 'dead' : LIGHTS[state];
   }
-  for (const region of regions) of[region.name] = stateOfRegion(region);
+  for (const { name, state, isJoining } of regions) of[name] = isJoining ? 'starting' : LIGHTS[state];
   const own = regions.filter(({ isOwn }) => isOwn)[0];
   return { canSwitch: cluster.faults, of, links: own ? own.links : [] };
 }
 
-function stateOfRegion({ states, isCut, isJoining }: ConsoleRegion): ZoneLight['state'] {
-  if (isJoining || states.some((state) => OF_GATEWAY[state] === 'starting')) return 'starting';
-  if (states.indexOf('running') < 0) return 'dead';
-  return isCut ? 'cut' : 'well';
-}
-
-/** Calls `listener` whenever a zone goes down or comes back, for as long as the page is open. */
-export function watchZones(token: string, listener: (states: ZoneStates) => void): void {
-  const again = (): void => void setTimeout(() => watchZones(token, listener), RETRY_MS);
-  readStates(token, listener).then(again, again);
+/** Calls `listener` whenever a zone changes its state, and with no states whenever the console stops or is silent. */
+export function watchZones(token: string, listener: (states: ZoneStates) => void, canSwitch = false): void {
+  const again = (): void => {
+    listener({ canSwitch, of: {}, links: [] });
+    setTimeout(() => watchZones(token, listener, canSwitch), RETRY_MS);
+  };
+  readStates(token, (states) => {
+    canSwitch = states.canSwitch;
+    listener(states);
+  }).then(again, again);
 }
 
 async function readStates(token: string, listener: (states: ZoneStates) => void): Promise<void> {
@@ -54,7 +48,9 @@ async function readStates(token: string, listener: (states: ZoneStates) => void)
   const [reader, decoder, parse] = [body!.getReader(), new TextDecoder(), eventParser()];
   let known = null as Known | null;
   for (;;) {
+    const silence = setTimeout(() => void reader.cancel().catch(() => {}), SILENCE_MS);
     const { done, value } = await reader.read();
+    clearTimeout(silence);
     if (done) return;
     for (const { event, data } of parse(decoder.decode(value, { stream: true })).events) {
       const parts = JSON.parse(data) as Partial<ConsoleState>;

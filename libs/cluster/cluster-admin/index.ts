@@ -34,7 +34,7 @@ export { changeMembers } from './membership/change-members.js';
 export { localNodes, type StoreProcesses } from './membership/local-nodes.js';
 export { listMembers, memberListLines } from './membership/member-list.js';
 export { readMembers } from './membership/read-members.js';
-export { pollProcesses, runningProcesses, trustedGateways } from './poll-processes.js';
+export { POLL_TIMEOUT_MS, pollProcesses, runningProcesses, trustedGateways } from './poll-processes.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { reasonCodeOf } from './reason-code.js';
 export { gatewayNotReadyReason, membershipProblem, readFeatures, syncProgress } from './process-health.js';

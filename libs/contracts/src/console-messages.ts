@@ -4,8 +4,13 @@
  * again instead of a backlog.
  */
 
-/** Streamed by `GET /console/events?user=ann`: one `state` event, then `changed` events with the changed parts. */
+/**
+ * Streamed by `GET /console/events?user=ann`: one `state` event, then `changed` events with the changed parts. A `ping`
+ * event follows every second, so that a page notices a silent server.
+ */
 export interface ConsoleState {
+  /** Null while the console has no recent responses to judge. */
+  readonly verdict: ConsoleVerdict | null;
   readonly cluster: ConsoleCluster;
   readonly processes: readonly ConsoleProcess[];
   readonly zones: readonly ConsoleZone[];
@@ -20,6 +25,29 @@ export interface ConsoleState {
   /** Oldest first, at most 100. */
   readonly events: readonly ConsoleEvent[];
 }
+
+/** The verdict of `triptych status`. */
+export interface ConsoleVerdict {
+  /** `qualified` is a positive verdict with a finding, a problem or a caveat. */
+  readonly level: 'healthy' | 'qualified' | 'negative';
+  readonly summary: string;
+  /** The findings and problems that `triptych status` prints above its verdict. */
+  readonly details: readonly { readonly detail: string; readonly remedy: string | null }[];
+}
+
+/** What the processes of a zone or region report, or what their supervisor knows. `checking` means that they have not been asked yet. */
+export type ZoneState =
+  | 'up'
+  | 'partly up'
+  | 'checking'
+  | 'starting'
+  | 'paused'
+  | 'dead'
+  | 'unreachable'
+  | 'cut off'
+  | 'no quorum'
+  | 'disk full'
+  | 'not ready';
 
 export interface ConsoleCluster {
   readonly clusterId: string;
@@ -37,18 +65,17 @@ export interface ConsoleProcess {
   readonly name: string;
   readonly role: 'gateway' | 'store' | 'cassandra' | 'cache' | 'round-robin';
   readonly zone: string | null;
-  /** Only a read-only console reports `unreachable`. */
+  /** `unreachable` if the process should be running, but did not respond to the last poll. */
   readonly state: 'waiting' | 'starting' | 'running' | 'paused' | 'stopping' | 'exited' | 'unreachable';
 }
 
 export interface ConsoleRegion {
   readonly name: string;
   readonly isOwn: boolean;
-  /** The distinct states of its processes. A region of another supervisor is either `running` or `unreachable`. */
-  readonly states: readonly ConsoleProcess['state'][];
+  /** For a region of another supervisor, this is only the state of the link: `up` or `unreachable`. */
+  readonly state: ZoneState;
   /** Whether the region still rejects clients, because it has not caught up. */
   readonly isJoining: boolean;
-  readonly isCut: boolean;
   /** The region's own pages. Null unless this console's supervisor runs the region, and can therefore act on it. */
   readonly pages: { readonly console: string | null; readonly tv: string | null } | null;
   /** What the region reports about each linked region. Empty if it was not asked or did not respond. */
@@ -66,9 +93,10 @@ export interface ConsoleRegionLink {
 
 export interface ConsoleZone {
   readonly zone: string;
+  readonly state: ZoneState;
   /** Measured at the zone's gateways since the previous sample. Null unless a gateway responded both times. */
   readonly sample: ZoneSample | null;
-  /** The fault that this console has injected and not yet cleared. */
+  /** The fault that this console has injected and not yet cleared. It has no part in `state`. */
   readonly harm: 'slow' | 'cut' | null;
 }
 
@@ -76,7 +104,7 @@ export interface ZoneSample {
   /** Unix time in ms. */
   readonly atMs: number;
   readonly requestsPerSecond: number;
-  /** Responses with status 5xx, plus requests that the client abandoned. */
+  /** Responses with status 5xx, plus requests that the client abandoned. No figure includes event streams. */
   readonly errorsPerSecond: number;
   /** Latency of completed requests in ms, accurate to 10%. Null if there were none. */
   readonly p50Ms: number | null;
@@ -94,6 +122,7 @@ export interface ConsoleNode {
 }
 
 export interface NodeTold {
+  readonly isReady: boolean;
   readonly storage: string;
   readonly down: readonly string[];
   readonly hintsWaiting: number;

@@ -1,16 +1,21 @@
 /**
- * Polls the admin ports for the state of every running process, and for each replica's copy of a list. Polling is simpler than
+ * Surveys the cluster as `triptych status` does, and reads each replica's copy of a list. Polling is simpler than
  * streaming, because the nodes keep no state for viewers. It is also cheap: one poll a second costs less than a user request.
  */
-import { ADMIN_API, type AdminCall, type AdminEndpoint, callTo, type GatewayState, type StoreNodeState } from '@app/admin-api';
+import { ADMIN_API, type AdminEndpoint, callTo, type GatewayState, type StoreNodeState } from '@app/admin-api';
 import type { ConsoleList, ReplicaRow, RingMember } from '@app/contracts';
 import { tokenOf, TokenRing } from '@app/store';
 import type { Clock } from '@app/time';
-import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluster-admin';
+import {
+  type AdminConnection,
+  type ClusterRecord,
+  POLL_TIMEOUT_MS,
+  pollProcesses,
+  type ProcessRecord,
+  surveyCluster,
+} from '@app/cluster-admin';
+import { ClusterHealth } from './cluster-health.js';
 import type { ClusterSnapshot } from './process-states.js';
-
-/** The timeout is needed because a paused process accepts connections but never responds. */
-export const RESPONSE_TIMEOUT_MS = 800;
 
 /** A process that is waiting for the cluster to bootstrap reports only that it is not ready. */
 const hasStarted = <State extends GatewayState | StoreNodeState>(report: Partial<State>): report is State => 'store' in report;
@@ -21,28 +26,44 @@ export class ClusterPoller {
   /** Each member's share of all copies, from 0 to 1. A drained member has 0. */
   shares: ReadonlyMap<string, number> = new Map();
 
+  /** @param record the cluster as it was last described */
   constructor(
-    private readonly connection: Pick<AdminConnection, 'admin'>,
-    private readonly cluster: Pick<ProcessControl, 'processes'>,
+    private readonly connection: AdminConnection,
+    public record: ClusterRecord,
     private readonly clock: Clock,
-    private readonly timeoutMs: number = RESPONSE_TIMEOUT_MS,
   ) {}
 
-  async poll(): Promise<ClusterSnapshot> {
-    const [states, services, nodes] = await Promise.all([
-      this.#states('gateway', ADMIN_API.gatewayState),
-      this.#states('gateway', ADMIN_API.services),
-      this.#states('store', ADMIN_API.storeState),
+  /** Does not fail: if the cluster cannot be reached, no process has a report. */
+  async poll(): Promise<ClusterSnapshot & { readonly health: ClusterHealth }> {
+    const failure = await this.connection.status().then(
+      (record) => void (this.record = record),
+      (error: Error) => error.message,
+    );
+    const { record } = this;
+    // The counters are read now, however long the poll then waits for a silent process.
+    const time = { atMs: this.clock.wallMs(), monotonicMs: this.clock.monotonicMs() };
+    if (failure !== undefined) {
+      const health = new ClusterHealth({ record, stores: new Map(), gateways: new Map() }, failure);
+      return { ...time, gateways: {}, stores: {}, health };
+    }
+    const running = this.#running('gateway');
+    const [survey, services, replicas] = await Promise.all([
+      surveyCluster({ status: async () => record, admin: this.connection.admin }),
+      this.#states(running, ADMIN_API.services),
+      // The survey omits the traffic of an application's replicas.
+      this.#states(
+        running.filter(({ replicaOf }) => replicaOf !== undefined),
+        ADMIN_API.gatewayState,
+      ),
     ]);
     const gateways = Object.fromEntries(
-      Object.entries(states).flatMap(([name, state]) =>
-        hasStarted(state) ? [[name, { ...state, services: services[name] }]] : [],
-      ),
+      [...survey.gateways].flatMap(([name, surveyed]) => {
+        const state = replicas.get(name) ?? surveyed;
+        return hasStarted(state) && 'requests' in state ? [[name, { ...state, services: services.get(name) }]] : [];
+      }),
     );
-    const stores = Object.fromEntries(
-      Object.entries(nodes).flatMap(([name, state]) => (hasStarted(state) ? [[name, state]] : [])),
-    );
-    return { atMs: this.clock.wallMs(), monotonicMs: this.clock.monotonicMs(), gateways, stores };
+    const stores = Object.fromEntries([...survey.stores].flatMap(([name, state]) => (hasStarted(state) ? [[name, state]] : [])));
+    return { ...time, gateways, stores, health: new ClusterHealth(survey) };
   }
 
   /** Updates the ring that determines the replicas of a list. */
@@ -63,24 +84,17 @@ export class ClusterPoller {
 
   async #rowAt(node: string, zone: string, user: string): Promise<ReplicaRow> {
     const store = this.#running('store').find(({ name }) => name === node);
-    const call = callTo(ADMIN_API.row, { parameters: { table: 'favorites', row: user }, timeoutMs: this.timeoutMs });
-    const row = store === undefined ? null : await this.#get(store, call);
+    const call = callTo(ADMIN_API.row, { parameters: { table: 'favorites', row: user }, timeoutMs: POLL_TIMEOUT_MS });
+    const row = store === undefined ? null : await this.connection.admin(store, call).catch(() => null);
     return { node, zone, row };
   }
 
-  async #states<T>(role: ProcessRecord['role'], from: AdminEndpoint<T>): Promise<Record<string, T>> {
-    const call = callTo(from, { timeoutMs: this.timeoutMs });
-    const states = await Promise.all(
-      this.#running(role).map(async (process) => [process.name, await this.#get(process, call)] as const),
-    );
-    return Object.fromEntries(states.flatMap(([name, state]) => (state === null ? [] : [[name, state]])));
+  async #states<T>(processes: readonly ProcessRecord[], from: AdminEndpoint<T>): Promise<Map<string, T>> {
+    const states = await pollProcesses(this.connection, processes, from);
+    return new Map(states.flatMap((state, i) => (state === null ? [] : [[processes[i]!.name, state]])));
   }
 
   #running(role: ProcessRecord['role']): ProcessRecord[] {
-    return this.cluster.processes.filter((process) => process.role === role && process.state === 'running');
-  }
-
-  #get<T>(process: ProcessRecord, call: AdminCall<T>): Promise<T | null> {
-    return this.connection.admin(process, call).catch(() => null);
+    return this.record.processes.filter((process) => process.role === role && process.state === 'running');
   }
 }

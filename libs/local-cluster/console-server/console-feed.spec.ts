@@ -1,17 +1,20 @@
 import { zoneId, type ConsoleList, type ConsoleState } from '@app/contracts';
 import { SimClock } from '@app/time';
 import { describe, expect, it } from 'vitest';
-import type { ProcessRecord } from '@app/cluster-admin';
+import type { ClusterRecord, ProcessRecord } from '@app/cluster-admin';
+import { ClusterHealth } from './cluster-health.js';
 import { ConsoleFeed, POLL_EVERY_MS, LIST_POLL_EVERY_MS, type Viewer } from './console-feed.js';
 import { gatewayState, storeState, type StoreFigures } from './testing/sample-states.js';
-import type { ClusterSnapshot, PolledGateway } from './process-states.js';
+import type { PolledGateway } from './process-states.js';
 
 /** A browser that reads what it is sent while `reads` is true. */
 class Browser implements Viewer {
   readonly got: { event: string; parts: Partial<ConsoleState> }[] = [];
+  pings = 0;
   reads = true;
   send(event: string, data: string): boolean {
-    this.got.push({ event, parts: JSON.parse(data) as Partial<ConsoleState> });
+    if (event === 'ping') this.pings++;
+    else this.got.push({ event, parts: JSON.parse(data) as Partial<ConsoleState> });
     return this.reads;
   }
   get events(): string[] {
@@ -60,11 +63,13 @@ class Scene {
       poller: {
         shares: new Map(),
         updateRing: () => {},
-        poll: async (): Promise<ClusterSnapshot> => {
+        poll: async () => {
           this.polls++;
           const time = { atMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
+          const record = { processes: this.processes } as unknown as ClusterRecord;
           return {
             ...time,
+            health: new ClusterHealth({ record, stores: new Map(), gateways: new Map() }),
             gateways: { 'gateway-a': { ...gatewayState({ ok: this.served }), cache: this.cache } },
             stores: { a1: storeState(this.told) },
           };
@@ -104,6 +109,13 @@ describe('the feed of the console', () => {
     expect([scene.polls, scene.listPolls, scene.clock.pending]).toEqual([polls, [], 0]);
   });
 
+  it('pings every second, so that a page can tell an idle cluster from a silent server', async () => {
+    const [scene, browser] = [new Scene(), new Browser()];
+    scene.feed.watch(browser, null);
+    await scene.pass(5_000);
+    expect(browser.pings).toBe(5);
+  });
+
   it('sends the cache when it gets nodes, and withdraws it when they are removed', async () => {
     const scene = new Scene();
     const browser = new Browser();
@@ -127,11 +139,12 @@ describe('the feed of the console', () => {
       'list',
       'nodes',
       'processes',
+      'verdict',
       'zones',
     ]);
     expect(browser.got[0]!.parts.cluster).toMatchObject({ faults: true });
     await scene.pass(100);
-    expect(browser.events).toEqual(['state', 'cluster+nodes']);
+    expect(browser.events).toEqual(['state', 'cluster+nodes+processes+verdict+zones']);
     browser.forget();
     scene.served = 30;
     await scene.pass(POLL_EVERY_MS);
@@ -145,7 +158,7 @@ describe('the feed of the console', () => {
     scene.processes = scene.processes.map((one) => ({ ...one, state: 'paused' }));
     scene.feed.processesChanged();
     await scene.pass(POLL_EVERY_MS);
-    expect(browser.events).toEqual(['processes', 'events', 'nodes+zones']);
+    expect(browser.events).toEqual(['processes+zones', 'events', 'nodes+verdict+zones']);
     expect(browser.got[1]!.parts.events!.at(-1)).toMatchObject({
       id: 1,
       kind: 'repair',

@@ -11,8 +11,9 @@ import type {
   ConsoleState,
   ZoneSample,
 } from '@app/contracts';
-import type { Cancel, Clock } from '@app/time';
+import { type Cancel, type Clock, repeat } from '@app/time';
 import type { ProcessRecord } from '@app/cluster-admin';
+import { type ClusterHealth, zoneStateOf } from './cluster-health.js';
 import type { ClusterPoller } from './cluster-poller.js';
 import {
   cacheSummaryOf,
@@ -31,7 +32,7 @@ export interface Viewer {
   /**
    * Sends one event. Returns false if the stream's buffer is full. The feed then sends nothing more until `caughtUp` is called.
    */
-  send(event: 'state' | 'changed', data: string): boolean;
+  send(event: 'state' | 'changed' | 'ping', data: string): boolean;
 }
 
 export interface ConsoleFeedPorts {
@@ -44,11 +45,8 @@ export interface ConsoleFeedPorts {
   readonly hidesLists?: boolean;
   readonly processes: () => readonly ProcessRecord[];
   readonly faultOf: (zone: string) => 'slow' | 'cut' | null;
-  /**
-   * Updates `processes` during each poll. Only a read-only console provides this function. Such a console has no supervisor to
-   * report which processes are running, so it shows a process that misses a poll as unreachable.
-   */
-  readonly refreshProcesses?: () => Promise<void>;
+  /** Set if the console can neither control processes nor write to lists. */
+  readonly isReadOnly?: boolean;
   /** Called during each poll. Must not fail. */
   readonly readRegions?: () => Promise<readonly ConsoleRegion[]>;
 }
@@ -56,6 +54,9 @@ export interface ConsoleFeedPorts {
 export const POLL_EVERY_MS = 1_000;
 export const LIST_POLL_EVERY_MS = 250;
 export const VIEWERS_MAX = 16;
+const PING_EVERY_MS = 1_000;
+/** Longer than the interval plus a poll that waits for a silent process. */
+export const HEALTH_KEPT_MS = 6_000;
 const EVENTS_KEPT = 100;
 
 interface Subscription {
@@ -77,13 +78,16 @@ export class ConsoleFeed {
   #previous: ClusterSnapshot | null = null;
   readonly #samples = new Map<string, ZoneSample>();
   #observed: Observed = { epoch: null, nodes: [], circuits: [] };
+  #health: ClusterHealth | null = null;
+  #healthAtMs = 0;
+  #regions: readonly ConsoleRegion[] | undefined;
   #isPolling = false;
+  #cancelPing: Cancel = () => {};
   #cancelPoll: Cancel = () => {};
   #cancelListPoll: Cancel = () => {};
 
   constructor(private readonly ports: ConsoleFeedPorts) {
     this.#set('cluster', this.#cluster('unknown'));
-    this.#set('zones', this.#zones());
     this.#set('nodes', this.#nodes(null));
     this.#set('circuits', []);
     this.#set('events', this.#events);
@@ -98,6 +102,7 @@ export class ConsoleFeed {
   watch(viewer: Viewer, watchedUser: string | null): Cancel {
     const user = this.ports.hidesLists ? null : watchedUser;
     const subscription: Subscription = { user, isBehind: false, hasMissed: false };
+    if (this.#viewers.size === 0) this.#forgetOldHealth();
     this.#viewers.set(viewer, subscription);
     this.#sendState(viewer, subscription);
     if (this.#viewers.size === 1) this.#startPolling();
@@ -122,19 +127,9 @@ export class ConsoleFeed {
     this.#publish({ events: this.#events });
   }
 
-  /** Publishes the process states immediately, without waiting for the next poll. */
+  /** Publishes the states of the processes and zones immediately, without waiting for the next poll. */
   processesChanged(): void {
-    const polled = this.ports.refreshProcesses === undefined ? null : this.#previous;
-    const processes = this.ports.processes().map(({ name, role, zone, state }): ConsoleProcess => {
-      const responses = role === 'store' ? polled?.stores : role === 'gateway' ? polled?.gateways : undefined;
-      const isSilent = state === 'running' && responses !== undefined && !(name in responses);
-      return { name, role, zone, state: isSilent ? 'unreachable' : state };
-    });
-    this.#publish({ processes });
-  }
-
-  zoneFaultsChanged(): void {
-    this.#publish({ zones: this.#zones() });
+    this.#publish(this.#healthParts());
   }
 
   /** Reads a list immediately, for example after a write. */
@@ -155,13 +150,29 @@ export class ConsoleFeed {
   #startPolling(): void {
     void this.poll();
     this.#scheduleListPoll();
+    this.#cancelPing = repeat(
+      this.ports.clock,
+      () => PING_EVERY_MS,
+      () => {
+        // A poll that hangs is no reason to withdraw a negative verdict.
+        if (this.#health?.verdict.level !== 'negative') this.#forgetOldHealth();
+        for (const [viewer, subscription] of this.#viewers) subscription.isBehind ||= !viewer.send('ping', '{}');
+      },
+    );
   }
 
   #stopPolling(): void {
     this.#cancelPoll();
     this.#cancelListPoll();
+    this.#cancelPing();
     this.#previous = null;
     this.#lists.clear();
+  }
+
+  #forgetOldHealth(): void {
+    if (this.ports.clock.monotonicMs() - this.#healthAtMs < HEALTH_KEPT_MS) return;
+    this.#health = null;
+    this.processesChanged();
   }
 
   #unsubscribe(viewer: Viewer): void {
@@ -189,10 +200,14 @@ export class ConsoleFeed {
     if (this.#isPolling) return;
     this.#isPolling = true;
     try {
-      const { poller, readRegions, refreshProcesses } = this.ports;
-      const [snapshot, regions] = await Promise.all([poller.poll(), readRegions?.(), refreshProcesses?.()]);
-      if (this.#viewers.size > 0) this.#update(snapshot);
-      if (regions !== undefined) this.#publish({ regions });
+      const { poller, readRegions } = this.ports;
+      await Promise.all([
+        poller.poll().then((snapshot) => this.#viewers.size > 0 && this.#update(snapshot)),
+        readRegions?.().then((regions) => {
+          this.#regions = regions;
+          this.processesChanged();
+        }),
+      ]);
     } finally {
       this.#isPolling = false;
       this.#cancelPoll();
@@ -200,36 +215,35 @@ export class ConsoleFeed {
     }
   }
 
-  #update(snapshot: ClusterSnapshot): void {
-    const { poller } = this.ports;
+  #update(snapshot: Awaited<ReturnType<ClusterPoller['poll']>>): void {
+    const { poller, clock } = this.ports;
+    this.#health = snapshot.health;
+    this.#healthAtMs = clock.monotonicMs();
     const membership = membershipOf(snapshot.stores);
     if (membership !== null) poller.updateRing(membership.epoch, membership.members, this.ports.replicationFactor);
     this.#sample(snapshot);
     const nodes = this.#nodes(snapshot);
-    // Keep the last known circuits of a running gateway that missed this poll.
+    const circuits = circuitsOf(snapshot.gateways);
+    // The circuits of a running gateway that missed this poll are not shown, but its next report is compared with them.
     const late = this.ports.processes().filter(({ name, state }) => state === 'running' && !(name in snapshot.gateways));
-    const circuits = [
-      ...circuitsOf(snapshot.gateways),
-      ...this.#observed.circuits.filter(({ gateway }) => late.some(({ name }) => name === gateway)),
-    ];
+    const remembered = this.#observed.circuits.filter(({ gateway }) => late.some(({ name }) => name === gateway));
     const epoch = membership?.epoch ?? this.#observed.epoch;
-    const seen: Observed = { epoch, nodes, circuits };
+    const seen: Observed = { epoch, nodes, circuits: [...circuits, ...remembered] };
     // The first poll has nothing to compare with.
     if (this.#previous !== null)
       for (const { kind, zone, text } of eventsBetween(this.#observed, seen, (name) => this.#zoneOf(name)))
         this.addEvent(kind, zone, text);
     this.#observed = seen;
-    this.#publish({ cluster: this.#cluster(membership?.phase ?? 'unknown'), zones: this.#zones(), nodes, circuits });
+    this.#publish({ cluster: this.#cluster(membership?.phase ?? 'unknown'), ...this.#healthParts(), nodes, circuits });
     const cache = cacheSummaryOf(snapshot.gateways);
     if (cache !== null || this.#parts.has('cache')) this.#publish({ cache });
     this.#previous = snapshot;
-    this.processesChanged();
   }
 
   #cluster(phase: ConsoleState['cluster']['phase']): ConsoleState['cluster'] {
-    const { clusterId, replicationFactor, hasFaults, refreshProcesses } = this.ports;
+    const { clusterId, replicationFactor, hasFaults, isReadOnly } = this.ports;
     const { epoch } = this.#observed;
-    return { clusterId, replicationFactor, epoch, phase, faults: hasFaults, ...(refreshProcesses && { readOnly: true }) };
+    return { clusterId, replicationFactor, epoch, phase, faults: hasFaults, ...(isReadOnly && { readOnly: true }) };
   }
 
   /** Computes what the gateways of each zone have served since the previous poll. */
@@ -250,9 +264,31 @@ export class ConsoleFeed {
     }
   }
 
-  #zones(): ConsoleState['zones'] {
-    const zones = [...new Set(this.ports.processes().flatMap(({ zone }) => zone ?? []))].sort();
-    return zones.map((zone) => ({ zone, sample: this.#samples.get(zone) ?? null, harm: this.ports.faultOf(zone) }));
+  #healthParts(): Pick<ConsoleState, 'verdict' | 'processes' | 'zones' | 'regions'> {
+    const health = this.#health;
+    const processes = this.ports.processes();
+    const zones = [...new Set(processes.flatMap(({ zone }) => zone ?? []))].sort();
+    const own = zoneStateOf(processes, health);
+    const isOutdated = health === null || (health.verdict.level !== 'negative' && health.isOutdatedBy(processes));
+    return {
+      verdict: isOutdated ? null : health.verdict,
+      processes: processes.map((process): ConsoleProcess => {
+        const { name, role, zone, state } = process;
+        return { name, role, zone, state: health?.stateOf(process) ?? state };
+      }),
+      zones: zones.map((zone) => ({
+        zone,
+        state: zoneStateOf(
+          processes.filter((process) => process.zone === zone),
+          health,
+        ),
+        sample: this.#samples.get(zone) ?? null,
+        harm: this.ports.faultOf(zone),
+      })),
+      ...(this.#regions && {
+        regions: this.#regions.map((region) => (region.isOwn && own !== 'up' ? { ...region, state: own } : region)),
+      }),
+    };
   }
 
   #nodes(snapshot: ClusterSnapshot | null): ConsoleNode[] {

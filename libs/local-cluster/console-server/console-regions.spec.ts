@@ -14,6 +14,7 @@ function world(...names: string[]) {
     const links = names.filter((other) => other !== name).map((other) => ({ name: other, clusterId: `id-${other}`, ...link }));
     const admin = async ({ role }: ProcessRecord, { method, path, body }: AdminCall) => {
       if (path === 'regions') return { name, clusterId: `id-${name}`, state: 'serving', epoch: 2, links };
+      if (path === 'state') return {};
       if (method === 'DELETE') return rules.delete(path);
       rules.set(`faults/${++pid}`, `${name} ${role}: ${(body as { peer: string[] }).peer.join()}`);
       return { id: String(pid) };
@@ -25,23 +26,25 @@ function world(...names: string[]) {
 }
 
 it('cuts a region off in both directions, leaves the other links alone, and heals it', async () => {
-  const { regions, all, rules } = world('us', 'eu', 'asia');
+  const { all, rules } = world('us', 'eu', 'asia');
   await expect(all.carryOut('cut', 'eu', false)).rejects.toThrow('--faults');
   await all.carryOut('cut', 'eu', true);
   expect(rules()).toEqual(['asia store: id-eu', 'eu store: id-us,id-asia', 'us store: id-eu']);
-  expect(await all.read(regions[0]!.connection)).toMatchObject([
-    { name: 'us', isOwn: true, isCut: false },
-    { name: 'eu', isOwn: false, isCut: true },
-    { name: 'asia', isOwn: false, isCut: false },
-  ]);
   await all.carryOut('heal', 'eu', true);
   expect(rules()).toEqual([]);
+});
+
+it('shows a region as cut off if it reaches none of the regions that respond, whoever cut the links', async () => {
+  const { regions, all } = world('us', 'eu');
+  expect((await all.read(regions[0]!.connection))[0]).toMatchObject({ name: 'us', isOwn: true, state: 'cut off' });
+  Object.assign(regions[1]!.connection, { admin: () => Promise.reject(new Error('timed out')) });
+  expect((await all.read(regions[0]!.connection)).map(({ state }) => state)).toEqual(['up', 'unreachable']);
 });
 
 it("shows a deployment's linked regions without controls, and nothing if it has no links", async () => {
   expect(await readLinkedRegions(world('us').regions[0]!.connection)).toEqual([]);
   expect(await readLinkedRegions(world('us', 'eu').regions[0]!.connection)).toMatchObject([
     { name: 'us', isOwn: true, pages: null, links: [{ name: 'eu', isReachable: false, watermark: { atMs: 5_000 } }] },
-    { name: 'eu', states: ['unreachable'], pages: null },
+    { name: 'eu', state: 'unreachable', pages: null },
   ]);
 });

@@ -1,7 +1,14 @@
 /** The regions as the console shows them, and the faults that it can inject into a whole region of a local cluster. */
-import { type AdminConnection, type ProcessControl, type ProcessRecord, readRegions, type RegionsView } from '@app/cluster-admin';
+import {
+  type AdminConnection,
+  type ProcessControl,
+  type ProcessRecord,
+  readRegions,
+  type RegionsView,
+  surveyCluster,
+} from '@app/cluster-admin';
 import { type ActionAnswer, type ConsoleRegion, type ConsoleRegionLink, TriptychError, type ZoneAction } from '@app/contracts';
-import { RESPONSE_TIMEOUT_MS } from './cluster-poller.js';
+import { ClusterHealth, zoneStateOf } from './cluster-health.js';
 import { ZoneActions } from './zone-actions.js';
 import { type LinkRule, ZoneFaults } from './zone-faults.js';
 
@@ -45,22 +52,34 @@ export class ConsoleRegions implements ProcessControl {
     return this.#cuts.reapply();
   }
 
-  /** @param own the connection of the region whose console is asking */
-  read(own: AdminConnection): Promise<ConsoleRegion[]> {
-    return Promise.all(
-      this.regions.map(async ({ name, connection, processes, consoleUrl, tvUrl }) => {
-        const view = await viewOf(connection, RESPONSE_TIMEOUT_MS);
-        return {
-          name,
-          isOwn: connection === own,
-          states: [...new Set(processes.map(({ state }) => state))],
-          isJoining: view?.state === 'joining',
-          isCut: this.#cuts.of(name) !== null,
-          pages: { console: consoleUrl, tv: tvUrl },
-          links: linksOf(view),
-        };
+  /** @param own the connection of the region whose console is asking. That console surveys its region itself. */
+  async read(own: AdminConnection): Promise<ConsoleRegion[]> {
+    const reports = await Promise.all(
+      this.regions.map(async (region) => {
+        const { connection } = region;
+        const [view, survey] = await Promise.all([
+          viewOf(connection),
+          connection === own ? null : surveyCluster(connection).catch(() => null),
+        ]);
+        return { region, view, health: survey && new ClusterHealth(survey) };
       }),
     );
+    const responding = reports.flatMap(({ region, view }) => (view === null ? [] : region.name));
+    return reports.map(({ region: { name, connection, processes, consoleUrl, tvUrl }, view, health }): ConsoleRegion => {
+      const links = linksOf(view);
+      // A link to a region that does not respond says nothing about this one.
+      const testable = links.filter((link) => responding.includes(link.name));
+      const isCutOff = testable.length > 0 && testable.every(({ isReachable }) => !isReachable);
+      const state = connection === own ? 'up' : zoneStateOf(processes, health);
+      return {
+        name,
+        isOwn: connection === own,
+        state: state === 'up' && isCutOff ? 'cut off' : state,
+        isJoining: view?.state === 'joining',
+        pages: { console: consoleUrl, tv: tvUrl },
+        links,
+      };
+    });
   }
 
   /** A store node holds its messages to another region if either region is cut off. */
@@ -76,22 +95,17 @@ export class ConsoleRegions implements ProcessControl {
 }
 
 /** Returns a cluster's own region and its linked regions, as far as the cluster knows them. Empty if it has no links. */
-export async function readLinkedRegions(connection: AdminConnection, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<ConsoleRegion[]> {
-  const view = await viewOf(connection, timeoutMs);
+export async function readLinkedRegions(connection: AdminConnection): Promise<ConsoleRegion[]> {
+  const view = await viewOf(connection);
   if (view === null || view.links.length === 0) return [];
-  const remote = { isOwn: false, isJoining: false, isCut: false, pages: null, links: [] };
+  const remote = { isOwn: false, isJoining: false, pages: null, links: [] };
   return [
-    { ...remote, name: view.name, isOwn: true, states: ['running'], isJoining: view.state === 'joining', links: linksOf(view) },
-    ...view.links.map(({ name, reachable }): ConsoleRegion => ({
-      ...remote,
-      name,
-      states: [reachable ? 'running' : 'unreachable'],
-    })),
+    { ...remote, name: view.name, isOwn: true, state: 'up', isJoining: view.state === 'joining', links: linksOf(view) },
+    ...view.links.map(({ name, reachable }): ConsoleRegion => ({ ...remote, name, state: reachable ? 'up' : 'unreachable' })),
   ];
 }
 
-const viewOf = ({ status, admin }: AdminConnection, timeoutMs: number): Promise<RegionsView | null> =>
-  readRegions({ status, admin: (process, call) => admin(process, { ...call, timeoutMs }) }).catch(() => null);
+const viewOf = (connection: AdminConnection): Promise<RegionsView | null> => readRegions(connection).catch(() => null);
 
 const linksOf = (view: RegionsView | null): ConsoleRegionLink[] =>
   (view?.links ?? []).map(({ name, reachable, watermarkMs: atMs, delayMs }) => ({

@@ -47,7 +47,7 @@ beforeEach(async () => {
       caughtUp: () => {},
       refreshList: async () => {},
       addEvent: (kind, zone, text) => happened.push(`${kind} ${zone}: ${text}`),
-      zoneFaultsChanged: () => {},
+      processesChanged: () => {},
       get viewerCount() {
         return viewerCount;
       },

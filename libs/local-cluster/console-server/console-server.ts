@@ -42,7 +42,7 @@ export interface ConsoleControls {
 export interface ConsoleServerPorts {
   readonly token: string;
   readonly pages: readonly AdminPage[];
-  readonly feed: Pick<ConsoleFeed, 'watch' | 'caughtUp' | 'refreshList' | 'addEvent' | 'zoneFaultsChanged' | 'viewerCount'>;
+  readonly feed: Pick<ConsoleFeed, 'watch' | 'caughtUp' | 'refreshList' | 'addEvent' | 'processesChanged' | 'viewerCount'>;
   /** Null for a read-only console. */
   readonly controls: ConsoleControls | null;
   readonly random: Random;
@@ -138,7 +138,7 @@ function addControls(server: FastifyInstance, feed: ConsoleServerPorts['feed'], 
         if (!(error instanceof CommandError)) throw error;
         return { done: false, text: error.message };
       } finally {
-        feed.zoneFaultsChanged();
+        feed.processesChanged();
       }
     },
   );

@@ -42,7 +42,8 @@ export interface Console {
 /** Resolves when the server listens. */
 export async function openConsole(options: ConsoleOptions): Promise<Console> {
   const { connection, control, regions, issuer, hasFaults, address, tvDirectory, warn } = options;
-  const { clusterId, replicationFactor } = await connection.status();
+  const record = await connection.status();
+  const { clusterId, replicationFactor } = record;
   const processes = (): readonly ProcessRecord[] => control.processes;
   const token = consoleTokenOf(options.adminToken);
   const faults = new ZoneFaults(connection, control);
@@ -51,7 +52,7 @@ export async function openConsole(options: ConsoleOptions): Promise<Console> {
     act: (action, target) =>
       regions?.has(target) ? regions.carryOut(action, target, hasFaults) : zoneActions.act(action, target),
   };
-  const poller = new ClusterPoller(connection, control, systemClock);
+  const poller = new ClusterPoller(connection, record, systemClock);
   const faultOf = (zone: string) => faults.of(zone);
   const readRegions = () => regions?.read(connection) ?? readLinkedRegions(connection);
   const feed = new ConsoleFeed({

@@ -49,6 +49,7 @@ describe('what a gateway served between two polls', () => {
 it('a store node reports its problems and the peers it cannot reach', () => {
   const state = storeState({ down: ['c1'], hintsWaiting: 4, agreedAgoMs: { b1: 2_000, c1: 80_000 } });
   expect(nodeReport(state)).toEqual({
+    isReady: true,
     storage: 'open',
     down: ['c1'],
     hintsWaiting: 4,

@@ -10,7 +10,7 @@ export interface PolledGateway extends Pick<GatewayState, 'requests' | 'latencie
   readonly services?: ServicesReport;
 }
 
-export type PolledStore = Pick<StoreNodeState, 'storage' | 'store' | 'peers'>;
+export type PolledStore = Pick<StoreNodeState, 'storage' | 'store' | 'peers' | 'notReadyReason'>;
 type Traffic = Pick<GatewayState, 'requests' | 'latencies'>;
 
 /** The responses to one poll. Processes that did not respond are omitted. */
@@ -73,9 +73,10 @@ function sumOf(counts: readonly object[]): Record<string, number> {
 const total = (counts: Readonly<Record<string, number>>): number => Object.values(counts).reduce((sum, count) => sum + count, 0);
 const failed = ({ requests }: Traffic): number => (requests.answered['5xx'] ?? 0) + requests.abandoned;
 
-export function nodeReport({ storage, store, peers }: PolledStore): NodeTold {
+export function nodeReport({ storage, store, peers, notReadyReason }: PolledStore): NodeTold {
   const agreed = Object.entries(store.antiEntropy.agreedAgoMs).map(([peer, agoMs]) => ({ peer, agoMs }));
   return {
+    isReady: notReadyReason === null,
     storage: storage.state,
     down: Object.entries(peers)
       .flatMap(([node, { state }]) => (state === 'down' ? [node] : []))

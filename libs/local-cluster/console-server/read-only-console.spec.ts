@@ -41,5 +41,6 @@ it('follows the processes of a production cluster, and shows those that do not r
   expect(state.cluster).toMatchObject({ readOnly: true, faults: false });
   expect(state.list).toBeNull();
   expect(state.zones.map(({ zone }) => zone)).toEqual(['a', 'b', 'c']);
-  expect(state.processes.flatMap((one) => (one.state === 'unreachable' ? one.name : []))).toEqual(['b1', 'c1']);
+  expect(state.processes.flatMap((one) => (one.state === 'unreachable' ? one.name : []))).toEqual(['b1']);
+  expect(state.zones.slice(1).map((zone) => zone.state)).toEqual(['unreachable', 'not ready']);
 });

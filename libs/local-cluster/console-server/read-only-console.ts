@@ -22,9 +22,6 @@ export interface ReadOnlyConsoleOptions {
   readonly warn: (line: string) => void;
 }
 
-/** Allows for a remote cluster, in which a store node forwards each request. */
-const RESPONSE_TIMEOUT_MS = 2_000;
-
 /**
  * Resolves when the server listens. The URL includes a random token in its fragment.
  * @throws CommandError if the cluster is unreachable, or the port cannot be used
@@ -33,23 +30,19 @@ export async function openReadOnlyConsole(
   options: ReadOnlyConsoleOptions,
 ): Promise<{ readonly url: string; close(): Promise<void> }> {
   const { connection, hidesLists, port, directory, warn } = options;
-  const { clusterId, replicationFactor, processes } = await connection.status();
-  const cluster = { processes };
-  // No supervisor announces processes that join or leave, so each poll reads the list again.
-  const refreshProcesses = async (): Promise<void> => {
-    cluster.processes = (await connection.status().catch(() => cluster)).processes;
-  };
+  const poller = new ClusterPoller(connection, await connection.status(), systemClock);
+  const { clusterId, replicationFactor } = poller.record;
   const feed = new ConsoleFeed({
     clock: systemClock,
-    poller: new ClusterPoller(connection, cluster, systemClock, RESPONSE_TIMEOUT_MS),
+    poller,
     clusterId,
     replicationFactor,
     hasFaults: false,
+    isReadOnly: true,
     hidesLists,
-    processes: () => cluster.processes,
+    processes: () => poller.record.processes,
     faultOf: () => null,
-    refreshProcesses,
-    readRegions: () => readLinkedRegions(connection, RESPONSE_TIMEOUT_MS),
+    readRegions: () => readLinkedRegions(connection),
   });
   const token = randomBytes(32).toString('base64url');
   const server = consoleServer({ token, pages: pagesIn(directory), feed, controls: null, random: systemRandom, warn });

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import type { ConsoleState } from '@app/contracts';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { lacks } from '../../support/capability.js';
@@ -58,6 +59,9 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
 
   const badge = (zone: string) => page.locator(`[data-zone=${zone}]`);
   const shows = (zone: string, word: string) => badge(zone).filter({ hasText: word }).waitFor();
+  const verdict = (level: string, text: string) => page.locator(`.headline.${level} .summary`, { hasText: text }).waitFor();
+  const failure = (text: string) => page.locator('.said.failed', { hasText: text });
+  const buttonBoxes = async () => Promise.all((await page.locator('.overview button').all()).map((one) => one.boundingBox()));
   const replicas = () => page.getByRole('table', { name: /^Favorites of/ });
 
   it('opens with the printed URL, and removes the token from the address bar', async () => {
@@ -73,6 +77,8 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     await stranger.goto(new URL('/', url).href);
     await stranger.getByText('Open the URL that the cluster printed').waitFor();
     expect(await stranger.getByRole('heading').allTextContents()).toEqual(['Triptych']);
+    await stranger.goto(`${url}é`);
+    await stranger.getByText('The token is wrong').waitFor();
     // Opening the printed URL in the same tab shows it.
     await stranger.goto(url);
     await stranger.getByText('live', { exact: true }).waitFor();
@@ -82,6 +88,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
 
   it('shows three zones and six nodes, with names for screen readers', async () => {
     await page.getByRole('img', { name: 'Ring of 6 nodes in 3 zones: zone-a up, zone-b up, zone-c up' }).waitFor();
+    await verdict('healthy', 'survives the loss of any zone');
     expect(await page.getByRole('heading', { level: 3 }).allTextContents()).toEqual(['zone-a', 'zone-b', 'zone-c']);
     const nodes = page.getByRole('region', { name: 'Store nodes' }).getByRole('rowheader');
     expect(await nodes.allTextContents()).toEqual(['a1 zone-a', 'a2 zone-a', 'b1 zone-b', 'b2 zone-b', 'c1 zone-c', 'c2 zone-c']);
@@ -95,9 +102,9 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
       'button "Cut zone-a"',
       'button "Heal zone-b"',
       'textbox "User"',
-      'combobox "Film"',
+      'combobox "Film for ann"',
       'combobox "Through"',
-      'button "Add"',
+      'button "Add for ann"',
     ]) {
       expect(tree).toContain(name);
     }
@@ -143,9 +150,56 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     expect(new Set(cells.map((cell) => /^[0-9a-f]{4}:1 /.exec(cell)?.[0])).size).toBe(1);
     await page
       .getByRole('status')
-      .filter({ hasText: /^Adding fargo-1996 through zone-a took .*: quorum, [23]\/3 replicas in zone-/ })
+      .filter({ hasText: /^Adding fargo-1996 for console-tester through zone-a took .*: quorum, [23]\/3 replicas in zone-/ })
       .waitFor();
     await page.getByRole('listitem').filter({ hasText: 'add fargo-1996 for console-tester through zone-a: 200' }).waitFor();
+  });
+
+  it('changes only the list that it shows, and says why it rejects a user id', async () => {
+    const user = page.getByRole('textbox', { name: 'User' });
+    await user.fill('bob');
+    await page.getByRole('button', { name: 'Remove for console-tester' }).click();
+    await failure('Nothing was changed: the page shows the list of console-tester').waitFor();
+    for (const [id, cause] of [
+      ['José', 'contains "é"'],
+      ['x'.repeat(129), 'has 129 characters'],
+    ] as const) {
+      await user.fill(id);
+      await user.press('Enter');
+      await failure(cause).waitFor();
+    }
+    expect(
+      await replicas()
+        .getByRole('row', { name: /^fargo-1996/ })
+        .count(),
+    ).toBe(1);
+    await user.fill('console-tester');
+    await page.getByRole('button', { name: 'Dismiss' }).click();
+  });
+
+  it('marks replicas that differ only beyond the first 200 films', async () => {
+    // The stream is canned, because real replicas would be repaired before the page could show the difference.
+    const stream = await fetch(new URL('/console/events?user=console-tester', url), {
+      headers: { authorization: `Bearer ${url.split('=')[1]}` },
+    });
+    let text = '';
+    for await (const chunk of stream.body!.pipeThrough(new TextDecoderStream())) if (/^data: .*\n/m.test((text += chunk))) break;
+    const state = JSON.parse(/^data: (.*)/m.exec(text)![1]!) as ConsoleState;
+    for (const [at, { row }] of state.list!.replicas.entries())
+      Object.assign(row!, { itemCount: at === 0 ? 240 : 241, digest: at === 0 ? 'other' : 'same' });
+    const other = await browser.newPage();
+    await other.route('**/console/events*', (route) =>
+      route.fulfill({ body: `event: state\ndata: ${JSON.stringify(state)}\n\n` }),
+    );
+    await other.goto(url);
+    await other.getByText('The replicas differ beyond the films that are shown.').waitFor();
+    expect(await other.locator('tbody tr.different > *').allTextContents()).toEqual([
+      'films that are not shown',
+      '239 more',
+      '240 more',
+      '240 more',
+    ]);
+    await other.close();
   });
 
   it('can kill and heal a zone by keyboard, and shows it as dead while the others serve', async () => {
@@ -183,15 +237,26 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     await page.getByText('All 3 replicas agree.').waitFor({ timeout: 120_000 });
   });
 
-  it('can cut off a zone and heal it', async () => {
+  it('can cut off a zone and heal it, and no button moves', async () => {
+    await page.locator('.headline').scrollIntoViewIfNeeded();
+    const before = await buttonBoxes();
     await page.getByRole('button', { name: 'Cut zone-c' }).click();
     await shows('zone-c', 'cut off');
     expect(await page.getByRole('img', { name: /^Ring/ }).getAttribute('aria-label')).toContain('zone-c cut off');
+    await verdict('negative', 'does not survive the loss of zone-a or zone-b');
+    expect(await buttonBoxes()).toEqual(before);
+    // Nor do the widest figures move one.
+    const widen = (figures: { style: { minWidth: string } }[], width: string) =>
+      figures.forEach(({ style }) => (style.minWidth = width));
+    await page.locator('.figures dd').evaluateAll(widen, '5em');
+    expect(await buttonBoxes()).toEqual(before);
+    await page.locator('.figures dd').evaluateAll(widen, '');
     await page.getByRole('button', { name: 'Heal zone-c' }).click();
-    await badge('zone-c').filter({ hasText: 'up' }).waitFor();
+    await verdict('healthy', 'survives the loss of any zone');
   });
 
   it('fits on a phone that is 375 pixels wide', async () => {
+    if (process.env['TRIPTYCH_PICTURES']) await page.locator('.said.done').waitFor({ state: 'detached' });
     await picture('light');
     await page.setViewportSize({ width: 375, height: 812 });
     const widths = await page.evaluate(() => {
@@ -205,6 +270,20 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
       expect(box!.height).toBeGreaterThanOrEqual(40);
     }
     await picture('phone');
+  });
+
+  it('with two paused zones, is not green, and shows a failed add on the screen of a phone', async () => {
+    for (const zone of ['zone-a', 'zone-b']) await page.getByRole('button', { name: `Pause ${zone}` }).click();
+    await verdict('negative', 'some lists may be unavailable now');
+    await shows('zone-c', 'no quorum');
+    await page.locator('#verdict .bad', { hasText: 'Too few replicas are ready for a quorum' }).waitFor();
+    await page.getByRole('button', { name: 'Add' }).click();
+    const box = (await failure('Adding brazil-1985 for console-tester through zone-c failed: 50').boundingBox())!;
+    expect([box.x >= 0, box.y >= 0, box.x + box.width <= 375, box.y + box.height <= 812]).toEqual([true, true, true, true]);
+    await picture('phone-failure');
+    await page.getByRole('button', { name: 'Dismiss' }).click();
+    for (const zone of ['zone-a', 'zone-b']) await page.getByRole('button', { name: `Heal ${zone}` }).click();
+    await verdict('healthy', 'survives the loss of any zone');
   });
 
   it('`triptych console` has no controls, and shows service circuits and all replicas at 390 pixels', async () => {
@@ -235,6 +314,16 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
         expect([x > 0, width > 80, x + width < 390]).toEqual([true, true, true]);
       }
     }
+
+    await phone.getByRole('textbox', { name: 'User' }).fill('x'.repeat(128));
+    await phone.getByRole('button', { name: 'Watch' }).click();
+    await phone.getByText('Favorites of xxx').waitFor();
+    expect(await phone.evaluate(() => (globalThis as any).document.documentElement.scrollWidth as number)).toBe(390);
+
+    viewer.kill('SIGSTOP');
+    await phone.locator('.lost .headline.unknown', { hasText: "The console's server does not respond." }).waitFor();
+    viewer.kill('SIGCONT');
+    await phone.getByText('live', { exact: true }).waitFor();
 
     viewer.kill('SIGINT');
     expect(await once(viewer, 'exit')).toEqual([0, null]);

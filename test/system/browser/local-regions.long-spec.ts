@@ -81,10 +81,11 @@ describe('two local regions', { timeout: TEST_MS }, () => {
         await web.getByText('has all writes of region-1 before').waitFor();
 
         await web.getByRole('button', { name: 'Cut region-1' }).click();
-        await tv.locator('.light.region.cut').waitFor();
+        // Each of two regions reports that it cannot reach the other.
+        await tv.locator('.light.region.cut').nth(1).waitFor();
         await web.locator('.region.own dd', { hasText: 'down' }).waitFor();
         await web.getByRole('button', { name: 'Heal region-1' }).click();
-        await tv.locator('.light.region.cut').waitFor({ state: 'detached' });
+        await tv.locator('.light.region.cut').first().waitFor({ state: 'detached' });
         await web.locator('.region.own dd', { hasText: 'up' }).waitFor();
         const pictures = process.env['TRIPTYCH_PICTURES'];
         if (pictures) await web.screenshot({ path: path.join(pictures, 'console-regions.png') });
