@@ -1,6 +1,6 @@
 /**
  * Runs the stages of a test suite. Every stage runs, even if another one fails. The summary lists the slowest files, the time of
- * each stage, each failure, and `N passed, N failed`. A stage that is not a vitest run counts as one test.
+ * each stage, each repeated file, each failure, and `N passed, N failed`. A stage that is not a vitest run counts as one test.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -60,7 +60,7 @@ function run(command, args, { write, isBackground, timeoutMinutes }, variables =
 }
 
 /**
- * @typedef {{ passed: number, failed: number, failures?: string[], files?: { file: string, ms: number }[] }} Result
+ * @typedef {{ passed: number, failed: number, failures?: string[], repeated?: string[], files?: { file: string, ms: number }[] }} Result
  * @typedef {{ write(output: string | Uint8Array): void, isBackground: boolean, timeoutMinutes: number }} Lane
  * @typedef {{ name: string, selection?: Selection, run(lane: Lane): Promise<Result> }} Stage
  *
@@ -113,7 +113,44 @@ export function failuresOf(report) {
     });
 }
 
+/** Runs vitest once. Returns its report, its exit code, and the files that were inconclusive and had no other failure. */
+async function runVitest({ mode, only = [], except = [], flags = [], variables }, lane) {
+  const args = ['--mode', mode, ...flags, ...only, ...except.map((prefix) => `--exclude=${prefix}*{,/**}`)];
+  const reports = mkdtempSync(path.join(tmpdir(), 'triptych-test-'));
+  const fileOf = (name) => path.join(reports, `${name}.json`);
+  const reporting = [
+    ...['default', 'json', path.join(root, 'scripts/inconclusive-reporter.mjs')].map((name) => `--reporter=${name}`),
+    ...['json', 'inconclusive'].map((name) => `--outputFile.${name}=${fileOf(name)}`),
+  ];
+  const exitCode = await run(
+    pinnedNode,
+    ['node_modules/vitest/vitest.mjs', 'run', ...args, ...reporting],
+    lane,
+    // With CI set, a missing snapshot fails instead of being written.
+    { CI: '1', ...variables },
+  );
+  const read = (name) => (existsSync(fileOf(name)) ? JSON.parse(readFileSync(fileOf(name), 'utf8')) : null);
+  const [report, inconclusive] = [read('json'), read('inconclusive')];
+  rmSync(reports, { recursive: true });
+  return { report, exitCode, inconclusive: report === null ? [] : (inconclusive ?? []) };
+}
+
+/** Returns a report without the results of some files. */
+function without(report, names) {
+  const testResults = report.testResults.filter(({ name }) => !names.includes(name));
+  const count = (status) => testResults.flatMap((file) => file.assertionResults).filter((test) => test.status === status).length;
+  return { testResults, numPassedTests: count('passed'), numFailedTests: count('failed') };
+}
+
+const timesOf = (report) =>
+  (report?.testResults ?? []).map(({ name, startTime, endTime }) => ({
+    file: path.relative(root, name),
+    ms: endTime - startTime,
+  }));
+
 /**
+ * An inconclusive file is repeated once, and then its second result counts. The whole file is repeated, because its tests may share
+ * a cluster or depend on their order.
  * @param {Selection} selection
  * @returns {Stage}
  */
@@ -121,24 +158,24 @@ export const tests = (name, selection) => ({
   name,
   selection,
   async run(lane) {
-    const { mode, only = [], except = [], flags = [], variables } = selection;
-    const args = ['--mode', mode, ...flags, ...only, ...except.map((prefix) => `--exclude=${prefix}*{,/**}`)];
-    const reports = mkdtempSync(path.join(tmpdir(), 'triptych-test-'));
-    const file = path.join(reports, 'report.json');
-    const exitCode = await run(
-      pinnedNode,
-      ['node_modules/vitest/vitest.mjs', 'run', ...args, '--reporter=default', '--reporter=json', `--outputFile.json=${file}`],
+    const { report, exitCode, inconclusive } = await runVitest(selection, lane);
+    if (inconclusive.length === 0) return { ...tally(report, exitCode), failures: failuresOf(report), files: timesOf(report) };
+
+    const repeated = inconclusive.map((file) => path.relative(root, file));
+    lane.write(`== inconclusive, so repeated once: ${repeated.join(', ')}\n`);
+    const second = await runVitest(
+      { ...selection, only: inconclusive, flags: [...(selection.flags ?? []), '--no-file-parallelism'] },
       lane,
-      // With CI set, a missing snapshot fails instead of being written.
-      { CI: '1', ...variables },
     );
-    const report = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : null;
-    rmSync(reports, { recursive: true });
-    const files = (report?.testResults ?? []).map((result) => ({
-      file: path.relative(root, result.name),
-      ms: result.endTime - result.startTime,
-    }));
-    return { ...tally(report, exitCode), failures: failuresOf(report), files };
+    const others = without(report, inconclusive);
+    const [kept, again] = [tally(others, 0), tally(second.report, second.exitCode)];
+    return {
+      passed: kept.passed + again.passed,
+      failed: kept.failed + again.failed,
+      failures: [...failuresOf(others), ...failuresOf(second.report)],
+      files: [...timesOf(report), ...timesOf(second.report)],
+      repeated,
+    };
   },
 });
 
@@ -152,11 +189,12 @@ async function runLane({ stages, isBackground = false }, isLive, timeoutMinutes)
     const write = (output) => (isLive ? process.stdout.write(output) : held.push(Buffer.from(output)));
     write(`\n== ${stage.name}\n`);
     const startMs = performance.now();
-    const { passed, failed, failures = [], files = [] } = await stage.run({ write, isBackground, timeoutMinutes });
+    const { passed, failed, failures = [], repeated = [], files = [] } = await stage.run({ write, isBackground, timeoutMinutes });
     const line = `${failed === 0 ? 'ok    ' : 'FAILED'}  ${stage.name}: ${passed} passed, ${failed} failed, ${seconds(performance.now() - startMs)}`;
     write(`== ${line}\n`);
     process.stdout.write(Buffer.concat(held));
-    results.push({ passed, failed, files, lines: [line, ...failures.map((failure) => `        ${failure}`)] });
+    const details = [...repeated.map((file) => `${file}: inconclusive, so it was repeated once`), ...failures];
+    results.push({ passed, failed, files, lines: [line, ...details.map((detail) => `        ${detail}`)] });
   }
   return results;
 }

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { lacks } from '../support/capability.js';
-import { expectServed } from '../support/failed-requests.js';
+import { expectNoFailures } from '../support/failed-requests.js';
 import { FORMER_RELEASE, whyNoRelease } from '../support/former-release.js';
 import { LOOPBACK, urlOf } from '../support/hosts/launcher.js';
 import { LoopbackHosts, POLL, programOf, type Started, untilReady, ZONES } from '../support/hosts/loopback-hosts.js';
@@ -84,7 +84,7 @@ it.skipIf(isSkipped)('a joined application of the former release moves to a cred
     await hosts.operate(`members remove gateway-${zone}2`);
   }
   await hosts.operate('rotate token-secret');
-  await expectServed((await stop()).failures);
+  await expectNoFailures((await stop()).failures);
 
   const { status, text } = await send(0, 'GET', '?limit=500', formerSession);
   expect(status, text).toBe(200);

@@ -6,7 +6,7 @@ import { SeededRandom } from '@app/time';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { lacks } from '../support/capability.js';
 import { COMMIT } from '../support/commit-under-test.js';
-import { expectServed } from '../support/failed-requests.js';
+import { expectNoFailures } from '../support/failed-requests.js';
 import { FORMER_RELEASE, whyNoRelease } from '../support/former-release.js';
 import { urlOf } from '../support/hosts/launcher.js';
 import { LoopbackHosts, untilReady, ZONES } from '../support/hosts/loopback-hosts.js';
@@ -56,6 +56,6 @@ describe('hosts of the former release', () => {
     await devices.stop();
     await devices.readAll('afterwards', 'QUORUM');
     expect(checkHistory(devices.operations), `seed ${COMMIT.seed}`).toEqual([]);
-    await expectServed(devices.givenUp);
+    await expectNoFailures(devices.givenUp);
   });
 });

@@ -3,10 +3,10 @@
  * judges the first definite result. The repeats are counted. A test that claims availability uses strict-requests.ts instead.
  */
 import type supertest from 'supertest';
-import { counts } from './failed-requests.js';
+import { current } from './failed-requests.js';
 import { repeatCall, repeatRequest, repeatTest, repeatWithToken, type Reply } from './repeated-requests.js';
 
-const count = (): number => counts.repeats++;
+const count = (): number => current.judge.counts.repeats++;
 
 export const untilServed = <R extends Reply>(send: () => PromiseLike<R>, mayRepeat?: (reply: R) => boolean): Promise<R> =>
   repeatRequest(count, send, mayRepeat);

@@ -3,20 +3,22 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import supertest from 'supertest';
-import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { excusedMsOf, expectNoFailures, takeSummary } from './failed-requests.js';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { current, RequestJudge } from './failed-requests.js';
 import { patientFetch, patientRequest } from './patient-requests.js';
-import { StallWitness, type Period } from './stall-witness.js';
+import type { Stall } from './stall-witness.js';
 import { strictCall, strictly, strictRequest } from './strict-requests.js';
 
-let stalls: Period[];
+let stalls: Stall[];
 beforeEach(() => {
   stalls = [];
-  takeSummary();
-  const stallsIn = async ({ fromMs, toMs }: Period) => stalls.filter((stall) => stall.fromMs <= toMs && stall.toMs >= fromMs);
-  const start = vi.spyOn(StallWitness, 'start').mockResolvedValue({ stallsIn } as unknown as StallWitness);
-  return () => start.mockRestore();
+  const { judge } = current;
+  current.judge = new RequestJudge({ stallsIn: async () => stalls, reportedIn: () => ({ stalls, ownSlowdowns: [] }) });
+  return () => void (current.judge = judge);
 });
+
+const ENDLESS: Stall = { cause: 'steal', fromMs: 0, toMs: Infinity };
+const summary = (): string | null => current.judge.conclude();
 
 /** Responds with each status in turn. Only the first response has a retry token. */
 async function serve(...statuses: number[]): Promise<{ url: string; seen: string[] }> {
@@ -37,8 +39,7 @@ it('a write is repeated with its retry token until its result is definite', asyn
   const { url, seen } = await serve(504, 503, 404);
   expect((await patientFetch(url, { method: 'PUT' })).status).toBe(404);
   expect(seen).toEqual(['-', 't', 't']);
-  expect(takeSummary()).toContain('2 repeats of patient requests');
-  expect(takeSummary()).toBeNull();
+  expect(summary()).toContain('2 repeats of patient requests');
 });
 
 it('a batch is repeated with its retry token in the body, and any other failure is not repeated', async () => {
@@ -50,45 +51,38 @@ it('a batch is repeated with its retry token in the body, and any other failure 
 describe('a strict request', () => {
   it('fails on an outage without a stall, however short', async () => {
     const { url, seen } = await serve(503, 504, 200);
-    await expect(strictly(() => fetch(url))).rejects.toThrow(/overlap no stall of the machine:\n.* 503 \{\}$/);
+    await expect(strictly(() => fetch(url))).rejects.toThrow(
+      /no stall of the machine explains 1 of 1 .*\n.* 503 \{\} \[no stall\]$/,
+    );
     await expect(strictRequest(() => supertest(url).get('/'))).rejects.toThrow('504 {}');
     await expect(strictCall(() => Promise.reject(new Error('no quorum')))).rejects.toThrow(/no stall[^]*no quorum/);
     expect(seen).toHaveLength(2);
   });
 
   it('is repeated and counted while the machine stalls', async () => {
-    stalls = [{ fromMs: 0, toMs: Infinity }];
+    stalls = [ENDLESS];
     const { url, seen } = await serve(504, 503, 200);
     await strictRequest(() => supertest(url).put('/'));
     expect(seen).toEqual(['-', 't', 't']);
-    expect(takeSummary()).toContain('2 excused by a stall');
+    expect(summary()).toContain('2 excused by a stall');
+  });
+
+  it('is not repeated after a 500, a wrong result or a bug, even while the machine stalls', async () => {
+    stalls = [ENDLESS];
+    const { url, seen } = await serve(500, 200);
+    await expect(strictRequest(() => supertest(url).get('/'))).rejects.toThrow('expected 200, got 500');
+    expect(seen).toHaveLength(1);
+    await expect(strictCall(async () => expect(1).toBe(2))).rejects.toThrow('a 500 is never excused');
   });
 
   it('fails on an outage that outlasts the stall', async () => {
-    stalls = [{ fromMs: 0, toMs: Infinity }];
+    stalls = [ENDLESS];
     const { url, seen } = await serve(503, 503, 200);
     const send = () => {
       if (seen.length === 1) stalls = [];
       return fetch(url);
     };
     await expect(strictly(send)).rejects.toThrow('no stall');
-    expect(takeSummary()).toContain('1 excused by a stall');
+    expect(summary()).toContain('1 excused by a stall');
   });
-});
-
-it.each([
-  { fromMs: 9_000, toMs: 9_999, isExcused: false },
-  { fromMs: 9_000, toMs: 10_000, isExcused: true },
-  { fromMs: 11_200, toMs: 11_201, isExcused: true },
-  { fromMs: 0, toMs: 20_000, isExcused: false },
-  { fromMs: 11_201, toMs: 20_000, isExcused: false },
-])('a stall from 10000 to 10200 excuses a failure from $fromMs to $toMs: $isExcused', async ({ isExcused, ...period }) => {
-  stalls = [{ fromMs: 10_000, toMs: 10_200 }];
-  const [verdict] = await Promise.allSettled([expectNoFailures([{ ...period, what: '503' }])]);
-  expect(verdict.status).toBe(isExcused ? 'fulfilled' : 'rejected');
-});
-
-it('the time that stalls cover counts each moment once, and only within the period', () => {
-  const covered = [0, 5_000, 5_100, 9_500].map((fromMs) => ({ fromMs, toMs: fromMs + 200 }));
-  expect(excusedMsOf(covered, { fromMs: 1_000, toMs: 10_000 })).toBe(200 + 1_300 + 500);
 });

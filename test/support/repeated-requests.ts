@@ -1,7 +1,7 @@
 /** Repeats a failed request as a device would. patient-requests.ts and strict-requests.ts decide whether that is allowed. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type supertest from 'supertest';
-import type { FailedRequest } from './failed-requests.js';
+import { statusOf, type FailedRequest } from './failed-requests.js';
 
 const PATIENCE_MS = 30_000;
 const PAUSE_MS = 100;
@@ -15,20 +15,22 @@ export interface Reply {
 /** Called before each repeat. Throws to forbid it. */
 export type BeforeRepeat = (failure: FailedRequest) => unknown;
 
+type Failure = Pick<FailedRequest, 'status' | 'what'>;
+
 /** Returns the first result that is not a failure, or the last one if the failures do not end. */
 async function repeat<Result>(
   beforeRepeat: BeforeRepeat,
   attempt: () => PromiseLike<Result>,
-  failureOf: (result: Result) => Promise<string | null> | string | null,
+  failureOf: (result: Result) => Promise<Failure | null> | Failure | null,
   patienceMs = PATIENCE_MS,
 ): Promise<Result> {
   const deadlineMs = performance.now() + patienceMs;
   for (; ; await delay(PAUSE_MS)) {
     const fromMs = Date.now();
     const result = await attempt();
-    const what = await failureOf(result);
-    if (what === null || performance.now() > deadlineMs) return result;
-    await beforeRepeat({ fromMs, toMs: Date.now(), what });
+    const failure = await failureOf(result);
+    if (failure === null || performance.now() > deadlineMs) return result;
+    await beforeRepeat({ fromMs, toMs: Date.now(), ...failure });
   }
 }
 
@@ -44,7 +46,7 @@ export function repeatRequest<R extends Reply>(
   return repeat(beforeRepeat, send, async (reply) => {
     if (![503, 504].includes(reply.status) || !mayRepeat(reply)) return null;
     const body = reply instanceof Response ? await reply.clone().text() : reply.text;
-    return `${reply.status} ${typeof body === 'string' ? body : ''}`;
+    return { status: reply.status, what: `${reply.status} ${typeof body === 'string' ? body : ''}` };
   });
 }
 
@@ -57,7 +59,7 @@ export async function repeatCall<Result>(
   const [outcome] = await repeat(
     beforeRepeat,
     () => Promise.allSettled([call()]),
-    ([settled]) => (settled.status === 'rejected' ? String(settled.reason) : null),
+    ([settled]) => (settled.status === 'rejected' ? { status: statusOf(settled.reason), what: String(settled.reason) } : null),
     patienceMs,
   );
   if (outcome.status === 'rejected') throw outcome.reason;

@@ -1,61 +1,207 @@
-import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+/** Shows with real processes what the witness blames on whom, and that the judge of failed requests cannot be fooled by the product. */
+import { execFileSync, spawn } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, constants, setPriority, tmpdir } from 'node:os';
+import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, type TestContext } from 'vitest';
 import { ControlGroup } from '../../bench/control-group.js';
 import { lacks } from './capability.js';
-import { workersWitness } from './failed-requests.js';
+import { current, expectNoFailures, RequestJudge, type FailedRequest } from './failed-requests.js';
+import { whyNoNamespaces } from './hosts/host-network.js';
+import { UNSHARE } from './hosts/host.js';
+import { PlainClient } from './load/plain-client.js';
+import { eventually, localCluster, type LocalCluster } from './local-cluster.js';
+import { StallWitness, type Stall } from './stall-witness.js';
 
-/** Starts a process that uses a core for at most a minute, and returns its pid. */
-function spin(): number {
-  const child = spawn('bash', ['-c', 'while ((SECONDS < 60)); do :; done'], { stdio: 'ignore' });
+const isNotLinux = lacks('linux', process.platform === 'linux' ? null : 'the witness reads /proc');
+const POLL = { timeout: 30_000 };
+const CORES = availableParallelism();
+/** Uses a core for at most a minute. */
+const SPIN = 'while ((SECONDS < 60)); do :; done';
+
+/** Starts a child of the test, and returns its pid. */
+function start(script: string, ...prefix: string[]): number {
+  const [command, ...args] = [...prefix, 'bash', '-c', script];
+  const child = spawn(command!, args, { stdio: 'ignore' });
   onTestFinished(() => void child.kill('SIGKILL'));
   return child.pid!;
 }
 
-it('the witness notices when it is paused, as it would be with the machine', async () => {
-  const witness = await workersWitness();
-  process.kill(witness.pid, 'SIGSTOP');
-  await delay(200);
-  const pausedMs = Date.now();
-  await delay(200);
-  process.kill(witness.pid, 'SIGCONT');
-  expect(await witness.stallsIn({ fromMs: pausedMs, toMs: pausedMs })).toContainEqual(
-    expect.objectContaining({ cause: 'timer' }),
-  );
-});
+/** Starts processes whose parent exits at once. They are foreign to a witness that starts later. */
+function spinAsOrphans(count: number): void {
+  const script = `for _ in $(seq ${count}); do env -i bash -c '${SPIN}' >/dev/null 2>&1 & echo $!; done`;
+  const pids = execFileSync('bash', ['-c', script], { encoding: 'utf8' }).trim().split('\n');
+  onTestFinished(() => pids.forEach((pid) => process.kill(Number(pid), 'SIGKILL')));
+}
 
-it.runIf(existsSync('/proc/self/schedstat'))(
-  'the witness notices a process that waits for a core, but not one that is frozen or has lowered its priority',
-  async () => {
-    const witness = await workersWitness();
-    const [frozen, yielding] = [spin(), spin()];
-    process.kill(frozen, 'SIGSTOP');
-    setPriority(yielding, constants.priority.PRIORITY_LOW);
-    const fromMs = Date.now();
-    const busy = Array.from({ length: 3 * availableParallelism() }, spin);
-    const starved = async () =>
-      (await witness.stallsIn({ fromMs, toMs: Date.now() })).flatMap((stall) =>
-        stall.fromMs > fromMs + 200 ? stall.starved : [],
-      );
-    await expect.poll(starved, { timeout: 30_000 }).toContain(busy[0]);
-    expect((await starved()).filter((pid) => pid === frozen || pid === yielding)).toEqual([]);
-  },
-);
+async function startWitness(): Promise<StallWitness> {
+  const witness = await StallWitness.start();
+  onTestFinished(() => witness.stop());
+  return witness;
+}
 
-it('the witness notices a disk that delays reads', async ({ skip }) => {
+async function witnessWithSlowReads(skip: TestContext['skip']): Promise<StallWitness> {
   let group: ControlGroup;
   try {
     group = ControlGroup.withReads('witness', tmpdir(), 1);
   } catch (error) {
-    return skip(lacks('cgroups', (error as Error).message));
+    skip(lacks('cgroups', (error as Error).message));
+    throw error;
   }
+  const witness = await startWitness();
+  // This runs before the witness is stopped, because a process that is exiting cannot be moved out of its group.
   onTestFinished(() => group.remove());
-  const witness = await workersWitness();
   group.add(witness.pid);
-  const fromMs = Date.now();
-  await expect
-    .poll(() => witness.stallsIn({ fromMs, toMs: Date.now() }), { timeout: 30_000 })
-    .toContainEqual(expect.objectContaining({ cause: 'read' }));
+  return witness;
+}
+
+/** Pauses the witness, as a pause of the machine would. */
+async function whilePaused(witness: StallWitness, work: () => Promise<unknown>): Promise<void> {
+  // A signal that arrived between two of the witness's timers would delay neither of them.
+  await witness.stallsIn({ fromMs: 0, toMs: Date.now() });
+  await delay(30);
+  process.kill(witness.pid, 'SIGSTOP');
+  await work().finally(() => process.kill(witness.pid, 'SIGCONT'));
+}
+
+const since = (witness: StallWitness, fromMs = 0) => witness.reportedIn({ fromMs, toMs: Infinity });
+const causesOf = (stalls: readonly Stall[]): string[] => stalls.map(({ cause }) => cause);
+
+describe.skipIf(isNotLinux)('the witness', () => {
+  it('sees a stall when it is paused', async () => {
+    const witness = await startWitness();
+    const pause = async (): Promise<string[]> => {
+      await whilePaused(witness, () => delay(400));
+      return causesOf(await witness.stallsIn({ fromMs: 0, toMs: Date.now() }));
+    };
+    await expect.poll(pause, POLL).toContain('pause');
+  });
+
+  it('sees a stall when the disk delays reads', async ({ skip }) => {
+    const witness = await witnessWithSlowReads(skip);
+    await expect.poll(() => causesOf(since(witness).stalls), POLL).toContain('read');
+  });
+
+  it('sees a stall when neighbors take the cores from a process, unless it is frozen or has lowered its priority', async () => {
+    spinAsOrphans(8 * CORES);
+    const [frozen, yielding, busy] = [start(SPIN), start(SPIN), start(SPIN)];
+    process.kill(frozen, 'SIGSTOP');
+    setPriority(yielding, constants.priority.PRIORITY_LOW);
+    const witness = await startWitness();
+    const starved = (): number[] => since(witness).stalls.flatMap((stall) => (stall.cause === 'cpu' ? stall.starved! : []));
+    await expect.poll(starved, POLL).toContain(busy);
+    expect(starved().filter((pid) => pid === frozen || pid === yielding)).toEqual([]);
+  });
+
+  /** During the storm, only steal time may count as a stall. */
+  async function expectOwnStorm(storm: (count: number) => void): Promise<void> {
+    spinAsOrphans(2 * CORES);
+    const witness = await startWitness();
+    await witness.stallsIn({ fromMs: 0, toMs: Date.now() + 500 });
+    storm(6 * CORES);
+    const fromMs = Date.now() + 700;
+    await expect.poll(() => since(witness, fromMs).ownSlowdowns.length, POLL).toBeGreaterThan(4);
+    expect(causesOf(since(witness, fromMs).stalls).filter((cause) => cause !== 'steal')).toEqual([]);
+  }
+
+  const inParallel = (count: number, script: string): string => `for _ in $(seq ${count}); do ${script} & done; wait`;
+  /** Ends with its parent. */
+  const BRIEF_CHILDREN = `while kill -0 $$ && ((SECONDS < 60)); do bash -c 'for ((i = 0; i < 3000; i++)); do :; done'; done`;
+
+  it('blames the test for its orphans, although neighbors are busy', () => expectOwnStorm(spinAsOrphans));
+
+  it('blames the test for children that exit between two ticks', () =>
+    expectOwnStorm((count) => {
+      start(SPIN);
+      start(inParallel(count, BRIEF_CHILDREN));
+    }));
+
+  it.skipIf(lacks('namespaces', whyNoNamespaces()))('blames the test for its processes in other namespaces', () =>
+    expectOwnStorm((count) => start(inParallel(count, SPIN), 'unshare', ...UNSHARE)),
+  );
+
+  it('blames the test for a slow disk to which a child has written, although the child has exited', async ({ skip }) => {
+    const directory = mkdtempSync(path.join(tmpdir(), 'triptych-writes-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const witness = await witnessWithSlowReads(skip);
+    const write = async (): Promise<string> => {
+      execFileSync('dd', ['if=/dev/zero', `of=${directory}/file`, 'bs=1M', 'count=32', 'conv=fsync', 'status=none']);
+      await witness.stallsIn({ fromMs: 0, toMs: Date.now() });
+      return since(witness)
+        .ownSlowdowns.map(({ cause, reason }) => `${cause}: ${reason}`)
+        .join('\n');
+    };
+    await expect.poll(write, POLL).toMatch(/^read: the test had read or written/m);
+  });
+});
+
+describe.skipIf(isNotLinux)('an availability test', () => {
+  const ZONES = ['a', 'b', 'c'];
+  let cluster: LocalCluster;
+  let client: PlainClient;
+
+  beforeAll(async () => {
+    const environment = { ...process.env, TRIPTYCH_ENDPOINTS: path.resolve('test/support/retry-storm-endpoint.ts') };
+    cluster = await localCluster({ nodesPerZone: 1, environment });
+    client = new PlainClient((route, request) => fetch(cluster.gateway('a') + route, request), 20);
+  });
+  afterAll(() => cluster.end());
+
+  beforeEach(() =>
+    eventually(async () => (await client.during(() => delay(1_000))).failures.length === 0, 60_000, 'the cluster serves'),
+  );
+
+  /** Returns the failed requests of a plain client. */
+  const during = async (fault: () => Promise<unknown>): Promise<readonly FailedRequest[]> =>
+    (await client.during(() => delay(1_000).then(fault))).failures;
+
+  const storm = (): Promise<unknown> =>
+    Promise.all(ZONES.map(async (zone) => (await fetch(`${cluster.gateway(zone)}/v1/retry-storm`)).text()));
+
+  /** Takes the quorum away for three seconds. */
+  async function outage(): Promise<void> {
+    await Promise.all(['b1', 'c1'].map(cluster.pause));
+    await delay(3_000);
+    await Promise.all(['b1', 'c1'].map(cluster.resume));
+  }
+
+  /** If the real machine stalls throughout, this test is as inconclusive as the one that it judges. */
+  async function expectRealFailure(witness: StallWitness, failures: readonly FailedRequest[], reason: RegExp): Promise<void> {
+    const judge = new RequestJudge(witness);
+    await expect(judge.judge(failures).then(() => judge.conclude())).rejects.toSatisfy((error: Error) => {
+      if (error.name === 'Inconclusive') throw error;
+      expect(error.message).toMatch(reason);
+      return true;
+    });
+  }
+
+  it('passes on a healthy cluster, although neighbors are busy', async () => {
+    spinAsOrphans(CORES);
+    // The neighbors are foreign only to a new witness.
+    current.judge = new RequestJudge(await startWitness());
+    await expectNoFailures(await during(() => delay(2_000)));
+  });
+
+  it('fails on a retry storm, although neighbors are busy', async () => {
+    spinAsOrphans(CORES);
+    const witness = await startWitness();
+    let failures: readonly FailedRequest[] = [];
+    // A fast machine may serve every request through one storm.
+    await eventually(async () => (failures = await during(storm)).length > 0, 60_000, 'the storm fails a request');
+    await expectRealFailure(witness, failures, /slowdown, but the test used [\d.]+ cores/);
+  });
+
+  it('fails on an outage of three seconds, although it begins with a stall', async () => {
+    const witness = await startWitness();
+    const failures = await during(() => Promise.all([outage(), whilePaused(witness, () => delay(400))]));
+    await expectRealFailure(witness, failures, /^no stall of the machine explains/);
+  });
+
+  it('does not pass on an outage of three seconds, although a stall covers all of it', async () => {
+    const witness = await startWitness();
+    const judge = new RequestJudge(witness);
+    const failures = await during(() => whilePaused(witness, outage));
+    await expect(judge.judge(failures).then(() => judge.conclude())).rejects.toThrow(/^inconclusive|^no stall/);
+  });
 });

@@ -1,15 +1,19 @@
 /**
  * Tells a stalled machine from a stalled product. An idle process, which shares no event loop with the tests or the cluster,
- * records four kinds of stall:
- * - `timer`: its own timer fired late, as when the whole machine is paused.
+ * notices five kinds of slowdown:
+ * - `steal`: a core waited for the hypervisor.
+ * - `pause`: its own timer fired late although it did not wait for a core, as when the whole machine is paused.
  * - `disk`: its own sync of one byte was slow.
- * - `read`: its own uncached read was slow (Linux only). A brief stall of the disk can fall between two syncs, and still block the
- *   page faults of every host on the machine.
- * - `cpu`: the test's worker or one of its descendants was runnable, but had to wait for a core (Linux only). Timers miss this,
- *   because Linux wakes an idle process promptly even on a saturated machine.
+ * - `read`: its own uncached read was slow. A brief stall of the disk can fall between two syncs, and still block the page faults of
+ *   every host on the machine.
+ * - `cpu`: one of the test's processes was runnable, but had to wait for a core. Timers miss this, because Linux wakes an idle
+ *   process promptly even on a saturated machine.
  *
- * The machine's load average would be simpler, but it would excuse any outage on a busy machine. A process that is frozen, blocked
- * or waiting for a timeout does not wait for a core, and neither does one that spins while a core is free.
+ * The product can cause all of these except `steal`, with a retry storm or with its own writes. So a slowdown is a *stall* only if
+ * the test's processes were calm at the time. It is not enough that other processes were busy, since in CI they always are.
+ *
+ * The test's processes are this process and its descendants, including orphans and those in other namespaces. Only Linux provides
+ * these measurements, so other systems have no stalls.
  */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,57 +26,141 @@ export interface Period {
 }
 
 export interface Stall extends Period {
-  readonly cause: 'timer' | 'disk' | 'read' | 'cpu';
-  /** For `cpu`: the pid of the process that waited for a core, or the name of a core that waited for the hypervisor. */
-  readonly starved?: number | string;
+  readonly cause: 'steal' | 'pause' | 'disk' | 'read' | 'cpu';
+  /** For `cpu`, the pids of the processes that waited. For `steal`, the numbers of the cores. */
+  readonly starved?: readonly number[];
+}
+
+/** A slowdown that the test's processes may have caused. */
+export interface OwnSlowdown extends Stall {
+  readonly reason: string;
+}
+
+/** Running totals. Only their differences have a meaning. */
+export interface Usage {
+  readonly atMs: number;
+  /** All CPU time that no foreign process is known to have used. */
+  readonly ownCpuMs: number;
+  readonly foreignCpuMs: number;
+  /** Disk reads and writes. A write counts when it enters the page cache. */
+  readonly ownBytes: number;
+  readonly foreignBytes: number;
+  /** What the machine has sent to its disks, or requested from them. */
+  readonly diskBytes: number;
+}
+
+interface Report {
+  readonly usage: Usage;
+  readonly slowdowns: readonly Stall[];
 }
 
 /** The witness reports a stall at most this long after it began, unless the witness is stalled too. */
 const NOTICED_WITHIN_MS = 500;
+/** CPU time is counted in steps of 10 ms, so a shorter window would measure noise. */
+const WINDOW_MS = 500;
+/** Calm processes use at most this many cores... */
+const CALM_CORES = 0.5;
+/** ...and hardly more than they did in the quietest quarter of the recent past, because busy neighbors can hold a storm below that. */
+const USUAL = { overMs: 10_000, quantile: 0.25, extraCores: 0.15 };
+/** Linux may keep a write in the page cache for this long. */
+const WRITE_BACK_MS = 35_000;
+/** A disk may still be busy with what it was sent this long before a slowdown. */
+const DISK_QUEUE_MS = 1_000;
+/** Too little to keep a working disk busy for as long as a slowdown takes. */
+const CALM_BYTES = 8_000_000;
+/** More traffic is harmless if it is at most this fraction of the foreign traffic. */
+const CALM_DISK_SHARE = 0.1;
+
+/**
+ * Returns why the test's processes may have caused a slowdown, or null if they cannot have.
+ * @param history oldest first, and ending with the report of the slowdown
+ */
+export function ownPartIn({ cause, fromMs }: Stall, history: readonly Usage[]): string | null {
+  if (cause === 'steal') return null;
+  const last = history.at(-1)!;
+  const at = (ms: number): Usage => history.findLast(({ atMs }) => atMs <= ms) ?? history[0]!;
+  const coresIn = (from: Usage, to: Usage): number => (to.ownCpuMs - from.ownCpuMs) / Math.max(1, to.atMs - from.atMs);
+
+  const first = at(Math.min(fromMs, last.atMs - WINDOW_MS));
+  const earlier = history
+    .filter(({ atMs }) => atMs <= first.atMs && atMs >= Math.max(first.atMs - USUAL.overMs, history[0]!.atMs + WINDOW_MS))
+    .map((usage) => coresIn(at(usage.atMs - WINDOW_MS), usage))
+    .toSorted((a, b) => a - b);
+  const usualCores = Math.max(0, earlier[Math.floor(earlier.length * USUAL.quantile)] ?? 0);
+  const cores = coresIn(first, last);
+  if (cores > Math.min(CALM_CORES, usualCores + USUAL.extraCores))
+    return `the test used ${cores.toFixed(2)} cores, after ${usualCores.toFixed(2)} when it was calm`;
+  // A process can also wait because of its own CPU quota or affinity.
+  if (cause === 'cpu' && last.foreignCpuMs - first.foreignCpuMs < CALM_CORES * (last.atMs - first.atMs))
+    return 'no other process was busy';
+
+  const since = at(fromMs - WRITE_BACK_MS);
+  const [ownBytes, foreignBytes] = [last.ownBytes - since.ownBytes, last.foreignBytes - since.foreignBytes];
+  const diskBytes = last.diskBytes - at(fromMs - DISK_QUEUE_MS).diskBytes;
+  if (Math.min(ownBytes, diskBytes) <= CALM_BYTES || ownBytes <= CALM_DISK_SHARE * foreignBytes) return null;
+  return `the test had read or written ${Math.round(ownBytes / 1e6)} MB, and other processes ${Math.round(foreignBytes / 1e6)} MB`;
+}
+
+const overlapping = <One extends Period>(periods: readonly One[], { fromMs, toMs }: Period): One[] =>
+  periods.filter((one) => one.fromMs <= toMs && one.toMs >= fromMs);
 
 export class StallWitness {
   readonly #stalls: Stall[] = [];
-  #reportedUntilMs = 0;
+  readonly #ownSlowdowns: OwnSlowdown[] = [];
+  readonly #history: Usage[] = [];
 
-  private constructor(private readonly child: ChildProcess) {
+  private constructor(private readonly child: ChildProcess | null) {
     // Each caller that waits for a report adds a listener.
-    child.setMaxListeners(0).on('message', ({ atMs, stalls }: { atMs: number; stalls: Stall[] }) => {
-      this.#reportedUntilMs = atMs;
-      this.#stalls.push(...stalls);
-    });
+    child?.setMaxListeners(0).on('message', (report: Report) => this.#record(report));
   }
 
   /** Starts a witness, which exits with this process. */
   static async start(): Promise<StallWitness> {
+    if (process.platform !== 'linux') return new StallWitness(null);
     const child = fork(new URL('stall-witness-process.mjs', import.meta.url), [tmpdir()], { execArgv: [] });
     const witness = new StallWitness(child);
-    await witness.#nextReport();
+    await nextReport(child);
     child.unref();
     child.channel!.unref();
     return witness;
   }
 
+  /** @throws TypeError unless the system is Linux */
   get pid(): number {
-    return this.child.pid!;
+    return this.child!.pid!;
   }
 
-  /** The stalls that have been reported so far. */
-  get stalls(): readonly Stall[] {
-    return this.#stalls;
+  stop(): void {
+    this.child?.kill('SIGKILL');
   }
 
   /**
    * Returns the stalls that overlap a period, which may overlap each other. Waits until the witness has reported on all of it.
    * @throws Error if the witness has exited
    */
-  async stallsIn({ fromMs, toMs }: Period): Promise<Stall[]> {
-    while (this.#reportedUntilMs < toMs + NOTICED_WITHIN_MS) await this.#nextReport();
-    return this.#stalls.filter((stall) => stall.fromMs <= toMs && stall.toMs >= fromMs);
+  async stallsIn(period: Period): Promise<Stall[]> {
+    while (this.child !== null && this.#history.at(-1)!.atMs < period.toMs + NOTICED_WITHIN_MS) await nextReport(this.child);
+    return this.reportedIn(period).stalls;
   }
 
-  async #nextReport(): Promise<void> {
-    await once(this.child, 'message', { signal: AbortSignal.timeout(120_000) }).catch((cause: unknown) => {
-      throw new Error('the stall witness has stopped reporting', { cause });
-    });
+  /** Returns what the witness has reported about a period so far. */
+  reportedIn(period: Period): { stalls: Stall[]; ownSlowdowns: OwnSlowdown[] } {
+    return { stalls: overlapping(this.#stalls, period), ownSlowdowns: overlapping(this.#ownSlowdowns, period) };
   }
+
+  #record({ usage, slowdowns }: Report): void {
+    this.#history.push(usage);
+    for (const slowdown of slowdowns) {
+      const reason = ownPartIn(slowdown, this.#history);
+      if (reason === null) this.#stalls.push(slowdown);
+      else this.#ownSlowdowns.push({ ...slowdown, reason });
+    }
+    while (this.#history[0]!.atMs < usage.atMs - 2 * WRITE_BACK_MS) this.#history.shift();
+  }
+}
+
+async function nextReport(child: ChildProcess): Promise<void> {
+  await once(child, 'message', { signal: AbortSignal.timeout(120_000) }).catch((cause: unknown) => {
+    throw new Error('the stall witness has stopped reporting', { cause });
+  });
 }

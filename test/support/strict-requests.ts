@@ -1,10 +1,10 @@
-/** Requests for tests that claim availability. A failure is repeated only if the machine stalled, and otherwise throws. */
+/** Requests for tests that claim availability. A failure is repeated only if a stall explains it, and otherwise throws. */
 import type supertest from 'supertest';
-import { counts, expectNoFailures, type FailedRequest } from './failed-requests.js';
+import { current, expectNoFailures, type FailedRequest } from './failed-requests.js';
 import { type BeforeRepeat, repeatCall, repeatRequest, repeatTest, type Reply } from './repeated-requests.js';
 
 function onlyAfterStall(): BeforeRepeat {
-  counts.claims++;
+  current.judge.counts.claims++;
   return (failure: FailedRequest) => expectNoFailures([failure]);
 }
 

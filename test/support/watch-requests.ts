@@ -1,17 +1,19 @@
-/** Setup file for tests with real processes. Starts the stall witness, and prints each test's count of failed requests. */
-import { afterEach, beforeEach } from 'vitest';
-import { excusedMsOf, takeSummary, workersWitness } from './failed-requests.js';
+/** Setup file for tests with real processes. Starts the stall witness, and concludes on each test's failed requests. */
+import { afterAll, afterEach } from 'vitest';
+import { current, RequestJudge } from './failed-requests.js';
+import { StallWitness } from './stall-witness.js';
 
-const witness = await workersWitness();
-let fromMs = 0;
+// Files that share a worker share its witness.
+const witness = current.judge.witness ?? (await StallWitness.start());
+current.judge = new RequestJudge(witness);
 
-beforeEach(() => void (fromMs = Date.now()));
+function conclude(): void {
+  const { judge } = current;
+  current.judge = new RequestJudge(witness);
+  const summary = judge.conclude();
+  if (summary !== null) console.log(summary);
+}
 
-afterEach(() => {
-  const summary = takeSummary();
-  if (summary === null) return;
-  const period = { fromMs, toMs: Date.now() };
-  const seconds = (ms: number): string => (ms / 1_000).toFixed(1);
-  const stalledMs = excusedMsOf(witness.stalls, period);
-  console.log(`${summary}; stalls cover ${seconds(stalledMs)} of ${seconds(period.toMs - fromMs)} s`);
-});
+// The requests of `beforeAll` count toward the first test.
+afterEach(conclude);
+afterAll(conclude);

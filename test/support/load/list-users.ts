@@ -3,6 +3,7 @@ import { systemClock } from '@app/time';
 import { type Dispatcher, request } from 'undici';
 import { expect, vi } from 'vitest';
 import { IdentityProvider } from '../../../apps/gateway/src/testing/identity-provider.js';
+import { errorWithStatus } from '../failed-requests.js';
 import type { Dialer } from '../hosts/dialer.js';
 import { sendSteadily, type Tally } from './plain-client.js';
 
@@ -41,7 +42,7 @@ export class ListUsers {
       try {
         const headers = { 'session-token': this.sessions.get(user) };
         const { status, text, session } = await this.#send(url, user, method, item, headers, agents[index % 2]);
-        if (status >= 300) throw new Error(`${status} ${text.slice(0, 300)}`);
+        if (status >= 300) throw errorWithStatus(status, `${status} ${text.slice(0, 300)}`);
         if (method === 'PUT') this.added.push(user + item);
         if (this.options.keepsSessions && typeof session === 'string') this.sessions.set(user, session);
       } catch (error) {

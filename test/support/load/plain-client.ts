@@ -2,7 +2,7 @@
  * A client that knows nothing about Triptych: it has one URL, sends no session or retry tokens, and never repeats a request. It sends at
  * a fixed rate, however slowly the responses come.
  */
-import type { FailedRequest } from '../failed-requests.js';
+import { errorWithStatus, statusOf, type FailedRequest } from '../failed-requests.js';
 import type { DeviceRequest } from './recorded-devices.js';
 
 const USERS = Array.from({ length: 40 }, (_, index) => `plain-${index}`);
@@ -27,7 +27,9 @@ export function sendSteadily(perSecond: number, request: (index: number) => Prom
   const durations: Promise<number>[] = [];
   const timed = async (index: number): Promise<number> => {
     const fromMs = Date.now();
-    await request(index).catch(({ message }: Error) => failures.push({ fromMs, toMs: Date.now(), what: message }));
+    await request(index).catch((error: Error) =>
+      failures.push({ fromMs, toMs: Date.now(), status: statusOf(error), what: error.message }),
+    );
     return Date.now() - fromMs;
   };
   const timer = setInterval(() => durations.push(timed(durations.length)), 1_000 / perSecond);
@@ -93,7 +95,11 @@ export class PlainClient {
     try {
       const response = await this.send(`/v1/users/${path}`, { method, headers: {}, signal: AbortSignal.timeout(TIMEOUT_MS) });
       const body = await response.text();
-      if (!response.ok) throw new Error(`${response.status} from ${response.headers.get('served-by')}: ${body.slice(0, 300)}`);
+      if (!response.ok)
+        throw errorWithStatus(
+          response.status,
+          `${response.status} from ${response.headers.get('served-by')}: ${body.slice(0, 300)}`,
+        );
       return body;
     } catch (error) {
       const { message, cause } = error as Error;

@@ -9,7 +9,7 @@
 import { ERRORS, type ErrorCode } from '@app/contracts';
 import { HistoryRecorder, type Level, type Operation, type WriteOperation } from '@app/history';
 import type { SeededRandom } from '@app/time';
-import { counts, type FailedRequest } from '../failed-requests.js';
+import { current, isExcusable, type FailedRequest } from '../failed-requests.js';
 import { eventually } from '../local-cluster.js';
 
 export interface DeviceKind {
@@ -45,7 +45,7 @@ interface Session {
   /** Undefined if the device does not keep session tokens. */
   token?: string | null;
   /** What happened to each attempt of the current operation. */
-  attempts: string[];
+  attempts: { readonly status: number | null; readonly what: string }[];
 }
 
 type Answered =
@@ -78,7 +78,7 @@ export class RecordedDevices {
     return this.#recorder.operations;
   }
 
-  /** Operations whose last attempt failed, for `expectNoFailures`. */
+  /** Operations whose last attempt failed, or that got a 500 on any attempt, for `expectNoFailures`. */
   get givenUp(): readonly FailedRequest[] {
     return this.#givenUp;
   }
@@ -136,7 +136,7 @@ export class RecordedDevices {
             throw new Error(`${user} cannot be read through ${gateway}: ${JSON.stringify(answered)}`);
           else {
             this.#recorder.ended(read, 'refused');
-            counts.repeats++;
+            current.judge.counts.repeats++;
             await pause(PAUSE_MS);
           }
         }
@@ -156,8 +156,11 @@ export class RecordedDevices {
       const fromMs = Date.now();
       session.attempts = [];
       const last = await (chance < 0.45 ? this.#read(session, user) : this.#write(session, user, random.pick(films), kind));
-      counts.failovers += session.attempts.length - 1;
-      if (last.outcome !== 'acknowledged') this.#givenUp.push({ fromMs, toMs: Date.now(), what: session.attempts.join(', ') });
+      current.judge.counts.failovers += session.attempts.length - 1;
+      const statuses = session.attempts.map(({ status }) => status);
+      if (last.outcome === 'acknowledged' && !statuses.includes(500)) continue;
+      const status = statuses.find((one) => !isExcusable(one)) ?? statuses.at(-1)!;
+      this.#givenUp.push({ fromMs, toMs: Date.now(), status, what: session.attempts.map(({ what }) => what).join(', ') });
     }
   }
 
@@ -223,9 +226,8 @@ export class RecordedDevices {
 
   async #request(session: Session, gateway: string, method: string, path: string, retryToken: string | null): Promise<Answered> {
     const answered = await this.#send(session, gateway, method, path, retryToken);
-    session.attempts.push(
-      `${method} ${gateway}: ${typeof answered === 'string' ? answered : (answered.code ?? answered.status)}`,
-    );
+    const [status, said] = typeof answered === 'string' ? [null, answered] : [answered.status, answered.code ?? answered.status];
+    session.attempts.push({ status, what: `${method} ${gateway}: ${said}` });
     return answered;
   }
 

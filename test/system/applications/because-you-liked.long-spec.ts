@@ -11,6 +11,7 @@ import type { DrillReport } from '../../../apps/drill/src/report/drill-report.js
 import type { Rows } from '../../../examples/because-you-liked/src/because-you-liked/because-you-liked.service.js';
 import { eventually, isAlive } from '../../../libs/local-cluster/src/testing/condition.js';
 import { installPackage, type InstalledPackage } from '../../support/installed-package.js';
+import { errorWithStatus } from '../../support/failed-requests.js';
 import { strictCall, strictly } from '../../support/strict-requests.js';
 
 const START_MS = 90_000;
@@ -129,7 +130,7 @@ it('is not degraded when all is well, and a film on the list disappears in anoth
   const titles = (): Promise<unknown> =>
     strictCall(async () => {
       const { rows, degraded } = await rowsThrough('gateway-c');
-      expect(degraded).toBe(false);
+      if (degraded) throw errorWithStatus(null, 'the response is degraded');
       return rows[0]?.films.map(({ title }) => title);
     });
   // The first requests after a restart run cold code, and may time out.
@@ -168,7 +169,15 @@ it('responds on time and degraded while the service is slow or dead, and a zone 
   const whileDead = await underLoad();
   expect([...whileSlow, ...whileDead].filter(({ degraded }) => !degraded)).toEqual([]);
   const fallback = { rows: [{ films: [{ title: 'The Godfather' }, { title: 'Toy Story' }] }] };
-  await strictCall(async () => expect(await rowsThrough('gateway-a')).toMatchObject(fallback));
+  await strictCall(async () => {
+    const page = await rowsThrough('gateway-a');
+    try {
+      expect(page).toMatchObject(fallback);
+    } catch (error) {
+      // The fallback's own calls can miss their deadline.
+      throw errorWithStatus(null, String(error));
+    }
+  });
 });
 
 it('Ctrl-C stops everything', async () => {

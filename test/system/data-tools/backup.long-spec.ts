@@ -11,7 +11,7 @@ import { eventually, localCluster, type LocalCluster } from '../../support/local
 import { patientRequest } from '../../support/patient-requests.js';
 import { strictRequest } from '../../support/strict-requests.js';
 
-/** Writers that saturated the machine would starve the backup, and the stalls would excuse their failures. */
+/** Writers that saturated the machine would starve the backup, and make their own requests fail. */
 const PAUSE_MS = 20;
 
 const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-backup-'));

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isolatedAwsEnvironment } from '../../../libs/data-tools/backup/testing/s3-server.js';
 import { lacks } from '../../support/capability.js';
-import { expectServed } from '../../support/failed-requests.js';
+import { expectNoFailures } from '../../support/failed-requests.js';
 import type { RunningCommand } from '../../support/hosts/host.js';
 import { type InstalledPackage, installPackage } from '../../support/installed-package.js';
 import { CONTROL_IP, type KubeletCluster } from '../../support/kubelets/kubelet-cluster.js';
@@ -101,7 +101,7 @@ describe.skipIf(lacks('kubelets', whyNoOperator('versitygw')))('the Kubernetes g
     const down = await operator.measure('Scale down', () => run(block('--replicas 1')));
     expect(members).toContain('store-b-1');
     expect(await operator.podsWith('metadata.name')).toEqual(['store-a-0', 'store-b-0', 'store-c-0']);
-    await expectServed([up, down].flatMap((failed) => Object.values(failed).flat()));
+    await expectNoFailures([up, down].flatMap((failed) => Object.values(failed).flat()));
   });
 
   it('drain a node', () =>
@@ -140,7 +140,7 @@ describe.skipIf(lacks('kubelets', whyNoOperator('versitygw')))('the Kubernetes g
     }
     await operator.untilBalanced();
     await operator.expectStored();
-    await expectServed(late);
+    await expectNoFailures(late);
   });
 
   it('install your own gateway', async () => {
@@ -184,7 +184,7 @@ describe.skipIf(lacks('kubelets', whyNoOperator('versitygw')))('the Kubernetes g
     await operator.untilBalanced();
     operator.users.added = before;
     await operator.expectStored();
-    await expectServed(Object.values(backup).flat());
+    await expectNoFailures(Object.values(backup).flat());
   });
 
   it('change the workers', async () => {

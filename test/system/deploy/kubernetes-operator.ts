@@ -5,7 +5,7 @@ import { loadavg, tmpdir } from 'node:os';
 import path from 'node:path';
 import { fetch } from 'undici';
 import { expect } from 'vitest';
-import { expectServed, type FailedRequest } from '../../support/failed-requests.js';
+import { expectNoFailures, type FailedRequest } from '../../support/failed-requests.js';
 import { Balancer } from '../../support/hosts/balancer.js';
 import { Dialer } from '../../support/hosts/dialer.js';
 import { KubeletCluster, NODES, whyNoKubelets } from '../../support/kubelets/kubelet-cluster.js';
@@ -162,7 +162,7 @@ export class KubernetesOperator {
   /** A failed request fails the test, but does not end it, because later tests need its remaining steps. */
   async expectUnnoticed(name: string, procedure: () => Promise<unknown>): Promise<void> {
     const failures = Object.values(await this.measure(name, procedure)).flat();
-    await expectServed(failures).catch((error: Error) => expect.soft(failures.length, `${name}: ${error.message}`).toBe(0));
+    await expectNoFailures(failures).catch((error: Error) => expect.soft(failures.length, `${name}: ${error.message}`).toBe(0));
   }
 
   expectStored(): Promise<void> {

@@ -15,7 +15,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } 
 import type { DrillReport } from '../../../apps/drill/src/report/drill-report.js';
 import { lacks } from '../../support/capability.js';
 import { launchBrowser, NO_BROWSER } from '../../support/chromium.js';
-import { expectNoFailures, type FailedRequest } from '../../support/failed-requests.js';
+import { expectNoFailures, isExcusable, type FailedRequest } from '../../support/failed-requests.js';
 import { eventually, localCluster, type LocalCluster } from '../../support/local-cluster.js';
 
 const LIGHT = ['--rate', '60', '--users', '20', '--list-size', '5', '--seed', '3'];
@@ -80,13 +80,19 @@ function goals(): string {
   return file;
 }
 
-/** Returns the failed operations of the devices that fail over. A report has only the window in which each was due. */
-function failuresOf({ series, startedAt }: DrillReport): FailedRequest[] {
-  const { points, windowS } = series.find(({ population }) => population === 'devices that fail over')!;
+/**
+ * Returns the failed operations of the devices that fail over. A report has only the window in which each was due, and does not
+ * say which had which status, so all get the worst one.
+ */
+function failuresOf({ series, startedAt, failures }: DrillReport): FailedRequest[] {
+  const devices = 'devices that fail over';
+  const { points, windowS } = series.find(({ population }) => population === devices)!;
+  const statuses = failures.filter(({ who }) => who === devices).map(({ said }) => Number.parseInt(said) || null);
+  const status = statuses.find((one) => !isExcusable(one)) ?? null;
   return points.flatMap(({ s, failed }) => {
     const fromMs = Date.parse(startedAt!) + 1_000 * s;
-    const failure = { fromMs, toMs: fromMs + 1_000 * windowS! + 1_000, what: `an operation that was due at ${s} s` };
-    return Array.from({ length: failed }, () => failure);
+    const failure = { fromMs, toMs: fromMs + 1_000 * windowS! + 1_000, status, what: `an operation that was due at ${s} s` };
+    return Array.from({ length: failed }, () => ({ ...failure }));
   });
 }
 

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { fetch } from 'undici';
 import { expect, it, onTestFailed } from 'vitest';
 import { lacks } from '../../support/capability.js';
-import { expectServed, type FailedRequest } from '../../support/failed-requests.js';
+import { expectNoFailures, type FailedRequest } from '../../support/failed-requests.js';
 import { Dialer } from '../../support/hosts/dialer.js';
 import { whyNoDelays } from '../../support/hosts/host-network.js';
 import type { Host } from '../../support/hosts/host.js';
@@ -191,7 +191,7 @@ it.skipIf(lacks('namespaces', whyNoDelays()))('every kind of list and a follower
   for (const user of devices.users) await devices.expectLists(c, user);
   expect(await devices.read(c, devices.users[beforeLoss]!, 'recent')).toEqual([]);
 
-  await expectServed(devices.failures);
+  await expectNoFailures(devices.failures);
   // A write travels from the device to a replica, and from there to another zone.
   expect(devices.fastestWriteMs).toBeGreaterThan(2 * ROUND_TRIP_MS);
 });

@@ -11,7 +11,7 @@ import { patientRequest } from '../../support/patient-requests.js';
 
 const USERS = 8;
 const FILMS = 40;
-/** Devices that saturated the machine would cause stalls, which would excuse their failures. */
+/** Devices that saturated the machine would make their own requests fail. */
 const PAUSE_MS = 100;
 
 let cluster: LocalCluster;
@@ -76,7 +76,8 @@ class Devices {
     });
     const text = await response.text();
     if (response.ok) return text;
-    this.failures.push({ fromMs, toMs: Date.now(), what: `${method} ${path} through ${zone}: ${response.status} ${text}` });
+    const { status } = response;
+    this.failures.push({ fromMs, toMs: Date.now(), status, what: `${method} ${path} through ${zone}: ${status} ${text}` });
     return null;
   }
 }

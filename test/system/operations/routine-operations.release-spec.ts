@@ -11,7 +11,7 @@ import { SeededRandom } from '@app/time';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { lacks } from '../../support/capability.js';
 import { DeploymentGuide } from '../../support/deployment-guide.js';
-import { expectServed } from '../../support/failed-requests.js';
+import { expectNoFailures } from '../../support/failed-requests.js';
 import { FORMER_RELEASE, FORMER_VERSION, whyNoRelease } from '../../support/former-release.js';
 import { NO_HAPROXY } from '../../support/haproxy.js';
 import { Dialer } from '../../support/hosts/dialer.js';
@@ -153,7 +153,7 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
       isBroken = false;
       rows.push(`| ${title} | ${sent} | ${failures.length} | ${slowestMs} ms |`);
       expect(sent).toBeGreaterThan(0);
-      await expectServed(failures);
+      await expectNoFailures(failures);
     });
   }
 

@@ -47,7 +47,7 @@ describe('settings at run time', () => {
         const { status, text } = await cluster
           .at(zone)
           [answered % 2 === 0 ? 'get' : 'put'](`/v1/users/sue/favorites${answered % 2 === 0 ? '' : '/heat-1995'}`);
-        if (status !== 200) failures.push({ fromMs, toMs: Date.now(), what: `${zone}: ${status} ${text}` });
+        if (status !== 200) failures.push({ fromMs, toMs: Date.now(), status, what: `${zone}: ${status} ${text}` });
         answered++;
       }
     });
@@ -61,7 +61,7 @@ describe('settings at run time', () => {
         `^version ${version} of the settings is in effect on gateway-a, gateway-b, gateway-c after (\\S+) s$`,
       );
       expect(what).toMatch(inEffect);
-      if (!(Number(inEffect.exec(what)![1]) < 1)) failures.push({ fromMs, toMs: Date.now(), what });
+      if (!(Number(inEffect.exec(what)![1]) < 1)) failures.push({ fromMs, toMs: Date.now(), status: null, what });
     };
     expect(await Promise.all(ZONES.map(levelAt))).toEqual(['quorum', 'quorum', 'quorum']);
     await change(1, 'read-level=one', 'experiment.new-rows=30%', '--reason', 'a first try');

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { fetch } from 'undici';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { lacks } from '../../support/capability.js';
-import { counts, expectNoFailures, type FailedRequest } from '../../support/failed-requests.js';
+import { current, expectNoFailures, type FailedRequest } from '../../support/failed-requests.js';
 import { Dialer } from '../../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../../support/hosts/host-network.js';
 import type { Host, RunningCommand } from '../../support/hosts/host.js';
@@ -14,7 +14,6 @@ import { patientCall } from '../../support/patient-requests.js';
 
 const POLL = { timeout: 240_000, interval: 500 };
 const USERS = Array.from({ length: 60 }, (_, number) => `user-${number}`);
-const NO_RESPONSE = 'no response:';
 const DATA = ['--data', 'data'];
 
 let directory: string;
@@ -55,9 +54,9 @@ async function addFilm(through: Host): Promise<FailedRequest | null> {
   const [user, film] = [USERS[filmCount % USERS.length]!, `film-${filmCount++}`];
   const fromMs = Date.now();
   const { status, body } = await send(`http://${through.name}:3000/v1/users/${user}/favorites/${film}`, 'PUT').catch(
-    (error: Error) => ({ status: NO_RESPONSE, body: ((error.cause ?? error) as Error).message }),
+    (error: Error) => ({ status: null, body: ((error.cause ?? error) as Error).message }),
   );
-  if (status !== 200) return { fromMs, toMs: Date.now(), what: `${status} ${body}` };
+  if (status !== 200) return { fromMs, toMs: Date.now(), status, what: `${status ?? 'no response:'} ${body}` };
   added.get(user)!.add(film);
   return null;
 }
@@ -178,8 +177,8 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))('hosts with several work
       await expectWorkers(b, { a1: 3, b1: 1, c1: 1 });
     });
     // One add can be in flight on the worker that is killed. Its device would fail over.
-    const inFlight = failures.find(({ what }) => what.startsWith(NO_RESPONSE));
-    if (inFlight !== undefined) counts.failovers++;
+    const inFlight = failures.find(({ status }) => status === null);
+    if (inFlight !== undefined) current.judge.counts.failovers++;
     await expectNoFailures(failures.filter((failure) => failure !== inFlight));
     await expect.poll(() => gatewaysBehind(a), POLL).toContain('gateway-a1-w2');
   });

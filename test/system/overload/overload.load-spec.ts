@@ -32,7 +32,7 @@ const NORMAL_LOAD = 0.5;
 const RECOVERY_SECONDS = 8;
 const IS_NORMAL = 0.99;
 const GENERATOR_LATE_MS = 500;
-const TRIES = 3;
+const TRIES = 2;
 
 /** The result of a load, and the CPU time that the cluster used for it. */
 interface Served {
@@ -111,13 +111,13 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
     expect(recoverySeconds).toBeLessThanOrEqual(5);
   });
 
-  /** Repeats the flood if the generator was delayed: it then sent nothing for a while and too much at once. */
+  /** Repeats the flood once if the generator, which has its own core, was delayed: it then sent nothing for a while and too much at once. */
   async function floodOf(ratePerSecond: number): Promise<Served> {
     for (let turn = 1; ; turn++) {
       const during = await load({ kind: 'open', ratePerSecond, seconds: FLOOD_SECONDS });
       if (during.report.latestMs < GENERATOR_LATE_MS) return during;
       say('not counted, the generator was late', during);
-      expect(turn, 'the generator has its core to itself').toBeLessThan(TRIES);
+      expect(turn, 'inconclusive: the generator was late twice').toBeLessThan(TRIES);
     }
   }
 

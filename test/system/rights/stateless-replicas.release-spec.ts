@@ -6,7 +6,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { expectServed, type FailedRequest } from '../../support/failed-requests.js';
+import { errorWithStatus, expectNoFailures, statusOf, type FailedRequest } from '../../support/failed-requests.js';
 import { type InstalledPackage, installPackage } from '../../support/installed-package.js';
 import { lacksNode20, NODE_20 } from '../../support/node-20.js';
 import { patientFetch } from '../../support/patient-requests.js';
@@ -85,16 +85,18 @@ async function expectUnnoticed(procedure: () => Promise<unknown>): Promise<void>
     const headers = { connection: 'close', ...(session !== null && { 'session-token': session }) };
     const response = await fetch(`http://127.0.0.1:${port}/v1/users/ann/wishes/${book}`, { method: 'PUT', headers });
     const body = await response.text();
-    if (!response.ok) throw new Error(body);
+    if (!response.ok) throw errorWithStatus(response.status, body);
     session = response.headers.get('session-token');
     added.push(book);
   };
   const done = procedure().then(() => true);
   do {
     const fromMs = Date.now();
-    await (inFlight = add().catch((error: Error) => failures.push({ fromMs, toMs: Date.now(), what: error.message })));
+    await (inFlight = add().catch((error: Error) =>
+      failures.push({ fromMs, toMs: Date.now(), status: statusOf(error), what: error.message }),
+    ));
   } while (!(await Promise.race([done, delay(REQUEST_EVERY_MS, false)])));
-  await expectServed(failures);
+  await expectNoFailures(failures);
 }
 
 describe('stateless replicas of the book shop', { timeout: 900_000 }, () => {

@@ -35,15 +35,23 @@ async function read(gateways) {
   await firstValueFrom(set('').pipe(retry({ count: 60, delay: 500 })));
   const expectText = async (expected, reading) => {
     const fromMs = Date.now();
-    const what = await reading.catch(String);
-    if (!what.includes(expected)) console.log(JSON.stringify({ fromMs, toMs: Date.now(), what }));
+    const { what, ...result } = await reading.catch((error) => ({
+      what: String(error),
+      code: (error.code ? error : error.cause)?.code,
+    }));
+    if (!what.includes(expected)) console.log(JSON.stringify({ fromMs, toMs: Date.now(), what, ...result }));
   };
   for (let count = 0; ; count++) {
     const url = `${gateways[count % gateways.length]}/v1/users/ann/favorites`;
-    const send = (path, method) => fetch(url + path, { method }).then((response) => response.text());
+    const send = (path, method) =>
+      fetch(url + path, { method }).then(async (response) => ({ status: response.status, what: await response.text() }));
     set(`${count}`).subscribe({ error() {} });
     send(`/film-${count % 7}`, count % 2 === 0 ? 'PUT' : 'DELETE').catch(() => {});
-    await expectText('book', firstValueFrom(list.page({ user: 'ann', limit: 10 }, AS_SERVICE)).then(JSON.stringify));
+    const page = firstValueFrom(list.page({ user: 'ann', limit: 10 }, AS_SERVICE));
+    await expectText(
+      'book',
+      page.then((value) => ({ status: 200, what: JSON.stringify(value) })),
+    );
     await expectText('alien-1979', send('', 'GET'));
     console.log('has read');
     await delay(100);

@@ -3,7 +3,7 @@ import { copyFileSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fetch } from 'undici';
 import { expect, onTestFailed } from 'vitest';
-import { expectServed, type FailedRequest } from '../../../support/failed-requests.js';
+import { expectNoFailures, statusOf, type FailedRequest } from '../../../support/failed-requests.js';
 import { Dialer } from '../../../support/hosts/dialer.js';
 import type { Host, RunningCommand } from '../../../support/hosts/host.js';
 import { threeHosts } from '../../../support/hosts/three-hosts.js';
@@ -52,10 +52,14 @@ export async function smallDisks(workers: readonly [number, number, number]) {
   };
   const reader = await startApplication('wishes', ...hosts.map(urlOf));
   const readCount = (): number => reader.output().split('has read').length - 1;
+  let judgedCount = 0;
   const expectNoReadFailed = async (): Promise<void> => {
     const countBefore = readCount();
     await expect.poll(readCount, PATIENCE).toBeGreaterThan(countBefore + 20);
-    await expectServed((reader.output().match(/^\{"fromMs.*/gm) ?? []).map((line) => JSON.parse(line) as FailedRequest));
+    const lines = (reader.output().match(/^\{"fromMs.*/gm) ?? []).slice(judgedCount);
+    judgedCount += lines.length;
+    const failures = lines.map((line) => JSON.parse(line) as Omit<FailedRequest, 'status'>);
+    await expectNoFailures(failures.map((failure) => ({ ...failure, status: statusOf(failure) })));
   };
   await expect.poll(() => reader.output(), PATIENCE).toMatch(/has read|Node\.js v/);
   expect(reader.output()).toContain('has read');

@@ -91,8 +91,8 @@ const commands = {
       const url = `${gateways[count % gateways.length]}/v1/users/${user}/favorites`;
       time('favorites', () =>
         (isWrite ? fetch(`${url}/${item}`, { method: 'PUT' }) : fetch(url))
-          .then((response) => response.text().then((body) => (response.ok ? 'ok' : body)))
-          .catch(String),
+          .then((response) => response.text().then((body) => (response.ok ? 'ok' : `${response.status} ${body}`)))
+          .catch((error) => `no response: ${error}`),
       );
       await delay(REQUEST_EVERY_MS / 2);
     }

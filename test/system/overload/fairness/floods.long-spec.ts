@@ -1,10 +1,13 @@
 import { expect, it } from 'vitest';
 import { lacks } from '../../../support/capability.js';
-import { expectServed } from '../../../support/failed-requests.js';
+import { expectNoFailures, statusOf } from '../../../support/failed-requests.js';
 import { whyNoNamespaces } from '../../../support/hosts/host-network.js';
 import { twoApplications } from './two-applications.js';
 
 const POLL = { timeout: 60_000, interval: 500 };
+
+const statusIn = (outcome: string): number | null =>
+  /^no response/.test(outcome) ? null : Number.parseInt(outcome) || statusOf({ code: outcome });
 
 it.skipIf(lacks('namespaces', whyNoNamespaces()))(
   'the others are served while an application floods the store, and the operator can see it and limit it',
@@ -14,8 +17,13 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
     for (const flood of ['one item', 'watches', 'full list', 'many rows']) {
       const { requests, floodOutcomes } = await during(flood, 3_000);
       const failed = requests.filter(({ outcome }) => outcome !== 'ok');
-      await expectServed(
-        failed.map(({ fromMs, tookMs, outcome }) => ({ fromMs, toMs: fromMs + tookMs, what: `${flood}: ${outcome}` })),
+      await expectNoFailures(
+        failed.map(({ fromMs, tookMs, outcome }) => ({
+          fromMs,
+          toMs: fromMs + tookMs,
+          status: statusIn(outcome),
+          what: `${flood}: ${outcome}`,
+        })),
       );
       expect(floodOutcomes['ok'], flood).toBeGreaterThan(0);
     }

@@ -8,7 +8,7 @@ const PEERS = ['@nestjs/common@12', '@nestjs/core@12', 'reflect-metadata', 'rxjs
 
 export interface TimedRequest {
   readonly target: 'application' | 'favorites';
-  /** `ok`, or the error. */
+  /** `ok`, an error code, a status and its body, or `no response` and the reason. */
   readonly outcome: string;
   readonly fromMs: number;
   readonly tookMs: number;
