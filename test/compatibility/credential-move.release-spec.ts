@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { lacks } from '../support/capability.js';
-import { expectNoFailures } from '../support/failed-requests.js';
+import { errorWithStatus, expectNoFailures } from '../support/failed-requests.js';
 import { FORMER_RELEASE, whyNoRelease } from '../support/former-release.js';
 import { LOOPBACK, urlOf } from '../support/hosts/launcher.js';
 import { LoopbackHosts, POLL, programOf, type Started, untilReady, ZONES } from '../support/hosts/loopback-hosts.js';
@@ -67,7 +67,7 @@ it.skipIf(isSkipped)('a joined application of the former release moves to a cred
     const request = send(serving[index % serving.length]!, 'PUT', `/item-${index}`, session);
     requests.push(request);
     const response = await request;
-    if (response.status >= 300) throw new Error(`${response.status} ${response.text}`);
+    if (response.status >= 300) throw errorWithStatus(response.status, `${response.status} ${response.text}`);
     added.push(`item-${index}`);
     session = response.session;
   });
