@@ -12,8 +12,11 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
     await expect.poll(() => filler.output(), PATIENCE).toContain('stopped by');
     expect(filler.output()).toContain('stopped by STORE_FULL');
     await expect.poll(() => send('PUT', 'bob', 'heat-1995'), PATIENCE).toBe('STORE_FULL');
-    const whileFull = await status();
-    expect(whileFull).toMatch(/has a problem: its disk has reached the reserve.*verdict: adds fail now for lack of room/s);
+    // A node at its reserve trims its log, and then has room until the filler has used that up too.
+    let whileFull = '';
+    await expect
+      .poll(async () => (whileFull = await status()), PATIENCE)
+      .toMatch(/has a problem: its disk has reached the reserve.*verdict: adds fail now for lack of room/s);
     expect(whileFull).not.toMatch(/not-ready|unreachable/);
 
     expect(await send('DELETE', 'bob', 'alien-1979')).toBe('ok');
