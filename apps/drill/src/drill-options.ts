@@ -17,13 +17,11 @@ export const DEFAULT_OPTIONS = {
 
 /** Each field is the flag of the same name; see `triptych drill --help`. */
 export type DrillOptions = Readonly<
-  typeof DEFAULT_OPTIONS & { drills: readonly DrillName[]; target?: readonly string[]; maxErrorRate?: number | 'off' } & Partial<
+  typeof DEFAULT_OPTIONS & { drills: readonly DrillName[]; maxErrorRate?: number | 'off' } & Partial<
       Record<'all' | 'peak' | 'brief', boolean> &
-        Record<
-          'script' | 'slo' | 'routes' | 'list' | 'value' | 'data' | 'context' | 'ca' | 'clean' | 'push' | 'junit' | 'summary',
-          string
-        > &
+        Record<'slo' | 'routes' | 'list' | 'value' | 'data' | 'context' | 'ca' | 'clean' | 'push' | 'junit' | 'summary', string> &
         Record<'gateway', string> &
+        Record<'target' | 'script' | 'alarm', readonly string[]> &
         Record<'regions' | 'rate' | 'duration' | 'patience', number>
     >
 >;

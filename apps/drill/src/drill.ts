@@ -1,11 +1,12 @@
 /** Runs one drill: injects faults under load, waits for recovery, reads every list back, and returns the evidence. */
 import { unlessAborted } from '@app/runtime';
+import { readAlarms, requireQuiet, type Stop, watchAlarms } from './alarms.js';
 import { addTestUsers } from './clean-up.js';
 import { converged } from './convergence.js';
 import type { DrillOptions } from './drill-options.js';
 import { type DrillPorts, inPhase } from './drill-ports.js';
 import { ErrorRateLimit } from './error-rate-limit.js';
-import { FaultInjector } from './faults/fault-injector.js';
+import { FaultInjector, type FaultSpan } from './faults/fault-injector.js';
 import { watchFault } from './faults/fault-watch.js';
 import { timetableOf } from './faults/operator-faults.js';
 import { tracePrefixFor } from './faults/service-fault.js';
@@ -26,6 +27,7 @@ import { repeatsWrites } from './target/repeated-writes.js';
 import { requestTimeoutOf } from './target/request-timeout.js';
 import type { TestedCluster } from './target/tested-cluster.js';
 import { difference, volumesOf } from './target/volumes.js';
+import type { Outage } from './target/zone-recovery.js';
 
 const COMPARED_MAX = 1_000;
 
@@ -34,7 +36,7 @@ export async function runDrill(
   script: DrillScript,
   load: Load,
   tested: TestedCluster,
-  options: Pick<DrillOptions, 'maxErrorRate'>,
+  options: Pick<DrillOptions, 'maxErrorRate' | 'alarm'>,
   ports: DrillPorts,
 ): Promise<Evidence> {
   const { cluster, zones, access, processes } = tested;
@@ -52,7 +54,7 @@ export async function runDrill(
     // Cassandra does not guarantee that an abandoned write stays without effect.
     requestTimeoutMs: tested.isCassandra ? undefined : await unlessAborted(requestTimeoutOf(cluster), signal),
   };
-  const stores = processes.filter(({ role }) => role === 'store');
+  let stores = processes.filter(({ role }) => role === 'store');
   const compared = allUsers(plan).slice(0, COMPARED_MAX);
   let notCompared = await whyNoCopies(cluster, stores, compared[0]!);
   const phase = <T>(label: string, work: Promise<T>): Promise<T> => inPhase(output, label, unlessAborted(work, signal));
@@ -71,7 +73,7 @@ export async function runDrill(
     const copiesBefore = await unlessAborted(copiesNow(compared), signal);
     const volumesBefore = cluster && (await volumesOf(cluster, processes));
     const view = liveView(script, zones, output);
-    injector = new FaultInjector(cluster, processes, undoList, view.onEvent, signal, tested.isZoneBack);
+    injector = new FaultInjector(cluster, processes, undoList, view.onEvent, signal, tested.outages);
     const { spans } = injector;
     regionWatch = tested.regions && new RegionWatch(tested.regions, plan, spans, generator);
     const limit = new ErrorRateLimit(tested, options, plan.patience.giveUpMs);
@@ -79,21 +81,41 @@ export async function runDrill(
       view.onFigures(figures);
       limit.add(figures, spans, clock.monotonicMs());
     });
-    limit.signal.addEventListener('abort', () => {
-      output.warn(`stopping: ${String(limit.signal.reason)}`);
+    const early = new AbortController();
+    const stopEarly = (stop: Stop | null): void => {
+      if (stop === null || early.signal.aborted) return;
+      output.warn(`stopping: ${stop.reason}`);
+      early.abort(stop);
       generator.stop().catch(() => {});
-    });
+    };
+    limit.signal.addEventListener('abort', () => stopEarly({ cause: 'errors', reason: String(limit.signal.reason) }));
+    const { alarm: alarms = [] } = options;
+    const ended = AbortSignal.any([signal, over.signal]);
+    const alarmPorts = { ca: access.ca, warn: output.warn, signal: ended };
+    await requireQuiet(alarms, alarmPorts);
+    const loaded = new AbortController();
+    void watchAlarms(alarms, { ...alarmPorts, signal: AbortSignal.any([ended, loaded.signal]) }).then(stopEarly);
     timetableOf(script, Date.now()).forEach(output.warn);
     const running = generator.run();
-    const ended = AbortSignal.any([signal, over.signal]);
     const watch = (fault: Fault) => watchFault(fault, tested, plan.list, ended);
-    injecting = carryOutScript(script, injector, ended, limit.signal, watch, plan.tracePrefix);
+    injecting = carryOutScript(script, injector, ended, early.signal, watch, plan.tracePrefix);
     const [run] = await unlessAborted(Promise.all([running, injecting]), signal).finally(view.end);
+    loaded.abort();
     const notUndone = [...injector.notRecovered, ...(await undoList.undoAll())];
+    // The last reading may have been cut short.
+    if (!early.signal.aborted) stopEarly(await unlessAborted(readAlarms(alarms, alarmPorts), signal));
+    const stop = early.signal.reason as Stop | undefined;
+    const leftOut = stillDown(notUndone.length > 0 ? await tested.outages() : [], spans);
+    if (leftOut.zones.length > 0) await generator.omitZones(leftOut.zones.map((zone) => zones.indexOf(zone)));
+    stores = stores.filter(({ name }) => !leftOut.nodes.includes(name));
+    const copiesLeft = copiesBefore.map(({ user, digests }) => ({
+      user,
+      digests: new Map([...digests].filter(([node]) => !leftOut.nodes.includes(node))),
+    }));
     const volumes = cluster && volumesBefore && difference(volumesBefore, await volumesOf(cluster, processes));
     if (regionWatch) await phase('waiting for the watermarks to pass the last write', regionWatch.untilCaughtUp());
     const readBack = await phase('reading every list through every zone', generator.readLists('QUORUM'));
-    const converging = converged(copiesBefore, () => generator.readLists('ONE'), copiesNow, signal);
+    const converging = converged(copiesLeft, () => generator.readLists('ONE'), copiesNow, signal);
     const settled = await phase('waiting for the replicas to converge', converging);
     return {
       script,
@@ -104,14 +126,15 @@ export async function runDrill(
       history: await generator.history(),
       spans,
       ...(regionWatch && { watermarks: regionWatch.samples }),
-      ...(limit.signal.aborted && { stopReason: String(limit.signal.reason), ...shortened(script, plan, run) }),
+      ...(stop && { stopReason: stop.reason, stopCause: stop.cause, ...shortened(script, plan, run) }),
       ...(notCompared !== null && { notCompared }),
       absences: injector.absences,
       readBack,
-      copiesBefore,
+      copiesBefore: copiesLeft,
       ...settled,
       ...(plan.isBalanced && { repeatsWrites: await phase('testing the load balancer', repeatsWrites(plan, access)) }),
       notUndone,
+      leftOut,
       lapsed: injector.lapsed,
       volumes,
       peakPerS: load.peakPerS,
@@ -125,6 +148,17 @@ export async function runDrill(
     await injecting?.catch(() => {});
     generator.end();
   }
+}
+
+/** Returns what the last reads must leave out, because a replica that is down would look like one that has lost its data. */
+function stillDown(outages: readonly Outage[], spans: readonly FaultSpan[]): NonNullable<Evidence['leftOut']> {
+  // The processes of the other zones merely report that they cannot reach these.
+  const inFaultyZones = outages.filter(({ zone }) => spans.some(({ faultyZones }) => faultyZones.includes(zone!)));
+  const down = inFaultyZones.length > 0 ? inFaultyZones : outages;
+  return {
+    nodes: down.flatMap(({ process }) => (process?.role === 'store' ? process.name : [])),
+    zones: [...new Set(down.flatMap(({ zone, process }) => ((process?.role ?? 'gateway') === 'gateway' ? (zone ?? []) : [])))],
+  };
 }
 
 /** Ends a stopped run with its last request, so that the time without load does not look like an outage. */

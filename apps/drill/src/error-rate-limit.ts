@@ -14,7 +14,7 @@ const LAG_MS = 2_000;
 
 export class ErrorRateLimit {
   readonly #exceeded = new AbortController();
-  /** Aborted when the limit is exceeded. Its reason is a sentence for the report. */
+  /** Aborted when the limit is exceeded. Its reason is a clause for the report. */
   readonly signal = this.#exceeded.signal;
   readonly #limit: number;
   readonly #zones: readonly string[];

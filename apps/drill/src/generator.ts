@@ -42,6 +42,7 @@ class Generator implements GeneratorCalls {
   #plan!: LoadPlan;
   #http!: NodeHttp;
   #pace!: () => Promise<void>;
+  #omitted: readonly number[] = [];
   #loop: OpenLoop | null = null;
   #random!: SeededRandom;
   #population!: Population;
@@ -143,11 +144,15 @@ class Generator implements GeneratorCalls {
     return Promise.resolve(this.#loop?.stop());
   }
 
+  async omitZones(zones: readonly number[]): Promise<void> {
+    this.#omitted = zones;
+  }
+
   async readLists(level: 'QUORUM' | 'ONE'): Promise<readonly ListsByGateway[]> {
-    const { gateways } = this.#plan;
+    const gateways = [...this.#plan.gateways.keys()].filter((zone) => !this.#omitted.includes(zone));
     const lists: ListsByGateway[] = [];
     await concurrently(ownUsers(this.#plan), this.#atOnce, async (user) => {
-      const films = await Promise.all(gateways.map((_, gateway) => this.#readList(user, gateway, level)));
+      const films = await Promise.all(gateways.map((gateway) => this.#readList(user, gateway, level)));
       lists.push({ user, films });
     });
     return lists;

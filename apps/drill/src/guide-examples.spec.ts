@@ -17,7 +17,7 @@ it('the scripts in the guides are valid', () => {
 });
 
 it('the goals files in the guides are valid', () => {
-  expect(examplesWith('goals')).toHaveLength(2);
+  expect(examplesWith('goals')).toHaveLength(1);
   for (const json of examplesWith('goals')) {
     expect(readGoals(Buffer.from(json), 'goals.json')).toMatchObject(JSON.parse(json).goals);
   }

@@ -1,6 +1,6 @@
 /** Connects to the cluster under test. Every fault is undone at the end, by this process or by its guard process. */
 import path from 'node:path';
-import { onStopSignals } from '@app/runtime';
+import { onStopSignals, waitUntil } from '@app/runtime';
 import type { Output } from '@app/terminal';
 import { removeTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
@@ -10,7 +10,8 @@ import type { Outcome } from './report/drill-report.js';
 import type { DrillScript } from './script/drill-script.js';
 import { usesCache } from './target/caches.js';
 import { spansRegions } from './target/regions.js';
-import { connect, type TestedCluster } from './target/tested-cluster.js';
+import { connect, isJudged, type TestedCluster } from './target/tested-cluster.js';
+import { textOfOutages } from './target/zone-recovery.js';
 
 export type DrillContext = Pick<DrillPorts, 'build' | 'environment' | 'output'>;
 
@@ -21,13 +22,16 @@ export interface DrillsOutcome {
   readonly result: object | null;
 }
 
+/** After an interruption, the processes may still be starting. */
+const LAST_CHECK = { intervalMs: 500, timeoutMs: 3_000 };
+
 export const exitCodeOf = (outcomes: readonly Outcome[]): number =>
   outcomes.includes('failed') ? 1 : outcomes.includes('not measured') ? 3 : 0;
 
 /** Runs `work`, and cleans up however it ends. */
 export async function withCluster(
   options: DrillOptions,
-  customScript: DrillScript | null,
+  customScripts: readonly DrillScript[],
   { build, environment, output }: DrillContext,
   work: (tested: TestedCluster, ports: DrillPorts) => Promise<DrillsOutcome>,
 ): Promise<DrillsOutcome> {
@@ -37,8 +41,8 @@ export async function withCluster(
   let tested: TestedCluster | null = null;
   try {
     tested = await connect(options, ports, {
-      spansRegions: spansRegions(options, customScript),
-      usesCache: usesCache(options, customScript),
+      spansRegions: spansRegions(options, customScripts),
+      usesCache: usesCache(options, customScripts),
     });
     return await work(tested, ports);
   } catch (error) {
@@ -48,14 +52,23 @@ export async function withCluster(
     const failures = await undoList.undoAll();
     for (const failure of failures) output.warn(`could not undo a fault: ${failure}`);
     await removeTestUsers(options, ports);
+    const outages = tested !== null && isJudged(options) ? await remainingOutages(tested) : null;
     await tested?.end();
     // The guard retries failed undos, and stops a temporary cluster that never became ready.
     undoList.close(tested?.kind !== 'temporary' ? undoList.due : []);
-    const hasExternal = customScript?.steps.some(({ fault }) => fault.kind === 'external');
-    if (failures.length === 0 && options.clean === undefined)
+    const hasExternal = customScripts.some(({ steps }) => steps.some(({ fault }) => fault.kind === 'external'));
+    if (outages !== null) output.warn(`the cluster has not recovered: ${outages.text}`);
+    else if (failures.length === 0 && options.clean === undefined)
       output.print(hasExternal ? 'check that every external fault has ended' : 'all faults are undone');
   }
 }
+
+/** An undo command that succeeds need not have brought everything back. Returns null if nothing is down. */
+const remainingOutages = (tested: TestedCluster): Promise<{ readonly text: string } | null> =>
+  waitUntil(async () => textOfOutages(await tested.outages()) || null, {
+    ...LAST_CHECK,
+    onTimeout: (text: string) => ({ text }),
+  });
 
 /** Returns a signal that aborts on Ctrl-C. A second Ctrl-C exits at once, and leaves the faults to the guard. */
 function interruption(output: Output): AbortSignal {

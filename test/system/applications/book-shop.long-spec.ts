@@ -290,7 +290,7 @@ describe('the book shop', { timeout: 400_000 }, () => {
   });
 
   it('keeps the guarantees as a gateway while a zone is frozen', async () => {
-    const report = await drill(['store-b', 'gateway-b'], '--list', 'cart');
+    const report = await drill(['store-b', 'gateway-b', 'shop-b'], '--list', 'cart');
     expectKept(report);
     expect(report.environment.cluster).toContain(urlOf('shop', 'a'));
     expect(report.figures['checked.updates']).toBeGreaterThan(0);
@@ -352,7 +352,7 @@ describe('the book shop', { timeout: 400_000 }, () => {
       await expect.poll(applications, POLL).toMatchObject({ 'gateway-b1': 'book-shop@0.0.1', 'gateway-c1': version });
     };
     await switchTo(faulty, 'book-shop@0.0.2');
-    const { answers, figures } = await drill(['store-b', 'gateway-b']);
+    const { answers, figures } = await drill(['store-b', 'gateway-b', 'shop-b']);
     expect(answers.promises).toBe('broken');
     expect(figures['promises.addsLost']).toBeGreaterThan(0);
     await switchTo(own.project, 'book-shop@0.0.1');

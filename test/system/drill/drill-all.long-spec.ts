@@ -35,6 +35,7 @@ interface Report {
   readonly goals: readonly { readonly figure: string; readonly measured: number | null; readonly passed: boolean }[];
   readonly figures: Readonly<Record<string, number | null>>;
   readonly violations: readonly unknown[];
+  readonly faults: readonly { readonly result: string }[];
   readonly bands: readonly unknown[];
 }
 
@@ -84,7 +85,7 @@ describe('drills', () => {
   it.each(DRILLS)(
     '%s loses no add, brings no film back, leaves replicas equal, makes no false claim and undoes its faults',
     (drill) => {
-      const { goals, notChecked, figures, violations, bands } = reportOf(drill);
+      const { goals, notChecked, figures, violations, bands, faults } = reportOf(drill);
       const promises = goals.filter(({ figure }) => PROMISES.test(figure));
       // Favorites have no updates, and only some faults make a device abandon a write.
       expect(notChecked).toEqual([
@@ -94,6 +95,10 @@ describe('drills', () => {
       expect(promises).toHaveLength(12 - notChecked.length);
       expect(promises.filter(({ passed }) => !passed)).toEqual([]);
       expect(violations).toEqual([]);
+      // A lost packet need not delay a response that the drill sees, and a flap is shorter than a busy machine's stalls.
+      const results = ['observed', ...(['lossy-link', 'flapping'].includes(drill) ? ['not checked'] : [])];
+      expect(faults.filter(({ result }) => !results.includes(result))).toEqual([]);
+      expect(faults).not.toEqual([]);
       expect(bands.length).toBeGreaterThan(0);
       expect(figures['operations']).toBeGreaterThan(200);
     },

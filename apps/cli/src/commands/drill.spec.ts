@@ -36,6 +36,11 @@ it.each<[string[], object]>([
   [['--max-error-rate', '0.1', '--context', 'films'], { maxErrorRate: 0.1, context: 'films' }],
   [['--target', 'https://lb.example/api/'], { target: ['https://lb.example/api'] }],
   [['--max-error-rate', '100%'], { maxErrorRate: 'off' }],
+  [['--script', 'a.json', '--script', 'b.json'], { script: ['a.json', 'b.json'] }],
+  [
+    ['--alarm', 'https://alerts.example/?a=1,2', '--alarm', './quiet prod'],
+    { alarm: ['https://alerts.example/?a=1,2', './quiet prod'] },
+  ],
   [['--all', 'zone-kill', 'node-kill'], { all: true, drills: ['zone-kill', 'node-kill'] }],
 ])('runs a drill with %o, and exits with its code', async (args, options) => {
   expect(await stubbed(args)).toMatchObject({ code: 3, lines: ['peak: 9'], errors: [], options });
@@ -68,6 +73,9 @@ it.each<[args: string[], message: RegExp]>([
   [['--clean', 'user-'], /--clean is "user-": expected the prefix that the drill printed/],
   [['--context', 'films', '--data', 'here'], /cannot be used with/],
   [['--target', 'http://127.0.0.1:1/?v=1'], /expected http:\/\/HOST:PORT/],
+  [['--alarm', ' '], /--alarm is empty/],
+  [['--alarm', 'http://ann:secret@'], /--alarm is not a valid URL: expected an http or https URL, or a shell command$/],
+  [['--script', 'deploy/drills/kill-zone.json', '--script', 'deploy/drills/kill-zone.json'], /both have the name "kill-zone"/],
   [['--nope'], /unknown option '--nope'/],
   [['zone-kill', 'node-kill'], /to run several drills, add --all/],
   [['zone-kill', '--peak'], /choose only one: a drill, --all, --script or --peak/],

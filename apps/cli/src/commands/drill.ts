@@ -29,12 +29,16 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
     .description(
       'Puts a cluster under load, injects a fault, and checks what the clients observed. Every fault is undone afterwards. ' +
         'Exits with 0 if every goal was met, 1 if a goal was missed or a guarantee was violated, 2 if the drill could not be ' +
-        'carried out, and 3 if it measured too little for a verdict.',
+        'carried out, and 3 if it did not observe the fault, or measured too little for a verdict.',
     )
     .enablePositionalOptions()
     .argument('[drills...]', `one drill (default: zone-kill), or several with --all: ${DRILL_NAMES.join(', ')}`)
     .option('--all', 'run the named drills, or all that need neither regions nor a cache, and print a summary; implies --brief')
-    .option('--script <file>', 'inject the faults of this JSON timeline instead of a named drill')
+    .option(
+      '--script <file>',
+      'inject the faults of this JSON timeline instead of a named drill; repeat it to run several',
+      collect,
+    )
     .option('--slo <file>', 'use the goals in this JSON file instead of the default goals')
     .option('--peak', "only measure the cluster's peak throughput")
     .option(
@@ -49,6 +53,11 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
       '--max-error-rate <share>',
       `error rate above which the drill stops and undoes the fault, or off (default: ${100 * DEFAULT_MAX_ERROR_RATE}% in production, otherwise off)`,
       readErrorRate,
+    )
+    .option(
+      '--alarm <url|command>',
+      'stop and undo the fault unless this URL or shell command reports no alarm; repeatable',
+      readAlarm,
     )
     .option(
       '--patience <ms>',
@@ -144,6 +153,7 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
     .option(
       '--script <file>',
       'JSON script whose only step takes a zone out of service (default: kill a zone of a local cluster)',
+      (file) => [file],
     );
   for (const option of command.options) if (!NOT_FOR_CAPACITY.has(option.name())) capacity.addOption(option);
   capacity.action((given) => {
@@ -215,6 +225,18 @@ const number = (flag: string, min: number, max: number) => (text: string) =>
 
 const integer = (flag: string, min: number, max: number) => (text: string) =>
   Number.isInteger(Number(text)) ? number(flag, min, max)(text) : invalid(flag, text, `a whole number from ${min} to ${max}`);
+
+const collect = (text: string, earlier: readonly string[] | undefined): readonly string[] => [...(earlier ?? []), text];
+
+/** An empty command would always be quiet, and is what an unset variable expands to. The message omits a URL's secrets. */
+function readAlarm(text: string, earlier: readonly string[] | undefined): readonly string[] {
+  const alarm = text.trim();
+  if (alarm !== '' && (!/^https?:/i.test(alarm) || (/^\w+:\/\//.test(alarm) && URL.canParse(alarm))))
+    return collect(alarm, earlier);
+  throw new UsageError(
+    `--alarm is ${alarm === '' ? 'empty' : 'not a valid URL'}: expected an http or https URL, or a shell command`,
+  );
+}
 
 function oneOf<T extends string>(flag: string, choices: readonly T[]): (text: string) => T {
   return (text) => choices.find((choice) => choice === text) ?? invalid(flag, text, choices.join(' or '));

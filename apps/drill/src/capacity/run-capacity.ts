@@ -1,9 +1,10 @@
 /** `triptych drill capacity`: connects the search to a real cluster, and writes its reports. */
 import path from 'node:path';
 import { CommandError } from '@app/terminal';
+import { requireQuiet, watchAlarms } from '../alarms.js';
 import { type CiResults, INTERRUPTED } from '../ci/ci-files.js';
 import type { DrillOptions } from '../drill-options.js';
-import { inPhase } from '../drill-ports.js';
+import { type DrillPorts, inPhase } from '../drill-ports.js';
 import { readUserFile } from '../json-file.js';
 import { type GoalsContext, readGoals } from '../judge/goals-file.js';
 import { appliesTo, type Goal, targetOf } from '../judge/slo.js';
@@ -12,10 +13,10 @@ import { expectedDurationS, planLoad } from '../plan-load.js';
 import { environmentOf } from '../report/drill-environment.js';
 import { repeatOf } from '../report/repeat-command.js';
 import { reportName, writeReport } from '../report/report-files.js';
-import { readScript } from '../script/drill-script.js';
+import { readScripts } from '../script/drill-script.js';
 import { requireLastingToken } from '../target/access.js';
 import { rejectBuiltInFaults } from '../target/built-in-faults.js';
-import { isProduction, selectCluster } from '../target/tested-cluster.js';
+import { isProduction, selectCluster, type TestedCluster } from '../target/tested-cluster.js';
 import { type DrillContext, type DrillsOutcome, exitCodeOf, withCluster } from '../with-cluster.js';
 import {
   type CapacityReport,
@@ -46,10 +47,12 @@ const EXPECTED_TRIALS = 25;
 export async function runCapacity(options: CapacityOptions, context: DrillContext, ci: CiResults): Promise<DrillsOutcome> {
   const { build, environment, output } = context;
   ci.expect([CAPACITY]);
-  const script = options.script === undefined ? null : readScript(readUserFile(options.script), options.script);
+  const script = readScripts(options.script)[0] ?? null;
   const routes = Object.keys(routesOf(options));
   const goals = trialGoals(
-    options.slo === undefined ? null : customGoals(options.slo, { script: script?.name, routes, warn: output.warn }),
+    options.slo === undefined
+      ? null
+      : customGoals(options.slo, { scripts: script ? [script.name] : [], routes, warn: output.warn }),
   );
   const isLive = isProduction(await selectCluster(options, context));
   if (isLive && options.maxRate === undefined)
@@ -62,7 +65,9 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
   const { startRate, maxRate = CAPACITY_DEFAULTS.localMaxRate, requiredRate, duration } = options;
   const allZones: Trial[] = [];
   const zoneLost: Trial[] = [];
-  const outcome = await withCluster(options, script, context, async (tested, ports) => {
+  const searched = new AbortController();
+  const outcome = await withCluster(options, script ? [script] : [], context, async (tested, given) => {
+    const ports = await stoppedByAlarms(options.alarm ?? [], tested, given, searched.signal);
     const loss = zoneLossOf(script, tested);
     const load = await planLoad(tested, { ...options, rate: Math.min(startRate, maxRate) }, ports);
     requireLastingToken(tested.access, EXPECTED_TRIALS * expectedDurationS([{ durationS: duration }], load));
@@ -115,10 +120,26 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
     const files = { name: reportName(CAPACITY, new Date()), latest: CAPACITY };
     output.print(`report: ${writeReport(path.join(options.report, CAPACITY), files, report, pageOfCapacity(report))}`);
     return { exitCode: exitCodeOf([report.outcome]), result: report };
-  });
+  }).finally(() => searched.abort());
   if (outcome.exitCode === INTERRUPTED)
     ['', ...partialResultsOf(allZones, zoneLost).reasons, `${CAPACITY}: interrupted`].forEach(output.print);
   return outcome;
+}
+
+/** Returns ports whose signal also aborts if an alarm is not quiet, until `over`. A search that is cut short has no result. */
+async function stoppedByAlarms(
+  alarms: readonly string[],
+  { access: { ca } }: TestedCluster,
+  ports: DrillPorts,
+  over: AbortSignal,
+): Promise<DrillPorts> {
+  const { output, signal } = ports;
+  await requireQuiet(alarms, { ca, warn: output.warn, signal });
+  const alarmed = new AbortController();
+  void watchAlarms(alarms, { ca, warn: output.warn, signal: over }).then(
+    (stop) => stop && alarmed.abort(new CommandError(`the search was stopped, because ${stop.reason}`)),
+  );
+  return { ...ports, signal: AbortSignal.any([signal, alarmed.signal]) };
 }
 
 /** A goal for every drill ("*") is skipped if only a drill can measure it. */

@@ -81,7 +81,7 @@ export async function withZoneLost<T>(
 ): Promise<{ readonly result: T; readonly notUndone: readonly string[] }> {
   if (tested.kind === 'deployment') await unlessAborted(readyProcesses(tested.cluster!, true, output, healthyWithinMs), signal);
   const log = (line: string): void => output.print(`      ${line}`);
-  const injector = new FaultInjector(tested.cluster, tested.processes, undoList, log, signal, tested.isZoneBack);
+  const injector = new FaultInjector(tested.cluster, tested.processes, undoList, log, signal, tested.outages);
   try {
     const active = await injector.begin(loss.fault);
     await inPhase(output, `waiting until ${loss.zone} is lost`, untilLost(loss, tested, list, signal));

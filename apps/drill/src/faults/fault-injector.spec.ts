@@ -32,7 +32,7 @@ function scene() {
     undoList as unknown as UndoList,
     () => {},
     new AbortController().signal,
-    async () => true,
+    async () => [],
     async (_directory, _action, target) => void dead.add(target),
   );
   injectors.push(injector);

@@ -13,6 +13,7 @@ import { machineClock as clock } from '../load/machine-clock.js';
 import type { Fault } from '../script/drill-script.js';
 import { ADMIN_TIMEOUT_MS, isNode, nodeNameOf, processesNamed, tryAdmin } from '../target/cluster-processes.js';
 import { homeOf, peerNameOf } from '../target/regions.js';
+import { type Outage, textOfOutages } from '../target/zone-recovery.js';
 import { affectedBy, describeFault, faultyZonesOf, harmedBy } from './fault-effects.js';
 import type { Sightings } from './fault-watch.js';
 import { beginOperatorFault } from './operator-faults.js';
@@ -72,7 +73,7 @@ export class FaultInjector {
   readonly #injected = new Set<Injected>();
   readonly #renewing: NodeJS.Timeout;
   /** Operator faults that are being undone or have ended. Each promise resolves to whether the deployment recovered. */
-  readonly #recoveries = new Map<FaultSpan, Promise<boolean>>();
+  readonly #recoveries = new Set<Promise<boolean>>();
 
   /**
    * @param connection null without admin access; check-script.ts then rejects any fault that requires it
@@ -84,7 +85,7 @@ export class FaultInjector {
     private readonly undoList: UndoList,
     private readonly log: (line: string) => void,
     private readonly signal: AbortSignal,
-    private readonly isZoneBack: (zone: string) => Promise<boolean>,
+    private readonly outages: (zone?: string) => Promise<readonly Outage[]>,
     private readonly supervise: typeof act = act,
   ) {
     this.#renewing = setInterval(() => void this.#renew(), RENEW_MS);
@@ -105,8 +106,9 @@ export class FaultInjector {
    * @throws CommandError if the deployment has not recovered from one of them
    */
   async untilSafeToBegin(): Promise<void> {
-    for (const [{ what }, recovery] of this.#recoveries)
-      if (!(await recovery)) throw new CommandError(`cannot start the next step, because this fault has not ended: ${what}`);
+    for (const recovery of this.#recoveries)
+      if (!(await recovery))
+        throw new CommandError(`cannot start the next step, because this fault has not ended: ${this.notRecovered.at(-1)}`);
   }
 
   /**
@@ -133,10 +135,10 @@ export class FaultInjector {
       if (kind === 'kill' || kind === 'stop' || kind === 'disk-full') await this.#untilBack(processes);
       if (kind === 'exec' || kind === 'external') {
         await sleep(1_000 * fault.recoverS, { signal: this.signal });
-        for (const zone of span.harmedZones) await this.#untilZoneBack(zone);
+        await this.#untilRecovered(fault.zone);
       }
     });
-    if (kind === 'exec' || kind === 'external') this.#recoveries.set(span, recovery);
+    if (kind === 'exec' || kind === 'external') this.#recoveries.add(recovery);
     await recovery;
   }
 
@@ -293,10 +295,18 @@ export class FaultInjector {
     }
   }
 
-  async #untilZoneBack(zone: string): Promise<void> {
+  /** @param zone undefined if the fault could have hit any zone */
+  async #untilRecovered(zone: string | undefined): Promise<void> {
     const isStillFaulty = (): boolean =>
-      this.spans.some(({ healMs, harmedZones }) => Number.isNaN(healMs) && harmedZones.includes(zone));
-    await this.#until(async () => isStillFaulty() || this.isZoneBack(zone), `zone ${zone} serves again`, ZONE_POLL_MS);
+      this.spans.some(({ healMs, faultyZones }) => Number.isNaN(healMs) && (zone === undefined || faultyZones.includes(zone)));
+    await waitUntil(async () => isStillFaulty() || textOfOutages(await this.outages(zone)) || true, {
+      intervalMs: ZONE_POLL_MS,
+      timeoutMs: RECOVER_WITHIN_MS,
+      signal: this.signal,
+      onTimeout: (outages) => {
+        throw new Error(`${RECOVER_WITHIN_MS / 1_000} s after the undo, ${outages}`);
+      },
+    });
   }
 
   /**
@@ -347,9 +357,9 @@ export class FaultInjector {
     );
   }
 
-  async #until(holds: () => Promise<boolean>, what: string, pollMs: number = POLL_MS): Promise<void> {
+  async #until(holds: () => Promise<boolean>, what: string): Promise<void> {
     await waitUntil(holds, {
-      intervalMs: pollMs,
+      intervalMs: POLL_MS,
       timeoutMs: RECOVER_WITHIN_MS,
       signal: this.signal,
       onTimeout: () => {

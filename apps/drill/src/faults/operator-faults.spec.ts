@@ -36,8 +36,14 @@ function scene(fields: object) {
   const warnings: string[] = [];
   const undoList = new UndoList(devNull, (text) => warnings.push(text));
   const interruption = new AbortController();
-  const isZoneBack = async (): Promise<boolean> => true;
-  const injector = new FaultInjector(null, [], undoList, () => {}, interruption.signal, isZoneBack);
+  const injector = new FaultInjector(
+    null,
+    [],
+    undoList,
+    () => {},
+    interruption.signal,
+    async () => [],
+  );
   cleanUps.push(() => (injector.close(), undoList.close()));
   return { begin: () => injector.begin(fault), injector, undoList, interruption, warnings };
 }
@@ -168,6 +174,10 @@ describe('before the run', () => {
     [{ ...EXEC, run: ['ssh b reboot'] }, /^steps\.0: run: no such program; put each argument in its own string$/],
     [{ ...EXEC, undo: ['no-such-program'] }, /^steps\.0: undo: no-such-program is not a program on the PATH$/],
     [{ ...EXEC, undo: ['true', { env: 'NO_SUCH_VARIABLE' }] }, /undo: the environment variable NO_SUCH_VARIABLE is not set/],
+    [{ ...EXEC, probe: ['no-such-program'] }, /^steps\.0: probe: no-such-program is not a program on the PATH$/],
+    [{ ...EXEC, expect: 'restart' }, /"expect": "restart" needs a zone or a target/],
+    [{ ...EXEC, target: 'store' }, /the target "store" needs a zone/],
+    [{ ...EXEC, target: 'b1' }, /a target that names a process needs --context/],
     [{ kind: 'service', service: 'rows' }, /expected delayMs, "fail": true, or both/],
     [{ kind: 'service', service: 'rows', fail: true }, /a service fault needs admin access/],
   ])('a mistake is rejected: %j', (fault, message) => expect(() => check(fault)).toThrow(message));
@@ -178,10 +188,14 @@ describe('before the run', () => {
   });
 
   it("a report's copy of a script has no arguments, and cannot be run by mistake", () => {
-    const copy = withoutArguments(scriptOf({ ...EXEC, run: ['ssh', SECRET] }));
+    const copy = withoutArguments(scriptOf({ ...EXEC, run: ['ssh', SECRET], probe: ['ssh', SECRET] }));
     expect(JSON.stringify(copy)).not.toContain(SECRET);
     expect(() => parse(copy)).toThrow(/use the original script/);
   });
+
+  it.each(['kill-zone', 'freeze-zone', 'restart-zones'])('the recipe %s is a valid script', (name) =>
+    expect(readScript(readFileSync(`deploy/drills/${name}.json`), name).name).toBe(name),
+  );
 
   it.each(['nftables-over-ssh', 'kubernetes', 'aws-fis'])('the recipe %s is a valid script', async (name) => {
     const { steps } = readScript(readFileSync(`deploy/drills/${name}.json`), name);

@@ -26,6 +26,8 @@ export interface CommandFailure {
   readonly reason: string;
   /** The last lines of the output with secrets masked, each indented after a line break. Empty if there was no output. */
   readonly output: string;
+  /** Present if the command exited by itself. */
+  readonly code?: number;
 }
 
 const KEPT_CHARACTERS = 64 * 1_024;
@@ -78,7 +80,7 @@ export async function runCommand(
     if (code === 0 && stopping === undefined) return null;
     await Promise.race([closed, sleep(DRAIN_WITHIN_MS)]);
     if (stopping !== undefined) return failure(signal?.aborted ? 'was stopped' : `did not finish within ${timeoutMs / 1_000} s`);
-    return failure(code === null ? `was terminated by ${killedBy}` : `exited with code ${code}`);
+    return code === null ? failure(`was terminated by ${killedBy}`) : { ...failure(`exited with code ${code}`), code };
   } catch (error) {
     return failure(`could not be started (${(error as NodeJS.ErrnoException).code})`);
   }

@@ -1,5 +1,6 @@
 /** The input of the verdict, as plain data. Times are in ms on the machine's monotonic clock. */
 import type { Absence, Operation, WatermarkSample } from '@app/history';
+import type { Stop } from '../alarms.js';
 import type { FaultSpan } from '../faults/fault-injector.js';
 import type { ListsByGateway, RunRecord } from '../load/generator-calls.js';
 import type { LoadPlan } from '../load/load-plan.js';
@@ -18,6 +19,7 @@ export interface Evidence {
   readonly spans: readonly FaultSpan[];
   /** Why the load and the faults ended early. */
   readonly stopReason?: string;
+  readonly stopCause?: Stop['cause'];
   /** Why the copies of the store nodes could not be read. */
   readonly notCompared?: string;
   /** The watermarks that the regions reported, in order of time. Present if the drill spans regions. */
@@ -35,6 +37,8 @@ export interface Evidence {
   /** Whether the load balancer repeated a write whose response was lost. Null if unknown, and absent without a load balancer. */
   readonly repeatsWrites?: boolean | null;
   readonly notUndone: readonly string[];
+  /** The store nodes and zones that were still down after the undo, and were left out of the last reads. */
+  readonly leftOut?: { readonly nodes: readonly string[]; readonly zones: readonly string[] };
   readonly lapsed: readonly string[];
   readonly volumes: Volumes | null;
   /** Peak throughput in requests per second. Null if it was not measured. */

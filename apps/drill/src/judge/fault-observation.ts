@@ -174,7 +174,7 @@ function outageChecks(watched: Watched, evidence: Evidence): FaultCheck[] {
       {
         view: 'cluster',
         expected: `the other store nodes reported ${subject} as down`,
-        ...(polls === null ? NO_ADMIN : peersFinding(watched, stores, Math.max(watched.inForceMs, ...against.slice(-1)))),
+        ...(polls === null ? NO_ADMIN : peersFinding(watched, stores, against)),
       },
     );
   }
@@ -200,13 +200,18 @@ function outageChecks(watched: Watched, evidence: Evidence): FaultCheck[] {
   return checks;
 }
 
-/** @param onsetMs the time from which the peers could have noticed the fault */
-function peersFinding(watched: Watched, stores: readonly ProcessRecord[], onsetMs: number): Finding {
+/** @param aliveMs the times at which the nodes were seen to respond */
+function peersFinding(watched: Watched, stores: readonly ProcessRecord[], aliveMs: readonly number[]): Finding {
   if (stores.length === 0) return unknown('the cluster has no store nodes of the built-in engine there');
   const names = stores.map((store) => peerNameOf(store, store));
+  const lastAliveMs = aliveMs.reduce((last, ms) => Math.max(last, ms), watched.inForceMs);
+  const isRefuted = lastAliveMs >= middleOf(watched);
+  // The peers can notice only a fault that has taken effect.
+  const onsetMs = isRefuted ? watched.inForceMs : lastAliveMs;
   const views = pollsDuring(watched).flatMap(({ sentMs, replies }) => {
     const witnesses = [...replies].flatMap(([name, { endMs, state }]) => {
       if (state === null || endMs >= watched.healMs || watched.scope.processes.some((one) => one.name === name)) return [];
+      if (!names.every((node) => node in state.peers)) return [];
       // A witness that is itself cut off reports every peer as down.
       const spared = Object.keys(state.peers).filter((peer) => !names.includes(peer));
       return spared.length > 0 && !Object.values(state.peers).includes(true) ? [] : [state.peers];
@@ -226,7 +231,7 @@ function peersFinding(watched: Watched, stores: readonly ProcessRecord[], onsetM
   // This names the zone that a fault hit by mistake.
   const { up = [], peers = {} } = views.at(-1) ?? {};
   const instead = Object.keys(peers).filter((name) => !peers[name] && !names.includes(name));
-  const isMisplaced = up.length > 0 && instead.length > 0 && (finding.result === 'contradicted' || onsetMs > middleOf(watched));
+  const isMisplaced = up.length > 0 && instead.length > 0 && (finding.result === 'contradicted' || isRefuted);
   return isMisplaced ? contradicted(`they reported ${instead.join(', ')} as down instead`) : finding;
 }
 

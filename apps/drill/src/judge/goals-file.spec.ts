@@ -7,7 +7,7 @@ import { judge } from './verdict.js';
 
 const GOAL = { drills: ['zone-kill'], figure: 'device.failed', atMost: 0 };
 const read = (content: object, script?: string, warn = (line: string): unknown => expect.fail(line)) =>
-  readGoals(Buffer.from(JSON.stringify(content)), 'slo.json', { script, warn });
+  readGoals(Buffer.from(JSON.stringify(content)), 'slo.json', { scripts: script ? [script] : [], warn });
 
 it.each<[object, string]>([
   [{ drills: ['*', 'zone-kil'] }, 'slo.json: goals.0.drills: unknown drill "zone-kil": did you mean "zone-kill"?'],

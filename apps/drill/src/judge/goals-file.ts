@@ -32,8 +32,8 @@ const goalEntry = (figures: readonly string[]) =>
     });
 
 export interface GoalsContext {
-  /** The name of the script that is about to run, if any. */
-  readonly script?: string | undefined;
+  /** The names of the scripts that are about to run. */
+  readonly scripts?: readonly string[];
   /** The names of the custom routes in the mix. */
   readonly routes?: readonly string[];
   /** Receives a line for each unknown drill that may be another script. */
@@ -41,7 +41,11 @@ export interface GoalsContext {
 }
 
 /** @throws CommandError with one line for each problem */
-export function readGoals(content: Uint8Array, file: string, { script, routes = [], warn }: GoalsContext = {}): readonly Goal[] {
+export function readGoals(
+  content: Uint8Array,
+  file: string,
+  { scripts: running = [], routes = [], warn }: GoalsContext = {},
+): readonly Goal[] {
   const GoalsFile = z
     .strictObject({
       /** The names of other scripts that share this file. */
@@ -49,7 +53,7 @@ export function readGoals(content: Uint8Array, file: string, { script, routes = 
       goals: z.array(goalEntry([...FIGURE_NAMES, ...routeFigureNames(routes)])).min(1),
     })
     .superRefine(({ scripts, goals }, context) => {
-      const known = [...BUILT_IN, ...(script === undefined ? [] : [script]), ...(scripts ?? [])];
+      const known = [...BUILT_IN, ...running, ...(scripts ?? [])];
       for (const [index, goal] of goals.entries())
         for (const key of ['drills', 'except'] as const)
           for (const drill of goal[key]) {

@@ -22,6 +22,13 @@ export function servedByFaultyZone({ run, spans }: Evidence): number | null {
   return all === 0 ? null : served / all;
 }
 
+export function uncheckedOutages({ leftOut: { nodes, zones } = { nodes: [], zones: [] } }: Evidence): string[] {
+  return [
+    nodes.length > 0 && `The replicas on ${nodes.join(', ')} were not compared, because they had not recovered.`,
+    zones.length > 0 && `The lists were not read back through ${zones.join(' or ')}, whose gateways had not recovered.`,
+  ].filter((sentence) => typeof sentence === 'string');
+}
+
 export function notesOn(evidence: Evidence): string[] {
   const { plan, notCompared, zones, run, repeatsWrites } = evidence;
   const used = new Set(run.claims.map(({ servedBy }) => zoneIn(servedBy)));

@@ -75,7 +75,9 @@ export const DEFAULT_GOALS: readonly Goal[] = [
   ...PROMISES,
 ];
 
-export const isPromise = (figure: string): boolean => PROMISES.some((promise) => promise.figure === figure);
+/** A process that stays down fails every drill, but is no reason to doubt the data. */
+export const isPromise = (figure: string): boolean =>
+  figure !== 'undo.failures' && PROMISES.some((promise) => promise.figure === figure);
 
 export const appliesTo = ({ drills, except }: Goal, drill: string): boolean =>
   (drills.includes('*') || drills.includes(drill)) && !except.includes(drill);

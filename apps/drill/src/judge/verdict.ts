@@ -22,7 +22,7 @@ import type { Evidence } from './evidence.js';
 import { faultGaps, type FaultObservation, observeFaults, uncheckedEffects } from './fault-observation.js';
 import type { Bounds, Figures } from './figures.js';
 import { coveredHistory, reversedCount } from './late-writes.js';
-import { isMeasurable, notesOn, servedByFaultyZone } from './observability.js';
+import { isMeasurable, notesOn, servedByFaultyZone, uncheckedOutages } from './observability.js';
 import { regionFigures, regionGaps } from './region-figures.js';
 import { isHarmed, populationsOf, serviceFigures } from './service-figures.js';
 import { unmeasuredShare } from './windows.js';
@@ -36,7 +36,9 @@ export interface Verdict {
   readonly faultsOfTheDrill: readonly string[];
   /** What the drill observed of each fault. Absent in reports from earlier releases. */
   readonly faults?: readonly FaultObservation[];
-  /** Why the load and the faults ended early, which fails the drill. */
+  /** The faults that were not undone, each with what is still down. Absent in reports from earlier releases. */
+  readonly notRecovered?: readonly string[];
+  /** Why the load and the faults ended early. Such a drill does not pass. */
   readonly stopReason?: string;
   /** What the drill could not check or measure on this cluster. These notes do not affect the verdict. */
   readonly notes?: readonly string[];
@@ -132,9 +134,10 @@ export function judge(evidence: Evidence): Verdict {
     bounds: service.bounds,
     violations: byRuleInTurn(violations).slice(0, VIOLATIONS_KEPT),
     faults,
+    notRecovered: evidence.notUndone,
     faultsOfTheDrill: [...faultGaps(faults), ...faultsOfTheDrill(evidence), ...regionGaps(evidence), ...cacheGaps(evidence)],
     ...(evidence.stopReason !== undefined && { stopReason: evidence.stopReason }),
-    notChecked: [...uncheckedEffects(faults), ...uncheckedOperations(evidence)],
+    notChecked: [...uncheckedEffects(faults), ...uncheckedOutages(evidence), ...uncheckedOperations(evidence)],
     uncheckedGoals: uncheckedGuarantees(evidence, figures),
     notes: notesOn(evidence),
     failures: failuresIn(counted, evidence),
@@ -263,6 +266,7 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
   const unread = run.claims.filter(({ achieved }) => readAchieved(achieved) === null);
   if (unread.length > 0)
     faults.push(`${unread.length} responses have an invalid Consistency-Achieved header: ${unread[0]!.achieved}`);
+  if (evidence.stopCause === 'unreadable-alarm') faults.push(`the drill was stopped, because ${evidence.stopReason}`);
   const loadedUntilMs = run.startMs + plan.durationMs;
   for (const { what, healMs } of evidence.spans)
     if (evidence.stopReason === undefined && healMs > loadedUntilMs + TIMERS_APART_MS)

@@ -20,6 +20,8 @@ export interface GeneratorCalls {
   stop(): Promise<void>;
   /** Reads every list through every gateway. A list is null if it cannot be read within ten seconds. */
   readLists(level: 'QUORUM' | 'ONE'): Promise<readonly ListsByGateway[]>;
+  /** Makes `readLists` skip the gateways of these zones, which are down. */
+  omitZones(zones: readonly number[]): Promise<void>;
   /** Reads every list at QUORUM through one gateway, for the history. This is gentle enough to run under load. */
   sweep(gateway: number): Promise<void>;
   /** Returns all operations since `prepare`, including the QUORUM reads of `readLists`. */

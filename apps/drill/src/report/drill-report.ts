@@ -72,7 +72,7 @@ export function reportOf(
 ): DrillReport {
   const { script, plan } = evidence;
   const { notChecked, uncheckedGoals, ...results } = verdict;
-  const answers = { ...answersOf(verdict, goals), ...(verdict.stopReason !== undefined && { service: 'bad' as const }) };
+  const answers = { ...answersOf(verdict, goals), ...(hasDoneHarm(evidence, verdict) && { service: 'bad' as const }) };
   return {
     format: 1,
     summary: { notChecked },
@@ -100,6 +100,12 @@ export function reportOf(
     stalls: stallsOf(evidence),
     series: allSeries(evidence),
   };
+}
+
+/** These fail a drill whatever else it measured. Errors say nothing about the service if the fault was not the declared one. */
+function hasDoneHarm({ notUndone, stopReason, stopCause = 'errors' }: Evidence, { faults = [] }: Verdict): boolean {
+  if (notUndone.length > 0 || stopCause === 'alarm') return true;
+  return stopReason !== undefined && stopCause === 'errors' && faults.every(({ result }) => result !== 'not observed');
 }
 
 /** A violated guarantee always counts. Every other verdict requires a run without coverage gaps. */

@@ -33,7 +33,7 @@ it('gives a shell the same script, goals and arguments', () => {
   const awkward = `it's "$HOME" \`id\` \\ é`;
   const script = scriptWith({ kind: 'kill', target: 'b1' }, `${awkward}\nEND`);
   const goals = '{"goals":\n[]}';
-  const files = { script: saved('a.json', script), slo: saved('b.json', Buffer.from(`\ufeff${goals}\r\n`, 'utf16le')) };
+  const files = { script: [saved('a.json', script)], slo: saved('b.json', Buffer.from(`\ufeff${goals}\r\n`, 'utf16le')) };
   const text = `npx() { printf '%s\\n' "$@"; }\n${repeatText(repeat({ ...files, data: awkward }))}`;
   const args = execFileSync('sh', ['-c', text], { cwd: directory, encoding: 'utf8' }).split('\n');
   const valueOf = (flag: string): string => args[args.indexOf(flag) + 1]!;
@@ -43,9 +43,16 @@ it('gives a shell the same script, goals and arguments', () => {
 
 it('names a script with commands instead of copying it', () => {
   const script = saved('exec.json', scriptWith({ kind: 'exec', run: ['cut', '--token', 'secret'], undo: ['true'] }));
-  const text = repeatText(repeat({ script }));
+  const text = repeatText(repeat({ script: [script] }));
   expect(text).toContain(script);
   expect(text).not.toContain('secret');
+});
+
+it('repeats each of several scripts, and asks for the alarms, which may contain secrets', () => {
+  const script = ['one.json', 'two.json'].map((name) => saved(name, scriptWith({ kind: 'kill', target: 'b1' })));
+  expect(repeat({ script, alarm: ['https://ann:secret@alerts.example'] }).command).toMatch(
+    /--script repeat-script\.json --script repeat-script-2\.json --alarm "\$\{ALARM_1:\?\}"$/,
+  );
 });
 
 it('copies a script that arrived through a pipe', () => {
@@ -54,5 +61,5 @@ it('copies a script that arrived through a pipe', () => {
   // Only the first reader gets the script.
   const writer = spawn('sh', ['-c', 'printf %s "$1" > "$0"; while :; do : > "$0"; done', pipe, script]);
   onTestFinished(() => void writer.kill());
-  expect(repeat({ script: pipe }).files).toEqual({ 'repeat-script.json': script });
+  expect(repeat({ script: [pipe] }).files).toEqual({ 'repeat-script.json': script });
 });

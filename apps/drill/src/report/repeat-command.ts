@@ -26,12 +26,15 @@ export function repeatOf({ drills, ...options }: DrillOptions, words: readonly s
     files[name] = decodeText(readUserFile(file), file).replace(/\r\n?/g, '\n').trim();
     return name;
   };
-  const { script, slo, push, mix } = options;
-  const values: Record<string, string | number | boolean | undefined> = {
+  const { script: scripts = [], alarm: alarms = [], slo, push, mix } = options;
+  const values: Record<string, string | number | boolean | readonly string[] | undefined> = {
     ...options,
     target: options.target?.join(','),
     mix: textOfMix(mix),
-    script: script && (hasCommands(script) ? script : copy(script, 'repeat-script.json')),
+    script: scripts.map((file, index) =>
+      hasCommands(file) ? file : copy(file, `repeat-script${index > 0 ? `-${index + 1}` : ''}.json`),
+    ),
+    alarm: undefined,
     slo: slo && copy(slo, 'repeat-goals.json'),
     push: push && `${new URL(push).origin}${new URL(push).pathname}`,
   };
@@ -40,9 +43,11 @@ export function repeatOf({ drills, ...options }: DrillOptions, words: readonly s
     if (value === undefined || value === false || value === defaults[name]) return [];
     const flag = `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
     if (value === true) return [flag];
-    const text = relative(String(value));
-    return OUTPUTS.has(name) && path.isAbsolute(text) ? [] : [`${flag} ${shellQuoted(text)}`];
+    const texts = [value].flat().map((one) => relative(String(one)));
+    return texts.flatMap((text) => (OUTPUTS.has(name) && path.isAbsolute(text) ? [] : `${flag} ${shellQuoted(text)}`));
   });
+  // An alarm may contain secrets too, but the command must not run without it.
+  flags.push(...alarms.map((_, index) => `--alarm "\${ALARM_${index + 1}:?}"`));
   return { command: commandTo('drill', ...words, ...flags), ...(Object.keys(files).length > 0 && { files }) };
 }
 

@@ -75,7 +75,9 @@ export function answerTexts(report: DrillReport): { promises: string; service: s
   const { answers, goals, figures, stopReason } = report;
   const { service } = answers;
   const promises = promisesText(report);
-  if (stopReason !== undefined) return { promises, service: `bad: the drill was stopped, because ${stopReason}` };
+  if (stopReason !== undefined) return { promises, service: `${service}: the drill was stopped, because ${stopReason}` };
+  if (report.notRecovered?.length)
+    return { promises, service: `bad: the cluster did not recover: ${report.notRecovered.join('; ')}` };
   const open = goals.filter(({ result, worst }) => result === 'open' && worst !== undefined).map(({ figure }) => figure);
   const lateShare = figures['generator.unmeasuredShare'] ?? 0;
   const late = `the load generator stalled during ${(100 * lateShare).toFixed(1)}% of the run, which makes ${open.join(' and ')} inconclusive: repeat the drill on a less busy machine, or with a lower --rate`;

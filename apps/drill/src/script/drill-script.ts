@@ -7,7 +7,8 @@
  * `target` names a zone, a role (store, gateway, cache), a process or a region. The baseline is the time between the warm-up and the first step.
  */
 import { z } from 'zod';
-import { parseJsonFile } from '../json-file.js';
+import { CommandError } from '@app/terminal';
+import { parseJsonFile, readUserFile } from '../json-file.js';
 
 const target = z.string().regex(/^[a-z][a-z0-9-]*$/, { error: 'expected the name of a zone, a role or a process' });
 const delayMs = z.number().min(1).max(60_000);
@@ -149,6 +150,17 @@ export type DrillScript = z.output<typeof Script>;
 
 export function readScript(content: Uint8Array, name: string): DrillScript {
   return parseJsonFile(content, name, Script);
+}
+
+/** @throws CommandError if a file is invalid, or two scripts have the same name, which identifies their goals and results */
+export function readScripts(files: readonly string[] = []): DrillScript[] {
+  const scripts = files.map((file) => readScript(readUserFile(file), file));
+  for (const [index, { name }] of scripts.entries()) {
+    const first = scripts.findIndex((script) => script.name === name);
+    if (first < index)
+      throw new CommandError(`${files[first]} and ${files[index]} both have the name "${name}": rename one script`);
+  }
+  return scripts;
 }
 
 /** Whether the operator causes the fault, so that the drill knows only what the script declares. */

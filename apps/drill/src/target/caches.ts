@@ -7,8 +7,8 @@ import { isCacheDrill } from '../script/named-drills.js';
 const COUNT = 'favorites-count';
 
 /** Whether a fault of the run targets a cache. */
-export const usesCache = ({ drills }: DrillOptions, script: DrillScript | null): boolean =>
-  drills.some(isCacheDrill) || (script?.steps.some(({ fault }) => targetsCache(fault)) ?? false);
+export const usesCache = ({ drills }: DrillOptions, scripts: readonly DrillScript[]): boolean =>
+  drills.some(isCacheDrill) || scripts.some(({ steps }) => steps.some(({ fault }) => targetsCache(fault)));
 
 /** Makes two thirds of the requests read a favorites count, unless the mix already has a weight for that route. */
 export function withCounts({ mix, routes }: Pick<LoadPlan, 'mix' | 'routes'>): Pick<LoadPlan, 'mix' | 'routes'> {

@@ -6,7 +6,7 @@ import { fakeGateway } from '../testing/fake-gateway.js';
 import { entranceAt, entranceOf } from './entrance.js';
 import { catalogOf, descriptionOf, requireAccess } from './rest-api.js';
 import { servingProcesses } from './serving-processes.js';
-import { isZoneBack } from './zone-recovery.js';
+import { outagesOf } from './zone-recovery.js';
 
 const gatewayIn = (zone: string, host = `${zone}.example`) =>
   ({ name: host, role: 'gateway', zone, host, port: 3000 }) as ProcessRecord;
@@ -54,14 +54,14 @@ it('considers a zone recovered only once the load balancer uses it again', async
   const entrance = await entranceAt([await servedBy(zones)], {}, []);
   const tested = { ...entrance, access: {}, cluster: null, processes: [] };
   zones.pop();
-  expect(await isZoneBack(tested, 'b')).toBe(false);
+  expect(await outagesOf(tested, 'b')).toMatchObject([{ detail: 'the load balancer sends no request to b' }]);
   zones.push('b');
-  expect(await isZoneBack(tested, 'b')).toBe(true);
+  expect(await outagesOf(tested, 'b')).toEqual([]);
 });
 
 it('does not wait for a load balancer to use a zone that it never used', async () => {
   const entrance = await entranceAt([await servedBy(['a'])], {}, [gatewayIn('a'), gatewayIn('b')]);
-  expect(await isZoneBack({ ...entrance, access: {}, cluster: null, processes: [] }, 'b')).toBe(true);
+  expect(await outagesOf({ ...entrance, access: {}, cluster: null, processes: [] }, 'b')).toEqual([]);
 });
 
 it('loads the gateways and existing applications that serve the list', async () => {
@@ -94,7 +94,7 @@ it.each([
     {},
     [],
   );
-  expect(await isZoneBack({ ...entrance, access: {}, cluster: null, processes: [] }, 'a')).toBe(isBack);
+  expect(await outagesOf({ ...entrance, access: {}, cluster: null, processes: [] }, 'a')).toHaveLength(isBack ? 0 : 1);
 });
 
 it('says why a URL cannot be used', async () => {

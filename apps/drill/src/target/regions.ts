@@ -25,13 +25,16 @@ export const homeOf = (process: ProcessRecord & { readonly home?: Home }): Home 
 export const peerNameOf = (peer: ProcessRecord, sender: ProcessRecord): string =>
   homeOf(peer)?.[peer.region === sender.region ? 'name' : 'clusterId'] ?? peer.name;
 
+const hasRegionFault = ({ steps }: DrillScript): boolean => steps.some(({ fault }) => targetsRegion(fault));
+
 /**
  * Whether a fault of the run targets a region.
  * @throws CommandError if the other options do not allow that
  */
-export function spansRegions({ drills, regions, target, engine }: DrillOptions, script: DrillScript | null): boolean {
-  if (!drills.some(isRegionDrill) && !script?.steps.some(({ fault }) => targetsRegion(fault))) return false;
-  if (!drills.every(isRegionDrill)) throw new CommandError('region drills cannot run together with other drills');
+export function spansRegions({ drills, regions, target, engine }: DrillOptions, scripts: readonly DrillScript[]): boolean {
+  if (!drills.some(isRegionDrill) && !scripts.some(hasRegionFault)) return false;
+  if (!drills.every(isRegionDrill) || !scripts.every(hasRegionFault))
+    throw new CommandError('region drills cannot run together with other drills');
   if (regions === 1 || target !== undefined || engine === 'cassandra')
     throw new CommandError('a region drill cannot be used with --regions 1, --target or --engine cassandra');
   return true;

@@ -14,7 +14,7 @@ import { readyProcesses, requireHealthy } from './healthy-cluster.js';
 import { connectRegions, type DrilledRegion } from './regions.js';
 import { servingProcesses } from './serving-processes.js';
 import { startTemporaryCluster } from './temporary-cluster.js';
-import { isZoneBack } from './zone-recovery.js';
+import { type Outage, outagesOf } from './zone-recovery.js';
 
 /** Index of the zone that named drills target. The first zone would be a special case, since it comes first in every list. */
 const FAULTY_ZONE = 1;
@@ -39,8 +39,8 @@ export interface TestedCluster extends Entrance, Pick<Needs, 'usesCache'> {
   readonly about: string;
   readonly isCassandra: boolean;
   readonly access: Access;
-  /** Checks once whether a zone has recovered after a fault. */
-  readonly isZoneBack: (zone: string) => Promise<boolean>;
+  /** Checks once what has not recovered from a fault, in one zone or in all. */
+  readonly outages: (zone?: string) => Promise<readonly Outage[]>;
   readonly end: () => Promise<void>;
 }
 
@@ -73,13 +73,13 @@ export async function connect(options: DrillOptions, ports: DrillPorts, needs: N
         ports,
         needs,
       );
-  return { ...found, kind, isZoneBack: (zone) => isZoneBack(found, zone) };
+  return { ...found, kind, outages: (zone) => outagesOf(found, zone) };
 }
 
-type Found = Omit<TestedCluster, 'kind' | 'isZoneBack'>;
+type Found = Omit<TestedCluster, 'kind' | 'outages'>;
 const leaveRunning = async (): Promise<void> => {};
 /** Whether the run will evaluate the cluster, which must then be healthy at the start. */
-const isJudged = ({ peak, clean }: DrillOptions): boolean => !peak && clean === undefined;
+export const isJudged = ({ peak, clean }: DrillOptions): boolean => !peak && clean === undefined;
 
 async function production(
   cluster: ClusterConnection | null,
