@@ -127,7 +127,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     await eachCopy(forget);
     for (const name of store.state.lists) await offline.storage.removeItem(copyKey(name));
   };
-  const store = openQueueStore(offline, key, {
+  const store = openQueueStore(offline, key, window, {
     changed() {
       notify();
       tellConflicts();
@@ -334,6 +334,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
           // Later changes must not conflict with this device's own erasure.
           erasedAt: result.erasedAt,
         }));
+        await store.purge();
         await deleteCopies((known, list) => {
           if (isOwn(list) && known.followed && known.followed.items.length > 0) known.sawList({ items: [], version: null });
           return known.clear();

@@ -1,4 +1,5 @@
 /** The transitions of the stored queue. */
+import { idOf } from '../core/followed-list.js';
 import { type AnyChange, changeOf, isItemwise, isPartial, isSameItem } from './change.js';
 import { type Entry, type Stamp } from './conflict-rule.js';
 import type { AnyConflict, QueueState } from './queue-state.js';
@@ -37,7 +38,7 @@ export function withEntry(state: QueueState, entry: Entry, changesMax: number): 
     ],
     conflicts: state.conflicts
       .filter(({ change, isApplied }) => isApplied || !isSameItem(change, entry) || !overrides(entry, change))
-      .map((conflict) => ({ ...conflict, change: noted(conflict.change) })),
+      .map((conflict) => (isSameItem(conflict.change, entry) ? { ...conflict, change: noted(conflict.change) } : conflict)),
   };
 }
 
@@ -53,9 +54,14 @@ export function changesToKeep(change: AnyChange): AnyChange[] {
   return Object.keys(fields).length > 0 ? [{ ...change, fields }] : [];
 }
 
+/** An entry that the update does not change stays the same object, so that it is not stored again. */
 export const withEach = (state: QueueState, update: (entry: Entry) => Partial<Entry> | false): QueueState => ({
   ...state,
-  changes: state.changes.map((entry) => ({ ...entry, ...update(entry) })),
+  changes: state.changes.map((entry) => {
+    const fields = update(entry);
+    const differs = fields && (Object.keys(fields) as (keyof Entry)[]).some((name) => fields[name] !== entry[name]);
+    return differs ? { ...entry, ...fields } : entry;
+  }),
 });
 
 export const withoutConflict = (state: QueueState, id: string): QueueState => ({
@@ -73,22 +79,29 @@ export interface Ending {
   readonly isGuess?: boolean;
 }
 
+/** The changes that end together must not write the same item. */
 export function withEndings(state: QueueState, endings: readonly Ending[]): QueueState {
-  return endings.reduce((before, { entry, conflict, written, isGuess }): QueueState => {
-    const changes = before.changes.filter(({ id }) => id !== entry.id);
-    if (changes.length === before.changes.length) return before;
-    const { later, onlineMs } = before.changes.find(({ id }) => id === entry.id)!;
-    const conflicts = conflict
-      ? [...before.conflicts, { change: { ...changeOf(entry), later, onlineMs }, ...conflict }]
-      : before.conflicts;
+  const byId = new Map(endings.map((ending) => [ending.entry.id, ending]));
+  const conflicts = state.conflicts.slice();
+  /** The endings that wrote an item, by list and by item. */
+  const writes = new Map<string, Map<string, Ending>>();
+  let { resumable } = state;
+  const changes = state.changes.filter(({ id, later, onlineMs }) => {
+    const ending = byId.get(id);
+    if (!ending) return true;
+    const { entry, conflict, written } = ending;
+    if (conflict) conflicts.push({ change: { ...changeOf(entry), later, onlineMs }, ...conflict });
     // Changes to a rejected list are settled out of order, while an earlier request may still need its retry token.
-    const resumable = before.resumable && before.resumable.ids.includes(entry.id) ? null : before.resumable;
-    const rest = { ...before, changes, conflicts: conflicts.slice(-CONFLICTS_MAX), resumable };
-    if (written === undefined) return rest;
-    return withEach(rest, (next) => ({
-      // This write has changed the list's version, so the version can no longer rule out other changes.
-      ...(entry.list === next.list && !isItemwise(next) && { listBase: null }),
-      ...(isSameItem(next, entry) && { base: written, isUnsure: next.isUnsure || !!isGuess }),
-    }));
-  }, state);
+    if (resumable && resumable.ids.includes(id)) resumable = null;
+    if (written !== undefined) writes.set(entry.list, (writes.get(entry.list) || new Map()).set(idOf(entry), ending));
+    return false;
+  });
+  if (changes.length === state.changes.length) return state;
+  return withEach({ ...state, changes, conflicts: conflicts.slice(-CONFLICTS_MAX), resumable }, (next) => {
+    const ofList = writes.get(next.list);
+    const ending = ofList && ofList.get(idOf(next));
+    // The write has changed the list's version, so the version can no longer rule out other changes.
+    const list = !!ofList && !!next.listBase && !isItemwise(next) && { listBase: null };
+    return ending ? { ...list, base: ending.written as Stamp | null, isUnsure: next.isUnsure || !!ending.isGuess } : list;
+  });
 }

@@ -6,7 +6,7 @@ import type { AnyChange } from './change.js';
 import type { Entry, Placed } from './conflict-rule.js';
 import type { Conflict } from './interfaces.js';
 
-const FORMAT = 1;
+export const FORMAT = 1;
 
 /** A request with an unknown outcome, which its token resumes as the same operation. */
 export interface Resumable {
@@ -53,37 +53,54 @@ export const EMPTY: QueueState = {
   lists: [],
 };
 
-export const textOf = (state: QueueState): string => JSON.stringify({ format: FORMAT, ...state });
+export const isEntry = (entry: unknown): boolean => isChange(entry) && [0, 1, 2].includes((entry as Entry).doubt);
 
-/** Returns the parts of the queue that are intact. */
-export function readQueue(text: string | null | undefined): { readonly state: QueueState; readonly isDamaged: boolean } {
+export const isConflict = (conflict: unknown): boolean => isChange(Object(conflict).change);
+
+/** A retry token is valid only while its changes are at the front of the queue. */
+export function withValidToken(state: QueueState): QueueState {
+  const { ids, retryToken } = Object(state.resumable);
+  const canResume =
+    typeof retryToken === 'string' &&
+    Array.isArray(ids) &&
+    ids.length > 0 &&
+    ids.every((id, at) => Object(state.changes[at]).id === id);
+  return canResume ? state : { ...state, resumable: null };
+}
+
+export interface Head {
+  /** The parts that are intact. */
+  readonly state: QueueState;
+  readonly isDamaged: boolean;
+  /** The element of `lists` that is not the name of a list (stored-queue.ts). */
+  readonly extension?: unknown;
+}
+
+/** Reads the text at the queue's own key. */
+export function readHead(text: string | null | undefined): Head {
   if (text === null || text === undefined) return { state: EMPTY, isDamaged: false };
   const stored = Object(parsed(text));
   if (stored.format !== FORMAT || !Array.isArray(stored.changes) || !Array.isArray(stored.conflicts)) {
     return { state: EMPTY, isDamaged: true };
   }
-  const changes = (stored.changes as QueueState['changes']).filter((entry) => isChange(entry) && [0, 1, 2].includes(entry.doubt));
-  const conflicts = (stored.conflicts as QueueState['conflicts']).filter((conflict) => isChange(Object(conflict).change));
-  const { ids, retryToken } = Object(stored.resumable);
-  const canResume =
-    typeof retryToken === 'string' &&
-    Array.isArray(ids) &&
-    ids.length > 0 &&
-    ids.every((id, at) => Object(changes[at]).id === id);
+  const changes = (stored.changes as QueueState['changes']).filter(isEntry);
+  const conflicts = (stored.conflicts as QueueState['conflicts']).filter(isConflict);
+  const lists: unknown[] = Array.isArray(stored.lists) ? stored.lists : [];
   return {
     state: {
       revision: typeof stored.revision === 'string' ? stored.revision : '',
       lineage: Array.isArray(stored.lineage) ? stored.lineage : undefined,
       changes: changes.map((entry) => ({ onlineMs: Date.parse(stored.erasedAt) || 0, ...entry })),
       conflicts,
-      resumable: canResume ? stored.resumable : null,
+      resumable: stored.resumable,
       sender: Array.isArray(stored.sender) ? stored.sender : null,
       erasedAt: typeof stored.erasedAt === 'string' ? stored.erasedAt : null,
-      lists: Array.isArray(stored.lists) ? stored.lists : [],
+      lists: lists.filter((each) => typeof each === 'string'),
       holder: typeof stored.holder === 'string' ? stored.holder : undefined,
       skewMs: typeof stored.skewMs === 'number' ? stored.skewMs : undefined,
     },
     isDamaged: changes.length < stored.changes.length || conflicts.length < stored.conflicts.length,
+    extension: lists.find((each) => typeof each === 'object'),
   };
 }
 

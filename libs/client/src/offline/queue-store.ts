@@ -8,11 +8,13 @@
  * stale, so it reads again.
  *
  * Without locks, two windows can overwrite the same revision, and one of the writes is lost. Each state therefore names the last
- * revision of each window that it includes. A window that misses a recent write of its own applies those edits again.
+ * revision of each window that it includes. A window that misses a recent write of its own applies those edits again. The
+ * winning write may still name pages that the other one has replaced, so pages are deleted only after a few seconds.
  */
 import { ClientError } from '../client-error.js';
 import type { OfflinePorts } from './ports.js';
-import { EMPTY, type QueueState, readQueue, textOf } from './queue-state.js';
+import { EMPTY, type QueueState } from './queue-state.js';
+import { StoredQueue } from './stored-queue.js';
 
 /** How long a write may take to become visible in the other windows. */
 const PROPAGATION_MS = 5_000;
@@ -31,13 +33,15 @@ export interface QueueStore {
   record(edit: Edit): Promise<ClientError | null>;
   /** Reads what other windows have saved. */
   reload(): Promise<unknown>;
+  /** Deletes what remains in the storage of changes that have left the queue. */
+  purge(): Promise<void>;
 }
 
 export interface QueueStoreHooks {
   changed(): void;
   /** Returns an id that no window has used before, as `WINDOW.NUMBER`. */
   newId(): string;
-  monotonicMs(): number;
+  readonly monotonicMs: () => number;
   pause(durationMs: number): Promise<void>;
   /** Frees some storage, if possible. */
   makeRoom(): Promise<unknown>;
@@ -58,9 +62,9 @@ interface Written {
 
 const windowOf = (revision: string): string => revision.replace(/\.\d+$/, '');
 
-export function openQueueStore(ports: OfflinePorts, key: string, hooks: QueueStoreHooks): QueueStore {
+export function openQueueStore(ports: OfflinePorts, key: string, window: string, hooks: QueueStoreHooks): QueueStore {
   const { storage, isLocked } = ports;
-  let stored = EMPTY;
+  const stored = new StoredQueue(storage, key, window, hooks.monotonicMs);
   let state = EMPTY;
   let unsaved: Unsaved[] = [];
   let isSaving = false;
@@ -68,45 +72,50 @@ export function openQueueStore(ports: OfflinePorts, key: string, hooks: QueueSto
   /** This window's writes without a lock, oldest first. */
   let written: Written[] = [];
 
-  const applied = (edits: readonly Unsaved[]): QueueState => edits.reduce((before, { edit }) => edit(before), stored);
+  const applied = (edits: readonly Unsaved[]): QueueState => edits.reduce((before, { edit }) => edit(before), stored.state);
 
   const take = (edits: Unsaved[]): void => {
     isDue = false;
     edits.push(...unsaved);
   };
 
+  const purge = (): Promise<void> => stored.sweep(0);
+  const sweep = (): Promise<void> => (ports.lock || stored.state.changes.length === 0 ? purge() : stored.sweep(PROPAGATION_MS));
+
   /** Reads the stored state, then fills `edits` with the unsaved edits and saves them. A stale read leaves `edits` empty. */
   const write = async (edits: Unsaved[]): Promise<void> => {
-    const text = await storage.getItem(key);
-    const read = readQueue(text);
-    // Earlier releases store no revision.
-    const replaced = `${key}@${read.state.revision || text}`;
-    if (await isLocked(replaced)) return;
+    let replaced = '';
+    if (!(await stored.read((revision) => isLocked((replaced = `${key}@${revision}`))))) return;
+    const { damaged, state: before } = stored;
+    if (damaged === null) await sweep();
     take(edits);
-    stored = read.state;
-    const { lineage } = stored;
-    written = written.filter(({ atMs }) => lineage && hooks.monotonicMs() - atMs < PROPAGATION_MS);
-    const overwritten = written.slice(written.findIndex(({ revision }) => lineage!.includes(revision)) + 1);
-    const result = applied(([] as Unsaved[]).concat(...overwritten.map((each) => each.edits), edits));
-    if (result === stored && !read.isDamaged) return;
+    const { lineage } = before;
+    if (!lineage) written = [];
+    while (written.length > 0 && hooks.monotonicMs() - written[0]!.atMs >= PROPAGATION_MS) written.shift();
+    let included = written.length;
+    while (included > 0 && !lineage!.includes(written[included - 1]!.revision)) included--;
+    const result = applied(([] as Unsaved[]).concat(...written.slice(included).map((each) => each.edits), edits));
+    if (result === before && damaged === null) return;
     const { lock } = ports;
     const revision = hooks.newId();
-    const others = (lineage || []).filter((each) => windowOf(each) !== windowOf(revision));
+    const others = (lineage || []).filter((each) => windowOf(each) !== window);
     const edited = { ...result, revision, lineage: lock ? undefined : [...others, revision].slice(-WINDOWS_MAX) };
-    const put = async (at: string, value: string): Promise<unknown> => storage.setItem(at, value);
-    await put(key, textOf(edited)).catch(() => hooks.makeRoom().then(() => put(key, textOf(edited))));
-    stored = edited;
+    await stored
+      .write(edited)
+      .catch(() => Promise.all([purge(), hooks.makeRoom()]).then(() => stored.write(edited)))
+      .catch(() => stored.write(edited, true));
     if (!lock) written.push({ revision, edits, atMs: hooks.monotonicMs() });
     else await new Promise<void>((isHeld) => void lock(replaced, () => (isHeld(), hooks.pause(PROPAGATION_MS))).catch(isHeld));
-    if (!read.isDamaged) return;
-    await put(`${key}.damaged`, String(text)).catch(() => {});
+    await sweep();
+    if (damaged === null) return;
+    await (async () => storage.setItem(`${key}.damaged`, damaged))().catch(() => {});
     hooks.report(new ClientError('STORAGE_FAILED', `the stored queue was damaged, and changes may be lost: see ${key}.damaged`));
   };
 
   /** Edits whose changes have come and gone are merged, because they would pile up for as long as the storage is full. */
   const toKeep = (edits: readonly Unsaved[]): Unsaved[] => {
     const result = applied(edits);
-    if ([stored, result].some(({ changes, conflicts, sender }) => sender || changes.length + conflicts.length > 0))
+    if ([stored.state, result].some(({ changes, conflicts, sender }) => sender || changes.length + conflicts.length > 0))
       return edits.filter(({ isKept }) => isKept);
     const { erasedAt, lists, holder, skewMs } = result;
     const edit: Edit = (latest) => ({
@@ -155,5 +164,6 @@ export function openQueueStore(ports: OfflinePorts, key: string, hooks: QueueSto
     },
     record: (edit) => add(edit, true),
     reload: () => add((same) => same, false),
+    purge,
   };
 }

@@ -1,0 +1,175 @@
+/**
+ * Reads and writes the queue at a cost that does not grow with its length. The caller makes sure that one operation runs at a time.
+ *
+ * The storage has no transactions, so every edit takes effect with one write, of the queue's own key (the head). A short queue is entirely
+ * in the head. A long one is divided into pages (queue-pages.ts). A new page first appears in the head, and moves to its own key with
+ * the next write. The head also lists the pages that remain to be deleted. A crash therefore never leaves a key that the head does not
+ * name, or a name without its page.
+ *
+ * 0.4.0 reads and rewrites the head, in another window or after a rollback. It drops unknown fields, but keeps `lists` as it is, so the
+ * pages are described there. It sees none of a long queue, because sending only a part would change the order. What it queues itself
+ * follows the pages.
+ *
+ * A journal of edits was rejected, because 0.4.0 would replay the changes that the journal had removed.
+ */
+import { parsed } from '../outcome.js';
+import type { Entry } from './conflict-rule.js';
+import type { QueueStorage } from './interfaces.js';
+import { type Page, pageKey, pagesIn, pagesOf, type Part, partsOf } from './queue-pages.js';
+import {
+  type AnyConflict,
+  EMPTY,
+  FORMAT,
+  type Head,
+  isConflict,
+  isEntry,
+  type QueueState,
+  readHead,
+  withValidToken,
+} from './queue-state.js';
+
+/** Up to this many changes, and as many conflicts, are stored as 0.4.0 stores them. */
+const SHORT_MAX = 20;
+const FIELDS = ['changes', 'conflicts'] as const;
+
+type Item = Entry | AnyConflict;
+type Pages = Record<(typeof FIELDS)[number], Page<Item>[]>;
+
+/** The last element of the head's `lists`. */
+interface PagedPart extends Partial<Record<keyof Pages | 'unused', readonly Part[]>> {
+  readonly resumable?: QueueState['resumable'];
+}
+
+const idOf = (item: Item): string => ('change' in item ? item.change : item).id;
+
+/** Omits the fields that a drain changes in every entry, and that its next check derives again. */
+const essenceOf = (item: Item): string => JSON.stringify({ ...item, doubt: 0, isEvictable: 0, listBase: 0 });
+
+const named = ({ changes, conflicts }: Pages): Map<string, Page<Item>> =>
+  new Map([...changes, ...conflicts].filter(({ name }) => name).map((page) => [page.name!, page]));
+
+export class StoredQueue {
+  /** What was last read or written. */
+  state = EMPTY;
+  /** The text that could not be read whole, until the next write. */
+  damaged: string | null = null;
+  private text: unknown = null;
+  private pages: Pages = { changes: [], conflicts: [] };
+  private pageCount = 0;
+  /** When this window learned that each page is no longer needed. */
+  private readonly unusedMs = new Map<string, number>();
+  /** Those of these pages that the head lists, in case this window closes. */
+  private listed: string[] = [];
+
+  constructor(
+    private readonly storage: QueueStorage,
+    private readonly key: string,
+    private readonly window: string,
+    private readonly monotonicMs: () => number,
+  ) {}
+
+  /**
+   * Parses only what another window has written.
+   * @param isStale receives the name of the stored revision
+   * @returns false if that revision is stale
+   */
+  async read(isStale: (revision: string) => boolean | Promise<boolean>): Promise<boolean> {
+    const text = await this.storage.getItem(this.key);
+    const isKnown = text === this.text;
+    const { state, isDamaged, extension }: Head = isKnown ? { state: this.state, isDamaged: false } : readHead(text);
+    // Earlier releases store no revision.
+    if (await isStale(state.revision || String(text))) return false;
+    if (isKnown) return true;
+
+    const paged: PagedPart = Object(extension);
+    const before = named(this.pages);
+    const damage = isDamaged ? [text] : [];
+    const unused = pagesIn(paged.unused).map(({ name }) => name!);
+    const pages: Pages = { changes: [], conflicts: [] };
+    for (const field of FIELDS) {
+      for (const { name, items, isStored } of pagesIn(paged[field])) {
+        const known = before.get(name!);
+        if (known) {
+          pages[field].push({ ...known, isStored: !!isStored });
+          continue;
+        }
+        const source = isStored ? await this.storage.getItem(pageKey(this.key, name!)) : text;
+        const found = isStored ? parsed(source!) : items;
+        const intact = Array.isArray(found) ? (found as Item[]).filter(field === 'changes' ? isEntry : isConflict) : [];
+        if (intact.length > 0 && intact.length === (found as Item[]).length)
+          pages[field].push({ name, items: intact, isStored: !!isStored });
+        else {
+          pages[field].push({ items: intact });
+          if (name) unused.push(name);
+          if (!damage.includes(source)) damage.push(source);
+        }
+      }
+    }
+    const itemsOf = (field: keyof Pages): never[] =>
+      ([] as unknown[]).concat(...pages[field].map(({ items }) => items), state[field]) as never[];
+    this.damaged = damage.length > 0 ? damage.join('\n') : null;
+    const resumable = paged.resumable || state.resumable;
+    this.adopt(text, { ...state, changes: itemsOf('changes'), conflicts: itemsOf('conflicts'), resumable }, pages, unused);
+    return true;
+  }
+
+  /** @param isCramped whether to keep a page whose essence is unchanged, because there is no room for both of its versions */
+  async write(state: QueueState, isCramped = false): Promise<void> {
+    const before = named(this.pages);
+    const paging = {
+      idOf,
+      isSame: (a: Item, b: Item) => a === b || (isCramped && essenceOf(a) === essenceOf(b)),
+      newName: () => `${this.window}.${++this.pageCount}`,
+    };
+    const pages: Pages = { changes: [], conflicts: [] };
+    for (const field of FIELDS)
+      if (state[field].length > SHORT_MAX) pages[field] = pagesOf<Item>(state[field], this.pages[field], paging);
+    const after = named(pages);
+    try {
+      for (const [name, page] of after) {
+        if (page.isStored || !before.has(name)) continue;
+        await this.storage.setItem(pageKey(this.key, name), JSON.stringify(page.items));
+        page.isStored = true;
+      }
+    } catch {
+      // The remaining pages stay in the head.
+    }
+
+    const unused = [...this.listed, ...[...before.keys()].filter((name) => !after.has(name))];
+    const head: Record<string, unknown> = { format: FORMAT, ...state };
+    const paged: Record<string, unknown> = {};
+    for (const field of FIELDS) if (pages[field].length > 0) [head[field], paged[field]] = [[], partsOf(pages[field])];
+    if (paged['changes']) [head['resumable'], paged['resumable']] = [null, state.resumable];
+    if (unused.length > 0) paged['unused'] = partsOf(unused.map((name) => ({ name, items: [], isStored: true })));
+    if (Object.keys(paged).length > 0) head['lists'] = [...state.lists, paged];
+    const text = JSON.stringify(head);
+    await this.storage.setItem(this.key, text);
+    this.damaged = null;
+    this.adopt(text, state, pages, unused);
+  }
+
+  /** Deletes the pages that have been unused for at least this long. A failure leaves them for the next call. */
+  async sweep(ageMs: number): Promise<void> {
+    const { unusedMs } = this;
+    try {
+      for (const [name, sinceMs] of unusedMs) {
+        if (this.monotonicMs() - sinceMs < ageMs) break;
+        await this.storage.removeItem(pageKey(this.key, name));
+        unusedMs.delete(name);
+      }
+    } catch {
+      // See above.
+    }
+    this.listed = this.listed.filter((name) => unusedMs.has(name));
+  }
+
+  private adopt(text: unknown, state: QueueState, pages: Pages, listed: string[]): void {
+    const { unusedMs } = this;
+    const used = named(pages);
+    // Without locks, another window may have overwritten the only head that named a page.
+    for (const name of [...listed, ...named(this.pages).keys()])
+      if (!used.has(name) && !unusedMs.has(name)) unusedMs.set(name, this.monotonicMs());
+    for (const name of unusedMs.keys()) if (used.has(name)) unusedMs.delete(name);
+    [this.text, this.state, this.pages, this.listed] = [text, withValidToken(state), pages, listed];
+  }
+}
