@@ -44,7 +44,7 @@ export interface FollowOptions {
 
 /** An option that only the offline queue sets. */
 export interface StepOptions extends FollowOptions {
-  /** Called before the listeners after every step of the stream, even if the list looks unchanged. `list` is null for a poll. */
+  /** Replaces the listener. Called after every step of the stream, even if the list looks unchanged. `list` is null for a poll. */
   readonly onStep?: (list: FollowedList | null, update: Update) => void;
 }
 
@@ -67,7 +67,7 @@ export function makeFollow(
   const { clock } = ports;
   const followers = new Set<Follower>();
   let list = new FollowedList();
-  let shown: readonly Listed[] | null = null;
+  let shown: Update | null = null;
   /** The gateways that have failed in this round. */
   let failed: number[] = [];
   let failedRounds = 0;
@@ -90,10 +90,11 @@ export function makeFollow(
   const tellAll = (tell: (follower: Follower) => void): void =>
     [...followers].forEach((follower) => followers.has(follower) && callSafely(clock, () => tell(follower)));
 
-  const show = ({ items, changes }: Update): void => {
-    if (changes ? changes.length === 0 : shown && isSameList(shown, items)) return;
-    shown = items;
-    tellAll(({ listener }) => listener(cloneOf({ items, changes })));
+  const show = (update: Update): void => {
+    const { changes } = update;
+    if (changes ? changes.length === 0 : shown && isSameList(shown.items, update.items)) return;
+    shown = update;
+    tellAll(({ listener, onStep }) => onStep || listener(cloneOf({ items: update.items, changes })));
   };
 
   const showPolled = (items: readonly Listed[]): void => {
@@ -210,6 +211,13 @@ export function makeFollow(
     const isCurrent = (): boolean => cancel === own;
   };
 
+  /** While this client keeps writing, a poll would be discarded too. So wait for a gap, but no longer than between any two polls. */
+  const connectAfterWrites = (waitedMs = 0, writesBefore = writes): void => {
+    const [gapMs] = ROUND_MS;
+    const isLate = waitedMs + gapMs >= Math.max(...ROUND_MS);
+    cancel = clock.after(gapMs, () => (isLate || writes === writesBefore ? connect() : connectAfterWrites(waitedMs + gapMs)));
+  };
+
   const poll = (): void => {
     const { signal, abort } = newSignal();
     cancel = abort;
@@ -219,7 +227,9 @@ export function makeFollow(
       use();
       if (signal.aborted) return;
       failed = [];
-      cancel = clock.after(ROUND_MS[Math.min(failedRounds++, ROUND_MS.length - 1)]!, connect);
+      const pauseMs = ROUND_MS[Math.min(failedRounds++, ROUND_MS.length - 1)]!;
+      if (failedRounds === 1 && writes !== writesBefore) connectAfterWrites();
+      else cancel = clock.after(pauseMs, connect);
     };
     readList({ signal, include: included }).then(
       (items) =>
@@ -296,11 +306,11 @@ export function makeFollow(
       };
       connect();
     } else if (isMore) restart();
-    else if (shown) {
-      const items = shown;
+    else if (shown && !onStep) {
+      const first = shown;
       clock.after(0, () => {
-        if (followers.has(follower) && shown === items)
-          callSafely(clock, () => listener({ items: cloneOf(items), changes: null }));
+        if (followers.has(follower) && shown === first)
+          callSafely(clock, () => listener({ items: cloneOf(first.items), changes: null }));
       });
     }
     return leave;

@@ -88,12 +88,21 @@ export class FollowedList {
     return this.placed.has(item);
   }
 
-  /** Returns the list, and the changes since the last call. */
+  /** Returns the changes since the last call, and the list, which is sorted when it is first read. Read it before the next `take`. */
   update(): Update {
-    const { changes } = this;
+    const { changes, placed } = this;
     this.changes = [];
-    const items = [...this.placed.values()].sort((a, b) => compare(a.position, b.position) || compare(idOf(a), idOf(b)));
-    return { items: items.map(({ position: _position, degraded: _degraded, ...item }) => item), changes };
+    let items: readonly Listed[] | undefined;
+    return {
+      changes,
+      get items() {
+        return (items =
+          items ||
+          [...placed.values()]
+            .sort((a, b) => compare(a.position, b.position) || compare(idOf(a), idOf(b)))
+            .map(({ position: _position, degraded: _degraded, ...item }) => item));
+      },
+    };
   }
 }
 
@@ -101,6 +110,6 @@ const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 /** Whether two lists would be displayed identically. */
 export const isSameList = (a: readonly Listed[], b: readonly Listed[]): boolean =>
-  a.length === b.length && a.every((item, index) => shownOf(item) === shownOf(b[index]!));
+  a.length === b.length && a.every((item, index) => item === b[index] || shownOf(item) === shownOf(b[index]!));
 
 const shownOf = (item: Listed): string => idOf(item) + !item.film + writeOf(item);

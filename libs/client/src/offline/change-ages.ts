@@ -54,10 +54,13 @@ export class ChangeAges {
     this.unansweredCount = 0;
   }
 
-  /** Whether this window has seen the device's date jump since it made the change. Sleep can look the same. */
-  hasJumped({ id, dating }: Entry): boolean {
-    const ageMs = this.clock.monotonicMs() - this.madeMs.get(id)!;
-    return !!dating && this.madeMs.has(id) && isJump(this.deviceMs() - dating[0] - ageMs, ageMs);
+  /** Returns the changes since which this window has seen the device's date jump. Sleep can look the same. */
+  jumped(changes: readonly Entry[]): Entry[] {
+    const [nowMs, deviceMs] = [this.clock.monotonicMs(), this.deviceMs()];
+    return changes.filter(({ id, dating }) => {
+      const ageMs = dating ? nowMs - this.madeMs.get(id)! : NaN;
+      return ageMs >= 0 && isJump(deviceMs - dating![0] - ageMs, ageMs);
+    });
   }
 
   /** Returns the latest time at which the change may have been made, on the monotonic clock. It follows the changes that were sent. */

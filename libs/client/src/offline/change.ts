@@ -40,3 +40,7 @@ export function publicChange(change: AnyChange): QueuedChange {
 export const isPartial = ({ type }: AnyChange): boolean => type === 'move' || type === 'update';
 
 export const isSameItem = (a: AnyChange, b: AnyChange): boolean => a.list === b.list && idOf(a) === idOf(b);
+
+/** Returns the item before or after which the change puts its own. */
+export const neighbourOf = ({ position }: AnyChange): string | undefined =>
+  position && typeof position === 'object' ? Object.values(position)[0] : undefined;

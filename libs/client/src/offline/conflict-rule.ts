@@ -71,6 +71,8 @@ export interface Entry extends AnyChange {
 export const stampOf = (item: Placed | null | undefined): Stamp | null =>
   item ? { written: writeOf(item), position: item.position } : null;
 
+export const isSameWrite = (a: Placed | null, b: Placed | null): boolean => (a && writeOf(a)) === (b && writeOf(b));
+
 /** Returns the fields of the value that a stamp describes. */
 const fieldsIn = (stamp: Stamp | null): Record<string, unknown> =>
   Object(stamp && Object(parsed(stamp.written.replace(/^[^[]*/, '')))[0]);
@@ -84,20 +86,42 @@ export function stampAfterUpdate({ base, fields }: Entry, item: Placed): Stamp |
   return stampOf({ ...item, value, position: base.position });
 }
 
+export function hashOf(text: string): number {
+  let hash = 0;
+  for (let at = 0; at < text.length; at++) hash = (Math.imul(hash, 31) + text.charCodeAt(at)) | 0;
+  return hash;
+}
+
+/** An entry's share of a `ListStamp`. `scale` is 31 to the power of the length of the hashed text. */
+type Term = readonly [written: string, hash: number, scale: number];
+const terms = new WeakMap<Placed, Term>();
+
+function termOf(item: Placed): Term {
+  let term = terms.get(item);
+  if (!term) {
+    const written = writeOf(item);
+    const text = idOf(item) + written;
+    let scale = 1;
+    for (let at = 0; at < text.length; at++) scale = Math.imul(scale, 31);
+    terms.set(item, (term = [written, hashOf(text), scale]));
+  }
+  return term;
+}
+
+/** The hash is that of the ids and writes of all entries in a row. The text of an entry is read only once. */
 export function listStampOf({ items, version }: ListState): ListStamp {
   let hash = 0;
   let newest = '';
   for (const item of items) {
-    const written = writeOf(item);
-    const text = idOf(item) + written;
-    for (let at = 0; at < text.length; at++) hash = (Math.imul(hash, 31) + text.charCodeAt(at)) | 0;
-    if (written > newest) newest = written;
+    const term = termOf(item);
+    hash = (Math.imul(hash, term[2]) + term[1]) | 0;
+    if (term[0] > newest) newest = term[0];
   }
   return { version, hash, newest };
 }
 
 /** Whether the list may have been emptied since `base`, because none of its earlier entries remains. */
-const mayBeEmptied = (base: ListStamp, { items }: ListState): boolean => items.every((item) => writeOf(item) > base.newest);
+const mayBeEmptied = (base: ListStamp, { items }: ListState): boolean => items.every((item) => termOf(item)[0] > base.newest);
 
 /**
  * Whether the erasure is later than everything that the device had seen when the user made the change. If the device knew no

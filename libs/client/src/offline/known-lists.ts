@@ -1,31 +1,23 @@
 /** What this device last saw of one list. It serves reads while offline, and is the base of new changes. */
 import type { Cancel, ClientClock } from '../core/index.js';
-import { idOf, isSameList, type Listed, type WithId, writeOf } from '../core/followed-list.js';
+import { type FollowedList, idOf, isSameList, type Listed, type Update, type WithId } from '../core/followed-list.js';
 import type { GatewayTimes } from '../gateway-times.js';
-import { parsed } from '../outcome.js';
 import { isPartial } from './change.js';
-import type { ListState, Placed } from './conflict-rule.js';
+import { isSameWrite, type ListStamp, type ListState, listStampOf, type Placed } from './conflict-rule.js';
+import { EntryList } from './entry-list.js';
 import type { QueueStorage } from './interfaces.js';
-import { type ShownChange, shows, withChanges } from './overlay.js';
+import type { ShownChange } from './overlay.js';
+import { type Copy, StoredCopy } from './stored-copy.js';
 
 /** Number of items whose entry is remembered individually. */
 const SINGLES_MAX = 2_000;
-/** A long list is expensive to store, so changes in quick succession are stored together. */
+/** Changes in quick succession are stored together. */
 const SAVE_AFTER_MS = 200;
 
 const withoutFilm = ({ film: _film, ...rest }: Listed): Listed => rest;
 
 /** The entries in a response: either the whole list, or entries by id, where null means that the item is absent. */
 export type Reading = readonly Listed[] | Map<string, Listed | null>;
-
-/** The keys are those of earlier releases. */
-interface StoredCopy {
-  /** The whole list, whichever list it is. */
-  readonly favorites?: ListState | null;
-  /** `KnownLists.singles`. */
-  readonly glimpsed?: readonly [id: string, entry: Listed | null][];
-  readonly onlineMs?: number;
-}
 
 export class KnownLists {
   /** Entries that were seen individually, least recent first; null means absent. Empty once the whole list is known. */
@@ -34,40 +26,56 @@ export class KnownLists {
   readonly unconfirmed = new Set<string>();
   /** Incremented by every update that makes a read in progress stale. */
   revision = 0;
+  /** Incremented whenever anything that the device shows may have changed. */
+  edition = 0;
   /** The `onlineMs` for changes that are made after a restart, until a gateway responds. */
   onlineMs = 0;
   /** Resolves once the stored copy has been read, and is null from then on. */
   loading: Promise<unknown> | null;
-  private served: ListState | null = null;
+  private served: EntryList | null = null;
   /** A read result that differs from the streamed list. `follow` ignores it, because the stream would not correct stale data. */
-  private ahead: ListState | null = null;
+  private ahead: EntryList | null = null;
   /** The most recent storage operation, or null once it has finished. */
   private pending: Promise<unknown> | null = null;
   private isStored = false;
   /** Acknowledged changes that `served` does not show yet. */
   private acknowledged: ShownChange[] = [];
-  private merged: ListState | null = null;
+  /** What has been derived from this edition. */
+  private derived: { followed?: EntryList | null; ahead?: EntryList | null; stamp?: ListStamp } = {};
+  private readonly stored: StoredCopy;
   private cancelSave: Cancel | null = null;
 
   /** @param earlier reads the single entries from where earlier releases stored them */
   constructor(
-    private readonly storage: QueueStorage,
-    private readonly key: string,
+    storage: QueueStorage,
+    key: string,
     private readonly clock: ClientClock,
     private readonly times: GatewayTimes,
     earlier?: () => Promise<unknown>,
   ) {
+    this.stored = new StoredCopy(storage, key);
     this.loading = this.load(earlier).then(() => (this.loading = null));
   }
 
-  /** Null until the list has been seen. The same object is returned until the list changes. */
-  get followed(): ListState | null {
-    return (this.merged = this.merged || this.withAcknowledged(this.served));
+  /** Null until the list has been seen. The list may change in place. */
+  get followed(): EntryList | null {
+    return (this.derived.followed = this.derived.followed || this.withAcknowledged(this.served));
   }
 
   /** Like `followed`, but includes the reads that the stream has not confirmed. */
-  get latest(): ListState | null {
-    return this.withAcknowledged(this.ahead) || this.followed;
+  get latest(): EntryList | null {
+    return (this.derived.ahead = this.derived.ahead || this.withAcknowledged(this.ahead)) || this.followed;
+  }
+
+  /** The list as the stream last showed it. */
+  get streamed(): EntryList | null {
+    return this.served && this.served.source ? this.served : null;
+  }
+
+  /** Summarizes `latest`, or `partial` for an itemwise list. */
+  stamp(isItemwise: boolean): ListStamp | null {
+    const list = isItemwise ? this.partial : this.latest;
+    return list && (this.derived.stamp = this.derived.stamp || listStampOf(list));
   }
 
   /** The entries in `singles` that exist. */
@@ -78,41 +86,47 @@ export class KnownLists {
   /** Returns null if the film is known to be absent, and undefined if nothing is known about it. */
   entryOf(film: string): Placed | null | undefined {
     const list = this.latest;
-    return list ? list.items.find((item) => idOf(item) === film) || null : this.singles.get(film);
+    return list ? list.get(film) : this.singles.get(film);
   }
 
   /** Damaged contents are ignored, because the server has the same data. */
   private load(earlier?: () => Promise<unknown>): Promise<unknown> {
     return this.inTurn(async () => {
       try {
-        const text = await this.storage.getItem(this.key);
-        const {
-          favorites,
-          glimpsed: singles = [],
-          onlineMs = 0,
-        } = (text ? parsed(text) : { glimpsed: earlier && (await earlier()) }) as StoredCopy;
+        const copy = await this.stored.load();
+        const { favorites, glimpsed: singles = [], onlineMs = 0 } = copy || ({ glimpsed: earlier && (await earlier()) } as Copy);
         this.onlineMs = +onlineMs || 0;
         const isIntact = (item: Listed): boolean =>
           typeof idOf(item) === 'string' && typeof ((item.addedFrom && item.addedAt) || item.writtenAt || item.at) === 'string';
-        if (!this.served && favorites && favorites.items.every(isIntact)) this.served = favorites;
+        if (!this.served && favorites && favorites.items.every(isIntact))
+          this.served = new EntryList(favorites.items, favorites.version);
         for (const [id, item] of this.served ? [] : singles) if (item === null || isIntact(item)) this.singles.set(id, item);
-        if (!text && this.singles.size > 0) this.saveSoon();
+        if (!copy && this.singles.size > 0) this.saveSoon();
       } catch {
         // Nothing is stored.
       }
+      this.changed();
     });
   }
 
-  /** @param changes the events that led to this state, if it came from the stream */
-  sawList(list: ListState, changes: readonly WithId[] | null = null): void {
-    const heard = new Set((changes || []).map(idOf));
+  /** Takes a step of the stream. */
+  sawStep(list: FollowedList, step: Update): void {
+    this.serve(EntryList.afterStep(this.served, list, step), step.changes || []);
+  }
+
+  /** Takes a list that did not come from the stream. */
+  sawList(items: readonly Listed[]): void {
+    this.serve(new EntryList(items), []);
+  }
+
+  /** @param changes the events that led to this state */
+  private serve(list: EntryList, changes: readonly WithId[]): void {
+    const heard = new Set(changes.map(idOf));
     this.served = list;
     this.ahead = null;
     this.singles.clear();
     this.revision++;
-    this.keep(
-      this.acknowledged.filter((change) => !shows(list.items, change) && !(change.type === 'move' && heard.has(idOf(change)))),
-    );
+    this.keep(this.acknowledged.filter((change) => !list.shows(change) && !(change.type === 'move' && heard.has(idOf(change)))));
   }
 
   /** @param isStreamed whether the followed list came from a stream, which sends only changes, even when it resumes */
@@ -121,11 +135,11 @@ export class KnownLists {
     let items: readonly Placed[];
     if (!(reading instanceof Map)) items = reading;
     else if (!before) return reading.forEach((item, film) => this.remember(film, item));
+    else if ([...reading].every(([film, item]) => isSameWrite(before.get(film), item))) items = before.items;
     else {
       const byFilm = new Map(before.items.map((item) => [idOf(item), item]));
       reading.forEach((item, film) => {
-        const known = byFilm.get(film);
-        if (item && known && writeOf(known) === writeOf(item)) return;
+        if (isSameWrite(before.get(film), item)) return;
         // A new value in a map keeps its place, whereas a film that was added again has moved.
         if (!item || item.filmId) byFilm.delete(film);
         if (item) byFilm.set(film, item);
@@ -133,17 +147,18 @@ export class KnownLists {
       items = [...byFilm.values()];
     }
     // A read has no version and no positions, so it must not replace an equal list that has them.
-    if (before && isSameList(before.items.map(withoutFilm), items.map(withoutFilm)))
+    if (before && (items === before.items || isSameList(before.items.map(withoutFilm), items.map(withoutFilm))))
       return void (this.isStored || this.saveSoon());
-    if (!isStreamed) return this.sawList({ items, version: null });
-    this.ahead = { items, version: null };
+    if (!isStreamed) return this.sawList(items);
+    this.ahead = new EntryList(items);
+    this.changed();
     this.saveSoon();
   }
 
   /** Shows a change until the server's list does, or until `forget` is called. */
   acknowledge(change: ShownChange): void {
     const others = this.acknowledged.filter((each) => idOf(each) !== idOf(change) || isPartial(change));
-    const isShown = !!this.served && others.length === 0 && shows(this.served.items, change);
+    const isShown = !!this.served && others.length === 0 && this.served.shows(change);
     // If this change undoes one that the stream has not shown, the list looks as before, but its version has changed.
     if (others.length < this.acknowledged.length) this.dropVersion();
     if (isShown) this.ahead = null;
@@ -168,6 +183,7 @@ export class KnownLists {
     singles.delete(id);
     singles.set(id, item && withoutFilm(item));
     if (singles.size > SINGLES_MAX) singles.delete(singles.keys().next().value!);
+    this.changed();
     this.saveSoon();
   }
 
@@ -185,7 +201,7 @@ export class KnownLists {
     if (this.cancelSave) this.cancelSave();
     this.cancelSave = null;
     this.isStored = false;
-    await this.inTurn(async () => this.storage.removeItem(this.key));
+    await this.inTurn(() => this.stored.remove());
   }
 
   /** Stores any unsaved state now. A failure loses only the ability to read the lists offline after a restart. */
@@ -194,12 +210,9 @@ export class KnownLists {
     this.cancelSave();
     this.cancelSave = null;
     this.isStored = true;
-    await this.inTurn(async () => {
-      await this.storage.setItem(
-        this.key,
-        JSON.stringify({ favorites: this.latest, glimpsed: [...this.singles], onlineMs: this.times.lastMs || this.onlineMs }),
-      );
-    }).catch(() => (this.isStored = false));
+    await this.inTurn(() =>
+      this.stored.save({ favorites: this.latest, glimpsed: [...this.singles], onlineMs: this.times.lastMs || this.onlineMs }),
+    ).catch(() => (this.isStored = false));
   }
 
   /** Runs storage operations in order. If none is pending, `access` starts synchronously, because the page may be closing. */
@@ -211,15 +224,21 @@ export class KnownLists {
   }
 
   private dropVersion(): void {
-    this.served = this.served && { ...this.served, version: null };
+    if (this.served) this.served.version = null;
   }
 
-  private withAcknowledged(list: ListState | null): ListState | null {
+  private withAcknowledged(list: EntryList | null): EntryList | null {
     const { acknowledged } = this;
     if (!list || acknowledged.length === 0) return list;
-    const changed = new Set(acknowledged.map(idOf));
-    const items = withChanges(list.items, acknowledged);
-    return { version: null, items: items.map((item) => (changed.has(idOf(item)) ? { ...item, position: undefined } : item)) };
+    const merged = list.copy();
+    for (const change of acknowledged) merged.apply(change);
+    for (const id of acknowledged.map(idOf)) if (merged.get(id)) merged.set(id, { ...merged.get(id), position: undefined });
+    return merged;
+  }
+
+  private changed(): void {
+    this.edition++;
+    this.derived = {};
   }
 
   private saveSoon(): void {
@@ -228,7 +247,7 @@ export class KnownLists {
 
   private keep(acknowledged: ShownChange[]): void {
     this.acknowledged = acknowledged;
-    this.merged = null;
+    this.changed();
     this.saveSoon();
   }
 }

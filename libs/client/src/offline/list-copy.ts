@@ -6,7 +6,6 @@ import { shapeOf } from '../list-shape.js';
 import type { AbortSignalLike } from '../platform.js';
 import type { KnownLists, Reading } from './known-lists.js';
 import type { ShownChange } from './overlay.js';
-import { stateOf } from './read-list-state.js';
 
 /** For this long after a list is opened, a read of the whole list waits for the stream, which supplies the list's version. */
 const FIRST_STEP_MS = 1_000;
@@ -41,13 +40,13 @@ export function openListCopy(
   const timers = new Set<Cancel>([endWait, clock.after(FIRST_STEP_MS, endWait)]);
   signal.addEventListener('abort', () => timers.forEach((cancel) => cancel()));
   if (!isItemwise)
-    methods.follow(notify, {
+    methods.follow(() => {}, {
       signal,
-      onStep(list, { items, changes }) {
+      onStep(list, step) {
         isStreamed = !!list;
-        if (list) known.sawList(stateOf(list, items), changes);
-        else if (known.followed && isSameList(known.followed.items, items)) known.read(items, false);
-        else known.sawList({ items, version: null });
+        if (list) known.sawStep(list, step);
+        else if (known.followed && isSameList(known.followed.items, step.items)) known.read(step.items, false);
+        else known.sawList(step.items);
         endWait();
         notify();
       },

@@ -8,6 +8,7 @@ import type { AnyChange } from './change.js';
 import type { QueuedRead } from './offline-list.js';
 import type { QueueParts } from './offline-queue.js';
 import { queuedEntries } from './overlay.js';
+import { watchList } from './watch-list.js';
 
 /** A film is finished after this fraction of its running time, as for the gateway. */
 const FINISHED_SHARE = 0.95;
@@ -54,14 +55,13 @@ export function offlineBookmarks(
     return { items: withQueued(stored(), queued.changes()) };
   };
 
-  const follow = bookmarksFollower(parts, poll, (show) => {
-    const update = (): void => {
-      const items = withQueued(stored(), queued.changes());
-      if (queued.isLoaded() && (hasRead || known.singles.size + items.length > 0)) show(items);
-    };
-    const stops = [queued.onChange(update), parts.ports.clock.after(0, update)];
-    return () => stops.forEach((stop) => stop());
-  });
+  const follow = bookmarksFollower(parts, poll, (show) =>
+    watchList(queued, 'bookmarks', parts.ports.clock, (changes) => {
+      const items = withQueued(stored(), changes);
+      if (hasRead || known.singles.size + items.length > 0) show(items);
+      return items.length;
+    }),
+  );
 
   return {
     bookmarks: { ...methods, follow },

@@ -1,5 +1,5 @@
 /**
- * The methods of any list, with the offline queue. What the user sees is always a base with the queued changes on top (overlay.ts). The
+ * The methods of any list, with the offline queue. What the user sees is always a base with the queued changes on top (entry-list.ts). The
  * base comes from a gateway, or from the device's copy if none responds. Writing a queued change into the copy would be simpler, but a change
  * that is later rejected could not be taken out again.
  */
@@ -15,10 +15,13 @@ import { type ListShape, shapeOf } from '../list-shape.js';
 import type { ListMethods, Page } from '../open-list.js';
 import { cloneOf, entryIn } from '../outcome.js';
 import type { AnyChange } from './change.js';
-import type { KnownLists, Reading } from './known-lists.js';
+import type { Placed } from './conflict-rule.js';
+import { withChanges } from './entry-list.js';
+import type { Reading } from './known-lists.js';
 import type { ListCopy } from './list-copy.js';
 import type { QueueParts } from './offline-queue.js';
-import { entryOf, queuedEntries, withChanges } from './overlay.js';
+import { entryOf, queuedEntries } from './overlay.js';
+import { watchList } from './watch-list.js';
 
 /** Marks the cursor of a page that the device served itself. No cursor of a gateway starts with it. */
 const LOCAL = 'local:';
@@ -33,6 +36,17 @@ export type QueuedRead = <Result, Options extends CallOptions>(
   remote: (options: Options) => Promise<Result>,
   local?: () => Result | undefined,
 ) => Promise<readonly [Result, readonly AnyChange[]]>;
+
+const withoutPosition = ({ position: _position, ...item }: Placed): Listed => item;
+
+/** Copies JSON data. Unlike `cloneOf`, it does not serialize the strings, which are most of a list. */
+function copyOf<Value>(value: Value): Value {
+  if (!value || typeof value !== 'object') return value;
+  if (Array.isArray(value)) return value.map(copyOf) as Value;
+  const copy = { ...value };
+  for (const name in copy) if (typeof copy[name] === 'object') copy[name] = copyOf(copy[name]);
+  return copy;
+}
 
 export function offlineList(parts: ClientParts, queued: QueueParts, readQueued: QueuedRead, name: string): ListMethods {
   const list = new DeviceList(parts, queued, readQueued, name);
@@ -76,8 +90,9 @@ class DeviceList {
   }
 
   /** Returns undefined if the device has never seen the whole list. */
-  wholeCopy(state = this.copy.known.latest): readonly Listed[] | undefined {
-    return state ? state.items.map(({ position: _position, ...item }) => item) : undefined;
+  wholeCopy(): readonly Listed[] | undefined {
+    const { latest } = this.copy.known;
+    return latest ? latest.items.map(withoutPosition) : undefined;
   }
 
   /** Returns the entries that the device has seen individually. */
@@ -85,10 +100,13 @@ class DeviceList {
     return this.copy.known.partial.items;
   }
 
-  /** Returns what may stand in for the whole list. A partial copy may if changes are delayed, which the user would otherwise not see. */
-  offlineBase(state?: KnownLists['latest']): readonly Listed[] | undefined {
-    const isDelayed = !this.shape.isItemwise && this.hasChanges() && this.queued.queue.status.isDelayed;
-    return this.wholeCopy(state) || (isDelayed ? this.partialCopy() : undefined);
+  /** Returns the partial copy if it may stand in for the whole list: while changes are delayed, which the user would otherwise not see. */
+  standIn(): readonly Listed[] | undefined {
+    return !this.shape.isItemwise && this.hasChanges() && this.queued.queue.status.isDelayed ? this.partialCopy() : undefined;
+  }
+
+  offlineBase(): readonly Listed[] | undefined {
+    return this.wholeCopy() || this.standIn();
   }
 
   /**
@@ -126,10 +144,11 @@ function queuedWrites(list: DeviceList): Pick<ListMethods, AnyChange['type']> {
     if (given && given.signal && given.signal.aborted) throw new ClientError('ABORTED', 'the change was cancelled');
     const change = await list.queued.enqueue({ list: list.name, type, itemId: item, ...fields, position, value });
     if (type === 'set') return entryOf(change, list.parts.device);
-    const base = list.wholeCopy() || list.partialCopy();
-    const isItem = (entry: Listed): boolean => idOf(entry) === item;
-    if (type === 'update') return withChanges(base, list.changes()).find(isItem) || entryOf({ ...change, value: null });
-    return base.find(isItem) || entryOf(change, list.parts.device);
+    const seen = list.copy.known.entryOf(item);
+    const base = seen ? [withoutPosition(seen)] : [];
+    if (type !== 'update') return base[0] || entryOf(change, list.parts.device);
+    const changes = list.changes().filter((each) => idOf(each) === item);
+    return withChanges(base, changes)[0] || entryOf({ ...change, value: null });
   };
   return {
     add: (item, given = {}) => write('add', item, { position: given.position, value: given.value }, given),
@@ -274,15 +293,17 @@ function follow(list: DeviceList, listener: (update: Update) => void, given: Fol
   const { parts, queued, remote, copy } = list;
   if (typeof listener !== 'function') throw mistake('the listener must be a function');
   let last: readonly Listed[] | null = null;
-  const update = (): void => {
-    // Until the queue has been read, the list would lack the changes from before a restart.
-    const base = queued.isLoaded() && list.offlineBase(copy.known.followed);
-    const items = base && withChanges(base, list.changes(), parts.device);
-    if (!items || (last && isSameList(last, items))) return;
+  const update = (changes: readonly AnyChange[]): number => {
+    const { followed } = copy.known;
+    const base = followed ? followed.items : list.standIn();
+    if (!base) return 0;
+    const items = withChanges(base, changes, parts.device);
+    const isNew = !last || !isSameList(last, items);
     last = items;
-    listener({ items: cloneOf(items), changes: null });
+    if (isNew) listener({ items: items.map((item) => copyOf(withoutPosition(item))), changes: null });
+    return items.length;
   };
-  const stops = [queued.onChange(update), remote.follow(() => {}, given), parts.ports.clock.after(0, update)];
+  const stops = [watchList(queued, list.name, parts.ports.clock, update), remote.follow(() => {}, { ...given, onStep() {} })];
   const stop = (): void => {
     parts.running.delete(stop);
     if (given.signal) given.signal.removeEventListener('abort', stop);

@@ -10,26 +10,22 @@ import { newSignal } from '../signal.js';
 import { callSafely } from '../status-board.js';
 import { type AnyChange, changeOf, isItemwise, publicChange } from './change.js';
 import { ChangeAges, isJump } from './change-ages.js';
-import { type Entry, type ListStamp, type ListState, listStampOf, NONE, stampOf } from './conflict-rule.js';
-import type { Conflict, OfflineOptions, OfflineQueue, QueueStatus } from './interfaces.js';
+import { type Entry, NONE, stampOf } from './conflict-rule.js';
+import type { OfflineOptions, OfflineQueue } from './interfaces.js';
 import { KnownLists } from './known-lists.js';
 import { type ListCopy, openListCopy } from './list-copy.js';
 import type { OfflinePorts } from './ports.js';
 import { changesToKeep, withEach, withEndings, withEntry, withoutConflict } from './queue-edits.js';
-import { type AnyConflict, EMPTY } from './queue-state.js';
+import { EMPTY, type QueueState } from './queue-state.js';
+import { hasSameChanges, isHeld, publicConflict, statusOf } from './queue-status.js';
 import { openQueueStore } from './queue-store.js';
 import type { RunEnvironment } from './send-run.js';
 import { makeSender } from './sender.js';
+import { StoredCopy } from './stored-copy.js';
 
 const CHANGES_MAX = 1_000;
 
 export type NewChange = Omit<AnyChange, 'id' | 'madeAt'>;
-
-const publicConflict = (conflict: AnyConflict): Conflict =>
-  ({ ...conflict, change: publicChange(conflict.change), theirs: cloneOf(conflict.theirs) }) as Conflict;
-
-/** Any other conflict is only reported. */
-const isHeld = ({ isApplied, isErased, isDiscarded }: AnyConflict): boolean => !isApplied && !isErased && !isDiscarded;
 
 export interface QueueParts {
   readonly queue: OfflineQueue;
@@ -76,8 +72,8 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   const ages = new ChangeAges(clock, parts.times, offline);
   /** The changes that could not be stored, until they leave the queue. */
   const unstored = new Set<string>();
-  const listStamps = new WeakMap<ListState, ListStamp>();
   let told = new Set<string>();
+  let toldConflicts = EMPTY.conflicts;
   let count = 0;
 
   const newId = (): string => `${window}.${++count}`;
@@ -89,6 +85,8 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
 
   const tellConflicts = (): void => {
     const { conflicts } = store.state;
+    if (conflicts === toldConflicts) return;
+    toldConflicts = conflicts;
     const before = told;
     told = new Set(conflicts.map(({ change }) => change.id));
     for (const conflict of conflicts) {
@@ -125,7 +123,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   /** Deletes the stored copies of all lists, including those that this client has not opened. */
   const deleteCopies = async (forget: (known: KnownLists, list: string) => unknown): Promise<void> => {
     await eachCopy(forget);
-    for (const name of store.state.lists) await offline.storage.removeItem(copyKey(name));
+    for (const name of store.state.lists) await new StoredCopy(offline.storage, copyKey(name)).remove();
   };
   const store = openQueueStore(offline, key, window, {
     changed() {
@@ -149,7 +147,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   const forgetJumpedDates = (): void => {
     const { changes } = store.state;
     if (changes.length === 0) ages.forget();
-    const ids = new Set(changes.filter((entry) => ages.hasJumped(entry)).map(({ id }) => id));
+    const ids = new Set(ages.jumped(changes).map(({ id }) => id));
     if (ids.size > 0) void store.record((state) => withEach(state, ({ id }) => ids.has(id) && { dating: undefined }));
   };
 
@@ -212,16 +210,13 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     // Without a pause, the change shows before this call returns.
     if (!isLoaded || known.loading) await Promise.all([loaded, known.loading]);
     if (signal.aborted) throw new ClientError('ABORTED', 'the client is closed');
-    const latest = isItemwise(asked) ? known.partial : known.latest;
-    if (latest && !listStamps.has(latest)) listStamps.set(latest, listStampOf(latest));
     const seen = known.entryOf(idOf(asked));
     const change = changeOf({ ...asked, id: newId(), madeAt: offline.now() });
-    const listBase = latest && listStamps.get(latest)!;
     const entry: Entry = {
       ...change,
       base: stampOf(seen),
       isBlind: seen === undefined,
-      listBase,
+      listBase: known.stamp(isItemwise(asked)),
       onlineMs: Math.max(
         parts.times.lastMs || 0,
         ...[...knowns.values()].map((each) => each.onlineMs),
@@ -270,24 +265,18 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     listeners.add(listener);
     return () => void listeners.delete(listener);
   };
-  const status = (): QueueStatus => ({
-    changes: store.state.changes.map(publicChange),
-    conflicts: store.state.conflicts.filter(isHeld).map(publicConflict),
-    isDelayed: sender.isDelayed && store.state.changes.length > 0,
-  });
+  const isDelayed = (): boolean => sender.isDelayed && store.state.changes.length > 0;
 
   const queue: OfflineQueue = {
     get status() {
-      return status();
+      return statusOf(store.state, isDelayed());
     },
     onStatus(listener) {
-      let last = '';
+      let last: readonly [QueueState, boolean] | undefined;
       const update = (): void => {
-        const now = status();
-        const summary = [now.isDelayed, now.changes.map(({ id }) => id), '', now.conflicts.map(({ change }) => change.id)].join();
-        if (summary === last) return;
-        last = summary;
-        listener(now);
+        const before = last;
+        last = [store.state, isDelayed()];
+        if (!before || before[1] !== last[1] || !hasSameChanges(before[0], last[0])) listener(statusOf(...last));
       };
       tell(update);
       return onChange(update);
@@ -336,7 +325,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
         }));
         await store.purge();
         await deleteCopies((known, list) => {
-          if (isOwn(list) && known.followed && known.followed.items.length > 0) known.sawList({ items: [], version: null });
+          if (isOwn(list) && known.followed && known.followed.items.length > 0) known.sawList([]);
           return known.clear();
         })
           .then(() => offline.storage.removeItem(`${key}.damaged`))

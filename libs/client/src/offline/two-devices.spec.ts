@@ -1,4 +1,4 @@
-/** Two devices change the same films while they lose their networks, lose responses and crash. */
+/** Two devices change the same films while they lose their networks, lose responses and crash, also between two writes to the storage. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Device, type Fault, World } from '../testing/offline-devices.js';
@@ -8,12 +8,21 @@ const step = fc.record({
   device: fc.constantFrom(0, 1),
   action: fc.constantFrom(
     ...(['add', 'add', 'add', 'remove', 'remove', 'move', 'rate', 'rate', 'unrate', 'clear'] as const),
-    ...(['offline', 'offline', 'online', 'online', 'restart', 'uncertain', 'response-lost'] as const),
+    ...(['offline', 'offline', 'online', 'online', 'restart', 'crash', 'uncertain', 'response-lost'] as const),
   ),
   film: fc.constantFrom('a', 'b', 'c'),
   // Short waits put a change between the other device's check and its write.
   waitMs: fc.constantFrom(0, 10, 30, 50, 70, 300, 1_500),
 });
+
+/** Lets the device make this many more writes to its storage. It restarts a moment after it has lost the next one. */
+function crashAfter(device: Device, count: number): void {
+  device.onStore = () => {
+    if (count-- !== 0) return;
+    device.crash();
+    device.world.clock.after(0, () => device.restart());
+  };
+}
 
 const keyOf = ({ list, filmId }: { readonly list: string; readonly filmId: string }): string => `${list}/${filmId}`;
 
@@ -47,6 +56,7 @@ it('no queued change undoes a later change by the other device without telling i
         const { favorites, ratings } = device.client;
         if (action === 'offline' || action === 'online') device.setOnline(action === 'online');
         else if (action === 'restart') device.restart();
+        else if (action === 'crash') crashAfter(device, at % 4);
         else if (action === 'uncertain' || action === 'response-lost') faults[index] = action;
         else if (action === 'clear')
           cluster.respond({ method: 'POST', path: '/v1/users/ann/favorites', headers: {}, body: '{"clear":true}' });
@@ -64,6 +74,7 @@ it('no queued change undoes a later change by the other device without telling i
         await world.advance(waitMs);
       }
       faults.fill(undefined);
+      for (const device of devices) device.onStore = () => {};
       for (const device of devices) device.setOnline(true);
       await world.advance(12_000);
 

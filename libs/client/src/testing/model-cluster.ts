@@ -4,6 +4,7 @@ import type { Cancel, HttpAnswer, HttpRequest } from '../core/index.js';
 import type { StreamHandlers } from '../ports.js';
 
 type Placed = Favorite & { readonly position: string };
+type Entry = { readonly favorite: Favorite; readonly place: number };
 type Result = readonly [status: number, body?: object];
 
 /** A write that changed more than a date. */
@@ -25,7 +26,12 @@ export class ModelCluster {
   /** False makes the gateway ignore `erasure=latest`. */
   hasErasureQuery = true;
   capacity = Infinity;
-  #entries: { readonly favorite: Favorite; readonly place: number }[] = [];
+  /** The number of responses and events that held the whole list. */
+  downloadCount = 0;
+  /** True lets a stream resume if it has missed nothing. */
+  canResume = false;
+  #entries: Entry[] = [];
+  readonly #byFilm = new Map<string, Entry>();
   #erasedAt: string | null = null;
   #ticks = 0;
   /** Part of each event id, because each region seals its ids with its own secret. */
@@ -59,22 +65,24 @@ export class ModelCluster {
   }
 
   /** Streams the whole list, and then the changes. The version changes with every write, like a row's causal context. */
-  stream(text: StreamHandlers['text']): Cancel {
-    const placed = (): Placed[] =>
-      this.#entries.map(({ favorite, place }) => ({ ...favorite, position: (5e6 + place).toFixed(9) }));
+  stream(text: StreamHandlers['text'], lastEventId?: string): Cancel {
+    const placed = ({ favorite, place }: Entry): Placed => ({ ...favorite, position: (5e7 + place).toFixed(9) });
     const event = (name: string, data: object, id = `${this.region}-${this.#version}`): string =>
       `id: ${id}\n${id !== '0' && this.hasVersions ? `version: v${this.#version}\n` : ''}event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
-    let shown = placed();
-    text(event('list', { items: shown }));
+    if (this.canResume && lastEventId === `${this.region}-${this.#version}`) text('retry: 1000\n\n');
+    else {
+      this.downloadCount++;
+      text(event('list', { items: this.#entries.map(placed) }));
+    }
+    let shownCount = this.effects.length;
     const notify = (): void => {
-      const [before, now] = [shown, (shown = placed())];
-      const events: [string, object][] = before
-        .filter(({ filmId }) => !this.#find(filmId))
-        .map(({ filmId }) => ['removed', { filmId }]);
-      for (const item of now) {
-        const was = before.find(({ filmId }) => filmId === item.filmId);
-        if (was?.position !== item.position) events.push([was?.addedAt === item.addedAt ? 'moved' : 'added', item]);
-      }
+      const events = this.effects
+        .slice(shownCount)
+        .filter(({ list }) => list === 'favorites')
+        .map(({ filmId, type }): [string, object] =>
+          type === 'remove' ? ['removed', { filmId }] : [type === 'move' ? 'moved' : 'added', placed(this.#byFilm.get(filmId)!)],
+        );
+      shownCount = this.effects.length;
       text(events.map(([name, data], at) => event(name, data, at < events.length - 1 ? '0' : undefined)).join(''));
     };
     this.#streams.add(notify);
@@ -102,7 +110,12 @@ export class ModelCluster {
       if (method !== 'GET') this.#mark(list, filmId, method === 'PUT' ? body : null, by);
       return method === 'DELETE' ? [204] : marks.has(filmId) ? [200, marks.get(filmId)] : problem(404, 'ITEM_NOT_FOUND');
     }
-    if (method === 'GET') return pageOf(this.#entries.map(({ favorite }) => favorite));
+    if (method === 'GET' && ids) return pageOf(ids.flatMap((id) => this.#find(id) ?? []));
+    if (method === 'GET') {
+      const isHead = url.searchParams.has('erasure');
+      if (!isHead) this.downloadCount++;
+      return pageOf(this.#entries.slice(0, isHead ? 1 : undefined).map(({ favorite }) => favorite));
+    }
     if (method === 'POST') return this.#batch(body, by);
     if (method === 'DELETE') return (this.#remove(filmId!, by), [204]);
     return method === 'PATCH' && !this.#find(filmId!) ? problem(404, 'ITEM_NOT_FOUND') : this.#put(filmId!, body, by);
@@ -126,7 +139,7 @@ export class ModelCluster {
     const present = this.#find(filmId);
     if (present && !position) return [200, present];
     if (!present && this.#entries.length >= this.capacity) return problem(409, 'LIST_FULL');
-    const others = this.#entries.filter(({ favorite }) => favorite !== present);
+    const others = present ? this.#entries.toSpliced(this.#entries.indexOf(this.#byFilm.get(filmId)!), 1) : this.#entries;
     let at = position === 'first' ? 0 : others.length;
     if (position && typeof position === 'object') {
       at = others.findIndex(({ favorite }) => favorite.filmId === Object.values(position)[0]);
@@ -137,7 +150,8 @@ export class ModelCluster {
     const high = others[at]?.place ?? low + 2_000;
     const favorite = present ?? { filmId, addedAt: this.#now(), addedFrom: { zone: 'zone-a', device } };
     // Like a real position, the place differs after every move.
-    this.#entries = others.toSpliced(at, 0, { favorite, place: low + (high - low) * (0.5 + this.#version++ / 1e5) });
+    this.#entries = others.toSpliced(at, 0, { favorite, place: low + (high - low) * (0.5 + (this.#version++ % 1e3) / 1e5) });
+    this.#byFilm.set(filmId, this.#entries[at]!);
     this.effects.push({ by, list: 'favorites', filmId, type: present ? 'move' : 'add' });
     return [200, favorite];
   }
@@ -145,7 +159,8 @@ export class ModelCluster {
   #remove(filmId: string, by: string): Favorite | undefined {
     const present = this.#find(filmId);
     if (!present) return undefined;
-    this.#entries = this.#entries.filter(({ favorite }) => favorite !== present);
+    this.#entries = this.#entries.toSpliced(this.#entries.indexOf(this.#byFilm.get(filmId)!), 1);
+    this.#byFilm.delete(filmId);
     this.#version++;
     this.effects.push({ by, list: 'favorites', filmId, type: 'remove' });
     return present;
@@ -161,7 +176,7 @@ export class ModelCluster {
   }
 
   #find(film: string): Favorite | undefined {
-    return this.#entries.find(({ favorite }) => favorite.filmId === film)?.favorite;
+    return this.#byFilm.get(film)?.favorite;
   }
 
   #now(): string {

@@ -77,6 +77,8 @@ export class Device {
   streamMs = LATENCY_MS;
   /** Called when a write arrives at the cluster, before it takes effect. */
   onWrite: (request: HttpRequest) => Fault | void = () => {};
+  /** Called before each write to the storage, with `undefined` for a removal. It may throw, or call `crash`. */
+  onStore: (key: string, value: string | undefined) => void = () => {};
   #isOnline = true;
   /** Increased by a crash, which cuts the previous client off from the network and the storage. */
   #life = 0;
@@ -99,9 +101,19 @@ export class Device {
     for (const each of [...(isOnline ? this.#woken : this.#streams)]) each();
   }
 
+  /** Ends the open streams, as a gateway does when it stops. */
+  cutStreams(): void {
+    for (const cut of [...this.#streams]) cut();
+  }
+
+  /** Cuts the client off from the storage and the network at once, even in the middle of a call. */
+  crash(): void {
+    this.#life++;
+  }
+
   /** Ends the client without letting it save anything, and starts a new one. */
   restart(): void {
-    this.#life++;
+    this.crash();
     this.client.close();
     this.shown = null;
     this.#start();
@@ -113,10 +125,11 @@ export class Device {
     const life = this.#life;
     const isAlive = (): boolean => life === this.#life;
     const name = this.options.device ?? 'TV';
+    const mayStore = (key: string, value?: string): boolean => isAlive() && (this.onStore(key, value), isAlive());
     const storage: QueueStorage = {
       getItem: (key) => stored.get(key),
-      setItem: (key, value) => isAlive() && stored.set(key, value),
-      removeItem: (key) => isAlive() && stored.delete(key),
+      setItem: (key, value) => mayStore(key, value) && stored.set(key, value),
+      removeItem: (key) => mayStore(key) && stored.delete(key),
     };
     const options: OfflineOptions = {
       gateways: ['http://a', 'http://b'],
@@ -138,13 +151,14 @@ export class Device {
     };
     const http: ClientPorts['http'] = {
       send: (_gateway, request, done) => {
+        if (!isAlive()) return () => {};
         let cancel = clock.after(LATENCY_MS, () => {
           const result = respond(request);
           cancel = clock.after(LATENCY_MS, () => done(result));
         });
         return () => cancel();
       },
-      open: (_gateway, _request, handlers) => {
+      open: (_gateway, request, handlers) => {
         let isOpen = true;
         let unwatch: Cancel = () => {};
         const close = (): void => {
@@ -161,7 +175,12 @@ export class Device {
           if (!this.#isOnline || !this.canStream) return cut();
           this.#streams.add(cut);
           handlers.opened(OURS);
-          unwatch = cluster.stream((text) => clock.after(this.streamMs, () => isOpen && handlers.text(text)));
+          let dueMs = 0;
+          const deliver = (text: string): void => {
+            dueMs = Math.max(dueMs, clock.monotonicMs() + this.streamMs);
+            clock.after(dueMs - clock.monotonicMs(), () => isOpen && handlers.text(text));
+          };
+          unwatch = cluster.stream(deliver, request.headers['last-event-id']);
         });
         return close;
       },

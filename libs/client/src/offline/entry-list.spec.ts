@@ -1,0 +1,36 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { idOf, writeOf } from '../core/followed-list.js';
+import type { AnyChange } from './change.js';
+import { hashOf, listStampOf } from './conflict-rule.js';
+import { EntryList } from './entry-list.js';
+
+const film = fc.constantFrom(...'abcde');
+const position = fc.oneof(fc.constantFrom(undefined, 'first', 'last'), fc.record({ before: film }), fc.record({ after: film }));
+const change = fc.record({ type: fc.constantFrom('add', 'add', 'move', 'remove'), filmId: film, position });
+
+/** The same rules on a string of films. */
+function after(films: string, { type, filmId, position: place }: AnyChange): string {
+  const rest = films.replace(filmId!, '');
+  if (type === 'remove' || (type === 'move' && rest === films)) return rest;
+  if (place === 'first' || place === 'last') return place === 'first' ? filmId + rest : rest + filmId;
+  const neighbour = Object.values(place ?? {})[0] as string | undefined;
+  if (!neighbour || !rest.includes(neighbour)) return rest === films ? films + filmId : films;
+  return rest.replace(neighbour, 'before' in place! ? filmId + neighbour : neighbour + filmId);
+}
+
+it('applies changes as a plain list does, and has the hash that 0.4.0 stored with its changes', () => {
+  fc.assert(
+    fc.property(fc.array(change, { minLength: 10, maxLength: 30 }), (changes) => {
+      const list = new EntryList();
+      let films = '';
+      for (const each of changes.map((fields, at) => ({ id: '', list: 'favorites', madeAt: `${at}`, ...fields }) as AnyChange)) {
+        expect(list.shows(each)).toBe(after(films, each) === films);
+        list.apply(each);
+        films = after(films, each);
+        expect(list.items.map(idOf).join('')).toBe(films);
+      }
+      expect(listStampOf(list).hash).toBe(hashOf(list.items.map((item) => idOf(item) + writeOf(item)).join('')));
+    }),
+  );
+});

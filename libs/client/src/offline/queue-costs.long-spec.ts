@@ -1,0 +1,133 @@
+/** Counts what one change costs, at a usual size and at ten or a hundred times that. `json` stands for the CPU time. */
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { Device, World } from '../testing/offline-devices.js';
+
+type Costs = Record<'written' | 'read' | 'json', number>;
+
+/** A device that follows a list of `itemCount` films, and the status of its queue. */
+async function start(itemCount: number, hasLocks = false) {
+  const world = new World();
+  const { cluster } = world;
+  cluster.canResume = true;
+  for (let at = 0; at < itemCount; at++) world.other('PUT', `favorites/old-${at}`);
+  const bytes: Costs = { written: 0, read: 0, json: 0 };
+  const stored = new (class extends Map<string, string> {
+    override get(key: string): string | undefined {
+      bytes.read += super.get(key)?.length ?? 0;
+      return super.get(key);
+    }
+  })();
+  const tv = new Device(world, { hasLocks, changesMax: 20_000 }, stored);
+  tv.onStore = (key, value = '') => void (bytes.written += key.length + value.length);
+  tv.client.queue.onStatus(({ changes }) => changes.length);
+
+  const { parse, stringify } = JSON;
+  JSON.parse = (text) => ((bytes.json += text?.length ?? 0), parse(text));
+  JSON.stringify = (value: unknown) => {
+    const text = stringify(value);
+    bytes.json += text?.length ?? 0;
+    return text;
+  };
+  onTestFinished(() => void Object.assign(JSON, { parse, stringify }));
+  await world.advance(1_000);
+
+  let count = 0;
+  /** Adds, moves and removes in turn. Each change but the removal needs a request of its own. */
+  const change = (): Promise<unknown> => {
+    const { favorites } = tv.client;
+    const old = `old-${count % itemCount}`;
+    if (++count % 10 === 0 && count <= itemCount) return favorites.remove(old);
+    return count % 10 === 5 ? favorites.move(old, 'first') : favorites.add(`new-${count}`, { position: 'last' });
+  };
+  const queue = async (changeCount: number): Promise<void> => {
+    tv.setOnline(false);
+    await world.settle(Promise.all(Array.from({ length: changeCount }, change)));
+    await world.advance(1_000);
+  };
+  /** Returns a function that returns the costs per change since this call. */
+  const meter = () => {
+    const before = { ...bytes };
+    return (changeCount: number): Costs => ({
+      written: Math.round((bytes.written - before.written) / changeCount),
+      read: Math.round((bytes.read - before.read) / changeCount),
+      json: Math.round((bytes.json - before.json) / changeCount),
+    });
+  };
+  /** Makes changes so slowly that no two share a write or an update. */
+  const trickle = async (make = change): Promise<Costs> => {
+    const costs = meter();
+    for (let at = 0; at < 16; at++) await Promise.all([make(), world.advance(600)]);
+    return costs(16);
+  };
+  return { world, tv, queue, meter, trickle };
+}
+
+function expectNoGrowth(usual: Costs, large: Costs): void {
+  console.log(usual, large);
+  for (const name of ['written', 'read', 'json'] as const) expect([name, large[name] <= 1.5 * usual[name]]).toEqual([name, true]);
+}
+
+describe('a change costs the same', () => {
+  it.each([false, true])(
+    'in a queue of 10 changes to 100 items, and of 1,000 or 10,000 to 10,000 (locks: %s)',
+    async (hasLocks) => {
+      const costsOf = async (changeCount: number, itemCount: number): Promise<Costs> => {
+        const { queue, trickle } = await start(itemCount, hasLocks);
+        await queue(changeCount);
+        return trickle();
+      };
+      const usual = await costsOf(10, 100);
+      expectNoGrowth(usual, await costsOf(1_000, 10_000));
+      if (hasLocks) expectNoGrowth(usual, await costsOf(10_000, 10_000));
+    },
+  );
+
+  it('online, in a list of 100 items and of 10,000', async () => {
+    expectNoGrowth(await (await start(100)).trickle(), await (await start(10_000)).trickle());
+  });
+
+  it('among 200 stored bookmarks and among 2,000', async () => {
+    const costsOf = async (count: number): Promise<Costs> => {
+      const { world, tv, trickle } = await start(1);
+      const films = Array.from({ length: count }, (_, at) => `film-${at}`);
+      for (const film of films) world.other('PUT', `bookmarks/${film}`, { secondsWatched: 1 });
+      await world.settle(tv.client.bookmarks.getMany(films));
+      return trickle(() => tv.client.bookmarks.set(films.splice(count / 2, 1)[0]!, 2));
+    };
+    expectNoGrowth(await costsOf(200), await costsOf(2_000));
+  });
+});
+
+describe('a drain of 100 changes to 1,000 items, and of 1,000 changes to 10,000', () => {
+  async function drain(changeCount: number, prepare: (tv: Device) => void = () => {}) {
+    const { world, tv, queue, meter } = await start(10 * changeCount);
+    await queue(changeCount);
+    const shown = tv.shown;
+    const { cluster } = world;
+    cluster.downloadCount = 0;
+    // The download is counted separately.
+    let costs: ReturnType<typeof meter> | undefined;
+    tv.onWrite = () => void (costs ??= meter());
+    prepare(tv);
+    tv.setOnline(true);
+    await world.settle(tv.client.queue.flush());
+    const result = { costs: costs!(changeCount), downloadCount: cluster.downloadCount };
+    expect([cluster.films.join('') === shown, tv.conflicts.filter(({ isApplied }) => !isApplied)]).toEqual([true, []]);
+    expect([...tv.stored.keys()].filter((key) => key.includes('queue'))).toEqual(['triptych.queue.ann']);
+    tv.client.close();
+    return result;
+  }
+
+  it('downloads the list once, and costs the same per change', async () => {
+    const [usual, large] = [await drain(100), await drain(1_000)];
+    expect([usual.downloadCount, large.downloadCount]).toEqual([1, 1]);
+    expectNoGrowth(usual.costs, large.costs);
+  });
+
+  it('downloads the list once without streams too, besides the regular polls of `follow`', async () => {
+    const withoutStreams = (tv: Device): void => void (tv.canStream = false);
+    const [usual, large] = [await drain(100, withoutStreams), await drain(1_000, withoutStreams)];
+    // The drains take 2 s and 20 s, and `follow` polls at once and then every 10 s.
+    expect([usual.downloadCount, large.downloadCount]).toEqual([1 + 1, 1 + 3]);
+  });
+});
