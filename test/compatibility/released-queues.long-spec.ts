@@ -1,10 +1,11 @@
 /** Runs the offline client of each release that had one, from the git history, on the same storage as today's client. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { Device, World } from '../../libs/client/src/testing/offline-devices.js';
+import { lacks } from '../support/capability.js';
 import { FORMER_RELEASE, whyNoRelease } from '../support/former-release.js';
 
 const RELEASES = ['4ea50b27', 'ea14239d', '797764cc', FORMER_RELEASE];
@@ -16,7 +17,11 @@ afterAll(() => rmSync(directory, { recursive: true }));
 async function deviceOf(commit: string): Promise<typeof Device> {
   const input = execFileSync('git', ['archive', `--prefix=${commit}/`, commit, 'libs/client/src'], { maxBuffer: Infinity });
   execFileSync('tar', ['-x', '-C', directory], { input });
-  return (await import(path.join(directory, commit, 'libs/client/src/testing/offline-devices.ts'))).Device;
+  const folder = path.join(directory, commit, 'libs/client/src/testing');
+  // The device lives in today's `World`, so it does not need the release's clock.
+  for (const file of readdirSync(folder).map((name) => path.join(folder, name)))
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/^import .* from '@app\/time';/m, ''));
+  return (await import(path.join(folder, 'offline-devices.ts'))).Device;
 }
 
 const filmsOf = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, at) => prefix + at);
@@ -56,7 +61,7 @@ async function start(Client: typeof Device, hasLocks = false): Promise<Device> {
 const sent = ({ world }: Device): string[] => world.cluster.effects.filter(({ by }) => by === 'TV').map(({ filmId }) => filmId);
 const queueKeys = ({ stored }: Device): string[] => [...stored.keys()].filter((key) => key.includes('queue'));
 
-describe.skipIf(whyNoRelease(FORMER_RELEASE) !== null)('the offline queue', () => {
+describe.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))('the offline queue', () => {
   it.each(RELEASES.flatMap((commit) => [3, 50].map((count) => [commit, count] as const)))(
     'that %s stored with %d changes opens offline, is sent in order, and holds a conflict',
     async (commit, count) => {

@@ -15,27 +15,28 @@ const overrides = (later: AnyChange, earlier: AnyChange): boolean =>
 
 /** Appends a change. It replaces an unsent bookmark, rating, value or update, and any held change, that it makes obsolete. */
 export function withEntry(state: QueueState, entry: Entry, changesMax: number): QueueState {
-  const earlier = state.changes.filter((each) => isSameItem(each, entry)).pop();
-  const changes = state.changes.filter(
-    (each) =>
-      each !== earlier ||
-      !(isItemwise(each) || /set|update/.test(each.type)) ||
-      each.wasSent ||
-      each.position ||
-      !overrides(entry, each),
-  );
+  const own = state.changes.filter((each) => isSameItem(each, entry));
+  const earlier = own[own.length - 1];
+  const isReplaced =
+    !!earlier &&
+    (isItemwise(earlier) || /set|update/.test(earlier.type)) &&
+    !earlier.wasSent &&
+    !earlier.position &&
+    overrides(entry, earlier);
+  const changes = state.changes.slice();
+  if (isReplaced) changes.splice(changes.indexOf(own.pop()!), 1);
   if (changes.length >= changesMax) return state;
   const noted = <Change extends AnyChange>(each: Change): Change =>
     isSameItem(each, entry) && !isItemwise(each) && /set|update/.test(each.type) && each.later !== null && entry.type !== 'move'
       ? { ...each, later: entry.fields ? { ...each.later, ...entry.fields } : null }
       : each;
+  for (const each of own) changes[changes.indexOf(each)] = noted(each);
+  // The user saw the earlier queued change, not any later state of the server.
+  changes.push(earlier ? { ...entry, base: earlier.base, isBlind: earlier.isBlind, isUnsure: earlier.isUnsure } : entry);
+  if (!state.conflicts.some(({ change }) => isSameItem(change, entry))) return { ...state, changes };
   return {
     ...state,
-    // The user saw the earlier queued change, not any later state of the server.
-    changes: [
-      ...changes.map(noted),
-      earlier ? { ...entry, base: earlier.base, isBlind: earlier.isBlind, isUnsure: earlier.isUnsure } : entry,
-    ],
+    changes,
     conflicts: state.conflicts
       .filter(({ change, isApplied }) => isApplied || !isSameItem(change, entry) || !overrides(entry, change))
       .map((conflict) => (isSameItem(conflict.change, entry) ? { ...conflict, change: noted(conflict.change) } : conflict)),

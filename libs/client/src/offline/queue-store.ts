@@ -21,6 +21,13 @@ const PROPAGATION_MS = 5_000;
 const READ_AGAIN_MS = 5;
 const WINDOWS_MAX = 20;
 
+/**
+ * In a full storage, it matters most to record that a change was sent. These fields of later changes can wait for room. If a crash loses
+ * them, the next check derives the findings again, and an outdated base holds its change as a conflict.
+ */
+const FINDINGS = { doubt: 0, isEvictable: 0, listBase: 0 } as const;
+const BASES = { ...FINDINGS, base: 0, isUnsure: 0 } as const;
+
 export type Edit = (state: QueueState) => QueueState;
 
 export interface QueueStore {
@@ -103,7 +110,8 @@ export function openQueueStore(ports: OfflinePorts, key: string, window: string,
     await stored
       .write(edited)
       .catch(() => Promise.all([purge(), hooks.makeRoom()]).then(() => stored.write(edited)))
-      .catch(() => stored.write(edited, true));
+      .catch(() => stored.write(edited, FINDINGS))
+      .catch(() => stored.write(edited, BASES));
     if (!lock) written.push({ revision, edits, atMs: hooks.monotonicMs() });
     else await new Promise<void>((isHeld) => void lock(replaced, () => (isHeld(), hooks.pause(PROPAGATION_MS))).catch(isHeld));
     await sweep();

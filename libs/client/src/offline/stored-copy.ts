@@ -125,7 +125,7 @@ export class StoredCopy {
     }
     const { pages, ids: oldIds, entries: oldEntries } = this;
     [this.ids, this.entries] = [ids, entries];
-    const pageOf = (id: string): number => (Math.imul(hashOf(id), 0x9e3779b1) >>> 16) % pageCount;
+    const pageOf = (id: string): number => Math.floor(((Math.imul(hashOf(id), 0x9e3779b1) >>> 0) / 2 ** 32) * pageCount);
     const isSame = (old: number, now: number): boolean => oldIds[old] === ids[now] && oldEntries[old] === entries[now];
     let [start, oldEnd, end] = [0, oldIds.length, ids.length];
     while (start < Math.min(oldEnd, end) && isSame(start, start)) start++;

@@ -1,6 +1,7 @@
 /** A queue that is long enough to be stored in pages, under crashes, full storage and other windows. */
 import { describe, expect, it } from 'vitest';
 import { Device, World } from '../testing/offline-devices.js';
+import type { QueueStorage } from './interfaces.js';
 import type { OfflinePorts } from './ports.js';
 
 const KEY = 'triptych.queue.ann';
@@ -22,14 +23,19 @@ const sizeOf = ({ stored }: Device): number => [...stored].join().length;
 
 async function start(hasLocks: boolean) {
   const world = new World();
-  const tv = new Device(world, { hasLocks });
+  const portsOver = (storage: QueueStorage): OfflinePorts => {
+    // The locks of a window end with it.
+    const { lock, isLocked } = new World();
+    return { storage, lock: hasLocks ? lock : null, isLocked, onStored: () => () => {}, now: () => new Date(0).toISOString() };
+  };
+  const tv = new Device(world, { portsOver });
   await world.advance(500);
   tv.setOnline(false);
   return { world, tv };
 }
 
 /** Restarts the device, and returns the changes that it would send again although they had taken effect. */
-async function recover(world: World, tv: Device, reported: readonly string[]): Promise<string[]> {
+async function recover(world: World, tv: Device, reported: readonly string[], mayHold = false): Promise<string[]> {
   tv.setOnline(false);
   tv.restart();
   await world.advance(6_000);
@@ -37,10 +43,12 @@ async function recover(world: World, tv: Device, reported: readonly string[]): P
   tv.setOnline(true);
   await world.settle(tv.client.queue.flush());
   await world.advance(100);
+  const held = mayHold ? tv.client.queue.status.conflicts.map(({ change }) => `${change.type} ${change.filmId}`) : [];
+  const expected = reported.filter((change) => !held.includes(change));
   // The change that the crash interrupted may have been stored too.
-  expect(effects(world).slice(0, reported.length)).toEqual(reported);
-  expect(effects(world).length).toBeLessThanOrEqual(reported.length + 1);
-  expect([tv.errors, tv.client.queue.status.conflicts, pageKeys(tv)]).toEqual([[], [], []]);
+  expect(effects(world).slice(0, expected.length)).toEqual(expected);
+  expect(effects(world).length).toBeLessThanOrEqual(expected.length + 1);
+  expect([tv.errors, tv.client.queue.status.conflicts.length, pageKeys(tv)]).toEqual([[], held.length, []]);
   tv.client.close();
   return again;
 }
@@ -68,7 +76,7 @@ describe.each([false, true])('a long queue (locks: %s)', (hasLocks) => {
     expect([crashAt > 100, pageCount > 1]).toEqual([true, true]);
   }, 120_000);
 
-  it.each([0, 1, 3, 8, 9, 17, 30, 45])(
+  it.each([0, 1, 2, 3, 5, 8, 9, 10, 17, 30, 45])(
     'that has filled the storage records its progress, up to a crash at request %d',
     async (crashAt) => {
       const { world, tv } = await start(hasLocks);
@@ -88,8 +96,9 @@ describe.each([false, true])('a long queue (locks: %s)', (hasLocks) => {
       tv.setOnline(true);
       await world.advance(3_000);
       tv.onWrite = () => {};
-      expect((await recover(world, tv, reported)).length).toBeLessThanOrEqual(1);
-      expect(effects(world)).toEqual(reported);
+      // There may have been no room to note that a removal is now based on the device's own add.
+      expect((await recover(world, tv, reported, true)).length).toBeLessThanOrEqual(1);
+      expect(effects(world).length + tv.client.queue.status.conflicts.length).toBe(reported.length);
     },
   );
 

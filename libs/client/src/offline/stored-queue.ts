@@ -42,9 +42,6 @@ interface PagedPart extends Partial<Record<keyof Pages | 'unused', readonly Part
 
 const idOf = (item: Item): string => ('change' in item ? item.change : item).id;
 
-/** Omits the fields that a drain changes in every entry, and that its next check derives again. */
-const essenceOf = (item: Item): string => JSON.stringify({ ...item, doubt: 0, isEvictable: 0, listBase: 0 });
-
 const named = ({ changes, conflicts }: Pages): Map<string, Page<Item>> =>
   new Map([...changes, ...conflicts].filter(({ name }) => name).map((page) => [page.name!, page]));
 
@@ -113,12 +110,13 @@ export class StoredQueue {
     return true;
   }
 
-  /** @param isCramped whether to keep a page whose essence is unchanged, because there is no room for both of its versions */
-  async write(state: QueueState, isCramped = false): Promise<void> {
+  /** @param stale fields that may keep their stored values in a page, because there is no room for two versions of the page */
+  async write(state: QueueState, stale?: Partial<Record<keyof Entry, 0>>): Promise<void> {
+    const textOf = (item: Item): string => JSON.stringify({ ...item, ...stale });
     const before = named(this.pages);
     const paging = {
       idOf,
-      isSame: (a: Item, b: Item) => a === b || (isCramped && essenceOf(a) === essenceOf(b)),
+      isSame: (a: Item, b: Item) => a === b || (!!stale && textOf(a) === textOf(b)),
       newName: () => `${this.window}.${++this.pageCount}`,
     };
     const pages: Pages = { changes: [], conflicts: [] };
