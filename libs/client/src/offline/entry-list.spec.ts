@@ -5,7 +5,7 @@ import type { AnyChange } from './change.js';
 import { hashOf, listStampOf } from './conflict-rule.js';
 import { EntryList } from './entry-list.js';
 
-const film = fc.constantFrom(...'abcde');
+const film = fc.constantFrom('a', 'b', 'c', 'd', 'e');
 const position = fc.oneof(fc.constantFrom(undefined, 'first', 'last'), fc.record({ before: film }), fc.record({ after: film }));
 const change = fc.record({ type: fc.constantFrom('add', 'add', 'move', 'remove'), filmId: film, position });
 

@@ -129,7 +129,7 @@ export class StoredCopy {
     const isSame = (old: number, now: number): boolean => oldIds[old] === ids[now] && oldEntries[old] === entries[now];
     let [start, oldEnd, end] = [0, oldIds.length, ids.length];
     while (start < Math.min(oldEnd, end) && isSame(start, start)) start++;
-    while (start < Math.min(oldEnd, end) && isSame(oldEnd - 1, end - 1)) (oldEnd--, end--);
+    while (start < Math.min(oldEnd, end) && isSame(oldEnd - 1, end - 1)) [oldEnd, end] = [oldEnd - 1, end - 1];
 
     const kept = new Set(ids.slice(start, end));
     for (const id of oldIds.slice(start, oldEnd)) if (!kept.has(id) && pages[pageOf(id)]!.delete(id)) changed.add(pageOf(id));
