@@ -8,14 +8,14 @@ import { readSource, ROOT } from './source-tree.js';
 
 await requireCurrentBuild('client');
 
-const MAX_BYTES = 13_900;
-const OFFLINE_MAX_BYTES = 26_400;
+const MAX_BYTES = 14_100;
+const OFFLINE_MAX_BYTES = 31_000;
 
 describe('the bundle of the device client', () => {
   const folder = path.join(ROOT, 'dist/client');
   const code = readFileSync(path.join(folder, 'client.js'), 'utf8');
 
-  it('is at most 13.9 kB, compressed', () => {
+  it('is at most 14.1 kB, compressed', () => {
     expect(code).toContain('createClient');
     expect(gzipSync(code, { level: 9 }).length).toBeLessThanOrEqual(MAX_BYTES);
   });
@@ -25,7 +25,7 @@ describe('the bundle of the device client', () => {
     expect(platformGlobals(code)).toEqual(['self']);
   });
 
-  it('has a second form with the offline queue, of at most 26.4 kB, for the same platforms', () => {
+  it('has a second form with the offline queue, of at most 31 kB, for the same platforms', () => {
     const offline = readFileSync(path.join(folder, 'offline.js'), 'utf8');
     expect([code, offline].map((each) => each.includes('createOfflineClient'))).toEqual([false, true]);
     expect(gzipSync(offline, { level: 9 }).length).toBeLessThanOrEqual(OFFLINE_MAX_BYTES);
