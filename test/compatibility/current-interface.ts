@@ -11,6 +11,7 @@ import { readEntryPoint } from '../repository/exported-names.js';
 import { filesBelow, readSource } from '../repository/source-tree.js';
 import { type CommandShapes, commandShapes } from './command-shapes.js';
 import { type RouteShape, routeShapes } from './route-shapes.js';
+import { inlined } from '../support/inlined-description.js';
 
 export interface CurrentInterface {
   /** One line for each variable and runtime setting. Sorted. */
@@ -25,7 +26,7 @@ export interface CurrentInterface {
 
 export async function currentInterface(): Promise<CurrentInterface> {
   const gateway = await testGateway();
-  const routes = routeShapes((await gateway.ask('GET', '/docs/json')).body);
+  const routes = routeShapes(inlined((await gateway.ask('GET', '/docs/json')).body));
   await gateway.close();
   const adminRoutes = Object.entries(ADMIN_ROUTES).flatMap(([role, served]) =>
     Object.entries(routeShapes(openApiRoute(() => served).handle(undefined, {}, TOKEN_CALLER))).map(

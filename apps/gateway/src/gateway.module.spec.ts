@@ -59,6 +59,7 @@ import { knownCallers } from './testing/known-callers.js';
 import { createTestGateway, withMemoryStore } from './testing/nest.js';
 import { testGateway, type TestGatewayOptions } from './testing/test-gateway.js';
 import { until } from './testing/until.js';
+import { inlined } from '../../../test/support/inlined-description.js';
 
 const LIST = '/v1/users/ada/favorites';
 
@@ -328,7 +329,7 @@ describe("a team's controller", () => {
   });
 
   it('is in the OpenAPI description, with or without @Operation', async () => {
-    const { paths } = (await (await gatewayWith({ controllers })).http.get('/docs/json')).body;
+    const { paths } = inlined((await (await gatewayWith({ controllers })).http.get('/docs/json')).body);
     const { put } = paths['/team/{userId}/watched/{film}'];
     expect(put).toMatchObject({ operationId: 'watched', tags: ['watched'], summary: 'Adds and rates a film' });
     expect(put.parameters.map(({ name }: { name: string }) => name)).toEqual(

@@ -16,7 +16,9 @@ const SIGNED = new Set(['Session-Token', 'Retry-Token', 'cursor', 'retryToken'])
 /** Removes the signed inputs from the description, and names a film of the catalog. */
 function forFuzzing(key: string, value: any): unknown {
   if (value?.name === 'filmId' && value.in === 'path') return { ...value, example: 'heat-1995' };
-  if (key === 'parameters') return (value as { name: string }[]).filter(({ name }) => !SIGNED.has(name));
+  // A reference ends in the name of its parameter, and a number if the name has several descriptions.
+  if (key === 'parameters' && Array.isArray(value))
+    return value.filter(({ name, $ref }) => !SIGNED.has(name ?? $ref.replace(/^.*\/|-\d+$/g, '')));
   if (key === 'ChangeFavorites') delete value.properties.retryToken;
   return value;
 }
@@ -35,7 +37,8 @@ describe.skipIf(lacks('schemathesis', NO_SCHEMATHESIS))('Schemathesis', () => {
     const token = await cluster.tokenFor({ user: 'fuzzer', role: 'service' });
     // Only a film that is in the list can be moved, which generated requests rarely arrange.
     const move = description.paths['/v1/users/{userId}/favorites/{filmId}'].patch;
-    move.parameters.find(({ name }: { name: string }) => name === 'userId').example = 'mover';
+    const at = move.parameters.findIndex(({ $ref }: { $ref?: string }) => $ref?.endsWith('/userId'));
+    move.parameters[at] = { ...description.components.parameters.userId, example: 'mover' };
     move.requestBody.content['application/json'].example = { position: 'first' };
     const asService = { authorization: `Bearer ${token}` };
     await patientRequest(() => cluster.at('a').put('/v1/users/mover/favorites/heat-1995').set(asService));

@@ -47,7 +47,7 @@ it("an application's Swagger describes the routes as a gateway does", async () =
     const resolved = (part: object): any =>
       JSON.parse(JSON.stringify(part), (key, value) => {
         if (key === 'security' || key === 'mapping') return undefined;
-        return value?.$ref ? resolved(components.schemas[value.$ref.split('/').at(-1)]) : value;
+        return value?.$ref ? resolved(components[value.$ref.split('/')[2]][value.$ref.split('/')[3]]) : value;
       });
     return resolved(Object.fromEntries(Object.entries(paths).filter(([path]) => path.startsWith('/v1/users'))));
   }

@@ -12,6 +12,7 @@ import { ServiceLayer } from '../services/service-layer.js';
 import { askOverTime, type Reply, testGateway, type TestGateway, type TestGatewayOptions } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
 import { defineEndpoint, type Endpoint } from './endpoint.js';
+import { inlined } from '../../../../test/support/inlined-description.js';
 
 const Said = z.strictObject({ said: z.string() }).meta({ id: 'Said' });
 const common = { method: 'GET', tag: 'test', summary: 'For a test', output: Said, deadlineMs: 300 } as const;
@@ -98,7 +99,7 @@ describe('an endpoint', () => {
 
   it('is documented from its definition: inputs, output, headers and errors', async () => {
     const gateway = await gatewayWith([{ ...greeting, description: 'At length.', refusals: [404] }]);
-    const { get } = (await gateway.ask('GET', '/docs/json')).body.paths['/v1/users/{userId}/greeting'];
+    const { get } = inlined((await gateway.ask('GET', '/docs/json')).body).paths['/v1/users/{userId}/greeting'];
     expect(get).toMatchObject({ summary: 'For a test', description: 'At length.', tags: ['test'] });
     const parameters = Object.fromEntries(get.parameters.map((one: any) => [one.name, `${one.in} ${one.required}`]));
     expect(parameters).toMatchObject({

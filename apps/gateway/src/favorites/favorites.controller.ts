@@ -72,6 +72,8 @@ export const FavoritesController = listController({
         '`include=film` each favorite has its `film`, and the data has `degraded`: true if the catalog was not available. Such a ' +
         'stream ends after ten seconds, and the next one starts with `list`.',
       events: FAVORITES_EVENTS,
+      // Generated clients know these schemas as `ListEvent`, `AddedEvent` and so on.
+      eventSchemaPrefix: '',
       query: z.strictObject({ include: Include, lastEventId: LastEventId }),
     },
   },

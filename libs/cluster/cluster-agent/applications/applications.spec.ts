@@ -245,3 +245,10 @@ it("a new replica receives the identity provider's keys that the host has saved"
   const { directory } = await start(await invite());
   expect(JSON.parse(readFileSync(path.join(directory, 'signing-keys.json'), 'utf8'))).toEqual(saved);
 });
+
+it('a credential names up to 100 lists of each kind, and the error for more states the limit', async () => {
+  const { invite } = await scene();
+  const lists = Array.from({ length: 101 }, (_, at) => `list-${at}`);
+  expect((await invite({ write: lists.slice(1) })).write).toHaveLength(100);
+  await expect(invite({ write: lists })).rejects.toThrow('a credential can name at most 100 lists to read and 100 to write');
+});

@@ -21,7 +21,13 @@ import type { StoreAgent } from '../store-agent.js';
 import { tokenSecretsOf } from './rotation-routes.js';
 
 const NAME_EXPECTED = '1 to 40 characters of a-z 0-9 -, starting with a letter';
-const Lists = z.array(z.string().regex(LIST_NAME_PATTERN, { error: NAME_EXPECTED })).max(100);
+/** Credentials are part of the cluster state, which every node holds. */
+const LISTS_MAX = 100;
+const Lists = z
+  .array(z.string().regex(LIST_NAME_PATTERN, { error: NAME_EXPECTED }))
+  .max(LISTS_MAX, {
+    error: `a credential can name at most ${LISTS_MAX} lists to read and ${LISTS_MAX} to write; divide the lists among several applications`,
+  });
 const Request = z.strictObject({
   read: Lists.optional(),
   write: Lists.optional(),

@@ -15,6 +15,7 @@ import { EventListener } from '../../../../apps/gateway/src/testing/event-listen
 import { knownCallers } from '../../../../apps/gateway/src/testing/known-callers.js';
 import { type AskOptions, type Reply, testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
 import { until } from '../../../../apps/gateway/src/testing/until.js';
+import { inlined } from '../../../../test/support/inlined-description.js';
 
 const FILMS = readFilms().slice(0, 80);
 const FILM = FILMS[0]!.id;
@@ -96,7 +97,7 @@ let document: any;
 const operations = new Map<string, { readonly operation: any; readonly pointer: string }>();
 beforeAll(async () => {
   gateway = await testGateway();
-  document = (await gateway.ask('GET', '/docs/json')).body;
+  document = inlined((await gateway.ask('GET', '/docs/json')).body);
   ajv.addSchema(document, 'document');
   for (const [path, methods] of Object.entries<any>(document.paths)) {
     for (const [method, operation] of Object.entries<any>(methods)) {

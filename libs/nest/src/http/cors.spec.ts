@@ -6,6 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { EventListener } from '../../../../apps/gateway/src/testing/event-listener.js';
 import { testGateway, type TestGateway, type TestGatewayOptions } from '../../../../apps/gateway/src/testing/test-gateway.js';
 import { until } from '../../../../apps/gateway/src/testing/until.js';
+import { inlined } from '../../../../test/support/inlined-description.js';
 
 const ORIGIN = 'https://tv.example';
 const LIST = '/v1/users/ada/favorites';
@@ -100,7 +101,7 @@ describe('a page of an allowed origin', () => {
 
   it('can read every header that the API describes', async () => {
     await gatewayWith();
-    const { paths } = (await gateway.ask('GET', '/docs/json')).body;
+    const { paths } = inlined((await gateway.ask('GET', '/docs/json')).body);
     const answers = Object.values<any>(paths)
       .flatMap((methods) => Object.values<any>(methods))
       .flatMap(({ responses }) => Object.values<any>(responses));

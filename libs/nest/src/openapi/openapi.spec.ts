@@ -2,12 +2,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PROBLEMS } from '@app/http';
 import { ENDPOINTS } from '../../../../apps/gateway/src/endpoints/endpoints.js';
 import { testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
+import { inlined } from '../../../../test/support/inlined-description.js';
 
 let gateway: TestGateway;
 let document: any;
 beforeAll(async () => {
   gateway = await testGateway();
-  document = (await gateway.ask('GET', '/docs/json')).body;
+  document = inlined((await gateway.ask('GET', '/docs/json')).body);
 });
 afterAll(() => gateway.close());
 

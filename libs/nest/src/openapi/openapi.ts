@@ -22,37 +22,50 @@ type Schemas = Record<string, SchemaObject>;
 const USER_DESCRIPTION =
   'The id of the user. If the gateway maps users (TRIPTYCH_AUTH_MAP_USERS), `me` is the user of the token.';
 
-/** @param complete adds to the description of a route */
-export function describe(
-  routes: readonly DocumentedRoute[],
-  info: OpenAPIObject['info'],
-  hasAccessControl: boolean,
-  complete: (operation: OperationObject, route: DocumentedRoute) => OperationObject,
-): OpenAPIObject {
-  // Without access control, the token is described as optional, so that a generated client can still send one.
-  const securityOf = ({ allowsAnonymous }: DocumentedRoute): Record<string, string[]>[] =>
-    hasAccessControl && !allowsAnonymous ? [{ bearer: [] }] : [{}, { bearer: [] }];
-  const tagNames = new Set<string>();
-  const schemas: Schemas = {};
-  const paths: OpenAPIObject['paths'] = {};
-  for (const route of routes) {
-    const url = templateOf(route.url);
-    const isTagged = routes.some((other) => other.method === 'GET' && other.url === route.url && other.cache !== undefined);
-    const operation = complete(
-      { ...operationOf(route, isTagged, schemas), ...(!isPublic(url) && { security: securityOf(route) }) },
-      route,
-    );
-    for (const name of operation.tags ?? []) tagNames.add(name);
-    paths[url] = { ...paths[url], [route.method.toLowerCase()]: operation };
+/** Collects a description one route at a time. */
+export class Description {
+  readonly #tagNames = new Set<string>();
+  readonly #schemas: Schemas = {};
+  readonly #paths: OpenAPIObject['paths'] = {};
+  /** The paths whose GET route has an `ETag`. */
+  readonly #tagged: ReadonlySet<string>;
+
+  /** @param routes all routes that will be added */
+  constructor(
+    routes: readonly DocumentedRoute[],
+    private readonly hasAccessControl: boolean,
+  ) {
+    this.#tagged = new Set(routes.flatMap(({ method, url, cache }) => (method === 'GET' && cache !== undefined ? url : [])));
   }
-  const components = {
-    schemas: { ...schemas, Problem: PROBLEM_SCHEMA },
-    securitySchemes: { bearer: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' } },
-  };
-  const tags = [...tagNames].map((name) => ({ name }));
-  // The URL is relative to this description, because a gateway does not know the address at which clients reach it.
-  const servers = [{ url: '/', description: 'The gateway or load balancer that serves this description.' }];
-  return JSON.parse(JSON.stringify({ openapi: '3.0.3', info, tags, servers, paths, components }), corrected);
+
+  /** @param complete changes the description of the route */
+  add(route: DocumentedRoute, complete: (operation: OperationObject) => OperationObject = (operation) => operation): void {
+    const url = templateOf(route.url);
+    const schemas: Schemas = {};
+    // Without access control, the token is described as optional, so that a generated client can still send one.
+    const security: Record<string, string[]>[] =
+      this.hasAccessControl && !route.allowsAnonymous ? [{ bearer: [] }] : [{}, { bearer: [] }];
+    const operation = complete({
+      ...operationOf(route, this.#tagged.has(route.url), schemas),
+      ...(!isPublic(url) && { security }),
+    });
+    Object.assign(this.#schemas, corrected(schemas));
+    for (const name of operation.tags ?? []) this.#tagNames.add(name);
+    this.#paths[url] = { ...this.#paths[url], [route.method.toLowerCase()]: corrected(operation) };
+  }
+
+  /** @param shared components that the operations refer to, besides schemas */
+  document(info: OpenAPIObject['info'], shared: object = {}): OpenAPIObject {
+    const components: OpenAPIObject['components'] = {
+      schemas: { ...this.#schemas, Problem: PROBLEM_SCHEMA },
+      ...corrected(shared),
+      securitySchemes: { bearer: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' } },
+    };
+    const tags = [...this.#tagNames].map((name) => ({ name }));
+    // The URL is relative to this description, because a gateway does not know the address at which clients reach it.
+    const servers = [{ url: '/', description: 'The gateway or load balancer that serves this description.' }];
+    return { openapi: '3.0.3', info, tags, servers, paths: this.#paths, components };
+  }
 }
 
 /** @param isTagged whether a GET of the route's path has an `ETag` */
@@ -87,10 +100,12 @@ function operationOf(route: DocumentedRoute, isTagged: boolean, schemas: Schemas
   };
 }
 
-function successOf({ operationId, output, events, success }: DocumentedRoute, schemas: Schemas): ResponseObject {
+function successOf(route: DocumentedRoute, schemas: Schemas): ResponseObject {
+  // Different streams use the same event names.
+  const { operationId, output, events, success, eventSchemaPrefix = capitalized(operationId) } = route;
   return {
     description: output === null ? 'Done.' : 'Success.',
-    ...(events !== undefined && { content: { [EVENT_STREAM]: { schema: eventsSchemaOf(operationId, events, schemas) } } }),
+    ...(events !== undefined && { content: { [EVENT_STREAM]: { schema: eventsSchemaOf(eventSchemaPrefix, events, schemas) } } }),
     ...(events === undefined && output && { content: { 'application/json': { schema: schemaOf(output, 'output', schemas) } } }),
     ...success,
     headers: { ...GATEWAY_HEADERS, ...success?.headers },
@@ -98,9 +113,7 @@ function successOf({ operationId, output, events, success }: DocumentedRoute, sc
 }
 
 /** OpenAPI 3.0 has no notation for streams. By convention, the schema of `text/event-stream` describes one event. */
-function eventsSchemaOf(operationId: string, events: NonNullable<DocumentedRoute['events']>, schemas: Schemas): SchemaObject {
-  // Different streams use the same event names. The schemas of favorites were released without a prefix.
-  const prefix = operationId === 'watchFavorites' ? '' : capitalized(operationId);
+function eventsSchemaOf(prefix: string, events: NonNullable<DocumentedRoute['events']>, schemas: Schemas): SchemaObject {
   const described = Object.entries(events).map(([event, data]) => [event, schemaOf(data, 'output', schemas)] as const);
   const mapping: Record<string, string> = {};
   for (const [event, data] of [...described, ['unavailable', PROBLEM_REFERENCE] as const]) {
@@ -147,12 +160,14 @@ function schemaOf(schema: ZodType, direction: 'input' | 'output', schemas: Schem
   return converted?.schema ?? {};
 }
 
+const corrected = <T extends object>(part: T): T => JSON.parse(JSON.stringify(part), correctedPart);
+
 /**
  * Fixes two things in the generated schemas. References are rewritten to point to `components`. A nullable union or reference,
  * such as "a film or null", gets null as an explicit alternative, because in OpenAPI 3.0 `nullable` has no effect without a
  * sibling `type`. Source: OpenAPI 3.0.3, clarification of `nullable`.
  */
-function corrected(key: string, part: unknown): unknown {
+function correctedPart(key: string, part: unknown): unknown {
   if (key === '$ref') return String(part).replace('#/definitions/', '#/components/schemas/');
   const { nullable, allOf, anyOf = allOf, ...rest } = (part ?? {}) as SchemaObject;
   return nullable === true && anyOf !== undefined

@@ -6,6 +6,7 @@ import * as mini from 'zod/mini';
 import { z as z3 } from 'zod/v3';
 import { GatewayModule, Operation } from '../../../../apps/gateway/src/nest.js';
 import { createTestGateway } from '../../../../apps/gateway/src/testing/nest.js';
+import { inlined } from '../../../../test/support/inlined-description.js';
 
 const Since = z.object({ since: z.coerce.date(), limit: z.coerce.number().max(9).optional() });
 const Event = z.object({ at: z.date(), id: z.bigint(), size: z.string().transform(Number), title: z.string() });
@@ -65,7 +66,7 @@ afterAll(() => app.close());
 async function operationAt(path: string): Promise<any> {
   const response = await app.inject({ url: '/docs/json' });
   expect(response.statusCode).toBe(200);
-  return Object.values(response.json().paths[`/v1/own/${path}`])[0];
+  return Object.values(inlined(response.json()).paths[`/v1/own/${path}`])[0];
 }
 const inputsOf = ({ parameters }: any): object =>
   Object.fromEntries(parameters.flatMap((one: any) => (one.in === 'header' ? [] : [[one.name, [one.required, one.schema]]])));

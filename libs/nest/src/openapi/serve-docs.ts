@@ -1,5 +1,7 @@
 /** Serves Swagger UI at /docs, and the OpenAPI description at /docs/json. */
 import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ModulesContainer } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { type OpenAPIObject, type OperationObject, type SwaggerDocumentOptions, SwaggerModule } from '@nestjs/swagger';
 import type { FastifyInstance, RouteOptions } from 'fastify';
@@ -7,9 +9,10 @@ import type { ZodType } from 'zod';
 import { servesRows } from '../access/route-access.js';
 import type { DocsOptions } from '../configuration/gateway-options.js';
 import { buildDirectory } from '../configuration/package-files.js';
-import { documentedRoute, plainRoute, templateOf } from './documented-route.js';
+import { type DocumentedRoute, documentedRoute, plainRoute, templateOf } from './documented-route.js';
 import { convertSchema } from './json-schema.js';
-import { describe } from './openapi.js';
+import { Description } from './openapi.js';
+import { SharedParts } from './shared-parts.js';
 import { withDecorators } from './swagger-decorators.js';
 
 const BUILT_IN = { title: 'Triptych', description: 'Lists that survive losing a zone.' };
@@ -26,41 +29,67 @@ export function serveDocs(app: NestFastifyApplication, hasAccessControl: boolean
   const pages = build === null ? {} : { customSwaggerUiPath: path.join(build, 'apps/gateway/docs') };
   // A browser cannot send a token when it opens a page.
   const ui = isPublic || !hasAccessControl;
-  const document = (): OpenAPIObject => documentOf(app, routes, info, hasAccessControl);
-  SwaggerModule.setup('docs', app, document, { jsonDocumentUrl: 'docs/json', raw: ['json'], ui, ...pages });
+  // The page loads the description from its URL. Without `validatorUrl`, it would send that URL to a public validator.
+  const swaggerOptions = { url: '/docs/json', validatorUrl: null };
+  SwaggerModule.setup('docs', app, {} as OpenAPIObject, { raw: false, ui, swaggerOptions, ...pages });
+  let document: Promise<Buffer> | undefined;
+  server.get('/docs/json', async (_, reply) => {
+    const json = await (document ??= documentOf(app, routes, info, hasAccessControl));
+    return reply.type('application/json; charset=utf-8').send(json);
+  });
 }
 
 /** Without a result, Swagger would call the schema's own converter, which may throw. If there is none, it uses the parameter's type. */
 const standardSchemaConverter: SwaggerDocumentOptions['standardSchemaConverter'] = (schema, { schemaType }) =>
   convertSchema(schema, schemaType) ?? ('jsonSchema' in (schema as ZodType)['~standard'] ? { schema: {} } : undefined);
 
-function documentOf(
+/** Returns the JSON of the description. Other requests are served between its steps, because 100 lists take a second in total. */
+async function documentOf(
   app: NestFastifyApplication,
   routes: readonly RouteOptions[],
   info: OpenAPIObject['info'],
   hasAccessControl: boolean,
-): OpenAPIObject {
+): Promise<Buffer> {
   const base = { openapi: '3.0.3', info };
-  const swagger = SwaggerModule.createDocument(app, base, { standardSchemaConverter });
+  // Swagger scans all its modules in one step, and has nothing to add to the routes of lists.
+  const include = [...app.get(ModulesContainer).values()].flatMap(({ metatype, controllers }) =>
+    [...controllers.values()].some((controller) => !servesRows(controller.metatype!)) ? [metatype] : [],
+  );
+  const swagger = SwaggerModule.createDocument(app, base, { include, standardSchemaConverter });
+  await nextTurn();
   // `@Operation` has its own default names, so its routes take only the names that a decorator gives.
   const unnamed = SwaggerModule.createDocument(app, base, {
+    include,
     standardSchemaConverter,
     operationIdFactory: () => '',
     autoTagControllers: false,
   });
-  const declared = routes.flatMap((route) => documentedRoute(route) ?? []);
+  const declared: DocumentedRoute[] = [];
+  for (const route of routes) {
+    await nextTurn();
+    declared.push(...[documentedRoute(route) ?? []].flat());
+  }
+  const declaredAt = new Set(declared.map(({ method, url }) => `${method} ${templateOf(url)}`));
   const plain = operationsIn(swagger).flatMap(({ url, method }) => {
-    const isAt = (route: Pick<RouteOptions, 'url'> & { readonly method: string | string[] }): boolean =>
-      templateOf(route.url) === url && [route.method].flat().includes(method);
-    return declared.some(isAt) ? [] : [plainRoute(method, url, routes.find(isAt)?.config?.allowsAnonymous)];
+    if (declaredAt.has(`${method} ${url}`)) return [];
+    const served = routes.find((route) => [route.method].flat().includes(method) && templateOf(route.url) === url);
+    return [plainRoute(method, url, served?.config?.allowsAnonymous)];
   });
-  const ours = describe([...declared, ...plain], info, hasAccessControl, (operation, route) => {
-    // Their decorators come from an existing application in the same process (swagger-metadata.ts).
-    if (route.declared?.controller && servesRows(route.declared.controller)) return operation;
+  const all = [...declared, ...plain];
+  const description = new Description(all, hasAccessControl);
+  const shared = new SharedParts();
+  for (const route of all) {
     const item = (route.declared === undefined ? swagger : unnamed).paths[templateOf(route.url)];
-    return withDecorators(operation, item?.[route.method.toLowerCase() as 'get'], route);
-  });
-  return { ...ours, components: { ...ours.components, schemas: withReferenced(ours, swagger.components?.schemas ?? {}) } };
+    // Their decorators come from an existing application in the same process (swagger-metadata.ts).
+    const isList = route.declared?.controller !== undefined && servesRows(route.declared.controller);
+    const theirs = isList ? undefined : item?.[route.method.toLowerCase() as 'get'];
+    description.add(route, (operation) => shared.referTo(withDecorators(operation, theirs, route)));
+    await nextTurn();
+  }
+  const ours = description.document(info, shared.components);
+  const schemas = withReferenced(ours, swagger.components?.schemas ?? {});
+  await nextTurn();
+  return Buffer.from(JSON.stringify({ ...ours, components: { ...ours.components, schemas } }));
 }
 
 const operationsIn = ({ paths }: OpenAPIObject): { url: string; method: string }[] =>

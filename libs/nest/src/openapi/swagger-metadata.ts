@@ -9,7 +9,7 @@ import { servesRows } from '../access/route-access.js';
 import { PATH, routesOf } from '../http/controller-routes.js';
 import { operationOf } from '../request/operation.js';
 import { documentedRoute, templateOf } from './documented-route.js';
-import { describe } from './openapi.js';
+import { Description } from './openapi.js';
 
 /** Swagger would silently replace an application's schema that has the same name, such as `Problem`. */
 const SCHEMA_PREFIX = 'Triptych';
@@ -26,7 +26,10 @@ function annotate(controller: Type): void {
     const route = documentedRoute({ method: RequestMethod[method], url, config: { operation: operationOf(handler) } });
     return route === null ? [] : [{ ...route, handler }];
   });
-  const text = JSON.stringify(describe(routes, { title: '', version: '' }, true, (operation) => operation))
+  // Decorators cannot add shared responses or parameters to the application's document, so these stay inlined.
+  const description = new Description(routes, true);
+  for (const route of routes) description.add(route);
+  const text = JSON.stringify(description.document({ title: '', version: '' }))
     .replaceAll('"#/components/schemas/', `$&${SCHEMA_PREFIX}`)
     .replaceAll(PROBLEM_JSON, 'application/json');
   const { paths, components } = JSON.parse(text) as OpenAPIObject;

@@ -44,6 +44,8 @@ export interface OperationOptions extends RoutePolicy {
   readonly operationId?: string;
   /** For server-sent events, the data schema of each event, keyed by name. It replaces `output` in the documentation. */
   readonly events?: Readonly<Record<string, z.ZodType>>;
+  /** @internal Begins the names of the events' schemas. Default: the operation id, capitalized. */
+  readonly eventSchemaPrefix?: string;
   /** Replaces the documented request headers. */
   readonly headers?: readonly ParameterObject[];
   /** Replaces the documented details of the successful response. */

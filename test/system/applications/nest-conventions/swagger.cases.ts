@@ -55,12 +55,18 @@ class BooksController {
 
 const controllers = [BooksController];
 const BOOK = { $ref: '#/components/schemas/BookDto' };
+/** Returns the gateway's description with its shared parameters, responses and headers in place. */
+async function describedBy(gateway: Awaited<ReturnType<typeof gatewayWith>>): Promise<any> {
+  const { body } = await gateway.send('GET /docs/json');
+  const shared = (part: any): unknown => body.components[part.$ref.split('/')[2]][part.$ref.split('/')[3]];
+  return JSON.parse(JSON.stringify(body, (_, part) => (part?.$ref && !part.$ref.includes('/schemas/') ? shared(part) : part)));
+}
 const parameterOf = (operation: any, name: string) => operation.parameters.find((one: any) => one.name === name);
 
 it('merges @Operation with the decorators of @nestjs/swagger and class DTOs', async () => {
   await using gateway = await gatewayWith({ controllers });
   assert.equal((await gateway.send('POST /books/new', { body: { title: 'Emma' } })).status, 201);
-  const { paths, components } = (await gateway.send('GET /docs/json')).body;
+  const { paths, components } = await describedBy(gateway);
   const { post } = paths['/books/{shelf}'];
   assert.deepEqual([post.tags, post.summary, post.deprecated, post.operationId], [['Shop'], 'Adds a book', true, 'add']);
   assert.deepEqual(post.requestBody.content['application/json'].schema, BOOK);
@@ -78,7 +84,7 @@ it('merges @Operation with the decorators of @nestjs/swagger and class DTOs', as
 
 it('describes the tokens, errors and security of a route without @Operation', async () => {
   await using gateway = await gatewayWith({ controllers }, { accessControl: true });
-  const { paths } = (await gateway.send('GET /docs/json')).body;
+  const { paths } = await describedBy(gateway);
   const { get } = paths['/books'];
   assert.deepEqual([get.operationId, get.parameters[0].name], ['BooksController_search', 'author']);
   assert.deepEqual(get.responses[200].content['application/json'].schema.items, BOOK);
