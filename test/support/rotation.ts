@@ -21,6 +21,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
   ],
   [
     'libs/local-cluster/src/local-cluster.e2e-spec.ts',
+    'libs/nest/src/events/long-lists.long-spec.ts',
     'test/system/applications/because-you-liked.long-spec.ts',
     'test/system/operations/cache.long-spec.ts',
     'test/system/monitoring/health.long-spec.ts',

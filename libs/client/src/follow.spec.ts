@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClientError, ListUpdate } from './index.js';
-import { answer, lost, OURS, problem, refused, ScriptedGateways } from './testing/scripted-gateways.js';
+import { answer, lost, type OpenedStream, OURS, problem, refused, ScriptedGateways } from './testing/scripted-gateways.js';
 
 const favorite = (filmId: string, position?: string) => ({
   filmId,
@@ -266,6 +266,34 @@ describe('a followed list', () => {
     open();
     expect(client.status.following).toBe('live');
     expect(films()).toEqual(['xy', 'ab']);
+  });
+
+  it.each([
+    ['reports an error', (stream: OpenedStream) => stream.text(event('unavailable', { code: 'WATCH_LIMIT' }))],
+    ['is cut in the middle of the list', (stream: OpenedStream) => (stream.text(LIST.slice(0, 60)), stream.ended(null))],
+  ])('counts a stream as failed that opens, and then %s', async (_, fail) => {
+    const page = { items: [favorite('x')], nextCursor: null };
+    const { gateways, client, films, stream, open } = following(new ScriptedGateways(() => answer(200, page)));
+    for (let second = 0, failed = 0; second < 120; second++) {
+      for (; failed < gateways.streams.length; failed++) {
+        open('retry: 700\n\n');
+        expect(client.status.following).not.toBe('live');
+        fail(stream());
+      }
+      await gateways.advance(1_000);
+    }
+    expect([films(), client.status.following]).toEqual([['x'], 'polling']);
+    expect(gateways.streams.length).toBeLessThan(20);
+    expect(gateways.streams.filter(({ request }) => 'last-event-id' in request.headers)).toEqual([]);
+  });
+
+  it('keeps its place while the gateway has no memory for the first list, though it writes meanwhile', async () => {
+    const { gateways, client, stream, open } = following(new ScriptedGateways(() => answer(200)));
+    open('retry: 700\n\n');
+    await gateways.settle(client.favorites.add('a'));
+    await gateways.advance(20_000);
+    stream().text(LIST);
+    expect([gateways.streams.length, client.status.following]).toEqual([1, 'live']);
   });
 
   it('is read every ten seconds in browsers that cannot read streams', async () => {

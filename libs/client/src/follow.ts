@@ -26,6 +26,8 @@ const SHOWN_MS = 3_000;
 const FIRST_LIST_MS = 1_000;
 /** Delay before reconnecting, unless the server specifies one. */
 const RETRY_MS = 1_000;
+/** A resumed stream that reports an error sooner than this, and without any event, has failed to start. */
+const SETTLED_MS = 15_000;
 /** The pause after each round in which all gateways failed. */
 const ROUND_MS = [1_000, 2_000, 5_000, 10_000] as const;
 
@@ -128,6 +130,11 @@ export function makeFollow(
     waits.forEach((_, item) => endWait(item));
   };
 
+  const succeeded = (): void => {
+    failed = [];
+    failedRounds = 0;
+  };
+
   const connect = (): void => {
     if (ports.isHidden()) return board.following(listPath, 'off');
     const before = cancel;
@@ -143,7 +150,11 @@ export function makeFollow(
     if (list.lastEventId) headers['last-event-id'] = list.lastEventId;
     const { token } = session;
     if (token) headers['session-token'] = token;
-    let isLive = false;
+    const isResumed = list.lastEventId !== null;
+    /** Whether this stream has brought the list up to date. A resumed stream sends nothing if nothing was missed. */
+    let hasState = false;
+    let openedMs = Infinity;
+    isReceiving = false;
     let cancelStep: Cancel = () => {};
     const cancelRead = readMeanwhile();
     const showStep = (): void => {
@@ -160,21 +171,25 @@ export function makeFollow(
       {
         opened(answered) {
           cancelRead();
-          isLive = true;
+          openedMs = clock.monotonicMs();
           streaming = gateway;
-          noteSuccess(board.gateways[gateway]!);
-          const number = failed.length + 1;
-          failed = [];
-          failedRounds = 0;
+          if (isResumed) noteSuccess(board.gateways[gateway]!);
           const response = { kind: 'answer', status: 200, headers: answered, body: '' } as const;
           times.learn(gateway, response);
-          tell('following', number, attempt, response);
-          if (isCurrent()) board.following(listPath, 'live');
+          tell('following', failed.length + 1, attempt, response);
+          if (isCurrent() && isResumed) board.following(listPath, 'live');
         },
         received(isPartial) {
           isReceiving = isPartial;
         },
         events(events) {
+          if (!hasState) {
+            hasState = true;
+            noteSuccess(board.gateways[gateway]!);
+            succeeded();
+            board.following(listPath, 'live');
+            if (!isCurrent()) return;
+          }
           cancelStep();
           if (list.take(events)) showStep();
           else cancelStep = clock.after(STEP_MS, showStep);
@@ -187,11 +202,16 @@ export function makeFollow(
             canStream = false;
             return poll();
           }
+          // A gateway opens a stream before it has the list, so the first line alone is no success.
+          const quietMs = isResumed && !isReceiving ? clock.monotonicMs() - openedMs : -1;
+          const isLive = hasState || quietMs >= (end.kind === 'answer' ? SETTLED_MS : 0);
+          if (isLive) succeeded();
           const verdict = verdictOn(end);
           if (verdict.next === 'new-session') session.drop(token);
           if (end.kind !== 'answer') noteFailure(board.gateways[gateway]!, POLICY, clock.monotonicMs());
           tell('failed', failed.length + 1, attempt, end, verdict);
-          if (isCurrent() && failedRounds === 0) board.following(listPath, 'connecting');
+          if (isCurrent() && (failedRounds === 0 || board.followed.get(listPath) === 'live'))
+            board.following(listPath, 'connecting');
           if (!isCurrent()) return;
           // A stream that was merely disconnected may resume on the same gateway.
           if (!isLive || end.kind === 'answer') failed.push(gateway);
@@ -260,7 +280,8 @@ export function makeFollow(
     waits.set(
       item,
       clock.after(SHOWN_MS, () => {
-        if (isReceiving || list.has(item) === isThere) return watch(item, isThere);
+        // The first list may have to wait for the gateway's memory.
+        if (isReceiving || !list.isKnown || list.has(item) === isThere) return watch(item, isThere);
         noteFailure(board.gateways[gateway]!, POLICY, clock.monotonicMs());
         restart();
       }),

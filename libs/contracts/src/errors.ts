@@ -140,7 +140,7 @@ export const ERRORS = {
   /** The process is shutting down or, on `/health/region`, the region is drained. Action: Try another process immediately. */
   STORE_DRAINING: { applied: 'no', breaker: 'ignores', about: 'node' },
   /**
-   * The list is too large to follow, or has too many subscribers on this node or gateway. Action: Try another gateway, or poll.
+   * The list, node or gateway has too many subscribers, or a node of 0.4.0 cannot send a list of over 8 MiB. Action: Try another gateway, or poll.
    */
   WATCH_LIMIT: { applied: 'no', breaker: 'ignores', about: 'node' },
   /**

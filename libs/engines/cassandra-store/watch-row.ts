@@ -6,11 +6,11 @@
  * A delayed write with a lower stamp changes the row but not its head, so the row is read once more shortly after each change.
  */
 import { type Item, type ItemChange, type RowKey, TriptychError } from '@app/contracts';
-import type { RowEvent } from '@app/list-store';
+import { LONG_ROW_BYTES, MemoryBudget, type RowEvent, writeDigestOf } from '@app/list-store';
 import type { Cancel, Clock } from '@app/time';
-import { concatMap, map, Observable, of, type Subscription } from 'rxjs';
+import { concatMap, defer, finalize, map, Observable, of, share, type Subscription, take, tap } from 'rxjs';
 import { readTimeout } from './at-levels.js';
-import type { CellCall, Cells } from './cells.js';
+import type { CellCall, Cells, RowCells } from './cells.js';
 import { itemsByName } from './items-by-name.js';
 import { comparePlaces } from './position.js';
 import { encodeSeen } from './seen.js';
@@ -38,14 +38,34 @@ export const defaultWatchPolicy: WatchPolicy = {
 
 /** Exceeds the maximum length of a list. */
 const WHOLE_ROW = 20_000;
+/** A row with more items is read under the memory budget. */
+const SHORT_ROW = 500;
+/** Admits three of the longest lists. */
+const BUDGET_BYTES = 64 * 1024 * 1024;
+/** A read of a long row may take this many times `callTimeoutMs`. */
+const LONG_READ_FACTOR = 4;
 
-interface Shown {
+interface ReadRow {
   readonly stamp: number;
   readonly items: ReadonlyMap<string, Item>;
 }
 
+/** What a watch keeps of a row in order to find changes. It has no values, so its size does not depend on theirs. */
+interface Shown {
+  readonly stamp: number;
+  readonly items: ReadonlyMap<string, { readonly position: string; readonly write: string }>;
+}
+
+/** The watches that share one read also share what they keep of it. */
+interface Look {
+  readonly row: ReadRow;
+  readonly shown: Shown;
+}
+
 export class RowWatches {
   #deviceCount = 0;
+  readonly #budget = new MemoryBudget(BUDGET_BYTES);
+  readonly #longReads = new Map<string, Observable<Look>>();
 
   constructor(
     private readonly cells: Cells,
@@ -75,9 +95,9 @@ export class RowWatches {
             answeredAtMs = clock.monotonicMs();
             if (now === null) return;
             if (isDue) rereadAtMs = Infinity;
-            if (now.stamp !== shown?.stamp) rereadAtMs = answeredAtMs + policy.rereadMs;
+            if (now.row.stamp !== shown?.stamp) rereadAtMs = answeredAtMs + policy.rereadMs;
             const event = eventOf(shown, now);
-            shown = now;
+            shown = now.shown;
             if (event !== null) subscriber.next(event);
           },
           error: (cause: unknown) => {
@@ -108,31 +128,70 @@ export class RowWatches {
   }
 
   /** Emits null if the row's head has not changed. */
-  #look(key: RowKey, shown: Shown | null, isDue: boolean): Observable<Shown | null> {
+  #look(key: RowKey, shown: Shown | null, isDue: boolean): Observable<Look | null> {
+    const { cells, clock } = this;
     const call: CellCall = { consistency: 'LOCAL_QUORUM', timeoutMs: this.policy.callTimeoutMs };
-    const whole$ = this.cells
-      .readRow(key, WHOLE_ROW, call)
-      .pipe(map(({ head, items }) => ({ stamp: head.stamp, items: itemsByName(items) })));
-    const isAsked = shown === null || isDue;
-    const look$ = isAsked
-      ? whole$
-      : this.cells.readItems(key, [], call).pipe(concatMap(({ head }) => (head.stamp === shown.stamp ? of(null) : whole$)));
-    return look$.pipe(within(this.clock, call.timeoutMs, readTimeout));
+    const long$ = defer(() => this.#nextLongRead(key));
+    const short$ = cells.readRow(key, SHORT_ROW, call).pipe(
+      within(clock, call.timeoutMs, readTimeout),
+      concatMap((row) => (row.isWhole ? of(lookOf(row)) : long$)),
+    );
+    const whole$ = shown !== null && shown.items.size > SHORT_ROW ? long$ : short$;
+    if (shown === null || isDue) return whole$;
+    return cells.readItems(key, [], call).pipe(
+      within(clock, call.timeoutMs, readTimeout),
+      concatMap(({ head }) => (head.stamp === shown.stamp ? of(null) : whole$)),
+    );
+  }
+
+  /**
+   * Returns a read that has not begun, so that it includes every earlier write. It begins after `pollMs`, so that all watches of the
+   * row can join it, and then only when the budget has room.
+   */
+  #nextLongRead(key: RowKey): Observable<Look> {
+    const { cells, clock, policy } = this;
+    const id = `${key.table}\0${key.row}`;
+    const known = this.#longReads.get(id);
+    if (known !== undefined) return known;
+    const claim = this.#budget.claim();
+    const call: CellCall = { consistency: 'LOCAL_QUORUM', timeoutMs: LONG_READ_FACTOR * policy.callTimeoutMs };
+    const close = (): void => void (this.#longReads.get(id) === read$ && this.#longReads.delete(id));
+    const read$: Observable<Look> = new Observable<void>((subscriber) =>
+      clock.after(policy.pollMs, () => subscriber.next()),
+    ).pipe(
+      take(1),
+      concatMap(() => claim.reserve(LONG_ROW_BYTES)),
+      tap(close),
+      concatMap(() => cells.readRow(key, WHOLE_ROW, call).pipe(within(clock, call.timeoutMs, readTimeout))),
+      map(lookOf),
+      finalize(() => {
+        close();
+        claim.hold(0);
+      }),
+      share(),
+    );
+    this.#longReads.set(id, read$);
+    return read$;
   }
 }
 
+function lookOf({ head: { stamp }, items: stored }: RowCells): Look {
+  const items = itemsByName(stored);
+  const kept = [...items.values()].map((one) => [one.item, { position: one.position, write: writeDigestOf(one) }] as const);
+  return { row: { stamp, items }, shown: { stamp, items: new Map(kept) } };
+}
+
 /** Returns null if no item has changed. */
-function eventOf(shown: Shown | null, now: Shown): RowEvent | null {
-  const seen = encodeSeen({ stamp: now.stamp, pending: 0 });
-  if (shown === null) return { kind: 'full', items: [...now.items.values()].sort(comparePlaces), seen };
-  const changes: ItemChange[] = [...shown.items.keys()]
-    .filter((item) => !now.items.has(item))
+function eventOf(before: Shown | null, { row, shown }: Look): RowEvent | null {
+  const seen = encodeSeen({ stamp: row.stamp, pending: 0 });
+  if (before === null) return { kind: 'full', items: [...row.items.values()].sort(comparePlaces), seen };
+  const changes: ItemChange[] = [...before.items.keys()]
+    .filter((item) => !row.items.has(item))
     .map((item) => ({ kind: 'removed', item }));
-  for (const [item, is] of now.items) {
-    const was = shown.items.get(item);
-    const isSame = was !== undefined && was.writtenAtMs === is.writtenAtMs && Buffer.compare(was.value, is.value) === 0;
-    if (!isSame) changes.push({ kind: 'added', item, now: is });
-    else if (was.position !== is.position) changes.push({ kind: 'moved', item, now: is });
+  for (const [item, now] of row.items) {
+    const was = before.items.get(item);
+    if (was?.write !== shown.items.get(item)!.write) changes.push({ kind: 'added', item, now });
+    else if (was.position !== now.position) changes.push({ kind: 'moved', item, now });
   }
   return changes.length === 0 ? null : { kind: 'changes', changes, seen };
 }

@@ -169,6 +169,22 @@ describe('[F40] a list with limits', () => {
     expect(list.watch(watcher.seen).take()).toEqual(['full']);
   });
 
+  it('sends the value of an item that is shown again, although the stream of a large list has dropped it', () => {
+    const { list, stored, clock, failEvictions } = listWith({ keepNewest: 100 });
+    const valueOf = (item: string): Uint8Array => new TextEncoder().encode(item.padEnd(1_000));
+    const add = (item: string): void => {
+      stored.answer(stored.writeAll({ add: [{ item, value: valueOf(item) }] }));
+      clock.advance(10);
+    };
+    range(0, 100).forEach(add);
+    const watcher = list.watch();
+    failEvictions(new TriptychError('ACCESS_DENIED', 'read-only'));
+    add('late');
+    stored.answer(stored.writeAll({ remove: ['late'] }));
+    expect(watcher.take().slice(1)).toEqual(['removed i0 + added late', 'removed late + added i0']);
+    expect(watcher.items.map(({ value }) => value)).toEqual(range(0, 100).map(valueOf));
+  });
+
   it('rejects a removal if it cannot evict first, and keeps the token of a retry', () => {
     const { list, failEvictions } = listWith({ keepNewest: 1 });
     list.added('a');

@@ -1,17 +1,29 @@
 /**
  * Streams the part of a row that is within its limits. The stream keeps a copy of the row, so it always starts with the whole list.
  * That copy comes from one replica, so the stream trims the row before it hides an item, or shows a hidden one again.
+ *
+ * The copy of a large row keeps only a digest of each value that has been sent. To show such an item again, the stream takes the
+ * value from the trim.
  */
 import { catchError, concatMap, defer, EMPTY, filter, map, merge, type Observable, of, Subject, switchMap, tap } from 'rxjs';
 import { pause } from '@app/circuit';
-import type { CallContext, Item, ItemChange, WatchRequest } from '@app/contracts';
-import { byPlace, type ListStore, type RowEvent } from '@app/list-store';
+import { type CallContext, type Item, type ItemChange, TriptychError, type WatchRequest } from '@app/contracts';
+import { byPlace, type ListStore, type RowEvent, writeDigestOf } from '@app/list-store';
 import { currentLimits, type KnownLimits, type LimitSource } from './limit-source.js';
 import { expiresAtMs, withinLimits } from './limits.js';
 import { trim, type TrimPorts } from './trim.js';
 
 type Ports = TrimPorts & { readonly store: Pick<ListStore, 'watch'>; readonly source: LimitSource };
 
+/** An item of the stream's own copy. It has a `digest` once its value has been dropped. */
+interface Kept extends Item {
+  value: Uint8Array;
+  digest?: string | undefined;
+}
+
+/** A copy whose values exceed this size drops them. */
+const VALUES_MAX_BYTES = 64 * 1024;
+const NO_VALUE = new Uint8Array(0);
 const CALL_TIMEOUT_MS = 2_000;
 /** Timers cannot wait for weeks, and the agreed time may be corrected meanwhile. */
 const WAIT_MAX_MS = 3_600_000;
@@ -22,36 +34,37 @@ export function watchWithinLimits(ports: Ports, request: WatchRequest, context: 
   const soon = (): CallContext => ({ ...context, deadlineMs: clock.monotonicMs() + CALL_TIMEOUT_MS });
 
   return defer(() => {
-    const row = new Map<string, Item>();
+    const row = new Map<string, Kept>();
     const hidden = new WeakSet<Item>();
     const waits$ = new Subject<number>();
     let seen: Uint8Array;
-    let shown: readonly Item[] | null = null;
+    let shown: readonly Kept[] | null = null;
     let isQueued = false;
 
     const apply = (event: RowEvent): void => {
       ({ seen } = event);
       if (event.kind === 'full') {
         row.clear();
-        for (const item of event.items) row.set(item.item, item);
+        for (const item of event.items) row.set(item.item, { ...item });
         return;
       }
       for (const change of event.changes) {
         if (change.kind === 'removed') row.delete(change.item);
-        else row.set(change.item, change.now);
+        else row.set(change.item, { ...change.now });
       }
     };
 
     /** The quorum may know a later write of an item (F38), or an eviction that the replica has missed. */
-    const corrected = (items: readonly Item[], kept: readonly Item[]): Item[] => {
+    const corrected = (items: readonly Kept[], kept: readonly Item[]): Kept[] => {
       const byName = new Map(kept.map((one) => [one.item, one]));
       return items.flatMap((item) => {
         const found = byName.get(item.item);
         if (found === undefined) return hidden.has(item) ? [] : item;
-        hidden.delete(item);
+        if (hidden.delete(item) && item.digest === writeDigestOf(found)) [item.value, item.digest] = [found.value, undefined];
         if (found.writtenAtMs <= item.writtenAtMs) return item;
-        if (row.get(item.item) === item) row.set(item.item, found);
-        return found;
+        const later = { ...found };
+        if (row.get(item.item) === item) row.set(item.item, later);
+        return later;
       });
     };
 
@@ -73,9 +86,12 @@ export function watchWithinLimits(ports: Ports, request: WatchRequest, context: 
           for (const item of now) hidden.delete(item);
           const expiries = now.flatMap((item) => limits.all.map((one) => expiresAtMs(item, one))).filter((atMs) => atMs > nowMs);
           waits$.next(expiries.reduce((first, atMs) => Math.min(first, atMs), Infinity) - nowMs);
-          if (before === null) return [{ kind: 'full', items: now, seen: seenThen }];
-          const changes = changesBetween(before, now);
-          return changes.length === 0 ? [] : [{ kind: 'changes', changes, seen: seenThen }];
+          const event: RowEvent =
+            before === null
+              ? { kind: 'full', items: now.map(sent), seen: seenThen }
+              : { kind: 'changes', changes: changesBetween(before, now), seen: seenThen };
+          dropValues(now);
+          return event.kind === 'changes' && event.changes.length === 0 ? [] : [event];
         }),
       );
     };
@@ -109,16 +125,28 @@ function startOf(
   );
 }
 
+function dropValues(items: readonly Kept[]): void {
+  if (items.reduce((sum, { value }) => sum + value.length, 0) <= VALUES_MAX_BYTES) return;
+  for (const item of items) [item.digest, item.value] = [digestOf(item), NO_VALUE];
+}
+
+const digestOf = (item: Kept): string => item.digest ?? writeDigestOf(item);
+
+/** @throws STORE_QUORUM_UNAVAILABLE if the trim could not supply a dropped value; a new stream starts with the whole list */
+function sent({ digest, ...item }: Kept): Item {
+  if (digest === undefined) return item;
+  throw new TriptychError('STORE_QUORUM_UNAVAILABLE', 'could not read an item that is within the limits again');
+}
+
 /** Removals come first, so that the list never exceeds its limit while a subscriber applies the changes. */
-function changesBetween(before: readonly Item[], after: readonly Item[]): ItemChange[] {
+function changesBetween(before: readonly Kept[], after: readonly Kept[]): ItemChange[] {
   const gone = new Map(before.map((one) => [one.item, one]));
   const written = after.flatMap((now): ItemChange[] => {
     const was = gone.get(now.item);
     gone.delete(now.item);
     if (was === now) return [];
-    if (was?.writtenAtMs !== now.writtenAtMs || Buffer.compare(was.value, now.value) !== 0)
-      return [{ kind: 'added', item: now.item, now }];
-    return was.position === now.position ? [] : [{ kind: 'moved', item: now.item, now }];
+    if (was === undefined || digestOf(was) !== digestOf(now)) return [{ kind: 'added', item: now.item, now: sent(now) }];
+    return was.position === now.position ? [] : [{ kind: 'moved', item: now.item, now: sent(now) }];
   });
   return [...[...gone.keys()].map((item) => ({ kind: 'removed', item }) as const), ...written];
 }

@@ -36,6 +36,7 @@ import {
   type LimitedClearRequest,
   type ListStore,
   type ListStoreRequest,
+  MemoryBudget,
   type Retention,
   type RowEvent,
   type TableScan,
@@ -61,6 +62,9 @@ import { writeBatch } from './write-batch.js';
 import { writeItem, type WriteReply } from './write-item.js';
 import { JournalFeed } from './journal-feed.js';
 
+/** For the rows that watches are collecting. It admits three of the longest lists. */
+const WATCH_BUDGET_BYTES = 64 * 1024 * 1024;
+
 export class ReplicatedListStore implements ListStore, TableScan {
   readonly ring: RingView;
   readonly health: NodeHealth;
@@ -73,6 +77,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   readonly changes: ChangeFeed;
   readonly #calls: ReplicaCalls;
   readonly #batchCalls: BatchCalls;
+  readonly #watchBudget = new MemoryBudget(WATCH_BUDGET_BYTES);
 
   constructor(private readonly options: ReplicatedListStoreOptions) {
     const calls = (this.#calls = new ReplicaCalls(options));
@@ -183,6 +188,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
       },
       deadlineMs: context.deadlineMs,
       policy: policy.watch,
+      budget: this.#watchBudget,
       clock,
       random,
     });

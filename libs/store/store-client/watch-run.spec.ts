@@ -9,6 +9,7 @@ import {
   type WatchEvent,
   type WatchRequest,
 } from '@app/contracts';
+import { MemoryBudget } from '@app/list-store';
 import { SeededRandom, SimClock } from '@app/time';
 import { Observable, type Subscriber } from 'rxjs';
 import { runWatch, type WatchPolicy } from './watch-run.js';
@@ -29,6 +30,7 @@ interface Call {
 /** Three fake replicas (a1, b1 and c1) whose events the test controls. */
 class Scene {
   readonly clock = new SimClock();
+  readonly budget = new MemoryBudget(64 * 1024 * 1024);
   readonly calls: Call[] = [];
   readonly heard: string[] = [];
   readonly failures: string[] = [];
@@ -51,6 +53,7 @@ class Scene {
       clock,
       random: new SeededRandom(1),
       policy: POLICY,
+      budget: this.budget,
       deadlineMs,
       candidates: () => this.candidates.map((name) => nodeId(name)),
       call: (node, asked) => this.#call(node, asked),
@@ -319,4 +322,24 @@ describe('a watch', () => {
     expect(scene.calls.filter(({ isOpen }) => isOpen)).toEqual([]);
     expect(scene.calls.length).toBeGreaterThan(10_000);
   });
+});
+
+it.each([3, 30])('%i watches collect the longest row within the budget, and each starts it at most twice', (count) => {
+  const scene = new Scene();
+  for (let watch = 0; watch < count; watch++) scene.watch();
+  const items = [{ ...itemOf('a'), value: new Uint8Array(1024 * 1024) }];
+  const sent = new Map<Call, number>();
+  let mostBytes = 0;
+  // The replica serves all its calls in turn, a part at a time.
+  for (let turn = 0; turn < 500; turn++)
+    for (const call of scene.calls.filter((one) => one.isOpen && sent.get(one) !== 14)) {
+      sent.set(call, (sent.get(call) ?? 0) + 1);
+      call.subscriber.next({ kind: 'full', items, more: sent.get(call)! < 14, seen: seenOf('s1') });
+      mostBytes = Math.max(mostBytes, scene.budget.heldBytes);
+    }
+  expect(scene.heard).toEqual(Array(count).fill(`full${' a'.repeat(14)}`));
+  expect(mostBytes).toBeLessThanOrEqual(64 * 1024 * 1024);
+  expect([...sent.values()].reduce((sum, parts) => sum + parts)).toBeLessThanOrEqual(14 * count + 64 + count);
+  expect(scene.calls.length).toBeLessThanOrEqual(2 * count);
+  expect([scene.budget.heldBytes, scene.failures]).toEqual([0, []]);
 });

@@ -10,11 +10,14 @@
  *
  * After a failover, the watch periodically checks whether it can return to a nearer replica, so that a recovered zone does not
  * stay idle.
+ *
+ * The parts of a whole row are collected under a budget that all watches share. A watch that finds no room leaves its replica, and
+ * starts again once it has a reservation for the longest list.
  */
 import { type Item, type NodeId, TriptychError, WATCH_BEAT_MS, type WatchEvent, type WatchRequest } from '@app/contracts';
 import { backoffMs, repeat, type Cancel, type Clock, type Random } from '@app/time';
 import { Observable, type Subscriber, Subscription } from 'rxjs';
-import type { RowEvent } from '@app/list-store';
+import { LONG_ROW_BYTES, type MemoryBudget, type MemoryClaim, type RowEvent } from '@app/list-store';
 
 export interface WatchPolicy {
   /** How long a replica may be silent before it is abandoned, in ms. Use several heartbeats, but less than two seconds. */
@@ -35,12 +38,15 @@ export interface WatchRun {
   readonly onFailure: (node: NodeId, error: TriptychError | null) => void;
   readonly deadlineMs: number;
   readonly policy: WatchPolicy;
+  readonly budget: MemoryBudget;
   readonly clock: Clock;
   readonly random: Random;
 }
 
 /** A timer that fires this late indicates that the event loop was blocked. */
 const BLOCKED_MS = 250;
+/** The memory of an item besides its value. */
+const ITEM_BYTES = 384;
 
 /**
  * Returns a cold Observable. Unsubscribing also ends the watch on the replica. Errors: a replica's rejection of the request,
@@ -57,6 +63,9 @@ export function runWatch(run: WatchRun): Observable<RowEvent> {
 class Watching {
   #seen: Uint8Array | undefined;
   #parts: (readonly Item[])[] = [];
+  #partsBytes = 0;
+  readonly #claim: MemoryClaim;
+  #hasReservation = false;
   #node: NodeId | null = null;
   #feed: Subscription | null = null;
   readonly #tried = new Set<NodeId>();
@@ -77,6 +86,7 @@ class Watching {
     private readonly subscriber: Subscriber<RowEvent>,
   ) {
     this.#seen = run.request.seen;
+    this.#claim = run.budget.claim();
   }
 
   start(): void {
@@ -107,8 +117,36 @@ class Watching {
     this.#cancelNext();
     const feed = this.#feed;
     this.#feed = this.#node = null;
-    this.#parts = [];
     feed?.unsubscribe();
+    this.#dropParts();
+  }
+
+  #dropParts(): void {
+    this.#parts = [];
+    this.#partsBytes = 0;
+    this.#hasReservation = false;
+    this.#claim.hold(0);
+  }
+
+  #collect(items: readonly Item[]): void {
+    this.#partsBytes += items.reduce((sum, { value }) => sum + ITEM_BYTES + value.length, 0);
+    if (this.#hasReservation) this.#claim.hold(Math.max(LONG_ROW_BYTES, this.#partsBytes));
+    else if (!this.#claim.tryHold(this.#partsBytes)) return this.#awaitRoom();
+    // Copy the values, because bytes from the wire are views that are valid only until the next frame.
+    this.#parts.push(items.map((item) => ({ ...item, value: Uint8Array.from(item.value) })));
+  }
+
+  #awaitRoom(): void {
+    this.#leave();
+    this.#beginRound();
+    const waiting = new Subscription();
+    this.#feed = waiting;
+    waiting.add(
+      this.#claim.reserve(LONG_ROW_BYTES).subscribe(() => {
+        this.#hasReservation = true;
+        this.#next();
+      }),
+    );
   }
 
   #next(): void {
@@ -164,14 +202,14 @@ class Watching {
     this.#beginRound();
     this.#tried.add(this.#node!); // If this node fails, try the others first.
     if (event.kind === 'full') {
-      // Copy the values, because bytes from the wire are views that are valid only until the next frame.
-      if (event.more) return void this.#parts.push(event.items.map((item) => ({ ...item, value: Uint8Array.from(item.value) })));
+      if (event.more) return this.#collect(event.items);
       const items = this.#parts.length === 0 ? event.items : [...this.#parts, event.items].flat();
-      this.#parts = [];
+      this.#dropParts();
       this.#seen = Uint8Array.from(event.seen);
       this.subscriber.next({ kind: 'full', items, seen: this.#seen });
     } else {
       const isFirst = this.#isNew;
+      if (this.#hasReservation) this.#dropParts();
       this.#seen = Uint8Array.from(event.seen);
       if (isFirst || event.changes.length > 0) this.subscriber.next({ ...event, seen: this.#seen });
     }

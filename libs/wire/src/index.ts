@@ -4,6 +4,7 @@ export { CreditWindow, drawnBy, type Demand } from './credit.js';
 export { delayedNetwork } from './delayed-network.js';
 export type { DirectClient } from './direct-client.js';
 export { DEFAULT_MAX_FRAME_BYTES, WIRE_VERSION } from './frame.js';
+export { PayloadDecoder, PayloadEncoder } from './payload-codec.js';
 export type { Peer, WireIdentity } from './handshake.js';
 export { LinkFaults, type LinkFault, type LinkRule, type SlowLink } from './link-faults.js';
 export type { WireHandler, WireReport } from './wire-handler.js';

@@ -231,6 +231,13 @@ describe('the event stream of a list', () => {
     expect(lasting.status).toBe(400);
   });
 
+  it('makes a device wait 30 seconds if a store node of 0.4.0 has rejected its list as too large', async () => {
+    gateway.store.failNext(new TriptychError('WATCH_LIMIT', 'the row is too large to watch', { bytes: 8_500_000 }));
+    const device = listen();
+    await until(() => device.ending !== null);
+    expect([device.received, device.retryMs]).toEqual([['unavailable WATCH_LIMIT'], 30_000]);
+  });
+
   it.each<ErrorCode>(['INTERNAL', 'STORE_READ_TIMEOUT'])(
     'reports a server error at the start as an event too: %s',
     async (code) => {

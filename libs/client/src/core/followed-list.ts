@@ -59,6 +59,8 @@ export class FollowedList {
   version: string | undefined;
   /** The entries by id, with their positions. */
   placed = new Map<string, Placed>();
+  /** Whether the whole list has arrived. */
+  isKnown = false;
   private changes: (WithId & Pick<Change, 'type'>)[] | null = null;
 
   /**
@@ -73,6 +75,7 @@ export class FollowedList {
       if (event === 'list') {
         this.placed = new Map(value.items.map((item): [string, Placed] => [idOf(item), item]));
         this.changes = null;
+        this.isKnown = true;
       } else {
         if (event === 'removed') this.placed.delete(idOf(value));
         else this.placed.set(idOf(value), value);

@@ -6,11 +6,14 @@ import { describe, expect, it } from 'vitest';
 import { SeededRandom, SimClock, systemClock } from '@app/time';
 import { Drain } from '../http/drain.js';
 import { EventStream, type EventStreamPolicy, type Step } from './event-stream.js';
+import { StreamMemory } from './stream-memory.js';
+import { PIECE_BYTES } from './unsent-text.js';
 
 const POLICY: EventStreamPolicy = {
   heartbeatMs: 15_000,
   bufferBytes: 100,
   stalledMs: 30_000,
+  evictedAfterMs: 5_000,
   headDelayMs: 250,
   retryMs: [500, 1_500],
 };
@@ -32,9 +35,10 @@ class FakeResponse extends EventEmitter {
   setTimeout(timeoutMs: number): void {
     this.timeoutMs = timeoutMs;
   }
-  write(text: string): void {
-    this.text += text;
+  write(text: string | Buffer): boolean {
+    this.text += text.toString();
     if (!this.reads) this.writableLength += text.length;
+    return this.writableLength < 50;
   }
   read(): void {
     this.reads = true;
@@ -54,6 +58,7 @@ class FakeResponse extends EventEmitter {
 class Scene {
   readonly clock = new SimClock();
   readonly drain = new Drain(this.clock);
+  readonly memory = new StreamMemory(1_000_000);
   readonly steps = new Subject<Step>();
   readonly refused: unknown[] = [];
   feeds = 0;
@@ -68,7 +73,11 @@ class Scene {
         subscriber.add(() => this.openFeeds--);
         subscriber.add(this.steps.subscribe(subscriber));
       });
-    new EventStream(response as unknown as ServerResponse, { clock: this.clock, random, drain: this.drain, feed }, POLICY)
+    new EventStream(
+      response as unknown as ServerResponse,
+      { clock: this.clock, random, drain: this.drain, memory: this.memory, feed },
+      POLICY,
+    )
       .start(() => ({}))
       .catch((error: unknown) => this.refused.push(error));
     return response;
@@ -99,12 +108,57 @@ describe('an event stream', () => {
     response.reads = false;
     for (let film = 0; film < 1_000; film++) scene.steps.next(step(`film-${film}`));
     expect(scene.openFeeds).toBe(0);
-    expect(response.writableLength).toBeLessThan(POLICY.bufferBytes + 100);
+    expect(response.writableLength + scene.memory.heldBytes).toBeLessThan(POLICY.bufferBytes + 150);
     scene.clock.advance(29_000);
     expect(response.text).not.toContain('\n:');
     expect(response.timeoutMs).toBe(POLICY.stalledMs);
     response.read();
     expect([scene.feeds, scene.openFeeds, response.timeoutMs]).toEqual([2, 1, 0]);
+  });
+
+  it('writes a long list piece by piece, with its id last, and then the steps that came meanwhile, from the same feed', () => {
+    const scene = new Scene();
+    const response = scene.open();
+    response.reads = false;
+    const data = 'x'.repeat(10 * PIECE_BYTES);
+    scene.steps.next({ events: [{ event: 'list', data }], id: 'whole' });
+    scene.steps.next(step('a'));
+    scene.clock.advance(POLICY.heartbeatMs);
+    expect(response.writableLength).toBeLessThan(PIECE_BYTES + 100);
+    expect(response.text).not.toContain('id:');
+    response.read();
+    expect(response.text.replace(/^retry: \d+\n\n/, '')).toBe(
+      `event: list\ndata: "${data}"\nid: whole\n\nid: id-a\nevent: added\ndata: {"film":"a"}\n\n`,
+    );
+    // On Cassandra and for a list with limits, a new feed would start with the whole list again.
+    expect([scene.feeds, scene.memory.heldBytes]).toEqual([1, 0]);
+  });
+
+  it('disconnects a device that reads nothing only when its memory is needed, and keeps one that reads slowly', () => {
+    const scene = new Scene();
+    const [stalled, slow] = [scene.open(), scene.open()];
+    stalled.reads = slow.reads = false;
+    scene.steps.next({ events: [{ event: 'list', data: 'x'.repeat(10 * PIECE_BYTES) }], id: 'whole' });
+    scene.clock.advance(2 * POLICY.evictedAfterMs);
+    expect(stalled.isDestroyed).toBe(false);
+    scene.memory.claim().reserve(500_000).subscribe();
+    for (let piece = 0; piece < 3; piece++) {
+      slow.writableLength = 0;
+      slow.emit('drain');
+      scene.clock.advance(POLICY.evictedAfterMs - 1);
+    }
+    expect([stalled.isDestroyed, slow.isDestroyed]).toEqual([true, false]);
+  });
+
+  it('ends only after the rest of a list', () => {
+    const scene = new Scene();
+    const response = scene.open();
+    response.reads = false;
+    scene.steps.next({ events: [{ event: 'list', data: 'x'.repeat(3 * PIECE_BYTES) }], id: 'whole' });
+    scene.steps.complete();
+    expect(response.isEnded).toBe(false);
+    response.read();
+    expect([response.isEnded, response.text.endsWith('id: whole\n\n')]).toEqual([true, true]);
   });
 
   it.each([
@@ -114,7 +168,13 @@ describe('an event stream', () => {
   ])('over a real socket, a device that %s', async (_, pauseMs, stalledMs, end) => {
     const bytes = 16_000_000;
     const feed = (): Observable<Step> => concat(of({ events: [{ event: 'list', data: 'x'.repeat(bytes) }], id: 'one' }), NEVER);
-    const ports = { clock: systemClock, random: new SeededRandom(1), drain: new Drain(systemClock), feed };
+    const ports = {
+      clock: systemClock,
+      random: new SeededRandom(1),
+      drain: new Drain(systemClock),
+      memory: new StreamMemory(),
+      feed,
+    };
     const server = createServer(
       (_request, response) => void new EventStream(response, ports, { ...POLICY, stalledMs }).start(() => ({})),
     );
@@ -203,6 +263,7 @@ describe('an event stream', () => {
     expect(scene.openFeeds).toBeGreaterThan(0);
     expect(scene.drain.listenerCount).toBeGreaterThan(0);
     for (const response of open) response.emit('close');
+    expect(scene.memory.heldBytes).toBe(0);
     expect([scene.openFeeds, scene.clock.pending, scene.drain.listenerCount, scene.steps.observed]).toEqual([0, 0, 0, false]);
   });
 });

@@ -1,7 +1,8 @@
 /**
- * Sends server-sent events to one client over the raw response. Unread data is buffered up to `bufferBytes`. When the buffer is
- * full, the stream unsubscribes from its feed. Once the client catches up, the feed resumes after the last step that was sent.
- * Memory is therefore bounded, and no event is lost. A client that reads nothing for `stalledMs` is disconnected.
+ * Sends server-sent events to one client over the raw response, in pieces and only as fast as the client reads. A whole list is
+ * still one event, so that every client applies it completely or not at all. Later steps wait behind it, up to `bufferBytes`.
+ * Beyond that, the stream unsubscribes from its feed. Once the client catches up, the feed resumes after the last step, so no event
+ * is lost. A client that reads nothing is disconnected after `stalledMs`, or sooner if other streams need its memory.
  *
  * Headers are sent with the first event or after `headDelayMs`, so that an early failure can still set the status (but see
  * unavailable-event.ts).
@@ -15,6 +16,8 @@ import { type Observable, Subscription } from 'rxjs';
 import { EVENT_STREAM_HEADERS } from '@app/http';
 import { type Cancel, captureAsyncContext, type Clock, type Random } from '@app/time';
 import type { Drain } from '../http/drain.js';
+import type { StreamMemory } from './stream-memory.js';
+import { PIECE_BYTES, UnsentText } from './unsent-text.js';
 
 /**
  * A placeholder id that makes a reconnecting client receive the whole list. It must not be empty, because browsers would then
@@ -36,14 +39,19 @@ export interface Step {
   readonly version?: string;
   /** Ends the stream after this time, so that the client reconnects. Later steps cannot extend it. */
   readonly endsInMs?: number;
+  /** Replaces the delay before the client reconnects. */
+  readonly retryMs?: number;
 }
 
 export interface EventStreamPolicy {
   /** Interval between keep-alive comments. Proxies close connections that are idle for a minute, or even less. */
   readonly heartbeatMs: number;
+  /** How much text may wait behind the step that the client is reading. */
   readonly bufferBytes: number;
   /** How long a client with a full buffer may go without reading. */
   readonly stalledMs: number;
+  /** Replaces `stalledMs` while the memory budget is exhausted. */
+  readonly evictedAfterMs: number;
   readonly headDelayMs: number;
   /** Range of the delay before a client reconnects. */
   readonly retryMs: readonly [number, number];
@@ -53,6 +61,7 @@ export const EVENT_STREAM_POLICY: EventStreamPolicy = {
   heartbeatMs: 15_000,
   bufferBytes: 256 * 1024,
   stalledMs: 30_000,
+  evictedAfterMs: 5_000,
   headDelayMs: 250,
   retryMs: [500, 1_500],
 };
@@ -61,6 +70,7 @@ export interface EventStreamPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly drain: Pick<Drain, 'onBegin'>;
+  readonly memory: StreamMemory;
   /** The steps to send. Each subscription resumes after the last step sent. */
   readonly feed: () => Observable<Step>;
   /** Maximum lifetime of the stream. Unlimited by default. */
@@ -74,6 +84,13 @@ export class EventStream {
   #cancelDrain: Cancel = () => {};
   #cancelEnd: Cancel | null = null;
   #cancelExpiry: Cancel = () => {};
+  #cancelEviction: Cancel = () => {};
+  readonly #unsent: UnsentText;
+  /** The unsent text of the steps that arrived while the socket was full. */
+  #backlogBytes = 0;
+  /** Whether the socket is full. Otherwise, all text has been written. */
+  #isBlocked = false;
+  #isPaused = false;
   #isOver = false;
   /** Sends the headers and resolves `start`. Null after it has run. */
   #begin: (() => void) | null = null;
@@ -83,7 +100,9 @@ export class EventStream {
     private readonly raw: ServerResponse,
     private readonly ports: EventStreamPorts,
     private readonly policy: EventStreamPolicy = EVENT_STREAM_POLICY,
-  ) {}
+  ) {
+    this.#unsent = new UnsentText(ports.memory);
+  }
 
   /**
    * Resolves when the headers have been sent or the client has disconnected. Rejects if the feed fails first.
@@ -99,11 +118,13 @@ export class EventStream {
         this.#cancelHead();
         raw.writeHead(200, { ...takeOver(), ...EVENT_STREAM_HEADERS });
         const [least, most] = policy.retryMs;
-        this.#write(`retry: ${Math.round(least + ports.random.fraction() * (most - least))}\n\n`);
+        this.#send([`retry: ${Math.round(least + ports.random.fraction() * (most - least))}\n\n`]);
         resolve();
       };
       raw.once('close', () => {
         this.#stop();
+        this.#cancelEviction();
+        this.#unsent.clear();
         resolve();
       });
       const context = captureAsyncContext();
@@ -122,11 +143,12 @@ export class EventStream {
     const { ports } = this;
     const feed = new Subscription();
     this.#feed = feed;
+    this.#isPaused = false;
     feed.add(
       ports.feed().subscribe({
         next: (step) => {
           if (step.endsInMs !== undefined) this.#cancelEnd ??= ports.clock.after(step.endsInMs, () => this.#end());
-          this.#write(textOf(step));
+          this.#send(textsOf(step));
         },
         error: (error: unknown) => {
           if (this.#begin === null) return this.#end();
@@ -138,41 +160,72 @@ export class EventStream {
     );
   }
 
-  #write(text: string): void {
-    const { raw, policy } = this;
+  #send(texts: readonly string[]): void {
+    const { policy } = this;
+    const unsent = this.#unsent;
     this.#begin?.();
-    raw.write(text);
-    if (raw.writableLength <= policy.bufferBytes || this.#feed === null) return;
-    this.#feed.unsubscribe();
-    this.#feed = null;
-    // The socket timeout resets whenever the client reads, so a slow client is not disconnected even if a long list takes
-    // minutes.
-    raw.setTimeout(policy.stalledMs);
+    const earlierBytes = unsent.bytes;
+    for (const text of texts) unsent.add(text);
+    this.#backlogBytes = this.#isBlocked ? this.#backlogBytes + unsent.bytes - earlierBytes : 0;
+    if (this.#backlogBytes > policy.bufferBytes) this.#leaveFeed();
+    if (!this.#isBlocked) this.#flush();
+  }
+
+  #flush(): void {
+    const { raw, policy } = this;
+    for (let piece = this.#unsent.take(); piece !== undefined; piece = this.#unsent.take()) {
+      if (raw.write(piece)) continue;
+      this.#isBlocked = true;
+      // The socket timeout resets whenever the client reads, so a slow client is not disconnected even if a long list takes
+      // minutes.
+      raw.setTimeout(policy.stalledMs);
+      return this.#awaitProgress();
+    }
+    if (this.#isOver) raw.end();
+    else if (this.#isPaused) this.#listen();
+  }
+
+  #awaitProgress(): void {
+    const { clock, memory } = this.ports;
+    this.#cancelEviction = clock.after(this.policy.evictedAfterMs, () => {
+      if (memory.isExhausted && this.#unsent.bytes > 0) this.raw.destroy();
+      else this.#awaitProgress();
+    });
   }
 
   #drained(): void {
+    if (!this.#isBlocked) return;
+    this.#isBlocked = false;
+    this.#cancelEviction();
     this.raw.setTimeout(0);
-    if (this.#feed === null && !this.#isOver) this.#listen();
+    this.#backlogBytes = Math.min(this.#backlogBytes, this.#unsent.bytes);
+    this.#flush();
   }
 
   #scheduleHeartbeat(): void {
     this.#cancelHeartbeat = this.ports.clock.after(this.policy.heartbeatMs, () => {
-      if (this.#feed !== null) this.#write(':\n\n');
+      if (!this.#isBlocked) this.#send([':\n\n']);
       this.#scheduleHeartbeat();
     });
   }
 
+  /** The response ends after the unsent text. */
   #end(): void {
     if (this.#isOver) return;
     this.#begin?.();
     this.#stop();
-    this.raw.end();
+    if (!this.#isBlocked) this.#flush();
+  }
+
+  #leaveFeed(): void {
+    this.#isPaused = true;
+    this.#feed?.unsubscribe();
+    this.#feed = null;
   }
 
   #stop(): void {
     this.#isOver = true;
-    this.#feed?.unsubscribe();
-    this.#feed = null;
+    this.#leaveFeed();
     this.#cancelHeartbeat();
     this.#cancelHead();
     this.#cancelDrain();
@@ -181,13 +234,25 @@ export class EventStream {
   }
 }
 
-/** JSON contains no line breaks, so the data of each event is one line. */
-function textOf({ events, id, version }: Step): string {
+/**
+ * JSON contains no line breaks, so the data of each event is one line. Long data is a text of its own, because streams can share
+ * it but not its id. That id follows the data, because some libraries adopt an id before its event is complete.
+ */
+function textsOf({ events, id, version, retryMs }: Step): string[] {
   const last = events.length - 1;
   const idAt = (at: number): string => {
     if (id === undefined || (at > 0 && at < last)) return '';
     if (at < last || id === null) return `id: ${NOT_RESUMABLE}\n`;
     return version === undefined ? `id: ${id}\n` : `id: ${id}\nversion: ${version}\n`;
   };
-  return events.map(({ event, data }, at) => `${idAt(at)}event: ${event}\ndata: ${JSON.stringify(data)}\n\n`).join('');
+  const texts: string[] = [];
+  let text = retryMs === undefined ? '' : `retry: ${retryMs}\n\n`;
+  for (const [at, { event, data }] of events.entries()) {
+    const json = String(JSON.stringify(data));
+    if (json.length > PIECE_BYTES) {
+      texts.push(`${text}event: ${event}\ndata: `, json);
+      text = `\n${idAt(at)}\n`;
+    } else text += `${idAt(at)}event: ${event}\ndata: ${json}\n\n`;
+  }
+  return [...texts, text];
 }

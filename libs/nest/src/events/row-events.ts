@@ -3,12 +3,25 @@ import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { Inject, Injectable } from '@nestjs/common';
 import type { ParameterObject } from '@nestjs/swagger';
 import type { FastifyReply } from 'fastify';
-import { catchError, concatMap, defaultIfEmpty, defer, ignoreElements, map, type Observable, of, throwError } from 'rxjs';
+import {
+  catchError,
+  concatMap,
+  defaultIfEmpty,
+  defer,
+  finalize,
+  ignoreElements,
+  map,
+  type Observable,
+  of,
+  retry,
+  tap,
+  throwError,
+} from 'rxjs';
 import { z } from 'zod';
-import { inCallerContext } from '@app/caller-context';
+import { detached, inCallerContext } from '@app/caller-context';
 import { type AccessPolicy, type RowKey, sharedListOf } from '@app/contracts';
 import { acceptsEvents, EVENT_STREAM_HEADERS, refusalOf } from '@app/http';
-import type { SealSecret } from '@app/list-store';
+import { NoRoom, type SealSecret } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import type { Cancel, Clock, Random } from '@app/time';
 import { AccessControl, isOpen } from '../access/access-control.js';
@@ -27,11 +40,16 @@ import { StoreConnection } from '../store/store-connection.js';
 import { ACCESS_POLICY, CLOCK, LOG, type Log, RANDOM } from '../tokens.js';
 import { EVENT_ID_MAX_LENGTH, openEventId, sealEventId, versionOf } from './event-id.js';
 import { EventStream, type Step } from './event-stream.js';
+import { StreamMemory } from './stream-memory.js';
 import { Turns } from './turns.js';
 import { endWithUnavailable } from './unavailable-event.js';
 
 /** A list with more items than this is prepared in its own event loop turn, because 1,000 items take about 2 ms. */
 const LONG_LIST = 500;
+/** A list of at most this many items is about one piece of text, and never waits for memory. */
+const SHORT_LIST = 50;
+/** The memory that an item may need until its text is known. */
+const ITEM_BYTES = 1_536;
 /** How long a stream stays open after a degraded event. The client then reconnects and receives the missing data. */
 const DEGRADED_MS = 10_000;
 /** How long a new stream stays open in a drained region. A device that cannot leave yet must not reconnect in a tight loop. */
@@ -97,6 +115,8 @@ export class RowEvents {
   /** These two are injected as properties, because the constructor's signature was released. */
   @Inject(ProtectedServices) private readonly layer!: ProtectedServices;
   @Inject(StoreConnection) private readonly connection!: StoreConnection;
+  /** @internal */
+  readonly memory = new StreamMemory();
   readonly #turns: Turns;
   /** A function for each open stream that ends the stream. */
   readonly #open = new Set<() => void>();
@@ -149,7 +169,7 @@ export class RowEvents {
     context: RequestContext,
     reply: FastifyReply | ServerResponse,
   ): Observable<null> {
-    const { clock, random } = this;
+    const { clock, random, memory } = this;
     const { raw: request, response, caller, traceId } = exchangeOfReply(reply);
     // After a disconnect during a guard or a policy, nothing would end the stream.
     if (request.socket.destroyed) return of(null);
@@ -177,10 +197,9 @@ export class RowEvents {
     const drainedInMs = this.settings.current.isDrained ? DRAINED_MS : Infinity;
     const endsInMs = Math.min(caller.expiresAtMs - clock.wallMs(), checkedInMs, drainedInMs);
     const drain = { onBegin: (end: () => void) => this.#endOnDrain(end) };
-    return defer(() => new EventStream(response, { clock, random, drain, feed: () => feed$, endsInMs }).start(takeOver)).pipe(
-      ignoreElements(),
-      defaultIfEmpty(null),
-    );
+    return defer(() =>
+      new EventStream(response, { clock, random, drain, memory, feed: () => feed$, endsInMs }).start(takeOver),
+    ).pipe(ignoreElements(), defaultIfEmpty(null));
   }
 
   /** Calls `end` when the gateway shuts down or its region is drained. */
@@ -213,21 +232,33 @@ export class RowEvents {
     const atLeast = context.scope.session.seenOf(row);
     let seen = lastSeen;
     let isDegraded = false;
+    const claim = this.memory.claim();
+    const stepOf = (event: E): Observable<Step> =>
+      feed.eventsOf(event, this.#renewed(context, this.settings.current.requestTimeoutMs)).pipe(
+        inCallerContext,
+        map(({ events, degraded }) => {
+          seen = Uint8Array.from(event.seen);
+          isDegraded ||= degraded;
+          if (isDegraded) return { events, id: null, endsInMs: DEGRADED_MS };
+          const id = sealEventId(seen, row, ownerOf(context.principal), this.secrets);
+          return { events, id, version: versionOf(seen, this.connection.sessionMemory) };
+        }),
+      );
     return defer(() => feed.watch({ ...(seen && { seen }), ...(atLeast && { atLeast }) }, this.#renewed(context, Infinity))).pipe(
       inCallerContext,
-      concatMap((event) => (feed.lengthOf(event) > LONG_LIST ? this.#turns.next$().pipe(map(() => event)) : of(event))),
-      concatMap((event) =>
-        feed.eventsOf(event, this.#renewed(context, this.settings.current.requestTimeoutMs)).pipe(
-          inCallerContext,
-          map(({ events, degraded }) => {
-            seen = Uint8Array.from(event.seen);
-            isDegraded ||= degraded;
-            if (isDegraded) return { events, id: null, endsInMs: DEGRADED_MS };
-            const id = sealEventId(seen, row, ownerOf(context.principal), this.secrets);
-            return { events, id, version: versionOf(seen, this.connection.sessionMemory) };
-          }),
-        ),
-      ),
+      concatMap((event) => {
+        const length = feed.lengthOf(event);
+        claim.require(length > SHORT_LIST ? length * ITEM_BYTES : 0);
+        const step$ = length > LONG_LIST ? this.#turns.next$().pipe(concatMap(() => stepOf(event))) : stepOf(event);
+        // By then, the stream has counted the step's text instead.
+        return step$.pipe(tap({ complete: () => claim.hold(0) }));
+      }),
+      // A stream that finds no room has dropped the list, and reads it again when it is its turn.
+      retry({
+        delay: (error: unknown) =>
+          error instanceof NoRoom ? claim.reserve(error.bytes).pipe(detached) : throwError(() => error),
+      }),
+      finalize(() => claim.hold(0)),
     );
   }
 

@@ -9,12 +9,16 @@ import { catchError, type MonoTypeOperatorFunction, of } from 'rxjs';
 import { type ErrorLog, problemOf, refusalOf } from '@app/http';
 import type { Step } from './event-stream.js';
 
+/** A store node of 0.4.0 reads 8 MiB of a longer list before it rejects the watch, so clients must not ask again soon. */
+const TOO_LONG_RETRY_MS = 30_000;
+
 /** Ends a failed feed with an `unavailable` event. */
 export function endWithUnavailable(traceId: string, log: ErrorLog): MonoTypeOperatorFunction<Step> {
   return catchError((thrown: unknown) => {
     const { error, status } = refusalOf(thrown);
     if (status < 500) throw thrown;
     if (error.code === 'INTERNAL') log.error({ traceId, err: thrown }, 'an event stream failed unexpectedly');
-    return of({ events: [{ event: 'unavailable', data: problemOf(error, status, traceId) }] });
+    const events = [{ event: 'unavailable', data: problemOf(error, status, traceId) }];
+    return of(error.code === 'WATCH_LIMIT' && 'bytes' in error.details ? { events, retryMs: TOO_LONG_RETRY_MS } : { events });
   });
 }

@@ -51,7 +51,7 @@ export class ServiceTransport extends WireTransport {
   protected override nestHandler(pattern: string): WireHandler | undefined {
     const handler = super.nestHandler(pattern);
     if (handler === undefined) return undefined;
-    return inEnvelopes((request, context, peer, demand) => {
+    return inEnvelopes(pattern, (request, context, peer, demand) => {
       if (peer.rights) checkHostedRights(peer.rights, pattern);
       return handler(request, withTimeToReply(context, systemClock), peer, demand).pipe(
         catchError((error: unknown) => {

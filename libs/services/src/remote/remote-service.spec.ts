@@ -46,6 +46,23 @@ const EMPTY_CALL: ServiceCall<unknown, unknown> = () => EMPTY;
 const bytes = (...values: number[]) => Uint8Array.of(...values);
 const plain = (value: Uint8Array | undefined) => value && Uint8Array.from(value);
 
+describe('the watch of a hosted list', () => {
+  const list = defineService<{ watch: ServiceCall<unknown, unknown> }>('notes', { watch: 'stream' });
+  const eventOf = (count: number) => ({
+    kind: 'list',
+    entries: Array.from({ length: count }, (_, at) => ({ item: `note-${at}`, value: 'v'.repeat(1_024) })),
+  });
+
+  it.each([1_000, 10_000])('carries %i values of 1 kB, and in parts only what 0.4.0 could not receive', (count) => {
+    const events = [eventOf(count), { kind: 'changes', changes: [] }];
+    serveService(list, { watch: () => of(...events) }, wire.server, wire.clock);
+    const context = wire.context(60_000);
+    const seen = run(remoteService(list, wire.client).watch({}, context), 1_000);
+    expect(JSON.stringify(seen.values) === JSON.stringify(events)).toBe(true);
+    expect(run(wire.client.call('notes.watch', {}, context), 1_000).values.length > 2).toBe(count === 10_000);
+  });
+});
+
 describe('a remote service', () => {
   it('may be an instance of a class', () => {
     class Probe implements ProbeService {

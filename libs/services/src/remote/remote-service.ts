@@ -15,6 +15,7 @@ import { catchError, map, type Observable } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
 import type { WireClient } from '@app/wire';
 import { openEnvelope } from './reply-envelope.js';
+import { joinParts } from './reply-parts.js';
 import type { ServiceDeclaration } from '../declaration/service-declaration.js';
 
 /** A host that lacks the method, such as an older release, is a server error rather than a client error. */
@@ -28,7 +29,7 @@ export function remoteService<S>({ name, methods }: ServiceDeclaration<S>, clien
   const called = Object.keys(methods).map((method) => {
     const pattern = `${name}.${method}`;
     const call = (request: unknown, context: CallContext): Observable<unknown> =>
-      client.call(pattern, request, context).pipe(catchError(notHosted), map(openEnvelope));
+      joinParts(pattern, client.call(pattern, request, context)).pipe(catchError(notHosted), map(openEnvelope));
     return [method, call] as const;
   });
   return Object.fromEntries(called) as S;

@@ -6,13 +6,14 @@
  * still arrives. Requests are not authenticated; the handshake only guards against accidental connections from other clusters.
  * Use the network or TLS to control access. Each service enforces its own limits.
  */
-import { catchError, map, type Observable, of, take, throwIfEmpty } from 'rxjs';
+import { catchError, defer, map, type Observable, of, take, throwIfEmpty } from 'rxjs';
 import { BACKUP_ROLE, TriptychError, type CallContext } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { WireHandler } from '@app/wire';
 import type { ServiceCall } from '../service.js';
 import { checkHostedRights } from './hosted-rights.js';
-import { envelopeOfFailure, type ReplyEnvelope } from './reply-envelope.js';
+import { envelopeOfFailure } from './reply-envelope.js';
+import { isWatch, sendInParts } from './reply-parts.js';
 import { methodsOf, type ServiceDeclaration } from '../declaration/service-declaration.js';
 
 /** Implemented by WireServer and WireTransport. */
@@ -33,7 +34,7 @@ export function serveService<S>(declaration: ServiceDeclaration<S>, service: S, 
       if (rights) checkHostedRights(rights, pattern, declaration as ServiceDeclaration<unknown>);
       return kind === 'stream' ? call(request, context) : onlyReply(call(request, withTimeToReply(context, clock)), pattern);
     };
-    server.handle(pattern, inEnvelopes(handler));
+    server.handle(pattern, inEnvelopes(pattern, handler));
   }
 }
 
@@ -50,7 +51,8 @@ const onlyReply = (answer$: Observable<unknown>, method: string): Observable<unk
   );
 
 /** Puts a handler's replies in envelopes, and rejects calls from backup processes. */
-export function inEnvelopes(handler: WireHandler): WireHandler<ReplyEnvelope> {
+export function inEnvelopes(pattern: string, handler: WireHandler): WireHandler {
+  const hasParts = isWatch(pattern);
   return (request, context, peer, demand) => {
     if (peer.role === BACKUP_ROLE)
       throw new TriptychError(
@@ -59,6 +61,8 @@ export function inEnvelopes(handler: WireHandler): WireHandler<ReplyEnvelope> {
         { role: peer.role },
         { reasonCode: 'role-not-allowed' },
       );
+    if (hasParts)
+      return sendInParts(defer(() => handler(request, context, peer, demand)).pipe(map((reply) => ({ reply }))), demand);
     return handler(request, context, peer, demand).pipe(
       map((reply) => ({ reply })),
       catchError((error: unknown) => {

@@ -4,6 +4,7 @@ import { type CallContext, TriptychError } from '@app/contracts';
 import { wasNotSent, type WireAddress, WireClient } from '@app/wire';
 import { methodsOf, type ServiceDeclaration } from '../declaration/service-declaration.js';
 import { isEnvelope, openEnvelope } from '../remote/reply-envelope.js';
+import { joinParts } from '../remote/reply-parts.js';
 import { type Addresses, readAddresses } from './addresses.js';
 import { type Instance, withFailover } from './failover.js';
 import { serviceError } from './service-errors.js';
@@ -45,7 +46,8 @@ export function wireCalls(
   const service = declaration.name;
   const streams = new Set(methodsOf(declaration).flatMap(([name, { kind }]) => (kind === 'stream' ? [name] : [])));
   return (method, request, context) => {
-    const replies$ = send(`${service}.${method}`, request, context).pipe(
+    const pattern = `${service}.${method}`;
+    const replies$ = joinParts(pattern, send(pattern, request, context)).pipe(
       catchError((error: unknown) => {
         throw withoutAddresses(error, service, method);
       }),

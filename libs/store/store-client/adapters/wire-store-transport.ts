@@ -1,5 +1,5 @@
 /** Calls store nodes over the wire protocol. Each node has one persistent connection, which the first call opens. */
-import { TriptychError, type CallContext } from '@app/contracts';
+import { PATTERNS, TriptychError, type CallContext } from '@app/contracts';
 import { decodeClientReply, encodeClientRequest } from '@app/store';
 import type { Clock, Random } from '@app/time';
 import {
@@ -7,6 +7,7 @@ import {
   type CallSink,
   type ConnectionEvent,
   connectionLimits,
+  CreditWindow,
   DEFAULT_WIRE_LIMITS,
   type LinkFaults,
   sumOfAccounts,
@@ -15,7 +16,7 @@ import {
   type WireNetwork,
   type WireState,
 } from '@app/wire';
-import { Observable, type Subscriber } from 'rxjs';
+import { defer, Observable, type Subscriber, tap } from 'rxjs';
 import { addressText, type NodeAddress, type StoreTransport } from '../store-transport.js';
 
 export interface WireStoreTransportOptions {
@@ -33,6 +34,9 @@ interface Connection {
   state: WireState['kind'];
 }
 
+/** With the default window, a node could fill the connection with parts of rows faster than this process takes them. */
+const WATCH_WINDOW = 4;
+
 export class WireStoreTransport implements StoreTransport {
   readonly #connections = new Map<string, Connection>();
   #nodeCount = 0;
@@ -41,6 +45,14 @@ export class WireStoreTransport implements StoreTransport {
   constructor(private readonly options: WireStoreTransportOptions) {}
 
   call(to: NodeAddress, pattern: string, payload: unknown, context: CallContext): Observable<unknown> {
+    if (pattern !== PATTERNS.watch) return this.#call(to, pattern, payload, context);
+    return defer(() => {
+      const window = new CreditWindow(WATCH_WINDOW);
+      return this.#call(to, pattern, payload, context, window).pipe(tap(() => window.taken()));
+    });
+  }
+
+  #call(to: NodeAddress, pattern: string, payload: unknown, context: CallContext, window?: CreditWindow): Observable<unknown> {
     return new Observable((caller) => {
       const { client } = this.#connectionTo(to);
       return client.begin(
@@ -48,6 +60,7 @@ export class WireStoreTransport implements StoreTransport {
         encodeClientRequest(pattern, payload),
         context,
         new Decoding(pattern, caller, this.options.identity),
+        window,
       );
     });
   }

@@ -14,7 +14,8 @@
  * An event names its region, as a session token does. If a listener resumes in another region, the quorum read fetches what is
  * missing there (foreign-sessions.ts). If that fails, the listener is sent the whole row.
  *
- * Large updates are spread over several event loop turns, so that requests are served in between.
+ * Large updates are spread over several event loop turns, so that requests are served in between. A long row stays in memory
+ * while it is sent, so only a few listeners receive one at a time. The others wait in order, and receive empty parts as beats.
  *
  * Rejected alternatives:
  * - An event queue per listener would need a limit, and its order would be valid on only one replica.
@@ -30,7 +31,7 @@ import { decodeRequestSeen } from '../input/client-state.js';
 import { DueWatches } from './due-watches.js';
 import { rowId } from './row-records.js';
 import type { RowStore } from './row-store.js';
-import { WholeRow, type WholeRowLimits } from './whole-row.js';
+import { SLICE_ITEMS, WholeRow, type WholeRowLimits } from './whole-row.js';
 
 /** Backpressure from the consumer of a stream. For a remote consumer, this is the wire protocol's credit. */
 export interface Demand {
@@ -53,13 +54,15 @@ export interface RowWatchPorts {
 export interface RowWatchLimits extends WholeRowLimits {
   readonly watchesPerNode: number;
   readonly watchesPerRow: number;
+  /** How many listeners can be receiving a row of more than one slice. */
+  readonly longRowsAtOnce: number;
 }
 
 export const ROW_WATCH_LIMITS: RowWatchLimits = {
   watchesPerNode: 20_000,
   watchesPerRow: 200,
   partBytes: 256 * 1024,
-  partsMax: 32,
+  longRowsAtOnce: 2,
 };
 
 export interface RowWatchStats {
@@ -72,6 +75,8 @@ export interface RowWatchStats {
 /** Beats are sent in groups of this size, which are spread over most of the interval. */
 const BEATS_AT_ONCE = 64;
 const BEATS_WITHIN_MS = 0.9 * WATCH_BEAT_MS;
+/** A listener that takes no part of a long row for this long is dropped, if others are waiting. */
+const STALLED_MS = 3_000;
 
 interface Watch {
   readonly key: RowKey;
@@ -86,6 +91,8 @@ interface Watch {
   catchingUp: Subscription | null;
   /** The whole row that is being sent to this listener, and the number of parts sent so far. */
   whole: { readonly row: WholeRow; sentParts: number } | null;
+  /** The row that the previous listener in the queue was sent. */
+  inherited: WholeRow | undefined;
 }
 
 export class RowWatches {
@@ -93,6 +100,9 @@ export class RowWatches {
   readonly #due: DueWatches<Watch>;
   /** The last computed event, shared by all listeners that have seen the same state. */
   #lastEvent: { readonly from: CausalContext; readonly to: CausalContext; readonly event: WatchEvent | null } | null = null;
+  /** The listeners that are receiving a long row, each with the time of its last progress. */
+  readonly #receiving = new Map<Watch, number>();
+  readonly #waiting = new Set<Watch>();
   #cancelBeat: Cancel | null = null;
   #count = 0;
   readonly #sent = { changes: 0, full: 0 };
@@ -125,6 +135,7 @@ export class RowWatches {
         wasSentSinceBeat: false,
         catchingUp: null,
         whole: null,
+        inherited: undefined,
       };
       this.#addWatch(watch);
       return () => this.#removeWatch(watch);
@@ -175,6 +186,8 @@ export class RowWatches {
     if (watches.size === 0) this.#rows.delete(id);
     this.#count--;
     this.#due.delete(watch);
+    this.#waiting.delete(watch);
+    this.#passTurn(watch);
     watch.catchingUp?.unsubscribe();
     if (this.#count > 0) return;
     this.#cancelBeat?.();
@@ -193,6 +206,9 @@ export class RowWatches {
       if (refusal !== null) throw refusal;
       if (watch.catchingUp !== null) return 0;
       if (watch.demand.credit < 1) {
+        const stalledMs = this.ports.clock.monotonicMs() - (this.#receiving.get(watch) ?? Infinity);
+        if (stalledMs > STALLED_MS && this.#waiting.size > 0)
+          throw new TriptychError('WATCH_LIMIT', 'the listener stopped reading a long row while others were waiting');
         watch.demand.whenCredit(() => this.#schedule(watch));
         return 0;
       }
@@ -235,14 +251,40 @@ export class RowWatches {
 
   /** Starts sending the whole row. Listeners that need the same state at the same time share one read. */
   #sendWholeRow(watch: Watch, context: CausalContext): number {
+    if (!this.#receiving.has(watch) && this.ports.rows.header(watch.key).itemCount > SLICE_ITEMS) {
+      if (this.#receiving.size >= this.limits.longRowsAtOnce) return this.#wait(watch, context);
+      this.#receiving.set(watch, this.ports.clock.monotonicMs());
+    }
+    this.#waiting.delete(watch);
     const others = this.#rows.get(rowId(watch.key)) ?? [];
-    const shared = [...others].find(({ whole }) => whole?.row.context === context)?.whole?.row;
+    const shared = [watch.inherited, ...[...others].map(({ whole }) => whole?.row)].find((row) => row?.context === context);
+    watch.inherited = undefined;
     const row = shared ?? new WholeRow(this.ports.rows, watch.key, context, this.limits);
     return this.#continueWholeRow(watch, (watch.whole = { row, sentParts: 0 }));
   }
 
+  #wait(watch: Watch, context: CausalContext): number {
+    this.#waiting.add(watch);
+    // An empty part begins the whole row, so changes cannot follow it.
+    watch.seen = null;
+    if (watch.wasSentSinceBeat) return 0;
+    watch.wasSentSinceBeat = true;
+    watch.subscriber.next({ kind: 'full', items: [], more: true, seen: encodedContext(context, this.ports.regionTag()) });
+    return 0;
+  }
+
+  #passTurn(from: Watch): void {
+    const [next] = this.#waiting;
+    if (!this.#receiving.delete(from) || next === undefined) return;
+    this.#waiting.delete(next);
+    this.#receiving.set(next, this.ports.clock.monotonicMs());
+    if (rowId(next.key) === rowId(from.key)) next.inherited = from.whole?.row;
+    this.#schedule(next);
+  }
+
   #continueWholeRow(watch: Watch, whole: NonNullable<Watch['whole']>): number {
     const { row } = whole;
+    if (this.#receiving.has(watch)) this.#receiving.set(watch, this.ports.clock.monotonicMs());
     let count = row.isRead ? 0 : row.readOn();
     if (row.isRead) {
       const items = row.parts[whole.sentParts++]!;
@@ -251,6 +293,7 @@ export class RowWatches {
       count += items.length;
       if (more) watch.subscriber.next(event);
       else {
+        this.#passTurn(watch);
         watch.whole = null;
         this.#sent.full++;
         this.#send(watch, row.context, event);

@@ -27,7 +27,11 @@ class Watched {
   handled = 0;
   isWriting = false;
 
-  constructor() {
+  /** The items that have been read in total. */
+  read = 0;
+
+  constructor(films = FILMS, value = new Uint8Array(1)) {
+    const withValue = (delta: Delta): Delta => ({ ...delta, version: { ...delta.version!, value } }) as Delta;
     const { engine } = openMemoryEngine({ disk: new SimDisk(this.clock, new SeededRandom(1)), clusterId: 'c', nodeId: 'n' });
     this.rows = new RowStore(
       engine,
@@ -39,6 +43,7 @@ class Watched {
     const page: RowStore['page'] = (...asked) => {
       const read = this.rows.page(...asked);
       this.handled += read.items.length;
+      this.read += read.items.length;
       return read;
     };
     const rows = {
@@ -60,7 +65,9 @@ class Watched {
       regionTag: () => undefined,
       readAtQuorum: () => NEVER,
     });
-    this.write(Array.from({ length: FILMS }, (_, film) => this.writer.add(`film-${String(film).padStart(4, '0')}`)));
+    this.write(
+      Array.from({ length: films }, (_, film) => this.writer.add(`film-${String(film).padStart(4, '0')}`)).map(withValue),
+    );
     this.clock.advance(100);
   }
 
@@ -147,4 +154,29 @@ it('[E11] a film that comes while the row is read, and goes while it is sent, do
   });
   expect(writes).toEqual([]);
   expect([...known]).toEqual(watched.names());
+});
+
+it.each([1_000, 10_000])('[E11] a row of %i values of 1 kB is read once for 30 listeners', (films) => {
+  const watched = new Watched(films, new Uint8Array(1_024));
+  const listeners = Array.from({ length: 30 }, () => watched.listen());
+  watched.clock.advance(10_000);
+  expect(listeners.map(({ size }) => size)).toEqual(Array(30).fill(films));
+  expect(watched.read).toBe(films);
+});
+
+it('[E14] listeners that stop reading a long row give way to one that waits, which receives beats meanwhile', () => {
+  const watched = new Watched();
+  const errors: string[] = [];
+  for (let listener = 0; listener < 2; listener++) {
+    const demand = { credit: 1, whenCredit: () => {} };
+    watched.watches.watch(KEY, demand).subscribe({ next: () => demand.credit--, error: ({ code }) => errors.push(code) });
+  }
+  const parts: number[] = [];
+  watched.watches.watch(KEY, { credit: Infinity, whenCredit: () => {} }).subscribe((event) => {
+    if (event.kind === 'full') parts.push(event.items.length);
+  });
+  watched.clock.advance(2_900);
+  expect([errors, parts]).toEqual([[], [0, 0, 0, 0, 0, 0]]);
+  watched.clock.advance(2_000);
+  expect([errors, parts.reduce((sum, count) => sum + count)]).toEqual([['WATCH_LIMIT'], FILMS]);
 });

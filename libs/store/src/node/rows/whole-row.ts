@@ -2,7 +2,7 @@
  * A consistent snapshot of a row, for listeners that need all of it. A long row is read one slice per event loop turn, because
  * reading 10,000 items at once blocks the node long enough for its peers to consider it silent.
  */
-import { TriptychError, type Item, type RowKey } from '@app/contracts';
+import type { Item, RowKey } from '@app/contracts';
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import { knob } from '../../core/knob.js';
 import type { Place } from './row-records.js';
@@ -11,11 +11,10 @@ import type { RowStore } from './row-store.js';
 export interface WholeRowLimits {
   /** Maximum size of one part. Must be well below the frame limit. */
   readonly partBytes: number;
-  readonly partsMax: number;
 }
 
 const ITEM_OVERHEAD_BYTES = 384;
-const SLICE_ITEMS = 256;
+export const SLICE_ITEMS = 256;
 /** After this many attempts to read a changing row in slices, it is read all at once. */
 const ATTEMPTS_IN_SLICES = 5;
 
@@ -23,7 +22,6 @@ export class WholeRow {
   parts: Item[][] = [];
   isRead = false;
   #last: Place | undefined;
-  #bytes = 0;
   #lastPartBytes = 0;
   #attempts = 1;
 
@@ -38,7 +36,7 @@ export class WholeRow {
   /**
    * Reads the next slice, restarting from the beginning if the row has changed.
    * @returns the number of items read
-   * @throws WATCH_LIMIT, STORE_ROW_DAMAGED
+   * @throws STORE_ROW_DAMAGED
    */
   readOn(): number {
     const { context } = this.rows.header(this.key);
@@ -58,23 +56,19 @@ export class WholeRow {
     this.context = context;
     this.parts = [];
     this.#last = undefined;
-    this.#bytes = 0;
     this.#attempts++;
   }
 
   /** Always creates at least one part, even for an empty row. */
   #addParts(items: readonly Item[]): void {
-    const { partBytes, partsMax } = this.limits;
+    const { partBytes } = this.limits;
     if (this.parts.length === 0) this.#beginPart();
     for (const item of items) {
       const bytes = ITEM_OVERHEAD_BYTES + item.value.length;
       if (this.#lastPartBytes + bytes > partBytes && this.#lastPartBytes > 0) this.#beginPart();
       this.parts.at(-1)!.push(item);
       this.#lastPartBytes += bytes;
-      this.#bytes += bytes;
     }
-    if (this.#bytes > partBytes * partsMax)
-      throw new TriptychError('WATCH_LIMIT', 'the row is too large to watch', { bytes: this.#bytes });
   }
 
   #beginPart(): void {

@@ -1,0 +1,45 @@
+/**
+ * The memory of all event streams of a gateway: the lists that are being prepared, and the text that clients have not read yet.
+ * Streams that send the same long text share one copy, so the devices of one list cost as much as one device.
+ */
+import { hash } from 'node:crypto';
+import { MemoryBudget } from '@app/list-store';
+
+export const STREAM_BUDGET_BYTES = 64 * 1024 * 1024;
+
+export interface SharedText {
+  readonly bytes: Buffer;
+  release(): void;
+}
+
+export class StreamMemory extends MemoryBudget {
+  readonly #texts = new Map<string, SharedText & { holders: number }>();
+
+  constructor(capacityBytes: number = STREAM_BUDGET_BYTES) {
+    super(capacityBytes);
+  }
+
+  /** Counts the text until every caller that passed the same text has released it. */
+  share(text: string): SharedText {
+    const digest = hash('sha256', text);
+    const shared = this.#texts.get(digest) ?? this.#add(digest, Buffer.from(text));
+    shared.holders++;
+    return shared;
+  }
+
+  #add(digest: string, bytes: Buffer): SharedText & { holders: number } {
+    const claim = this.claim();
+    const shared = {
+      bytes,
+      holders: 0,
+      release: (): void => {
+        if (--shared.holders > 0) return;
+        this.#texts.delete(digest);
+        claim.hold(0);
+      },
+    };
+    claim.hold(bytes.length);
+    this.#texts.set(digest, shared);
+    return shared;
+  }
+}
