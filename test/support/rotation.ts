@@ -24,6 +24,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'libs/nest/src/events/long-lists.long-spec.ts',
     'test/system/applications/because-you-liked.long-spec.ts',
     'test/system/operations/cache.long-spec.ts',
+    'libs/client/src/offline/queue-costs.long-spec.ts',
     'test/system/monitoring/health.long-spec.ts',
     'test/system/data-tools/import-postgres.long-spec.ts',
     'test/system/data-tools/import-stop.long-spec.ts',

@@ -86,6 +86,8 @@ export function makeFollow(
   const waits = new Map<string, Cancel>();
   /** Cancels the current stream, poll or pause. A listener can trigger this, so check `isCurrent` after notifying one. */
   let cancel: Cancel = () => {};
+  /** Cancels the latest poll. */
+  let cancelPoll: Cancel | null = null;
   let stopListening: Cancel = () => {};
 
   /** Notifies the current followers, skipping any that unsubscribe in the meantime. */
@@ -231,7 +233,7 @@ export function makeFollow(
     const isCurrent = (): boolean => cancel === own;
   };
 
-  /** While this client keeps writing, a poll would be discarded too. So wait for a gap, but no longer than between any two polls. */
+  /** While this client keeps writing, a poll would be abandoned too. So wait for a gap, but no longer than between any two polls. */
   const connectAfterWrites = (waitedMs = 0, writesBefore = writes): void => {
     const [gapMs] = ROUND_MS;
     const isLate = waitedMs + gapMs >= Math.max(...ROUND_MS);
@@ -240,22 +242,17 @@ export function makeFollow(
 
   const poll = (): void => {
     const { signal, abort } = newSignal();
-    cancel = abort;
-    const writesBefore = writes;
+    cancel = cancelPoll = abort;
     const then = (use: () => void): void => {
       if (signal.aborted) return;
       use();
       if (signal.aborted) return;
       failed = [];
-      const pauseMs = ROUND_MS[Math.min(failedRounds++, ROUND_MS.length - 1)]!;
-      if (failedRounds === 1 && writes !== writesBefore) connectAfterWrites();
-      else cancel = clock.after(pauseMs, connect);
+      cancel = clock.after(ROUND_MS[Math.min(failedRounds++, ROUND_MS.length - 1)]!, connect);
     };
     readList({ signal, include: included }).then(
       (items) =>
         then(() => {
-          // The result may lack the user's latest write, so discard it and poll again soon.
-          if (writes !== writesBefore) return void (failedRounds = 0);
           // A poll has no event id to resume from, so the next stream starts with the whole list.
           list = new FollowedList();
           board.following(listPath, 'polling');
@@ -291,6 +288,11 @@ export function makeFollow(
   const written: Following['written'] = (item, isThere) => {
     writes++;
     watch(item, isThere);
+    if (cancel !== cancelPoll) return;
+    // The poll may lack this write, so abandon it and poll again soon.
+    cancel();
+    [failed, failedRounds] = [[], 1];
+    connectAfterWrites();
   };
 
   const follow: Following['follow'] = (listener, { signal, onError, onStep, include } = {}) => {

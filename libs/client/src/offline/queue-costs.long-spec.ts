@@ -63,7 +63,6 @@ async function start(itemCount: number, hasLocks = false) {
 }
 
 function expectNoGrowth(usual: Costs, large: Costs): void {
-  console.log(usual, large);
   for (const name of ['written', 'read', 'json'] as const) expect([name, large[name] <= 1.5 * usual[name]]).toEqual([name, true]);
 }
 
