@@ -21,12 +21,15 @@ export interface Element {
   scrollTo(options: { readonly top?: number; readonly left?: number; readonly behavior: 'smooth' | 'auto' }): void;
 }
 
-export interface BrowserEvent {
+interface BrowserEvent {
   readonly target: Element;
   /** For a click, 0 if it came from a keyboard or a screen reader. */
   readonly detail: number;
   readonly key: string;
   readonly keyCode: number;
+  /** Whether the key is being held down. */
+  readonly repeat: boolean;
+  readonly shiftKey: boolean;
   readonly altKey: boolean;
   readonly ctrlKey: boolean;
   readonly metaKey: boolean;

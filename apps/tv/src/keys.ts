@@ -2,8 +2,7 @@
 export type Press =
   | { readonly type: 'go'; readonly to: Direction }
   | { readonly type: 'enter' | 'back' | 'play' }
-  /** A digit key selects a zone. `index` is zero-based. */
-  | { readonly type: 'zone'; readonly index: number };
+  | { readonly type: 'tab'; readonly step: 1 | -1 };
 export type Direction = 'left' | 'right' | 'up' | 'down' | 'start' | 'end' | 'page-left' | 'page-right';
 
 const GO: Readonly<Record<string, Direction>> = {
@@ -41,6 +40,7 @@ const NUMBERED: Readonly<Record<number, 'back' | 'play'>> = {
 export interface Key {
   readonly key: string;
   readonly keyCode: number;
+  readonly shiftKey: boolean;
   readonly altKey: boolean;
   readonly ctrlKey: boolean;
   readonly metaKey: boolean;
@@ -49,21 +49,21 @@ export interface Key {
 /** Like `pressOf`, but for the search field, where most keys edit `text`. */
 export function pressInField(key: Key, text: string): Press | null {
   const press = pressOf(key);
-  if (press === null || press.type === 'zone' || (press.type === 'back' && key.key === 'Backspace' && text !== '')) return null;
+  if (press === null || (press.type === 'back' && key.key === 'Backspace' && text !== '')) return null;
   if (press.type !== 'go') return press;
   return press.to === 'down' || (press.to === 'right' && text === '') ? press : null;
 }
 
-/** Whether the key types a character that starts a search. Digits select zones instead. */
-export const isLetter = ({ key, altKey, ctrlKey, metaKey }: Key): boolean =>
-  key.length === 1 && /[^\s\d]/.test(key) && !(altKey || ctrlKey || metaKey);
+/** Whether the key types a character that starts a search. */
+export const isCharacter = ({ key, altKey, ctrlKey, metaKey }: Key): boolean =>
+  key.length === 1 && /\S/.test(key) && !(altKey || ctrlKey || metaKey);
 
 /** Returns null for keys that are left to the browser. */
-export function pressOf({ key, keyCode, altKey, ctrlKey, metaKey }: Key): Press | null {
+export function pressOf({ key, keyCode, shiftKey, altKey, ctrlKey, metaKey }: Key): Press | null {
   if (altKey || ctrlKey || metaKey) return null;
   const to = GO[key];
   if (to) return { type: 'go', to };
   const type = OTHERS[key] || NUMBERED[keyCode];
   if (type) return { type };
-  return /^[1-9]$/.test(key) ? { type: 'zone', index: Number(key) - 1 } : null;
+  return key === 'Tab' ? { type: 'tab', step: shiftKey ? -1 : 1 } : null;
 }

@@ -1,19 +1,22 @@
-/** Caches the last screen in local storage, so that the TV has something to show before the first response arrives. */
+/**
+ * Caches the rows and the details of their films in local storage, so that the TV has something to show before the first response
+ * arrives. The client itself stores the list and the positions.
+ */
 import type { ClientStorage } from '@app/client';
 import { page } from './browser.js';
 import type { Row } from './rows.js';
 import type { TvFilm } from './tv-film.js';
-import { filmsOf, type TvModel } from './tv-model.js';
+import { filmsOf } from './tv-model.js';
+import type { TvState } from './tv-state.js';
 
 const VERSION = 2;
-/** The details of this many films of the list are cached. The client itself stores the list. */
+/** The details of this many films of the list are cached. */
 const LIST_MAX = 100;
 
-interface Memory {
+interface Stored {
   readonly version: number;
   readonly films: readonly TvFilm[];
   readonly rows: readonly Row[];
-  readonly begun: readonly (readonly [string, number])[];
   readonly catalogVersion: string | null;
 }
 
@@ -32,37 +35,44 @@ export const storage: ClientStorage = (() => {
   }
 })();
 
-const keyOf = (user: string): string => `triptych.tv.${user}`;
+export class Memory {
+  /** The version of the catalog that the cached rows are from, or null if there are none. */
+  catalogVersion: string | null = null;
+  private rows: readonly Row[] = [];
+  private readonly key: string;
 
-export function load(user: string): Partial<TvModel> {
-  try {
-    const { version, films, rows, begun, catalogVersion } = JSON.parse(storage.getItem(keyOf(user)) || '{}') as Memory;
-    if (version !== VERSION) return {};
-    return {
-      films: new Map(films.map((film): [string, TvFilm] => [film.id, film])),
-      home: { rows, isPartial: true },
-      begun: new Map(begun),
-      catalogVersion: catalogVersion || '',
-    };
-  } catch {
-    // The stored value is damaged.
-    return {};
+  /** Puts the cached screen into the model. */
+  constructor(
+    private readonly state: TvState,
+    user: string,
+  ) {
+    this.key = `triptych.tv.${user}`;
+    page.document.addEventListener('visibilitychange', () => this.save());
+    try {
+      const { version, films, rows, catalogVersion } = JSON.parse(storage.getItem(this.key) || '{}') as Stored;
+      if (version !== VERSION) return;
+      state.update({ films: new Map(films.map((film) => [film.id, film])), home: { rows, isPartial: true } });
+      [this.rows, this.catalogVersion] = [rows, catalogVersion || ''];
+    } catch {
+      // The stored value is damaged.
+    }
   }
-}
 
-export function save(user: string, { films, home, list, begun, catalogVersion }: TvModel): void {
-  const shown = new Set([...filmsOf(list).slice(0, LIST_MAX), ...Array.from(begun.keys())]);
-  home.rows.forEach((row) => row.films.forEach((film) => shown.add(film)));
-  const memory: Memory = {
-    version: VERSION,
-    films: Array.from(films.values()).filter(({ id }) => shown.has(id)),
-    rows: home.rows,
-    begun: Array.from(begun),
-    catalogVersion,
-  };
-  try {
-    storage.setItem(keyOf(user), JSON.stringify(memory));
-  } catch {
-    // Storage is full, so the next start shows an empty screen.
+  keep(rows: readonly Row[], catalogVersion: string | null): void {
+    [this.rows, this.catalogVersion] = [rows, catalogVersion];
+    this.save();
+  }
+
+  private save(): void {
+    const { rows, catalogVersion } = this;
+    const { films, list, positions } = this.state.model;
+    const shown = new Set([...filmsOf(list).slice(0, LIST_MAX), ...Array.from(positions.keys())]);
+    rows.forEach((row) => row.films.forEach((film) => shown.add(film)));
+    const details = Array.from(films.values()).filter(({ id }) => shown.has(id));
+    try {
+      storage.setItem(this.key, JSON.stringify({ version: VERSION, films: details, rows, catalogVersion } satisfies Stored));
+    } catch {
+      // Storage is full, so the next start shows an empty screen.
+    }
   }
 }

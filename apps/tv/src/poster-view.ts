@@ -1,7 +1,8 @@
 /** Renders a film as a card with its poster. A generated poster lies underneath, and shows until the image has loaded. */
+import { endOf } from './playback.js';
 import { h, type JSX } from './preact.js';
 import { posterOf, type Poster } from './poster.js';
-import { factsOf, type TvFilm } from './tv-film.js';
+import { factsOf, lengthOf, type TvFilm } from './tv-film.js';
 
 const posters = new WeakMap<TvFilm, Poster>();
 
@@ -19,22 +20,22 @@ export interface Card {
   readonly column: number;
   readonly isChosen: boolean;
   readonly isInList: boolean;
-  readonly isUnsure: boolean;
-  /** Fraction watched, 0 to 1. Null if the film has not been started. */
-  readonly watched: number | null;
+  readonly isUnsaved: boolean;
+  /** Where the film would resume, or 0. */
+  readonly seconds: number;
 }
 
-export function cardView({ film, row, column, isChosen, isInList, isUnsure, watched }: Card): JSX.Element {
+export function cardView({ film, row, column, isChosen, isInList, isUnsaved, seconds }: Card): JSX.Element {
   const { palette, titleAt, titleSize } = posterFor(film);
   const state = [
-    isUnsure ? 'not saved yet' : isInList ? 'in my list' : '',
-    watched === null ? '' : `${Math.round(watched * 100)}% watched`,
+    isUnsaved ? 'not saved yet' : isInList ? 'in my list' : '',
+    seconds === 0 ? '' : `${lengthOf(seconds / 60)} watched`,
   ];
   return h(
     'div',
     {
       key: film.id,
-      class: `card ${titleAt}${isChosen ? ' chosen' : ''}${isUnsure ? ' unsure' : ''}`,
+      class: `card ${titleAt}${isChosen ? ' chosen' : ''}${isUnsaved ? ' unsaved' : ''}`,
       role: 'gridcell',
       tabIndex: isChosen ? 0 : -1,
       'aria-colindex': column + 1,
@@ -49,8 +50,10 @@ export function cardView({ film, row, column, isChosen, isInList, isUnsure, watc
       h('span', { class: 'year' }, film.year === null ? '' : String(film.year)),
       imageOf(film),
       isInList && row !== 'my-list' ? h('span', { class: 'tick' }, '✓') : null,
-      isUnsure ? h('span', { class: 'tick' }, '…') : null,
-      watched === null ? null : h('span', { class: 'watched' }, h('i', { style: `width:${Math.round(watched * 100)}%` })),
+      isUnsaved ? h('span', { class: 'tick' }, '…') : null,
+      seconds === 0
+        ? null
+        : h('span', { class: 'watched' }, h('i', { style: `width:${Math.round((100 * seconds) / endOf(film, seconds))}%` })),
     ],
   );
 }

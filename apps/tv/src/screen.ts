@@ -1,19 +1,16 @@
 /** Renders the model, then synchronizes the browser's focus and scroll positions with it. */
 import { type Element, page } from './browser.js';
-import { h, render, type JSX } from './preact.js';
+import { render } from './preact.js';
+import type { Seen } from './rows-view.js';
 import type { TvModel } from './tv-model.js';
+import type { TvState } from './tv-state.js';
+import { tvView } from './tv-view.js';
+import type { ZonesStatus } from './zones.js';
 
 /** Width of a card plus its gap, in card widths. Must match tv.css. */
 const STEP = 1.1;
 /** Scrolling counts as finished this long after the last scroll event. */
 const SCROLL_ENDS_MS = 160;
-
-export interface Seen {
-  /** Indexes of the first and last visible rows. */
-  readonly rows: readonly [number, number];
-  /** Index of the leftmost visible film of each row, updated during scrolling. */
-  readonly columns: Readonly<Record<string, number>>;
-}
 
 const elements = (selector: string): Element[] =>
   Array.prototype.slice.call(page.document.getElementById('tv')!.querySelectorAll(selector)) as Element[];
@@ -21,8 +18,7 @@ const element = (selector: string): Element | null => page.document.getElementBy
 const behavior = (): 'smooth' | 'auto' => (page.matchMedia('(prefers-reduced-motion: reduce)').matches ? 'auto' : 'smooth');
 
 export class Screen {
-  /** Read-only outside this class. */
-  seen: Seen = { rows: [0, 3], columns: {} };
+  private seen: Seen = { rows: [0, 3], columns: {} };
   /** The current or target scroll position of each row. */
   private scrolled: Record<string, number> = {};
   private top = 0;
@@ -32,19 +28,18 @@ export class Screen {
   private row: string | null = null;
   private ends: Readonly<Record<string, unknown>> = {};
 
-  /**
-   * @param onSeen called when different films become visible
-   * @param onScrolled called when the user has scrolled a row manually
-   */
   constructor(
-    private readonly onSeen: () => void,
-    private readonly onScrolled: (row: string, column: number) => void,
+    private readonly state: TvState,
+    private readonly zones: () => ZonesStatus,
   ) {
     page.document.addEventListener('scroll', ({ target }) => this.hasScrolled(target), true);
+    page.addEventListener('resize', () => this.resized());
+    state.onChange(() => this.draw());
+    this.draw();
   }
 
   /** Number of films that fit side by side. Null until a card has been rendered. */
-  get columns(): number | null {
+  private get columns(): number | null {
     const [track, card] = [element('.track'), element('.card')];
     if (this.fit === null && track && card) {
       const edge = 2 * (element('.edge') || { offsetWidth: 0 }).offsetWidth;
@@ -54,16 +49,17 @@ export class Screen {
     return this.fit;
   }
 
-  /** Call this when the screen size changes. */
-  resized(): void {
+  private resized(): void {
     this.fit = null;
     this.scrolled = {};
     this.row = null;
+    this.draw();
   }
 
-  draw(drawn: JSX.Element, model: TvModel): void {
+  draw(): void {
+    const { model } = this.state;
     const before = this.placeOfChosen();
-    render(drawn, page.document.getElementById('tv')!);
+    render(tvView(model, this.zones(), this.seen), page.document.getElementById('tv')!);
     const after = this.placeOfChosen();
     const [rows, chosen] = [element('#rows'), element('.row.chosen')];
     // Keep the selected row in place when a new row appears above it, unless the screen is scrolled to the top.
@@ -73,6 +69,8 @@ export class Screen {
     }
     this.focus(model);
     this.scroll(model);
+    const { columns } = this;
+    if (columns !== null && columns !== model.columns) this.state.update({ columns });
   }
 
   private placeOfChosen(): number {
@@ -86,7 +84,7 @@ export class Screen {
       buttons: `[data-button=${button}]`,
       search: '[data-search]',
       zones: `[data-zone="${zone}"]`,
-      player: '[data-player]',
+      player: `[data-button=${button}]`,
     }[area];
     const target = element(wanted);
     if (target && target !== page.document.activeElement) target.focus({ preventScroll: true });
@@ -127,7 +125,7 @@ export class Screen {
       this.atEnd(id, () => {
         if (this.scrolled[id] === column || (this.scrolled[id] === undefined && column === 0)) return;
         this.scrolled[id] = column;
-        this.onScrolled(id, column);
+        this.state.update({ scrolled: { ...this.state.model.scrolled, [id]: column } });
       });
     } else if (target === element('#rows')) {
       const all = elements('.row');
@@ -142,7 +140,7 @@ export class Screen {
 
   private see(seen: Seen): void {
     this.seen = seen;
-    this.onSeen();
+    this.state.update();
   }
 
   private atEnd(name: string, act: () => void): void {
@@ -150,6 +148,3 @@ export class Screen {
     this.ends = { ...this.ends, [name]: setTimeout(act, SCROLL_ENDS_MS) };
   }
 }
-
-/** An invisible element as wide as the margin beside the rows, used to measure that margin. */
-export const edgeRuler = (): JSX.Element => h('i', { key: 'edge', class: 'edge', 'aria-hidden': 'true' });

@@ -90,7 +90,7 @@ describe('two local regions', { timeout: TEST_MS }, () => {
         const pictures = process.env['TRIPTYCH_PICTURES'];
         if (pictures) await web.screenshot({ path: path.join(pictures, 'console-regions.png') });
 
-        await tv.keyboard.press('4');
+        await tv.getByRole('button', { name: 'Take region-1 down' }).click();
         await badge('region-1', 'dead');
         await tv.getByText('my list from region-2').waitFor();
         // The status line is no evidence: it omits a write whose response was lost, and which a later read found.
@@ -98,7 +98,7 @@ describe('two local regions', { timeout: TEST_MS }, () => {
         await tv.getByRole('button', { name: 'Remove from my list' }).click();
         await eventually(async () => (await filmsIn(2)).join() === 'brazil-1985', WITHIN_MS, 'region-2 has the removal');
         await tv.locator('.light.region.dead').waitFor();
-        await tv.keyboard.press('4');
+        await tv.getByRole('button', { name: 'Bring region-1 back' }).click();
         await badge('region-1', '● up');
         expect(errors).toEqual([]);
       } finally {

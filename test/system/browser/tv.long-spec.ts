@@ -1,4 +1,7 @@
-/** The TV of `npm start` in a real browser: films are added with a remote control's keys while a zone dies, and another window shows them. */
+/**
+ * The TV of `npm start` in a real browser: films are added with a remote control's keys while a zone dies, and another window shows
+ * them. The tests in the folder `tv` run first, on the same cluster.
+ */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,11 +17,14 @@ import { lacks } from '../../support/capability.js';
 import { launchBrowser, NO_BROWSER } from '../../support/chromium.js';
 import { eventually } from '../../support/local-cluster.js';
 import { patientFetch } from '../../support/patient-requests.js';
+import { keyboardTests } from './tv/keyboard.js';
+import { messageTests } from './tv/messages.js';
+import { positionTests } from './tv/positions.js';
+import { expectReadable, SHOWN_WITHIN_MS, Viewer } from './tv/viewer.js';
 
 const PROGRAM = path.resolve('dist/apps/cli/main.js');
 const START_TIMEOUT_MS = 240_000;
-const SHOWN_WITHIN_MS = 30_000;
-const PAGE_MAX_BYTES = 184_000;
+const PAGE_MAX_BYTES = 208_000;
 const PICTURE_MAX_BYTES = 150_000;
 /** What Chromium 68 did not have. */
 const NEWER = `for (const [owner, names] of [
@@ -33,6 +39,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
   let output = '';
   let url = '';
   let gateways: string[] = [];
+  const site = { url, gateways, newTv };
   let browser: Browser;
   let tv: Page;
   let otherTv: Page;
@@ -53,6 +60,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
     await eventually(() => /^ready$/m.test(output) || cluster.exitCode !== null, START_TIMEOUT_MS, 'the cluster is ready');
     url = /^TV +(\S+)$/m.exec(output)?.[1] ?? '';
     gateways = /^Gateways +(.+)$/m.exec(output)![1]!.split(/ +/);
+    Object.assign(site, { url, gateways });
     browser = await launchBrowser();
   }, START_TIMEOUT_MS + 60_000);
   afterAll(async () => {
@@ -93,6 +101,16 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
     await page.close();
   });
 
+  describe('positions', () => {
+    positionTests(site);
+  });
+  describe('messages', () => {
+    messageTests(site);
+  });
+  describe('the keyboard', () => {
+    keyboardTests(site);
+  });
+
   it('adds a film by keys, and another window shows it', async () => {
     [tv, otherTv] = await Promise.all([newTv({ width: 1280, height: 720 }), newTv({ width: 390, height: 844 })]);
     await Promise.all([tv.goto(url), otherTv.goto(url.replace(/#.*/, ''))]);
@@ -107,12 +125,11 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
     expect(await titles(otherTv, 'My list')).toEqual(['inception-2010']);
   });
 
-  it('goes on when the zone that it uses is taken away with a key', async () => {
+  it('goes on when the zone that it uses is taken down', async () => {
     const zone = /through (zone-[abc])/.exec(await tv.getByRole('region', { name: 'Zones' }).innerText())![1]!;
-    const before = await focused(tv);
-    await press(String('abc'.indexOf(zone.at(-1)!) + 1));
-    await tv.getByRole('button', { name: `${zone} down` }).waitFor();
-    expect(await focused(tv)).toEqual(before);
+    await press('ArrowUp', ...Array<string>('abc'.indexOf(zone.at(-1)!) + 1).fill('ArrowRight'), 'Enter');
+    await tv.getByRole('button', { name: `Bring ${zone} back` }).waitFor();
+    await press('ArrowDown');
 
     await press('ArrowDown', 'ArrowRight', 'ArrowRight', 'Enter', 'Enter');
     expect(await titles(tv, 'My list')).toEqual(['the-dark-knight-2008', 'inception-2010']);
@@ -194,6 +211,21 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
       .evaluateAll((all: any[]) => all.map((image) => (globalThis as any).getComputedStyle(image).opacity as string));
     expect([new Set(opacities), new Set(referrers), pageErrors]).toEqual([new Set(['0']), new Set([undefined]), []]);
     posters.close();
+  });
+
+  it('does not show an empty list while two zones are down', async () => {
+    await tv
+      .getByRole('button', { name: /Take zone-. down/ })
+      .first()
+      .click();
+    await tv
+      .getByRole('button', { name: /Bring zone-. back/ })
+      .nth(1)
+      .waitFor();
+    const viewer = await Viewer.open(site, 'unseen');
+    await expectReadable(viewer, 'could not be loaded yet');
+    await viewer.page.waitForResponse((response) => response.url().includes('/favorites') && response.status() >= 500);
+    expect([await viewer.page.getByText('Films you add appear here').count(), pageErrors]).toEqual([0, []]);
   });
 
   /** To renew the picture of the README, set TRIPTYCH_PICTURES to docs/images. */

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { moved, settled, tabbed, wentBack, withChoice } from './focus.js';
 import type { Direction } from './keys.js';
 import { CONTINUE, FOUND, MY_LIST } from './rows.js';
-import { buttonsOf, moved, rowsOf, settled, START, type TvModel, wentBack, withChoice, withFound } from './tv-model.js';
+import { filmFromId } from './tv-film.js';
+import { buttonsOf, rowsOf, STARS, START, type TvModel } from './tv-model.js';
 
 const many = (name: string, count: number) => Array.from({ length: count }, (_, index) => `${name}${index}`);
 
@@ -47,7 +49,7 @@ describe('the arrow keys', () => {
   it('go up from the first row to the buttons of the film, to the search, to the zones if they can be switched, and back', () => {
     const buttons = go(tv('x'), 'down', 'right', 'up', 'up');
     expect(at(buttons)).toBe('buttons my-list x');
-    expect(go(buttons, 'right', 'right', 'right').button).toBe('play');
+    expect(go(buttons, ...Array<Direction>(9).fill('right')).button).toBe('star5');
     expect(at(go(buttons, 'up', 'right'))).toBe('search my-list x');
     const zones = go({ ...buttons, zoneCount: 3 }, 'up', 'right', 'right', 'right', 'right');
     expect([zones.area, zones.zone]).toEqual(['zones', 2]);
@@ -79,27 +81,27 @@ describe('the choice', () => {
   it('stays with a film that is removed with its own button, so that it can be added again', () => {
     const model = { ...withChoice(tv('x', 'y', 'z'), MY_LIST, 'y'), area: 'buttons' as const };
     const removed = settled({ ...model, list: ['x', 'z'] });
-    expect([at(removed), buttonsOf(removed)]).toEqual(['buttons my-list y', ['list', 'play']]);
+    expect([at(removed), buttonsOf(removed)]).toEqual(['buttons my-list y', ['list', 'play', ...STARS]]);
     expect(at(go(removed, 'down'))).toBe('films my-list z');
   });
 
   it('does not move when a row appears above it', () => {
     const model = withChoice(tv('x'), 'top', 't3');
-    const begun = settled({ ...model, begun: new Map([['b', 60]]) });
+    const begun = settled({ ...model, positions: new Map([['b', 60]]), films: new Map([['b', filmFromId('b')]]) });
     expect([rowsOf(begun).map(({ id }) => id), at(begun)]).toEqual([[MY_LIST, CONTINUE, 'top', 'late', 'drama'], 'films top t3']);
   });
 });
 
-it('a search shows its films first and chooses the best, unless it is over or another one', () => {
-  const searching: TvModel = { ...tv('x'), area: 'search', search: 'go' };
-  const found = withFound(searching, 'go', ['god', 'gone']);
+it('a search shows its films first and chooses the best, and no film before they arrive', () => {
+  const searching = settled({ ...tv('x'), area: 'search', search: 'go', isByHand: true });
+  const found = settled({ ...searching, found: ['god', 'gone'] });
   expect([rowsOf(found)[0], at(found), at(go(found, 'down', 'right'))]).toEqual([
     { id: FOUND, title: 'Results for “go”', films: ['god', 'gone'] },
     'search found god',
     'films found gone',
   ]);
-  expect(withFound(searching, 'g', ['gas'])).toBe(searching);
-  expect(rowsOf(withFound(searching, 'go', []))[0]!.title).toBe('No films match “go”');
+  expect([at(searching), at(go(searching, 'down'))]).toEqual(['search found ', 'search found ']);
+  expect(rowsOf({ ...searching, found: [] })[0]!.title).toBe('No films match “go”');
   expect([rowsOf(wentBack(found))[0]!.id, at(wentBack(found))]).toEqual([MY_LIST, 'films my-list x']);
   // Also from the films, in the end.
   const steps = [go(found, 'down', 'right')];
@@ -109,8 +111,20 @@ it('a search shows its films first and chooses the best, unless it is over or an
 
 it('films of a list of two or more can be moved', () => {
   expect([tv('x'), tv('x', 'y'), withChoice(tv('x', 'y'), 'top', 't1')].map(buttonsOf)).toEqual([
-    ['list', 'play'],
-    ['list', 'play', 'earlier', 'later'],
-    ['list', 'play'],
+    ['list', 'play', ...STARS],
+    ['list', 'play', 'earlier', 'later', ...STARS],
+    ['list', 'play', ...STARS],
   ]);
+});
+
+it('Tab and Shift+Tab go round all controls', () => {
+  let model: TvModel = { ...tv('x'), zoneCount: 2 };
+  const stops: string[] = [];
+  for (let step = 0; step < 11; step++) {
+    const next = tabbed(model, 1);
+    expect(tabbed(next, -1).area).toBe(model.area);
+    model = next;
+    stops.push(model.area === 'buttons' ? model.button : model.area);
+  }
+  expect(stops).toEqual(['search', 'zones', 'zones', 'list', 'play', ...STARS, 'films']);
 });
