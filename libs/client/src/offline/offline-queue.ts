@@ -19,7 +19,7 @@ import { changesToKeep, withEach, withEndings, withEntry, withoutConflict } from
 import { EMPTY, type QueueState } from './queue-state.js';
 import { hasSameChanges, isHeld, publicConflict, statusOf } from './queue-status.js';
 import { openQueueStore } from './queue-store.js';
-import type { RunEnvironment } from './send-run.js';
+import type { RunEnvironment } from './run-environment.js';
 import { makeSender } from './sender.js';
 import { StoredCopy } from './stored-copy.js';
 

@@ -17,7 +17,7 @@ import {
 } from './conflict-rule.js';
 import { erased, isListRejected, mayBeWrongToken, rejected } from './endings.js';
 import { withEach, withEndings } from './queue-edits.js';
-import type { RunEnvironment } from './send-run.js';
+import type { RunEnvironment } from './run-environment.js';
 
 export class RunChecks {
   /** Changes whose doubt has been assessed in this run, before its own writes hid the evidence. */

@@ -3,47 +3,24 @@
  * delayed change is first checked against the server's state (run-checks.ts).
  */
 import type { AskOptions } from '../call-options.js';
-import type { ClientParts } from '../client.js';
 import type { ClientError } from '../client-error.js';
 import { idOf, type Listed } from '../core/followed-list.js';
 import type { Asked } from '../flight.js';
 import { shapeOf } from '../list-shape.js';
 import { batchOf } from '../list-writes.js';
 import type { BatchResponse, BatchResult } from '../outcome.js';
-import type { AbortSignalLike } from '../platform.js';
 import { isItemwise } from './change.js';
-import type { ChangeAges } from './change-ages.js';
 import { type Entry, LIKELY, NONE, type Placed, stampOf } from './conflict-rule.js';
 import { conflictOf, endingOf, erased, isListRejected, isRejection, mayBeWrongToken, rejected } from './endings.js';
-import type { OfflineOptions } from './interfaces.js';
-import type { KnownLists } from './known-lists.js';
-import type { OfflinePorts } from './ports.js';
 import { type Ending, withEach, withEndings } from './queue-edits.js';
-import type { QueueState, Resumable } from './queue-state.js';
-import type { Edit } from './queue-store.js';
+import type { Resumable } from './queue-state.js';
 import { RunChecks } from './run-checks.js';
+import type { RunEnvironment } from './run-environment.js';
 
 /** A change that has waited this long behind others is delayed, even if no request has failed. */
 const PROMPT_MS = 1_000;
 /** A proxy's CORS rules may lack `Write-Age`, which looks like a network failure. After this many, one run sends no ages. */
 const UNANSWERED_MAX = 2;
-
-export interface RunEnvironment extends Pick<OfflineOptions, 'whenUnsure'> {
-  readonly parts: ClientParts;
-  readonly offline: Pick<OfflinePorts, 'lock' | 'now'>;
-  readonly signal: AbortSignalLike;
-  /** When this window queued each change, on the monotonic clock. Changes that a failure has delayed are omitted. */
-  readonly madeMs: ReadonlyMap<string, number>;
-  readonly ages: ChangeAges;
-  /** The id of the person who makes the changes, if it is known. */
-  readonly person: string | undefined;
-  readonly state: () => QueueState;
-  /** Saves an edit. Rejects if this window may no longer send. */
-  readonly step: (edit: Edit) => Promise<void>;
-  readonly knownOf: (list: string) => KnownLists;
-  /** @param item the item's entry after the change; undefined if the change should not be shown */
-  readonly sent: (entry: Entry, item: Placed | null | undefined, mayHaveRaced: boolean) => void;
-}
 
 /** Whether a batch can hold the change. For a value of a map, its result would not tell which value was replaced. */
 const isPlain = ({ list, type, position }: Entry): boolean => !isItemwise({ list }) && !/set|update/.test(type) && !position;

@@ -5,7 +5,8 @@
 import { ClientError } from '../client-error.js';
 import type { Cancel } from '../core/index.js';
 import type { Edit, QueueStore } from './queue-store.js';
-import { type RunEnvironment, SendRun } from './send-run.js';
+import type { RunEnvironment } from './run-environment.js';
+import { SendRun } from './send-run.js';
 
 const HEARTBEAT_MS = 1_000;
 const TAKE_OVER_MS = 3_500;
