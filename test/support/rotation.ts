@@ -38,6 +38,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/costs/list-costs.long-spec.ts',
     'test/system/applications/nest-conventions.long-spec.ts',
     'test/system/applications/wish-mirror.long-spec.ts',
+    'test/system/drill/broken-applications.long-spec.ts',
     'test/repository/site.long-spec.ts',
     'test/system/browser/local-regions.long-spec.ts',
     'test/system/browser/tv.long-spec.ts',

@@ -123,6 +123,7 @@ export async function runDrill(
       zones,
       nodes: stores.map(({ name }) => name).filter((name) => copiesBefore.some(({ digests }) => digests.has(name))),
       run,
+      checks: await phase('following the writes of routes', generator.checks()),
       history: await generator.history(),
       spans,
       ...(regionWatch && { watermarks: regionWatch.samples }),

@@ -43,6 +43,15 @@ export function startGenerator(build: string, access: Access): GeneratorProcess 
     readLists: async (level) => (await all('readLists', () => level)).flat(),
     sweep: async (gateway) => void (await all('sweep', () => gateway)),
     history: async () => (await all('history')).flat(),
+    checks: async () => {
+      const parts = await all('checks');
+      return {
+        findings: parts.flatMap(({ findings }) => findings),
+        valuesChecked: sumOf(parts, 'valuesChecked'),
+        hasVariedValues: parts.some(({ hasVariedValues }) => hasVariedValues),
+        routeWrites: parts.flatMap(({ routeWrites }) => routeWrites),
+      };
+    },
     onLive: (listener) => (onLive = listener),
     end,
   };

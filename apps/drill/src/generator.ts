@@ -1,15 +1,18 @@
 /** The load generator process. It serves the calls in load/generator-calls.ts, and exits with its parent. */
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
+import { payloadOf } from '@app/client/core';
 import { HistoryRecorder, type Level, type Operation } from '@app/history';
 import { concurrently, tuneV8, waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { SeededRandom } from '@app/time';
-import { PAGE } from './load/action.js';
-import { filmsIn, listPath } from './load/checked-list.js';
+import { filledIn, PAGE } from './load/action.js';
+import { type Item, itemsIn, listPath, parseJson } from './load/checked-list.js';
 import { closedLoop } from './load/closed-loop.js';
 import { Device, type DeviceEnvironment } from './load/device.js';
 import { FieldEditors } from './load/field-editors.js';
+import type { ContentChecks } from './load/finding.js';
+import { FollowedWrites } from './load/followed-writes.js';
 import {
   FillFailed,
   type FromGenerator,
@@ -26,8 +29,18 @@ import { NodeHttp } from './load/node-http.js';
 import { OpenLoop } from './load/open-loop.js';
 import { pace } from './load/pace.js';
 import { PlainDevice } from './load/plain-devices.js';
-import { editingUser, filmName, linearizableUsers, ownUsers, plainUsers, Population, userName } from './load/population.js';
+import {
+  editingUser,
+  filmName,
+  linearizableUsers,
+  ownUsers,
+  plainUsers,
+  Population,
+  probingUser,
+  userName,
+} from './load/population.js';
 import type { ClaimedAnswer, Sample } from './load/sample.js';
+import { storedFormOf, StoredValues } from './load/stored-values.js';
 import { Watchers } from './load/watchers.js';
 
 const PRIORITY = -10;
@@ -46,7 +59,9 @@ class Generator implements GeneratorCalls {
   #loop: OpenLoop | null = null;
   #random!: SeededRandom;
   #population!: Population;
-  readonly #recorder = new HistoryRecorder(() => clock.monotonicMs());
+  #recorder!: HistoryRecorder;
+  #values!: StoredValues;
+  #followed: FollowedWrites | undefined;
   #claims: ClaimedAnswer[] = [];
 
   async prepare(plan: LoadPlan): Promise<{ lists: number; films: number }> {
@@ -54,18 +69,23 @@ class Generator implements GeneratorCalls {
     this.#http = new NodeHttp(plan.gateways, ACCESS);
     this.#pace = pace(plan.setUpPerS && plan.setUpPerS / (plan.generators ?? 1));
     this.#random = new SeededRandom(plan.seed);
+    this.#recorder = new HistoryRecorder(() => clock.monotonicMs(), plan.generatorIndex ? `${plan.generatorIndex}/` : '');
+    this.#values = new StoredValues(plan);
     const environment: DeviceEnvironment = {
       http: this.#http,
       clock,
       recorder: this.#recorder,
       list: plan.list,
+      values: this.#values,
       gateways: plan.gateways.length,
       regions: plan.regions,
       patience: plan.patience,
       tracePrefix: plan.tracePrefix,
       onClaim: (answer) => void this.#claims.push(answer),
     };
-    this.#population = new Population(plan, environment, this.#random);
+    const otherBodies = await this.#acceptedBodies();
+    this.#population = new Population({ ...plan, ...(otherBodies && { otherBodies }) }, environment, this.#random);
+    if (Object.values(plan.routes ?? {}).some(({ readBack }) => readBack)) this.#followed = new FollowedWrites(environment);
     const films = Array.from({ length: plan.listSize }, (_, index) => filmName(plan, 2 * index));
     const own = new Set(ownUsers(plan));
     const adds = [
@@ -88,10 +108,11 @@ class Generator implements GeneratorCalls {
         home: index % plan.gateways.length,
       } as const;
       const device = new Device(profile, { ...environment, patience: { ...plan.patience, patienceMs: 5_000, giveUpMs: 30_000 } });
-      for (const film of films) {
+      for (const [at, film] of films.entries()) {
+        const body = otherBodies?.[(index + at) % (otherBodies.length + 1)];
         await this.#pace();
         const { ok, status, code } = await new Promise<Sample>((resolve) =>
-          device.perform({ kind: 'add', film }, clock.monotonicMs(), resolve),
+          device.perform({ kind: 'add', film, body }, clock.monotonicMs(), resolve),
         );
         if (status === 400 && plan.list !== undefined)
           throw new CommandError(`${plan.list.name} rejected the body ${plan.list.body}: pass a valid value with --value JSON`);
@@ -125,7 +146,14 @@ class Generator implements GeneratorCalls {
       samples.push(sample);
       live.add(sample);
     };
-    const loop = new OpenLoop({ plan: this.#plan, population: this.#population, clock, random: this.#random, onSample });
+    const loop = new OpenLoop({
+      plan: this.#plan,
+      population: this.#population,
+      clock,
+      random: this.#random,
+      followed: this.#followed,
+      onSample,
+    });
     this.#loop = loop;
     const loopBefore = performance.eventLoopUtilization();
     lateness.start();
@@ -166,6 +194,37 @@ class Generator implements GeneratorCalls {
     return Promise.resolve(this.#recorder.operations);
   }
 
+  async checks(): Promise<ContentChecks> {
+    const { findings = [], routeWrites = [] } = (await this.#followed?.finish(this.#pace)) ?? {};
+    const values = this.#values;
+    return {
+      findings: [...values.findings, ...findings],
+      valuesChecked: values.checked,
+      hasVariedValues: values.isVaried,
+      routeWrites,
+    };
+  }
+
+  /** Tries the other bodies, because a schema can have rules that its description lacks. */
+  async #acceptedBodies(): Promise<string[] | undefined> {
+    const { list, otherBodies, isValueGiven, generatorIndex = 0 } = this.#plan;
+    if (otherBodies === undefined) return undefined;
+    const user = probingUser(this.#plan);
+    const accepted: string[] = [];
+    for (const [index, template] of otherBodies.entries()) {
+      const film = `value-${generatorIndex}-${index}`;
+      const body = filledIn(template, user, film);
+      await this.#pace();
+      const response = await this.#http
+        .request(0, { method: 'PUT', path: `${listPath(list, user)}/${film}`, headers: {}, body })
+        .catch(() => null);
+      if (response?.status !== 200) continue;
+      const stored: unknown = Object(payloadOf(parseJson(response.body))).value;
+      if (!isValueGiven || storedFormOf(JSON.parse(body).value, stored) !== null) accepted.push(template);
+    }
+    return accepted;
+  }
+
   /** QUORUM reads enter the history, where a missing film counts as lost. Linearizable lists are read at their own level. */
   async #readList(user: string, gateway: number, level: 'QUORUM' | 'ONE'): Promise<readonly string[] | null> {
     const asked: Level = level === 'QUORUM' && linearizableUsers(this.#plan).includes(user) ? 'LINEARIZABLE' : level;
@@ -180,7 +239,7 @@ class Generator implements GeneratorCalls {
         level === 'QUORUM' ? this.#recorder.beginRead({ session: `afterwards-${gateway}`, user, level: asked }) : null;
       const region = this.#plan.regions?.[gateway];
       if (record !== null && region !== undefined) this.#recorder.sentTo(record, region);
-      const films = await new Promise<string[] | null>((resolve) => {
+      const items = await new Promise<Item[] | null>((resolve) => {
         const request = {
           method: 'GET',
           path: `${listPath(this.#plan.list, user)}?limit=${PAGE}`,
@@ -188,15 +247,18 @@ class Generator implements GeneratorCalls {
         } as const;
         const cancel = this.#http.send(gateway, request, (result) => {
           timeout();
-          resolve(result.kind === 'answer' && result.status === 200 ? filmsIn(result.body, this.#plan.list) : null);
+          if (record !== null && result.kind === 'answer') record.traceId = result.headers['trace-id'];
+          resolve(result.kind === 'answer' && result.status === 200 ? itemsIn(result.body, this.#plan.list) : null);
         });
         const timeout = clock.after(untilMs - clock.monotonicMs(), () => {
           cancel();
           resolve(null);
         });
       });
+      const films = items?.map(({ id }) => id) ?? null;
       if (record !== null) {
         record.films = films ?? [];
+        this.#values.check(record, items ?? []);
         this.#recorder.ended(record, films === null ? 'refused' : 'acknowledged');
       }
       return films ?? false;
@@ -214,7 +276,7 @@ class Generator implements GeneratorCalls {
     if (requestTimeoutMs === undefined) return [];
     const own = ownUsers(this.#plan);
     return plainUsers(this.#plan).flatMap((user, index) => {
-      const environment = { http: new NodeHttp(gateways, ACCESS), clock, recorder: this.#recorder };
+      const environment = { http: new NodeHttp(gateways, ACCESS), clock, recorder: this.#recorder, values: this.#values };
       return own.includes(user) ? new PlainDevice(user, index, { ...this.#plan, requestTimeoutMs }, environment) : [];
     });
   }

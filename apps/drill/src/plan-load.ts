@@ -1,18 +1,22 @@
 /** Fits the load to a cluster: the operations that its gateways serve, and a rate that it can sustain. */
 import { unlessAborted } from '@app/runtime';
 import { CommandError } from '@app/terminal';
-import { addTestUsers } from './clean-up.js';
+import { addTestUsers, listsToClear } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import { type DrillPorts, inPhase } from './drill-ports.js';
 import { startGenerator } from './generator-process.js';
-import { nameOf } from './load/checked-list.js';
+import type { OwnRoutes } from './load/action.js';
+import { type CheckedList, nameOf } from './load/checked-list.js';
 import { DEFAULT_PATIENCE, type PatiencePolicy } from './load/device.js';
 import type { LoadPlan } from './load/load-plan.js';
 import { routesOf, withChecks } from './load/own-routes.js';
 import type { DrillScript } from './script/drill-script.js';
 import { withCounts } from './target/caches.js';
-import { chooseList } from './target/choose-list.js';
-import { catalogOf, descriptionOf } from './target/rest-api.js';
+import { chooseList, schemaOfAdd, servesMoves } from './target/choose-list.js';
+import { outputSchemaOf } from './target/output-schemas.js';
+import { type Api, catalogOf, type Description, descriptionOf, envelopeOf, get } from './target/rest-api.js';
+import { otherBodiesOf } from './target/sample-value.js';
+import { newUserPrefix } from './target/test-users.js';
 import { isProduction, type TestedCluster } from './target/tested-cluster.js';
 
 const SHARE_OF_PEAK = 0.3;
@@ -51,14 +55,21 @@ export async function planLoad(
   if (list !== undefined) output.print(`the drill checks the ${list.kind} ${list.name}`);
   const paths = description && Object.keys(description.paths);
   const serves = (suffix: string): boolean | undefined => paths?.some((one) => one.endsWith(suffix));
-  const [hasHome, hasEvents] = [serves('/home') ?? list === undefined, serves(`/${nameOf(list)}/events`) ?? true];
-  const missing = [!hasHome && 'home pages', !hasEvents && 'events'].filter(Boolean);
+  // An application's description has the film routes even if its credential denies them.
+  const hasHome = list === undefined ? (serves('/home') ?? true) : mix.home > 0 && serves('/home') && (await servesHome(tested));
+  const hasMoves = list === undefined || (mix.move > 0 && (await servesMoves(tested, list)));
+  const hasEvents = serves(`/${nameOf(list)}/events`) ?? true;
+  const omitted = [mix.home > 0 && !hasHome && 'home pages', mix.move > 0 && !hasMoves && 'moves'].filter((one) => one !== false);
+  const missing = [...omitted, ...(hasEvents ? [] : ['events'])];
   if (missing.length > 0) output.print(`the load omits ${missing.join(' and ')}, which ${gateways[0]![0]} does not serve`);
-  const operations = {
-    mix: { ...mix, ...(!hasHome && { home: 0 }), ...(list?.isFixed && { move: 0 }) },
+  const asked = {
+    mix: { ...mix, ...(!hasHome && { home: 0 }), ...(!hasMoves && { move: 0 }) },
     routes: withChecks(routes, list),
   };
-  if (Object.values(operations.mix).every((weight) => weight === 0))
+  const operations = tested.usesCache ? withCounts(asked) : asked;
+  const isValueGiven = given.value !== undefined || Object.values(routes).some(({ body }) => body === list?.body);
+  const schema = list === undefined || isValueGiven ? undefined : schemaOfAdd(description, list.name);
+  if (Object.values(asked.mix).every((weight) => weight === 0))
     throw new CommandError(`--mix has no operation that ${gateways[0]![0]} serves`);
   const plan = {
     seed,
@@ -67,7 +78,14 @@ export async function planLoad(
     skew,
     listSize,
     list,
-    ...(tested.usesCache ? withCounts(operations) : operations),
+    ...(list && { otherBodies: otherBodiesOf(list.body, schema, description?.components?.schemas), isValueGiven }),
+    mix: operations.mix,
+    routes: await withOutputSchemas(tested, description, operations.routes ?? {}, list),
+    otherLists:
+      tested.kind === 'temporary' || Object.keys(operations.routes ?? {}).length === 0
+        ? undefined
+        : await listsToClear(tested, description, asked.routes),
+    omitted,
     // Behind a load balancer, no client belongs to a zone.
     roamingShare: isBalanced ? 1 : 0.5,
     isBalanced,
@@ -94,6 +112,23 @@ export async function planLoad(
     `peak: ${Math.round(perSecond)} operations per second with ${generators * PEAK_IN_FLIGHT} in flight; the drill sends ${ratePerS} per second`,
   );
   return { plan: { ...plan, ratePerS }, peakPerS: perSecond };
+}
+
+async function servesHome(api: Api): Promise<boolean> {
+  return (await get(api, `/v1/users/${newUserPrefix()}0/home`)).status === 200;
+}
+
+async function withOutputSchemas(
+  api: Api,
+  description: Description | null,
+  routes: OwnRoutes,
+  list: CheckedList,
+): Promise<OwnRoutes> {
+  if (description === null || Object.keys(routes).length === 0) return routes;
+  const conventions = { prefix: new URL(api.gateways[0]![0]!).pathname, envelope: await envelopeOf(api, list) };
+  return Object.fromEntries(
+    Object.entries(routes).map(([name, route]) => [name, { ...route, output: outputSchemaOf(route, description, conventions) }]),
+  );
 }
 
 /** Returns the requests per second at which the lists of a production deployment are filled, read back and cleared. */

@@ -4,7 +4,7 @@ import { CommandError } from '@app/terminal';
 import { requireQuiet } from './alarms.js';
 import type { CiResults } from './ci/ci-files.js';
 import { suiteOfDrill } from './ci/drill-suite.js';
-import { removeTestUsers } from './clean-up.js';
+import { listsToClear, removeTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import { runDrill } from './drill.js';
 import { checkServiceFaults } from './faults/service-fault.js';
@@ -61,7 +61,8 @@ export async function runDrills(options: DrillOptions, context: DrillContext, ci
     await checked(index, () => rejectBuiltInFaults(options, script, environment));
   return withCluster(options, customScripts, context, async (tested, ports) => {
     if (options.clean !== undefined) {
-      const list = await chooseList(tested, await descriptionOf(tested), options);
+      const description = await descriptionOf(tested);
+      const list = await chooseList(tested, description, options);
       const { gateways, access } = tested;
       const { clean: userPrefix, users } = options;
       ports.undoList.add({
@@ -73,8 +74,9 @@ export async function runDrills(options: DrillOptions, context: DrillContext, ci
         setUpPerS: setUpRateOf(options),
         list,
         hasOtherLists: true,
+        otherLists: await listsToClear(tested, description, routesOf(options)),
       });
-      return { exitCode: (await removeTestUsers(options, ports)) ? 0 : 1, result: null };
+      return { exitCode: (await removeTestUsers(options, ports)).length === 0 ? 0 : 1, result: null };
     }
     const scripts = options.peak || customScripts.length > 0 ? [] : namedScripts(options, tested);
     for (const [index, script] of customScripts.entries()) scripts.push(await checked(index, () => checkScript(script, tested)));
@@ -102,7 +104,10 @@ export async function runDrills(options: DrillOptions, context: DrillContext, ci
       if (reports.length > 0 && tested.kind === 'deployment')
         await unlessAborted(readyProcesses(tested.cluster!, true, output), ports.signal);
       const conditions = await environmentOf(tested, build, repeatOf({ ...options, rate: load.plan.ratePerS }));
-      const evidence = await runDrill(script, load, tested, options, ports);
+      const evidence = {
+        ...(await runDrill(script, load, tested, options, ports)),
+        leftBehind: await removeTestUsers(options, ports),
+      };
       const verdict = judge(evidence);
       const judged = judgeGoals(script.name, verdict.figures, goals, verdict.bounds);
       const startedAtMs = Date.now() - (machineClock.monotonicMs() - evidence.run.startMs);

@@ -1,7 +1,7 @@
 /** Connects to the cluster under test. Every fault is undone at the end, by this process or by its guard process. */
 import path from 'node:path';
 import { onStopSignals, waitUntil } from '@app/runtime';
-import type { Output } from '@app/terminal';
+import { CommandError, type Output } from '@app/terminal';
 import { removeTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import type { DrillPorts } from './drill-ports.js';
@@ -44,7 +44,11 @@ export async function withCluster(
       spansRegions: spansRegions(options, customScripts),
       usesCache: usesCache(options, customScripts),
     });
-    return await work(tested, ports);
+    const outcome = await work(tested, ports);
+    // A drill has already removed its users, and has put the result in its report. A capacity search and `--peak` have not.
+    if (outcome.exitCode === 0 && (await removeTestUsers(options, ports)).length > 0)
+      throw new CommandError('test data was left behind');
+    return outcome;
   } catch (error) {
     if (signal.aborted && error === signal.reason) return { exitCode: 130, result: null };
     throw error;

@@ -11,7 +11,11 @@ export class HistoryRecorder {
   readonly operations: Operation[] = [];
   readonly #counts = new Map<string, number>();
 
-  constructor(private readonly nowMs: () => number) {}
+  /** @param idPrefix keeps the ids unique if the histories of several recorders are joined */
+  constructor(
+    private readonly nowMs: () => number,
+    private readonly idPrefix: string = '',
+  ) {}
 
   beginRead(read: Omit<NewOperation<ReadOperation>, 'kind' | 'films'>): ReadOperation {
     return this.#begin<ReadOperation>({ ...read, kind: 'read', films: [] });
@@ -41,7 +45,7 @@ export class HistoryRecorder {
     this.#counts.set(begun.session, number + 1);
     const operation = {
       ...begun,
-      id: `${begun.session}.${number}`,
+      id: `${this.idPrefix}${begun.session}.${number}`,
       startMs: this.nowMs(),
       endMs: null,
       outcome: 'unknown',

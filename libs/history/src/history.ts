@@ -26,6 +26,8 @@ export interface OperationBase {
   keptToken?: boolean;
   /** Every region that an attempt was sent to, ending with the region that responded. Absent in a store with one region. */
   regions?: readonly string[];
+  /** The `Trace-Id` of the response that acknowledged the operation. No rule uses it. */
+  traceId?: string | undefined;
 }
 
 export interface WriteOperation extends OperationBase {

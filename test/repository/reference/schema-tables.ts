@@ -19,6 +19,8 @@ export function drillScriptTables(): Tables {
     'fields of commands': fieldTable(faults.get('exec')!, constantIn(SCRIPT, 'declared')),
     'fields of a service fault': fieldTable(faults.get('service')!),
     'fields of a route': fieldTable(constantIn('apps/drill/src/load/own-routes.ts', 'Route')),
+    'fields of expect': fieldTable(constantIn('apps/drill/src/load/own-routes.ts', 'Expect')),
+    'fields of readBack': fieldTable(constantIn('apps/drill/src/load/own-routes.ts', 'ReadBack')),
   };
 }
 

@@ -20,7 +20,8 @@ const SHOP = `
   Post()(OwnController.prototype, 'create', Object.getOwnPropertyDescriptor(OwnController.prototype, 'create'));
   Controller(OWN_ROUTE ?? 'own')(OwnController);
   const [name, options] = JSON.parse(LIST);
-  const imports = [GatewayModule.forRoot(), ListsModule.forFeature(defineList(name, { value: z.int(), ...options }))];
+  const lists = name.split(',').map((one) => defineList(one, { value: z.int(), ...options }));
+  const imports = [GatewayModule.forRoot(), ListsModule.forFeature(...lists)];
   await runGateway({ module: class Shop {}, imports, controllers: [OwnController] });`;
 
 const CONCURRENT_ADDS = `
@@ -149,6 +150,39 @@ it('a list does not change its kind until it is dropped', async () => {
   await untilReady(hosts.portOf(5), asMap);
   expect(await put(5)).toBe(200);
   await stop(asMap);
+});
+
+it('a drill of an application with a credential fits its mix to the list, and removes what its routes wrote', async () => {
+  const shop = startShop(3, ['notes,cart', { kind: 'map' }]);
+  onTestFinished(() => stop(shop));
+  await untilReady(hosts.portOf(3), shop);
+  const at = (name: string): string => path.join(installed.project, name);
+  const steps = [{ atS: 1, forS: 1, fault: { kind: 'exec', run: ['true'], undo: ['true'], recoverS: 0 } }];
+  installed.write('idle.json', JSON.stringify({ name: 'idle', warmUpS: 0, durationS: 4, steps }));
+  installed.write('goals.json', JSON.stringify({ goals: [{ drills: ['*'], figure: 'operations', atLeast: 1 }] }));
+  installed.write(
+    'routes.json',
+    JSON.stringify({ routes: { buy: { method: 'PUT', path: '/v1/users/{user}/cart/{film}', body: { value: 1 } } } }),
+  );
+  const drill = async (...flags: string[]): Promise<string> => {
+    const load = `--target ${urlOf(hosts.portOf(3))} --list notes --users 3 --list-size 2 --rate 60 --patience 10000`.split(' ');
+    const files = ['--script', at('idle.json'), '--slo', at('goals.json')];
+    const started = hosts.start(
+      {},
+      process.execPath,
+      programOf('cli', packageIn(installed)),
+      'drill',
+      ...load,
+      ...files,
+      ...flags,
+    );
+    expect(await started.ended, started.output()).toBe(0);
+    return started.output();
+  };
+  await drill();
+  const output = await drill('--routes', at('routes.json'), '--mix', 'list=1,add=1,buy=2');
+  const response = await fetch(`${urlOf(hosts.portOf(3))}/v1/users/${/begin with (\S+)/.exec(output)![1]}0/cart`);
+  expect([await response.json(), output]).toMatchObject([{ items: [] }, expect.stringContaining('all test users are removed')]);
 });
 
 describe.skipIf(lacks('cassandra', NO_CASSANDRA))("with Cassandra's default commit log", () => {

@@ -87,12 +87,13 @@ describe('drills', () => {
     (drill) => {
       const { goals, notChecked, figures, violations, bands, faults } = reportOf(drill);
       const promises = goals.filter(({ figure }) => PROMISES.test(figure));
-      // Favorites have no updates, and only some faults make a device abandon a write.
+      // Favorites have no updates, the load has no custom routes, and only some faults make a device abandon a write.
       expect(notChecked).toEqual([
         'promises.updatesLost',
+        'promises.writesWithoutEffect',
         ...(figures['plain.abandonedWrites'] === 0 ? ['promises.lateWrites'] : []),
       ]);
-      expect(promises).toHaveLength(12 - notChecked.length);
+      expect(promises).toHaveLength(15 - notChecked.length);
       expect(promises.filter(({ passed }) => !passed)).toEqual([]);
       expect(violations).toEqual([]);
       // A lost packet need not delay a response that the drill sees, and a flap is shorter than a busy machine's stalls.

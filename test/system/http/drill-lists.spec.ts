@@ -64,7 +64,10 @@ it('drills a gateway without favorites through its first list, with a value that
   const read = () => performNext({ ...planOf(list), mix: { ...NO_MIX, list: 1 } });
   expect(await performNext({ ...planOf(list), mix: { ...NO_MIX, add: 1 } })).toMatchObject({ ok: true });
   await read();
-  await clearTestUsers({ ...api, userPrefix: 'u-', users: 1, list, hasOtherLists: true }, { pauseMs: 1, retryForMs: 30_000 });
+  await clearTestUsers(
+    { ...api, userPrefix: 'u-', users: 1, list, hasOtherLists: true, otherLists: ['pages'] },
+    { pauseMs: 1, retryForMs: 30_000 },
+  );
   await read();
   const [added, before, after] = recorder.operations;
   expect([before, after]).toMatchObject([{ films: [added!.kind === 'add' && added!.film] }, { films: [] }]);

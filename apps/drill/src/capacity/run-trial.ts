@@ -81,6 +81,7 @@ export async function runTrial(
       zones,
       run,
       readBack,
+      checks: await unlessAborted(generator.checks(), signal),
       history: await generator.history(),
       ...(limit.signal.aborted && { stopReason: String(limit.signal.reason) }),
     };

@@ -1,9 +1,9 @@
 import type { DrillReport } from '../report/drill-report.js';
-import { answerTexts, measuredText } from '../report/report-table.js';
+import { answerTexts, measuredText, violationText, whyOpen } from '../report/report-table.js';
+import { paragraphOf } from '../report/summary.js';
 import type { Suite } from './suite.js';
 
 const ROWS_SHOWN = 10;
-const VIOLATION_LENGTH = 300;
 
 export function suiteOfDrill(report: DrillReport): Suite {
   const { drill, about, outcome, goals, violations, failures, faultsOfTheDrill, environment, script, load } = report;
@@ -12,10 +12,12 @@ export function suiteOfDrill(report: DrillReport): Suite {
   return {
     name: drill,
     outcome,
+    paragraph: report.summary && paragraphOf(report.summary),
     reasons: [
       `Guarantees: ${promises}`,
       `Service: ${service}`,
-      ...violations.slice(0, ROWS_SHOWN).map(({ rule, what }) => `Violated: ${rule}: ${what.slice(0, VIOLATION_LENGTH)}`),
+      ...violations.slice(0, ROWS_SHOWN).map((one) => `Violated: ${violationText(one)}`),
+      ...(report.leftBehind ?? []).map((problem) => `Cleanup failed: ${problem}`),
       ...faultsOfTheDrill.map((gap) => `Not measured: ${gap}`),
       ...(report.notChecked?.length ? [`Not checked: ${report.notChecked.join(', ')}`] : []),
       ...(report.notes ?? []).map((note) => `Note: ${note}`),
@@ -23,8 +25,8 @@ export function suiteOfDrill(report: DrillReport): Suite {
       `Load: ${Math.round(load.ratePerS)} requests per second`,
     ],
     checks: goals.map((goal) => {
-      const { figure: name, result, target, reason } = goal;
-      return { name, result, target, reason, measured: measuredText(goal) };
+      const { figure: name, result, target } = goal;
+      return { name, result, target, reason: whyOpen(goal), measured: measuredText(goal) };
     }),
     tables:
       failed.length === 0

@@ -41,11 +41,12 @@ function casesOf({ outcome, reasons, checks }: Suite): TestCase[] {
 }
 
 function linesOf(suite: Suite): string[] {
-  const { name, environment, durationS = 0, tables = [] } = suite;
+  const { name, environment, durationS = 0, paragraph, tables = [] } = suite;
   const cases = casesOf(suite);
   const timestamp = environment && { timestamp: environment.date.slice(0, 19) };
   const properties = environment === undefined ? [] : conditionsOf(environment);
   const output = [
+    ...(paragraph === undefined ? [] : [paragraph, '']),
     ...tables.flatMap(({ title, rows }) => [title, ...rows.map((row) => row.join('\t')), '']),
     ...(environment === undefined ? [] : ['To repeat this run:', repeatText(environment)]),
   ];

@@ -19,10 +19,11 @@ export function markdownOf(suites: readonly Suite[]): string {
   return `\n${blocks.join('\n\n')}\n`;
 }
 
-function sectionOf({ name, outcome, reasons, checks, tables = [] }: Suite, heading: string): string[] {
+function sectionOf({ name, outcome, paragraph, reasons, checks, tables = [] }: Suite, heading: string): string[] {
   const unmet = checks.filter(({ result }) => result !== 'pass');
   return [
     `${heading} ${SIGNS[outcome]} ${text(name)}: ${outcome}`,
+    ...(paragraph === undefined ? [] : [text(paragraph)]),
     reasons.map((reason) => `- ${text(reason)}`).join('\n'),
     ...(unmet.length === 0 ? [] : [checkTable(unmet)]),
     ...(checks.length === 0 ? [] : [folded(`Goals met: ${goalsMet(checks)}`, checkTable(checks))]),
@@ -36,7 +37,12 @@ const goalsMet = (checks: readonly Check[]): string =>
 const checkTable = (checks: readonly Check[]): string =>
   tableOf([
     ['goal', 'measured', 'target', 'result'],
-    ...checks.map(({ name, measured, target, result }) => [name, measured, target, RESULTS[result]]),
+    ...checks.map(({ name, measured, target, result, reason }) => [
+      name,
+      measured,
+      target,
+      reason ? `${RESULTS[result]}, because ${reason}` : RESULTS[result],
+    ]),
   ]);
 
 const tableOf = ([head = [], ...rows]: readonly (readonly string[])[]): string =>

@@ -5,6 +5,8 @@ export interface Suite {
   readonly name: string;
   /** `not measured`, `interrupted` and `not run` are errors in JUnit, so that the JUnit file passes only if the exit code is 0. */
   readonly outcome: 'passed' | 'failed' | 'not measured' | 'interrupted' | 'not run';
+  /** The paragraph that opens the report. */
+  readonly paragraph?: string | undefined;
   /** Sentences that explain the outcome. */
   readonly reasons: readonly string[];
   readonly checks: readonly Check[];

@@ -2,6 +2,7 @@
 import type { Absence, Operation, WatermarkSample } from '@app/history';
 import type { Stop } from '../alarms.js';
 import type { FaultSpan } from '../faults/fault-injector.js';
+import type { ContentChecks } from '../load/finding.js';
 import type { ListsByGateway, RunRecord } from '../load/generator-calls.js';
 import type { LoadPlan } from '../load/load-plan.js';
 import type { DrillScript } from '../script/drill-script.js';
@@ -16,6 +17,9 @@ export interface Evidence {
   readonly nodes: readonly string[];
   readonly run: RunRecord;
   readonly history: readonly Operation[];
+  readonly checks?: ContentChecks;
+  /** For each failed removal of test users, what is left and how to remove it. */
+  readonly leftBehind?: readonly string[];
   readonly spans: readonly FaultSpan[];
   /** Why the load and the faults ended early. */
   readonly stopReason?: string;

@@ -35,20 +35,24 @@ export const FIGURES: readonly (readonly [names: readonly string[], meaning: str
   [['cutOff.unanswered'], 'The operations that got no response at all.'],
   [['cutOff.answeredShare'], 'The fraction of operations that succeeded.'],
   [['cutOff.slowestPageMs'], 'The latency of the slowest home page.'],
-  [
-    ['faultyZone.servedShare'],
-    'The fraction of successful requests during a fault that the faulty zone served.',
-  ],
+  [['faultyZone.servedShare'], 'The fraction of successful requests during a fault that the faulty zone served.'],
   [['checked.reads', 'checked.writes', 'checked.updates'], 'The operations on which the guarantees were checked.'],
+  [['checked.values'], 'The values in responses that were compared with what had been written.'],
   [
     ['promises.addsLost', 'promises.removedReturned', 'promises.updatesLost'],
-    'How often a read lacked an acknowledged add, showed a removed item, or lacked an acknowledged update of a field.',
+    'The acknowledged adds, removals and updates of a field that a later read contradicted. Each write counts once.',
   ],
+  [['promises.wrongValues'], 'The adds after which a read showed a value that was never written, or that had been replaced.'],
+  [
+    ['promises.wrongResponses'],
+    "The successful responses that were not a page, or that failed a route's `expect` or output schema.",
+  ],
+  [['promises.writesWithoutEffect'], 'The acknowledged writes of your routes whose `readBack` did not show their effect.'],
   [
     ['promises.readsWentBack', 'promises.sessionsWentBack'],
     'How often a quorum read, or a read in a session, returned an older state than an earlier one.',
   ],
-  [['promises.ownWritesUnseen'], 'How often a session did not see its own write.'],
+  [['promises.ownWritesUnseen'], 'The writes that their own session did not see.'],
   [
     ['promises.notLinearizable', 'linearizable.notJudged'],
     'The lists at `linearizable` that did not behave as a single copy, and those whose history was too large to check.',
@@ -116,3 +120,26 @@ export const FIGURES: readonly (readonly [names: readonly string[], meaning: str
 ];
 
 export const FIGURE_NAMES: readonly string[] = FIGURES.flatMap(([names]) => names);
+
+const OF_A_ROUTE: Readonly<Record<string, string>> = {
+  operations: 'The requests to the route.',
+  failed: 'The failed requests to the route, including wrong responses.',
+  degraded: 'The degraded responses of the route.',
+  degradedShare: "The fraction of the route's successful responses that were degraded.",
+  p50Ms: "The median latency of the route's successful requests.",
+  p99Ms: "The 99th percentile of the latency of the route's successful requests.",
+};
+const CLIENTS: Readonly<Record<string, string>> = {
+  device: 'Devices that fail over to another zone',
+  survivors: 'Clients that use one healthy zone',
+  cutOff: 'Clients of an isolated zone',
+  overall: 'Devices that fail over, and clients of healthy zones',
+};
+
+/** Explains a measurement in plain text. Returns an empty string for a name that only another release has. */
+export function meaningOf(figure: string): string {
+  const [group, , last] = figure.split('.');
+  if (group === 'route') return OF_A_ROUTE[last!] ?? '';
+  const meaning = FIGURES.find(([names]) => names.includes(figure))?.[1].replaceAll('`', '') ?? '';
+  return group! in CLIENTS && meaning !== '' ? `${CLIENTS[group!]}: ${meaning[0]!.toLowerCase()}${meaning.slice(1)}` : meaning;
+}

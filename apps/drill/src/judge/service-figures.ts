@@ -6,7 +6,7 @@
  */
 import type { FaultSpan } from '../faults/fault-injector.js';
 import type { Sample } from '../load/sample.js';
-import type { Stall } from '../load/stall-detector.js';
+import { activeMs, type Stall } from '../load/stall-detector.js';
 import { isOperatorFault } from '../script/drill-script.js';
 import type { Evidence } from './evidence.js';
 import type { Bounds, Figures } from './figures.js';
@@ -17,6 +17,8 @@ import { backWithinMs, windowsOf, worstWindowMs, type Window } from './windows.j
 
 /** How long a fault still affects clients after it ends, because caches and connections are cold. */
 const SETTLE_MS = 1_000;
+/** A stall of this length can hide an outage that no drill may pass. */
+const BLIND_MS = 1_000;
 
 /** The operations after the warm-up, grouped by type of client. */
 export interface Populations {
@@ -53,7 +55,7 @@ export function serviceFigures(evidence: Evidence): { figures: Figures; bounds: 
     stalls,
     baselineStalls: [],
   });
-  const worst = figuresIn(evidence, { samples, stalls: [], baselineStalls: stalls });
+  const worst = { ...figuresIn(evidence, { samples, stalls: [], baselineStalls: stalls }), ...failuresUnseen(evidence) };
   const uncertain = Object.keys(figures).filter((name) => best[name] !== worst[name]);
   return {
     figures,
@@ -61,11 +63,28 @@ export function serviceFigures(evidence: Evidence): { figures: Figures; bounds: 
   };
 }
 
-/** Counts an operation as successful if it timed out during a stall, because its response may have been waiting unread. */
+/**
+ * Counts an operation as successful if it got no response, and stalls cover at least half of its time, because its response may have
+ * been waiting unread. A shorter stall does not explain a timeout.
+ */
 const withoutStall = (sample: Sample, stalls: readonly Stall[]): Sample =>
-  sample.ok || sample.status !== null || !stalls.some(({ fromMs, toMs }) => fromMs < sample.endMs && toMs > sample.dueMs)
+  sample.ok || sample.status !== null || 2 * activeMs(sample.dueMs, sample.endMs, stalls) >= sample.endMs - sample.dueMs
     ? sample
     : { ...sample, ok: true };
+
+/**
+ * A stalled generator sends its requests late, when an outage may be over, and the product can cause a stall by using all cores. Returns
+ * the measurements of failures as they would be if every operation that was due during a long stall had failed.
+ */
+function failuresUnseen(evidence: Evidence): Figures {
+  const long = evidence.run.stalls.filter(({ fromMs, toMs }) => toMs - fromMs >= BLIND_MS);
+  if (long.length === 0) return {};
+  const samples = evidence.run.samples.map((sample) =>
+    long.some(({ fromMs, toMs }) => sample.dueMs >= fromMs && sample.dueMs < toMs) ? { ...sample, ok: false } : sample,
+  );
+  const figures = figuresIn(evidence, { samples, stalls: [], baselineStalls: [] });
+  return Object.fromEntries(Object.entries(figures).filter(([name]) => /\.(failed|errorRate|longestDarkMs)$/.test(name)));
+}
 
 interface View {
   readonly samples: readonly Sample[];

@@ -2,6 +2,7 @@
 import type { Operation, ReadOperation, WriteOperation } from '@app/history';
 import { describe, expect, it } from 'vitest';
 import { claim, copies, evidence, kill, quietSamples, span, START_MS, type MadeUp } from '../testing/made-up-run.js';
+import { DEFAULT_GOALS, judgeGoals } from './slo.js';
 import { judge } from './verdict.js';
 
 const figures = (made: MadeUp = {}) => judge(evidence(made)).figures;
@@ -256,6 +257,20 @@ describe('while the load generator was late', () => {
     expect(judge(evidence({ samples: fail(at(11_100), 503), run: { stalls } })).bounds['device.failed']).toBeUndefined();
     expect(judge(evidence({ samples: fail(at(12_000), null), run: { stalls } })).bounds['device.failed']).toBeUndefined();
   });
+  it('a short stall does not explain a timeout', () => {
+    const samples = quietSamples().map((sample) =>
+      sample.dueMs === at(11_000) ? { ...sample, ok: false, status: null, endMs: at(14_000) } : sample,
+    );
+    const { figures: all, bounds } = judge(evidence({ samples, run: { stalls } }));
+    expect([all['device.failed'], bounds['device.failed']]).toEqual([1, undefined]);
+  });
+  it('a long stall may hide an outage, although the requests that were sent late succeeded', () => {
+    const samples = quietSamples(({ dueMs }) => (dueMs >= at(11_000) && dueMs < at(13_500) ? at(13_504) - dueMs : 4));
+    const verdict = judge(evidence({ samples, run: { stalls: [{ fromMs: at(11_000), toMs: at(13_500) }] } }));
+    const goals = judgeGoals('mine', verdict.figures, DEFAULT_GOALS, verdict.bounds).filter(({ passed }) => !passed);
+    expect(goals.map(({ figure, result }) => `${figure} ${result}`)).toEqual(['device.failed open', 'survivors.failed open']);
+    expect(verdict.notChecked).toContainEqual(expect.stringContaining('stalled for up to 2500 ms'));
+  });
   it('without delays every figure is exact', () => expect(judge(evidence()).bounds).toEqual({}));
 });
 
@@ -314,4 +329,29 @@ it('goodput under overload is given relative to the peak', () => {
   const spans = [span({ kind: 'load', factor: 5 }, 10_000, 14_000, [])];
   expect(figures({ spans, more: { peakPerS: 500 } })['overload.goodputTimesPeak']).toBeCloseTo(0.8, 2);
   expect(figures({ spans: [span(kill, 10_000, 14_000)] })).not.toHaveProperty(['overload.goodputTimesPeak']);
+});
+
+it('counts each lost write once, including one that was repeated before any read', () => {
+  const operation = (id: string, startMs: number, more: object) =>
+    ({
+      id,
+      session: id,
+      user: 'bob',
+      level: 'QUORUM',
+      outcome: 'acknowledged',
+      traceId: id,
+      startMs,
+      endMs: startMs + 1,
+      ...more,
+    }) as Operation;
+  const writes = ['add', 'remove', 'add', 'add'].map((kind, index) =>
+    operation(`w${index}`, at(10 * index), { kind, film: 'x' }),
+  );
+  const reads = [1, 2, 3].map((index) => operation(`r${index}`, at(100 * index), { kind: 'read', films: [] }));
+  const verdict = judge(evidence({ history: [...writes, ...reads] }));
+  expect(verdict.figures['promises.addsLost']).toBe(2);
+  expect(verdict.violations).toMatchObject([
+    { user: 'bob', atS: 0.03, traceId: 'w3' },
+    { user: 'bob', atS: 0.02, traceId: 'w2', what: expect.stringContaining('though w2 was') },
+  ]);
 });

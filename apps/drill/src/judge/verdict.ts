@@ -10,13 +10,12 @@ import {
   readAchieved,
   staleReads,
   type Claim,
-  type Rule,
   type Violation,
 } from '@app/history';
 import { expectationOf } from '../faults/fault-effects.js';
 import type { Sample } from '../load/sample.js';
 import { cacheFigures, cacheGaps } from './cache-figures.js';
-import { checkedFigures, uncheckedGuarantees, uncheckedOperations } from './checked-operations.js';
+import { checkedFigures, uncheckedGuarantees, uncheckedOperations, unfollowedRoutes } from './checked-operations.js';
 import { divergentLists } from './divergence.js';
 import type { Evidence } from './evidence.js';
 import { faultGaps, type FaultObservation, observeFaults, uncheckedEffects } from './fault-observation.js';
@@ -25,13 +24,14 @@ import { coveredHistory, reversedCount } from './late-writes.js';
 import { isMeasurable, notesOn, servedByFaultyZone, uncheckedOutages } from './observability.js';
 import { regionFigures, regionGaps } from './region-figures.js';
 import { isHarmed, populationsOf, serviceFigures } from './service-figures.js';
+import { type TracedViolation, tracedViolations } from './traced-violations.js';
 import { unmeasuredShare } from './windows.js';
 
 export interface Verdict {
   readonly figures: Figures;
   /** Bounds of the measurements that generator stalls make uncertain. */
   readonly bounds: Bounds;
-  readonly violations: readonly Violation[];
+  readonly violations: readonly TracedViolation[];
   /** Gaps in the run's coverage that make it inconclusive. Empty for a valid run. */
   readonly faultsOfTheDrill: readonly string[];
   /** What the drill observed of each fault. Absent in reports from earlier releases. */
@@ -75,7 +75,7 @@ const TIMERS_APART_MS = 500;
 /** The fraction of its step for which an operator's fault must have been active. */
 const ACTIVE_SHARE_MIN = 0.1;
 export const NO_CLAIMS = 'no response had a Consistency-Achieved header';
-const VIOLATIONS_KEPT = 50;
+const VIOLATIONS_KEPT_PER_RULE = 1_000;
 const FAILURES_SHOWN = 40;
 const SLOWEST_SHOWN = 10;
 
@@ -84,8 +84,6 @@ export function judge(evidence: Evidence): Verdict {
   const { counted, devices, survivors, cutOff } = populationsOf(evidence);
   const history = coveredHistory(evidence);
   const { violations, rules, tooLarge } = checkPromises({ ...evidence, history });
-  // Every read that shows the effect of a late write is a violation.
-  const undone = new Set(violations.filter(({ rule }) => rule === 'late-write').map(({ operations }) => operations[0]));
   const stale = staleReads(evidence.history);
   const service = serviceFigures(evidence);
   const faults = observeFaults(evidence);
@@ -103,7 +101,10 @@ export function judge(evidence: Evidence): Verdict {
     'promises.notLinearizable': rules.get('not-linearizable') ?? (tooLarge > 0 ? null : 0),
     'promises.fromNowhere': (rules.get('from-nowhere') ?? 0) + (rules.get('shown-twice') ?? 0),
     'promises.falseClaims': rules.get('false-claim') ?? 0,
-    'promises.lateWrites': undone.size,
+    'promises.lateWrites': rules.get('late-write') ?? 0,
+    'promises.wrongValues': rules.get('wrong-value') ?? 0,
+    'promises.wrongResponses': rules.get('wrong-response') ?? 0,
+    'promises.writesWithoutEffect': rules.get('write-without-effect') ?? 0,
     ...(typeof evidence.repeatsWrites === 'boolean' && { 'promises.repeatedWrites': Number(evidence.repeatsWrites) }),
     'plain.abandonedWrites': reversedCount(history),
     'divergence.lists': evidence.lists.length === 0 ? null : divergentLists(evidence).size,
@@ -132,12 +133,12 @@ export function judge(evidence: Evidence): Verdict {
   return {
     figures,
     bounds: service.bounds,
-    violations: byRuleInTurn(violations).slice(0, VIOLATIONS_KEPT),
+    violations: byRuleInTurn(violations),
     faults,
     notRecovered: evidence.notUndone,
     faultsOfTheDrill: [...faultGaps(faults), ...faultsOfTheDrill(evidence), ...regionGaps(evidence), ...cacheGaps(evidence)],
     ...(evidence.stopReason !== undefined && { stopReason: evidence.stopReason }),
-    notChecked: [...uncheckedEffects(faults), ...uncheckedOutages(evidence), ...uncheckedOperations(evidence)],
+    notChecked: [...uncheckedEffects(faults), ...uncheckedOutages(evidence), ...uncheckedOperations(evidence, figures)],
     uncheckedGoals: uncheckedGuarantees(evidence, figures),
     notes: notesOn(evidence),
     failures: failuresIn(counted, evidence),
@@ -146,9 +147,9 @@ export function judge(evidence: Evidence): Verdict {
 }
 
 /** Reports show only the first violations, and the many of one rule must not hide that another was broken. */
-const byRuleInTurn = (violations: readonly Violation[]): Violation[] =>
+const byRuleInTurn = (violations: readonly TracedViolation[]): TracedViolation[] =>
   [...Map.groupBy(violations, ({ rule }) => rule).values()]
-    .flatMap((ofRule) => ofRule.slice(0, VIOLATIONS_KEPT).map((violation, rank) => ({ violation, rank })))
+    .flatMap((ofRule) => ofRule.slice(0, VIOLATIONS_KEPT_PER_RULE).map((violation, rank) => ({ violation, rank })))
     .sort((a, b) => a.rank - b.rank)
     .map(({ violation }) => violation);
 
@@ -191,9 +192,13 @@ function failuresIn(samples: readonly Sample[], evidence: Evidence): FailureCoun
 
 const share = (part = 0, of = 0): number => (of === 0 ? 0 : part / of);
 
-function checkPromises(evidence: Evidence): { violations: Violation[]; rules: ReadonlyMap<Rule, number>; tooLarge: number } {
+function checkPromises(evidence: Evidence): {
+  violations: TracedViolation[];
+  rules: ReadonlyMap<TracedViolation['rule'], number>;
+  tooLarge: number;
+} {
   const { history, watermarks } = evidence;
-  const violations = watermarks === undefined ? [] : checkRegionHistory(history, watermarks);
+  const violations: Violation[] = watermarks === undefined ? [] : checkRegionHistory(history, watermarks);
   let tooLarge = 0;
   for (const operations of watermarks === undefined ? Map.groupBy(history, ({ user }) => user).values() : []) {
     try {
@@ -208,9 +213,10 @@ function checkPromises(evidence: Evidence): { violations: Violation[]; rules: Re
     }
   }
   for (const violation of checkClaims(claimsOf(evidence), evidence.absences)) violations.push(violation);
-  const rules = new Map<Rule, number>();
-  for (const { rule } of violations) rules.set(rule, (rules.get(rule) ?? 0) + 1);
-  return { violations, rules, tooLarge };
+  const traced = tracedViolations(violations, evidence);
+  const rules = new Map<TracedViolation['rule'], number>();
+  for (const { rule } of traced) rules.set(rule, (rules.get(rule) ?? 0) + 1);
+  return { violations: traced, rules, tooLarge };
 }
 
 function claimsOf({ run }: Evidence): Claim[] {
@@ -249,6 +255,7 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
     .map(([kind]) => (Object.hasOwn(plan.routes ?? {}, kind) ? `route:${kind}` : kind));
   for (const kind of planned)
     if (!run.samples.some((sample) => sample.kind === kind && sample.ok)) faults.push(`no ${kind} succeeded`);
+  faults.push(...unfollowedRoutes(evidence));
   if (run.claims.length === 0) faults.push(NO_CLAIMS);
   // A load balancer may send all requests of one machine to one zone, which is reported in the notes.
   if (!plan.isBalanced) {

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { HttpRequest } from '@app/client/core';
 import type { Level } from '@app/history';
 import { type CheckedList, listPath } from './checked-list.js';
+import type { Expectation, OutputSchema } from './route-response.js';
 import type { CacheResult } from './sample.js';
 
 /** A custom route (own-routes.ts). `path` and `body`, which is JSON, may contain {user} and {film}. */
@@ -14,6 +15,12 @@ export interface OwnRoute {
   readonly okStatuses: readonly number[];
   /** Text that marks a degraded response, if the route has no field `degraded`. */
   readonly degradedIf?: string | undefined;
+  readonly expect?: Expectation | undefined;
+  /** The read that must show the effect of a write. */
+  readonly readBack?: { readonly path: string; readonly expect: Expectation; readonly withinMs: number } | undefined;
+  /** The lists that the route writes, which the cleanup clears. */
+  readonly writes?: readonly string[] | undefined;
+  readonly output?: OutputSchema | undefined;
   /** Set if the route adds or removes {film} in the checked list. It is then sent and recorded like that operation. */
   readonly checkedAs?: 'add' | 'remove';
 }
@@ -28,12 +35,16 @@ export interface Sender {
   readonly fallback: Level | null;
 }
 
+export interface ListWrite {
+  readonly kind: 'add' | 'remove' | 'move';
+  readonly film: string;
+  /** The body of an add, in place of the list's. */
+  readonly body?: string | undefined;
+  readonly own?: { readonly name: string; readonly route: OwnRoute };
+}
+
 export type Action =
-  | {
-      readonly kind: 'add' | 'remove' | 'move';
-      readonly film: string;
-      readonly own?: { readonly name: string; readonly route: OwnRoute };
-    }
+  | ListWrite
   | { readonly kind: 'list' | 'home' }
   | { readonly kind: `route:${string}`; readonly route: OwnRoute; readonly film: string };
 
@@ -63,7 +74,7 @@ export function requestOf(
   { session, retry, tracePrefix }: RequestTokens,
   checked: CheckedList,
 ): HttpRequest {
-  const { user, name } = sender;
+  const { user } = sender;
   const headers: Record<string, string> = {};
   if (retry !== null) headers['retry-token'] = retry;
   if (tracePrefix !== undefined) headers['traceparent'] = `00-${tracePrefix}${randomHex()}-${randomHex()}-00`;
@@ -80,12 +91,8 @@ export function requestOf(
       return { method: 'GET', path: `${list}?limit=${PAGE}`, headers };
     case 'home':
       return { method: 'GET', path: `/v1/users/${user}/home?rows=3&columns=10`, headers };
-    case 'add': {
-      const body = checked
-        ? filledIn(action.own?.route.body ?? checked.body, user, action.film)
-        : JSON.stringify({ device: name });
-      return { method: 'PUT', path: `${list}/${action.film}`, headers, body };
-    }
+    case 'add':
+      return { method: 'PUT', path: `${list}/${action.film}`, headers, body: bodyOfAdd(action, sender, checked) };
     case 'remove':
       return { method: 'DELETE', path: `${list}/${action.film}`, headers };
     case 'move':
@@ -93,11 +100,16 @@ export function requestOf(
   }
 }
 
+export const bodyOfAdd = ({ film, body, own }: ListWrite, { user, name }: Sender, checked: CheckedList): string =>
+  checked ? filledIn(own?.route.body ?? body ?? checked.body, user, film) : JSON.stringify({ device: name });
+
 const randomHex = (): string => randomBytes(8).toString('hex');
 
 /** Whether an error response is expected. A move can fail, because the film may not be in the list. */
 export const isExpectedError = (action: Action, status: number | null, code: string | null): boolean =>
-  'route' in action ? action.route.okStatuses.includes(status ?? 0) : action.kind === 'move' && code === 'ITEM_NOT_FOUND';
+  'route' in action
+    ? [...action.route.okStatuses, action.route.expect?.status].includes(status ?? 0)
+    : action.kind === 'move' && code === 'ITEM_NOT_FOUND';
 
 export const isDegraded = (action: Action, body: string): boolean =>
   'route' in action ? isDegradedResponse(action.route, body) : action.kind === 'home' && /"degraded":\[[^\]]/.test(body);
@@ -109,7 +121,7 @@ export function cacheResultOf(header: string): CacheResult {
 }
 
 /** Replaces the placeholders. Ids need no escaping, either in a URL or in JSON. */
-const filledIn = (template: string, user: string, film: string): string =>
+export const filledIn = (template: string, user: string, film: string): string =>
   template.replaceAll(/\{(user|film)\}/g, (_, name) => (name === 'user' ? user : film));
 
 const DEGRADED = /"degraded":\s*(true|\[\s*[^\s\]])/;

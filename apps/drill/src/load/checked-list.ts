@@ -26,13 +26,35 @@ export function payloadIn<T>(text: string): T {
   return (payloadOf(body) ?? body) as T;
 }
 
-const FILM_ID = /"filmId":"([^"]+)"/g;
+/** Returns undefined if the text is not JSON. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+export interface Item {
+  readonly id: string;
+  /** The value of a favorite is the device that added it. */
+  readonly value: unknown;
+}
+
+const FAVORITE = /"filmId":"([^"]+)"(?:[^{}]*\{[^{}]*?"device":(?:"([^"]*)"|(null)))?/g;
 
 /**
- * Returns the ids of a page in order. For favorites it uses a regular expression, because parsing the JSON would cost the generator
- * too much CPU. The values of a declared list could contain anything that such an expression matches.
+ * Returns the items of a page in order, or null if the body is not a page. For favorites it uses a regular expression, because parsing
+ * the JSON would cost the generator too much CPU. The values of a declared list could contain anything that such an expression matches.
  */
-export const filmsIn = (body: string, list: CheckedList): string[] =>
-  list === undefined
-    ? Array.from(body.matchAll(FILM_ID), ([, film]) => film!)
-    : payloadIn<{ items: { itemId: string }[] }>(body).items.map(({ itemId }) => itemId);
+export function itemsIn(body: string, list: Pick<DeclaredList, 'name'> | undefined): Item[] | null {
+  if (list === undefined) {
+    if (!body.includes('"items":')) return null;
+    return Array.from(body.matchAll(FAVORITE), ([, id, device, none]) => ({
+      id: id!,
+      value: none === undefined ? device : null,
+    }));
+  }
+  const { items } = Object(payloadOf(parseJson(body))) as { items?: { itemId?: string; filmId?: string; value?: unknown }[] };
+  return Array.isArray(items) ? items.map(({ itemId, filmId, value }) => ({ id: (itemId ?? filmId)!, value })) : null;
+}

@@ -24,9 +24,23 @@ import {
 } from '@app/client/core';
 import type { HistoryRecorder, Level, Operation } from '@app/history';
 import type { Clock } from '@app/time';
-import { type Action, cacheResultOf, isDegraded, isExpectedError, isRead, levelOf, requestOf, type Sender } from './action.js';
-import { type CheckedList, filmsIn } from './checked-list.js';
+import {
+  type Action,
+  bodyOfAdd,
+  cacheResultOf,
+  filledIn,
+  isDegraded,
+  isExpectedError,
+  isRead,
+  levelOf,
+  requestOf,
+  type Sender,
+} from './action.js';
+import { type CheckedList, itemsIn } from './checked-list.js';
+import { excerptOf, type Finding } from './finding.js';
+import { problemOf } from './route-response.js';
 import { type Attempt, type ClaimedAnswer, type DeviceKind, type Sample, TRAIL_FROM_MS } from './sample.js';
+import type { StoredValues } from './stored-values.js';
 
 export interface PatiencePolicy {
   /** How long a roaming device waits for a response before it tries the next zone. Well above a healthy cluster's latency. */
@@ -47,6 +61,7 @@ export interface DeviceEnvironment {
   readonly clock: Clock;
   readonly recorder: HistoryRecorder;
   readonly list?: CheckedList;
+  readonly values?: StoredValues;
   readonly gateways: number;
   /** The region of each gateway, if there are several regions. */
   readonly regions?: readonly string[] | undefined;
@@ -122,7 +137,9 @@ class OperationRun {
   readonly #trail: Attempt[] = [];
   #record: Operation | null;
   #wasPending = false;
-  #status: number | null = null;
+  #response: HttpAnswer | null = null;
+  /** What is wrong with the content of a successful response. */
+  #problem: string | null = null;
   #code: string | null = null;
 
   constructor(
@@ -173,7 +190,7 @@ class OperationRun {
 
   #handleResult(result: HttpResult, { next, mayHaveApplied, code }: Verdict, { gateway, sentMs }: SentAttempt): void {
     if (result.kind === 'answer') {
-      this.#status = result.status;
+      this.#response = result;
       this.#code = code;
       if (next === 'done') return this.#succeed(result, gateway, sentMs);
     }
@@ -186,6 +203,11 @@ class OperationRun {
     // The drill does not know which consistency a custom route should have.
     if ('route' in this.action) return;
     const { profile, environment } = this.device;
+    const items = this.action.kind === 'list' ? itemsIn(body, environment.list) : [];
+    if (items === null || (this.action.kind === 'home' && !body.includes('"rows":'))) {
+      this.#problem = `is not a page: ${excerptOf(body) || 'an empty body'}`;
+      return;
+    }
     const achieved = headers['consistency-achieved'] ?? '';
     const given = headers['session-token'];
     if (profile.keepsToken && given !== undefined) this.device.token = given;
@@ -194,8 +216,9 @@ class OperationRun {
     const keptToken = profile.keepsToken && given !== undefined && !isAhead;
     const record = this.#record;
     if (record?.kind === 'read') {
-      record.films = filmsIn(body, environment.list);
+      record.films = items.map(({ id }) => id);
       if (achieved.includes('fallback=yes') && profile.fallback !== null) (record as { level: Level }).level = profile.fallback;
+      environment.values?.check(record, items);
     }
     if (achieved !== '') {
       const asked = this.#isRead ? profile.readLevel : profile.writeLevel;
@@ -206,7 +229,10 @@ class OperationRun {
       const named = { servedBy: inRegion(region, servedBy), achieved: inRegion(region, achieved) };
       environment.onClaim({ kind: this.action.kind, asked, fallback, sentMs, endMs, gateway, ...named });
     }
-    if (record !== null) this.#recorder.ended(record, 'acknowledged', keptToken);
+    if (record !== null) {
+      record.traceId = headers['trace-id'];
+      this.#recorder.ended(record, 'acknowledged', keptToken);
+    }
     this.#record = null;
   }
 
@@ -227,7 +253,10 @@ class OperationRun {
     }
     const { profile, environment } = this.device;
     const endMs = environment.clock.monotonicMs();
-    const ok = answer !== null || isExpectedError(this.action, this.#status, this.#code);
+    const status = this.#response?.status ?? null;
+    const isAccepted = answer !== null || isExpectedError(this.action, status, this.#code);
+    const wrong = isAccepted ? this.#findingIn(this.#response!) : null;
+    const ok = isAccepted && wrong === null;
     const cacheStatus = 'route' in this.action ? answer?.headers['cache-status'] : undefined;
     const own = 'own' in this.action ? this.action.own : undefined;
     this.done({
@@ -238,13 +267,29 @@ class OperationRun {
       endMs,
       ok,
       attempts: attempts.length,
-      status: this.#status,
-      code: this.#code,
+      status,
+      code: wrong === null ? this.#code : 'with a wrong response',
+      ...(wrong !== null && { wrong }),
+      ...('route' in this.action && { traceId: this.#response?.headers['trace-id'] }),
       degraded: answer !== null && isDegraded(this.action, answer.body),
       ...(cacheStatus !== undefined && { cache: cacheResultOf(cacheStatus) }),
       level: levelOf(this.action, profile),
       ...((!ok || endMs - this.dueMs >= TRAIL_FROM_MS) && { trail: this.#trail }),
     });
+  }
+
+  #findingIn(response: HttpAnswer): Finding | null {
+    const { action } = this;
+    const { profile, environment } = this.device;
+    const { user } = profile;
+    const route = 'route' in action ? action.route : 'own' in action ? action.own?.route : undefined;
+    const filled = (template: string): string => filledIn(template, user, 'film' in action ? action.film : '');
+    const problem = route === undefined ? this.#problem : problemOf(route, response, filled);
+    if (problem === null) return null;
+    const { method, path } = requestOf(action, profile, { session: null, retry: null, tracePrefix: undefined }, environment.list);
+    // A query may contain a secret.
+    const what = `the response to ${method} ${path.split('?')[0]} ${problem}`;
+    return { rule: 'wrong-response', what, user, atMs: this.dueMs, traceId: response.headers['trace-id'] };
   }
 
   #recordAttempt({ gateway, sentMs }: SentAttempt, result: HttpResult | null): void {
@@ -255,12 +300,14 @@ class OperationRun {
   }
 
   #beginRecord(): Operation | null {
-    const { profile, restarts } = this.device;
+    const { profile, restarts, environment } = this.device;
     const { action } = this;
     if ('route' in action || action.kind === 'home') return null;
     const base = { session: restarts === 0 ? profile.name : `${profile.name}+${restarts}`, user: profile.user };
     if (!('film' in action)) return this.#recorder.beginRead({ ...base, level: profile.readLevel });
-    return this.#recorder.beginWrite({ ...base, level: profile.writeLevel, kind: action.kind, film: action.film });
+    const record = this.#recorder.beginWrite({ ...base, level: profile.writeLevel, kind: action.kind, film: action.film });
+    environment.values?.noteWrite(record, action.kind === 'add' ? bodyOfAdd(action, profile, environment.list) : undefined);
+    return record;
   }
 
   get #recorder(): HistoryRecorder {

@@ -2,15 +2,18 @@
  * Checks updates of fields. Each round adds a new item, changes several of its fields at once through different gateways, and reads
  * the whole list. Every other round also changes one field back, which must win over the first change.
  *
- * A schema may allow only two values for a field, so the history records each field as `changed` or `reverted`.
+ * A schema may allow only two values for a field, so the history records each field as `changed` or `reverted`. Any other value is
+ * recorded as it is, and no write explains it.
  */
-import type { HttpRequest } from '@app/client/core';
+import { type HttpRequest, payloadOf } from '@app/client/core';
 import type { Operation, WriteOperation } from '@app/history';
 import { PAGE, requestOf } from './action.js';
-import { listPath, payloadIn } from './checked-list.js';
+import { itemsIn, listPath, parseJson } from './checked-list.js';
+import { excerptOf } from './finding.js';
 import type { LoadPlan } from './load-plan.js';
 import type { PlainEnvironment } from './plain-devices.js';
 import { editingUser, filmName } from './population.js';
+import { storedFormOf } from './stored-values.js';
 
 const ROUNDS_MAX = 200;
 const PAUSE_LEAST_MS = 300;
@@ -23,7 +26,8 @@ interface Entry {
   readonly value: Readonly<Record<string, unknown>> | null;
 }
 
-const isEqual = (a: unknown, b: unknown): boolean => JSON.stringify(a ?? null) === JSON.stringify(b ?? null);
+const isStoredAs = (sent: unknown, stored: unknown): boolean => storedFormOf(sent ?? null, stored ?? null) !== null;
+const otherThan = (added: unknown, choices: readonly unknown[]): unknown => choices.find((choice) => !isStoredAs(choice, added));
 
 export class FieldEditors {
   readonly #added = new Map<string, Entry['value']>();
@@ -74,21 +78,20 @@ export class FieldEditors {
       this.environment.recorder.beginWrite({ session: `editor/${name}`, user, film, level: 'QUORUM', ...write });
     const sender = { name: 'editor', user, readLevel: 'QUORUM', writeLevel: 'QUORUM', fallback: null } as const;
     const put = requestOf({ kind: 'add', film }, sender, { session: null, retry: null, tracePrefix: undefined }, list);
-    const added = (await this.#send<Entry>(begin({ kind: 'add', value: film }), put))?.value;
+    const added = (payloadOf(parseJson((await this.#send(begin({ kind: 'add', value: film }), put)) ?? '')) as Entry | undefined)
+      ?.value;
     if (!added) return;
     this.#added.set(film, added);
-    const update = (name: string, value: unknown, mark: 'changed' | 'reverted'): Promise<Entry | null> => {
+    const update = (name: string, value: unknown, mark: 'changed' | 'reverted'): Promise<string | null> => {
       const record = begin({ kind: 'update', fields: { [name]: mark }, appliedTo: film }, name);
       if (mark === 'reverted') this.#reverts.set(`${film}/${name}`, record);
       return this.#send(record, { ...put, method: 'PATCH', body: JSON.stringify({ fields: { [name]: value } }) });
     };
     await Promise.all(
       Object.entries(list!.fields!).map(async ([name, choices], at) => {
-        const changed = await update(
-          name,
-          choices.find((choice) => !isEqual(choice, added[name])),
-          'changed',
-        );
+        const other = otherThan(added[name], choices);
+        if (other === undefined) return;
+        const changed = await update(name, other, 'changed');
         if (changed !== null && reverts && at === 0) await update(name, added[name] ?? null, 'reverted');
       }),
     );
@@ -97,35 +100,43 @@ export class FieldEditors {
   async #read(): Promise<void> {
     const read = this.environment.recorder.beginRead({ session: 'editor/', user: this.#user, level: 'QUORUM' });
     const path = `${listPath(this.plan.list, this.#user)}?limit=${PAGE}`;
-    const page = await this.#send<{ items: Entry[] }>(read, { method: 'GET', path, headers: { consistency: 'quorum' } });
-    if (page === null) return;
-    read.films = page.items.map(({ itemId }) => itemId);
+    const body = await this.#send(read, { method: 'GET', path, headers: { consistency: 'quorum' } });
+    if (body === null) return;
+    const items = itemsIn(body, this.plan.list) ?? [];
+    read.films = items.map(({ id }) => id);
     read.values = Object.fromEntries(read.films.map((film) => [film, film]));
-    read.fields = Object.fromEntries(page.items.map((entry) => [entry.itemId, this.#marksOf(entry)]));
+    read.fields = Object.fromEntries(
+      items.map(({ id, value }) => [id, this.#marksOf({ itemId: id, value: value as Entry['value'] })]),
+    );
   }
 
   #marksOf({ itemId, value }: Entry): Record<string, string> {
     const added = this.#added.get(itemId);
-    const marks = Object.keys(added && value ? this.plan.list!.fields! : {}).flatMap((name) => {
-      if (!isEqual(value![name], added![name])) return [[name, 'changed']];
+    const marks = Object.entries(added && value ? this.plan.list!.fields! : {}).flatMap(([name, choices]) => {
+      const shown = value![name];
+      if (!isStoredAs(added![name], shown))
+        return [
+          [name, isStoredAs(otherThan(added![name], choices), shown) ? 'changed' : excerptOf(JSON.stringify(shown ?? null))],
+        ];
       return (this.#reverts.get(`${itemId}/${name}`)?.outcome ?? 'refused') === 'refused' ? [] : [[name, 'reverted']];
     });
     return Object.fromEntries(marks) as Record<string, string>;
   }
 
   /** Makes one attempt at the next gateway of the first region. Resolves with the body, or with null after a failure. */
-  #send<Body>(record: Operation, request: HttpRequest): Promise<Body | null> {
+  #send(record: Operation, request: HttpRequest): Promise<string | null> {
     const { gateways, regions, patience } = this.plan;
     const { http, clock, recorder } = this.environment;
     const own = [...gateways.keys()].filter((gateway) => regions?.[gateway] === regions?.[0]);
     if (regions !== undefined) recorder.sentTo(record, regions[0]!);
     return new Promise((resolve) => {
-      const end = (outcome: Operation['outcome'], body = 'null'): void => {
+      const end = (outcome: Operation['outcome'], body: string | null = null): void => {
         recorder.ended(record, outcome);
-        resolve(payloadIn<Body | null>(body));
+        resolve(body);
       };
       const close = http.send(own[this.#turn++ % own.length]!, request, (result) => {
         cancelTimeout();
+        if (result.kind === 'answer') record.traceId = result.headers['trace-id'];
         if (result.kind === 'answer' && result.status === 200) end('acknowledged', result.body);
         else end(result.kind === 'not-sent' ? 'refused' : 'unknown');
       });

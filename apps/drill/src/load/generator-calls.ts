@@ -1,6 +1,7 @@
 /** The calls of the load generator, which is a separate process so that the drill cannot block its event loop. */
 import type { Operation } from '@app/history';
 import { CommandError } from '@app/terminal';
+import type { ContentChecks } from './finding.js';
 import type { Stall } from './stall-detector.js';
 import type { LiveBatch } from './live-figures.js';
 import type { LoadPlan } from './load-plan.js';
@@ -26,6 +27,8 @@ export interface GeneratorCalls {
   sweep(gateway: number): Promise<void>;
   /** Returns all operations since `prepare`, including the QUORUM reads of `readLists`. */
   history(): Promise<readonly Operation[]>;
+  /** Follows the writes of custom routes a last time, and returns what the checks of content found. Call it after `readLists`. */
+  checks(): Promise<ContentChecks>;
 }
 
 export interface RunRecord {

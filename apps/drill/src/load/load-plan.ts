@@ -39,6 +39,14 @@ export interface LoadPlan extends ArrivalPlan {
   /** Initial number of films per list. The size stays roughly constant during the run. */
   readonly listSize: number;
   readonly list?: CheckedList;
+  /** Further bodies for the adds, so that a stale or misplaced value differs from the right one. */
+  readonly otherBodies?: readonly string[];
+  /** Whether the user chose the list's value. An application may then change the other values, which the drill omits. */
+  readonly isValueGiven?: boolean;
+  /** The lists that the cleanup clears if the gateways export no user. Absent if they do. */
+  readonly otherLists?: readonly string[] | undefined;
+  /** The operations that the mix asked for, but that the gateways do not serve. */
+  readonly omitted?: readonly string[];
   readonly mix: Mix;
   /** The custom routes that the mix includes. */
   readonly routes?: OwnRoutes;

@@ -1,6 +1,7 @@
 /** Runs a plan: hands each arrival to a device when it is due, and reports the results. */
 import type { Clock, SeededRandom } from '@app/time';
 import { arrivals } from './arrivals.js';
+import type { FollowedWrites } from './followed-writes.js';
 import type { LoadPlan } from './load-plan.js';
 import type { Population } from './population.js';
 import type { Sample } from './sample.js';
@@ -10,6 +11,7 @@ export interface OpenLoopPorts {
   readonly population: Population;
   readonly clock: Clock;
   readonly random: SeededRandom;
+  readonly followed?: FollowedWrites | undefined;
   readonly onSample: (sample: Sample) => void;
 }
 
@@ -62,7 +64,9 @@ export class OpenLoop {
       this.inFlight--;
       settle();
     };
+    const follow = this.ports.followed?.begin(device, action);
     device.perform(action, dueMs, (sample) => {
+      follow?.(sample);
       if (!isReadBack || !sample.ok) return finish(sample);
       onSample(sample);
       device.perform({ kind: 'list' }, clock.monotonicMs(), finish);

@@ -1,10 +1,11 @@
 /**
- * Custom routes, which `--routes` declares and `--mix` includes by name. They are measured, but only their adds
- * and removals in a checked declared list are recorded in the history.
+ * Custom routes, which `--routes` declares and `--mix` includes by name. Only their adds and removals in a checked
+ * declared list are recorded in the history. route-response.ts and followed-writes.ts check the others.
  *
  *     {"routes": {"similar": {"path": "/v1/users/{user}/similar/{film}"}}}
  */
 import { z } from 'zod';
+import { LIST_NAME_PATTERN } from '@app/contracts';
 import { CommandError } from '@app/terminal';
 import { parseJsonFile, readUserFile } from '../json-file.js';
 import { suggestion } from '../suggestion.js';
@@ -15,6 +16,42 @@ import { DEFAULT_MIX, type Mix } from './load-plan.js';
 const BODY_MAX_CHARACTERS = 64 * 1_024;
 const BUILT_IN = Object.keys(DEFAULT_MIX);
 
+const Path = z
+  .string()
+  .max(2_000)
+  .regex(/^\/[^#]*$/, { error: 'expected a path such as /v1/users/{user}/similar/{film}, without a host or a fragment' })
+  .refine((path) => !/[{}]|\/:\w/.test(path.replaceAll(/\{(user|film)\}/g, '')), {
+    error: 'the only placeholders are {user} and {film}',
+  })
+  .transform((path) => path.toWellFormed().replaceAll(/[^!-~]+/g, encodeURIComponent));
+
+const Json = z
+  .json()
+  .transform((body) => JSON.stringify(body))
+  .refine((body) => body.length <= BODY_MAX_CHARACTERS, { error: `is longer than ${BODY_MAX_CHARACTERS} characters` });
+
+const Expect = z
+  .strictObject({
+    /** The status. A status from 300 to 499 then counts as a success. */
+    status: z.int().min(200).max(499).optional(),
+    /** JSON that the body must contain. An object may have further fields, and an array further elements, in any order. */
+    json: Json.optional(),
+    /** JSON that the body must not contain, by the same rule. */
+    without: Json.optional(),
+    /** Text that the body must contain. */
+    text: z.string().min(1).max(BODY_MAX_CHARACTERS).optional(),
+  })
+  .refine((expect) => Object.keys(expect).length > 0, { error: 'checks nothing: give status, json, without or text' });
+
+const ReadBack = z.strictObject({
+  /** The path and query of a `GET` request. */
+  path: Path,
+  /** The response that shows the effect of the write. Its `status` is 200 by default. */
+  expect: Expect.transform((expect) => ({ ...expect, status: expect.status ?? 200 })),
+  /** How long the effect may take to appear, up to a minute. */
+  withinMs: z.int().min(0).max(60_000).default(1000),
+});
+
 const Route = z
   .strictObject({
     /** `GET`, `POST`, `PUT`, `PATCH` or `DELETE`. */
@@ -24,20 +61,9 @@ const Route = z
       .pipe(z.enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE']))
       .default('GET'),
     /** The path and query. A write under `/v1/users` must go to `{user}`. */
-    path: z
-      .string()
-      .max(2_000)
-      .regex(/^\/[^#]*$/, { error: 'expected a path such as /v1/users/{user}/similar/{film}, without a host or a fragment' })
-      .refine((path) => !/[{}]|\/:\w/.test(path.replaceAll(/\{(user|film)\}/g, '')), {
-        error: 'the only placeholders are {user} and {film}',
-      })
-      .transform((path) => path.toWellFormed().replaceAll(/[^!-~]+/g, encodeURIComponent)),
+    path: Path,
     /** A JSON value, whose strings may contain `{user}` and `{film}`. */
-    body: z
-      .json()
-      .transform((body) => JSON.stringify(body))
-      .refine((body) => body.length <= BODY_MAX_CHARACTERS, { error: `is longer than ${BODY_MAX_CHARACTERS} characters` })
-      .optional(),
+    body: Json.optional(),
     /** Statuses that count as a success besides 2xx, such as `[404]`. */
     okStatuses: z.array(z.int().min(300).max(499)).default([]),
     /**
@@ -45,6 +71,19 @@ const Route = z
      * non-empty array.
      */
     degradedIf: z.string().min(1).optional(),
+    /** What a right response is. It does not apply to the `okStatuses`, unless it has a `status`. */
+    expect: Expect.optional(),
+    /** For a write, the read that must show its effect. */
+    readBack: ReadBack.optional(),
+    /** The names of the lists that the route writes, which the drill clears if it cannot export its test users. */
+    writes: z
+      .array(z.string().regex(LIST_NAME_PATTERN, { error: 'expected the name of a list' }))
+      .max(100)
+      .optional(),
+  })
+  .refine(({ method, readBack }) => method !== 'GET' || readBack === undefined, {
+    path: ['readBack'],
+    error: 'applies to a write: use expect for a GET request',
   })
   .refine(({ method, body }) => method !== 'GET' || body === undefined, {
     path: ['body'],

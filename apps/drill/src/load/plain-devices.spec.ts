@@ -87,8 +87,8 @@ describe('the verdict on late writes', () => {
     const report = madeUpReport({ history: run({ applies: { afterMs: 'fault', method } }).history, spans: ONE_ZONE });
     expect(report).toMatchObject({ outcome: 'failed', answers: { promises: 'broken' } });
     expect(new Set(report.violations.map(({ rule }) => rule))).toEqual(new Set(['late-write']));
-    // Each list is read twice.
-    expect(report.figures['promises.lateWrites']).toBe(report.violations.length / 2);
+    // Each list is read twice, but a write counts once.
+    expect(report.figures['promises.lateWrites']).toBe(new Set(report.violations.map(({ operations }) => operations[0])).size);
   });
 
   it.each([

@@ -12,6 +12,7 @@ import type { Clock } from '@app/time';
 import { PAGE, requestOf } from './action.js';
 import { PLAIN_USERS, type LoadPlan } from './load-plan.js';
 import { filmName } from './population.js';
+import type { StoredValues } from './stored-values.js';
 
 /** The writes of all plain devices together, per second and as a fraction of the drill's rate. The lower limit applies. */
 const RATE_MOST = { perS: 12, share: 0.2 };
@@ -34,6 +35,7 @@ export interface PlainEnvironment {
   readonly http: HttpPort;
   readonly clock: Clock;
   readonly recorder: HistoryRecorder;
+  readonly values?: StoredValues;
 }
 
 /** Sends one write at a fixed interval, so that failures do not increase the load. */
@@ -90,7 +92,7 @@ export class PlainDevice {
 
   #write(film: Film): void {
     const { user, plan } = this;
-    const { http, clock, recorder } = this.environment;
+    const { http, clock, recorder, values } = this.environment;
     const position = (film.failedAt === undefined ? this.#turn++ : film.failedAt + 1) % this.#gateways.length;
     const gateway = this.#gateways[position]!;
     const action = { kind: film.next, film: film.id };
@@ -108,8 +110,10 @@ export class PlainDevice {
     film.dueMs = Infinity;
     const sender = { name, user, readLevel: 'QUORUM', writeLevel: 'QUORUM', fallback: null } as const;
     const request = requestOf(action, sender, { session: null, retry: null, tracePrefix: undefined }, plan.list);
+    values?.noteWrite(record, request.body);
     const close = http.send(gateway, request, (result) => {
       cancelTimeout();
+      if (result.kind === 'answer') record.traceId = result.headers['trace-id'];
       if (result.kind === 'not-sent') end('refused');
       else end(result.kind === 'answer' && result.status < 300 ? 'acknowledged' : 'unknown');
     });

@@ -4,7 +4,7 @@
  */
 import type { Level } from '@app/history';
 import type { SeededRandom } from '@app/time';
-import { type Action, PAGE } from './action.js';
+import { type Action, type ListWrite, PAGE } from './action.js';
 import { Device, type DeviceProfile, type DeviceEnvironment } from './device.js';
 import { LINEARIZABLE_FILMS, LINEARIZABLE_SHARE, LINEARIZABLE_USERS, type LoadPlan, type Mix, PLAIN_USERS } from './load-plan.js';
 import type { DeviceKind } from './sample.js';
@@ -106,17 +106,25 @@ export class Population {
     return { kind: `route:${kind}`, route, film: filmName(plan, random.below(2 * plan.listSize)) };
   }
 
-  #write(kind: 'add' | 'remove' | 'move', user: string, isLinearizable: boolean): { kind: typeof kind; film: string } {
+  #write(kind: ListWrite['kind'], user: string, isLinearizable: boolean): ListWrite {
+    const { otherBodies } = this.plan;
+    const film = this.#film(kind, user, isLinearizable);
+    if (kind !== 'add' || otherBodies === undefined) return { kind, film };
+    // One index is past the end, and stands for the list's own body.
+    return { kind, film, body: otherBodies[Math.floor(this.random.fraction() * (otherBodies.length + 1))] };
+  }
+
+  #film(kind: ListWrite['kind'], user: string, isLinearizable: boolean): string {
     const { plan, random } = this;
     if (kind === 'add' && !isLinearizable && random.fraction() < KEPT_SHARE) {
       const kept = this.#kept.get(user) ?? 0;
       // Leave room for the other films, so that the list still fits in one page.
       if (kept < PAGE - 2 * plan.listSize) {
         this.#kept.set(user, kept + 1);
-        return { kind, film: plan.films?.[2 * plan.listSize + kept] ?? `kept-${kept}` };
+        return plan.films?.[2 * plan.listSize + kept] ?? `kept-${kept}`;
       }
     }
-    return { kind, film: filmName(plan, random.below(isLinearizable ? LINEARIZABLE_FILMS : 2 * plan.listSize)) };
+    return filmName(plan, random.below(isLinearizable ? LINEARIZABLE_FILMS : 2 * plan.listSize));
   }
 }
 
@@ -137,6 +145,8 @@ export const ownUsers = (plan: LoadPlan): string[] =>
 export const linearizableUsers = ({ userPrefix, hasLinearizable = true }: Names): string[] =>
   Array.from({ length: hasLinearizable ? LINEARIZABLE_USERS : 0 }, (_, index) => `${userPrefix}one-${index}`);
 export const editingUser = ({ userPrefix }: Names): string => `${userPrefix}editing`;
+/** The user with whom the generators try out values. No history includes this user. */
+export const probingUser = ({ userPrefix }: Names): string => `${userPrefix}probing`;
 export const plainUsers = ({ userPrefix }: Names): string[] =>
   Array.from({ length: PLAIN_USERS }, (_, index) => `${userPrefix}plain-${index}`);
 

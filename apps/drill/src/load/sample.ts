@@ -1,5 +1,6 @@
 /** The generator's raw measurements. Times are in ms on the machine's monotonic clock. */
 import type { Level } from '@app/history';
+import type { Finding } from './finding.js';
 
 export type OperationKind = 'add' | 'remove' | 'move' | 'list' | 'home' | `route:${string}`;
 /** A `roaming` device fails over to other zones. A `zone` client uses only the gateway of its own zone. */
@@ -20,6 +21,10 @@ export interface Sample {
   /** HTTP status of the last response, or null if there was none. */
   readonly status: number | null;
   readonly code: string | null;
+  /** Set if the status was a success, but the content was wrong. Such an operation has failed. */
+  readonly wrong?: Finding;
+  /** The `Trace-Id` of a custom route's response. */
+  readonly traceId?: string | undefined;
   /** Whether the response reports missing parts. */
   readonly degraded: boolean;
   /** The result in the `Cache-Status` of a custom route's response. */

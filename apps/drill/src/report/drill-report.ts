@@ -1,11 +1,13 @@
 /** The stored result of a drill: the content of the JSON file, from which the HTML page is rendered. */
-import { hasCheckedOperations } from '../judge/checked-operations.js';
+import { hasCheckedOperations, isUnfollowed } from '../judge/checked-operations.js';
 import type { Evidence } from '../judge/evidence.js';
 import { isPromise, type Judged } from '../judge/slo.js';
+import type { TracedViolation } from '../judge/traced-violations.js';
 import type { Verdict } from '../judge/verdict.js';
 import { type DrillScript, withoutArguments } from '../script/drill-script.js';
 import type { DrillEnvironment } from './drill-environment.js';
 import { allSeries, bandsOf, type FaultBand, type Period, type Series, stallsOf } from './series.js';
+import { type Summary, summaryOf } from './summary.js';
 
 export type Outcome = 'passed' | 'failed' | 'not measured';
 
@@ -15,12 +17,18 @@ export interface Answers {
   readonly service: 'good' | 'bad' | 'not measured';
 }
 
-export interface DrillReport extends Omit<Verdict, 'notChecked' | 'uncheckedGoals'> {
+export interface DrillReport extends Omit<Verdict, 'notChecked' | 'uncheckedGoals' | 'violations'> {
   readonly format: 1;
   /** The sentences of the opening paragraph. Absent in reports from earlier releases. */
-  readonly summary?: { readonly notChecked: readonly string[] };
+  readonly summary?: Summary;
   /** The verdict's `uncheckedGoals`, under the name that the manual gives them. Absent in reports from earlier releases. */
   readonly notChecked?: readonly string[];
+  /** `at` is the time of the request by this machine's clock, in ISO 8601. */
+  readonly violations: readonly (TracedViolation & { readonly at?: string })[];
+  /** For each failed removal of test users, what is left and how to remove it. This fails the drill. */
+  readonly leftBehind?: readonly string[];
+  /** The routes that write, but name no read. The verdict on the guarantees does not cover them. */
+  readonly unfollowedRoutes?: readonly string[];
   readonly drill: string;
   readonly about: string;
   readonly outcome: Outcome;
@@ -70,15 +78,15 @@ export function reportOf(
   environment: DrillEnvironment,
   startedAtMs: number,
 ): DrillReport {
-  const { script, plan } = evidence;
-  const { notChecked, uncheckedGoals, ...results } = verdict;
+  const { script, plan, leftBehind = [] } = evidence;
+  const { notChecked: _, uncheckedGoals, ...results } = verdict;
   const answers = { ...answersOf(verdict, goals), ...(hasDoneHarm(evidence, verdict) && { service: 'bad' as const }) };
   return {
     format: 1,
-    summary: { notChecked },
+    summary: summaryOf(evidence, verdict, answers.promises),
     drill: script.name,
     about: script.about,
-    outcome: outcomeOf(answers),
+    outcome: leftBehind.length > 0 ? 'failed' : outcomeOf(answers),
     answers,
     environment,
     startedAt: new Date(startedAtMs).toISOString(),
@@ -95,7 +103,13 @@ export function reportOf(
     },
     goals: goals.filter(({ figure }) => !uncheckedGoals.includes(figure)),
     ...results,
+    violations: verdict.violations.map((one) => ({
+      ...one,
+      ...(one.atS !== undefined && { at: new Date(startedAtMs + 1_000 * one.atS).toISOString() }),
+    })),
     notChecked: uncheckedGoals,
+    leftBehind,
+    unfollowedRoutes: Object.entries(plan.routes ?? {}).flatMap(([name, route]) => (isUnfollowed(route) ? name : [])),
     bands: bandsOf(evidence),
     stalls: stallsOf(evidence),
     series: allSeries(evidence),

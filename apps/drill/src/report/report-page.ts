@@ -1,4 +1,5 @@
 /** Renders the goals, measurements and plots of each drill as one self-contained HTML page. */
+import { meaningOf } from '../judge/figure-names.js';
 import { PAGE_STYLE } from './page-style.js';
 import { escaped } from './plot.js';
 import { PLOT_SCRIPT } from './plot-script.js';
@@ -6,7 +7,10 @@ import { plotsOf } from './run-plots.js';
 import { conditionsOf, type DrillEnvironment, releasesText } from './drill-environment.js';
 import { repeatText } from './repeat-command.js';
 import type { DrillReport, OtherLoad } from './drill-report.js';
-import { answerTexts, measuredText, numberText, resultText } from './report-table.js';
+import { answerTexts, measuredText, numberText, resultText, whyOpen } from './report-table.js';
+import { paragraphOf } from './summary.js';
+
+const VIOLATIONS_OPEN = 20;
 
 export function pageOf(reports: readonly DrillReport[]): string {
   const title = reports.length === 1 ? `Drill ${reports[0]!.drill}` : `${reports.length} drills`;
@@ -33,6 +37,7 @@ export const textCell = (text: string): string => `<td>${escaped(text)}</td>`;
 export const numberCell = (text: string | number): string => `<td class="n">${escaped(String(text))}</td>`;
 const secondsCell = (seconds: number | undefined): string =>
   numberCell(Number.isFinite(seconds) ? `${seconds!.toFixed(1)} s` : '-');
+const noteCell = (text: string): string => `<td class="note">${escaped(text)}</td>`;
 const outcomeCell = (css: string, text: string): string => `<td class="${css}">${escaped(text)}</td>`;
 
 function summary(reports: readonly DrillReport[]): string {
@@ -53,6 +58,7 @@ function section(report: DrillReport): string {
   const peak = load.peakPerS === null ? '' : `, with a measured peak of ${Math.round(load.peakPerS)}`;
   return [
     `<h2 id="${escaped(drill)}">${escaped(drill)}: <span class="${cssOf(outcome)}">${outcome}</span></h2>`,
+    ...(report.summary === undefined ? [] : [`<p class="summary">${escaped(paragraphOf(report.summary))}</p>`]),
     `<p class="answers">Guarantees: <b class="${cssOf(answers.promises)}">${escaped(texts.promises)}</b><br>Service: <b class="${cssOf(answers.service)}">${escaped(texts.service)}</b></p>`,
     ...(about === '' ? [] : [`<p>Fault: ${escaped(about)}.</p>`]),
     `<p>Load: ${Math.round(load.ratePerS)} requests per second${peak}; ${load.arrivals} arrivals, ${load.users} users, seed ${load.seed}.</p>`,
@@ -67,12 +73,10 @@ function section(report: DrillReport): string {
       ['fault', 'injected', 'undone', 'recovered'],
       bands.map(({ what, fromS, toS, recoveredS }) => [textCell(what), ...[fromS, toS, recoveredS].map(secondsCell)]),
     ),
-    ...(violations.length === 0
+    ...(violations.length === 0 ? [] : ['<h3>Violated guarantees</h3>', violationTable(violations.slice(0, VIOLATIONS_OPEN))]),
+    ...(violations.length <= VIOLATIONS_OPEN
       ? []
-      : [
-          '<h3>Violated guarantees</h3>',
-          `<pre>${violations.map(({ rule, what }) => escaped(`${rule}: ${what}`)).join('\n')}</pre>`,
-        ]),
+      : [`<details><summary>Further violations</summary>${violationTable(violations.slice(VIOLATIONS_OPEN))}</details>`]),
     ...(failures.length === 0 ? [] : ['<h3>Failed operations</h3>', failureTable(failures)]),
     ...(operations.length === 0
       ? []
@@ -80,7 +84,7 @@ function section(report: DrillReport): string {
     '<details><summary>All measurements</summary>',
     table(
       [],
-      Object.entries(figures).map(([name, value]) => [textCell(name), numberCell(numberText(value))]),
+      Object.entries(figures).map(([name, value]) => [textCell(name), numberCell(numberText(value)), noteCell(meaningOf(name))]),
     ),
     '</details>',
   ].join('\n');
@@ -88,16 +92,29 @@ function section(report: DrillReport): string {
 
 const goalTable = (goals: DrillReport['goals'], notChecked: readonly string[] = []): string =>
   table(
-    ['measurement', 'measured', 'target', ''],
+    ['measurement', 'measured', 'target', 'result', 'meaning'],
     [
       ...goals.map((goal) => [
         textCell(goal.figure),
         numberCell(measuredText(goal)),
         numberCell(goal.target),
-        outcomeCell(cssOf(goal.result), resultText(goal)),
+        outcomeCell(cssOf(goal.result), [resultText(goal), whyOpen(goal)].filter(Boolean).join(', because ')),
+        noteCell(meaningOf(goal.figure)),
       ]),
-      ...notChecked.map((figure) => [textCell(figure), numberCell('-'), numberCell(''), textCell('not checked')]),
+      ...notChecked.map((figure) => [
+        textCell(figure),
+        numberCell('-'),
+        numberCell(''),
+        textCell('not checked, because the run had no such operation'),
+        noteCell(meaningOf(figure)),
+      ]),
     ],
+  );
+
+const violationTable = (violations: DrillReport['violations']): string =>
+  table(
+    ['rule', 'user', 'time', 'trace id', 'what happened'],
+    violations.map(({ rule, user = '', at = '', traceId = '', what }) => [rule, user, at, traceId, what].map(textCell)),
   );
 
 const otherTable = (parts: OtherLoad['parts']): string =>

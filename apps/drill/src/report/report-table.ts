@@ -4,6 +4,11 @@ import { hasCheckedOperations } from '../judge/checked-operations.js';
 import { isRouteFigure } from '../judge/route-figures.js';
 import { isPromise, type Judged } from '../judge/slo.js';
 import type { DrillReport, OtherLoad } from './drill-report.js';
+import { paragraphOf } from './summary.js';
+
+const VIOLATION_LENGTH = 500;
+const VIOLATIONS_SHOWN = 10;
+const LINE_LENGTH = 110;
 
 export const KEY_FIGURES = [
   'operations',
@@ -54,12 +59,31 @@ export function measuredText({ measured, worst }: Judged): string {
 
 export const resultText = ({ result }: Judged): string => ({ pass: 'pass', missed: 'MISSED', open: 'not measured' })[result];
 
-function promisesText({ answers: { promises }, figures, load: { list } }: DrillReport): string {
-  const verdict =
-    promises === 'kept'
-      ? `kept: no acknowledged add was lost, and no removed ${list === undefined ? 'film' : 'item'} came back`
-      : promises;
+/** Says why a goal is neither met nor missed. */
+export const whyOpen = ({ result, reason, worst }: Judged): string | undefined =>
+  result !== 'open'
+    ? undefined
+    : (reason ?? (worst === undefined ? 'the run had nothing to measure' : 'the load generator stalled'));
+
+/** Describes a violation with what is needed to look it up. */
+export function violationText({ rule, what, user, at, traceId }: DrillReport['violations'][number]): string {
+  const source = [user && `user ${user}`, at, traceId && `trace id ${traceId}`].filter(Boolean).join(', ');
+  return `${rule}: ${what.slice(0, VIOLATION_LENGTH)}${source && ` (${source})`}`;
+}
+
+function promisesText(report: DrillReport): string {
+  const { answers, unfollowedRoutes = [] } = report;
+  const exception = answers.promises === 'kept' && unfollowedRoutes.length > 0;
+  return `${textOnList(report)}${exception ? `; the writes of ${unfollowedRoutes.join(' and ')} were not checked` : ''}`;
+}
+
+function textOnList({ answers: { promises }, figures, notChecked = [], load: { list } }: DrillReport): string {
   const [reads, writes, name] = [figures['checked.reads'], figures['checked.writes'], list ?? 'favorites'];
+  const kept = [
+    !notChecked.includes('promises.addsLost') && `no acknowledged add to ${name} was lost`,
+    !notChecked.includes('promises.removedReturned') && `no removed ${list === undefined ? 'film' : 'item'} came back`,
+  ].filter(Boolean);
+  const verdict = promises === 'kept' && kept.length > 0 ? `kept: ${kept.join(', and ')}` : promises;
   // Reports from earlier releases have no counts.
   if (reads === undefined) return verdict;
   if (hasCheckedOperations(figures))
@@ -93,6 +117,11 @@ const goalRows = ({ goals, notChecked = [] }: DrillReport): string[][] => [
   ...notChecked.map((figure) => [figure, '-', '', 'not checked']),
 ];
 
+/** A violation quotes a response, whose control characters must not reach the terminal. */
+const printable = (text: string): string => text.replace(/\p{Cc}+/gu, ' ');
+
+const wrapped = (text: string): string[] => printable(text).match(new RegExp(`\\S.{0,${LINE_LENGTH}}(?= |$)|\\S+`, 'g')) ?? [];
+
 export function linesOf(report: DrillReport): string[] {
   const { drill, outcome, figures, violations, faultsOfTheDrill, failures, operations } = report;
   const { promises, service } = answerTexts(report);
@@ -103,19 +132,24 @@ export function linesOf(report: DrillReport): string[] {
   const notable = operations.slice(0, 12).map(({ who, kind, level, dueS, tookMs, ok, trail }) => {
     return [`at ${dueS.toFixed(1)} s`, who, kind, level, `${ok ? 'succeeded' : 'failed'} after ${tookMs} ms:`, trail.join(', ')];
   });
+  const hidden = violations.length - VIOLATIONS_SHOWN;
   return [
+    ...(report.summary === undefined ? [] : ['', ...wrapped(paragraphOf(report.summary))]),
     '',
     ...tableOf([['goal', 'measured', 'target', ''], ...goalRows(report)]),
     '',
     ...tableOf(shown),
     ...(failed.length === 0 ? [] : ['', 'most frequent failures', ...tableOf(failed)]),
     ...(notable.length === 0 ? [] : ['', 'attempts of failed or slow operations', ...tableOf(notable)]),
-    ...violations.slice(0, 10).map(({ rule, what }) => `BROKEN  ${rule}: ${what.slice(0, 300)}`),
+    ...violations.slice(0, VIOLATIONS_SHOWN).map((one) => `BROKEN  ${printable(violationText(one))}`),
+    ...(hidden > 0 ? [`BROKEN  and ${hidden} more, which the HTML and JSON reports list`] : []),
     ...(report.notes ?? []).map((note) => `NOTE  ${note}`),
+    ...report.goals.flatMap((goal) => (goal.result === 'open' ? `NOT MEASURED  ${goal.figure}: ${whyOpen(goal)}` : [])),
     ...faultsOfTheDrill.map((fault) => `NOT MEASURED  ${fault}`),
     '',
     `guarantees: ${promises}`,
     `service: ${service}`,
+    ...(report.leftBehind ?? []).map((problem) => `cleanup: failed: ${problem}`),
     `${drill}: ${outcome}`,
   ];
 }

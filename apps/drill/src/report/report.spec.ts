@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { judgeGoals } from '../judge/slo.js';
 import { evidence, madeUpReport, quietSamples, START_MS } from '../testing/made-up-run.js';
 import { comparisonPage, comparisonsOf, linesOfComparison } from './comparison.js';
 import { lastRuns, readReports, reportName, writeReport } from './report-files.js';
@@ -28,7 +29,7 @@ describe('a report', () => {
     const { plan } = evidence();
     const list = { name: 'wishlist', kind: 'set', body: '{}' } as const;
     expect(linesOf(report({ more: { plan: { ...plan, list } } }))).toContain(
-      'guarantees: kept: no acknowledged add was lost, and no removed item came back (checked 2 reads and 1 write of wishlist)',
+      'guarantees: kept: no acknowledged add to wishlist was lost (checked 2 reads and 1 write of wishlist)',
     );
     const mix = { list: 0, add: 0, remove: 0, move: 0, home: 0, rate: 1 };
     const routes = { rate: { method: 'PUT', path: '/v1/users/{user}/ratings/{film}', okStatuses: [] } } as const;
@@ -87,6 +88,25 @@ describe('the page', () => {
       'some &#60;cpu&#62;',
       'npx triptych drill zone-kill --seed 1',
       'kill</td><td class="n">10.0 s',
+    ])
+      expect(page).toContain(text);
+  });
+  it('opens with a paragraph, explains its goals, and says why one was not measured although another was missed', () => {
+    const missed = broken();
+    const goal = { drills: ['*'], except: [], figure: 'cache.hitRateDrop', atMost: 0 };
+    const violations = [{ rule: 'wrong-response', what: '<script>', operations: [] }] as const;
+    const page = pageOf([
+      { ...missed, violations, goals: [...missed.goals, ...judgeGoals('zone-kill', missed.figures, [goal])] },
+    ]);
+    expect(page).toMatch(
+      /<\/h2>\n<p class="summary">The drill zone-kill sent 400 requests per second from 1 test user to 3 zones/,
+    );
+    for (const text of [
+      'Devices that fail over saw 1 of 3600 requests fail, and waited at most 777 ms.',
+      'The run had no removals, linearizable reads, or abandoned writes to check.',
+      'not measured, because this run does not measure cache.hitRateDrop',
+      'Clients that use one healthy zone: the duration of the longest series of consecutive failures.',
+      '<td>&#60;script&#62;</td>',
     ])
       expect(page).toContain(text);
   });

@@ -3,15 +3,21 @@ import { codeIn, type HttpAnswer } from '@app/client/core';
 import { CommandError } from '@app/terminal';
 import type { DrillOptions } from '../drill-options.js';
 import type { OwnRoutes } from '../load/action.js';
-import { type CheckedList, listPath } from '../load/checked-list.js';
+import { type CheckedList, type DeclaredList, listPath } from '../load/checked-list.js';
 import { writtenItem } from '../load/own-routes.js';
 import { suggestion } from '../suggestion.js';
 import { requestOnce } from './entrance.js';
 import { type Api, type Description, requireAccess } from './rest-api.js';
-import { fieldChoices, FIELDS_MAX, sampleOf, variantsOf } from './sample-value.js';
+import { fieldChoices, FIELDS_MAX, sampleOf, type Schema, variantsOf } from './sample-value.js';
 import { newUserPrefix } from './test-users.js';
 
 const ITEM_PATH = /^\/v1\/users\/\{userId\}\/([a-z0-9-]+)\/\{itemId\}$/;
+
+export const declaredListsIn = ({ paths }: Description): string[] =>
+  Object.keys(paths).flatMap((path) => (paths[path]!['put'] && ITEM_PATH.exec(path)?.[1]) || []);
+
+export const schemaOfAdd = (description: Description | null, name: string): Schema | undefined =>
+  description?.paths[`/v1/users/{userId}/${name}/{itemId}`]?.['put']?.requestBody?.content?.['application/json']?.schema;
 
 /**
  * @param description null if the gateways hide it
@@ -25,7 +31,7 @@ export async function chooseList(
   routes: OwnRoutes = {},
 ): Promise<CheckedList> {
   const paths = description?.paths ?? {};
-  const declared = Object.keys(paths).flatMap((path) => (paths[path]!['put'] && ITEM_PATH.exec(path)?.[1]) || []);
+  const declared = declaredListsIn({ paths });
   const hasFavorites = description === null || '/v1/users/{userId}/favorites' in paths;
   const ownAdds = Object.values(routes).flatMap((route) => {
     const written = writtenItem(route);
@@ -44,7 +50,7 @@ export async function chooseList(
   }
   await requireAccess(api, { name });
   const item = paths[`/v1/users/{userId}/${name}/{itemId}`];
-  const schema = item?.['put']?.requestBody?.content?.['application/json']?.schema;
+  const schema = schemaOfAdd(description, name);
   const body =
     value === undefined
       ? (ownAdds.find((add) => add.name === name)?.body ??
@@ -67,6 +73,13 @@ async function statusOfMove(api: Api, name: string): Promise<number> {
   throw new CommandError(
     `cannot tell whether ${name} is a set or a map: the gateway responded with ${status} ${codeIn(body) ?? ''}`,
   );
+}
+
+/** Whether the gateways move items for the drill. An application may deny that, or report an absent item with an error of its own. */
+export async function servesMoves(api: Api, { name, kind, isFixed }: DeclaredList): Promise<boolean> {
+  if (isFixed) return false;
+  const { status, body } = await patchAbsentItem(api, name, kind, { position: 'first' });
+  return status === 404 && (codeIn(body) ?? 'ITEM_NOT_FOUND') === 'ITEM_NOT_FOUND';
 }
 
 /** Without a description, finds a second value for the fields of an add's body. Returns null if the map accepts no such update. */

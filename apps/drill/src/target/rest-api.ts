@@ -1,8 +1,8 @@
 /** Checks that the drill can use the REST API, and reads what the API offers. These requests change nothing. */
-import { codeIn, type HttpAnswer } from '@app/client/core';
+import { codeIn, type HttpAnswer, payloadOf } from '@app/client/core';
 import { CommandError } from '@app/terminal';
 import { PAGE } from '../load/action.js';
-import { type DeclaredList, listPath, nameOf, payloadIn } from '../load/checked-list.js';
+import { type DeclaredList, listPath, nameOf, parseJson, payloadIn } from '../load/checked-list.js';
 import { zoneIn } from '../load/node-http.js';
 import { isMadeUpFilm } from '../load/population.js';
 import { requestOnce } from './entrance.js';
@@ -12,7 +12,7 @@ import type { TestedCluster } from './tested-cluster.js';
 
 export type Api = Pick<TestedCluster, 'gateways' | 'access'>;
 
-const get = ({ gateways, access }: Api, path: string, url = gateways[0]![0]!): Promise<HttpAnswer> =>
+export const get = ({ gateways, access }: Api, path: string, url = gateways[0]![0]!): Promise<HttpAnswer> =>
   requestOnce(url, access, { method: 'GET', path, headers: {} });
 
 /** @throws CommandError unless every gateway lets the drill read the list of a test user */
@@ -50,7 +50,18 @@ export interface Description {
 
 interface DescribedOperation {
   readonly operationId?: string;
-  readonly requestBody?: { readonly content?: Readonly<Record<string, { readonly schema?: Schema }>> };
+  readonly requestBody?: DescribedBody;
+  readonly responses?: Readonly<Record<string, DescribedBody>>;
+}
+
+interface DescribedBody {
+  readonly content?: Readonly<Record<string, { readonly schema?: Schema }>>;
+}
+
+/** Returns the member in which an interceptor wraps the responses, if there is one. */
+export async function envelopeOf(api: Api, list: Pick<DeclaredList, 'name'> | undefined): Promise<string | undefined> {
+  const body = parseJson((await get(api, listPath(list, `${newUserPrefix()}0`))).body);
+  return Object.entries(Object(body)).find(([, member]) => member === payloadOf(body))?.[0];
 }
 
 /** Returns null if a gateway or a proxy hides the description. */

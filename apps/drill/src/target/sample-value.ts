@@ -3,6 +3,7 @@
 export interface Schema {
   readonly $ref?: string;
   readonly type?: string;
+  readonly nullable?: boolean;
   readonly format?: string;
   readonly pattern?: string;
   readonly enum?: readonly unknown[];
@@ -12,6 +13,7 @@ export interface Schema {
   readonly oneOf?: readonly Schema[];
   readonly allOf?: readonly Schema[];
   readonly properties?: Readonly<Record<string, Schema>>;
+  readonly additionalProperties?: boolean | Schema;
   readonly required?: readonly string[];
   readonly items?: Schema;
   readonly minItems?: number;
@@ -30,22 +32,64 @@ const FORMATS: Readonly<Record<string, string>> = {
 /** Ends the recursion of a schema that refers to itself. */
 const DEPTH_MAX = 16;
 
-/** @param named the schemas that `$ref` refers to */
-export function sampleOf(schema: Schema | undefined, named: Readonly<Record<string, Schema>> = {}, depth = 0): unknown {
+/** Optional fields and elements end earlier, because a recursive schema can have several at each level. */
+const OPTIONAL_DEPTH_MAX = 4;
+
+/**
+ * @param named the schemas that `$ref` refers to
+ * @param variant selects one of several different values. The odd variants also have the optional fields.
+ */
+export function sampleOf(
+  schema: Schema | undefined,
+  named: Readonly<Record<string, Schema>> = {},
+  variant = 0,
+  depth = 0,
+): unknown {
   if (schema === undefined || depth > DEPTH_MAX) return null;
-  const inner = (other: Schema | undefined): unknown => sampleOf(other, named, depth + 1);
-  const { type, minimum = -Infinity, maximum = Infinity } = schema;
-  const given = schema.example ?? schema.default ?? schema.enum?.[0];
+  const inner = (other: Schema | undefined): unknown => sampleOf(other, named, variant, depth + 1);
+  const { type, minimum = -Infinity, maximum = Infinity, minLength = 1, properties = {} } = schema;
+  const isFree = (schema.format ?? schema.pattern) === undefined;
+  const given = schema.example ?? schema.default;
   const choices = schema.anyOf ?? schema.oneOf ?? schema.allOf;
-  if (given !== undefined) return given;
+  const hasOptional = variant % 2 === 1 && depth <= OPTIONAL_DEPTH_MAX;
+  if (given != null && (variant === 0 || (type === 'string' && !isFree))) return given;
+  if (schema.enum !== undefined) return schema.enum[Math.ceil(variant / 2) % schema.enum.length];
   if (schema.$ref !== undefined) return inner(named[schema.$ref.split('/').at(-1)!]);
   if (choices !== undefined) return inner(choices[0]);
   if (type === 'object')
-    return Object.fromEntries((schema.required ?? []).map((name) => [name, inner(schema.properties?.[name])]));
-  if (type === 'array') return Array.from({ length: schema.minItems ?? 0 }, () => inner(schema.items));
-  if (type === 'string') return FORMATS[schema.format ?? ''] ?? 'x'.repeat(schema.minLength ?? 1);
-  if (type === 'number' || type === 'integer') return Math.min(maximum, Math.max(minimum, 1));
-  return type === 'boolean' ? true : null;
+    return Object.fromEntries(
+      (hasOptional ? Object.keys(properties) : (schema.required ?? [])).map((name) => [name, inner(properties[name])]),
+    );
+  if (type === 'array') return Array.from({ length: schema.minItems || Number(hasOptional) }, () => inner(schema.items));
+  if (type === 'string')
+    return FORMATS[schema.format ?? '']?.replace('1', String(1 + variant)) ?? 'xabcdefg'[variant]!.repeat(minLength);
+  if (type === 'number' || type === 'integer') {
+    const first = Math.min(maximum, Math.max(minimum, 1));
+    return first + variant <= maximum ? first + variant : Math.max(minimum, maximum - variant);
+  }
+  return type === 'boolean' ? variant % 3 === 0 : null;
+}
+
+const VARIANTS = [1, 2, 3, 4, 5, 6, 7];
+
+/**
+ * Returns bodies of an add whose values differ from that of `body`. The application may reject some of them.
+ * @param schema the schema of the body. Without it, only numbers and booleans vary, because a string may refer to real data.
+ */
+export function otherBodiesOf(body: string, schema?: Schema, named: Readonly<Record<string, Schema>> = {}): string[] {
+  const sent = Object(JSON.parse(body)) as { readonly value?: unknown };
+  if (sent.value === undefined) return [];
+  const ofValue = (named[schema?.$ref?.split('/').at(-1) ?? ''] ?? schema)?.properties?.['value'];
+  const values = VARIANTS.map((variant) => (ofValue ? sampleOf(ofValue, named, variant) : shifted(sent.value, variant)));
+  return [...new Set(values.map((value) => JSON.stringify({ ...sent, value })))].filter((other) => other !== body);
+}
+
+function shifted(value: unknown, variant: number): unknown {
+  if (typeof value === 'number') return value + (variant % 2 === 1 ? 1 : -1) * Math.ceil(variant / 2);
+  if (typeof value === 'boolean') return variant % 3 === 0 ? value : !value;
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map((one) => shifted(one, variant));
+  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, shifted(one, variant)]));
 }
 
 /** The number of fields that a drill updates. */

@@ -7,10 +7,10 @@ import { codeIn, type HttpAnswer, type HttpRequest } from '@app/client/core';
 import { concurrently, waitUntil } from '@app/runtime';
 import { CommandError, counted } from '@app/terminal';
 import { PAGE } from '../load/action.js';
-import { type CheckedList, filmsIn, listPath, nameOf, payloadIn } from '../load/checked-list.js';
+import { type CheckedList, itemsIn, listPath, nameOf, payloadIn } from '../load/checked-list.js';
 import { type Access, type Gateways, NodeHttp } from '../load/node-http.js';
 import { pace } from '../load/pace.js';
-import { allUsers, plainUsers } from '../load/population.js';
+import { allUsers, plainUsers, probingUser } from '../load/population.js';
 
 export const newUserPrefix = (): string => `drill-${randomBytes(8).toString('hex')}-`;
 export const isUserPrefix = (text: string): boolean => /^drill-[0-9a-f]{16}-$/.test(text);
@@ -26,6 +26,8 @@ export interface TestUsers {
   readonly list?: CheckedList;
   /** Whether the load may have written to lists other than the checked one. */
   readonly hasOtherLists: boolean;
+  /** The other lists to clear, if the gateways export no user. Otherwise the export shows which lists have items. */
+  readonly otherLists?: readonly string[] | undefined;
 }
 
 const AT_ONCE = 8;
@@ -39,7 +41,7 @@ const TIMES = { pauseMs: 1_000, retryForMs: 60_000 };
  */
 export async function clearTestUsers(testUsers: TestUsers, { pauseMs, retryForMs }: typeof TIMES = TIMES): Promise<void> {
   const cleaner = new ListCleaner(testUsers);
-  const left = new Set([...allUsers(testUsers), ...plainUsers(testUsers)]);
+  const left = new Set([...allUsers(testUsers), ...plainUsers(testUsers), ...(testUsers.list ? [probingUser(testUsers)] : [])]);
   let problem = '';
   let progressMs = performance.now();
   const isGivenUp = (): boolean => cleaner.isDenied || performance.now() - progressMs > retryForMs;
@@ -52,7 +54,7 @@ export async function clearTestUsers(testUsers: TestUsers, { pauseMs, retryForMs
       cleared.add(user);
       const isDone = !isFirst && isComplete && removed === 0;
       if (isDone) left.delete(user);
-      else problem = isComplete ? 'the lists are still being written' : 'a replica is unreachable';
+      else if (!cleaner.isDenied) problem = isComplete ? 'the lists are still being written' : 'a replica is unreachable';
       if (isFirst || isDone) progressMs = performance.now();
     } catch (error) {
       problem = (error as Error).message;
@@ -69,6 +71,7 @@ export async function clearTestUsers(testUsers: TestUsers, { pauseMs, retryForMs
 
 /** The lists of `GET /v1/users/{user}/export`. */
 interface ExportedLists {
+  readonly favorites: readonly { readonly filmId: string }[];
   readonly bookmarks: readonly { readonly filmId: string }[];
   readonly ratings: readonly { readonly filmId: string }[];
   readonly lists: Readonly<Record<string, readonly { readonly itemId: string }[]>>;
@@ -78,6 +81,12 @@ interface Cleared {
   readonly removed: number;
   /** False if only a quorum took part. The remaining replica may hold a write that was never acknowledged. */
   readonly isComplete: boolean;
+}
+
+function pathsOfItems({ body }: HttpAnswer, name: string): string[] {
+  const items = itemsIn(body, { name });
+  if (items === null) throw new Error(`the response for ${name} is not a page`);
+  return items.map(({ id }) => `${name}/${id}`);
 }
 
 class ListCleaner {
@@ -108,11 +117,11 @@ class ListCleaner {
   async #clear(user: string): Promise<Cleared> {
     const { list } = this.testUsers;
     const path = listPath(list, user);
-    const batch = await this.#send({ method: 'POST', path, body: '{"clear":true}' }, true);
+    const batch = await this.#send({ method: 'POST', path, body: '{"clear":true}' }, [404, 405]);
     // The list may have no batch route, as in an application of 0.4.0 that has its own POST on this path.
     const response = batch.status === 200 ? batch : await this.#send({ method: 'GET', path: `${path}?limit=${PAGE}` });
     const items = [
-      ...(response === batch ? [] : filmsIn(response.body, list).map((film) => `${nameOf(list)}/${film}`)),
+      ...(response === batch ? [] : pathsOfItems(response, nameOf(list))),
       ...(this.testUsers.hasOtherLists ? await this.#otherItemsOf(user) : []),
     ];
     for (const item of items) await this.#send({ method: 'DELETE', path: `/v1/users/${user}/${item}` });
@@ -123,22 +132,32 @@ class ListCleaner {
   }
 
   async #otherItemsOf(user: string): Promise<string[]> {
-    const { status, body } = await this.#send({ method: 'GET', path: `/v1/users/${user}/export`, headers: {} }, true);
-    if (status !== 200) return [];
-    const { bookmarks, ratings, lists } = payloadIn<ExportedLists>(body);
+    const { otherLists, list } = this.testUsers;
+    if (otherLists !== undefined) {
+      const items: string[] = [];
+      for (const name of otherLists.filter((other) => other !== nameOf(list)))
+        items.push(...pathsOfItems(await this.#send({ method: 'GET', path: `${listPath({ name }, user)}?limit=${PAGE}` }), name));
+      return items;
+    }
+    const { body } = await this.#send({ method: 'GET', path: `/v1/users/${user}/export`, headers: {} });
+    const { favorites, bookmarks, ratings, lists } = payloadIn<ExportedLists>(body);
     return [
+      ...favorites.map(({ filmId }) => `favorites/${filmId}`),
       ...bookmarks.map(({ filmId }) => `bookmarks/${filmId}`),
       ...ratings.map(({ filmId }) => `ratings/${filmId}`),
       ...Object.entries(lists).flatMap(([list, items]) => items.map(({ itemId }) => `${list}/${itemId}`)),
     ];
   }
 
-  /** @param isOptional whether the gateway may lack the route */
-  async #send(request: Omit<HttpRequest, 'headers'> & Partial<HttpRequest>, isOptional = false): Promise<HttpAnswer> {
+  /** @param tolerated the errors that the caller handles */
+  async #send(
+    request: Omit<HttpRequest, 'headers'> & Partial<HttpRequest>,
+    tolerated: readonly number[] = [],
+  ): Promise<HttpAnswer> {
     await this.#pace();
     const response = await this.http.request(this.#zone, { headers: { consistency: 'all, quorum' }, ...request });
     const { status, body } = response;
-    if (status < 300 || (isOptional && (status === 404 || status === 405))) return response;
+    if (status < 300 || tolerated.includes(status)) return response;
     this.isDenied ||= status === 401 || status === 403;
     throw new Error(`${status} ${codeIn(body) ?? ''}`.trim());
   }

@@ -33,7 +33,11 @@ export class ScriptedHttp implements HttpPort {
 
 export const answer = (
   status: number,
-  { headers = {}, body = '{}', afterMs = 2 }: { headers?: Record<string, string>; body?: string; afterMs?: number } = {},
+  {
+    headers = {},
+    body = '{"items":[],"rows":[]}',
+    afterMs = 2,
+  }: { headers?: Record<string, string>; body?: string; afterMs?: number } = {},
 ): Scripted => ({ afterMs, result: { kind: 'answer', status, headers: { 'served-by': 'zone=', ...headers }, body } });
 export const problem = (status: number, code: string, headers: Record<string, string> = {}): Scripted =>
   answer(status, { headers, body: JSON.stringify({ type: `urn:triptych:error:${code}`, code }) });

@@ -1,0 +1,25 @@
+/** What a generator found in the content of responses. The history has only the ids of items, so these checks run in the generator. */
+
+export interface Finding {
+  readonly rule: 'wrong-value' | 'wrong-response' | 'write-without-effect';
+  readonly what: string;
+  readonly user: string;
+  /** The start of the request to look up, on the machine's monotonic clock. */
+  readonly atMs: number;
+  readonly traceId?: string | undefined;
+}
+
+export interface ContentChecks {
+  readonly findings: readonly Finding[];
+  /** The number of values in responses that were compared with what had been written. */
+  readonly valuesChecked: number;
+  /** Whether the writes had different values. */
+  readonly hasVariedValues: boolean;
+  /** The acknowledged writes of the routes that name a read, and whether that read could judge each of them. */
+  readonly routeWrites: readonly { readonly route: string; readonly isFollowed: boolean }[];
+}
+
+const EXCERPT_LENGTH = 120;
+
+/** Shortens a value or a response for a report. */
+export const excerptOf = (text: string): string => (text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}...` : text);
