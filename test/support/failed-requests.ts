@@ -25,7 +25,7 @@ const STALLED_MAX = { share: 0.5, ms: 5_000 };
 const FAILURES_SHOWN = 10;
 
 /** scripts/inconclusive-reporter.mjs recognizes this error by its name. */
-class Inconclusive extends Error {
+export class Inconclusive extends Error {
   override readonly name = 'Inconclusive';
 }
 

@@ -1,6 +1,6 @@
 /**
- * Requests for setup steps, and for tests whose subject is not availability. They are repeated after every failure, so that a test
- * judges the first definite result. The repeats are counted. A test that claims availability uses strict-requests.ts instead.
+ * Requests for setup steps, and for tests whose subject is not availability. They are repeated after every failure but a 500, so that
+ * a test judges the first definite result. The repeats are counted. A test that claims availability uses strict-requests.ts instead.
  */
 import type supertest from 'supertest';
 import { current } from './failed-requests.js';

@@ -50,7 +50,9 @@ export function repeatRequest<R extends Reply>(
   });
 }
 
-/** Repeats a call that rejects. Rejects with the last error if the errors do not end. */
+const isBug = ({ code, status }: { code?: unknown; status?: unknown }): boolean => code === 'INTERNAL' || status === 500;
+
+/** Repeats a call that rejects, unless the product reports a bug. Rejects with the last error if the errors do not end. */
 export async function repeatCall<Result>(
   beforeRepeat: BeforeRepeat,
   call: () => Promise<Result>,
@@ -59,7 +61,10 @@ export async function repeatCall<Result>(
   const [outcome] = await repeat(
     beforeRepeat,
     () => Promise.allSettled([call()]),
-    ([settled]) => (settled.status === 'rejected' ? { status: statusOf(settled.reason), what: String(settled.reason) } : null),
+    ([settled]) =>
+      settled.status === 'rejected' && !isBug(settled.reason)
+        ? { status: statusOf(settled.reason), what: String(settled.reason) }
+        : null,
     patienceMs,
   );
   if (outcome.status === 'rejected') throw outcome.reason;

@@ -132,7 +132,7 @@ export class RecordedDevices {
             read.films = filmsOf(answered.body);
             this.#recorder.ended(read, 'acknowledged');
             byGateway.set(gateway, read.films);
-          } else if (performance.now() > deadlineMs)
+          } else if (performance.now() > deadlineMs || (typeof answered !== 'string' && answered.status === 500))
             throw new Error(`${user} cannot be read through ${gateway}: ${JSON.stringify(answered)}`);
           else {
             this.#recorder.ended(read, 'refused');

@@ -12,7 +12,7 @@ import { certificateDirectory, makeCertificates } from '@app/certificates';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { freePortBlock } from '../../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../../support/local-cluster.js';
-import { untilServed } from '../../support/patient-requests.js';
+import { patientFetch, untilServed } from '../../support/patient-requests.js';
 import { OwnCluster, runMachinesProgram, type Variables } from '../../support/own-cluster.js';
 import { strictly } from '../../support/strict-requests.js';
 
@@ -126,12 +126,8 @@ describe('while a node that has begun to join hangs', () => {
     return (await response.json()) as { phase?: string };
   };
   // While the new node hangs, a write needs both other zones, and fails if either stalls. A device would retry too.
-  const change = (method: 'PUT' | 'DELETE', film: string): Promise<void> =>
-    eventually(
-      async () => (await fetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method })).ok,
-      30_000,
-      `${method} ${film}`,
-    );
+  const change = async (method: 'PUT' | 'DELETE', film: string): Promise<void> =>
+    expect((await patientFetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method })).status).toBeLessThan(300);
 
   beforeAll(async () => {
     metricsPort = await freePortBlock('127.0.0.1', 1);

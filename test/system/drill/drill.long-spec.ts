@@ -15,7 +15,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } 
 import type { DrillReport } from '../../../apps/drill/src/report/drill-report.js';
 import { lacks } from '../../support/capability.js';
 import { launchBrowser, NO_BROWSER } from '../../support/chromium.js';
-import { expectNoFailures, isExcusable, type FailedRequest } from '../../support/failed-requests.js';
+import { expectNoFailures, isExcusable, type FailedRequest, Inconclusive } from '../../support/failed-requests.js';
 import { eventually, localCluster, type LocalCluster } from '../../support/local-cluster.js';
 
 const LIGHT = ['--rate', '60', '--users', '20', '--list-size', '5', '--seed', '3'];
@@ -167,6 +167,7 @@ describe('a drill', () => {
     expect(report.figures['operations']).toBeGreaterThan(300);
     expect(readFileSync(path.join(scratch, 'brief.html'), 'utf8')).toContain('</svg>');
     expect(['b1', 'gateway-b'].map(state)).toEqual(['running', 'running']);
+    if ((await code) === 3) throw new Inconclusive(`inconclusive: the drill could not show availability.\n${said()}`);
   });
 
   it.skipIf(lacks('chromium', NO_BROWSER))('writes a page that shows values to a mouse, a finger and a keyboard', async () => {

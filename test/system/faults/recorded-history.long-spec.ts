@@ -46,6 +46,8 @@ async function expectPromisesKept(trouble: (devices: RecordedDevices) => Promise
   const acknowledged = (): number => devices.operations.filter(({ outcome }) => outcome === 'acknowledged').length;
   await eventually(() => acknowledged() > 100, 60_000, 'more than 100 operations are acknowledged');
   await devices.stop();
+  // These faults may fail requests, but none may cause a 500.
+  expect(devices.givenUp.filter(({ status }) => status === 500)).toEqual([]);
   await recovered();
   await devices.readAll('afterwards', 'QUORUM');
   expect(checkHistory(devices.operations), `seed ${seed}`).toEqual([]);

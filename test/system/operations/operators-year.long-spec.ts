@@ -18,7 +18,7 @@ import { historyUntil } from '../../simulation/store/restored-history.js';
 import { lacks } from '../../support/capability.js';
 import { COMMIT } from '../../support/commit-under-test.js';
 import { DeploymentGuide, scriptsUnder, STEPS } from '../../support/deployment-guide.js';
-import { expectNoFailures } from '../../support/failed-requests.js';
+import { errorWithStatus, expectNoFailures } from '../../support/failed-requests.js';
 import { Dialer } from '../../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../../support/hosts/host-network.js';
 import type { Host, RunningCommand } from '../../support/hosts/host.js';
@@ -145,7 +145,7 @@ async function importedFilms(gateway: string): Promise<string[]> {
   // A busy machine can exceed any deadline, but the first successful response must be complete.
   const response = await patientCall(async () => {
     const attempt = await devices.send(`${urlOf(gateway)}/v1/users/eve/favorites`);
-    expect(attempt.status).toBe(200);
+    if (attempt.status !== 200) throw errorWithStatus(attempt.status, `status ${attempt.status}`);
     return attempt;
   }, WAIT_MS);
   return ((await response.json()) as { items: { filmId: string }[] }).items.map(({ filmId }) => filmId).toSorted();

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { fetch } from 'undici';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { lacks } from '../../support/capability.js';
-import { current, expectNoFailures, type FailedRequest } from '../../support/failed-requests.js';
+import { current, errorWithStatus, expectNoFailures, type FailedRequest } from '../../support/failed-requests.js';
 import { Dialer } from '../../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../../support/hosts/host-network.js';
 import type { Host, RunningCommand } from '../../support/hosts/host.js';
@@ -87,7 +87,7 @@ async function expectAllFilms(through: Host): Promise<void> {
     // A busy machine can exceed any deadline, but the first successful response must be complete.
     const { items } = await patientCall(async () => {
       const { status, body } = await send(url, 'GET', { consistency: 'all' });
-      expect(status, body).toBe(200);
+      if (status !== 200) throw errorWithStatus(status, `${status} ${body}`);
       return JSON.parse(body) as { items: { filmId: string }[] };
     }, POLL.timeout);
     expect(items.map(({ filmId }) => filmId)).toEqual(expect.arrayContaining([...films]));

@@ -51,7 +51,8 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
     }
     await everywhere(FILL);
     hosts.forEach(serve);
-    await triptych(a, 'status', '--wait', '2m');
+    await expect.poll(status, PATIENCE).toContain('adds fail now for lack of room');
+    await expect.poll(status, PATIENCE).not.toMatch(/not-ready|unreachable/);
     await expect.poll(() => send('GET', 'bob', 'heat-1995', 'all'), PATIENCE).toBe('ok');
     expect(await send('GET', 'bob', 'alien-1979')).toBe('ITEM_NOT_FOUND');
   },
