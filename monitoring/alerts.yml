@@ -234,7 +234,7 @@ groups:
           runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychProblem
-        expr: triptych_problems{kind=~"access|certificate|checkpoint|copy|disk-low|handshake|mtu|purge|quarantine|secret|signing-keys"} > 0
+        expr: triptych_problems{kind=~"access|certificate|checkpoint|copy|disk-low|handshake|migration|mtu|purge|quarantine|secret|signing-keys"} > 0
         for: 5m
         labels:
           severity: ticket

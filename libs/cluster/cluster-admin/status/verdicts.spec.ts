@@ -115,6 +115,18 @@ describe('the verdict of status', () => {
     expect(stopLines({ faults: two }, 'a')).toEqual(['ok to stop a1, gateway-a1, but adds may fail for lack of room on b1']);
   });
 
+  it.each([
+    ['service', 'calls to a service fail'],
+    ['migration', 'writes fail'],
+  ])('is qualified if a ready gateway has a %s problem', (kind, effect) => {
+    const survey = surveyOf({});
+    const report = { ...survey.gateways.get('gateway-b1'), problems: [{ kind, detail: '' }] };
+    const gateways = new Map([...survey.gateways, ['gateway-b1', report] as const]);
+    expect(survivalVerdict({ ...survey, gateways }).summary).toBe(
+      `survives the loss of any zone, except that ${effect} on gateway-b1`,
+    );
+  });
+
   it('is negative if all zones are partitioned, if two are silent, and if none responds', () => {
     const cuts = THREE.flatMap((from) => THREE.map((to) => `${from}>${to}`));
     expect(summaryOf({ cuts })).toBe('some lists may be unavailable now');

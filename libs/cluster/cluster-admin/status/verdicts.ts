@@ -79,8 +79,8 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
       : `the zone ${zone} of ${replicaOf} has no store nodes, so check its name`,
   );
   const settings = risks.flatMap(({ effect, detail }) => (effect === 'caveat' ? detail : []));
-  const caveats = [...uncheckedApplications(survey), ...gone, ...new Set(strayZones), ...lackOfRoom(survey), ...settings];
-  const details = [...weakApplications.map(({ detail }) => detail), ...caveats].join(', and ');
+  const caveats = [...uncheckedApplications(survey), ...gone, ...new Set(strayZones), ...failingCalls(survey), ...settings];
+  const details = [...weakApplications.map(({ detail }) => detail), ...lackOfRoom(survey), ...caveats].join(', and ');
   if (weakApplications.some(({ isFatal }) => isFatal)) return verdict(false, details);
   if (details !== '') return verdict(true, `${SURVIVES[survive]}, except that ${details}`);
   if (!hasGateways(survey))
@@ -139,6 +139,17 @@ export const verdictLines = ({ summary, findings }: Verdict, prefix: string = ''
 
 const uncheckedApplications = (survey: Survey): string[] =>
   applicationsOf(survey).flatMap(({ name, isUnchecked }) => (isUnchecked ? `the readiness of ${name} is unknown` : []));
+
+/** These gateways are ready, although some of their routes fail. */
+function failingCalls({ gateways }: Survey): string[] {
+  const effects = { service: 'calls to a service fail', migration: 'writes fail' };
+  return Object.entries(effects).flatMap(([wanted, effect]) => {
+    const names = [...gateways].flatMap(([name, { problems = [] }]) =>
+      problems.some(({ kind }) => kind === wanted) ? name : [],
+    );
+    return names.length === 0 ? [] : `${effect} on ${names.sort().join(', ')}`;
+  });
+}
 
 function undecidedReason(survey: Survey): string | null {
   if (survey.risks === null) return 'cannot tell, because no gateway reports the settings';

@@ -3,7 +3,7 @@ import { TriptychError } from '@app/contracts';
 import { expect, it, onTestFinished } from 'vitest';
 import { RouteCounter } from '../admin/request-counters.js';
 import { testGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
-import { gatewayObservations, type GatewaySnapshot } from './gateway-observations.js';
+import { gatewayObservations, type GatewaySnapshot, serviceProblems } from './gateway-observations.js';
 
 it('rejected requests are logged by cause, without ids from their path; successes and health checks are not', async () => {
   const gateway = await testGateway({ obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few') });
@@ -63,4 +63,12 @@ it('requests that admission or a rate limit rejects are counted by reason', () =
     { total: 400, fields: { code: 'GATEWAY_OVERLOADED', priority: 'write', reason: expect.stringContaining('waited too long') } },
     { total: 7, fields: { code: 'TOO_MANY_REQUESTS' } },
   ]);
+});
+
+it('a service is a problem while its circuit is not closed, until its failed calls are old', () => {
+  const problemsOf = (state: CircuitState, failures: number) =>
+    serviceProblems([{ circuit: 'picks', state, window: { calls: failures, failures, slowCalls: 0 } } as CircuitStatistics]);
+  for (const state of ['open', 'half-open'] as const)
+    expect(problemsOf(state, 20)).toEqual([{ kind: 'service', detail: expect.stringContaining('the service picks') }]);
+  expect([problemsOf('closed', 1), problemsOf('half-open', 0)]).toEqual([[], []]);
 });

@@ -11,13 +11,13 @@ import type { Admission } from '../http/admission.js';
 import { limitProblemsOf } from '../lists/list-limits.js';
 import type { ProtectedServices } from '../services/protected-services.js';
 import type { ClusterConnection } from '../store/cluster-connection.js';
-import { gatewayObservations } from './gateway-observations.js';
+import { gatewayObservations, serviceProblems } from './gateway-observations.js';
 import { readGatewayRecords } from './gateway-records.js';
 import { confirmWithAgent, confirmWithStore, type OpenGateway } from './open-gateway.js';
 import { SecretCheck } from './secret-check.js';
 
 export interface MonitoredGateway extends OpenGateway {
-  readonly connection: Pick<ClusterConnection, 'engine' | 'wire' | 'connections' | 'tlsState'>;
+  readonly connection: Pick<ClusterConnection, 'engine' | 'wire' | 'connections' | 'tlsState' | 'writeObstacle'>;
   readonly secrets: readonly SealSecret[];
   readonly agent: ClusterAgent | null;
   readonly region: string;
@@ -68,8 +68,11 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
   const checking = gateway.agent?.replica ? null : secretCheck.run().subscribe();
   const problems = (): ProcessProblem[] => {
     const detail = certificateProblem(connection.tlsState(), identity, clock.wallMs());
+    const obstacle = connection.writeObstacle();
     return [
       ...(detail === null ? [] : [{ kind: 'certificate', detail }]),
+      ...(obstacle === null ? [] : [{ kind: 'migration', detail: `its writes fail, because ${obstacle.message}` }]),
+      ...serviceProblems(services.statistics().circuits),
       ...secretCheck.problems(),
       ...accessProblems(),
       ...limitProblemsOf(connection),

@@ -1,6 +1,6 @@
 /** Derives a gateway's log events from the state of its components, with one function per subject. */
 import type { ConnectionLog } from '@app/logging';
-import type { Observation } from '@app/metrics';
+import type { Observation, ProcessProblem } from '@app/metrics';
 import type { CircuitStatistics } from '@app/circuit';
 import type { ListStoreState } from '@app/store-client';
 import type { RouteCounter } from '../admin/request-counters.js';
@@ -56,6 +56,15 @@ function circuits({ store, serviceCircuits }: GatewaySnapshot): Observation[] {
     return { subject, state: 'open', level: 'warn', message: 'circuit opened', fields: { circuit, reason } };
   });
 }
+
+/** A circuit stays half-open while nobody calls it, so only one with recent calls shows that its service is failing. */
+export const serviceProblems = (circuits: readonly CircuitStatistics[]): ProcessProblem[] =>
+  circuits
+    .filter(({ state, window }) => state !== 'closed' && window.failures + window.slowCalls > 0)
+    .map(({ circuit }) => ({
+      kind: 'service',
+      detail: `calls to the service ${circuit} fail or are slow, so its circuit is open`,
+    }));
 
 const OVERLOAD_REASONS: Readonly<Record<string, string>> = {
   'line-full': 'the admission queue is full',

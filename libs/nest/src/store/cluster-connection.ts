@@ -97,6 +97,12 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     return this.engine.sides[this.engine.migration?.plan.serving ?? 'old']!.store;
   }
 
+  /** @internal Returns why a migration keeps this process from writing, or null. */
+  writeObstacle(): TriptychError | null {
+    const { engine, settings } = this;
+    return engine.migration === null ? migrationObstacle(settings, engine.sides.old.engine, 'write') : null;
+  }
+
   obstacle(): TriptychError | null {
     return this.engine.obstacle() ?? this.#firstSettings.unavailableReason();
   }
@@ -122,7 +128,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     const applied = (settingsVersion: number): void => {
       log.info({ settingsVersion }, 'settings applied');
       engine.migration?.settingsChanged();
-      const obstacle = engine.migration === null && migrationObstacle(settings, engine.sides.old.engine, 'write');
+      const obstacle = this.writeObstacle();
       if (obstacle) log.error({ reason: obstacle.message }, 'this process cannot write lists');
       configureCache();
     };

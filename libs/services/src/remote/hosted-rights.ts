@@ -5,7 +5,7 @@ import { isListDeclaration } from '../lists/list-declaration.js';
 
 /** Every other method of a list needs the right to write. */
 const READS = ['page', 'lookup', 'count', 'watch'];
-/** The messages of the two built-in services that are not lists. A team's service of the same name has other methods. */
+/** The messages of the two built-in services that are not lists. A team's service counts as one of them only if it handles the same messages. */
 const PUBLIC = ['films.lookup', 'films.page', 'films.topRated'];
 const DERIVED_FROM_FAVORITES = ['rows.rows', 'rows.films'];
 
