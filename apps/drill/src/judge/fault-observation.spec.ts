@@ -5,7 +5,7 @@ import { scopeOf } from '../faults/fault-effects.js';
 import type { Poll, ProbeRead, ProcessState } from '../faults/fault-watch.js';
 import { linesOf } from '../report/report-table.js';
 import type { Fault } from '../script/drill-script.js';
-import { claim, evidence, madeUpReport, span, START_MS } from '../testing/made-up-run.js';
+import { claim, evidence, madeUpReport, quietSamples, span, START_MS } from '../testing/made-up-run.js';
 import type { Evidence } from './evidence.js';
 
 const ZONES = ['a', 'b', 'c'];
@@ -14,6 +14,7 @@ const PROCESSES = ZONES.flatMap((zone) => [
   { name: `gateway-${zone}`, role: 'gateway', zone: `zone-${zone}` },
 ]) as ProcessRecord[];
 const [FROM_MS, TO_MS] = [START_MS + 3_000, START_MS + 19_000];
+const SAMPLES = quietSamples().filter((_, index) => index % 13 === 0);
 const EXTERNAL = { kind: 'external', zone: 'zone-b', recoverS: 0 } as const;
 
 interface World {
@@ -68,8 +69,12 @@ function drill(fault: Fault, { down = () => [], isCut, state, probe, tookMs = 3,
   const sightings = { scope, reads: sees === 'admin' ? [] : reads, polls: hasAdmin ? polls : null, probeRuns };
   const spans = [{ ...span(fault, FROM_MS - START_MS, TO_MS - START_MS), sightings }];
   const plan = { ...evidence().plan, isBalanced: sees === 'balancer' };
-  const report = madeUpReport({ spans, run: { claims: [0, 1, 2].map((gateway) => claim(gateway)) }, more: { plan, ...more } });
-  // The default goals of single-zone clients cannot be measured through a load balancer.
+  const report = madeUpReport({
+    samples: SAMPLES,
+    spans,
+    run: { claims: [0, 1, 2].map((gateway) => claim(gateway)) },
+    more: { plan, ...more },
+  });
   return { ...report, gaps: report.faultsOfTheDrill.join('\n'), result: report.faults![0]!.result };
 }
 
@@ -174,7 +179,13 @@ describe.each<[name: string, fault: Fault, healthy: World, broken: World, saw: R
     { probe: () => true },
     /already succeeded before the fault/,
   ],
-  ['is a pause that freezes nothing', { kind: 'pause', target: 'b1' }, { down: () => ['b1'] }, {}, /b1? stopped responding, but/],
+  [
+    'is a pause that freezes nothing',
+    { kind: 'pause', target: 'b1' },
+    { down: () => ['b1'] },
+    {},
+    /zone-b stopped responding, but/,
+  ],
   [
     'is a partition that cuts nothing',
     { kind: 'cut', target: 'zone-b', way: 'both' },
