@@ -157,7 +157,7 @@ it('a drill of an application with a credential fits its mix to the list, and re
   onTestFinished(() => stop(shop));
   await untilReady(hosts.portOf(3), shop);
   const at = (name: string): string => path.join(installed.project, name);
-  const steps = [{ atS: 1, forS: 1, fault: { kind: 'exec', run: ['true'], undo: ['true'], recoverS: 0 } }];
+  const steps = [{ atS: 1, forS: 1, fault: { kind: 'load', factor: 2 } }];
   installed.write('idle.json', JSON.stringify({ name: 'idle', warmUpS: 0, durationS: 4, steps }));
   installed.write('goals.json', JSON.stringify({ goals: [{ drills: ['*'], figure: 'operations', atLeast: 1 }] }));
   installed.write(

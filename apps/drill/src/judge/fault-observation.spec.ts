@@ -230,12 +230,18 @@ it('names what it could not check', () => {
   expect(drill(EXTERNAL, { down: zoneB, sees: 'urls' }).summary!.notChecked).toContain(
     'The drill did not check that the other store nodes reported the store nodes of zone-b as down, because the drill has no admin access without --context.',
   );
-  expect(drill({ kind: 'external', recoverS: 0 }, {})).toMatchObject({
-    outcome: 'passed',
-    result: 'not checked',
-    summary: { notChecked: expect.arrayContaining([expect.stringMatching(/took effect, because its step names no effect/)]) },
-  });
 });
+
+it.each([{}, { zone: 'zone-b', expect: 'degraded' }] as const)(
+  'does not pass a fault that it has no means to see: %o',
+  (fields) => {
+    expect(drill({ kind: 'external', recoverS: 0, ...fields }, {})).toMatchObject({
+      outcome: 'not measured',
+      result: 'not observed',
+      summary: { notChecked: expect.arrayContaining([expect.stringMatching(/took effect, but its step .* add a .*"probe"/)]) },
+    });
+  },
+);
 
 it('does not blame the service for the errors of a fault in the wrong zone', () => {
   const more = { stopReason: 'the error rate reached 9%', stopCause: 'errors' } as const;

@@ -63,8 +63,7 @@ export function observeFaults(evidence: Evidence): FaultObservation[] {
       sightings === undefined || fault.kind === 'service' ? [serviceCheck(span)] : checksOf({ ...span, ...sightings }, evidence);
     const has = (result: Finding['result']): boolean => checks.some((check) => check.result === result);
     // Nothing else vouches for an operator's fault, whereas the cluster has confirmed a built-in one.
-    const needsProof =
-      isOperatorFault(fault) && evidence.stopReason === undefined && (fault.probe ?? expectationOf(fault)) !== null;
+    const needsProof = isOperatorFault(fault) && evidence.stopReason === undefined;
     if (has('contradicted') || (needsProof && !has('seen'))) return { what, result: 'not observed', checks };
     return { what, result: has('seen') ? 'observed' : 'not checked', checks };
   });
@@ -108,7 +107,9 @@ function checksOf(watched: Watched, evidence: Evidence): FaultCheck[] {
     ...(isOperatorFault(fault) && fault.probe !== undefined ? [probeCheck(watched)] : []),
   ];
   const expected = `the fault "${what}" took effect`;
-  return checks.length > 0 ? checks : [{ view: 'outside', expected, ...unknown('its step names no effect and has no "probe"') }];
+  return checks.length > 0
+    ? checks
+    : [{ view: 'outside', expected, ...unknown('its step gives it no way to tell: add a "zone", a "target" or a "probe"') }];
 }
 
 function outageChecks(watched: Watched, evidence: Evidence): FaultCheck[] {
