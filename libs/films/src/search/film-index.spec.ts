@@ -117,6 +117,7 @@ describe('the order of the results', () => {
     ['heat', 'Heat'],
     ['spiderman', 'Spider-Man'],
     ['alien 1979', 'Alien'],
+    ['E.T.', 'ET: The Extra-Terrestrial'],
   ])('starts with the whole title for %s', (typed, title) => expect(found(typed, 10)[0]).toBe(title));
 
   it.each<[string, (title: string, at: number, letter: string) => string]>([

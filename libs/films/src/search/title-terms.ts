@@ -57,7 +57,9 @@ export function readTitle(title: string): { readonly words: readonly string[]; r
   return { words, terms: [...terms] };
 }
 
-export const typedWords = (text: string): string[] => wordsOf(text.replaceAll(APOSTROPHES, ''));
+/** Initials such as "E.T." are one word, which matches a title with or without the periods. */
+export const typedWords = (text: string): string[] =>
+  wordsOf(text.replaceAll(APOSTROPHES, '').replaceAll(/(?<=(?:^|[\s.])\p{L})\.(?=\p{L}(?:[\s.]|$))/gu, ''));
 
 /** Returns the distinct terms of a query. Stop words are dropped, unless the query has no other words. */
 export function typedTerms(typed: readonly string[]): string[] {
