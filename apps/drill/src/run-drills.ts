@@ -111,7 +111,16 @@ export async function runDrills(options: DrillOptions, context: DrillContext, ci
       const verdict = judge(evidence);
       const judged = judgeGoals(script.name, verdict.figures, goals, verdict.bounds);
       const startedAtMs = Date.now() - (machineClock.monotonicMs() - evidence.run.startMs);
-      const report = reportOf(evidence, verdict, judged, conditions, startedAtMs);
+      // Another fault could turn what is still down into an outage.
+      const isLast = verdict.stopReason !== undefined || evidence.notUndone.length > 0;
+      const skipped = isLast ? scripts.slice(reports.length + 1).map(({ name }) => `The drill ${name} was skipped.`) : [];
+      const report = reportOf(
+        evidence,
+        { ...verdict, notChecked: [...verdict.notChecked, ...skipped] },
+        judged,
+        conditions,
+        startedAtMs,
+      );
       reports.push(report);
       ci.add(suiteOfDrill(report));
       linesOf(report).forEach(output.print);
@@ -119,8 +128,7 @@ export async function runDrills(options: DrillOptions, context: DrillContext, ci
         await pushFigures(options.push, report).catch((error: Error) => output.warn(`could not push metrics: ${error.message}`));
       // Write after each drill, so that a later failure does not lose earlier results.
       page = writeReport(options.report, files, isBatch ? reports : report, pageOf(reports));
-      // Another fault could turn what is still down into an outage.
-      if (verdict.stopReason !== undefined || evidence.notUndone.length > 0) break;
+      if (isLast) break;
     }
     if (reports.length > 1) linesOfAll(reports).forEach(output.print);
     output.print(`report: ${page}`);

@@ -6,7 +6,7 @@ import { removeTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import type { DrillPorts } from './drill-ports.js';
 import { UndoList } from './faults/undo-list.js';
-import type { Outcome } from './report/drill-report.js';
+import type { Outcome } from './report/summary.js';
 import type { DrillScript } from './script/drill-script.js';
 import { usesCache } from './target/caches.js';
 import { spansRegions } from './target/regions.js';

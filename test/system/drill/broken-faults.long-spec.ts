@@ -217,6 +217,7 @@ describe('a drill of production hosts', { timeout: 400_000 }, () => {
       1,
       ['alarm 1 (a command) is firing: sh exited with code 1'],
     ]);
+    expect(reports[0]!.summary!.notChecked).toContain('The drill kill-zone was skipped.');
     expect(output).toMatch(/all faults are undone\n$/);
     expect(await drill([freeze], ...alarm)).toMatchObject({
       code: 2,

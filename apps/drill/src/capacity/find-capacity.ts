@@ -1,5 +1,6 @@
 /** Searches for the capacity with all zones up and with one lost, and combines the two results. */
-import type { Answers, Outcome } from '../report/drill-report.js';
+import type { Answers } from '../report/drill-report.js';
+import type { Outcome } from '../report/summary.js';
 import { type SearchPolicy, type SearchResult, searchRate } from './rate-search.js';
 import type { Trial } from './trial.js';
 

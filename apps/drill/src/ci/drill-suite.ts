@@ -12,7 +12,7 @@ export function suiteOfDrill(report: DrillReport): Suite {
   return {
     name: drill,
     outcome,
-    paragraph: report.summary && paragraphOf(report.summary),
+    paragraph: report.summary && paragraphOf(report.summary, report.outcome),
     reasons: [
       `Guarantees: ${promises}`,
       `Service: ${service}`,

@@ -147,7 +147,7 @@ describe.each<[name: string, fault: Fault, healthy: World, broken: World, saw: R
     EXTERNAL,
     { down: (share) => (share < 0.95 ? zoneB() : []) },
     { down: (share) => (share < 0.7 ? zoneB() : []) },
-    /the fault ended by itself: .* again after 11\.3 s of 16\.0 s/,
+    /the fault ended by itself: .* again, for an attempt that began after 11\.3 s of 16\.0 s/,
   ],
   [
     'begins too late',

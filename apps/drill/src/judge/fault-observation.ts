@@ -73,9 +73,8 @@ export function observeFaults(evidence: Evidence): FaultObservation[] {
 export function faultGaps(observations: readonly FaultObservation[]): string[] {
   const gaps = observations.flatMap(({ what, result, checks }) => {
     const against = checks.filter((check) => check.result === 'contradicted');
-    return (result === 'not observed' ? (against.length > 0 ? against : checks) : []).map(
-      ({ expected, saw }) => `${what}: the fault was not observed: the drill expected that ${expected}, but ${saw}`,
-    );
+    const reasons = (against.length > 0 ? against : checks).map(({ expected, saw }) => `expected that ${expected}, but ${saw}`);
+    return result === 'not observed' ? `${what}: the fault was not observed: the drill ${reasons.join('; it ')}` : [];
   });
   return [...new Set(gaps)];
 }
@@ -352,7 +351,7 @@ function lasted(
   return contradicted(
     returnedMs === undefined
       ? `${sign} as late as ${seconds(lastMs)} into the fault of ${seconds(healMs)}`
-      : `the fault ended by itself: ${sign} again after ${seconds(returnedMs)} of ${seconds(healMs)}`,
+      : `the fault ended by itself: ${sign} again, for an attempt that began after ${seconds(returnedMs)} of ${seconds(healMs)}`,
   );
 }
 

@@ -7,9 +7,7 @@ import type { Verdict } from '../judge/verdict.js';
 import { type DrillScript, withoutArguments } from '../script/drill-script.js';
 import type { DrillEnvironment } from './drill-environment.js';
 import { allSeries, bandsOf, type FaultBand, type Period, type Series, stallsOf } from './series.js';
-import { type Summary, summaryOf } from './summary.js';
-
-export type Outcome = 'passed' | 'failed' | 'not measured';
+import { type Outcome, type Summary, summaryOf } from './summary.js';
 
 /** The two verdicts of a drill. Generator stalls can make `service` inconclusive, but not `promises` (the guarantees). */
 export interface Answers {

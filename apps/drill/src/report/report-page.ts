@@ -58,7 +58,7 @@ function section(report: DrillReport): string {
   const peak = load.peakPerS === null ? '' : `, with a measured peak of ${Math.round(load.peakPerS)}`;
   return [
     `<h2 id="${escaped(drill)}">${escaped(drill)}: <span class="${cssOf(outcome)}">${outcome}</span></h2>`,
-    ...(report.summary === undefined ? [] : [`<p class="summary">${escaped(paragraphOf(report.summary))}</p>`]),
+    ...(report.summary === undefined ? [] : [`<p class="summary">${escaped(paragraphOf(report.summary, report.outcome))}</p>`]),
     `<p class="answers">Guarantees: <b class="${cssOf(answers.promises)}">${escaped(texts.promises)}</b><br>Service: <b class="${cssOf(answers.service)}">${escaped(texts.service)}</b></p>`,
     ...(about === '' ? [] : [`<p>Fault: ${escaped(about)}.</p>`]),
     `<p>Load: ${Math.round(load.ratePerS)} requests per second${peak}; ${load.arrivals} arrivals, ${load.users} users, seed ${load.seed}.</p>`,

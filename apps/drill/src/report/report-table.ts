@@ -134,7 +134,7 @@ export function linesOf(report: DrillReport): string[] {
   });
   const hidden = violations.length - VIOLATIONS_SHOWN;
   return [
-    ...(report.summary === undefined ? [] : ['', ...wrapped(paragraphOf(report.summary))]),
+    ...(report.summary === undefined ? [] : ['', ...wrapped(paragraphOf(report.summary, report.outcome))]),
     '',
     ...tableOf([['goal', 'measured', 'target', ''], ...goalRows(report)]),
     '',

@@ -99,7 +99,7 @@ describe('the page', () => {
       { ...missed, violations, goals: [...missed.goals, ...judgeGoals('zone-kill', missed.figures, [goal])] },
     ]);
     expect(page).toMatch(
-      /<\/h2>\n<p class="summary">The drill zone-kill sent 400 requests per second from 1 test user to 3 zones/,
+      /<\/h2>\n<p class="summary">Failed\. The drill zone-kill sent 400 requests per second from 1 test user to 3 zones/,
     );
     for (const text of [
       'Devices that fail over saw 1 of 3600 requests fail, and waited at most 777 ms.',

@@ -11,6 +11,7 @@ export interface Summary {
   readonly notChecked: readonly string[];
 }
 
+export type Outcome = 'passed' | 'failed' | 'not measured';
 type Guarantees = 'kept' | 'broken' | 'not checked';
 
 const NAMED_MAX = 3;
@@ -28,7 +29,10 @@ export function summaryOf(evidence: Evidence, verdict: Verdict, promises: Guaran
   };
 }
 
-export const paragraphOf = ({ done, noticed, notChecked }: Summary): string => [...done, ...noticed, ...notChecked].join(' ');
+const RESULTS: Readonly<Record<Outcome, string>> = { passed: 'Passed.', failed: 'Failed.', 'not measured': 'Inconclusive.' };
+
+export const paragraphOf = ({ done, noticed, notChecked }: Summary, outcome: Outcome): string =>
+  [RESULTS[outcome], ...done, ...noticed, ...notChecked].join(' ');
 
 function done({ script, plan, spans, zones }: Evidence, { stopReason, faults: observations = [] }: Verdict): string[] {
   const seen = observations
