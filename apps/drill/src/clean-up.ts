@@ -38,10 +38,11 @@ export async function listsToClear(api: Api, description: Description | null, ro
       throw new CommandError(
         `the route ${name} writes ${unreachable}, which the drill could not clear: the gateway does not serve that list`,
       );
+    // The description does not help, because it omits the lists that have no routes.
     const isKnown = route.method === 'GET' || route.writes !== undefined || lists.includes(writtenItem(route)?.list ?? '');
-    if (!isKnown && description === null && exported.status === 403)
+    if (!isKnown)
       throw new CommandError(
-        `the drill could not remove what the route ${name} writes, because it may not export its test users: name the route's lists in "writes"`,
+        `the drill could not remove what the route ${name} writes, because the export of a test user responded with ${exported.status}: name the route's lists in "writes", or give [] if it writes none`,
       );
   }
   return lists;

@@ -60,6 +60,11 @@ class ShopController {
     return { user };
   }
 
+  @Post('ping')
+  ping(): object {
+    return {};
+  }
+
   @Post('save-for-later')
   save(@Param('userId') user: string, @Body('film') item: string, @Context() context: RequestContext): Observable<object> {
     return this.saved.add({ user, item }, context).pipe(map(() => ({})));

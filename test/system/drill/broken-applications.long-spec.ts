@@ -29,7 +29,7 @@ function fileOf(name: string, content: object): string {
 }
 
 const GOALS = fileOf('goals.json', { goals: [{ drills: ['*'], figure: 'device.operations', atLeast: 1 }] });
-const SAVE = { method: 'POST', path: '/v1/users/{user}/save-for-later', body: { film: '{film}' } };
+const SAVE = { method: 'POST', path: '/v1/users/{user}/save-for-later', body: { film: '{film}' }, writes: ['saved'] };
 const SAVED = '/v1/users/{user}/saved/{film}';
 const ROUTES = fileOf('routes.json', {
   routes: {
@@ -42,6 +42,8 @@ const ROUTES = fileOf('routes.json', {
       readBack: { path: SAVED, expect: { status: 404 } },
     },
     blind: SAVE,
+    unnamed: { ...SAVE, writes: undefined },
+    ping: { method: 'POST', path: '/v1/users/{user}/ping' },
   },
 });
 const COMMANDS = {
@@ -51,13 +53,13 @@ const COMMANDS = {
   'a set with values': ['--list', 'wishes'],
   routes: [
     '--list-size',
-    '8',
+    '30',
     '--list',
     'wishes',
     '--routes',
     ROUTES,
     '--mix',
-    'list=2,add=2,offers=2,greeting=2,save=3,unsave=1',
+    'list=2,add=2,offers=2,greeting=2,save=3,unsave=3',
   ],
 };
 const BLIND = ['--list', 'wishes', '--routes', ROUTES, '--mix', 'list=2,add=2,blind=3'];
@@ -115,7 +117,7 @@ function cacheWithoutUser(): Bug {
 }
 
 /** Each write can be read at first. Those from before the end of the fault are gone afterwards. */
-function lostInRecovery(): Bug {
+function lostInRecovery(code: 'ITEM_NOT_FOUND' | 'ACCESS_DENIED' = 'ITEM_NOT_FOUND'): Bug {
   const savedSince = new Set<string>();
   let hasFailed = false;
   return ({ route, request: { params, body }, isFaultActive }) => {
@@ -123,7 +125,7 @@ function lostInRecovery(): Bug {
     if (!hasFailed || isFaultActive) return false;
     if (route === 'POST save-for-later') savedSince.add(`${params['userId']}/${body.film}`);
     const isLost = route.startsWith('GET saved/') && !savedSince.has(`${params['userId']}/${params['itemId']}`);
-    return isLost && throwError(() => new TriptychError('ITEM_NOT_FOUND', 'this item is not in the list'));
+    return isLost && throwError(() => new TriptychError(code, 'this item is not in the list'));
   };
 }
 
@@ -193,6 +195,7 @@ const BROKEN: readonly [what: string, command: keyof typeof COMMANDS, figure: st
     ({ route }) => route === 'POST save-for-later' && of({}),
   ],
   ['has a write route whose data the fault loses', 'routes', 'promises.writesWithoutEffect', lostInRecovery()],
+  ['has a write route whose data cannot be read after the fault', 'routes', 'afterwards.unread', lostInRecovery('ACCESS_DENIED')],
 ];
 
 describe.concurrent('a drill', { timeout: 180_000 }, () => {
@@ -208,6 +211,12 @@ describe.concurrent('a drill', { timeout: 180_000 }, () => {
     const { code, output, report } = await drill(COMMANDS[command], { bug });
     expect([code, report?.answers.promises], output).toEqual([1, 'broken']);
     expect(report.figures[figure], output).toBeGreaterThan(0);
+  });
+
+  it('is inconclusive if another route keeps it from reading the lost writes again', async () => {
+    const flags = ['--list', 'wishes', '--routes', ROUTES, '--mix', 'list=1,add=1,save=2,ping=6'];
+    const { code, output } = await drill(flags, { bug: lostInRecovery() });
+    expect([code, output]).toEqual([3, expect.stringMatching(/no write of the route save from before the undo/)]);
   });
 
   it('counts 48 dropped writes as 48, each with its user, time and trace id', async () => {
@@ -254,8 +263,8 @@ describe.concurrent('a drill', { timeout: 180_000 }, () => {
     });
 
     it('does not start if it cannot find the lists that a route writes', async () => {
-      const { code, output } = await drill([...BLIND, '--value', '{"note":"a"}'], { denied: /\/(export|docs)\b/ });
-      expect([code, output]).toEqual([2, expect.stringContaining('could not remove what the route blind writes')]);
+      const { code, output } = await drill([...BLIND.slice(0, -1), 'list=2,add=2,unnamed=3'], { denied });
+      expect([code, output]).toEqual([2, expect.stringContaining('could not remove what the route unnamed writes')]);
       expect(output).not.toContain('the ids of the test users');
     });
 

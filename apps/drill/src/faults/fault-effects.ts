@@ -50,7 +50,10 @@ const HARMLESS: ReadonlySet<Fault['kind']> = new Set(['load', 'disk-full', 'cloc
  * a zone's clients, and a failing service must be covered by fallbacks. A region that is cut off must continue to serve.
  */
 export function harmedBy(fault: Fault, affected: readonly ProcessRecord[]): string[] {
-  if (isOperatorFault(fault)) return fault.zone === undefined ? [] : [fault.zone];
+  if (isOperatorFault(fault)) {
+    const hasGateway = (fault.target ?? 'gateway') === 'gateway' || affected.some(({ role }) => role === 'gateway');
+    return fault.zone !== undefined && hasGateway ? [fault.zone] : [];
+  }
   if (HARMLESS.has(fault.kind) || (fault.kind === 'cut' && targetsRegion(fault))) return [];
   return [...new Set(affected.filter(({ role }) => role === 'gateway').flatMap(({ zone }) => zone ?? []))];
 }

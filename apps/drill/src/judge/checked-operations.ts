@@ -2,7 +2,6 @@
 import { counted } from '@app/terminal';
 import type { OwnRoute } from '../load/action.js';
 import { nameOf } from '../load/checked-list.js';
-import { writtenItem } from '../load/own-routes.js';
 import type { Evidence } from './evidence.js';
 import type { Figures } from './figures.js';
 
@@ -64,7 +63,7 @@ export const isUnfollowed = ({ method, readBack, checkedAs }: OwnRoute): boolean
 /** Returns a sentence for each part of the load whose results the drill did not check. */
 export function uncheckedOperations(evidence: Evidence, figures: Figures): string[] {
   const { plan, checks, notCompared, repeatsWrites } = evidence;
-  const { list, omitted = [], otherLists } = plan;
+  const { list, omitted = [] } = plan;
   const routesWith = (has: (route: OwnRoute) => boolean): string | false => {
     const names = Object.entries(plan.routes ?? {}).flatMap(([name, route]) => (!route.checkedAs && has(route) ? name : []));
     return names.length > 0 && `the ${names.length === 1 ? 'route' : 'routes'} ${AND.format(names)}`;
@@ -72,16 +71,17 @@ export function uncheckedOperations(evidence: Evidence, figures: Figures): strin
   const unfollowed = routesWith(isUnfollowed);
   const unread = routesWith(({ expect, output, readBack }) => (expect ?? output ?? readBack) === undefined);
   const onlyShape = routesWith(({ method, expect, output }) => method === 'GET' && expect === undefined && output !== undefined);
-  const uncleared =
-    otherLists !== undefined &&
-    routesWith((route) => route.method !== 'GET' && (route.writes ?? writtenItem(route)) === undefined);
-  const unjudged = [...Map.groupBy(checks?.routeWrites ?? [], ({ route }) => route)].map(([route, writes]) => {
-    const count = writes.filter(({ isFollowed }) => !isFollowed).length;
-    return (
-      count > 0 &&
-      `The drill could not follow ${count} of ${counted(writes.length, 'write')} of the route ${route}, because another write interfered or the read failed.`
-    );
+  const unjudged = [...Map.groupBy(checks?.routeWrites ?? [], ({ route }) => route)].flatMap(([route, writes]) => {
+    const ofAll = `of ${counted(writes.length, 'write')} of the route ${route}`;
+    const unseen = writes.filter(({ isFollowed }) => !isFollowed).length;
+    const skipped = writes.filter(({ finalRead }) => finalRead === 'skipped' || finalRead === 'failed').length;
+    return [
+      unseen > 0 &&
+        `The drill could not follow ${unseen} ${ofAll}, because another write interfered or had the same effect, or the read failed.`,
+      skipped > 0 && `The drill did not read ${skipped} ${ofAll} again after the recovery, so they may have been lost.`,
+    ];
   });
+  const fleeting = routesWith(({ readBack }) => readBack?.lasts === false);
   const lacking = [
     ...uncheckedGuarantees(evidence, figures).flatMap((figure) => NEEDS[figure] ?? []),
     ...(list?.fields !== undefined && figures['checked.updates'] === 0 ? ['updates'] : []),
@@ -91,6 +91,7 @@ export function uncheckedOperations(evidence: Evidence, figures: Figures): strin
     !hasCheckedOperations(figures) && `The guarantees were not checked, because the mix has no operation on ${nameOf(list)}.`,
     unfollowed && `The drill did not follow the writes of ${unfollowed}, for lack of a "readBack", so they may have been lost.`,
     ...unjudged,
+    fleeting && `The drill did not check whether the writes of ${fleeting} lasted, because of "lasts": false.`,
     unread && `Only the status of ${unread} was checked, for lack of an "expect" or an output schema.`,
     onlyShape && `Only the output schema of ${onlyShape} was checked, for lack of an "expect".`,
     hasValues && !figures['checked.values'] && 'No stored value was checked.',
@@ -101,8 +102,6 @@ export function uncheckedOperations(evidence: Evidence, figures: Figures): strin
     omitted.length > 0 && `The load had no ${OR.format(omitted)}, because the gateways do not serve them.`,
     notCompared !== undefined && `The replicas were not compared: ${notCompared}.`,
     repeatsWrites === null && 'The drill could not test whether the load balancer repeats writes.',
-    uncleared &&
-      `The drill could not export its test users, so it cleared only ${AND.format(new Set([nameOf(list), ...otherLists!]))}, and did not look for other data of ${uncleared}.`,
     blindTimeOf(evidence),
   ].filter((sentence) => typeof sentence === 'string');
 }
@@ -118,11 +117,19 @@ function blindTimeOf({ run: { stalls } }: Evidence): string | false {
   );
 }
 
-/** Returns a gap for each route that names a read which never judged a write. */
-export function unfollowedRoutes({ checks }: Evidence): string[] {
-  return [...Map.groupBy(checks?.routeWrites ?? [], ({ route }) => route)].flatMap(([route, writes]) =>
-    writes.some(({ isFollowed }) => isFollowed)
+/** Returns a gap for each route whose read never judged a write, or could not have noticed that a fault lost one. */
+export function unfollowedRoutes({ checks, spans }: Evidence): string[] {
+  const undoMs = Math.min(...spans.map(({ healMs }) => healMs).filter(Number.isFinite));
+  const remedy =
+    'name the lists of each write route in "writes", put {user} and {film} in the path of the readBack, or raise --users';
+  return [...Map.groupBy(checks?.routeWrites ?? [], ({ route }) => route)].flatMap(([route, writes]) => {
+    if (!writes.some(({ isFollowed }) => isFollowed))
+      return `no write of the route ${route} could be followed: check that its readBack succeeds, and ${remedy}`;
+    const isCovered =
+      writes.every(({ finalRead }) => finalRead === 'waived') ||
+      writes.some(({ finalRead, settledMs }) => finalRead === 'judged' && settledMs < undoMs);
+    return isCovered
       ? []
-      : `no write of the route ${route} could be followed: check that its readBack succeeds`,
-  );
+      : `no write of the route ${route} from before the undo was read again after the recovery; if later writes interfered, ${remedy}`;
+  });
 }

@@ -73,7 +73,10 @@ export const FIGURES: readonly (readonly [names: readonly string[], meaning: str
     'The lists that differ between gateways or store nodes at the end. Nodes are compared for the 1,000 most active users.',
   ],
   [['divergence.settledAfterMs'], 'An upper bound of the time until the lists agreed.'],
-  [['afterwards.unread'], 'The lists that could not be read within 10 seconds of recovery.'],
+  [
+    ['afterwards.unread'],
+    'The lists, and the `readBack` paths of your routes, that could not be read within 10 seconds of recovery.',
+  ],
   [['undo.failures'], 'The faults that could not be undone, and the processes that did not return within a minute.'],
   [
     ['reads.quorum.stale', 'reads.session.stale', 'reads.one.stale', 'reads.one.staleShare'],

@@ -110,7 +110,9 @@ export function judge(evidence: Evidence): Verdict {
     'divergence.lists': evidence.lists.length === 0 ? null : divergentLists(evidence).size,
     'divergence.settledAfterMs': evidence.convergedAfterMs,
     'linearizable.notJudged': tooLarge,
-    'afterwards.unread': evidence.readBack.flatMap(({ films }) => films).filter((list) => list === null).length,
+    'afterwards.unread':
+      evidence.readBack.flatMap(({ films }) => films).filter((list) => list === null).length +
+      (evidence.checks?.routeWrites.filter(({ finalRead }) => finalRead === 'failed').length ?? 0),
     'reads.quorum.stale': stale.get('QUORUM')?.stale ?? 0,
     'reads.session.stale': stale.get('SESSION')?.stale ?? 0,
     'reads.one.stale': stale.get('ONE')?.stale ?? 0,

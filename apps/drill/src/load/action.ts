@@ -17,8 +17,10 @@ export interface OwnRoute {
   readonly degradedIf?: string | undefined;
   readonly expect?: Expectation | undefined;
   /** The read that must show the effect of a write. */
-  readonly readBack?: { readonly path: string; readonly expect: Expectation; readonly withinMs: number } | undefined;
-  /** The lists that the route writes, which the cleanup clears. */
+  readonly readBack?:
+    | { readonly path: string; readonly expect: Expectation; readonly withinMs: number; readonly lasts?: boolean }
+    | undefined;
+  /** The lists that the route writes, which the cleanup clears. Routes that write different lists do not interfere. */
   readonly writes?: readonly string[] | undefined;
   readonly output?: OutputSchema | undefined;
   /** Set if the route adds or removes {film} in the checked list. It is then sent and recorded like that operation. */

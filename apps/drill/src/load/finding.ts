@@ -15,8 +15,18 @@ export interface ContentChecks {
   readonly valuesChecked: number;
   /** Whether the writes had different values. */
   readonly hasVariedValues: boolean;
-  /** The acknowledged writes of the routes that name a read, and whether that read could judge each of them. */
-  readonly routeWrites: readonly { readonly route: string; readonly isFollowed: boolean }[];
+  readonly routeWrites: readonly RouteWrite[];
+}
+
+/** An acknowledged write of a route that names a read. */
+export interface RouteWrite {
+  readonly route: string;
+  /** Whether a read judged this write, and could tell it from the others. */
+  readonly isFollowed: boolean;
+  /** The read after the recovery. It is `waived` if the effect need not last, or is already known to be missing. */
+  readonly finalRead: 'judged' | 'failed' | 'skipped' | 'waived';
+  /** The latest time at which this write, or a repetition of it, can have taken effect. */
+  readonly settledMs: number;
 }
 
 const EXCERPT_LENGTH = 120;

@@ -50,6 +50,8 @@ const ReadBack = z.strictObject({
   expect: Expect.transform((expect) => ({ ...expect, status: expect.status ?? 200 })),
   /** How long the effect may take to appear, up to a minute. */
   withinMs: z.int().min(0).max(60_000).default(1000),
+  /** Whether the effect must last until the end of the drill. Set it to `false` if items expire or are evicted. */
+  lasts: z.boolean().default(true),
 });
 
 const Route = z
@@ -75,7 +77,7 @@ const Route = z
     expect: Expect.optional(),
     /** For a write, the read that must show its effect. */
     readBack: ReadBack.optional(),
-    /** The names of the lists that the route writes, which the drill clears if it cannot export its test users. */
+    /** The names of all lists that the route writes, or `[]`. Required for a write if the drill [cannot export its test users](../drill/production.md#test-users). */
     writes: z
       .array(z.string().regex(LIST_NAME_PATTERN, { error: 'expected the name of a list' }))
       .max(100)

@@ -55,3 +55,18 @@ it.each([
 
 it('finds no schema for a route that may return anything, or that is not described', () =>
   expect(['/any', '/other'].map(outputOf)).toEqual([undefined, undefined]));
+
+it.each([
+  ['string', 'hello', 'text/plain', true],
+  ['string', '42', undefined, true],
+  ['string', '{"a":1}', 'text/html', true],
+  ['string', '', 'text/plain', true],
+  ['string', '', undefined, false],
+  ['string', 'far too long a text', 'text/plain', false],
+  ['string', '{"a":1}', 'application/json', false],
+  ['object', 'hello', 'text/plain', false],
+])('judges unquoted text by the schema of a %s: %s as %s', (type, body, contentType, isRight) => {
+  const output = { schema: { type, maxLength: 10 }, otherStatuses: [] };
+  const headers = contentType === undefined ? {} : { 'content-type': contentType };
+  expect(problemOf({ output }, { status: 200, body, headers }, filled) === null).toBe(isRight);
+});

@@ -35,7 +35,7 @@ export function validatorOf(output: OutputSchema): z.ZodType {
  */
 export function problemOf(
   { expect = {}, output }: { readonly expect?: Expectation | undefined; readonly output?: OutputSchema | undefined },
-  { status, body }: Pick<HttpAnswer, 'status' | 'body'>,
+  { status, body, headers }: Pick<HttpAnswer, 'status' | 'body'> & Partial<Pick<HttpAnswer, 'headers'>>,
   filled: (template: string) => string,
 ): string | null {
   const { json, without, text } = expect;
@@ -46,10 +46,13 @@ export function problemOf(
   const hasSchema = output !== undefined && status < 300 && !output.otherStatuses.includes(status);
   if (json === undefined && without === undefined && !hasSchema) return null;
   const value = parseJson(body);
-  if (value === undefined) return `is not JSON: ${shown}`;
+  // A handler's string is sent without quotes, so it may also look like JSON.
+  const mayBeText = headers?.['content-type']?.startsWith('text/') || (body !== '' && typeof value !== 'object');
+  const isRightText = hasSchema && mayBeText && validatorOf(output).safeParse(body).success;
+  if (value === undefined && (!isRightText || (json ?? without) !== undefined)) return `is not JSON: ${shown}`;
   if (json !== undefined && !contains(value, JSON.parse(filled(json)))) return `lacks ${excerptOf(filled(json))}: ${shown}`;
   if (without !== undefined && contains(value, JSON.parse(filled(without)))) return `has ${excerptOf(filled(without))}: ${shown}`;
-  if (!hasSchema) return null;
+  if (!hasSchema || isRightText) return null;
   const validator = validatorOf(output);
   const [issue] = validator.safeParse(value).error?.issues ?? [];
   if (issue === undefined || (output.envelope !== undefined && validator.safeParse(Object(value)[output.envelope]).success))
