@@ -6,7 +6,7 @@ import type { Press } from './keys.js';
 import { Marks } from './marks.js';
 import { storage } from './memory.js';
 import { Messages } from './messages.js';
-import { MyList } from './my-list.js';
+import { ViewerList } from './viewer-list.js';
 import { Player } from './player.js';
 import { Search } from './search.js';
 import type { Setup } from './setup.js';
@@ -21,7 +21,7 @@ export class Tv {
   readonly zones: Zones;
   private readonly client: OfflineClient;
   private readonly messages: Messages;
-  private readonly myList: MyList;
+  private readonly viewerList: ViewerList;
   private readonly marks: Marks;
   private readonly player: Player;
 
@@ -42,7 +42,7 @@ export class Tv {
     client.queue.onStatus((status) => messages.queued(status));
     const catalog = new Catalog(client, state, user, () => this.search.refresh());
     this.search = new Search(client, state, catalog);
-    this.myList = new MyList(client, state, messages);
+    this.viewerList = new ViewerList(client, state, messages);
     this.marks = new Marks(client, state, messages);
     this.player = new Player(client, state, messages);
     this.zones = new Zones(client, state, messages, setup);
@@ -67,8 +67,8 @@ export class Tv {
     if (film === null) return;
     this.state.update({ area: 'buttons', button, isByHand: true });
     if (button === 'play') void this.player.play(film);
-    else if (button === 'list') this.myList.toggle(film);
-    else if (button === 'earlier' || button === 'later') this.myList.move(film, button);
+    else if (button === 'list') this.viewerList.toggle(film);
+    else if (button === 'earlier' || button === 'later') this.viewerList.move(film, button);
     else this.marks.rate(film, Number(button.slice('star'.length)));
   }
 

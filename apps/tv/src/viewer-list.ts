@@ -4,7 +4,7 @@ import type { Messages } from './messages.js';
 import { filmOf, isInList, neighbourOf } from './tv-model.js';
 import type { TvState } from './tv-state.js';
 
-export class MyList {
+export class ViewerList {
   constructor(
     private readonly client: Client,
     private readonly state: TvState,
