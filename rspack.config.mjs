@@ -177,7 +177,7 @@ const CLIENT_INTERNALS =
   'copyOf|knownOf|listOf|madeMs|makeRoom|isLoaded|isItemwise|batchBody|checkValue|setQuery|enqueue|isGuess|refuser|triesOf|' +
   'decide|entryOf|isDamaged|isHidden|isWrite|listIn|onStored|onWake|timeMs|verdict|followed|' +
   'atMs|draw|isKept|isLocked|isOnce|keyOf|listen|newId|nowMs|onChange|onFailure|onStep|onToken|received|retryMs|settle|' +
-  'triesMax|begin|erased|record|report|idle|take|edit|isPartial|asked|clock|known|plan|skip|abandoned|keep|listener|' +
+  'triesMax|begin|erased|record|report|idle|take|edit|isPartial|isWaiting|asked|clock|known|plan|skip|abandoned|keep|listener|' +
   'callAndStore|hasChanges|offlineBase|partialCopy|wholeCopy|readQueued|queued|remote|copy|shape|singles|' +
   'answered|board|flight|forget|latest|learn|machine|methods|noun|parts|running|times|failure|failures|leave)$';
 

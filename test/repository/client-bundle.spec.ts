@@ -8,14 +8,14 @@ import { readSource, ROOT } from './source-tree.js';
 
 await requireCurrentBuild('client');
 
-const MAX_BYTES = 14_100;
+const MAX_BYTES = 14_200;
 const OFFLINE_MAX_BYTES = 31_000;
 
 describe('the bundle of the device client', () => {
   const folder = path.join(ROOT, 'dist/client');
   const code = readFileSync(path.join(folder, 'client.js'), 'utf8');
 
-  it('is at most 14.1 kB, compressed', () => {
+  it('is at most 14.2 kB, compressed', () => {
     expect(code).toContain('createClient');
     expect(gzipSync(code, { level: 9 }).length).toBeLessThanOrEqual(MAX_BYTES);
   });

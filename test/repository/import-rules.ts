@@ -216,7 +216,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'wire',
   ],
   privacy: ['circuit', 'contracts', 'list-store', 'retention', 'time'],
-  retention: ['circuit', 'contracts', 'list-store', 'time'],
+  retention: ['caller-context', 'circuit', 'contracts', 'list-store', 'time'],
   published: [
     'caller-context',
     'circuit',

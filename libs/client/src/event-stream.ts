@@ -1,6 +1,6 @@
 /** One connection to an event stream. It closes after a period of silence, which is the only way to detect a dead connection. */
 import type { Cancel, HttpRequest, HttpResult } from './core/index.js';
-import { eventParser, type StreamedEvent } from './core/event-parser.js';
+import { eventParser, type ParsedText, type StreamedEvent } from './core/event-parser.js';
 import { isGateway } from './core/verdict.js';
 import type { ClientPorts } from './ports.js';
 
@@ -14,8 +14,8 @@ export type StreamEnd = HttpResult | 'unreadable';
 export interface EventStreamHandlers {
   /** Called when the first line arrives. */
   opened(headers: Readonly<Record<string, string | undefined>>): void;
-  /** Called for every chunk. `isPartial` is true if the chunk ends in the middle of an event. */
-  received(isPartial: boolean): void;
+  /** Called last for every chunk that does not end the stream. */
+  received(parsed: ParsedText): void;
   /** Called with the events that one chunk completed. */
   events(events: readonly StreamedEvent[]): void;
   /** Called once, unless cancelled. `retryMs` is the reconnection delay that the server requested, if any. */
@@ -58,7 +58,6 @@ export function openEventStream(
       expectText(SILENT_MS);
       const parsed = parse(piece);
       retryMs = parsed.retryMs || retryMs;
-      handlers.received(parsed.isPartial);
       const refusal = parsed.events.find(({ event }) => event === 'unavailable');
       if (head && !refusal && !isGateway(head)) return end({ kind: 'answer', status: 200, headers: head, body: '' });
       const events = parsed.events.filter((event) => event !== refusal);
@@ -70,6 +69,7 @@ export function openEventStream(
       if (events.length > 0 && !isOver) handlers.events(events);
       // The server reports a temporary error as an event with status 200, for the sake of EventSource.
       if (refusal) end({ kind: 'answer', status: 503, headers: {}, body: refusal.data });
+      if (!isOver) handlers.received(parsed);
     },
     ended: (result) => end(result || { kind: 'lost', reason: 'the stream ended' }),
   });

@@ -296,6 +296,50 @@ describe('a followed list', () => {
     expect([gateways.streams.length, client.status.following]).toEqual([1, 'live']);
   });
 
+  it.each([':\n\n', LIST])('is not live while a resumed stream waits, and keeps its place though it writes (%#)', async (end) => {
+    const { gateways, client, stream, open } = following(new ScriptedGateways(() => answer(200)));
+    open();
+    stream().ended(null);
+    await gateways.advance(700);
+    open('retry: 700\n\n:waiting\n\n');
+    await gateways.settle(client.favorites.add('c'));
+    await gateways.advance(10_000);
+    expect([gateways.streams.length, client.status.following]).toEqual([2, 'connecting']);
+    stream().text(end);
+    expect(client.status.following).toBe('live');
+  });
+
+  it.each(['new', 'resumed'])('is read every 15 seconds while a %s stream waits, but not once its list arrives', async (kind) => {
+    const page = { items: [favorite('x')], nextCursor: null };
+    const { gateways, films, stream, open } = following(new ScriptedGateways(() => answer(200, page)));
+    if (kind === 'resumed') {
+      open();
+      stream().ended(null);
+      await gateways.advance(700);
+    }
+    const wait = async (text: string): Promise<number> => {
+      stream().text(text);
+      await gateways.advance(14_000);
+      return gateways.sent.length;
+    };
+    open('retry: 700\n\n:waiting\n\n');
+    expect([await wait(':waiting\n\n'), await wait(':waiting\n\n'), await wait(':waiting\n\n')]).toEqual([0, 1, 2]);
+    expect(films().at(-1)).toBe('x');
+    const rest = kind === 'new' ? [LIST.slice(0, 60), LIST.slice(60, 70), LIST.slice(70)] : [':\n\n'];
+    for (const text of [...rest, ':\n\n']) expect(await wait(text)).toBe(2);
+    expect(films().at(-1)).toBe('ab');
+  });
+
+  it('polls for as long as a gateway asks it to stay away', async () => {
+    const page = { items: [favorite('x')], nextCursor: null };
+    const { gateways, client, films, open } = following(new ScriptedGateways(() => answer(200, page)));
+    open(`retry: 700\n\nretry: 30000\n\n${event('unavailable', { code: 'WATCH_LIMIT' })}`);
+    await gateways.advance(29_000);
+    expect([gateways.streams.length, films(), client.status.following]).toEqual([1, ['x'], 'polling']);
+    await gateways.advance(11_000);
+    expect(gateways.streams).toHaveLength(2);
+  });
+
   it('is read every ten seconds in browsers that cannot read streams', async () => {
     const gateways = new ScriptedGateways((_request, _gateway, attempt) =>
       answer(200, { items: [favorite(`film-${attempt}`)], nextCursor: null }),

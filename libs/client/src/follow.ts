@@ -20,10 +20,14 @@ import { callSafely } from './status-board.js';
 
 /** How long to wait for the rest of a step, which arrives with its first event or in the next packet. */
 const STEP_MS = 100;
-/** A stream counts as dead if the client's own write does not appear within this time, unless a long event is still arriving. */
+/** A stream counts as dead if the client's own write does not appear within this time, unless it is waiting or in a long event. */
 const SHOWN_MS = 3_000;
 /** A stream that has not opened in this time may be buffered, so the first list is also read without it. */
 const FIRST_LIST_MS = 1_000;
+/** While an open stream waits for its list, the list is read at this interval. */
+const WAITING_MS = 15_000;
+/** If a gateway rejects a stream and asks for a longer delay than this, the client polls for that time. */
+const LONG_RETRY_MS = 5_000;
 /** Delay before reconnecting, unless the server specifies one. */
 const RETRY_MS = 1_000;
 /** A resumed stream that reports an error sooner than this, and without any event, has failed to start. */
@@ -73,13 +77,16 @@ export function makeFollow(
   /** The gateways that have failed in this round. */
   let failed: number[] = [];
   let failedRounds = 0;
-  let canStream = true;
+  /** Until this time, the client only polls. */
+  let streamsFromMs = -Infinity;
   /** Set once any listener requests `include`. */
   let included: FollowOptions['include'];
   /** The gateway of the open stream. */
   let streaming: number | null = null;
   /** Whether that stream is in the middle of an event. */
   let isReceiving = false;
+  /** Whether that stream waits for the gateway's memory. */
+  let isWaiting = false;
   /** Number of acknowledged writes by this client. */
   let writes = 0;
   /** For each item, cancels the wait for a write to appear on the stream. */
@@ -102,23 +109,27 @@ export function makeFollow(
   };
 
   const showPolled = (items: readonly Listed[]): void => {
+    list.changes = null;
     followers.forEach(({ onStep }) => onStep && onStep(null, { items, changes: null }));
     show({ items, changes: null });
   };
 
-  /** Shows the first list while a stream is still opening. The result must be called when the stream opens or ends. */
-  const readMeanwhile = (): Cancel => {
+  /** Shows the list while a stream does not deliver it, until the result is called. */
+  const readMeanwhile = (firstMs: number): Cancel => {
     const { signal, abort } = newSignal();
     const read = async (writesBefore = writes): Promise<void> => {
       const items = await readList({ signal, include: included });
       if (!signal.aborted) return writes === writesBefore ? showPolled(items) : read();
     };
-    if (!shown)
-      signal.addEventListener(
-        'abort',
-        clock.after(FIRST_LIST_MS, () => void read().catch(() => {})),
-      );
-    return abort;
+    const again = (): void => {
+      if (!signal.aborted) cancelTimer = clock.after(WAITING_MS, due);
+    };
+    const due = (): void => (isReceiving ? again() : void read().then(again, again));
+    let cancelTimer = clock.after(firstMs, due);
+    return () => {
+      cancelTimer();
+      abort();
+    };
   };
 
   const endWait = (item: string): void => {
@@ -144,7 +155,7 @@ export function makeFollow(
     if (cancel !== before) return;
     const gateway = board.order().find((each) => !failed.includes(each));
     // While streaming is unavailable, make only one connection attempt between polls.
-    if (gateway === undefined || !canStream || (failedRounds > 0 && failed.length > 0)) return poll();
+    if (gateway === undefined || clock.monotonicMs() < streamsFromMs || (failedRounds > 0 && failed.length > 0)) return poll();
     const eventsPath = `${listPath}/events${included ? `?include=${included}` : ''}`;
     const tell = board.begin(`GET ${eventsPath}`);
     const attempt = { gateway, sentMs: clock.monotonicMs() };
@@ -155,10 +166,11 @@ export function makeFollow(
     const isResumed = list.lastEventId !== null;
     /** Whether this stream has brought the list up to date. A resumed stream sends nothing if nothing was missed. */
     let hasState = false;
-    let openedMs = Infinity;
-    isReceiving = false;
+    /** When a resumed stream turned out to have missed nothing. */
+    let quietFromMs = Infinity;
+    isReceiving = isWaiting = false;
     let cancelStep: Cancel = () => {};
-    const cancelRead = readMeanwhile();
+    let cancelRead = readMeanwhile(shown ? WAITING_MS : FIRST_LIST_MS);
     const showStep = (): void => {
       const update = list.update();
       (update.changes || []).forEach((change) => endWait(idOf(change)));
@@ -173,20 +185,28 @@ export function makeFollow(
       {
         opened(answered) {
           cancelRead();
-          openedMs = clock.monotonicMs();
+          cancelRead = readMeanwhile(WAITING_MS);
           streaming = gateway;
           if (isResumed) noteSuccess(board.gateways[gateway]!);
           const response = { kind: 'answer', status: 200, headers: answered, body: '' } as const;
           times.learn(gateway, response);
           tell('following', failed.length + 1, attempt, response);
-          if (isCurrent() && isResumed) board.following(listPath, 'live');
         },
-        received(isPartial) {
-          isReceiving = isPartial;
+        received(parsed) {
+          ({ isPartial: isReceiving, isWaiting } = parsed);
+          if (hasState || quietFromMs < Infinity) return;
+          if (isResumed && !isReceiving && !isWaiting) {
+            quietFromMs = clock.monotonicMs();
+            cancelRead();
+            board.following(listPath, 'live');
+            // Replace what was read meanwhile.
+            if (isCurrent() && !list.changes) showStep();
+          } else if (board.followed.get(listPath) === 'live') board.following(listPath, 'connecting');
         },
         events(events) {
           if (!hasState) {
             hasState = true;
+            cancelRead();
             noteSuccess(board.gateways[gateway]!);
             succeeded();
             board.following(listPath, 'live');
@@ -201,11 +221,11 @@ export function makeFollow(
           cancelStep();
           streamLeft();
           if (end === 'unreadable') {
-            canStream = false;
+            streamsFromMs = Infinity;
             return poll();
           }
           // A gateway opens a stream before it has the list, so the first line alone is no success.
-          const quietMs = isResumed && !isReceiving ? clock.monotonicMs() - openedMs : -1;
+          const quietMs = isReceiving ? -1 : clock.monotonicMs() - quietFromMs;
           const isLive = hasState || quietMs >= (end.kind === 'answer' ? SETTLED_MS : 0);
           if (isLive) succeeded();
           const verdict = verdictOn(end);
@@ -217,6 +237,10 @@ export function makeFollow(
           if (!isCurrent()) return;
           // A stream that was merely disconnected may resume on the same gateway.
           if (!isLive || end.kind === 'answer') failed.push(gateway);
+          if (end.kind === 'answer' && retryMs! > LONG_RETRY_MS) {
+            streamsFromMs = clock.monotonicMs() + retryMs!;
+            return poll();
+          }
           // Add jitter, so that devices that lose a gateway together do not reconnect together. A failed attempt moves on at
           // once.
           if (isLive) cancel = clock.after(retryMs || RETRY_MS * (0.5 + ports.random()), connect);
@@ -277,8 +301,7 @@ export function makeFollow(
     waits.set(
       item,
       clock.after(SHOWN_MS, () => {
-        // The first list may have to wait for the gateway's memory.
-        if (isReceiving || !list.isKnown || list.has(item) === isThere) return watch(item, isThere);
+        if (isReceiving || isWaiting || !list.isKnown || list.has(item) === isThere) return watch(item, isThere);
         noteFailure(board.gateways[gateway]!, POLICY, clock.monotonicMs());
         restart();
       }),

@@ -45,7 +45,7 @@ export { foreignCursorError, POSITIONS } from './foreign-cursor.js';
 export { type PackedResult, packResult, unpackResult } from './packed-results.js';
 export { chunksOf } from './chunks-of.js';
 export { LIST_PAGE_ITEMS, readList } from './read-list.js';
-export { LONG_ROW_BYTES, MemoryBudget, type MemoryClaim, NoRoom } from './memory-budget.js';
+export { claimCopy, LONG_ROW_BYTES, MemoryBudget, type MemoryClaim, NoRoom } from './memory-budget.js';
 export { writeDigestOf } from './write-digest.js';
 export { byPlace, readRow, type WholeRow } from './read-row.js';
 export type { ChangeFeed, FeedPage, FeedRequest } from './change-feed.js';

@@ -6,7 +6,7 @@
  * A delayed write with a lower stamp changes the row but not its head, so the row is read once more shortly after each change.
  */
 import { type Item, type ItemChange, type RowKey, TriptychError } from '@app/contracts';
-import { LONG_ROW_BYTES, MemoryBudget, type RowEvent, writeDigestOf } from '@app/list-store';
+import { claimCopy, LONG_ROW_BYTES, MemoryBudget, type RowEvent, writeDigestOf } from '@app/list-store';
 import type { Cancel, Clock } from '@app/time';
 import { concatMap, defer, finalize, map, Observable, of, share, type Subscription, take, tap } from 'rxjs';
 import { readTimeout } from './at-levels.js';
@@ -54,6 +54,9 @@ interface ReadRow {
 interface Shown {
   readonly stamp: number;
   readonly items: ReadonlyMap<string, { readonly position: string; readonly write: string }>;
+  /** Counts the copy against the budget for as long as a device's watch has it. */
+  readonly count: ReturnType<typeof claimCopy>;
+  holders: number;
 }
 
 /** The watches that share one read also share what they keep of it. */
@@ -75,9 +78,10 @@ export class RowWatches {
 
   /**
    * Sends every subscriber the whole row first, because Cassandra cannot tell what has been removed since an earlier watch. Fails
-   * with STORE_READ_TIMEOUT at the deadline, and with STORE_QUORUM_UNAVAILABLE after `patienceMs` without a response.
-   * @param isForDevice false exempts the watch from the rate limit; a migration relies on gateways seeing settings changes
-   *   promptly
+   * with STORE_READ_TIMEOUT at the deadline, with STORE_QUORUM_UNAVAILABLE after `patienceMs` without a response, and with
+   * WATCH_LIMIT if there is no memory for its copy of the row.
+   * @param isForDevice false exempts the watch from the rate limit and the memory budgets; a migration relies on gateways seeing
+   *   settings changes promptly
    */
   watch(key: RowKey, deadlineMs: number, isForDevice: boolean): Observable<RowEvent> {
     const { clock, policy } = this;
@@ -88,16 +92,27 @@ export class RowWatches {
       let answeredAtMs = clock.monotonicMs();
       let looking: Subscription | undefined;
       let cancelNext: Cancel = () => {};
+      const keep = (next: Shown | null): void => {
+        if (isForDevice && shown !== null && --shown.holders === 0) shown.count(0);
+        shown = next;
+        if (!isForDevice || next === null) return;
+        next.holders++;
+        next.count(next.items.size);
+      };
       const look = (): void => {
         const isDue = clock.monotonicMs() >= rereadAtMs;
-        looking = this.#look(key, shown, isDue).subscribe({
+        looking = this.#look(key, shown, isDue, isForDevice).subscribe({
           next: (now) => {
             answeredAtMs = clock.monotonicMs();
             if (now === null) return;
             if (isDue) rereadAtMs = Infinity;
             if (now.row.stamp !== shown?.stamp) rereadAtMs = answeredAtMs + policy.rereadMs;
             const event = eventOf(shown, now);
-            shown = now.shown;
+            try {
+              if (!subscriber.closed) keep(now.shown);
+            } catch (error) {
+              return subscriber.error(error);
+            }
             if (event !== null) subscriber.next(event);
           },
           error: (cause: unknown) => {
@@ -123,15 +138,16 @@ export class RowWatches {
         cancelEnd();
         cancelNext();
         looking?.unsubscribe();
+        keep(null);
       };
     });
   }
 
   /** Emits null if the row's head has not changed. */
-  #look(key: RowKey, shown: Shown | null, isDue: boolean): Observable<Look | null> {
+  #look(key: RowKey, shown: Shown | null, isDue: boolean, isForDevice: boolean): Observable<Look | null> {
     const { cells, clock } = this;
     const call: CellCall = { consistency: 'LOCAL_QUORUM', timeoutMs: this.policy.callTimeoutMs };
-    const long$ = defer(() => this.#nextLongRead(key));
+    const long$ = defer(() => (isForDevice ? this.#nextLongRead(key) : this.#readLong(key)));
     const short$ = cells.readRow(key, SHORT_ROW, call).pipe(
       within(clock, call.timeoutMs, readTimeout),
       concatMap((row) => (row.isWhole ? of(lookOf(row)) : long$)),
@@ -149,12 +165,11 @@ export class RowWatches {
    * row can join it, and then only when the budget has room.
    */
   #nextLongRead(key: RowKey): Observable<Look> {
-    const { cells, clock, policy } = this;
+    const { clock, policy } = this;
     const id = `${key.table}\0${key.row}`;
     const known = this.#longReads.get(id);
     if (known !== undefined) return known;
     const claim = this.#budget.claim();
-    const call: CellCall = { consistency: 'LOCAL_QUORUM', timeoutMs: LONG_READ_FACTOR * policy.callTimeoutMs };
     const close = (): void => void (this.#longReads.get(id) === read$ && this.#longReads.delete(id));
     const read$: Observable<Look> = new Observable<void>((subscriber) =>
       clock.after(policy.pollMs, () => subscriber.next()),
@@ -162,8 +177,7 @@ export class RowWatches {
       take(1),
       concatMap(() => claim.reserve(LONG_ROW_BYTES)),
       tap(close),
-      concatMap(() => cells.readRow(key, WHOLE_ROW, call).pipe(within(clock, call.timeoutMs, readTimeout))),
-      map(lookOf),
+      concatMap(() => this.#readLong(key)),
       finalize(() => {
         close();
         claim.hold(0);
@@ -173,12 +187,17 @@ export class RowWatches {
     this.#longReads.set(id, read$);
     return read$;
   }
+
+  #readLong(key: RowKey): Observable<Look> {
+    const call: CellCall = { consistency: 'LOCAL_QUORUM', timeoutMs: LONG_READ_FACTOR * this.policy.callTimeoutMs };
+    return this.cells.readRow(key, WHOLE_ROW, call).pipe(within(this.clock, call.timeoutMs, readTimeout), map(lookOf));
+  }
 }
 
 function lookOf({ head: { stamp }, items: stored }: RowCells): Look {
   const items = itemsByName(stored);
   const kept = [...items.values()].map((one) => [one.item, { position: one.position, write: writeDigestOf(one) }] as const);
-  return { row: { stamp, items }, shown: { stamp, items: new Map(kept) } };
+  return { row: { stamp, items }, shown: { stamp, items: new Map(kept), count: claimCopy(), holders: 0 } };
 }
 
 /** Returns null if no item has changed. */

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { Observable } from 'rxjs';
+import { concatWith, NEVER, type Observable, of, Subscription } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { CassandraListStore } from '@app/cassandra-store';
 import { MemoryCells } from '@app/cassandra-store/testing';
@@ -10,8 +10,10 @@ import { eraseUser, guardedStore } from '@app/privacy';
 import { SeededRandom, SimClock } from '@app/time';
 import { objectIn, setOf, updateOf, upsertOf } from '../../contracts/list-store/testing/field-operations.js';
 import { ListStoreDriver } from '../../contracts/list-store/testing/list-store-driver.js';
+import { AgreedTime } from './agreed-time.js';
 import { fixedLimits } from './limit-source.js';
 import { limitedStore } from './limited-store.js';
+import { watchWithinLimits } from './limited-watch.js';
 import type { ListLimits } from './limits.js';
 
 const REMOVE = { kind: 'remove' } as const;
@@ -183,6 +185,39 @@ describe('[F40] a list with limits', () => {
     stored.answer(stored.writeAll({ remove: ['late'] }));
     expect(watcher.take().slice(1)).toEqual(['removed i0 + added late', 'removed late + added i0']);
     expect(watcher.items.map(({ value }) => value)).toEqual(range(0, 100).map(valueOf));
+  });
+
+  describe('has a memory budget for all its streams', () => {
+    const value = new Uint8Array(1_000);
+    const items = range(0, 2_000).map((item, at) => ({ item, position: item, value, writtenAtMs: at }));
+    /** Opens 40 streams on a list of 2 MB, and returns how many were rejected, and how many trims have begun. */
+    const open = (keepNewest: number, hasLimits: boolean): number[] => {
+      const clock = new SimClock();
+      let [rejected, trims] = [0, 0];
+      const store = Object.assign(new MemoryListStore(clock), {
+        watch: () => of({ kind: 'full', items, seen: Uint8Array.of(1) }).pipe(concatWith(NEVER)),
+        list: () => (trims++, NEVER),
+      });
+      const known = fixedLimits({ keepNewest });
+      const time = new AgreedTime(store.retention, clock);
+      const ports = { store, retention: store.retention, time, clock, source: hasLimits ? known : { current: () => NEVER } };
+      const streams = new Subscription();
+      for (let stream = 0; stream < (keepNewest < items.length ? 10 : 40); stream++) {
+        const events$ = watchWithinLimits(ports, { table: 'user-sets', row: 'ann' }, serviceContext('test', Infinity));
+        streams.add(events$.subscribe({ error: ({ code }: TriptychError) => (rejected += Number(code === 'WATCH_LIMIT')) }));
+        clock.advance(10);
+      }
+      const counts = [rejected, trims];
+      streams.unsubscribe();
+      return counts;
+    };
+
+    it('which counts the values until they are sent', () => {
+      expect(open(2_000, false)).toEqual([23, 0]);
+      expect(open(2_000, true)).toEqual([0, 0]);
+    });
+
+    it('which lets three of them trim a long list at a time', () => expect(open(1_999, true)).toEqual([0, 3]));
   });
 
   it('rejects a removal if it cannot evict first, and keeps the token of a retry', () => {

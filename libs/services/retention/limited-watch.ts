@@ -3,15 +3,30 @@
  * That copy comes from one replica, so the stream trims the row before it hides an item, or shows a hidden one again.
  *
  * The copy of a large row keeps only a digest of each value that has been sent. To show such an item again, the stream takes the
- * value from the trim.
+ * value from the trim. The copy counts against a budget, and the stream fails with WATCH_LIMIT if there is no room.
  */
-import { catchError, concatMap, defer, EMPTY, filter, map, merge, type Observable, of, Subject, switchMap, tap } from 'rxjs';
+import {
+  catchError,
+  concatMap,
+  defer,
+  EMPTY,
+  filter,
+  finalize,
+  map,
+  merge,
+  type Observable,
+  of,
+  Subject,
+  switchMap,
+  tap,
+} from 'rxjs';
+import { detached } from '@app/caller-context';
 import { pause } from '@app/circuit';
 import { type CallContext, type Item, type ItemChange, TriptychError, type WatchRequest } from '@app/contracts';
-import { byPlace, type ListStore, type RowEvent, writeDigestOf } from '@app/list-store';
+import { byPlace, claimCopy, type ListStore, LONG_ROW_BYTES, MemoryBudget, type RowEvent, writeDigestOf } from '@app/list-store';
 import { currentLimits, type KnownLimits, type LimitSource } from './limit-source.js';
 import { expiresAtMs, withinLimits } from './limits.js';
-import { trim, type TrimPorts } from './trim.js';
+import { trim, type Trimmed, type TrimPorts } from './trim.js';
 
 type Ports = TrimPorts & { readonly store: Pick<ListStore, 'watch'>; readonly source: LimitSource };
 
@@ -27,11 +42,25 @@ const NO_VALUE = new Uint8Array(0);
 const CALL_TIMEOUT_MS = 2_000;
 /** Timers cannot wait for weeks, and the agreed time may be corrected meanwhile. */
 const WAIT_MAX_MS = 3_600_000;
+/** A trim reads the whole row, so the streams of a process take turns for rows with more items than this. */
+const SHORT_ROW = 500;
+/** Admits three trims. */
+const trims = new MemoryBudget(64 * 1024 * 1024);
 
 export function watchWithinLimits(ports: Ports, request: WatchRequest, context: CallContext): Observable<RowEvent> {
   const { store, source, time, clock } = ports;
   const key = { table: request.table, row: request.row };
   const soon = (): CallContext => ({ ...context, deadlineMs: clock.monotonicMs() + CALL_TIMEOUT_MS });
+
+  const trimInTurn = (limits: KnownLimits, itemCount: number): Observable<Trimmed> => {
+    if (itemCount <= SHORT_ROW) return trim(ports, limits, key, soon());
+    const claim = trims.claim();
+    return claim.reserve(LONG_ROW_BYTES).pipe(
+      detached,
+      concatMap(() => trim(ports, limits, key, soon())),
+      finalize(() => claim.hold(0)),
+    );
+  };
 
   return defer(() => {
     const row = new Map<string, Kept>();
@@ -40,6 +69,8 @@ export function watchWithinLimits(ports: Ports, request: WatchRequest, context: 
     let seen: Uint8Array;
     let shown: readonly Kept[] | null = null;
     let isQueued = false;
+    const countCopy = claimCopy();
+    const count = (): void => countCopy(row.size, valueBytesOf([...row.values()]));
 
     const apply = (event: RowEvent): void => {
       ({ seen } = event);
@@ -74,7 +105,7 @@ export function watchWithinLimits(ports: Ports, request: WatchRequest, context: 
       const within = new Set(withinLimits(items, limits.all, nowMs));
       const items$ = items.every((item) => within.has(item) !== hidden.has(item))
         ? of(items)
-        : trim(ports, limits, key, soon()).pipe(
+        : trimInTurn(limits, items.length).pipe(
             map(({ kept }) => corrected(items, kept)),
             catchError(() => of(items)),
           );
@@ -91,6 +122,7 @@ export function watchWithinLimits(ports: Ports, request: WatchRequest, context: 
               ? { kind: 'full', items: now.map(sent), seen: seenThen }
               : { kind: 'changes', changes: changesBetween(before, now), seen: seenThen };
           dropValues(now);
+          count();
           return event.kind === 'changes' && event.changes.length === 0 ? [] : [event];
         }),
       );
@@ -100,6 +132,7 @@ export function watchWithinLimits(ports: Ports, request: WatchRequest, context: 
     const events$ = startOf(store, request, soon()).pipe(
       concatMap((atLeast) => store.watch({ ...key, atLeast }, context)),
       tap(apply),
+      tap(count),
     );
     // One waiting step covers any number of events.
     return merge(expiries$, events$).pipe(
@@ -108,6 +141,7 @@ export function watchWithinLimits(ports: Ports, request: WatchRequest, context: 
       concatMap(() =>
         currentLimits(source, soon()).pipe(concatMap((limits) => time.now().pipe(concatMap((nowMs) => step(limits, nowMs))))),
       ),
+      finalize(() => countCopy(0)),
     );
   });
 }
@@ -125,8 +159,10 @@ function startOf(
   );
 }
 
+const valueBytesOf = (items: readonly Kept[]): number => items.reduce((sum, { value }) => sum + value.length, 0);
+
 function dropValues(items: readonly Kept[]): void {
-  if (items.reduce((sum, { value }) => sum + value.length, 0) <= VALUES_MAX_BYTES) return;
+  if (valueBytesOf(items) <= VALUES_MAX_BYTES) return;
   for (const item of items) [item.digest, item.value] = [digestOf(item), NO_VALUE];
 }
 

@@ -14,18 +14,21 @@ export interface ParsedText {
   readonly retryMs: number | null;
   /** Whether the text ended in the middle of a line. */
   readonly isPartial: boolean;
+  /** Whether the gateway has said that it cannot bring the stream up to date yet. */
+  readonly isWaiting: boolean;
 }
 
 /** Returns a function that accepts chunks of any size, and returns the events that each chunk completes. */
 export function eventParser(): (text: string) => ParsedText {
   let rest = '';
+  let isWaiting = false;
   let fields: Record<string, string> = {};
   return (text) => {
     rest += text;
     const events: StreamedEvent[] = [];
     let retryMs: number | null = null;
     // A long list arrives in many chunks. Splitting the whole buffer for each chunk would take seconds on a TV.
-    if (!/[\r\n]/.test(text)) return { events, retryMs, isPartial: true };
+    if (!/[\r\n]/.test(text)) return { events, retryMs, isPartial: true, isWaiting };
     // A trailing \r may be the first half of a \r\n, so it does not end a line yet.
     const lines = rest.split(/\r\n|\n|\r(?!$)/);
     rest = lines.pop()!;
@@ -39,10 +42,12 @@ export function eventParser(): (text: string) => ParsedText {
             id: fields['id'],
             version: fields['version'],
           });
+        // A comment is a field without a name.
+        isWaiting = fields[''] === 'waiting';
         fields = {};
       } else if (name === 'retry') retryMs = Number(value) || null;
       else fields[name] = name === 'data' && fields['data'] !== undefined ? `${fields['data']}\n${value}` : value;
     }
-    return { events, retryMs, isPartial: rest !== '' };
+    return { events, retryMs, isPartial: rest !== '', isWaiting };
   };
 }

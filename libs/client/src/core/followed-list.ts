@@ -61,7 +61,8 @@ export class FollowedList {
   placed = new Map<string, Placed>();
   /** Whether the whole list has arrived. */
   isKnown = false;
-  private changes: (WithId & Pick<Change, 'type'>)[] | null = null;
+  /** The changes since the last update, or null if listeners need the whole list. */
+  changes: (WithId & Pick<Change, 'type'>)[] | null = null;
 
   /**
    * @returns true if the last step is known to be complete; otherwise any remaining events follow immediately

@@ -28,6 +28,7 @@ class FakeResponse extends EventEmitter {
   /** Timeout of the socket, ms; 0 for none. */
   timeoutMs = 0;
   hasHead = false;
+  readonly req = { socket: new EventEmitter() };
 
   writeHead(): void {
     this.hasHead = true;
@@ -148,6 +149,48 @@ describe('an event stream', () => {
       scene.clock.advance(POLICY.evictedAfterMs - 1);
     }
     expect([stalled.isDestroyed, slow.isDestroyed]).toEqual([true, false]);
+  });
+
+  it('keeps a device that reads 100 kB a second over a real socket while another stream waits for memory', async () => {
+    const [clock, memory, bytes] = [new SimClock(), new StreamMemory(), 12_000_000];
+    memory.claim().hold(30_000_000);
+    memory.claim().reserve(30_000_000).subscribe();
+    const feed = (): Observable<Step> => of({ events: [{ event: 'list', data: 'x'.repeat(bytes) }], id: 'one' });
+    const ports = { clock, random: new SeededRandom(1), drain: new Drain(clock), memory, feed };
+    const server = createServer((_request, response) => void new EventStream(response, ports).start(() => ({})));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const device = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    device.write('GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
+    let readBytes = 0;
+    // The gateway's time passes only as the device reads, so a busy machine does not lower the rate.
+    device.on('data', ({ length }) => {
+      readBytes += length;
+      clock.advance(length / 100);
+      device.pause();
+      setTimeout(() => device.resume(), 1);
+    });
+    await once(device, 'close');
+    server.close();
+    expect(readBytes).toBeGreaterThan(bytes);
+  });
+
+  it.each(['its connection closes', 'it is evicted'])('releases a pipelined response, which emits no `close`, when %s', (end) => {
+    const scene = new Scene();
+    const response = Object.assign(scene.open(), { reads: false, destroy() {} });
+    scene.steps.next({ events: [{ event: 'list', data: 'x'.repeat(20 * PIECE_BYTES) }], id: 'whole' });
+    if (end === 'it is evicted') scene.clock.advance(20_000);
+    else response.req.socket.emit('close');
+    const left = [scene.memory.heldBytes, scene.openFeeds, scene.clock.pending, response.req.socket.listenerCount('close')];
+    expect(left).toEqual([0, 0, 0, 0]);
+  });
+
+  it('says that it is waiting until its first step, even if that step has no events', () => {
+    const scene = new Scene();
+    const response = scene.open();
+    scene.clock.advance(POLICY.heartbeatMs);
+    scene.steps.next({ events: [], id: 'nothing new' });
+    scene.clock.advance(POLICY.heartbeatMs);
+    expect(response.text.replace(/^retry: \d+\n\n/, '')).toBe(':waiting\n\n:waiting\n\n:\n\n:\n\n');
   });
 
   it('ends only after the rest of a list', () => {

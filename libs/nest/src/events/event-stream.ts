@@ -2,7 +2,8 @@
  * Sends server-sent events to one client over the raw response, in pieces and only as fast as the client reads. A whole list is
  * still one event, so that every client applies it completely or not at all. Later steps wait behind it, up to `bufferBytes`.
  * Beyond that, the stream unsubscribes from its feed. Once the client catches up, the feed resumes after the last step, so no event
- * is lost. A client that reads nothing is disconnected after `stalledMs`, or sooner if other streams need its memory.
+ * is lost. A client that reads nothing is disconnected after `stalledMs`. If other streams need its memory, a client must keep up
+ * with `MIN_BYTES_PER_MS`.
  *
  * Headers are sent with the first event or after `headDelayMs`, so that an early failure can still set the status (but see
  * unavailable-event.ts).
@@ -24,6 +25,14 @@ import { PIECE_BYTES, UnsentText } from './unsent-text.js';
  * omit `Last-Event-ID`, and the gateway would fall back to an older id in the URL.
  */
 const NOT_RESUMABLE = '0';
+/** Tells a client that the stream is not up to date yet. The next event or plain comment ends that state. */
+const WAITING = ':waiting\n\n';
+const HEARTBEAT = ':\n\n';
+
+/** A client that reads at this rate is never evicted. */
+const MIN_BYTES_PER_MS = 100;
+/** Linux reports progress only when a third of its send buffer of up to 4 MiB is free, so a client may have this much to read. */
+const UNREPORTED_MAX_BYTES = 1_500_000;
 
 /**
  * A group of events that is delivered as a unit. Only the last event carries the id, so a client that received part of the group
@@ -50,7 +59,7 @@ export interface EventStreamPolicy {
   readonly bufferBytes: number;
   /** How long a client with a full buffer may go without reading. */
   readonly stalledMs: number;
-  /** Replaces `stalledMs` while the memory budget is exhausted. */
+  /** How far a client may fall behind the minimum rate while the memory budget is exhausted. */
   readonly evictedAfterMs: number;
   readonly headDelayMs: number;
   /** Range of the delay before a client reconnects. */
@@ -90,11 +99,16 @@ export class EventStream {
   #backlogBytes = 0;
   /** Whether the socket is full. Otherwise, all text has been written. */
   #isBlocked = false;
+  /** When a client at the minimum rate will have read enough for the socket to accept more. */
+  #readByMs = 0;
+  /** Whether the client has been told that the feed's first step is late. */
+  #isWaiting = false;
   #isPaused = false;
   #isOver = false;
   /** Sends the headers and resolves `start`. Null after it has run. */
   #begin: (() => void) | null = null;
   #refuse: (error: unknown) => void = () => {};
+  #release: () => void = () => {};
 
   constructor(
     private readonly raw: ServerResponse,
@@ -115,22 +129,26 @@ export class EventStream {
       this.#refuse = reject;
       this.#begin = () => {
         this.#begin = null;
-        this.#cancelHead();
         raw.writeHead(200, { ...takeOver(), ...EVENT_STREAM_HEADERS });
         const [least, most] = policy.retryMs;
-        this.#send([`retry: ${Math.round(least + ports.random.fraction() * (most - least))}\n\n`]);
+        const retryMs = Math.round(least + ports.random.fraction() * (most - least));
+        this.#send([`retry: ${retryMs}\n\n${this.#isWaiting ? WAITING : ''}`]);
         resolve();
       };
-      raw.once('close', () => {
+      // A response that is queued behind another on its connection may never emit `close`.
+      const { socket } = raw.req;
+      this.#release = () => {
+        socket.off('close', this.#release);
         this.#stop();
         this.#cancelEviction();
         this.#unsent.clear();
         resolve();
-      });
+      };
+      socket.once('close', this.#release);
+      raw.once('close', this.#release);
       const context = captureAsyncContext();
       raw.on('drain', () => context.runInAsyncScope(() => this.#drained()));
       raw.on('error', () => raw.destroy());
-      this.#cancelHead = ports.clock.after(policy.headDelayMs, () => this.#begin?.());
       this.#scheduleHeartbeat();
       this.#cancelDrain = ports.drain.onBegin(() => this.#end());
       const { endsInMs = Infinity } = ports;
@@ -144,11 +162,19 @@ export class EventStream {
     const feed = new Subscription();
     this.#feed = feed;
     this.#isPaused = false;
+    this.#cancelHead = ports.clock.after(this.policy.headDelayMs, () => {
+      this.#isWaiting = true;
+      if (this.#begin) this.#begin();
+      else this.#send([WAITING]);
+    });
     feed.add(
       ports.feed().subscribe({
         next: (step) => {
           if (step.endsInMs !== undefined) this.#cancelEnd ??= ports.clock.after(step.endsInMs, () => this.#end());
-          this.#send(textsOf(step));
+          const texts = this.#isWaiting && step.events.length === 0 ? [HEARTBEAT] : textsOf(step);
+          this.#cancelHead();
+          this.#isWaiting = false;
+          this.#send(texts);
         },
         error: (error: unknown) => {
           if (this.#begin === null) return this.#end();
@@ -173,23 +199,27 @@ export class EventStream {
 
   #flush(): void {
     const { raw, policy } = this;
+    const nowMs = this.ports.clock.monotonicMs();
     for (let piece = this.#unsent.take(); piece !== undefined; piece = this.#unsent.take()) {
+      const unreadMs = Math.max(0, this.#readByMs - nowMs) + piece.length / MIN_BYTES_PER_MS;
+      this.#readByMs = nowMs + Math.min(unreadMs, UNREPORTED_MAX_BYTES / MIN_BYTES_PER_MS);
       if (raw.write(piece)) continue;
       this.#isBlocked = true;
       // The socket timeout resets whenever the client reads, so a slow client is not disconnected even if a long list takes
       // minutes.
       raw.setTimeout(policy.stalledMs);
-      return this.#awaitProgress();
+      return this.#awaitProgress(this.#readByMs - nowMs);
     }
     if (this.#isOver) raw.end();
     else if (this.#isPaused) this.#listen();
   }
 
-  #awaitProgress(): void {
+  #awaitProgress(unreadMs = 0): void {
     const { clock, memory } = this.ports;
-    this.#cancelEviction = clock.after(this.policy.evictedAfterMs, () => {
-      if (memory.isExhausted && this.#unsent.bytes > 0) this.raw.destroy();
-      else this.#awaitProgress();
+    this.#cancelEviction = clock.after(unreadMs + this.policy.evictedAfterMs, () => {
+      if (!memory.isExhausted || this.#unsent.bytes === 0) return this.#awaitProgress();
+      this.raw.destroy();
+      this.#release();
     });
   }
 
@@ -204,7 +234,7 @@ export class EventStream {
 
   #scheduleHeartbeat(): void {
     this.#cancelHeartbeat = this.ports.clock.after(this.policy.heartbeatMs, () => {
-      if (!this.#isBlocked) this.#send([':\n\n']);
+      if (!this.#isBlocked) this.#send([this.#isWaiting ? WAITING : HEARTBEAT]);
       this.#scheduleHeartbeat();
     });
   }

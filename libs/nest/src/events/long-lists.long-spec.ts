@@ -9,7 +9,6 @@ import { eventParser, type StreamedEvent } from '../../../client/src/core/event-
 import { testGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
 import { until } from '../../../../apps/gateway/src/testing/until.js';
 import { ListsModule } from '../lists/lists.module.js';
-import { EVENT_STREAM_POLICY } from './event-stream.js';
 import { RowEvents } from './row-events.js';
 import { STREAM_BUDGET_BYTES } from './stream-memory.js';
 
@@ -121,9 +120,9 @@ it('stalled streams of 20 lists stay within the budget, delay no short list, and
   const healthy = open('long', true);
   await run(() => counts.reads > readsBefore);
   const startMs = clock.monotonicMs();
-  await run(() => !memory.isExhausted, 100);
-  // Three lists fit at a time.
-  expect(clock.monotonicMs() - startMs).toBeLessThan(10 * EVENT_STREAM_POLICY.evictedAfterMs);
+  await run(() => !memory.isExhausted, 400);
+  // Three lists fit at a time, and a stalled stream is evicted within 20 seconds.
+  expect(clock.monotonicMs() - startMs).toBeLessThan(10 * 20_000);
   await run(() => healthy.events.length > 0);
   expect(itemsIn(healthy.events)).toHaveLength(ITEMS);
   expect(counts.mostBytes).toBeLessThanOrEqual(STREAM_BUDGET_BYTES);

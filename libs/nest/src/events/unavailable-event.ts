@@ -9,7 +9,7 @@ import { catchError, type MonoTypeOperatorFunction, of } from 'rxjs';
 import { type ErrorLog, problemOf, refusalOf } from '@app/http';
 import type { Step } from './event-stream.js';
 
-/** A store node of 0.4.0 reads 8 MiB of a longer list before it rejects the watch, so clients must not ask again soon. */
+/** A list that is rejected for its size has been read first, so clients must not ask again soon. */
 const TOO_LONG_RETRY_MS = 30_000;
 
 /** Ends a failed feed with an `unavailable` event. */

@@ -1,5 +1,5 @@
 /** Behavior specific to remote services. services-contract.spec.ts has the rest. */
-import { concat, EMPTY, NEVER, Observable, of, throwError } from 'rxjs';
+import { concat, defer, EMPTY, NEVER, Observable, of, throwError } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type CallContext, TriptychError } from '@app/contracts';
 import { type PendingWrite, UncertainWrite } from '@app/list-store';
@@ -7,6 +7,7 @@ import { SimWire, type Seen } from '../../../wire/src/testing/sim-wire.js';
 import type { WireHandler } from '@app/wire';
 import type { ServiceCall } from '../service.js';
 import { remoteService } from './remote-service.js';
+import { sendInParts } from './reply-parts.js';
 import { serveService } from './serve-service.js';
 import { defineService } from '../declaration/service-declaration.js';
 
@@ -60,6 +61,28 @@ describe('the watch of a hosted list', () => {
     const seen = run(remoteService(list, wire.client).watch({}, context), 1_000);
     expect(JSON.stringify(seen.values) === JSON.stringify(events)).toBe(true);
     expect(run(wire.client.call('notes.watch', {}, context), 1_000).values.length > 2).toBe(count === 10_000);
+  });
+
+  it('drops a list for which the host has no memory, and reads it again when another caller leaves', () => {
+    const event = { entries: Array.from({ length: 501 }, () => 0), filler: new Uint8Array(17 * 1024 * 1024) };
+    let reads = 0;
+    const events$ = defer(() => (reads++, of({ reply: event })));
+    const parts = [0, 0, 0];
+    const callers = parts.map((_, at) => {
+      const demand = { credit: 1, whenCredit() {} };
+      return sendInParts(events$, demand).subscribe(() => (demand.credit--, parts[at]!++));
+    });
+    expect([reads, parts]).toEqual([3, [1, 1, 0]]);
+    callers[0]!.unsubscribe();
+    expect([reads, parts]).toEqual([4, [1, 1, 1]]);
+    for (const caller of callers) caller.unsubscribe();
+  });
+
+  it('is not confused with a write of that name, which keeps its pending write', () => {
+    const films = defineService<{ watch: ServiceCall<unknown, unknown> }>('films', { watch: 'write' });
+    const error = new UncertainWrite('STORE_WRITE_UNCERTAIN', 'unknown', {}, { table: 't' } as PendingWrite, undefined);
+    serveService(films, { watch: () => throwError(() => error) }, wire.server, wire.clock);
+    expect(run(remoteService(films, wire.client).watch({}, wire.context())).error).toMatchObject({ pending: { table: 't' } });
   });
 });
 

@@ -2,11 +2,12 @@
  * Carries an event of a hosted list that is too long for one frame. The host encodes the event, and sends its bytes in parts, as
  * fast as the caller takes them and under a memory budget. A shorter event is sent whole, because 0.4.0 does not know parts.
  */
-import { concatMap, defer, filter, finalize, map, type Observable, of, retry, tap, throwError } from 'rxjs';
+import { catchError, concatMap, defer, filter, finalize, map, type Observable, of, tap } from 'rxjs';
 import { detached } from '@app/caller-context';
 import { TriptychError } from '@app/contracts';
 import { MemoryBudget, NoRoom } from '@app/list-store';
 import { DEFAULT_MAX_FRAME_BYTES, type Demand, drawnBy, PayloadDecoder, PayloadEncoder } from '@app/wire';
+import type { ReplyEnvelope } from './reply-envelope.js';
 
 interface Part {
   readonly eventPart: Uint8Array;
@@ -25,7 +26,7 @@ const BACKLOG_MAX = 1_000;
 const budget = new MemoryBudget(BUDGET_BYTES);
 
 /** Returns the values to send for the events of one call. Subscribe to them once. */
-export function sendInParts(events$: Observable<{ readonly reply: unknown }>, demand: Demand): Observable<unknown> {
+export function sendInParts(events$: Observable<ReplyEnvelope>, demand: Demand): Observable<unknown> {
   const claim = budget.claim();
   let isFirst = true;
   let backlog = 0;
@@ -41,15 +42,19 @@ export function sendInParts(events$: Observable<{ readonly reply: unknown }>, de
       return bytes === null ? of(envelope) : drawnBy(demand, partsOf(bytes)).pipe(tap({ complete: () => claim.hold(0) }));
     }),
     // Only the caller knows from where to resume after the first event.
-    retry({
-      delay: (error: unknown) =>
-        error instanceof NoRoom && isFirst ? claim.reserve(error.bytes).pipe(detached) : throwError(() => error),
+    catchError((error: unknown, again$) => {
+      if (!(error instanceof NoRoom && isFirst)) throw error;
+      return claim.reserve(error.bytes).pipe(
+        detached,
+        concatMap(() => again$),
+      );
     }),
     finalize(() => claim.hold(0)),
   );
 }
 
-function bytesIfTooLong(envelope: { readonly reply: unknown }): Buffer | null {
+function bytesIfTooLong(envelope: ReplyEnvelope): Buffer | null {
+  if (!('reply' in envelope)) return null;
   if (!Object.values(Object(envelope.reply)).some((field) => Array.isArray(field) && field.length > SHORT_EVENT)) return null;
   const { format, bytes, start, end } = new PayloadEncoder().encode(envelope);
   if (end - start <= DEFAULT_MAX_FRAME_BYTES - FRAME_HEADER_MAX_BYTES) return null;

@@ -12,7 +12,7 @@ import type { Clock } from '@app/time';
 import type { WireHandler } from '@app/wire';
 import type { ServiceCall } from '../service.js';
 import { checkHostedRights } from './hosted-rights.js';
-import { envelopeOfFailure } from './reply-envelope.js';
+import { envelopeOfFailure, type ReplyEnvelope } from './reply-envelope.js';
 import { isWatch, sendInParts } from './reply-parts.js';
 import { methodsOf, type ServiceDeclaration } from '../declaration/service-declaration.js';
 
@@ -61,15 +61,15 @@ export function inEnvelopes(pattern: string, handler: WireHandler): WireHandler 
         { role: peer.role },
         { reasonCode: 'role-not-allowed' },
       );
-    if (hasParts)
-      return sendInParts(defer(() => handler(request, context, peer, demand)).pipe(map((reply) => ({ reply }))), demand);
-    return handler(request, context, peer, demand).pipe(
-      map((reply) => ({ reply })),
-      catchError((error: unknown) => {
-        const envelope = envelopeOfFailure(error);
-        if (envelope === null) throw error;
-        return of(envelope);
-      }),
-    );
+    const envelopes = (): Observable<ReplyEnvelope> =>
+      handler(request, context, peer, demand).pipe(
+        map((reply) => ({ reply })),
+        catchError((error: unknown) => {
+          const envelope = envelopeOfFailure(error);
+          if (envelope === null) throw error;
+          return of(envelope);
+        }),
+      );
+    return hasParts ? sendInParts(defer(envelopes), demand) : envelopes();
   };
 }

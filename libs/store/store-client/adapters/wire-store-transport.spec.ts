@@ -1,8 +1,8 @@
-import { Observable, of } from 'rxjs';
+import { Observable, of, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { type CallContext, nodeId, type TriptychError } from '@app/contracts';
+import { type CallContext, nodeId, PATTERNS, type TriptychError } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
-import { type WireIdentity, type WireLimits, WireServer } from '@app/wire';
+import { type Demand, type WireIdentity, type WireLimits, WireServer } from '@app/wire';
 import { SimWireNetwork } from '../../../wire/src/testing/sim-wire-network.js';
 import type { NodeAddress } from '../store-transport.js';
 import { WireStoreTransport } from './wire-store-transport.js';
@@ -82,6 +82,27 @@ describe('the wire as a store transport', () => {
       return sends;
     });
     expect(large).toBeLessThanOrEqual(small!);
+  });
+
+  it('grants a watch four parts of its first row at a time, and then credit only once in 16 beats', () => {
+    const bench = new Bench();
+    const a1 = bench.node('a1');
+    const events = new Subject<unknown>();
+    let demand!: Demand;
+    a1.server.handle(PATTERNS.watch, (_request, _context, _peer, given) => ((demand = given), events));
+    bench.call(a1, PATTERNS.watch, { table: 'favorites', row: 'ann' });
+    bench.clock.advance(20);
+    /** Returns the credit after each event. */
+    const send = (length: number, event: object): number[] =>
+      Array.from({ length }, () => {
+        events.next({ ...event, seen: Uint8Array.of(1) });
+        bench.clock.advance(5);
+        return demand.credit;
+      });
+    expect(Math.max(...send(10, { kind: 'full', items: [], more: true }))).toBe(4);
+    send(1, { kind: 'full', items: [], more: false });
+    const credits = send(64, { kind: 'changes', changes: [] });
+    expect(credits.filter((credit, at) => credit > credits[at - 1]!)).toHaveLength(4);
   });
 
   it('stops the node’s handler when the caller unsubscribes', () => {

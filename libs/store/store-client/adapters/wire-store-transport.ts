@@ -35,7 +35,20 @@ interface Connection {
 }
 
 /** With the default window, a node could fill the connection with parts of rows faster than this process takes them. */
-const WATCH_WINDOW = 4;
+const FIRST_ROW_WINDOW = 4;
+
+/** Widens the window to the default after the first complete event, so that an idle watch rarely sends credit. */
+function creditorOf(window: CreditWindow): (event: unknown) => void {
+  const { creditWindow } = DEFAULT_WIRE_LIMITS;
+  let isWide = false;
+  let count = 0;
+  return (event) => {
+    if (!isWide) {
+      isWide = !(event as { readonly more?: boolean }).more;
+      window.taken(isWide ? 1 + creditWindow - window.size : 1);
+    } else if (++count % (creditWindow / 2) === 0) window.taken(creditWindow / 2);
+  };
+}
 
 export class WireStoreTransport implements StoreTransport {
   readonly #connections = new Map<string, Connection>();
@@ -47,8 +60,8 @@ export class WireStoreTransport implements StoreTransport {
   call(to: NodeAddress, pattern: string, payload: unknown, context: CallContext): Observable<unknown> {
     if (pattern !== PATTERNS.watch) return this.#call(to, pattern, payload, context);
     return defer(() => {
-      const window = new CreditWindow(WATCH_WINDOW);
-      return this.#call(to, pattern, payload, context, window).pipe(tap(() => window.taken()));
+      const window = new CreditWindow(FIRST_ROW_WINDOW);
+      return this.#call(to, pattern, payload, context, window).pipe(tap(creditorOf(window)));
     });
   }
 
