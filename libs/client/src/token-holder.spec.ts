@@ -33,7 +33,7 @@ function browser(first: object = ANN) {
     return client;
   };
   const signIn = (claims: object): void => void Object.assign(state, { signedIn: tokenOf(claims), isOnline: true });
-  return { state, options, open, signIn, filmsOf: (claims: object) => listOf(claims).films };
+  return { state, stored, options, open, signIn, filmsOf: (claims: object) => listOf(claims).films };
 }
 
 const SIGN_IN = { code: 'AUTHENTICATION_REQUIRED', advice: 'sign-in', message: expect.stringContaining('another person') };
@@ -51,6 +51,20 @@ describe('a queued change', () => {
     signIn({ ...ANN, jti: 'renewed' });
     await client.queue.flush();
     expect([filmsOf(ANN), filmsOf(BOB)]).toEqual([['heat'], []]);
+  });
+
+  it('in a long queue waits even after 0.4.0 has rewritten the queue', async () => {
+    const { state, stored, open, signIn, filmsOf } = browser();
+    const client = open();
+    state.isOnline = false;
+    for (let at = 0; at < 30; at++) await client.favorites.add(`film-${at}`);
+    await client.queue.flush().catch(() => {});
+    client.close();
+    const key = 'triptych.queue.me:ann';
+    stored.set(key, JSON.stringify({ ...JSON.parse(stored.get(key)!), holder: undefined }));
+    signIn(BOB);
+    await expect(open().queue.flush()).rejects.toMatchObject(SIGN_IN);
+    expect(filmsOf(BOB)).toEqual([]);
   });
 
   it('waits if the other person signed in before the first request', async () => {

@@ -139,21 +139,40 @@ describe('continue watching', () => {
 
 describe('a bookmark that is set after its read has failed', () => {
   it.each([
-    ['was never read', false, 'unknown'],
-    ['has changed since it was read', true, 'changed'],
-  ])('does not replace one that %s, even if the network is back', async (_, wasRead, reason) => {
-    const { world, tv, marks, watch } = start();
+    ['was never read', false, 'unknown', false],
+    ['has changed since it was read', true, 'changed', false],
+    ['only `follow` has read since', false, 'unknown', true],
+    ['has changed, as `follow` has found since', true, 'changed', true],
+  ])('does not replace one that %s, even if the network is back', async (_, wasRead, reason, follows) => {
+    const { world, tv, marks, watch, follow } = start();
     if (wasRead) await world.settle(tv.client.bookmarks.get('a'));
     watch('a', 3_000);
     tv.setOnline(false);
     await world.settle(tv.client.bookmarks.get('a').catch(() => null));
     tv.setOnline(true);
-    await world.settle(tv.client.bookmarks.set('a', 90));
+    if (follows) follow();
+    await world.advance(100);
+    await world.settle(Promise.all([80, 90].map((seconds) => tv.client.bookmarks.set('a', seconds))));
     await world.advance(1_000);
     expect([marks.get('a')!.secondsWatched, tv.conflicts]).toMatchObject([3_000, [{ reason, isApplied: false }]]);
 
     await world.settle(tv.client.bookmarks.set('a', 100));
     await world.advance(1_000);
     expect(marks.get('a')!.secondsWatched).toBe(100);
+  });
+
+  it.each(['get', 'set'])('is sent if a `%s` has succeeded since', async (call) => {
+    const { world, tv, marks } = start();
+    const { bookmarks } = tv.client;
+    await world.settle(bookmarks.get('a'));
+    tv.setOnline(false);
+    if (call === 'set') await world.settle(bookmarks.set('a', 80));
+    else world.other('PUT', 'bookmarks/a', { secondsWatched: 3_000 });
+    await world.settle(bookmarks.get('a'));
+    tv.setOnline(true);
+    await world.settle<unknown>(call === 'get' ? bookmarks.get('a') : tv.client.queue.flush());
+    await world.settle(bookmarks.set('a', 90));
+    await world.advance(1_000);
+    expect([marks.get('a')!.secondsWatched, tv.conflicts]).toEqual([90, []]);
   });
 });

@@ -3,9 +3,10 @@
  * read only the items that are sent next, at quorum, which shows every write by another device except a move.
  *
  * Positions come only from a stream, and a stream can lag or break unnoticed. It is therefore trusted only once it has shown a write
- * that this run has just made. If a change depends on a position and there is no such proof, the list is downloaded again.
+ * that this run has just made. If a change depends on a position and there is no such proof, a new stream resumes from before the run's
+ * last write. The gateway must then send that write, together with everything else that has changed.
  *
- * Resuming a stream for each check was rejected: it sends nothing if nothing was missed, and the whole list if the list has limits.
+ * Resuming a stream for every check was rejected, because it sends the whole list if the list has limits.
  */
 import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
@@ -39,18 +40,26 @@ interface Proof {
   readonly isShownBy: (streamed: Placed | null) => boolean;
 }
 
+type ResumePoint = Pick<FollowedList, 'lastEventId' | 'placed'>;
+
 export class CheckedList {
   /** The last check, with the changes sent since. Only the entries of the changes that it `covers` are current. */
   entries = new EntryList();
   erasedAt: ListState['erasedAt'];
   isLimited: ListState['isLimited'];
-  /** Whether the last check was a download, so that the order of `entries` is current too. */
+  /** Whether the order of `entries` is current too. */
   hasOrder = false;
   private isDownloaded = false;
   private checkedMs = -Infinity;
-  private covered = new Set<string>();
-  /** The checked entries of the items that this run has written since. */
-  private readonly replaced = new Map<string, Placed | null>();
+  /** Null if the last check read the whole list. */
+  private covered: Set<string> | null = null;
+  /** A stream could show any of the run's writes of these items, so no further one is a proof. */
+  private readonly written = new Set<string>();
+  /** What the streams showed at the last check. One that had stalled before may look like the result of a write. */
+  private shownAtCheck: EntryList[] = [];
+  /** The first state of the last stream, and that of the last one that a write has outdated. */
+  private opened: ResumePoint | null = null;
+  private outdated: ResumePoint | null = null;
   private proof: Proof | null = null;
   /** The list of this run's own stream, while that is open. */
   private own: EntryList | null = null;
@@ -66,7 +75,7 @@ export class CheckedList {
   ) {}
 
   covers({ id }: Entry): boolean {
-    return this.nowMs() - this.checkedMs <= CHECK_MS && (this.hasOrder || this.covered.has(id));
+    return this.nowMs() - this.checkedMs <= CHECK_MS && (!this.covered || this.covered.has(id));
   }
 
   /** Makes the last check valid from now on, or no longer valid. */
@@ -89,7 +98,6 @@ export class CheckedList {
     const atQuorum = { ...this.options, consistency: 'quorum' } as const;
     const proof = this.proof && this.nowMs() - this.proof.atMs <= PROOF_MS ? this.proof : null;
     this.proof = null;
-    this.replaced.clear();
     // A stream may start from one stale replica, but never from a state older than its session.
     const page = await this.parts.ask<ListState>({ method: 'GET', path: `${path}?limit=1&erasure=latest` }, atQuorum);
     [this.erasedAt, this.isLimited] = [page.erasedAt, page.isLimited];
@@ -98,32 +106,41 @@ export class CheckedList {
     const next = queued.slice(0, Math.ceil(CHANGES_PER_CHECK / batchMax) * batchMax);
     const needsPositions = next.some(dependsOnPositions);
     const needsVersion = !this.isDownloaded || unassessed.some(({ listBase }) => listBase && listBase.version);
-    const streamed = needsPositions && !needsVersion && proof ? await this.streamThatShows(proof) : null;
-    let whole = this.canStream && (needsVersion || (needsPositions && !streamed)) ? await this.download() : null;
-    if (!whole && !this.isDownloaded) whole = new EntryList(await methods.all(atQuorum));
-    this.isDownloaded = true;
-    this.hasOrder = !!whole;
-    if (whole) return void (this.entries = whole);
-
     const ids = [...new Set([...[...next, ...unassessed].map(idOf), ...next.map(neighbourOf).filter(Boolean)] as string[])];
-    const found = new EntryList(await methods.getMany(ids, atQuorum));
-    if (streamed) this.entries = streamed.copy();
-    this.entries.version = null;
-    for (const id of ids) if (!streamed || !isSameWrite(this.entries.get(id), found.get(id))) this.entries.set(id, found.get(id));
+    const readItems = async (): Promise<EntryList> => new EntryList(await methods.getMany(ids, atQuorum));
+    let ordered = needsPositions && !needsVersion && proof ? await this.streamThatShows(proof) : null;
     this.covered = new Set(next.map(({ id }) => id));
+    if (ordered) {
+      const found = await readItems();
+      ordered = ids.every((id) => isSameWrite(ordered!.get(id), found.get(id))) ? ordered.copy() : null;
+    }
+    if (!ordered && (needsVersion || needsPositions)) {
+      ordered = (this.outdated && (await this.download(this.outdated))) || (await this.download());
+      if (!ordered && !this.isDownloaded) ordered = new EntryList(await methods.all(atQuorum));
+      if (ordered) this.covered = null;
+    }
+    this.isDownloaded = true;
+    this.hasOrder = !!ordered;
+    this.shownAtCheck = this.streams().map((list) => list.copy());
+    if (ordered) return void (this.entries = ordered);
+
+    const found = await readItems();
+    this.entries.version = null;
+    for (const id of ids) this.entries.set(id, found.get(id));
   }
 
   /** Records an acknowledged change. @param item the item's entry after it */
   wrote(change: Entry, item: Placed | null): void {
-    const { entries, replaced } = this;
+    const { entries, written } = this;
     const id = idOf(change);
-    if (!replaced.has(id)) replaced.set(id, entries.get(id));
-    const before = replaced.get(id) as Placed | null;
+    const before = entries.get(id);
     const leftPosition = change.type === 'move' && before && before.position;
-    if (leftPosition || !isSameWrite(before, item)) {
-      const isShownBy: Proof['isShownBy'] = (now) => isSameWrite(now, item) && !(now && now.position === leftPosition);
+    const isShownBy: Proof['isShownBy'] = (now) => isSameWrite(now, item) && !(now && now.position === leftPosition);
+    if (change.type === 'move' || !isShownBy(before)) this.outdated = this.opened;
+    if (!written.has(id) && ![entries, ...this.shownAtCheck].some((list) => isShownBy(list.get(id))))
       this.proof = { id, atMs: this.nowMs(), isShownBy };
-    } else if (this.proof && this.proof.id === id) this.proof = null;
+    else if (this.proof && this.proof.id === id) this.proof = null;
+    written.add(id);
     entries.apply({ ...change, entry: item || undefined });
     if (entries.get(id)) entries.set(id, item);
     entries.version = null;
@@ -138,11 +155,14 @@ export class CheckedList {
     return board.followed.get(listOf(this.name).path) === 'live';
   }
 
-  /** Waits for this run's stream, or for the one that keeps the device's copy current. */
+  /** Returns the lists of this run's stream, and of the one that keeps the device's copy current. */
+  private streams(): EntryList[] {
+    return [this.own, this.isFollowed() && this.known.streamed].filter(Boolean) as EntryList[];
+  }
+
   private async streamThatShows({ id, isShownBy }: Proof): Promise<EntryList | null> {
     for (const untilMs = this.nowMs() + PROOF_MS; ;) {
-      const lists = [this.own, this.isFollowed() ? this.known.streamed : null];
-      const current = lists.find((list) => list && isShownBy(list.get(id)));
+      const current = this.streams().find((list) => isShownBy(list.get(id)));
       if (current) return current;
       if (!this.own && !this.isFollowed()) return null;
       if (this.nowMs() >= untilMs || this.options.signal!.aborted) break;
@@ -153,14 +173,20 @@ export class CheckedList {
   }
 
   /** Resolves with the list and its version, or with null if the stream is not available. */
-  private download(): Promise<EntryList | null> {
+  private download(from?: ResumePoint): Promise<EntryList | null> {
     const { ports, board, session, running, listOf } = this.parts;
     this.closeOwn();
     return new Promise((resolve) => {
-      if (this.options.signal!.aborted) return resolve(null);
+      if (!this.canStream || this.options.signal!.aborted) return resolve(null);
       const list = new FollowedList();
+      if (from) list.placed = new Map(from.placed);
       const { token } = session;
-      const headers = { accept: 'text/event-stream', ...(token && { 'session-token': token }) };
+      const lastId = from && from.lastEventId;
+      const headers = {
+        accept: 'text/event-stream',
+        ...(token && { 'session-token': token }),
+        ...(lastId && { 'last-event-id': lastId }),
+      };
       let cancelTimer: Cancel = () => {};
       const end = (): void => {
         running.delete(end);
@@ -170,7 +196,8 @@ export class CheckedList {
       };
       /** A stream that stays silent is probably buffered, and would load the list once more for every check. */
       const giveUp = (): void => {
-        this.canStream = false;
+        // A stream that resumes is also silent if the writes since then have cancelled out.
+        if (!from) this.canStream = false;
         end();
       };
       const expectText = (): void => {
@@ -192,7 +219,10 @@ export class CheckedList {
               const isFirst = !this.own;
               this.own = EntryList.afterStep(this.own, list, list.update());
               cancelTimer();
-              if (isFirst) resolve(new EntryList(this.own.items, this.own.version));
+              if (isFirst) {
+                this.opened = { lastEventId: list.lastEventId, placed: new Map(list.placed) };
+                resolve(new EntryList(this.own.items, this.own.version));
+              }
               endIfFollowed();
             },
             ended: (why) => (why === 'unreadable' ? giveUp() : end()),

@@ -22,8 +22,11 @@ export type Reading = readonly Listed[] | Map<string, Listed | null>;
 export class KnownLists {
   /** Entries that were seen individually, least recent first; null means absent. Empty once the whole list is known. */
   readonly singles = new Map<string, Listed | null>();
-  /** The bookmarks whose last lookup failed. The user may not have seen their values, so a change is checked like a delayed one. */
-  readonly unconfirmed = new Set<string>();
+  /**
+   * The bookmarks whose last lookup failed, each with its `entryOf` at that time. The user may not have seen a later entry, so the
+   * next change is based on that one, and is checked like a delayed change.
+   */
+  readonly unconfirmed = new Map<string, Listed | null | undefined>();
   /** Incremented by every update that makes a read in progress stale. */
   revision = 0;
   /** Incremented whenever anything that the device shows may have changed. */
@@ -179,7 +182,6 @@ export class KnownLists {
   /** Records one entry of a list that is not known as a whole. */
   remember(id: string, item: Listed | null): void {
     const { singles } = this;
-    this.unconfirmed.delete(id);
     singles.delete(id);
     singles.set(id, item && withoutFilm(item));
     if (singles.size > SINGLES_MAX) singles.delete(singles.keys().next().value!);
@@ -193,6 +195,7 @@ export class KnownLists {
     this.revision++;
     this.ahead = null;
     this.singles.clear();
+    this.unconfirmed.clear();
     await this.unsave();
   }
 

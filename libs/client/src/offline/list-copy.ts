@@ -68,6 +68,7 @@ export function openListCopy(
       if (isItemwise) {
         // A read that is in progress may still return the previous value.
         known.revision++;
+        known.unconfirmed.delete(idOf(change));
         return known.remember(idOf(change), change.entry || null);
       }
       const expire = (waitedMs: number): void => {

@@ -199,7 +199,8 @@ const entriesOf = (items: readonly Listed[], asked: readonly string[] = []): Rea
   ]);
 
 function lookups(list: DeviceList): Pick<ListMethods, 'get' | 'getMany' | 'has'> {
-  const isKnown = (id: string): boolean => list.copy.known.singles.has(id) || queuedEntries(list.name, list.changes()).has(id);
+  const { known } = list.copy;
+  const isKnown = (id: string): boolean => known.singles.has(id) || queuedEntries(list.name, list.changes()).has(id);
   const lookUp = async (
     ids: readonly string[],
     given: CallOptions | undefined,
@@ -208,10 +209,14 @@ function lookups(list: DeviceList): Pick<ListMethods, 'get' | 'getMany' | 'has'>
     const [base, changes] = await list.read(
       given,
       (options) =>
-        ask(options).catch((error: ClientError) => {
-          if (list.name === 'bookmarks' && error.advice === 'retry') ids.forEach((id) => list.copy.known.unconfirmed.add(id));
-          throw error;
-        }),
+        ask(options).then(
+          (found) => (ids.forEach((id) => known.unconfirmed.delete(id)), found),
+          (error: ClientError) => {
+            if (list.name === 'bookmarks' && error.advice === 'retry')
+              for (const id of ids) known.unconfirmed.set(id, known.entryOf(id));
+            throw error;
+          },
+        ),
       (found) => entriesOf(found, ids),
       () => list.offlineBase() || (ids.every(isKnown) ? list.partialCopy() : undefined),
     );

@@ -8,7 +8,7 @@ import { FILM_LISTS, splitKey } from '../list-shape.js';
 import { cloneOf, parsed } from '../outcome.js';
 import { newSignal } from '../signal.js';
 import { callSafely } from '../status-board.js';
-import { type AnyChange, changeOf, isItemwise, publicChange } from './change.js';
+import { type AnyChange, changeOf, isItemwise, isSameItem, publicChange } from './change.js';
 import { ChangeAges, isJump } from './change-ages.js';
 import { type Entry, NONE, stampOf } from './conflict-rule.js';
 import type { OfflineOptions, OfflineQueue } from './interfaces.js';
@@ -125,6 +125,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     await eachCopy(forget);
     for (const name of store.state.lists) await new StoredCopy(offline.storage, copyKey(name)).remove();
   };
+  let cancelReload: Cancel = () => {};
   const store = openQueueStore(offline, key, window, {
     changed() {
       notify();
@@ -133,6 +134,10 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     newId,
     monotonicMs: () => clock.monotonicMs(),
     pause: (durationMs) => new Promise((resolve) => clock.after(durationMs, resolve)),
+    reloadAfter(delayMs) {
+      cancelReload();
+      if (!signal.aborted) cancelReload = clock.after(delayMs, () => void reload());
+    },
     makeRoom: () => deleteCopies((known) => known.unsave()),
     report,
   });
@@ -210,7 +215,9 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     // Without a pause, the change shows before this call returns.
     if (!isLoaded || known.loading) await Promise.all([loaded, known.loading]);
     if (signal.aborted) throw new ClientError('ABORTED', 'the client is closed');
-    const seen = known.entryOf(idOf(asked));
+    const item = idOf(asked);
+    const isUnconfirmed = !held && known.unconfirmed.has(item);
+    const seen = isUnconfirmed ? known.unconfirmed.get(item) : known.entryOf(item);
     const change = changeOf({ ...asked, id: newId(), madeAt: offline.now() });
     const entry: Entry = {
       ...change,
@@ -228,7 +235,10 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       isUnsure: false,
       ...held,
     };
-    if (!sender.isDelayed && !known.unconfirmed.has(idOf(asked))) madeMs.set(entry.id, clock.monotonicMs());
+    // A bookmark or a rating that replaces a delayed one must not escape its check.
+    const isDelayedToo = (each: Entry): boolean => !madeMs.has(each.id) && isSameItem(each, asked as AnyChange);
+    if (!sender.isDelayed && !isUnconfirmed && !(isItemwise(asked) && store.state.changes.some(isDelayedToo)))
+      madeMs.set(entry.id, clock.monotonicMs());
     let isFull = false;
     let isWithdrawn = false;
     const saved = store.record((state) => {
@@ -242,10 +252,12 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     if ((isWithdrawn = isFull)) throw new ClientError('QUEUE_FULL', `the offline queue already holds ${changesMax} changes`);
     if (failure) await sendUnstored(entry.id, failure, () => (isWithdrawn = true));
     else send();
+    known.unconfirmed.delete(item);
     return change;
   };
 
   const stops = [
+    () => cancelReload(),
     ports.onWake(() => {
       void eachCopy((known) => known.save());
       forgetJumpedDates();

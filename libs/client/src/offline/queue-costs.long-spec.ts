@@ -85,6 +85,21 @@ describe('a change costs the same', () => {
     expectNoGrowth(await (await start(100)).trickle(), await (await start(10_000)).trickle());
   });
 
+  it('if it replaces one of 10 queued bookmarks or of 999, after a restart and many replacements', async () => {
+    const costsOf = async (count: number): Promise<Costs> => {
+      const { world, tv, trickle } = await start(1);
+      tv.setOnline(false);
+      for (let at = 0; at < count; at++) await tv.client.bookmarks.set(`film-${at}`, 1);
+      tv.restart();
+      let step = 0;
+      const replace = () => tv.client.bookmarks.set(`film-${(++step * 377) % count}`, step);
+      while (step < 200) await replace();
+      await world.advance(6_000);
+      return trickle(replace);
+    };
+    expectNoGrowth(await costsOf(10), await costsOf(999));
+  });
+
   it('among 200 stored bookmarks and among 2,000', async () => {
     const costsOf = async (count: number): Promise<Costs> => {
       const { world, tv, trickle } = await start(1);

@@ -2,20 +2,32 @@
  * Divides a long array into immutable pages, so that an edit stores only the pages that it changes. A page has a name that no other
  * content ever gets. Its items are either in a key of their own, or still in the head (stored-queue.ts).
  */
-const PAGE_ITEMS = 8;
+const PAGE_ITEMS = 4;
 
 export interface Page<Item = unknown> {
   /** `WINDOW.NUMBER`. The first and the last page change most often, so they have no name until another page takes their place. */
   name?: string | undefined;
   readonly items: readonly Item[];
   isStored?: boolean;
+  /** The parts of `name`. Parsing every name for each edit would be most of its work. */
+  split?: readonly [window: string, number: number];
 }
 
-/** The stored pages that one window has numbered consecutively. */
-type Run = [window: string, first: number, count: number];
+function splitOf(page: Page): NonNullable<Page['split']> {
+  if (!page.split) page.split = [page.name!.split('.')[0]!, +page.name!.split('.')[1]!];
+  return page.split;
+}
 
-/** How the head describes pages. */
-export type Part = Run | Pick<Page, 'name' | 'items'>;
+/** Stands for a stored page whose items are not needed. */
+export const storedPage = (name: string): Page => ({ name, items: [], isStored: true });
+
+/**
+ * How the head describes pages. Edits in the middle can leave every page with a part of its own, so the parts are short:
+ * - a string is the window of the numbers that follow it;
+ * - a number is a stored page;
+ * - a pair is a run of stored pages that are numbered consecutively.
+ */
+export type Part = string | number | [first: number, count: number] | Pick<Page, 'name' | 'items'>;
 
 export interface Paging<Item> {
   readonly idOf: (item: Item) => string;
@@ -56,15 +68,19 @@ export function pagesOf<Item>(
 
 export function partsOf(pages: readonly Page[]): Part[] {
   const parts: Part[] = [];
-  let run: Run | null = null;
-  for (const { name, items, isStored } of pages) {
-    if (!isStored) {
-      run = null;
-      parts.push({ name, items });
-    } else if (run && name === `${run[0]}.${run[1] + run[2]}`) run[2]++;
+  let [lastWindow, first, count] = ['', 0, 0];
+  for (const page of pages) {
+    if (!page.isStored) {
+      count = 0;
+      parts.push({ name: page.name, items: page.items });
+      continue;
+    }
+    const [window, number] = splitOf(page);
+    if (window === lastWindow && count > 0 && number === first + count) parts[parts.length - 1] = [first, ++count];
     else {
-      const [window, number] = name!.split('.');
-      parts.push((run = [window!, +number!, 1]));
+      if (window !== lastWindow) parts.push(window);
+      [lastWindow, first, count] = [window, number, 1];
+      parts.push(first);
     }
   }
   return parts;
@@ -73,11 +89,24 @@ export function partsOf(pages: readonly Page[]): Part[] {
 /** Reverses `partsOf`, except that the stored pages have no items. */
 export function pagesIn(parts: unknown): Page[] {
   const pages: Page[] = [];
+  let window = '';
   for (const part of (Array.isArray(parts) ? parts : []) as Part[]) {
-    if (!Array.isArray(part)) pages.push(Object(part));
-    else for (let at = 0; at < part[2]; at++) pages.push({ name: `${part[0]}.${part[1] + at}`, items: [], isStored: true });
+    const run = typeof part === 'number' ? ([part, 1] as const) : Array.isArray(part) && part;
+    if (run) for (let at = 0; at < run[1]; at++) pages.push(storedPage(`${window}.${run[0] + at}`));
+    else if (typeof part === 'string') window = part;
+    else pages.push(Object(part));
   }
   return pages;
+}
+
+/** Returns parts that include these pages, and any others in between, with one run for each window. */
+export function spanOf(pages: readonly Page[]): Part[] {
+  const spans = new Map<string, [first: number, last: number]>();
+  for (const [window, number] of pages.map(splitOf)) {
+    const [first, last] = spans.get(window) || [number, number];
+    spans.set(window, [Math.min(first, number), Math.max(last, number)]);
+  }
+  return ([] as Part[]).concat(...[...spans].map(([window, [first, last]]): Part[] => [window, [first, last - first + 1]]));
 }
 
 /** Returns the key of one page of the data at `key`. A suffix could collide with the key of another account. */

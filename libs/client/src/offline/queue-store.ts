@@ -50,6 +50,8 @@ export interface QueueStoreHooks {
   newId(): string;
   readonly monotonicMs: () => number;
   pause(durationMs: number): Promise<void>;
+  /** Calls `reload` after this long, unless this is called again or the client closes. */
+  reloadAfter(delayMs: number): void;
   /** Frees some storage, if possible. */
   makeRoom(): Promise<unknown>;
   report(error: ClientError): void;
@@ -66,6 +68,8 @@ interface Written {
   readonly edits: readonly Unsaved[];
   readonly atMs: number;
 }
+
+const isEmpty = ({ changes, conflicts }: QueueState): boolean => changes.length + conflicts.length === 0;
 
 const windowOf = (revision: string): string => revision.replace(/\.\d+$/, '');
 
@@ -87,7 +91,10 @@ export function openQueueStore(ports: OfflinePorts, key: string, window: string,
   };
 
   const purge = (): Promise<void> => stored.sweep(0);
-  const sweep = (): Promise<void> => (ports.lock || stored.state.changes.length === 0 ? purge() : stored.sweep(PROPAGATION_MS));
+  const sweep = async (): Promise<void> => {
+    await (ports.lock || isEmpty(stored.state) ? purge() : stored.sweep(PROPAGATION_MS));
+    if (stored.hasUnused) hooks.reloadAfter(PROPAGATION_MS);
+  };
 
   /** Reads the stored state, then fills `edits` with the unsaved edits and saves them. A stale read leaves `edits` empty. */
   const write = async (edits: Unsaved[]): Promise<void> => {
@@ -123,8 +130,7 @@ export function openQueueStore(ports: OfflinePorts, key: string, window: string,
   /** Edits whose changes have come and gone are merged, because they would pile up for as long as the storage is full. */
   const toKeep = (edits: readonly Unsaved[]): Unsaved[] => {
     const result = applied(edits);
-    if ([stored.state, result].some(({ changes, conflicts, sender }) => sender || changes.length + conflicts.length > 0))
-      return edits.filter(({ isKept }) => isKept);
+    if ([stored.state, result].some((each) => each.sender || !isEmpty(each))) return edits.filter(({ isKept }) => isKept);
     const { erasedAt, lists, holder, skewMs } = result;
     const edit: Edit = (latest) => ({
       ...latest,

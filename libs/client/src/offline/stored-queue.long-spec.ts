@@ -44,6 +44,8 @@ async function recover(world: World, tv: Device, reported: readonly string[], ma
   await world.settle(tv.client.queue.flush());
   await world.advance(100);
   const held = mayHold ? tv.client.queue.status.conflicts.map(({ change }) => `${change.type} ${change.filmId}`) : [];
+  // Without locks, unused pages outlive a queue that still holds something by a few seconds.
+  if (held.length > 0) await world.advance(5_000);
   const expected = reported.filter((change) => !held.includes(change));
   // The change that the crash interrupted may have been stored too.
   expect(effects(world).slice(0, expected.length)).toEqual(expected);
@@ -51,6 +53,34 @@ async function recover(world: World, tv: Device, reported: readonly string[], ma
   expect([tv.errors, tv.client.queue.status.conflicts.length, pageKeys(tv)]).toEqual([[], held.length, []]);
   tv.client.close();
   return again;
+}
+
+/** As in Chromium, each window has a copy of the storage, and ignores others' writes of a key until its own have come back. */
+function laggingWindows(world: World, stored: Map<string, string>, hasLocks: boolean): Device[] {
+  const windows = [0, 1].map(() => ({ copy: new Map(stored), pending: [] as string[], onStored() {} }));
+  return windows.map((own) => {
+    const write = (key: string, value?: string): void => {
+      const apply = (to: Map<string, string>): unknown => (value === undefined ? to.delete(key) : to.set(key, value));
+      apply(own.copy);
+      own.pending.push(key);
+      world.clock.after(20, () => {
+        own.pending.shift();
+        apply(stored);
+        for (const other of windows.filter((each) => each !== own && !each.pending.includes(key))) {
+          apply(other.copy);
+          if (key === KEY) other.onStored();
+        }
+      });
+    };
+    const portsOver = (): OfflinePorts => ({
+      storage: { getItem: (key) => own.copy.get(key), setItem: write, removeItem: write },
+      lock: hasLocks ? world.lock : null,
+      isLocked: world.isLocked,
+      onStored: (_key, listener) => ((own.onStored = listener), () => {}),
+      now: () => new Date(0).toISOString(),
+    });
+    return new Device(world, { portsOver });
+  });
 }
 
 describe.each([false, true])('a long queue (locks: %s)', (hasLocks) => {
@@ -102,51 +132,32 @@ describe.each([false, true])('a long queue (locks: %s)', (hasLocks) => {
     },
   );
 
-  it.each(['discard', 'erase'])('and a long copy of the list leave no key after `%s`, even after a restart', async (how) => {
-    const world = new World();
-    for (let at = 0; at < 200; at++) world.other('PUT', `favorites/secret-${at}`);
-    const tv = new Device(world, { hasLocks });
-    await world.advance(500);
-    tv.setOnline(false);
-    for (let at = 0; at < 60; at++) await tv.client.favorites.add(`secret-new-${at}`);
-    await world.advance(100);
-    tv.restart();
-    await world.advance(6_000);
-    expect([pageKeys(tv).length > 4, tv.stored.size > 12]).toEqual([true, true]);
-    const done = how === 'discard' ? tv.client.queue.discard() : tv.client.eraseUser();
-    tv.setOnline(how === 'erase');
-    await world.settle<unknown>(done);
-    expect([[...tv.stored.keys()], tv.stored.get(KEY)]).toEqual([[KEY], expect.not.stringContaining('secret')]);
-  });
+  it.each(['discard', 'erase'].flatMap((how) => ['intact', 'cut short', 'missing'].map((head) => [how, head])))(
+    'and a long copy of the list leave no key after `%s`, even after a restart with a head that is %s',
+    async (how, head) => {
+      const world = new World();
+      for (let at = 0; at < 200; at++) world.other('PUT', `favorites/secret-${at}`);
+      const tv = new Device(world, { hasLocks });
+      await world.advance(500);
+      tv.setOnline(false);
+      for (let at = 0; at < 60; at++) await tv.client.favorites.add(`secret-new-${at}`);
+      await world.advance(100);
+      expect([pageKeys(tv).length > 4, tv.stored.size > 12]).toEqual([true, true]);
+      if (head === 'cut short') tv.stored.set(KEY, tv.stored.get(KEY)!.slice(0, 99));
+      if (head === 'missing') tv.stored.delete(KEY);
+      tv.restart();
+      await world.advance(6_000);
+      const done = how === 'discard' ? tv.client.queue.discard() : tv.client.eraseUser();
+      tv.setOnline(how === 'erase');
+      await world.settle<unknown>(done);
+      expect([[...tv.stored.keys()], tv.stored.get(KEY)]).toEqual([[KEY], expect.not.stringContaining('secret')]);
+    },
+  );
 
-  /** As in Chromium, each window has a copy of the storage, and ignores others' writes of a key until its own have come back. */
   it.each([1, 2, 3, 4, 5, 6])('is shared by two windows whose storage lags (seed %d)', async (seed) => {
     const world = new World();
     const stored = new Map<string, string>();
-    const windows = [0, 1].map(() => ({ copy: new Map<string, string>(), pending: [] as string[], onStored() {} }));
-    const devices = windows.map((own) => {
-      const write = (key: string, value?: string): void => {
-        const apply = (to: Map<string, string>): unknown => (value === undefined ? to.delete(key) : to.set(key, value));
-        apply(own.copy);
-        own.pending.push(key);
-        world.clock.after(20, () => {
-          own.pending.shift();
-          apply(stored);
-          for (const other of windows.filter((each) => each !== own && !each.pending.includes(key))) {
-            apply(other.copy);
-            if (key === KEY) other.onStored();
-          }
-        });
-      };
-      const portsOver = (): OfflinePorts => ({
-        storage: { getItem: (key) => own.copy.get(key), setItem: write, removeItem: write },
-        lock: hasLocks ? world.lock : null,
-        isLocked: world.isLocked,
-        onStored: (_key, listener) => ((own.onStored = listener), () => {}),
-        now: () => new Date(0).toISOString(),
-      });
-      return new Device(world, { portsOver });
-    });
+    const devices = laggingWindows(world, stored, hasLocks);
     await world.advance(500);
     for (const device of devices) device.setOnline(false);
     const script = Array.from({ length: 40 }, (_, at) => [`add a${at}`, `add b${at}`]);
@@ -173,7 +184,7 @@ describe.each([false, true])('a long queue (locks: %s)', (hasLocks) => {
   });
 });
 
-it('keeps many held changes across a restart, until they are resolved', async () => {
+async function holdMany() {
   const world = new World();
   const films = Array.from({ length: 50 }, (_, at) => `f${at}`);
   for (const film of films) world.other('PUT', `favorites/${film}`);
@@ -185,6 +196,26 @@ it('keeps many held changes across a restart, until they are resolved', async ()
   await world.advance(1_500);
   tv.setOnline(true);
   await world.advance(1_000);
+  return { world, tv, films };
+}
+
+it('two windows without locks lose no held change if one resolves while the other writes', async () => {
+  const { world, tv } = await holdMany();
+  await tv.client.favorites.add('stores-the-pages');
+  await world.advance(6_000);
+  tv.client.close();
+  const [a, b] = laggingWindows(world, tv.stored, false) as [Device, Device];
+  for (const device of [a, b]) device.setOnline(false);
+  await world.advance(100);
+  await a.client.queue.resolve(a.client.queue.status.conflicts[25]!, 'theirs');
+  await world.advance(5);
+  await b.client.favorites.add('new');
+  await world.advance(10_000);
+  expect([a, b].map(({ client, errors }) => [client.queue.status.conflicts.length, errors])).toEqual(Array(2).fill([49, []]));
+});
+
+it('keeps many held changes across a restart, until they are resolved', async () => {
+  const { world, tv, films } = await holdMany();
   tv.restart();
   await world.advance(100);
   const { queue } = tv.client;
@@ -195,13 +226,13 @@ it('keeps many held changes across a restart, until they are resolved', async ()
 });
 
 it.each([
-  ['cut short', (text: string) => text.slice(0, 99), 8],
+  ['cut short', (text: string) => text.slice(0, 99), 4],
   ['partly invalid', (text: string) => text.replace(/"filmId":"\w+"/, '"filmId":".."'), 1],
 ])('a page that is %s is reported and set aside, and the other changes are sent', async (_, damage, lostCount) => {
   const { world, tv } = await start(false);
   for (let at = 0; at < 40; at++) await make(tv, `add f${at}`);
   await world.advance(100);
-  const key = pageKeys(tv)[0]!;
+  const key = pageKeys(tv).find((each) => !each.includes('names'))!;
   const damaged = damage(tv.stored.get(key)!);
   tv.stored.set(key, damaged);
   tv.restart();
@@ -209,4 +240,15 @@ it.each([
   await world.advance(8_000);
   expect([effects(world).length, tv.stored.get(`${KEY}.damaged`), pageKeys(tv)]).toEqual([40 - lostCount, damaged, []]);
   expect(tv.errors).toMatchObject([{ code: 'STORAGE_FAILED' }]);
+});
+
+it('`discard` deletes the copy of a list that only a damaged head had named', async () => {
+  const { world, tv } = await start(false);
+  tv.client.list('cart');
+  await world.advance(100);
+  tv.stored.set('triptych.known.ann/cart', '{"glimpsed":[["secret",null]]}');
+  tv.stored.set(KEY, '{');
+  tv.restart();
+  await world.settle(tv.client.queue.discard());
+  expect([...tv.stored].join()).not.toContain('secret');
 });

@@ -28,7 +28,7 @@ export class ModelCluster {
   capacity = Infinity;
   /** The number of responses and events that held the whole list. */
   downloadCount = 0;
-  /** True lets a stream resume if it has missed nothing. */
+  /** True lets a stream resume with what it has missed. */
   canResume = false;
   #entries: Entry[] = [];
   readonly #byFilm = new Map<string, Entry>();
@@ -39,6 +39,8 @@ export class ModelCluster {
   /** False for the gateways of a release whose events have only ids. */
   hasVersions = true;
   #version = 1;
+  /** The number of effects at each event id. */
+  readonly #effectCounts = new Map<string | undefined, number>();
   readonly #resumable = new Map<string, Result>();
   readonly #streams = new Set<() => void>();
 
@@ -69,22 +71,25 @@ export class ModelCluster {
     const placed = ({ favorite, place }: Entry): Placed => ({ ...favorite, position: (5e7 + place).toFixed(9) });
     const event = (name: string, data: object, id = `${this.region}-${this.#version}`): string =>
       `id: ${id}\n${id !== '0' && this.hasVersions ? `version: v${this.#version}\n` : ''}event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
-    if (this.canResume && lastEventId === `${this.region}-${this.#version}`) text('retry: 1000\n\n');
-    else {
-      this.downloadCount++;
-      text(event('list', { items: this.#entries.map(placed) }));
-    }
-    let shownCount = this.effects.length;
+    let shownCount = this.canResume ? this.#effectCounts.get(lastEventId) : undefined;
     const notify = (): void => {
-      const events = this.effects
-        .slice(shownCount)
-        .filter(({ list }) => list === 'favorites')
-        .map(({ filmId, type }): [string, object] =>
-          type === 'remove' ? ['removed', { filmId }] : [type === 'move' ? 'moved' : 'added', placed(this.#byFilm.get(filmId)!)],
-        );
-      shownCount = this.effects.length;
-      text(events.map(([name, data], at) => event(name, data, at < events.length - 1 ? '0' : undefined)).join(''));
+      const effects = this.effects.slice(shownCount).filter(({ list }) => list === 'favorites');
+      const events: [string, object][] =
+        shownCount === undefined
+          ? [['list', { items: this.#entries.map(placed) }]]
+          : effects.map(({ filmId, type }) =>
+              type === 'remove' || !this.#find(filmId)
+                ? ['removed', { filmId }]
+                : [type === 'move' ? 'moved' : 'added', placed(this.#byFilm.get(filmId)!)],
+            );
+      if (shownCount === undefined) this.downloadCount++;
+      this.#effectCounts.set(`${this.region}-${this.#version}`, (shownCount = this.effects.length));
+      text(
+        events.map(([name, data], at) => event(name, data, at < events.length - 1 ? '0' : undefined)).join('') ||
+          'retry: 1000\n\n',
+      );
     };
+    notify();
     this.#streams.add(notify);
     return () => void this.#streams.delete(notify);
   }
