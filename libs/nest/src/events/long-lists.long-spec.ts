@@ -1,11 +1,11 @@
 /** Counts the memory and the reads of streams on long lists, over real sockets. The gateway's clock is virtual. */
 import { type ClientRequest, get } from 'node:http';
+import { createInterface } from 'node:readline';
 import { tap } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { serviceContext } from '@app/contracts';
 import { defineList } from '@app/services';
-import { eventParser, type StreamedEvent } from '../../../client/src/core/event-parser.js';
 import { testGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
 import { until } from '../../../../apps/gateway/src/testing/until.js';
 import { ListsModule } from '../lists/lists.module.js';
@@ -16,6 +16,11 @@ const notes = defineList('notes', { kind: 'map', value: z.string() });
 /** The longest list. Its text is more than the kernel buffers for a device that does not read. */
 const ITEMS = 10_000;
 const LIST_BYTES = 11.5e6;
+
+interface StreamedEvent {
+  readonly event: string;
+  readonly data: string;
+}
 
 async function start() {
   const gateway = await testGateway({ imports: [ListsModule.forFeature(notes)] });
@@ -60,9 +65,15 @@ async function start() {
     const device = { events: [] as StreamedEvent[], read: () => {}, isOpen: false };
     const request = get(`${url}/v1/users/${user}/notes/events`, { agent: false }, (response) => {
       response.on('error', () => {});
-      const parse = eventParser();
+      let event = '';
+      const take = (line: string): void => {
+        if (line.startsWith('event: ')) event = line.slice('event: '.length);
+        if (line.startsWith('data: ')) device.events.push({ event, data: line.slice('data: '.length) });
+      };
       device.read = () =>
-        void response.setEncoding('utf8').on('data', (text: string) => device.events.push(...parse(text).events));
+        void createInterface(response)
+          .on('line', take)
+          .on('error', () => {});
       device.isOpen = true;
       if (reads) device.read();
     });
