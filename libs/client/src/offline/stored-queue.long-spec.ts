@@ -56,10 +56,11 @@ async function recover(world: World, tv: Device, reported: readonly string[], ma
 }
 
 /** As in Chromium, each window has a copy of the storage, and ignores others' writes of a key until its own have come back. */
-function laggingWindows(world: World, stored: Map<string, string>, hasLocks: boolean): Device[] {
+function laggingWindows(world: World, stored: Map<string, string>, hasLocks: boolean, isFull = () => false): Device[] {
   const windows = [0, 1].map(() => ({ copy: new Map(stored), pending: [] as string[], onStored() {} }));
   return windows.map((own) => {
     const write = (key: string, value?: string): void => {
+      if (key === KEY && isFull()) throw new Error('QuotaExceededError');
       const apply = (to: Map<string, string>): unknown => (value === undefined ? to.delete(key) : to.set(key, value));
       apply(own.copy);
       own.pending.push(key);
@@ -199,20 +200,27 @@ async function holdMany() {
   return { world, tv, films };
 }
 
-it('two windows without locks lose no held change if one resolves while the other writes', async () => {
-  const { world, tv } = await holdMany();
-  await tv.client.favorites.add('stores-the-pages');
-  await world.advance(6_000);
-  tv.client.close();
-  const [a, b] = laggingWindows(world, tv.stored, false) as [Device, Device];
-  for (const device of [a, b]) device.setOnline(false);
-  await world.advance(100);
-  await a.client.queue.resolve(a.client.queue.status.conflicts[25]!, 'theirs');
-  await world.advance(5);
-  await b.client.favorites.add('new');
-  await world.advance(10_000);
-  expect([a, b].map(({ client, errors }) => [client.queue.status.conflicts.length, errors])).toEqual(Array(2).fill([49, []]));
-});
+it.each([false, true])(
+  'two windows without locks lose no held change if one resolves while the other writes (full: %s)',
+  async (fills) => {
+    const { world, tv } = await holdMany();
+    await tv.client.favorites.add('stores-the-pages');
+    await world.advance(6_000);
+    tv.client.close();
+    let failures = 0;
+    const [a, b] = laggingWindows(world, tv.stored, false, () => failures-- > 0) as [Device, Device];
+    for (const device of [a, b]) device.setOnline(false);
+    await world.advance(100);
+    await a.client.queue.resolve(a.client.queue.status.conflicts[25]!, 'theirs');
+    // A full storage makes the window delete the page that it has just replaced, which the other window's write still names.
+    failures = Number(fills);
+    await a.client.favorites.add('own');
+    await world.advance(5);
+    await b.client.favorites.add('new');
+    await world.advance(10_000);
+    expect([a, b].map(({ client, errors }) => [client.queue.status.conflicts.length, errors])).toEqual(Array(2).fill([49, []]));
+  },
+);
 
 it('keeps many held changes across a restart, until they are resolved', async () => {
   const { world, tv, films } = await holdMany();

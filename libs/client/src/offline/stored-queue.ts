@@ -31,6 +31,8 @@ import {
 
 /** Up to this many changes, and as many conflicts, are stored as 0.4.0 stores them. */
 const SHORT_MAX = 20;
+/** The pages of a full queue and its conflicts, because one edit can replace them all. */
+const REPLACED_MAX = 500;
 const [NAMES, LISTS] = ['names', 'lists'];
 const FIELDS = ['changes', 'conflicts'] as const;
 
@@ -64,6 +66,8 @@ export class StoredQueue {
   private readonly unusedMs = new Map<string, number>();
   /** Those of these pages that the head lists, in case this window closes. */
   private listed: string[] = [];
+  /** The pages that were last replaced. A full storage deletes them early, although another window's simultaneous write may name them. */
+  private readonly replaced = new Map<string, Page<Item>>();
   /** Whether the key that names all pages may exist. */
   private hasNames = false;
   private storedLists = '[]';
@@ -101,9 +105,9 @@ export class StoredQueue {
     const pages: Pages = { changes: [], conflicts: [] };
     for (const field of FIELDS) {
       for (const { name, items, isStored } of pagesIn(paged[field])) {
-        const known = before.get(name!);
+        const known = before.get(name!) || this.replaced.get(name!);
         if (known) {
-          pages[field].push({ ...known, isStored: !!isStored });
+          pages[field].push({ ...known, isStored: !!isStored && before.has(name!) });
           continue;
         }
         const source = isStored ? await this.storage.getItem(pageKey(this.key, name!)) : text;
@@ -196,7 +200,10 @@ export class StoredQueue {
   }
 
   private adopt(text: unknown, state: QueueState, pages: Pages, listed: string[], used = named(pages)): void {
-    const { unusedMs } = this;
+    const { unusedMs, replaced } = this;
+    if (pages.changes.length + pages.conflicts.length === 0 && this.named.size === 0) replaced.clear();
+    for (const [name, page] of this.named) if (!used.has(name)) replaced.set(name, page);
+    while (replaced.size > REPLACED_MAX) replaced.delete(replaced.keys().next().value!);
     // Without locks, another window may have overwritten the only head that named a page.
     for (const name of [...listed, ...this.named.keys()])
       if (!used.has(name) && !unusedMs.has(name)) unusedMs.set(name, this.monotonicMs());
