@@ -83,18 +83,16 @@ describe('the metrics of a gateway', () => {
   it.each([[{ accept: 'text/event-stream' }], [{}]])(
     'count an event stream with %j as no request, error or latency',
     async (headers) => {
-      const open = async () => {
-        const leave = new AbortController();
-        await fetch(`${url}/v1/users/ann/favorites/events`, { headers, signal: leave.signal });
-        return leave;
-      };
+      // Node closes the stream of a response that is garbage collected, so the test keeps the readers.
+      const open = async () => (await fetch(`${url}/v1/users/ann/favorites/events`, { headers })).body!.getReader();
       const streams = await Promise.all(Array.from({ length: 10 }, open));
       expect(metrics()).toContain('triptych_event_streams_open 10\n');
       const whileOpen = metrics();
       // The devices close half of the streams, and the gateway ends the others.
-      for (const stream of streams.slice(5)) stream.abort();
+      for (const stream of streams.splice(5)) await stream.cancel();
       await expect.poll(metrics).toContain('triptych_event_streams_open 5\n');
       gateway.app.get(Drain).endStreams();
+      for (const stream of streams) while (!(await stream.read()).done);
       await expect.poll(metrics).toContain('triptych_event_streams_open 0\n');
       expect(gateway.counters.counts()).toEqual({ inFlight: 0, answered: {}, abandoned: 0 });
       expect(gateway.counters.latencies()).toEqual({});
