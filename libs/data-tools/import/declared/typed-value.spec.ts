@@ -31,6 +31,8 @@ it.each<[string, z.ZodType, unknown]>([
     z.object({ a: z.string().nullable().meta({ id: 'A' }), b: z.int() }).meta({ id: 'B' }),
     { a: null, b: 2 },
   ],
+  // The exact value ends in 3125, and cqlsh rounds such a tie to even.
+  [csv('-999999999.999999284744262695312'), z.number(), -999999999.9999993],
 ])('converts %j', async (file, schema, value) => expect(await importedValues(file, schema, UNDATED)).toEqual([value]));
 
 it.each<[string, z.ZodType, string]>([

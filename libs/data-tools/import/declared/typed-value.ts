@@ -165,6 +165,9 @@ function unrounded(number: number, text: string): number {
   const precision = Math.min(Math.max(digitsOf(text).length, 17), 100);
   const spellings = [String(number), ...(Number.isInteger(number) ? [] : [number.toPrecision(precision)])];
   if (spellings.some((one) => digitsOf(one) === digitsOf(text))) return number;
+  // C and Python round a tie to even, whereas `toPrecision` rounds it up.
+  if (!Number.isInteger(number) && digitsOf(number.toPrecision(100)) === `${digitsOf(text).padEnd(precision, '0')}5`)
+    return number;
   return reject(text, `would be rounded to ${number}: store it as a string, or round it in the export`);
 }
 
