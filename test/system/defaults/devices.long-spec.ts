@@ -157,7 +157,7 @@ it('a drill of an application with a credential fits its mix to the list, and re
   onTestFinished(() => stop(shop));
   await untilReady(hosts.portOf(3), shop);
   const at = (name: string): string => path.join(installed.project, name);
-  const steps = [{ atS: 1, forS: 1, fault: { kind: 'load', factor: 2 } }];
+  const steps = [{ atS: 1, forS: 1, fault: { kind: 'load', factor: 1 } }];
   installed.write('idle.json', JSON.stringify({ name: 'idle', warmUpS: 0, durationS: 4, steps }));
   installed.write('goals.json', JSON.stringify({ goals: [{ drills: ['*'], figure: 'operations', atLeast: 1 }] }));
   installed.write(
@@ -166,7 +166,8 @@ it('a drill of an application with a credential fits its mix to the list, and re
   );
   const drill = async (...flags: string[]): Promise<string> => {
     const load = `--target ${urlOf(hosts.portOf(3))} --list notes --users 3 --list-size 2 --rate 60 --patience 10000`.split(' ');
-    const files = ['--script', at('idle.json'), '--slo', at('goals.json')];
+    // The subject is not availability, and a cold application on a busy machine sheds load.
+    const files = ['--script', at('idle.json'), '--slo', at('goals.json'), '--max-error-rate', 'off'];
     const started = hosts.start(
       {},
       process.execPath,

@@ -121,9 +121,13 @@ export function positionTests(site: TvSite): void {
     await tv.press(...PLAY);
     await tv.page.getByText('Playing at 60× speed').waitFor();
     await expectSoon(() => shownMinute(tv)).toBeGreaterThan(0);
+    await tv.disconnect();
     await tv.press('Enter');
     const minute = await shownMinute(tv);
+    // The queue is written under a lock, which a test can outrun with its reload, but a viewer cannot.
+    await expectReadable(tv, 'Not saved yet: your position in Fargo');
     await tv.page.reload();
+    await tv.reconnect();
     await expectSoon(() => minuteOf('pauses')).toBe(minute);
     await tv.button(`Resume at ${minute} min`);
 
