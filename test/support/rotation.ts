@@ -1,6 +1,6 @@
 /**
- * The planted bugs, and slow tests of tools, packaging, monitoring and the web pages, run in rotation in `npm run test:long`. All
- * other tests run every time. Never list a test here whose subject is that no add is lost, or that no removed film
+ * The planted bugs, and slow tests of tools, defaults, packaging, monitoring and the web pages, run in rotation in `npm run test:long`.
+ * All other tests run every time. Never list a test here whose subject is that no add is lost, or that no removed film
  * reappears.
  */
 import { COMMIT } from './commit-under-test.js';
@@ -14,6 +14,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/defaults/backups.long-spec.ts',
     'test/system/applications/examples.long-spec.ts',
     'test/system/drill/drill.long-spec.ts',
+    'test/system/faults/full-disks/growing-data.long-spec.ts',
     'test/system/http/films.long-spec.ts',
     'test/system/http/schemathesis.long-spec.ts',
     'test/repository/nest-build.long-spec.ts',
@@ -25,6 +26,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/applications/because-you-liked.long-spec.ts',
     'test/system/operations/cache.long-spec.ts',
     'libs/client/src/offline/queue-costs.long-spec.ts',
+    'test/system/defaults/access.long-spec.ts',
     'test/system/monitoring/health.long-spec.ts',
     'test/system/data-tools/import-postgres.long-spec.ts',
     'test/system/data-tools/import-stop.long-spec.ts',
@@ -40,6 +42,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/applications/wish-mirror.long-spec.ts',
     'test/system/drill/broken-applications.long-spec.ts',
     'test/repository/site.long-spec.ts',
+    'test/support/stall-witness.e2e-spec.ts',
     'test/system/browser/local-regions.long-spec.ts',
     'test/system/browser/tv.long-spec.ts',
     'test/system/monitoring/prometheus.long-spec.ts',
@@ -51,6 +54,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/deploy/drill-recipes.long-spec.ts',
     'test/system/applications/install.long-spec.ts',
     'test/system/applications/nest-applications.long-spec.ts',
+    'test/system/defaults/commands.long-spec.ts',
     'test/system/defaults/leaving.long-spec.ts',
     'test/system/operations/region-drain.long-spec.ts',
     'test/system/engines/nearest-replicas.long-spec.ts',
