@@ -198,5 +198,6 @@ async function watchCores() {
   }
 }
 
-process.on('disconnect', () => process.exit());
+// `process.exit` can deadlock with a thread of V8. The orphan would then hold its worker's output open, and vitest would never end.
+process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
 await Promise.all([watchSyncs(), watchReads(), watchCores()]);
