@@ -6,6 +6,7 @@ import { sleep } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { z } from 'zod';
 import { runCommand } from './faults/run-command.js';
+import { parseJson } from './load/checked-list.js';
 import { type Access, NodeHttp } from './load/node-http.js';
 
 /** The reason of the signal that stops a drill early. */
@@ -91,21 +92,13 @@ async function readUrl({ origin, pathname, search, username, password }: URL, { 
     const headers: Record<string, string> = username + password === '' ? {} : { authorization: `Basic ${login}` };
     const { status, body } = await http.request(0, { method: 'GET', path: pathname + search, headers }, TIMEOUT_MS);
     if (status >= 300) return { state: status >= 500 ? 'firing' : 'unreadable', detail: `it responded with ${status}` };
-    const count = FiringAlerts.safeParse(jsonIn(body)).data ?? 0;
+    const count = FiringAlerts.safeParse(parseJson(body)).data ?? 0;
     return count === 0 ? QUIET : { state: 'firing', detail: `it lists ${count === 1 ? 'an alert' : `${count} alerts`}` };
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     return { state: 'unreadable', detail: code ?? message };
   } finally {
     http.close();
-  }
-}
-
-function jsonIn(body: string): unknown {
-  try {
-    return JSON.parse(body);
-  } catch {
-    return null;
   }
 }
 
