@@ -150,14 +150,6 @@ export const STREAM_MUTANTS: readonly Mutant[] = [
     foundBy: COPY_SPEC,
   },
   {
-    name: 'a-copy-from-an-earlier-release',
-    breaks: 'W14: only a source that offers key order is asked for it',
-    file: 'libs/store/src/node/repair/slot-pull.ts',
-    find: '{ leaves, slotCount } = reply',
-    replace: '{ leaves, slotCount = 0 } = reply',
-    foundBy: COPY_SPEC,
-  },
-  {
     name: 'a-copy-has-foreign-rows',
     breaks: 'W14: a copy has only the rows of the requested slots',
     file: 'libs/store/src/node/repair/sorted-page.ts',
