@@ -1,6 +1,6 @@
 /** Limits how fast, and at what time of day, lists are read, because the source is serving devices at the same time. */
 import { pause } from '@app/circuit';
-import type { Clock } from '@app/time';
+import { type Clock, RateLimit } from '@app/time';
 import { defer, type Observable, of } from 'rxjs';
 
 export interface Pace {
@@ -24,13 +24,13 @@ export function waitMs(between: Pace['between'], minute: number): number {
 
 /** Returns a function whose Observable emits when the next list may be read. */
 export function turnsOf({ listsPerSecond = Infinity, between }: Pace, clock: Clock): () => Observable<unknown> {
-  let nextMs = 0;
+  const rate = new RateLimit(listsPerSecond);
   return () =>
     defer(() => {
       const nowMs = clock.monotonicMs();
       const now = new Date(clock.wallMs());
-      const dueMs = Math.max(nowMs + waitMs(between, 60 * now.getHours() + now.getMinutes()), nextMs);
-      nextMs = dueMs + 1_000 / listsPerSecond;
-      return dueMs > nowMs ? pause(clock, dueMs - nowMs) : of(null);
+      const closedMs = waitMs(between, 60 * now.getHours() + now.getMinutes());
+      const delayMs = closedMs + rate.reserve(1, nowMs + closedMs);
+      return delayMs > 0 ? pause(clock, delayMs) : of(null);
     });
 }

@@ -5,6 +5,7 @@ export type { Cancel, Clock } from './clock.js';
 export { type InFlightEntry, InFlightList, InFlightMap } from './in-flight.js';
 export { type LatencyCounts, LatencyHistogram } from './latency-histogram.js';
 export type { Random } from './random.js';
+export { RateLimit } from './rate-limit.js';
 export { repeat } from './repeat.js';
 export { SeededRandom } from './seeded-random.js';
 export { SimClock } from './sim-clock.js';

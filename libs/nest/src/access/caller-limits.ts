@@ -1,8 +1,8 @@
 /**
- * Per-caller rate limits, which keep one noisy caller from slowing down the others. Requests are limited by a leaky bucket (GCRA,
- * ITU-T I.371), which stores one number per caller. Event streams are limited by count. Idle callers are evicted.
+ * Per-caller rate limits, which keep one noisy caller from slowing down the others. Requests are limited by rate, and event
+ * streams by count. Idle callers are evicted.
  */
-import type { Clock } from '@app/time';
+import { type Clock, RateLimit } from '@app/time';
 import type { SharedUsage } from './shared-usage.js';
 
 export interface CallerLimit {
@@ -12,20 +12,17 @@ export interface CallerLimit {
   readonly streams: number;
 }
 
-/** After an idle period, a caller may send this many seconds' worth of requests in one burst. */
-const BURST_SECONDS = 5;
-/** Bounds memory to about 20 MB. Beyond this number, the oldest entries are evicted, which resets their limits. */
+/** After an idle period, a caller may send this much time's worth of requests in one burst. */
+const BURST_MS = 5_000;
+/** Bounds memory to about 25 MB. Beyond this number, the oldest entries are evicted, which resets their limits. */
 const CALLERS_MAX = 100_000;
 /** Number of entries that each request checks for eviction. */
 const SWEPT = 2;
 
 interface Use {
-  /** The time at which the requests so far would have finished if they had arrived at exactly the allowed rate. */
-  busyUntilMs: number;
+  readonly requests: RateLimit;
   streams: number;
 }
-
-const waitMsOf = ({ busyUntilMs }: Use, nowMs: number): number => Math.max(0, busyUntilMs - nowMs - 1_000 * BURST_SECONDS);
 
 export class CallerLimits {
   readonly #callers = new Map<string, Use>();
@@ -56,12 +53,11 @@ export class CallerLimits {
     const nowMs = this.clock.monotonicMs();
     this.#forgetQuiet(nowMs);
     const use = this.#useOf(caller, nowMs);
-    const { requestsPerSecond, streams } = this.limit;
-    const waitMs = waitMsOf(use, nowMs);
+    const waitMs = use.requests.waitMs(nowMs);
     if (waitMs > 0) return waitMs;
     if (streamEnds !== undefined) {
       // There is no exact time to wait, because the caller must close a stream first. Suggest a few seconds.
-      if (use.streams + (this.#shared?.otherStreamsOf(caller) ?? 0) >= streams) return 1_000 * BURST_SECONDS;
+      if (use.streams + (this.#shared?.otherStreamsOf(caller) ?? 0) >= this.limit.streams) return BURST_MS;
       const addStreams = (count: number): void => {
         use.streams += count;
         this.#shared?.setStreams(caller, use.streams);
@@ -69,7 +65,7 @@ export class CallerLimits {
       addStreams(1);
       streamEnds(() => addStreams(-1));
     }
-    use.busyUntilMs = Math.max(use.busyUntilMs, nowMs) + 1_000 / requestsPerSecond;
+    use.requests.spend(1, nowMs);
     this.#shared?.addRequests(caller, 1);
     return 0;
   }
@@ -81,9 +77,9 @@ export class CallerLimits {
    */
   surcharge(caller: string, extra: number): number {
     const nowMs = this.clock.monotonicMs();
-    const use = this.#useOf(caller, nowMs);
-    const requestMs = 1_000 / this.limit.requestsPerSecond;
-    if (waitMsOf(use, nowMs + requestMs) > 0) return waitMsOf(use, nowMs);
+    const { requests } = this.#useOf(caller, nowMs);
+    const requestMs = 1_000 / requests.perSecond;
+    if (requests.waitMs(nowMs + requestMs) > 0) return requests.waitMs(nowMs);
     this.charge(caller, extra);
     return 0;
   }
@@ -96,23 +92,23 @@ export class CallerLimits {
 
   #count(caller: string, requests: number): void {
     const nowMs = this.clock.monotonicMs();
-    const use = this.#useOf(caller, nowMs);
-    use.busyUntilMs = Math.max(use.busyUntilMs, nowMs) + (requests * 1_000) / this.limit.requestsPerSecond;
+    this.#useOf(caller, nowMs).requests.spend(requests, nowMs);
   }
 
   /** Returns the time until the caller's next request is allowed, in ms, without counting a request. */
   waitMsOf(caller: string): number {
-    const use = this.#callers.get(caller);
-    return use === undefined ? 0 : waitMsOf(use, this.clock.monotonicMs());
+    const nowMs = this.clock.monotonicMs();
+    return this.#callers.has(caller) ? this.#useOf(caller, nowMs).requests.waitMs(nowMs) : 0;
   }
 
   #useOf(caller: string, nowMs: number): Use {
+    const { requestsPerSecond } = this.limit;
     let use = this.#callers.get(caller);
     if (use === undefined) {
-      use = { busyUntilMs: nowMs, streams: 0 };
+      use = { requests: new RateLimit(requestsPerSecond, BURST_MS), streams: 0 };
       if (this.#callers.size >= CALLERS_MAX) this.#callers.delete(this.#callers.keys().next().value!);
       this.#callers.set(caller, use);
-    }
+    } else use.requests.setRate(requestsPerSecond, nowMs);
     return use;
   }
 
@@ -121,7 +117,7 @@ export class CallerLimits {
     for (const [caller, use] of this.#callers) {
       if (left-- === 0) return;
       this.#callers.delete(caller);
-      if (use.busyUntilMs > nowMs || use.streams > 0) this.#callers.set(caller, use);
+      if (!use.requests.isIdle(nowMs) || use.streams > 0) this.#callers.set(caller, use);
     }
   }
 }

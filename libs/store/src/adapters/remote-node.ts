@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type HistoryRecord, PATTERNS, TriptychError, type RingMember } from '@app/contracts';
 import { retried } from '@app/runtime';
-import { repeat, systemClock, systemRandom, type Cancel, type Clock } from '@app/time';
+import { type Cancel, type Clock, RateLimit, repeat, systemClock, systemRandom } from '@app/time';
 import { WireClient, type WireIdentity, type WireNetwork } from '@app/wire';
 import { firstValueFrom, map } from 'rxjs';
 import {
@@ -64,12 +64,13 @@ export class RemoteNode {
   readonly #client: WireClient;
   #checkpoints: readonly OfferedCheckpoint[] = [];
   #segments: readonly OfferedSegment[] = [];
-  /** Earliest time at which the next chunk may be requested or verified, on the clock's monotonic scale. */
-  #nextPieceMs = 0;
+  /** For the bytes that are requested or verified. */
+  readonly #rate: RateLimit;
   #endSigns: Cancel = () => {};
 
   private constructor(private readonly options: RemoteNodeOptions) {
     const { member, identity, network } = options;
+    this.#rate = new RateLimit(options.bytesPerSecond);
     this.#client = new WireClient({
       address: { host: member.host, port: member.port },
       peer: member.node,
@@ -239,10 +240,8 @@ export class RemoteNode {
   /** Waits until the rate limit allows more work, and charges `byteCount` to it. */
   async #pace(byteCount: number): Promise<void> {
     const { clock = systemClock } = this.options;
-    const nowMs = clock.monotonicMs();
-    const startMs = Math.max(nowMs, this.#nextPieceMs);
-    this.#nextPieceMs = startMs + (1_000 * byteCount) / this.options.bytesPerSecond;
-    await (startMs - nowMs >= 1 ? new Promise<void>((resolve) => clock.after(startMs - nowMs, resolve)) : nextTurn());
+    const waitMs = this.#rate.reserve(byteCount, clock.monotonicMs());
+    await (waitMs >= 1 ? new Promise<void>((resolve) => clock.after(waitMs, resolve)) : nextTurn());
   }
 
   async #read(piece: {

@@ -36,6 +36,9 @@ const POLICIES: Readonly<Record<WorkKind, Policy>> = {
   import: { share: 0.02 },
 };
 
+/** The burst of the rate limits on the network and disk traffic of background work. */
+export const BACKGROUND_BURST_MS = 100;
+
 /** A node counts as serving for this long after a client's request. */
 const SERVING_MS = 100;
 const TURN_MS = 1_000;

@@ -10,12 +10,13 @@
  */
 import { catchError, concat, concatMap, defer, EMPTY, from, ignoreElements, of, Subscription, tap, type Observable } from 'rxjs';
 import { assert, TriptychError, type NodeId } from '@app/contracts';
+import { RateLimit } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { SourceQuorums } from '../../core/regions/watermark.js';
 import { firstTokenOfSlot } from '../../core/ring/token-allocator.js';
 import type { RoundReport } from '../../ports/transport.js';
+import { BACKGROUND_BURST_MS } from '../background/background-scheduler.js';
 import type { ClusterView } from '../membership/cluster-view.js';
-import { Pace } from '../repair/pace.js';
 import type { RowRebuild } from '../repair/row-rebuild.js';
 import type { SlotSync } from '../repair/slot-sync.js';
 import type { LinkedRegion, RegionRing } from './linked-region.js';
@@ -51,7 +52,7 @@ const BYTES_PER_SECOND = 4 * 1024 * 1024;
 
 export class PullRounds {
   readonly #counts = { rounds: 0, incompleteRounds: 0, rowsPulled: 0, pulledBytes: 0 };
-  readonly #pace = new Pace(BYTES_PER_SECOND);
+  readonly #pace = new RateLimit(BYTES_PER_SECOND, BACKGROUND_BURST_MS);
   #round = Subscription.EMPTY;
   /** The local epoch in which the running round began. */
   #epoch = 0;

@@ -22,7 +22,7 @@ import {
   toArray,
 } from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
-import type { Clock } from '@app/time';
+import type { Clock, RateLimit } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { decodeLeafRows, encodeLeaves, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import {
@@ -40,7 +40,6 @@ import { sameBytes } from '../../core/row/row-header.js';
 import type { PullReplyBody, PullRequestBody } from '../../ports/region-transport.js';
 import { backgroundCall, type RowPeerPorts } from '../ask-peer.js';
 import type { ClusterView } from '../membership/cluster-view.js';
-import type { Pace } from '../repair/pace.js';
 import type { RowTree } from '../repair/row-tree.js';
 import type { LinkedRegion } from './linked-region.js';
 import { crossingHashes, LEAVES_PER_LISTING, maskName, ROWS_PER_PULL } from './pull-source.js';
@@ -65,7 +64,7 @@ export interface Comparison {
   readonly epoch: number;
   /** A mask over the ring, with 1 for each slot to compare. */
   readonly slots: Uint8Array;
-  readonly pace: Pace;
+  readonly pace: RateLimit;
   readonly counts: { rowsPulled: number; pulledBytes: number };
   /** Receives the share of the differing leaves that has been pulled, from 0 to 1. */
   readonly onProgress: (share: number) => void;
@@ -254,12 +253,12 @@ export class RegionComparison {
         subscriber.complete();
       }),
     );
-    return defer(() => pause(clock, pace.delayMs(clock.monotonicMs()))).pipe(concatMap(() => reply$));
+    return defer(() => pause(clock, pace.waitMs(clock.monotonicMs()))).pipe(concatMap(() => reply$));
   }
 
   #received(byteCount: number, extraBytes = 0): void {
     this.options.counts.pulledBytes += byteCount;
-    this.options.pace.sent(byteCount + extraBytes, this.ports.clock.monotonicMs());
+    this.options.pace.spend(byteCount + extraBytes, this.ports.clock.monotonicMs());
   }
 
   #malformed(): TriptychError {

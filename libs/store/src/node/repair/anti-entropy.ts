@@ -10,14 +10,14 @@
  * Source: DeCandia et al., Dynamo (SOSP 2007), 4.7.
  */
 import { assert, type NodeId } from '@app/contracts';
-import { type Cancel, pollTimers, type Random, repeat } from '@app/time';
+import { type Cancel, pollTimers, type Random, RateLimit, repeat } from '@app/time';
 import { knob } from '../../core/knob.js';
 import { decodeLeaves, encodeLeafRows } from '../../core/merkle/leaf-rows.js';
 import { answerDiff } from '../../core/merkle/merkle-diff.js';
 import { slotOfLeaf } from '../../core/merkle/merkle-tree.js';
 import type { PeerReplyBody, TreeRequestBody } from '../../ports/transport.js';
+import { BACKGROUND_BURST_MS } from '../background/background-scheduler.js';
 import type { ClusterView } from '../membership/cluster-view.js';
-import { Pace } from './pace.js';
 import { TreeExchange, type ExchangeCounts, type ExchangeOutcome, type TreeExchangePorts } from './tree-exchange.js';
 import { rethrowViolation } from '../store-error.js';
 
@@ -80,7 +80,7 @@ const IDLE_ROUND_EVERY_MS = 10_000;
 export class AntiEntropy {
   readonly #peers = new Map<NodeId, Peer>();
   readonly #counts = { rowsCompared: 0, rowsRepaired: 0, messages: 0, bytes: 0, rounds: 0, equalRounds: 0, failedRounds: 0 };
-  readonly #pace: Pace;
+  readonly #pace: RateLimit;
   readonly #rowsPerPage = (): number =>
     Math.min(
       this.settings.rowsPerPage ?? knob(ROWS_PER_PAGE),
@@ -101,7 +101,7 @@ export class AntiEntropy {
     private readonly ports: AntiEntropyPorts,
     private readonly settings: AntiEntropySettings = ANTI_ENTROPY_SETTINGS,
   ) {
-    this.#pace = new Pace(settings.bytesPerSecond);
+    this.#pace = new RateLimit(settings.bytesPerSecond, BACKGROUND_BURST_MS);
     ports.scheduler.watchLag('anti-entropy', () => Math.max(this.#lag(), this.#lagOfPeers()));
     this.#nextRoundMs = ports.clock.monotonicMs() + settings.roundEveryMs * ports.random.fraction();
     this.#cancelChecks = repeat(

@@ -13,7 +13,7 @@
  * pass could take days to reach them.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
-import type { Cancel, Clock } from '@app/time';
+import { type Cancel, type Clock, RateLimit } from '@app/time';
 import { decodeHint, hintKey, targetOf } from '../../core/hints/hint-record.js';
 import { LEAF_COUNT } from '../../core/merkle/merkle-tree.js';
 import { decodeDelta } from '../../core/row/delta.js';
@@ -21,7 +21,7 @@ import { sameBytes } from '../../core/row/row-header.js';
 import { isNodeKey, nodeKey, ROWS_START, rowOfRecordKey, RowKeys } from '../../core/row/row-keys.js';
 import { rowOfTokenIndexKey, tokenIndexKey } from '../../core/row/token-index.js';
 import { MAX_KEY_BYTES, type FileDamage } from '../../ports/storage-engine.js';
-import { Pace } from './pace.js';
+import { BACKGROUND_BURST_MS } from '../background/background-scheduler.js';
 import { RowCheck, type RowCheckPorts, type RowFinding } from './row-check.js';
 import { unlessCorrupt } from '../rows/row-records.js';
 import type { RowStore } from '../rows/row-store.js';
@@ -100,8 +100,8 @@ const END = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 const FRESH: ScrubPosition = { beganAtMs: 0, passes: 0, phase: 'done', key: START, leaf: 0 };
 
 export class Scrubber {
-  readonly #pace: Pace;
-  readonly #hurriedPace: Pace;
+  readonly #pace: RateLimit;
+  readonly #hurriedPace: RateLimit;
   readonly #counts = {
     rows: 0,
     records: 0,
@@ -124,8 +124,8 @@ export class Scrubber {
     private readonly ports: ScrubberPorts,
     private readonly settings: ScrubSettings = SCRUB_SETTINGS,
   ) {
-    this.#pace = new Pace(settings.bytesPerSecond);
-    this.#hurriedPace = new Pace(settings.hurriedBytesPerSecond);
+    this.#pace = new RateLimit(settings.bytesPerSecond, BACKGROUND_BURST_MS);
+    this.#hurriedPace = new RateLimit(settings.hurriedBytesPerSecond, BACKGROUND_BURST_MS);
     this.#cancelTimer = ports.clock.after(settings.startAfterMs, () => this.#turn());
     ports.engine.onDamage?.((keys) => this.#repair(keys));
   }
@@ -159,9 +159,9 @@ export class Scrubber {
     }
     const nowMs = clock.monotonicMs();
     const pace = this.#isHurried() ? this.#hurriedPace : this.#pace;
-    pace.sent(this.#cost() - before, nowMs);
+    pace.spend(this.#cost() - before, nowMs);
     if (nowMs - this.#savedAtMs >= this.settings.savePositionEveryMs && this.#at?.phase !== 'done') this.#save();
-    this.#cancelTimer = this.ports.scheduler.after('scrub', Math.max(pauseMs, pace.delayMs(nowMs)), () => this.#turn());
+    this.#cancelTimer = this.ports.scheduler.after('scrub', Math.max(pauseMs, pace.waitMs(nowMs)), () => this.#turn());
   }
 
   #step(at: ScrubPosition): number {

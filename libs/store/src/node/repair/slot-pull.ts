@@ -13,10 +13,10 @@
  * therefore completes without that row, and marks only the row as damaged.
  */
 import { assert, type NodeId, type RowKey } from '@app/contracts';
+import type { RateLimit } from '@app/time';
 import { countLacked, differingRanges, rangesOfSlots } from '../../core/merkle/leaf-ranges.js';
 import { encodeSlots, slotMap } from '../../core/sync/unsynced-slots.js';
 import type { Compressor } from '../../ports/compressor.js';
-import type { Pace } from './pace.js';
 import { RowPulls } from './row-pulls.js';
 import type { SlotSourcePorts } from './slot-source.js';
 import { SlotStream, type SlotStreamPorts } from './slot-stream.js';
@@ -57,7 +57,7 @@ export class SlotPull {
   constructor(
     private readonly ports: SlotPullPorts,
     private readonly batch: SlotBatch,
-    private readonly pace: Pace,
+    private readonly pace: RateLimit,
     private readonly counts: SyncCounts,
     /** `damaged`: the step failed, possibly only because a source has a damaged row in these slots. */
     private readonly settle: (outcome: 'complete' | 'damaged' | 'failed') => void,

@@ -23,7 +23,7 @@
  * so it switches to a fresh actor (F10).
  */
 import { assert, REBUILD_BYTES_PER_SECOND_MAX, type NodeId, type RowKey } from '@app/contracts';
-import type { Cancel } from '@app/time';
+import { type Cancel, RateLimit } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { slotOf, SLOT_COUNT } from '../../core/ring/token-allocator.js';
 import { tokenOf } from '../../core/ring/token.js';
@@ -40,8 +40,8 @@ import {
   type UnsyncedSlots,
 } from '../../core/sync/unsynced-slots.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
+import { BACKGROUND_BURST_MS } from '../background/background-scheduler.js';
 import type { ClusterView } from '../membership/cluster-view.js';
-import { Pace } from './pace.js';
 import { PossibleLoss, type LossReport } from './possible-loss.js';
 import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { SlotPull, type SlotPullPorts } from './slot-pull.js';
@@ -123,7 +123,7 @@ export class SlotSync {
   readonly #lostSlots = new Map<number, number>();
   readonly #canStream = new Map<NodeId, boolean>();
   readonly #copies: SortedCopies;
-  readonly #pace: Pace;
+  readonly #pace: RateLimit;
   readonly #counts = { syncedSlots: 0, rowsCompared: 0, rowsPulled: 0, rowsStreamed: 0, rowsSorted: 0, bytes: 0, failures: 0 };
   #pull: SlotPull | null = null;
   #cancelTimer: Cancel = () => {};
@@ -136,7 +136,7 @@ export class SlotSync {
   ) {
     const { bytesPerSecond, pageBytes, copyFromLeaves } = { ...SLOT_SYNC_SETTINGS, ...settings };
     this.#copies = new SortedCopies((source) => this.#wantedFrom(source), copyFromLeaves);
-    this.#pace = new Pace(bytesPerSecond);
+    this.#pace = new RateLimit(bytesPerSecond, BACKGROUND_BURST_MS);
     this.source = new SlotSource(
       ports,
       (slots) => ({
@@ -274,7 +274,7 @@ export class SlotSync {
     const waitingSlots = this.waitingSlots;
     return {
       ...this.#counts,
-      bytesPerSecond: this.#pace.bytesPerSecond === Infinity ? null : this.#pace.bytesPerSecond,
+      bytesPerSecond: this.#pace.perSecond === Infinity ? null : this.#pace.perSecond,
       waitingSlots,
       reason: waitingSlots === 0 ? null : this.#reason,
       possibleLoss: this.possibleLoss.report,

@@ -1,11 +1,10 @@
 /** One attempt to read a batch of slots from one source. Applies the rate limit and tracks the source's vote. */
 import { Subscription } from 'rxjs';
 import type { NodeId, RowKey } from '@app/contracts';
-import type { Cancel } from '@app/time';
+import type { Cancel, RateLimit } from '@app/time';
 import type { PeerReply, RowRequestBody, SlotsRequestBody, StreamRequestBody } from '../../ports/transport.js';
 import { backgroundCall, type RowPeerPorts, type SendToPeer, type SettleReply } from '../ask-peer.js';
 import { failureOf } from '../store-error.js';
-import type { Pace } from './pace.js';
 import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface SourceSessionPorts extends RowPeerPorts {
@@ -48,7 +47,7 @@ export class SourceSession {
   constructor(
     private readonly ports: SourceSessionPorts,
     readonly source: NodeId,
-    private readonly pace: Pace,
+    private readonly pace: RateLimit,
     readonly counts: SyncCounts,
     private readonly settle: (isComplete: boolean) => void,
   ) {}
@@ -73,12 +72,12 @@ export class SourceSession {
 
   received(byteCount: number): void {
     this.counts.bytes += byteCount;
-    this.pace.sent(byteCount, this.ports.clock.monotonicMs());
+    this.pace.spend(byteCount, this.ports.clock.monotonicMs());
   }
 
   /** Returns 0 if the rate limit allows the next request, and otherwise the time after which to check again. */
   get delayMs(): number {
-    return Math.min(this.pace.delayMs(this.ports.clock.monotonicMs()), RATE_LOOK_MS);
+    return Math.min(this.pace.waitMs(this.ports.clock.monotonicMs()), RATE_LOOK_MS);
   }
 
   /** Runs a step in a later event loop turn. Replaces any step that is still waiting. */

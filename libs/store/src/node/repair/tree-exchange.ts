@@ -11,7 +11,7 @@
  */
 import type { Subscription } from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
-import type { Cancel } from '@app/time';
+import type { Cancel, RateLimit } from '@app/time';
 import { knob } from '../../core/knob.js';
 import { decodeLeafRows, encodeLeaves, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import { MerkleDiff } from '../../core/merkle/merkle-diff.js';
@@ -19,7 +19,6 @@ import { tokenIndexKey } from '../../core/row/token-index.js';
 import type { PeerReply, RowRequestBody, TreeRequestBody } from '../../ports/transport.js';
 import { backgroundCall, type AskPeer, type RowPeerPorts, type SendToPeer } from '../ask-peer.js';
 import type { ClusterView } from '../membership/cluster-view.js';
-import type { Pace } from './pace.js';
 import { ReadRepair } from './read-repair.js';
 import { rowId } from '../rows/row-records.js';
 import type { RowTree } from './row-tree.js';
@@ -77,7 +76,7 @@ export class TreeExchange {
     private readonly ports: TreeExchangePorts,
     private readonly peer: NodeId,
     slots: Uint8Array,
-    private readonly pace: Pace,
+    private readonly pace: RateLimit,
     private readonly rowsPerPage: () => number,
     private readonly lag: () => number,
     private readonly counts: ExchangeCounts,
@@ -161,7 +160,7 @@ export class TreeExchange {
 
   #repairSome(): void {
     while (this.#differing.length > 0 && this.#repairs.size < (this.ports.scheduler.isServing ? 1 : REPAIRS_AT_ONCE)) {
-      const delayMs = this.pace.delayMs(this.ports.clock.monotonicMs());
+      const delayMs = this.pace.waitMs(this.ports.clock.monotonicMs());
       if (delayMs > 0) return this.#after(delayMs, () => this.#repairSome());
       this.#repair(this.#differing.shift()!);
     }
@@ -229,7 +228,7 @@ export class TreeExchange {
   #count(body: RowRequestBody | TreeRequestBody | PeerReply, keyBytes = 0): void {
     const bytes = payloadBytes(body) + keyBytes;
     this.counts.bytes += bytes;
-    this.pace.sent(bytes, this.ports.clock.monotonicMs());
+    this.pace.spend(bytes, this.ports.clock.monotonicMs());
   }
 
   #after(delayMs: number, task: () => void): void {

@@ -17,7 +17,7 @@
  */
 import type { Subscription } from 'rxjs';
 import { assert, type NodeId, type RowKey } from '@app/contracts';
-import { backoffMs, type Cancel, type Clock, type Random } from '@app/time';
+import { backoffMs, type Cancel, type Clock, type Random, RateLimit } from '@app/time';
 import { sameDot } from '../../core/causality/dot.js';
 import { physicalMs } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeHint, targetOf } from '../../core/hints/hint-record.js';
@@ -25,11 +25,11 @@ import { knob } from '../../core/knob.js';
 import { hasSeen } from '../../core/row/causal-map.js';
 import { decodeDelta, type Delta } from '../../core/row/delta.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
+import { BACKGROUND_BURST_MS } from '../background/background-scheduler.js';
 import { backgroundCall, type SendToPeer } from '../ask-peer.js';
 import type { ClusterView } from '../membership/cluster-view.js';
 import type { RowStore } from '../rows/row-store.js';
 import { HintQueue, type HintBudget, type QueuedHint, type SentDelta } from './hint-queue.js';
-import { Pace } from '../repair/pace.js';
 import { rethrowViolation } from '../store-error.js';
 import type { Scheduler } from '../../ports/scheduler.js';
 
@@ -111,7 +111,7 @@ const MESSAGE_MAX_BYTES = 256 * 1024;
 export class HintedHandoff {
   readonly #queue: HintQueue;
   readonly #targets = new Map<NodeId, TargetState>();
-  readonly #pace: Pace;
+  readonly #pace: RateLimit;
   #cancelTimer: Cancel | null = null;
   #isStopped = false;
 
@@ -120,7 +120,7 @@ export class HintedHandoff {
     private readonly settings: HintSettings = HINT_SETTINGS,
   ) {
     this.#queue = new HintQueue(ports.engine, settings, ports.hasRoom);
-    this.#pace = new Pace(settings.bytesPerSecond);
+    this.#pace = new RateLimit(settings.bytesPerSecond, BACKGROUND_BURST_MS);
     this.#schedule(0);
   }
 
@@ -392,13 +392,13 @@ class HintReplay {
     private readonly queue: HintQueue,
     private readonly target: NodeId,
     private readonly maxInFlight: number,
-    private readonly pace: Pace,
+    private readonly pace: RateLimit,
     private after: Uint8Array | null,
     private readonly events: ReplayEvents,
   ) {}
 
   start(): void {
-    const delayMs = this.pace.delayMs(this.ports.clock.monotonicMs());
+    const delayMs = this.pace.waitMs(this.ports.clock.monotonicMs());
     if (delayMs > 0) this.#cancelTimer = this.ports.clock.after(delayMs, () => this.start());
     else this.ports.scheduler.run('hints', () => this.#sendSome());
   }
@@ -423,7 +423,7 @@ class HintReplay {
     if (page.length === 0) return this.events.ended(null);
     this.after = page.at(-1)!.recordKey;
     const nowMs = clock.monotonicMs();
-    this.pace.sent(
+    this.pace.spend(
       page.reduce((sum, { byteCount }) => sum + byteCount, 0),
       nowMs,
     );

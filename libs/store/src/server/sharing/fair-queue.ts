@@ -12,11 +12,10 @@
  */
 import type { Observable, Subscriber } from 'rxjs';
 import { TriptychError } from '@app/contracts';
-import { type Cancel, type Clock, InFlightList } from '@app/time';
+import { type Cancel, type Clock, InFlightList, type RateLimit } from '@app/time';
 import type { CallKind } from './call-costs.js';
 import { CostWindow, type WindowPolicy } from './cost-window.js';
 import type { CallCounter } from './call-counter.js';
-import type { RateLimit } from './rate-limit.js';
 import { DirectObservable, type RowResults, RunningCall, Share } from './running-call.js';
 
 /** 16 small writes, or a few full pages. */
@@ -132,7 +131,7 @@ export class FairQueue {
 
   #hasRoom(nowMs: number): boolean {
     return (
-      (this.#window.hasRoom(this.#idleMs(nowMs), this.#turn) || nowMs >= this.contention.untilMs) && nowMs >= this.rate.nextMs
+      (this.#window.hasRoom(this.#idleMs(nowMs), this.#turn) || nowMs >= this.contention.untilMs) && this.rate.waitMs(nowMs) === 0
     );
   }
 
@@ -141,7 +140,7 @@ export class FairQueue {
     if (prepared !== undefined) {
       cost = Math.max(cost, prepared.cost);
       prepared.release(false);
-    } else if (this.rate.perSecond !== Infinity) this.rate.spend(nowMs);
+    } else if (this.rate.perSecond !== Infinity) this.rate.spend(1, nowMs);
     if (call.step === 'prepare') {
       if (call.item !== undefined && call.item === row.lastItem) cost += SAME_ITEM_COST;
       row.lastItem = call.item;
@@ -164,7 +163,7 @@ export class FairQueue {
     const cancelTimeout = this.clock.after(waitMs, () => this.#reject(call, subscriber));
     if (row.waiting === null) {
       row.hotFromIdleMs = this.#idleMs(nowMs) + HOT_AFTER_MS;
-      this.#serveAt(Math.max(nowMs, this.rate.nextMs) + 1, nowMs);
+      this.#serveAt(nowMs + this.rate.waitMs(nowMs) + 1, nowMs);
     }
     const waiting = (row.waiting ??= new InFlightList());
     const leave = (): void => {
@@ -197,7 +196,7 @@ export class FairQueue {
     this.#nextTurnMs = Infinity;
     this.#isBacklogged = false;
     this.#turn++;
-    const allowedFromMs = this.rate.nextMs;
+    const waitedMs = this.rate.waitMs(nowMs);
     const isShared = nowMs < Math.max(this.contention.untilMs, this.#lastPassedMs + WAIT_MAX_MS);
     // The iteration reaches a row again after it has moved to the end.
     for (const row of this.#rotation) {
@@ -213,8 +212,9 @@ export class FairQueue {
     }
     if (this.#rotation.size === 0) return;
     // Reads and writes share the rate. The queue that has just used it lets the other one go first.
-    const yieldMs = this.rate.nextMs > Math.max(nowMs, allowedFromMs) ? 1 : 0;
-    this.#serveAt(Math.max(nowMs + 1, this.rate.nextMs) + yieldMs, nowMs);
+    const waitMs = this.rate.waitMs(nowMs);
+    const yieldMs = waitMs > waitedMs ? 1 : 0;
+    this.#serveAt(nowMs + Math.max(1, waitMs) + yieldMs, nowMs);
   }
 
   /** Returns whether a row must skip its turn, and begins a rest if one is due. */

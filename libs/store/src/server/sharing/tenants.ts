@@ -13,7 +13,7 @@ import {
   SYSTEM_TABLE,
   TriptychError,
 } from '@app/contracts';
-import type { Clock } from '@app/time';
+import { type Clock, RateLimit } from '@app/time';
 import type { Peer } from '@app/wire';
 import type { SystemRowOf } from '../../core/row/system-rows.js';
 import { ROW_WATCH_LIMITS } from '../../node/rows/row-watch.js';
@@ -22,13 +22,13 @@ import type { CallKind } from './call-costs.js';
 import { CallCounter } from './call-counter.js';
 import { FairQueue } from './fair-queue.js';
 import type { ListSizes } from './list-sizes.js';
-import { RateLimit } from './rate-limit.js';
 import { NAMES_MAX, OTHER_LISTS, type StoreUsage, usageNameOf } from './store-usage.js';
 
 /** The node counts as shared for this long after it has worked for two tenants in succession. */
 const CONTENTION_MS = 60_000;
 /** An application may hold this many watches for each one that the node still has room for. */
 const WATCHES_PER_FREE = 4;
+const RATE_BURST_MS = 1_000;
 const BUILT_IN = '';
 
 export interface ApplicationLimits {
@@ -73,7 +73,8 @@ export class Tenants {
   /** Replaces all limits. The keys are the names of applications. */
   setLimits(limits: ReadonlyMap<string, ApplicationLimits>): void {
     this.#limits = limits;
-    for (const { id, rate } of this.#tenants.values()) rate.perSecond = limits.get(id)?.callsPerSecond ?? Infinity;
+    const nowMs = this.ports.clock.monotonicMs();
+    for (const { id, rate } of this.#tenants.values()) rate.setRate(limits.get(id)?.callsPerSecond ?? Infinity, nowMs);
   }
 
   /**
@@ -204,8 +205,7 @@ export class Tenants {
   #tenant(id: string, application: string | null): Tenant {
     const known = this.#tenants.get(id);
     if (known !== undefined) return known;
-    const rate = new RateLimit();
-    rate.perSecond = this.#limits.get(id)?.callsPerSecond ?? Infinity;
+    const rate = new RateLimit(this.#limits.get(id)?.callsPerSecond ?? Infinity, RATE_BURST_MS);
     const queue = (): FairQueue => new FairQueue(this.ports.clock, rate, this.#contention);
     const tenant: Tenant = {
       id,
