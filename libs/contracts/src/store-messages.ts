@@ -263,9 +263,6 @@ export interface ListReply extends RowReply {
 /** Maximum number of adds and removals in one batch. */
 export const BATCH_ITEMS_MAX = 500;
 
-/** The default of the setting `purge-within`: how soon a deleted item leaves the files of a store node. */
-export const PURGE_WITHIN_MS = 7 * 24 * 3_600_000;
-
 /** The default of the setting `rebuild-rate`: how fast a store node fetches the rows that it lacks, before compression. */
 export const REBUILD_BYTES_PER_SECOND_MAX = 60_000_000;
 

@@ -3,8 +3,9 @@
  * that is still running afterwards could overwrite changes that users make in the new store. Once its lease has lapsed, a copy
  * never writes again.
  */
+import { MIGRATION_SILENT_MS } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { GatewayReporter, type GatewayReport, type MigrationPlan, SILENT_MS } from '@app/migration';
+import { GatewayReporter, type GatewayReport, type MigrationPlan } from '@app/migration';
 import { waitUntil } from '@app/runtime';
 import type { CommandError } from '@app/terminal';
 import type { Clock } from '@app/time';
@@ -66,7 +67,7 @@ export async function acquireCopyLease(
   return { guard, release: () => lastValueFrom(onErrorResumeNext(reporter.leave()), { defaultValue: null }) };
 }
 
-/** Returns whether a copy is renewing its lease. If a copy ended without releasing its lease, this check takes `SILENT_MS`. */
+/** Returns whether a copy is renewing its lease. If a copy ended without releasing it, this takes `MIGRATION_SILENT_MS`. */
 export async function isCopying(
   reports: () => Observable<readonly GatewayReport[]>,
   clock: Clock,
@@ -78,6 +79,12 @@ export async function isCopying(
   if (first === '') return false;
   let latest = first;
   const hasChanged = async (): Promise<boolean> => (latest = await heartbeats()) !== first;
-  await waitUntil(hasChanged, { intervalMs: POLL_INTERVAL_MS, timeoutMs: SILENT_MS, onTimeout: () => {}, clock, signal });
+  await waitUntil(hasChanged, {
+    intervalMs: POLL_INTERVAL_MS,
+    timeoutMs: MIGRATION_SILENT_MS,
+    onTimeout: () => {},
+    clock,
+    signal,
+  });
   return latest !== '' && latest !== first;
 }

@@ -1,6 +1,7 @@
 /** Pure functions that compute the mutation for a write from the current state of the row. */
 import {
   checkUpdate,
+  CLOCK_SKEW_MAX_MS,
   type FieldChange,
   type Item,
   type Operation,
@@ -24,7 +25,6 @@ export const VALUE_MAX_BYTES = 8 * 1024;
 const EXACT_FROM = 0.9;
 /** The count is corrected each time the list grows by this fraction of the limit. */
 const COUNTED_EVERY = 0.01;
-const AHEAD_MAX_MS = 60_000;
 
 /** Returns whether the write must read all positions, either to find a neighbour or to count the items exactly. */
 export function needsPlaces(
@@ -179,12 +179,12 @@ const mutationOf = (stamp: number, itemCount: number, changes: readonly Change[]
  */
 export function timeAfter(headStamp: number, nowMs: number): number {
   const headMs = Math.floor(headStamp / 1_000);
-  return headMs > nowMs && headMs <= nowMs + AHEAD_MAX_MS ? headMs : nowMs;
+  return headMs > nowMs && headMs <= nowMs + CLOCK_SKEW_MAX_MS ? headMs : nowMs;
 }
 
 /** Replaces a date that is more than a minute in the future with the current time. */
 const dateOf = (writtenAtMs: number | undefined, nowMs: number): number =>
-  writtenAtMs === undefined || writtenAtMs > nowMs + AHEAD_MAX_MS ? nowMs : writtenAtMs;
+  writtenAtMs === undefined || writtenAtMs > nowMs + CLOCK_SKEW_MAX_MS ? nowMs : writtenAtMs;
 
 function requireSize(item: string, value: Uint8Array): void {
   if (value.length <= VALUE_MAX_BYTES) return;

@@ -4,7 +4,15 @@
  * regardless of clock skew. A retried mutation keeps its timestamp, so it is idempotent. Lightweight transactions would order
  * concurrent writes, but they need four times the round trips and fail more often during an outage.
  */
-import { type CallContext, type ConsistencyLevel, type RowKey, SYSTEM_TABLE, TriptychError } from '@app/contracts';
+import {
+  type CallContext,
+  CASSANDRA_REMOVALS_KEPT_MS,
+  CASSANDRA_RETRY_SHARE,
+  type ConsistencyLevel,
+  type RowKey,
+  SYSTEM_TABLE,
+  TriptychError,
+} from '@app/contracts';
 import type { Achieved, RowReply } from '@app/list-store';
 import type { Random } from '@app/time';
 import { map, type Observable, of, throwError } from 'rxjs';
@@ -29,13 +37,6 @@ export interface WriteStepsOptions extends DatacenterOptions {
   /** Returns the minimum time for which Cassandra keeps tombstones. Default: 10 days, which is Cassandra's default. */
   readonly removalsKeptMs?: () => number;
 }
-
-const REMOVALS_KEPT_MS = 10 * 86_400_000;
-/**
- * An add with an unknown outcome may be retried until this fraction of the tombstone lifetime has passed. The rest of the
- * lifetime is a margin for clock skew and delays.
- */
-const REPEATED_WITHIN = 0.9;
 
 export class WriteSteps {
   readonly stamps: Stamps;
@@ -116,8 +117,8 @@ export class WriteSteps {
 
   /** An add with an unknown outcome may be retried only if its timestamp is no older than the one returned here. */
   oldestRepeated(): number {
-    const { clock, removalsKeptMs = () => REMOVALS_KEPT_MS } = this.options;
-    return 1_000 * (clock.wallMs() - REPEATED_WITHIN * removalsKeptMs());
+    const { clock, removalsKeptMs = () => CASSANDRA_REMOVALS_KEPT_MS } = this.options;
+    return 1_000 * (clock.wallMs() - CASSANDRA_RETRY_SHARE * removalsKeptMs());
   }
 
   achieved(answered: Coordinated, at: Omit<AtLevel<unknown>, 'value'>): Achieved {

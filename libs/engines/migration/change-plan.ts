@@ -3,10 +3,11 @@
  * earlier plan. A step does not wait for a gateway that has been silent for too long. This is safe because such a gateway holds
  * (pauses) its own writes; see gateway-reports.ts.
  */
+import { MIGRATION_SILENT_MS } from '@app/contracts';
 import { pause } from '@app/circuit';
 import type { Clock } from '@app/time';
 import { catchError, concat, concatMap, concatWith, defer, EMPTY, ignoreElements, type Observable, of, throwError } from 'rxjs';
-import { type GatewayReport, SILENT_MS } from './gateway-reports.js';
+import type { GatewayReport } from './gateway-reports.js';
 import type { MigrationPlan, Side } from './migration-plan.js';
 
 export interface PlanPorts {
@@ -43,13 +44,13 @@ export class PlanChanges {
    * Completes when all gateways have applied the change. Fails with GatewaysBehind after `withinMs`, but the change remains in
    * effect.
    */
-  apply(change: Partial<MigrationPlan>, withinMs = 2 * SILENT_MS): Observable<never> {
+  apply(change: Partial<MigrationPlan>, withinMs = 2 * MIGRATION_SILENT_MS): Observable<never> {
     return defer(() => this.ports.change(change)).pipe(
       concatMap((version) => this.#untilApplied(version, this.ports.clock.monotonicMs() + withinMs)),
     );
   }
 
-  /** Completes once every gateway has either sent a new report or been silent for `SILENT_MS`. This takes several seconds. */
+  /** Completes once every gateway has either sent a new report or been silent for `MIGRATION_SILENT_MS`. */
   ready(): Observable<never> {
     const first = new Map<string, number>();
     const look = (): Observable<never> =>
@@ -105,7 +106,7 @@ export class PlanChanges {
     const place = placeOf(report);
     const known = this.#heartbeats.get(place);
     if (known?.beat !== report.beat) this.#heartbeats.set(place, { beat: report.beat, sinceMs: nowMs });
-    return nowMs - this.#heartbeats.get(place)!.sinceMs < SILENT_MS;
+    return nowMs - this.#heartbeats.get(place)!.sinceMs < MIGRATION_SILENT_MS;
   }
 }
 

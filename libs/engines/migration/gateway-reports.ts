@@ -5,23 +5,23 @@
  * Each stored report renews the gateway's lease. A step does not wait for a gateway that has been silent for a long time. Such a
  * gateway has either stopped, or has noticed that its lease expired and is holding (pausing) its writes; see migrating-store.ts.
  */
-import { type CallContext, type Item, parseJson, type RowKey, serviceContext } from '@app/contracts';
+import {
+  type CallContext,
+  type Item,
+  MIGRATION_REPORT_EVERY_MS,
+  MIGRATION_REPORT_TIMEOUT_MS,
+  MIGRATION_REPORT_VALID_MS,
+  parseJson,
+  type RowKey,
+  serviceContext,
+} from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import type { Cancel, Clock } from '@app/time';
 import { defer, map, type Observable, type Subscription } from 'rxjs';
 import type { MigrationSide } from './migration-plan.js';
 
 export const REPORTS: RowKey = { table: 'catalog', row: 'gateways' };
-const REPORT_EVERY_MS = 2_000;
-const REPORT_TIMEOUT_MS = 1_500;
 const REPORTS_MAX = 500;
-/** A gateway holds its writes if it has not stored a report for this long. */
-const LEASE_MS = 8_000;
-/**
- * A gateway is ignored after this long without a new report. This is longer than the lease, to allow for clock drift and writes
- * in flight.
- */
-export const SILENT_MS = 15_000;
 
 export interface GatewayReport {
   readonly gateway: string;
@@ -63,7 +63,7 @@ export class GatewayReporter {
 
   /** True while migration steps are certain to wait for this gateway. */
   get hasLease(): boolean {
-    return this.ports.clock.monotonicMs() - this.#lastMs <= LEASE_MS;
+    return this.ports.clock.monotonicMs() - this.#lastMs <= MIGRATION_REPORT_VALID_MS;
   }
 
   /** Sends a report now and schedules the next one. Call it after each change of state, because a step may be waiting for it. */
@@ -79,12 +79,12 @@ export class GatewayReporter {
     this.#call = store
       .write({ ...REPORTS, item: gateway, operation: { kind: 'add', value }, level: 'QUORUM' }, callBy(gateway, clock))
       .subscribe({
-        error: () => this.#next(beganMs, REPORT_EVERY_MS),
+        error: () => this.#next(beganMs, MIGRATION_REPORT_EVERY_MS),
         complete: () => {
-          const hasLapsed = beganMs - this.#lastMs > LEASE_MS;
+          const hasLapsed = beganMs - this.#lastMs > MIGRATION_REPORT_VALID_MS;
           this.#lastMs = beganMs;
           // Report frequently while writes under an earlier plan are in flight, because a step is waiting for them to end.
-          this.#next(beganMs, isSettled ? REPORT_EVERY_MS : 100);
+          this.#next(beganMs, isSettled ? MIGRATION_REPORT_EVERY_MS : 100);
           onArrival(hasLapsed);
         },
       });
@@ -110,7 +110,8 @@ export class GatewayReporter {
   }
 }
 
-const callBy = (name: string, clock: Clock): CallContext => serviceContext(name, clock.monotonicMs() + REPORT_TIMEOUT_MS);
+const callBy = (name: string, clock: Clock): CallContext =>
+  serviceContext(name, clock.monotonicMs() + MIGRATION_REPORT_TIMEOUT_MS);
 
 /** Reads the latest report of each gateway from one store. */
 export function readReports(

@@ -4,7 +4,7 @@ export { checkPart, type ComparedList, ComparedRows } from './check-part.js';
 export type { Checkpoints, CopyCounts, CopyPorts, TablePart } from './copy-part.js';
 export { addCounts, countsOfCopied, countsOfFailed, NO_COPIES } from './copy-part.js';
 export { copyRound, type CopyRound, isComplete, partsOf, roundOf } from './copy-table.js';
-export { GatewayReporter, type GatewayReport, readReports, SILENT_MS } from './gateway-reports.js';
+export { GatewayReporter, type GatewayReport, readReports } from './gateway-reports.js';
 export { withLastWrites } from './last-writes.js';
 export { listDifference, type ListStep } from './list-difference.js';
 export { isCopied, KEY_IDS_ROW, STORE_ROW } from './local-rows.js';

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { ERASURE_SWEEP_EVERY_MS } from '@app/contracts';
 import { copyRound, type MigrationPlan, partsOf } from '@app/migration';
 import { map, type Observable, of, tap } from 'rxjs';
 import { readList } from '@app/list-store';
 import { context, SimulatedMigration } from '../../engines/migration/testing/simulated-migration.js';
 import { eraseUser } from './erase-user.js';
-import { SWEEP_EVERY_MS, sweepContinuously } from './sweep.js';
+import { sweepContinuously } from './sweep.js';
 import { FAVORITES, TestUser } from './testing/test-user.js';
 
 function backfilled(seed = 1) {
@@ -91,7 +92,7 @@ describe('an erasure during a migration', () => {
       clock.advance(1_000);
     }
     isOver = true;
-    clock.advance(4 * SWEEP_EVERY_MS);
+    clock.advance(4 * ERASURE_SWEEP_EVERY_MS);
     sweeping.unsubscribe();
     expect(faults).toEqual([]);
     expect(erasures).toBeGreaterThan(3);

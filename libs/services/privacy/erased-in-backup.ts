@@ -7,6 +7,7 @@
  */
 import {
   BUILT_IN_LIST_TABLES,
+  CLOCK_SKEW_MAX_MS,
   DECLARED_LIST_TABLES,
   type Item,
   listRowPrefix,
@@ -15,7 +16,6 @@ import {
   sharedRowName,
 } from '@app/contracts';
 import {
-  CLOCK_SKEW_MAX_MS,
   type Erasure,
   latestErasures,
   OPEN_ROWS,

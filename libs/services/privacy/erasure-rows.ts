@@ -12,7 +12,7 @@
  */
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { type Item, type RowKey, SYSTEM_TABLE } from '@app/contracts';
+import { CLOCK_SKEW_MAX_MS, type Item, type RowKey, SYSTEM_TABLE } from '@app/contracts';
 import { coveringSubjects } from './subjects.js';
 
 export interface Erasure {
@@ -42,9 +42,6 @@ export interface SweptErasure extends Erasure {
   /** The number of items that a partial erasure kept, although their dates suggest that they preceded it. */
   readonly keptItems: number;
 }
-
-/** The maximum clock skew that Triptych tolerates within a cluster. */
-export const CLOCK_SKEW_MAX_MS = 60_000;
 
 const rowsNamed = (name: string, count: number): readonly RowKey[] =>
   Array.from({ length: count }, (_, shard) => ({ table: SYSTEM_TABLE, row: `${name}.${shard}` }));

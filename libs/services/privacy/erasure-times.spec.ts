@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { OPEN_ERASURES_SHARED_FOR_MS } from '@app/contracts';
 import { LIST_PAGE_ITEMS } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
@@ -6,7 +7,6 @@ import { eraseUser } from './erase-user.js';
 import { openErasure } from './erasure-records.js';
 import { recordRowOf, recordValue } from './erasure-rows.js';
 import { ErasureTimes } from './erasure-times.js';
-import { READ_SHARED_FOR_MS } from './recent-erasures.js';
 import { TestUser } from './testing/test-user.js';
 
 function open() {
@@ -21,7 +21,7 @@ it('finds an erasure that follows its first read, before and after the sweep', (
   const { clock, user, timeOf } = open();
   expect(timeOf()).toBeNull();
   const { erasedAtMs } = user.erase();
-  clock.advance(READ_SHARED_FOR_MS);
+  clock.advance(OPEN_ERASURES_SHARED_FOR_MS);
   expect(timeOf()).toBe(erasedAtMs);
   user.sweep();
   expect([timeOf(), timeOf('bob/favorites')]).toEqual([erasedAtMs, null]);

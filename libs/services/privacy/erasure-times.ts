@@ -5,6 +5,7 @@
  * An erasure that is recorded after such a read stays open for longer than the read is used, so the open erasures reveal it. Only
  * an erasure of the last second can be missed (recent-erasures.ts).
  */
+import { ERASURE_RECORDS_SHARED_FOR_MS } from '@app/contracts';
 import { LIST_PAGE_ITEMS, type ListStore } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { concatMap, defer, forkJoin, map, type Observable, of, shareReplay, tap } from 'rxjs';
@@ -13,9 +14,6 @@ import { recordNameOf, recordRowOf } from './erasure-rows.js';
 import type { NextContext } from './read-row.js';
 import { RecentErasures } from './recent-erasures.js';
 import { coveringSubjects } from './subjects.js';
-
-/** Shorter than the 15 seconds that a gateway waits before it sweeps an erasure. */
-const RECORDS_SHARED_FOR_MS = 10_000;
 
 interface SharedRead {
   readonly beganMs: number;
@@ -58,7 +56,7 @@ export class ErasureTimes {
     const key = recordRowOf(subject);
     const nowMs = this.clock.monotonicMs();
     let read = this.#reads.get(key.row);
-    if (read === undefined || nowMs - read.beganMs >= RECORDS_SHARED_FOR_MS) {
+    if (read === undefined || nowMs - read.beganMs >= ERASURE_RECORDS_SHARED_FOR_MS) {
       const names$ = this.store.list({ ...key, level: 'QUORUM', limit: LIST_PAGE_ITEMS }, this.context()).pipe(
         map(({ items, more }) => (more ? null : new Set(items.map(({ item }) => item)))),
         tap({ error: () => this.#reads.delete(key.row) }),

@@ -10,7 +10,7 @@
  *   whose sweep would remove it as old data.
  */
 import { catchError, concatMap, defer, map, type Observable, of, throwError, toArray } from 'rxjs';
-import { type CallContext, type NewItem, type RowKey, TriptychError } from '@app/contracts';
+import { type CallContext, CLOCK_SKEW_MAX_MS, type NewItem, type RowKey, TriptychError } from '@app/contracts';
 import {
   type ListStore,
   type ListStoreRequest,
@@ -25,7 +25,6 @@ import {
 import type { Clock } from '@app/time';
 import { sweepErasure } from './dated-sweep.js';
 import { closeErasure, erasedAt, openErasures } from './erasure-records.js';
-import { CLOCK_SKEW_MAX_MS } from './erasure-rows.js';
 import { registryOf } from './list-registry.js';
 import { RecentErasures } from './recent-erasures.js';
 import { addItem, completeBatch } from './repeated-adds.js';

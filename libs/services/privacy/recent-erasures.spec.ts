@@ -1,10 +1,9 @@
 import { throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { TriptychError } from '@app/contracts';
+import { OPEN_ERASURES_SHARED_FOR_MS, TriptychError } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SimClock } from '@app/time';
 import { guardedStore } from './guarded-store.js';
-import { READ_SHARED_FOR_MS } from './recent-erasures.js';
 import { FAVORITES, TestUser } from './testing/test-user.js';
 
 function open(sharesErasureReads = true) {
@@ -39,7 +38,7 @@ describe('an import that shares its reads of the open erasures of an older relea
     const { clock, user, imports } = open();
     imports('alien');
     user.eraseAsOlderRelease();
-    clock.advance(READ_SHARED_FOR_MS);
+    clock.advance(OPEN_ERASURES_SHARED_FOR_MS);
     imports('brazil');
     user.sweep();
     expect(user.items()).toEqual(['brazil']);

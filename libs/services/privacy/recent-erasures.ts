@@ -3,16 +3,13 @@
  * erasure that was opened just before it. If an older release opened that erasure, its sweep removes the write, as if the write had
  * come first. A gateway must not share reads, because its client may have waited for the erasure before it sent the write.
  */
-import type { CallContext } from '@app/contracts';
+import { type CallContext, OPEN_ERASURES_SHARED_FOR_MS } from '@app/contracts';
 import { readList } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { defer, forkJoin, map, type Observable, shareReplay, tap } from 'rxjs';
 import { openErasureIn, openRowOf } from './erasure-rows.js';
 import type { RowReader } from './read-row.js';
 import { coveringSubjects } from './subjects.js';
-
-/** Writes reuse the result of a read for this long, measured from the start of the read. */
-export const READ_SHARED_FOR_MS = 1_000;
 
 interface SharedRead {
   readonly beganMs: number;
@@ -38,7 +35,7 @@ export class RecentErasures {
       const key = openRowOf(user);
       const nowMs = this.clock.monotonicMs();
       let read = this.#reads.get(key.row);
-      if (read === undefined || nowMs - read.beganMs >= READ_SHARED_FOR_MS) {
+      if (read === undefined || nowMs - read.beganMs >= OPEN_ERASURES_SHARED_FOR_MS) {
         const users$ = readList(this.store, key, () => context).pipe(
           map((items) => new Set(items.map((item) => openErasureIn(item).user))),
           tap({ error: () => this.#reads.delete(key.row) }),

@@ -21,7 +21,7 @@ import {
   throwError,
 } from 'rxjs';
 import { pause } from '@app/circuit';
-import { type CallContext, type RowKey, serviceContext } from '@app/contracts';
+import { type CallContext, ERASURE_SWEEP_EVERY_MS, type RowKey, serviceContext } from '@app/contracts';
 import { readList } from '@app/list-store';
 import { type Clock, pollTimers } from '@app/time';
 import { sweepEngine, sweepErasure } from './dated-sweep.js';
@@ -31,8 +31,6 @@ import { rowsOfUser } from './list-registry.js';
 import { inEveryRegion, type NextContext } from './read-row.js';
 import { enginesOf, type UserStores } from './user-stores.js';
 
-/** Exceeds both the request timeout and the time that a backup waits for its nodes' marks. */
-export const SWEEP_EVERY_MS = 15_000;
 const IDLE_SWEEP_EVERY_MS = 120_000;
 const CALL_TIMEOUT_MS = 5_000;
 const CALLS_AT_ONCE = 8;
@@ -148,7 +146,9 @@ export function sweepContinuously(ports: SweepPorts): Observable<never> {
     );
   return defer(() => of<ReadonlySet<string>>(new Set())).pipe(
     expand((known) =>
-      pause(known.size > 0 ? clock : pollTimers(clock, IDLE_SWEEP_EVERY_MS), SWEEP_EVERY_MS).pipe(concatMap(() => round(known))),
+      pause(known.size > 0 ? clock : pollTimers(clock, IDLE_SWEEP_EVERY_MS), ERASURE_SWEEP_EVERY_MS).pipe(
+        concatMap(() => round(known)),
+      ),
     ),
     ignoreElements(),
   );

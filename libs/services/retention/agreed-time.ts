@@ -5,7 +5,7 @@
  */
 import { catchError, defer, EMPTY, map, merge, type Observable, of, race, ReplaySubject, takeUntil } from 'rxjs';
 import { pause } from '@app/circuit';
-import { serviceContext, TriptychError } from '@app/contracts';
+import { AGREED_TIME_VALID_MS, CLOCKS_AGREE_WITHIN_MS, serviceContext, TriptychError } from '@app/contracts';
 import type { ClockProbe, Retention } from '@app/list-store';
 import type { Clock } from '@app/time';
 
@@ -25,11 +25,8 @@ interface Offset {
   readonly mostMs: number;
 }
 
-const MEASURE_EVERY_MS = 30_000;
 const MEASURE_IN_DOUBT_EVERY_MS = 1_000;
 const TIMEOUT_MS = 1_000;
-/** Clocks that are this close agree. */
-const CLOSE_MS = 250;
 const HOSTS_PER_ZONE = 3;
 const HOSTS_OF_ONLY_ZONE = 5;
 
@@ -62,7 +59,7 @@ export class AgreedTime {
     return defer(() => {
       const { clock } = this;
       const ownOffsetMs = clock.wallMs() - clock.monotonicMs();
-      const hasJumped = Math.abs(ownOffsetMs - this.#ownOffsetMs) > CLOSE_MS;
+      const hasJumped = Math.abs(ownOffsetMs - this.#ownOffsetMs) > CLOCKS_AGREE_WITHIN_MS;
       const isGuess = !this.#isConfirmed && (this.#agreedMs === null || this.#mayLag);
       if (hasJumped || (this.#measuring$ === null && (isGuess || clock.monotonicMs() >= this.#dueAtMs))) {
         [this.#ownOffsetMs, this.#mayLag] = [ownOffsetMs, this.#mayLag || hasJumped];
@@ -72,7 +69,7 @@ export class AgreedTime {
       }
       // A second zone may be back, and a write that it acknowledges must not be dated by a guess.
       const isWorthWaiting = isGuess && this.#offset !== null && this.#measuring$ !== null;
-      return (isWorthWaiting ? race(this.#measuring$!, pause(clock, CLOSE_MS)) : this.#ready$).pipe(
+      return (isWorthWaiting ? race(this.#measuring$!, pause(clock, CLOCKS_AGREE_WITHIN_MS)) : this.#ready$).pipe(
         map(() => ({
           earliestMs: Math.round(clock.monotonicMs() + this.#offset!.leastMs),
           latestMs: Math.round(clock.monotonicMs() + this.#offset!.mostMs),
@@ -114,7 +111,7 @@ export class AgreedTime {
         },
         complete: () => {
           const isAgreed = this.#count(votes(), voters.length);
-          this.#dueAtMs = sentMs + (isAgreed ? MEASURE_EVERY_MS : MEASURE_IN_DOUBT_EVERY_MS);
+          this.#dueAtMs = sentMs + (isAgreed ? AGREED_TIME_VALID_MS : MEASURE_IN_DOUBT_EVERY_MS);
           if (this.#measuring$ === done$) this.#measuring$ = null;
           const unsupported = errors.find((error) => (error as TriptychError).code === 'STORE_TABLE_UNKNOWN');
           if (unsupported !== undefined && !this.#isConfirmed && this.#agreedMs === null) this.#offset = null;
@@ -171,7 +168,7 @@ const spanOf = (a: Offset, b: Offset): Offset => ({
   mostMs: Math.max(a.mostMs, b.mostMs),
 });
 const nearest = (offsetMs: number, { leastMs, mostMs }: Offset): number => Math.min(Math.max(offsetMs, leastMs), mostMs);
-const agree = (a: Offset, b: Offset): boolean => Math.max(a.leastMs - b.mostMs, b.leastMs - a.mostMs) <= CLOSE_MS;
+const agree = (a: Offset, b: Offset): boolean => Math.max(a.leastMs - b.mostMs, b.leastMs - a.mostMs) <= CLOCKS_AGREE_WITHIN_MS;
 const allAgree = (offsets: readonly Offset[]): boolean => offsets.every((a) => offsets.every((b) => agree(a, b)));
 
 const timeUnknown = (): TriptychError =>

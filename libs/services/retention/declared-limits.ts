@@ -21,6 +21,8 @@ import { pause } from '@app/circuit';
 import {
   type CallContext,
   type Item,
+  LIMIT_RENEW_MS,
+  LIMITS_IDLE_REFRESH_MS,
   LIST_DECLARATIONS,
   LIST_LIMITS,
   LIST_REGISTRY,
@@ -55,9 +57,7 @@ interface RecordCopy {
 }
 
 const REFRESH_MS = 10_000;
-const IDLE_REFRESH_MS = 45_000;
 const RETRY_MS = 500;
-const RENEW_MS = 5 * 60_000;
 const TIMEOUT_MS = 2_000;
 const NEVER_DELETE = (): boolean => false;
 
@@ -161,7 +161,9 @@ export class DeclaredList implements LimitSource {
     const { clock } = this.process;
     return defer(() => this.#sync()).pipe(
       catchError((error: unknown) => (onFailure(error), [])),
-      repeat({ delay: () => (this.#hasFailed ? pause(clock, RETRY_MS) : pause(pollTimers(clock, IDLE_REFRESH_MS), REFRESH_MS)) }),
+      repeat({
+        delay: () => (this.#hasFailed ? pause(clock, RETRY_MS) : pause(pollTimers(clock, LIMITS_IDLE_REFRESH_MS), REFRESH_MS)),
+      }),
     );
   }
 
@@ -202,7 +204,7 @@ export class DeclaredList implements LimitSource {
     if (recorded.length > 0 && (copy.isOnQuorum || this.#known === null)) this.#adopt(recorded, copy);
     if (!copy.isOnQuorum) throw unconfirmed();
     const { limits } = this.declaration;
-    const isRenewed = this.process.clock.monotonicMs() - this.#renewedAtMs < RENEW_MS;
+    const isRenewed = this.process.clock.monotonicMs() - this.#renewedAtMs < LIMIT_RENEW_MS;
     // A lease must be read again to delete by it.
     if (recorded.length === 0) return copy.lists === null && isRenewed && !isLimited(limits) ? of(null) : this.#renew();
     const isPublished = missingIn(recorded, [limits]).length === 0 && sameLimits(this.#published ?? {}, widest(recorded));

@@ -2,7 +2,7 @@
  * 0.4.0 has no record of limits. Each of its processes keeps renewing its own limits as a lease in the list's published declaration,
  * and its sweep applies the last lease. An upgrade starts from these leases, and keeps publishing them for that sweep.
  */
-import type { Item } from '@app/contracts';
+import { type Item, PUBLISHED_LIMITS_VALID_MS } from '@app/contracts';
 import { covers, limitsProblem, type ListLimits, widest } from './limits.js';
 
 export interface Lease extends ListLimits {
@@ -16,7 +16,6 @@ export interface Lease extends ListLimits {
   readonly isInForce?: boolean;
 }
 
-const LEASE_MS = 15 * 60_000;
 /** A lease beside an older release lapses until it has been renewed for this long. */
 const TRIAL_MS = 7 * 86_400_000;
 
@@ -51,9 +50,9 @@ export function limitsOfDeclaration(declaration: Pick<Item, 'value'>): ListLimit
  * @param declarations one for each name that the list has had
  */
 export function leasedLimits(declarations: readonly Item[], recorded: readonly ListLimits[], nowMs: number): ListLimits[] {
-  const isRunning = ({ writtenAtMs }: Item): boolean => Math.abs(nowMs - writtenAtMs) < LEASE_MS;
+  const isRunning = ({ writtenAtMs }: Item): boolean => Math.abs(nowMs - writtenAtMs) < PUBLISHED_LIMITS_VALID_MS;
   const lastMs = Math.max(...declarations.map(({ writtenAtMs }) => writtenAtMs));
-  const last = declarations.filter(({ writtenAtMs }) => lastMs - writtenAtMs < LEASE_MS);
+  const last = declarations.filter(({ writtenAtMs }) => lastMs - writtenAtMs < PUBLISHED_LIMITS_VALID_MS);
   // The last lease can be newer than the record after a rollback.
   const isLooser = (one: Item): boolean =>
     last.includes(one) && !recorded.some((limits) => covers(limits, limitsOfDeclaration(one)));

@@ -7,6 +7,7 @@ import {
   type CallContext,
   declaredListOf,
   type Item,
+  LIMIT_WITHDRAWN_AFTER_MS,
   LIST_DECLARATIONS,
   LIST_LIMITS,
   type RowKey,
@@ -20,9 +21,6 @@ import { isLimited, isOverruled, limitsProblem, type ListLimits, sameLimits } fr
 export type LimitsByList = ReadonlyMap<string, readonly ListLimits[]>;
 export type RecordStore = Pick<ListStore, 'list' | 'get' | 'write'>;
 type NextContext = () => CallContext;
-
-/** A process renews a limit that is overruled. Once it has stopped for this long, its limit is withdrawn. */
-const WITHDRAWN_AFTER_MS = 3_600_000;
 
 /** Returns `TABLE.LIST.OWNER`, or null unless the row belongs to a declared list. */
 export function listIdOf(key: RowKey): string | null {
@@ -104,7 +102,7 @@ export function maintainRecord(store: RecordStore, context: NextContext, nowMs: 
     concatMap(([record, declarations]) => {
       const [recorded, all] = [recordedIn(record), limitsIn(record, declarations, nowMs)];
       const isWithdrawn = (one: Item): boolean =>
-        nowMs - one.writtenAtMs > WITHDRAWN_AFTER_MS && isOverruled(limitsOfItem(one), recorded.get(listOfItem(one))!);
+        nowMs - one.writtenAtMs > LIMIT_WITHDRAWN_AFTER_MS && isOverruled(limitsOfItem(one), recorded.get(listOfItem(one))!);
       return from(all).pipe(
         concatMap(([list, limits]) => recordLimits(store, list, missingIn(recorded.get(list) ?? [], limits), context)),
         toArray(),

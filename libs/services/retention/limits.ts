@@ -2,7 +2,7 @@
  * Decides which items of a list are within its limits. A list can have been declared with several limits, and an item stays if any
  * of them keeps it (F41).
  */
-import type { Item } from '@app/contracts';
+import { COUNTED_DATE_AHEAD_MAX_MS, type Item } from '@app/contracts';
 import { byPlace } from '@app/list-store';
 
 /** The two options of `defineList`. Without either, every item stays. */
@@ -14,8 +14,6 @@ export interface ListLimits {
 /** Half of what a row holds, which leaves room for the items that are not evicted yet. */
 const KEPT_MAX = 5_000;
 const EXPIRY_MIN_MS = 1_000;
-/** A later date is from a wrong clock, in an import or from before the list had limits. */
-const AHEAD_MAX_MS = 120_000;
 
 export const isLimited = ({ keepNewest, expireAfterMs }: ListLimits): boolean => (keepNewest ?? expireAfterMs) !== undefined;
 
@@ -68,7 +66,7 @@ export function withinLimits(
     const unexpired = items.filter((item) => nowMs < expiresAtMs(item, limits));
     if (unexpired.length <= keepNewest) return unexpired;
     const newestFirst = unexpired
-      .filter(({ item, writtenAtMs }) => writtenAtMs <= nowMs + AHEAD_MAX_MS && !uncounted.has(item))
+      .filter(({ item, writtenAtMs }) => writtenAtMs <= nowMs + COUNTED_DATE_AHEAD_MAX_MS && !uncounted.has(item))
       .sort((a, b) => b.writtenAtMs - a.writtenAtMs || byPlace(b, a));
     const evicted = new Set(newestFirst.slice(keepNewest));
     return unexpired.filter((item) => !evicted.has(item));

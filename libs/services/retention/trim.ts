@@ -3,7 +3,7 @@
  * a time that a second zone confirms, and a current copy of the list's limits. Otherwise it only hides the excess.
  */
 import { catchError, concatMap, map, type Observable, of } from 'rxjs';
-import { type CallContext, type ConsistencyLevel, type Item, TriptychError } from '@app/contracts';
+import { type CallContext, type ConsistencyLevel, type Item, LIMITS_VALID_MS, TriptychError } from '@app/contracts';
 import {
   byPlace,
   type ListStore,
@@ -35,12 +35,10 @@ export interface Trimmed extends RowReply {
   readonly failure?: unknown;
 }
 
-const RECORD_VALID_MS = 60_000;
-
 /** Call this before the read of the record is sent. The monotonic clock alone would miss a suspension of the machine. */
 export function recordIsCurrent(clock: Clock): KnownLimits['mayDelete'] {
   const [monotonicMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
-  return () => Math.max(clock.monotonicMs() - monotonicMs, clock.wallMs() - wallMs) < RECORD_VALID_MS;
+  return () => Math.max(clock.monotonicMs() - monotonicMs, clock.wallMs() - wallMs) < LIMITS_VALID_MS;
 }
 
 export const isBelowQuorum = (level: ConsistencyLevel | undefined): boolean =>

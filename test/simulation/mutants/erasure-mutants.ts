@@ -246,7 +246,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     name: 'import-keeps-old-read-of-erasures',
     breaks: 'an import sees an erasure within a second',
     file: 'libs/services/privacy/recent-erasures.ts',
-    find: ' || nowMs - read.beganMs >= READ_SHARED_FOR_MS',
+    find: ' || nowMs - read.beganMs >= OPEN_ERASURES_SHARED_FOR_MS',
     replace: '',
     foundBy: 'libs/services/privacy/recent-erasures.spec.ts',
   },

@@ -158,7 +158,7 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     name: 'limits-deletes-by-stale-record',
     breaks: 'F41: only a current copy of the record deletes',
     file: 'libs/services/retention/trim.ts',
-    find: '< RECORD_VALID_MS',
+    find: '< LIMITS_VALID_MS',
     replace: '< Infinity',
     foundBy: RECORD_SPEC,
   },

@@ -105,7 +105,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     name: 'a-round-report-never-expires',
     breaks: 'G7: a round time does not outlive its disk',
     file: `${REGIONS}/watermarks.ts`,
-    find: ' && nowMs - askedAtMs < REPORT_VALID_MS',
+    find: ' && nowMs - askedAtMs < WATERMARK_REPORT_VALID_MS',
     replace: '',
     foundBy: WATERMARKS_SPEC,
     test: 'needs two replicas',

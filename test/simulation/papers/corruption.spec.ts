@@ -5,10 +5,10 @@
  */
 import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import { LONGEST_WRITE_MS } from '@app/contracts';
 import { codeOf, INLINE_ROW_BYTES, testCluster, type TestCluster, type TestClusterOptions } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
 import { RowKeys } from '../../../libs/store/src/core/row/row-keys.js';
-import { LONGEST_WRITE_MS } from '../../../libs/store/src/node/replication/quorum-write.js';
 import { SCRUB_SETTINGS } from '../../../libs/store/src/node/repair/scrubber.js';
 import { SimWire } from '../../../libs/wire/src/testing/sim-wire.js';
 import { LastWriterWins } from './last-writer-wins.js';

@@ -8,6 +8,7 @@
 import {
   type AddAllRequest,
   checkUpdate,
+  CLOCK_SKEW_MAX_MS,
   type CountRequest,
   DECLARED_LIST_TABLES,
   type FieldChange,
@@ -115,8 +116,6 @@ const REPLACED_BY_ADD: ReadonlySet<string> = new Set(
 );
 const VALUE_MAX_BYTES = 8 * 1024;
 const PAGE_MAX_ITEMS = 500;
-/** Maximum amount by which a supplied timestamp may be ahead of this clock. */
-const AHEAD_MAX_MS = 60_000;
 const WHOLE_DIGITS = 8;
 const MIDDLE = 50_000_000;
 
@@ -227,7 +226,7 @@ export class MemoryRows {
       ...common,
       position,
       valueHex: Buffer.from(value).toString('hex'),
-      writtenAtMs: refreshAtMs ?? (writtenAtMs > nowMs + AHEAD_MAX_MS ? nowMs : writtenAtMs),
+      writtenAtMs: refreshAtMs ?? (writtenAtMs > nowMs + CLOCK_SKEW_MAX_MS ? nowMs : writtenAtMs),
       moves: operation.kind === 'move',
       ...((replaces || refreshAtMs !== undefined) && present !== undefined && { replaces: true }),
     };

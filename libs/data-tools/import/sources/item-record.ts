@@ -1,5 +1,5 @@
 /** Parses the text fields of one record, and rejects values that the services would not accept. */
-import { STORED_TABLES, ID_PATTERN } from '@app/contracts';
+import { CLOCK_SKEW_MAX_MS, STORED_TABLES, ID_PATTERN } from '@app/contracts';
 import { encodeId } from '@app/nest/access/user-ids';
 import type { NamedList } from '@app/privacy';
 import { BOOKMARKS, type MarkKind, RATINGS } from '@app/films/services';
@@ -67,8 +67,6 @@ export const maxItemsOf = (table: ListTable): number => STORED_TABLES.find(({ na
 export const nounOf = ({ declared }: Pick<RecordOptions, 'declared'>): 'item' | 'film' => (declared ? 'item' : 'film');
 
 const DEVICE_MAX_LENGTH = 128;
-/** The stores accept dates up to one minute in the future, to allow for clock skew. */
-export const AHEAD_MAX_MS = 60_000;
 /** Placeholders that databases and programs write for a missing value. */
 const NOTHING = /^(?:null|\(null\)|\\n|nan|n\/a|#n\/a|none|nil|undefined|-|0000-00-00(?: 00:00:00)?)$/i;
 
@@ -158,7 +156,7 @@ export function pastDateMs(text: string, options: RecordOptions): number {
   const wallMs = typeof nowMs === 'number' ? nowMs : nowMs();
   const date = readDate(text, options, wallMs);
   const ms = date.hasZone || timeZone === undefined ? date.ms : timeZone.toUtc(date.ms);
-  if (ms > wallMs + AHEAD_MAX_MS)
+  if (ms > wallMs + CLOCK_SKEW_MAX_MS)
     throw new SourceError(
       `the date ${quoted(text)} is in the future: this machine's clock shows ${new Date(wallMs).toISOString()}`,
     );

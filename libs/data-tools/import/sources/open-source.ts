@@ -1,4 +1,5 @@
 /** Validates the options of `triptych import`, and opens the source that they describe. */
+import { CLOCK_SKEW_MAX_MS } from '@app/contracts';
 import type { OpenCqlSession } from '@app/cassandra-store';
 import { counted, UsageError } from '@app/terminal';
 import type { Clock } from '@app/time';
@@ -8,7 +9,7 @@ import type { NamedColumns } from './columns.js';
 import { dateOf } from './date-text.js';
 import type { FileOptions, FileSource } from './file-options.js';
 import { fileSource } from './file-source.js';
-import { AHEAD_MAX_MS, nounOf } from './item-record.js';
+import { nounOf } from './item-record.js';
 import { withHome } from './home-path.js';
 import type { LiveSource } from './live-source.js';
 import { redisSource } from './redis-source.js';
@@ -148,6 +149,6 @@ export function readUndated(text: string, nowMs: number): number {
   const date = /^\d{4}-/.test(text) ? dateOf(text, 'day-first') : null;
   if (date === null || date.ms < 0)
     throw new UsageError(`--undated ${quoted(text)} is not a valid date: expected a date such as 2024-12-31`);
-  if (date.ms > nowMs + AHEAD_MAX_MS) throw new UsageError(`--undated ${quoted(text)} is in the future`);
+  if (date.ms > nowMs + CLOCK_SKEW_MAX_MS) throw new UsageError(`--undated ${quoted(text)} is in the future`);
   return date.ms;
 }

@@ -1,13 +1,13 @@
 /** Drives the lists of one user in virtual time, over any store. */
 import type { Observable } from 'rxjs';
-import { assert, type CallContext, type RowKey, serviceContext } from '@app/contracts';
+import { assert, type CallContext, ERASURE_SWEEP_EVERY_MS, type RowKey, serviceContext } from '@app/contracts';
 import { type ListStore, readList, type WriteRequest } from '@app/list-store';
 import { SeededRandom, type SimClock } from '@app/time';
 import { eraseUser, type ErasingSession } from '../erase-user.js';
 import { listErasures, listSweeps, recordErasure } from '../erasure-records.js';
 import { openRowOf } from '../erasure-rows.js';
 import { guardedStore } from '../guarded-store.js';
-import { SWEEP_EVERY_MS, sweepContinuously } from '../sweep.js';
+import { sweepContinuously } from '../sweep.js';
 import type { UserStores } from '../user-stores.js';
 
 export const FAVORITES: RowKey = { table: 'favorites', row: 'ann' };
@@ -100,7 +100,7 @@ export class TestUser {
     let failures = 0;
     const { clock } = this;
     const sweeping = sweepContinuously({ ...this.stores, clock, onFailure: () => failures++ }).subscribe();
-    clock.advance(4 * SWEEP_EVERY_MS);
+    clock.advance(4 * ERASURE_SWEEP_EVERY_MS);
     sweeping.unsubscribe();
     return failures;
   }

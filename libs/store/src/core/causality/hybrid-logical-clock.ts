@@ -10,7 +10,7 @@
  * and their readings are adopted.
  * Source: Kulkarni et al., Logical physical clocks (2014); the limit on adopted readings follows CockroachDB.
  */
-import { assert } from '@app/contracts';
+import { assert, CLOCK_SKEW_MAX_MS } from '@app/contracts';
 
 const READINGS_PER_MS = 256;
 
@@ -29,7 +29,7 @@ export class HybridLogicalClock {
 
   /** @param last the highest reading known from before a restart; new readings are higher */
   constructor(
-    readonly maxAheadMs = 60_000,
+    readonly maxAheadMs = CLOCK_SKEW_MAX_MS,
     last = 0,
   ) {
     this.#last = last;

@@ -10,13 +10,10 @@
  * Time during which the local process was stalled does not count as waiting. A stall also extends the timeout, since peers may be
  * stalling too. All times come from one monotonic clock.
  */
+import { PROBE_PATIENCE_MS, SILENT_MAX_MS, SILENT_MIN_MS } from '@app/contracts';
 
-const SILENT_MIN_MS = 120;
-const SILENT_MAX_MS = 750;
 const TIMES_USUAL = 1.5;
 const TIMES_OWN_STALL = 2;
-/** Several times the round-trip time between zones. */
-const PROBE_PATIENCE_MS = 50;
 /** A probe is due only when nothing has been received for HEARD_LATELY_MS, and no probe has been sent for PROBE_GAP_MS. */
 const HEARD_LATELY_MS = 30;
 const PROBE_GAP_MS = 100;

@@ -1,7 +1,7 @@
 /** Tests that intact, lost and old disks are told apart, using whole clusters in virtual time. */
 import { SeededRandom } from '@app/time';
 import { describe, expect, it } from 'vitest';
-import { nodeId } from '@app/contracts';
+import { LONGEST_WRITE_MS, nodeId } from '@app/contracts';
 import { allMembers } from '../../core/membership/membership.js';
 import { witnessesOf } from '../../core/membership/witnesses.js';
 import { nodeKey } from '../../core/row/row-keys.js';
@@ -9,7 +9,6 @@ import type { PeerReply } from '../../ports/transport.js';
 import { codeOf } from '../../testing/code-of.js';
 import { favorites, type Pending } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
-import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 
 /** Long enough for peers to be told. */
 const TOLD_MS = 2_500;

@@ -6,7 +6,7 @@
  * reporting waits that long before it syncs, so its sync includes whatever the report was counted for (row model, F9c).
  */
 import { Subscription } from 'rxjs';
-import type { NodeId } from '@app/contracts';
+import { type NodeId, WATERMARK_REPORT_VALID_MS } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { watermarkOf } from '../../core/regions/watermark.js';
 import { replicaSets } from '../../core/ring/replica-sets.js';
@@ -22,7 +22,6 @@ export interface WatermarksPorts {
 }
 
 const POLL_EVERY_MS = 2_000;
-const REPORT_VALID_MS = 6_000;
 /** Progress stays below 1 until the watermark exists. */
 const ALMOST_DONE = 0.99;
 
@@ -81,7 +80,7 @@ export class Watermarks {
     };
     add(view.self, ownReports());
     for (const [peer, { askedAtMs, layout, reports }] of this.#heard)
-      if (layout === current && nowMs - askedAtMs < REPORT_VALID_MS) add(peer, reports);
+      if (layout === current && nowMs - askedAtMs < WATERMARK_REPORT_VALID_MS) add(peer, reports);
     return found;
   }
 }

@@ -3,6 +3,7 @@
  * the work.
  */
 import { describe, expect, it, vi } from 'vitest';
+import { LONGEST_WRITE_MS } from '@app/contracts';
 import { actorIdFrom } from '../../core/causality/dot.js';
 import { leafOf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
@@ -13,7 +14,6 @@ import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import type { TestClusterOptions } from '../../testing/test-machines.js';
 import { ANTI_ENTROPY_SETTINGS, AntiEntropy, type AntiEntropySettings, type AntiEntropyStats } from './anti-entropy.js';
 import { HINT_SETTINGS } from '../replication/hinted-handoff.js';
-import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { SUMMARY_SETTINGS } from '../summary/row-summary.js';
 
 interface Options extends Omit<TestClusterOptions, 'settings'>, Partial<AntiEntropySettings> {}

@@ -11,12 +11,11 @@
  * its quorum and not yet reached the other replicas (F9c). If the other replicas are permanently gone, an administrator can
  * accept what remains (docs/operate/recovery.md).
  */
-import { assert, type NodeId, type RowKey } from '@app/contracts';
+import { assert, LONGEST_WRITE_MS, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { decodeDifference, encodeKnowledge, type RowDifference } from '../../core/row/row-difference.js';
 import type { ClusterView } from '../membership/cluster-view.js';
-import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { backgroundCall, type RowPeerPorts } from '../ask-peer.js';
 import { rowId } from '../rows/row-records.js';
 import { isContained } from '../containment.js';

@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nodeId, type NodeId, type RowKey } from '@app/contracts';
+import { LONGEST_WRITE_MS, nodeId, type NodeId, type RowKey } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import { actorIdFrom } from '../../core/causality/dot.js';
 import { encodeHint, hintKey, hintRange } from '../../core/hints/hint-record.js';
@@ -23,7 +23,6 @@ import { MemoryRow } from '../../testing/memory-row.js';
 import { SimDisk } from '../../testing/sim-disk.js';
 import { favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
-import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { RowStore } from '../rows/row-store.js';
 import type { RowTree } from './row-tree.js';
 import type { RowSummary } from '../summary/row-summary.js';

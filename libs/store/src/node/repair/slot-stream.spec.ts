@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { map } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import { LONGEST_WRITE_MS } from '@app/contracts';
 import { leafOf } from '../../core/merkle/merkle-tree.js';
 import { slotOf } from '../../core/ring/token-allocator.js';
 import { tokenOf } from '../../core/ring/token.js';
@@ -10,7 +11,6 @@ import type { PeerReply } from '../../ports/transport.js';
 import { addOf, favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import type { TestClusterOptions } from '../../testing/test-machines.js';
-import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { keysOf } from '../rows/row-records.js';
 import type { SlotSyncStats } from './slot-sync.js';
 

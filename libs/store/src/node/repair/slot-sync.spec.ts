@@ -3,12 +3,12 @@
  * schedules.
  */
 import { describe, expect, it } from 'vitest';
+import { LONGEST_WRITE_MS } from '@app/contracts';
 import { slotOf } from '../../core/ring/token-allocator.js';
 import { tokenOf } from '../../core/ring/token.js';
 import { decodeDelta } from '../../core/row/delta.js';
 import { codeOf } from '../../testing/code-of.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
-import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { allSlots } from './slot-sync.js';
 
 /** Long enough for a small sync once it may start. */

@@ -22,7 +22,7 @@
  * merged rather than discarded, because an old replica state is still valid. The node must not reuse dots that it has forgotten,
  * so it switches to a fresh actor (F10).
  */
-import { assert, REBUILD_BYTES_PER_SECOND_MAX, type NodeId, type RowKey } from '@app/contracts';
+import { assert, LONGEST_WRITE_MS, REBUILD_BYTES_PER_SECOND_MAX, type NodeId, type RowKey } from '@app/contracts';
 import { type Cancel, RateLimit } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { slotOf, SLOT_COUNT } from '../../core/ring/token-allocator.js';
@@ -43,7 +43,6 @@ import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { BACKGROUND_BURST_MS } from '../background/background-scheduler.js';
 import type { ClusterView } from '../membership/cluster-view.js';
 import { PossibleLoss, type LossReport } from './possible-loss.js';
-import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { SlotPull, type SlotPullPorts } from './slot-pull.js';
 import { SlotSource, type SlotSourcePorts } from './slot-source.js';
 import { SortedCopies } from './sorted-copy.js';

@@ -1,11 +1,11 @@
 import { map } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import { LONGEST_WRITE_MS } from '@app/contracts';
 import { zstdCompressor } from '../../adapters/zstd-compressor.js';
 import type { PeerReply, PeerRequest } from '../../ports/transport.js';
 import { addOf, favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import type { TestClusterOptions } from '../../testing/test-machines.js';
-import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { keysOf } from '../rows/row-records.js';
 import { decodePage, encodePage } from './stream-page.js';
 

@@ -11,7 +11,15 @@
  * the outcome is unknown, and that replica spreads the write (write-relay.ts). The coordinator can therefore give up as soon as
  * too many replicas are silent: the caller has the delta and can commit it elsewhere.
  */
-import { assert, TriptychError, type CallContext, type NodeId, type RowKey, WRITE_BUDGET } from '@app/contracts';
+import {
+  assert,
+  LONGEST_WRITE_MS,
+  SHORTEST_WRITE_MS,
+  TriptychError,
+  type CallContext,
+  type NodeId,
+  type RowKey,
+} from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { NOBODY, type QuorumOutcome } from '../../core/quorum/vote-count.js';
 import { WriteQuorum } from '../../core/quorum/write-quorum.js';
@@ -32,18 +40,6 @@ export interface QuorumWritePorts extends SilenceWatchPorts, RowPeerPorts {
   readonly confirmations: Pick<WriteConfirmations, 'nextSerial' | 'trackingFor' | 'confirm'>;
   readonly storeHints: (node: NodeId, key: RowKey, deltas: readonly SentDelta[]) => void;
 }
-
-/**
- * Upper bound on the duration of a write. A replica that lost data waits this long before syncing, so that all earlier writes
- * have ended.
- */
-export const LONGEST_WRITE_MS = 10_000;
-
-/**
- * Replicas get at least this long, however close the deadline is. Otherwise a write could reach the faulty zone in time, and
- * expire on its way to the healthy one.
- */
-const SHORTEST_WRITE_MS = WRITE_BUDGET.exchangeMs;
 
 /** How long to wait for a replica before asking a stand-in, in tables that allow sloppy quorums. */
 const STAND_IN_AFTER_MS = 100;

@@ -7,7 +7,7 @@
  * request also keeps waiting for a silent replica if the other replicas cannot form a quorum without this node, because the
  * caller then has no alternative coordinator.
  */
-import type { NodeId } from '@app/contracts';
+import { type NodeId, SILENCE_CHECK_EVERY_MS, SILENCE_FIRST_CHECK_MS } from '@app/contracts';
 import { afterNoticing, type Cancel, type Clock } from '@app/time';
 import type { FailureDetector } from '../membership/failure-detector.js';
 
@@ -15,12 +15,6 @@ export interface SilenceWatchPorts {
   readonly clock: Clock;
   readonly detector: Pick<FailureDetector, 'isSilent' | 'probeIfQuiet' | 'processStalled'>;
 }
-
-/**
- * Almost all replies arrive before the first check. The exact value avoids a check just before a replica would count as silent.
- */
-const FIRST_CHECK_MS = 42;
-const CHECK_EVERY_MS = 20;
 
 /**
  * @param others the row's replicas, excluding this node
@@ -36,7 +30,7 @@ export function watchSilence(
   const checkIn = (delayMs: number): void => {
     cancel = afterNoticing(clock, delayMs, (stoodStillMs) => {
       // Schedule the next check first, because a callback may cancel it.
-      checkIn(CHECK_EVERY_MS);
+      checkIn(SILENCE_CHECK_EVERY_MS);
       if (stoodStillMs > 0) return detector.processStalled(stoodStillMs);
       for (const node of waitedFor()) {
         detector.probeIfQuiet(node);
@@ -44,6 +38,6 @@ export function watchSilence(
       }
     });
   };
-  checkIn(FIRST_CHECK_MS);
+  checkIn(SILENCE_FIRST_CHECK_MS);
   return () => cancel();
 }

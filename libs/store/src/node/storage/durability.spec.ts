@@ -1,5 +1,5 @@
 /** Tests periodically synced tables, alongside tables in which every write waits for the disk. */
-import { TriptychError, STORED_TABLES } from '@app/contracts';
+import { LONGEST_WRITE_MS, TriptychError, STORED_TABLES } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { TableSchema } from '../../core/row/table-schema.js';
@@ -9,7 +9,6 @@ import { openMemoryEngine, type OpenedMemoryEngine } from '../../testing/memory-
 import { SimDisk } from '../../testing/sim-disk.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import type { EngineSettings } from './log-engine.js';
-import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 
 const SYNC_MS = 8_000;
 const PERIODIC_FAVORITES = STORED_TABLES.map((table) =>
