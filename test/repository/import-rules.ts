@@ -110,7 +110,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   environment: ['contracts', 'files', 'terminal'],
   files: [],
   films: ['caller-context', 'circuit', 'contracts', 'list-store', 'services', 'time'],
-  followers: ['circuit', 'contracts', 'list-store', 'time'],
+  followers: ['circuit', 'contracts', 'list-store', 'paced-scan', 'time'],
   history: ['contracts'],
   host: [
     'admin-api',
@@ -168,7 +168,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   ],
   logging: ['contracts', 'environment', 'time', 'wire'],
   metrics: ['contracts', 'logging', 'runtime', 'time', 'wire'],
-  migration: ['circuit', 'contracts', 'list-store', 'settings', 'time'],
+  migration: ['circuit', 'contracts', 'list-store', 'paced-scan', 'settings', 'time'],
   'migration-control': [
     'cluster-admin',
     'circuit',
@@ -215,8 +215,9 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'tracing',
     'wire',
   ],
-  privacy: ['circuit', 'contracts', 'list-store', 'retention', 'time'],
-  retention: ['caller-context', 'circuit', 'contracts', 'list-store', 'time'],
+  'paced-scan': ['circuit', 'contracts', 'list-store', 'time'],
+  privacy: ['circuit', 'contracts', 'list-store', 'paced-scan', 'retention', 'time'],
+  retention: ['caller-context', 'circuit', 'contracts', 'list-store', 'paced-scan', 'time'],
   published: [
     'caller-context',
     'circuit',
@@ -314,7 +315,7 @@ const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
 /** The device client may import neither packages nor Node modules, and its core must be simulatable. */
 const CLIENT = 'libs/client/src/';
 
-const isTest = (at: string) => TEST_FILE.test(at);
+export const isTest = (at: string) => TEST_FILE.test(at);
 /** Returns the module or app of a path, such as `libs/store`, `libs/platform/time`, `apps/gateway` or `test`. */
 const packageOf = (at: string) => /^libs\/[^/]+\/(?!src\/)[^/]+(?=\/)|^(libs|apps)\/[^/]+|^[^/]+/.exec(at)?.[0] ?? at;
 const storeLayerOf = (at: string) => /^libs\/store\/src\/(\w+)\//.exec(at)?.[1] ?? null;

@@ -5,9 +5,10 @@
 import { pause } from '@app/circuit';
 import type { RowKey } from '@app/contracts';
 import type { TableScan } from '@app/list-store';
+import { pacedScan } from '@app/paced-scan';
 import type { Clock } from '@app/time';
-import { catchError, concatMap, filter, forkJoin, from, map, mergeMap, type Observable, of, retry, toArray } from 'rxjs';
-import { type CopyPorts, scanPart, type TablePart } from './copy-part.js';
+import { catchError, concatMap, filter, forkJoin, from, map, mergeMap, type Observable, of, toArray } from 'rxjs';
+import { type CopyPorts, type TablePart } from './copy-part.js';
 import type { ListDifference } from './list-difference.js';
 import { compareLists } from './repair-list.js';
 
@@ -51,12 +52,9 @@ export function checkPart(
   part: TablePart,
   compared: ComparedRows,
 ): Observable<{ readonly lists: number; readonly different: readonly ComparedList[] }> {
-  const namesIn = (scan: TableScan): Observable<string[]> =>
-    scanPart(scan, part, ports.context).pipe(
-      concatMap(({ rows }) => rows.map(({ row }) => row)),
-      toArray(),
-      retry({ count: ATTEMPTS_MAX, delay: () => pause(ports.clock, SETTLED_MS) }),
-    );
+  const retries = { clock: ports.clock, count: ATTEMPTS_MAX, pauseMs: SETTLED_MS };
+  const namesIn = (engine: TableScan): Observable<string[]> =>
+    pacedScan({ engine, context: ports.context, retries }, part, ({ row }) => of(row)).pipe(toArray());
   return forkJoin([namesIn(ports.source), namesIn(ports.target)]).pipe(
     concatMap(([ours, theirs]) => {
       const [inSource, inTarget] = [new Set(ours), new Set(theirs)];

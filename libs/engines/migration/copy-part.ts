@@ -2,9 +2,10 @@
  * Copies one part of a table. Only the lists that have changed since the last checkpoint are copied, or all lists if there is no
  * checkpoint.
  */
-import type { CallContext, RowKey } from '@app/contracts';
-import type { ListStore, ScannedRow, TableScan, TableScanReply } from '@app/list-store';
-import { catchError, concatMap, defer, EMPTY, expand, from, map, mergeMap, type Observable, of, startWith, tap } from 'rxjs';
+import type { RowKey } from '@app/contracts';
+import type { ListStore, ScannedRow, TableScan } from '@app/list-store';
+import { pacedScan } from '@app/paced-scan';
+import { catchError, concat, defer, map, type Observable, of, tap } from 'rxjs';
 import { KnownVersions } from './known-versions.js';
 import { type ListCopyPorts, repairList } from './repair-list.js';
 
@@ -106,24 +107,16 @@ export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCoun
           if (left === 0) known.set(row);
         }),
       );
-    return scanPart(ports.source, part, ports.context).pipe(
-      concatMap(({ rows }) => {
-        const changed = rows.filter((row) => !known.has(row));
-        return from(changed).pipe(
-          mergeMap((row) => ports.turn().pipe(concatMap(() => copy(row))), ports.concurrency),
-          startWith({ ...NO_COPIES, lists: rows.length - changed.length }),
-        );
-      }),
-      tap({ complete: () => hasChanged && ports.checkpoints.save(part, known.encode()) }),
-    );
+    let unchanged = 0;
+    const { source: engine, context, turn: permit, concurrency } = ports;
+    const copied$ = pacedScan({ engine, context, permit, concurrency }, part, (row) => {
+      if (!known.has(row)) return defer(() => copy(row));
+      unchanged++;
+      return null;
+    });
+    const unchanged$ = defer(() => of({ ...NO_COPIES, lists: unchanged }));
+    return concat(copied$, unchanged$).pipe(tap({ complete: () => hasChanged && ports.checkpoints.save(part, known.encode()) }));
   });
-}
-
-/** Emits the pages of a part in order. */
-export function scanPart(scan: TableScan, part: TablePart, context: () => CallContext): Observable<TableScanReply> {
-  return scan
-    .scan(part, context())
-    .pipe(expand(({ next }) => (next === null ? EMPTY : scan.scan({ ...part, after: next }, context()))));
 }
 
 /** Emits the counts for one changed list. Never fails: after an error, the list is retried in the next round. */

@@ -1,14 +1,16 @@
 /** A ChangeFeed for a store without journals. It scans the list's table periodically, and keeps each row's version in memory. */
 import { defer, forkJoin, map, type Observable, of } from 'rxjs';
 import { type CallContext, FOLLOWER_PARTS } from '@app/contracts';
-import type { ChangeFeed, FeedPage, FeedRequest, TableScan, TableScanReply } from '@app/list-store';
+import type { ChangeFeed, FeedPage, FeedRequest, TableScan, TableScanRequest } from '@app/list-store';
+import { type ScanPage, scanPage } from '@app/paced-scan';
 import type { Clock } from '@app/time';
 
 interface Position {
   /** The versions that the last complete scan found, if there was one. */
   readonly known: ReadonlyMap<string, string> | null;
   readonly found: Map<string, string>;
-  readonly after?: string;
+  /** The next page of the scan in progress. */
+  readonly next?: TableScanRequest;
   readonly dueMs: number;
 }
 
@@ -31,13 +33,11 @@ export class ScanFeed implements ChangeFeed<Position> {
       const positions = parts.map(
         ({ position }): Position => position ?? { known: null, found: new Map(), dueMs: this.clock.monotonicMs() },
       );
-      const scans = positions.map(({ known, after, dueMs }, at) =>
+      const ports = { engine: this.engine, context: () => context };
+      const scans = positions.map(({ known, next, dueMs }, at) =>
         dueMs > this.clock.monotonicMs() || (known === null && !mayScan)
           ? of(null)
-          : this.engine.scan(
-              { table, part: parts[at]!.part, parts: FOLLOWER_PARTS, ...(after !== undefined && { after }) },
-              context,
-            ),
+          : scanPage(ports, next ?? { table, part: parts[at]!.part, parts: FOLLOWER_PARTS }),
       );
       return forkJoin(scans).pipe(
         map((replies) =>
@@ -50,7 +50,7 @@ export class ScanFeed implements ChangeFeed<Position> {
     });
   }
 
-  #pageOf(position: Position, reply: TableScanReply | null, suffix: string): Omit<FeedPage<Position>, 'startsOver'> {
+  #pageOf(position: Position, reply: ScanPage | null, suffix: string): Omit<FeedPage<Position>, 'startsOver'> {
     if (reply === null) return { changed: [], scanned: [], position, more: false };
     const { known, found } = position;
     const { next } = reply;
@@ -62,9 +62,7 @@ export class ScanFeed implements ChangeFeed<Position> {
       changed: known === null ? [] : [...differing, ...vanished],
       scanned: known === null ? differing : [],
       position:
-        next === null
-          ? { known: found, found: new Map(), dueMs: this.clock.monotonicMs() + this.restMs }
-          : { ...position, after: next },
+        next === null ? { known: found, found: new Map(), dueMs: this.clock.monotonicMs() + this.restMs } : { ...position, next },
       more: next !== null,
       currentAtMs: next === null ? position.dueMs : undefined,
     };

@@ -18,7 +18,7 @@ export {
   publishList,
 } from './list-directory.js';
 export { markDropped, registryOf, rowsOfUser } from './list-registry.js';
-export { registerStoredLists, scanRows } from './list-scan.js';
+export { registerStoredLists } from './stored-lists.js';
 export { applyMissedErasures } from './missed-erasures.js';
 export { readerWithinLimits } from './read-row.js';
 export { replacedList } from './replaced-list.js';

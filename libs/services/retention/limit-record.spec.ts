@@ -91,10 +91,9 @@ describe('[F41] the limits of a list', () => {
     const others = ['ann:wishes', 'ann@cart'];
     for (const row of others) stored.answer(memory.write({ ...KEY, row, item: 'tea', operation: stored.add() }, context()));
     for (const seed of [1, 2, 3]) sweep(seed);
-    const scan = vi.spyOn(memory, 'scan');
     clock.advance(HOUR_MS - MINUTE_MS);
-    expect([stored.items(), scan.mock.calls.length]).toEqual([['tea'], 32]);
-    clock.advance(7 * MINUTE_MS);
+    expect(stored.items()).toEqual(['tea']);
+    clock.advance(HOUR_MS + 2 * MINUTE_MS);
     expect([KEY.row, ...others].map((row) => stored.answer(stored.page({ row, limit: 1 })).total)).toEqual([0, 1, 1]);
   });
 

@@ -3,7 +3,7 @@
  * imported, and canaries with other limits come and go. The devices write mostly the items that are about to be evicted or to expire.
  */
 import { catchError, concatMap, type Observable, of, Subscription } from 'rxjs';
-import type { CallContext, Item, Operation } from '@app/contracts';
+import { type CallContext, type Item, type Operation, SYSTEM_TABLE } from '@app/contracts';
 import { LIST_PAGE_ITEMS, type ListStore, type PendingWrite, type WriteFailure } from '@app/list-store';
 import { type LimitedStore, listIdOf, type ListLimits, sweepLimitedLists, tightenLimits } from '@app/retention';
 import { importLimit } from '../../../libs/data-tools/import/import-limits.js';
@@ -91,7 +91,13 @@ export class LimitedLists {
       return due && due.length <= (expireAfterMs < SWEPT_WITHIN_MS ? 0 : keepNewest!);
     };
     const untilMs = this.#nowMs + SWEPT_WITHIN_MS;
+    const slow = this.#lists.filter(({ limits: { expireAfterMs = Infinity } }) => expireAfterMs >= SWEPT_WITHIN_MS);
     while (!this.#lists.every(isSwept) && this.#nowMs < untilMs) {
+      // These lists are next due in hours. Without the sweep's progress, they are due at once.
+      if (!slow.every(isSwept))
+        cluster.begin(
+          clients[0]!.store.clear({ table: SYSTEM_TABLE, row: 'limit-sweep', level: 'QUORUM' }, this.#scene.context()),
+        );
       // A canary's limit may still arrive, so the operator repeats the command.
       for (const list of this.#loosened)
         cluster.begin(tightenLimits(clients[0]!.store, listIdOf(list)!, list.limits, () => this.#scene.context(), this.#nowMs));

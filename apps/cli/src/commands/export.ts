@@ -13,7 +13,7 @@ import { readUser, withClusterOptions } from '../options.js';
 import { atOption, fromOption, keyFileOf, keyFileOption, readTable } from './backup-options.js';
 import { erasuresOfOrigin, erasuresOption, savedErasures } from './erasure-sources.js';
 import { callContext, groupOption, listNamed, ownerOf, registerAll } from './list-options.js';
-import { liveRows, patiently } from './live-rows.js';
+import { patiently, visitLiveRows } from './live-rows.js';
 
 const LISTS_AT_ONCE = 8;
 
@@ -60,24 +60,18 @@ export const exportCommand = (context: Context) =>
  * Prints the selected rows of a running cluster, in the format of a backup's export. Each row is read at quorum, and its lines stay
  * together. The rows are in no particular order, and are not read at the same instant.
  */
-async function exportLive(engine: Connection['engine'], filter: RowFilter, { output, pace, signal }: JobPorts): Promise<void> {
+async function exportLive(engine: Connection['engine'], { table, list: name, owner }: RowFilter, ports: JobPorts): Promise<void> {
   const read = await lastValueFrom(patiently(() => from(readerWithinLimits(engine.store, systemClock, callContext, 'QUORUM'))));
-  await concurrently(selectedRows(engine, filter, signal), pace.workers, async (key) => {
+  const print = async (key: RowKey): Promise<void> => {
     const items = await lastValueFrom(patiently(() => from(read(key))));
-    for (const item of items) output.print(exportedLine(key.row, item));
-  });
-}
-
-async function* selectedRows(
-  engine: Connection['engine'],
-  { table, list: name, owner }: RowFilter,
-  signal: AbortSignal,
-): AsyncGenerator<RowKey> {
+    for (const item of items) ports.output.print(exportedLine(key.row, item));
+  };
   const list = name === undefined ? undefined : await listNamed(engine, name, owner?.isGroup);
   if (list && table !== undefined && list.table !== table)
     throw new CommandError(`the list ${name} is in the table ${list.table}, not ${table}`);
-  if (owner === undefined) return yield* liveRows(engine, list ?? table!, signal);
+  if (owner === undefined) return await visitLiveRows(engine, list ?? table!, ports, print);
   if (owner.isGroup) await registerAll(engine);
   const keys = await lastValueFrom(rowsOfUser(engine.store, subjectOf(owner), callContext));
-  yield* keys.filter((key) => (list ? isRowOfList(key, list) : key.table === table));
+  const selected = keys.filter((key) => (list ? isRowOfList(key, list) : key.table === table));
+  await concurrently(selected, ports.pace.workers, print);
 }

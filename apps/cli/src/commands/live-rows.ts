@@ -1,10 +1,9 @@
 /** Reads the rows of a running cluster, on either engine. */
-import { concatMap, defer, lastValueFrom, type Observable, retry, throwError, timer } from 'rxjs';
-import { type RowKey, TriptychError } from '@app/contracts';
-import type { TableScan } from '@app/list-store';
+import { defer, lastValueFrom, type Observable, retry, throwError, timer } from 'rxjs';
+import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
 import { type Connection, type JobPorts, pacedPorts } from '@app/migration-control';
-import { isRowOfList, type NamedList, scanRows } from '@app/privacy';
-import { concurrently } from '@app/runtime';
+import { pacedScan } from '@app/paced-scan';
+import { isRowOfList, type NamedList } from '@app/privacy';
 import { callContext, servingStore } from './list-options.js';
 
 const RETRIES = 10;
@@ -17,33 +16,39 @@ export function patiently<T>(call: () => Observable<T>): Observable<T> {
   return defer(call).pipe(retry({ count: RETRIES, delay }));
 }
 
-/** Yields the rows of a list or a table, including empty ones, in no particular order. */
-export async function* liveRows(
+/** Visits the rows of a list or a table, including empty ones, in no particular order. */
+export async function visitLiveRows(
   engine: Connection['engine'],
   of: NamedList | string,
-  signal: AbortSignal,
-): AsyncGenerator<RowKey> {
-  // A scan cannot continue in another store, so it stays in this one even after a cutover.
-  const store = servingStore(engine);
-  const patient: TableScan = { scan: (request) => patiently(() => store.scan(request, callContext())) };
-  for await (const key of scanRows(patient, typeof of === 'string' ? of : of.table, callContext)) {
-    signal.throwIfAborted();
-    if (typeof of === 'string' || isRowOfList(key, of)) yield key;
-  }
+  ports: JobPorts,
+  visit: (key: RowKey) => Promise<void>,
+): Promise<void> {
+  const { clock, turn: permit, concurrency } = pacedPorts(ports);
+  const table = typeof of === 'string' ? of : of.table;
+  const context = (): CallContext => {
+    ports.signal.throwIfAborted();
+    return callContext();
+  };
+  const retries = { clock, count: RETRIES, pauseMs: RETRY_PAUSE_MS };
+  const scan = { engine: servingStore(engine), context, retries, permit, concurrency };
+  const visited$ = pacedScan(scan, { table, part: 0, parts: 1 }, ({ row }) => {
+    if (typeof of !== 'string' && !isRowOfList({ table, row }, of)) return null;
+    return defer(() => {
+      ports.signal.throwIfAborted();
+      return visit({ table, row });
+    });
+  });
+  await lastValueFrom(visited$, { defaultValue: undefined });
 }
 
 /** Visits the rows of the list that have items. */
-export async function forEachRow(
+export const forEachRow = (
   engine: Connection['engine'],
   list: NamedList,
   ports: JobPorts,
   visit: (key: RowKey) => unknown,
-): Promise<void> {
-  const { turn, concurrency } = pacedPorts(ports);
-  await concurrently(liveRows(engine, list, ports.signal), concurrency, async (key) => {
-    const page$ = turn().pipe(
-      concatMap(() => patiently(() => engine.store.list({ ...key, limit: 1, level: 'QUORUM' }, callContext()))),
-    );
+): Promise<void> =>
+  visitLiveRows(engine, list, ports, async (key) => {
+    const page$ = patiently(() => engine.store.list({ ...key, limit: 1, level: 'QUORUM' }, callContext()));
     if ((await lastValueFrom(page$)).items.length > 0) await visit(key);
   });
-}

@@ -3,10 +3,11 @@ import { setImmediate } from 'node:timers/promises';
 import type { CallContext, RowKey } from '@app/contracts';
 import { type ListStore, readList, type TableScan } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
+import { pacedScan } from '@app/paced-scan';
 import { type CopyPorts, copyRound, isComplete, partsOf } from '@app/migration';
 import { TestCluster } from '@app/store/testing';
 import { SimClock } from '@app/time';
-import { from, lastValueFrom, type Observable, of } from 'rxjs';
+import { from, lastValueFrom, type Observable, of, toArray } from 'rxjs';
 import { expect } from 'vitest';
 import { clientOf } from '../../../store/store-client/testing/client-of-cluster.js';
 import { copyFile } from '../copy-file.js';
@@ -63,21 +64,14 @@ async function listsIn(
 ): Promise<Lists> {
   const lists: Record<string, string[]> = {};
   for (let part = 0; part < PARTS; part++) {
-    let after: string | null | undefined;
-    do {
-      const { rows, next } = await inVirtualTime(
-        clock,
-        store.scan({ table, part, parts: PARTS, ...(after && { after }) }, context()),
+    const rows$ = pacedScan({ engine: store, context }, { table, part, parts: PARTS }, ({ row }) => of(row));
+    for (const row of await inVirtualTime(clock, rows$.pipe(toArray()))) {
+      const { items } = await inVirtualTime(clock, store.list({ table, row, limit: 500, level: 'QUORUM' }, context()));
+      lists[row] = items.map(
+        ({ item, writtenAtMs, value }) =>
+          `${item} ${new Date(writtenAtMs).toISOString().replace('.000Z', 'Z')} ${Buffer.from(value).toString().slice(1)}`,
       );
-      for (const { row } of rows) {
-        const { items } = await inVirtualTime(clock, store.list({ table, row, limit: 500, level: 'QUORUM' }, context()));
-        lists[row] = items.map(
-          ({ item, writtenAtMs, value }) =>
-            `${item} ${new Date(writtenAtMs).toISOString().replace('.000Z', 'Z')} ${Buffer.from(value).toString().slice(1)}`,
-        );
-      }
-      after = next;
-    } while (after !== null);
+    }
   }
   return lists;
 }

@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Item } from '@app/contracts';
-import { firstValueFrom } from 'rxjs';
+import { pacedScan } from '@app/paced-scan';
+import { map } from 'rxjs';
 import { importSyntax } from '../../../../apps/cli/src/commands/import.js';
 import { type OpenedSource, openSource, type SourceOptions, type SourcePorts } from '../sources/open-source.js';
 
@@ -41,15 +42,10 @@ export async function itemsIn(source: OpenedSource['source'], table: string): Pr
       for (const list of source.listsIn(group)) lists.push([list.row, list.items()]);
     return Object.fromEntries(lists);
   }
-  let after: string | null | undefined;
-  do {
-    const page = await firstValueFrom(source.scan({ table, part: 0, parts: 1, ...(after && { after }) }, undefined as never));
-    for (const { row } of page.rows) {
-      const { items } = await firstValueFrom(source.list({ table, row, limit: 500 }, undefined as never));
-      lists.push([row, items]);
-    }
-    after = page.next;
-  } while (after !== null);
+  const context = (): never => undefined as never;
+  await pacedScan({ engine: source, context }, { table, part: 0, parts: 1 }, ({ row }) =>
+    source.list({ table, row, limit: 500 }, context()).pipe(map(({ items }) => [row, items] as [string, readonly Item[]])),
+  ).forEach((list) => lists.push(list));
   return Object.fromEntries(lists);
 }
 
