@@ -5,7 +5,7 @@
 import { Agent } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { EMPTY, lastValueFrom } from 'rxjs';
-import { type CallContext, type Item, type RowKey, serviceContext, zoneId } from '@app/contracts';
+import { type CallContext, FOLLOWER_PRINCIPAL, type Item, type RowKey, serviceContext, zoneId } from '@app/contracts';
 import { Follower } from '@app/followers';
 import { type ListStore, readList, type TableScan } from '@app/list-store';
 import { concurrently, retried } from '@app/runtime';
@@ -40,7 +40,7 @@ class TimedList {
       application: null,
       list: LIST,
       source: () => ({ store, feed: store.changes! }),
-      read: (owner) => readList(store, keyOf(owner), context),
+      read: (owner) => readList(store, keyOf(owner), () => serviceContext(FOLLOWER_PRINCIPAL, context().deadlineMs)),
       handle: (_, items) => {
         for (const { item } of items) {
           if (this.undelivered.has(item)) this.#delaysMs.push(performance.now() - this.undelivered.get(item)!);

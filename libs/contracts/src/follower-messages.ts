@@ -7,6 +7,9 @@ export const FOLLOWER_PARTS = 8;
 /** The number of Merkle leaves in a part. */
 export const PART_LEAVES = 65_536 / FOLLOWER_PARTS;
 
+/** The name of the principal of a follower's calls, by which a store node lets the application's requests go first. */
+export const FOLLOWER_PRINCIPAL = 'followers';
+
 export interface FollowedList {
   readonly table: string;
   /** What follows the owner's id in the names of the list's rows: `:LIST`, `@LIST`, or nothing for a built-in list. */

@@ -31,9 +31,12 @@ export class RateLimit {
     this.#perSecond = perSecond;
   }
 
-  /** Returns the time until more may be spent, or 0. */
-  waitMs(nowMs: number): number {
-    return Math.max(0, this.#paidUntilMs - this.burstMs - nowMs);
+  /**
+   * Returns the time until more may be spent, or 0.
+   * @param burstMs a smaller burst, for a caller that must leave the rest to others
+   */
+  waitMs(nowMs: number, burstMs = this.burstMs): number {
+    return Math.max(0, this.#paidUntilMs - burstMs - nowMs);
   }
 
   spend(amount: number, nowMs: number): void {

@@ -2,7 +2,14 @@
 import type { ModuleMetadata, OnApplicationBootstrap, OnModuleDestroy, Provider, Type } from '@nestjs/common';
 import { concatMap, from, isObservable, lastValueFrom, type Observable, of } from 'rxjs';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
-import { applicationOfReplica, assert, type FollowerLag, LIST_NAME_PATTERN, serviceContext } from '@app/contracts';
+import {
+  applicationOfReplica,
+  assert,
+  FOLLOWER_PRINCIPAL,
+  type FollowerLag,
+  LIST_NAME_PATTERN,
+  serviceContext,
+} from '@app/contracts';
 import { Follower, type FollowerSource, ScanFeed } from '@app/followers';
 import { followableList, isListDeclaration, type ListEntry } from '@app/services';
 import { type Clock, systemRandom } from '@app/time';
@@ -69,7 +76,7 @@ export function followerProviders(
       assert(!followers.has(id), `the list ${declaration.name} has two followers named ${name}`);
       for (const method of ['reconcile', 'knownOwners'] as const)
         assert(typeof handler[method] === 'function', `the follower ${name} needs the method ${method}`);
-      const context = () => serviceContext('followers', clock.monotonicMs() + READ_TIMEOUT_MS);
+      const context = () => serviceContext(FOLLOWER_PRINCIPAL, clock.monotonicMs() + READ_TIMEOUT_MS);
       const limits = isListDeclaration(declaration) ? followedLimits(connection, clock, declaration) : undefined;
       const read = readerOf(connection.store, clock, connection.usesCassandra === true, limits);
       let warnedAtMs = -Infinity;

@@ -1,6 +1,6 @@
 /**
- * What a store node does for each wire message, once the caller's role has been checked. Every call for a list waits for its turn
- * in the caller's quota (sharing/tenants.ts). Each method returns the node's Observable, so the work stops when the caller cancels.
+ * What a store node does for each wire message, once the caller's role has been checked. Every call for a list waits
+ * in the caller's fair queue (sharing/tenants.ts). Each method returns the node's Observable, so the work stops when the caller cancels.
  *
  * In a Nest microservice, ../nest/store.controller.ts calls these methods, except those of the HOT_MESSAGES. A node without Nest
  * serves all of them directly.
@@ -86,20 +86,20 @@ export class NodeMessages {
 
   list(payload: unknown, context: CallContext, peer: Peer): Observable<ListReply> {
     const request = LIST.decodeRequest(payload);
-    return this.#inTurn(CALL_KINDS.list, request, context, peer, () => this.node.list(request, context));
+    return this.#admit(CALL_KINDS.list, request, context, peer, () => this.node.list(request, context));
   }
 
   get(request: GetRequest, context: CallContext, peer: Peer): Observable<GetReply> {
-    return this.#inTurn(CALL_KINDS.get, request, context, peer, () => this.node.get(request, context));
+    return this.#admit(CALL_KINDS.get, request, context, peer, () => this.node.get(request, context));
   }
 
   /** Deferred, because the quota counts a watch from its admission, and Nest's caller may cancel before it subscribes. */
   watch(request: WatchRequest, context: CallContext, peer: Peer, demand: Demand): Observable<WatchEvent> {
-    return defer(() => this.#inTurn(CALL_KINDS.watch, request, context, peer, () => this.node.watch(request, context, demand)));
+    return defer(() => this.#admit(CALL_KINDS.watch, request, context, peer, () => this.node.watch(request, context, demand)));
   }
 
   count(request: CountRequest, context: CallContext, peer: Peer): Observable<CountReply> {
-    return this.#inTurn(CALL_KINDS.count, { table: request?.table, row: '' }, context, peer, () => of(this.node.count(request)));
+    return this.#admit(CALL_KINDS.count, { table: request?.table, row: '' }, context, peer, () => of(this.node.count(request)));
   }
 
   journal(request: JournalRequest, context: CallContext, peer: Peer): Observable<JournalPartReply[]> {
@@ -107,12 +107,12 @@ export class NodeMessages {
     checkJournal(request);
     const call = { table: request.table, row: `any${request.suffix}`, parts: request.parts };
     const application = peer.rights ? applicationOfReplica(peer.name) : null;
-    return this.#inTurn(JOURNAL_CALL, call, context, peer, () => of(this.node.journal(request, application)));
+    return this.#admit(JOURNAL_CALL, call, context, peer, () => of(this.node.journal(request, application)));
   }
 
   prepare(payload: unknown, context: CallContext, peer: Peer): Observable<PrepareReply> {
     const request = PREPARE.decodeRequest(payload);
-    return this.#inTurn(CALL_KINDS.prepare, request, context, peer, () => {
+    return this.#admit(CALL_KINDS.prepare, request, context, peer, () => {
       const systemRights = peer.rights && this.node.systemRowOf(request)?.rights;
       if (systemRights?.includes('register')) return registerList(this.node, request, context);
       if (systemRights?.includes('keep-progress')) return saveProgress(this.node, request, context);
@@ -121,20 +121,20 @@ export class NodeMessages {
   }
 
   prepareBatch(request: PrepareBatchRequest, context: CallContext, peer: Peer): Observable<PrepareBatchReply> {
-    return this.#inTurn(CALL_KINDS.prepareBatch, request, context, peer, () => this.node.prepareBatch(request, context));
+    return this.#admit(CALL_KINDS.prepareBatch, request, context, peer, () => this.node.prepareBatch(request, context));
   }
 
   prepareAll(request: AddAllRequest, context: CallContext, peer: Peer): Observable<PrepareAllReply> {
-    return this.#inTurn(CALL_KINDS.prepareAll, request, context, peer, () => this.node.prepareAll(request, context));
+    return this.#admit(CALL_KINDS.prepareAll, request, context, peer, () => this.node.prepareAll(request, context));
   }
 
   commit(payload: unknown, context: CallContext, peer: Peer): Observable<CommitReply> {
     const request = COMMIT.decodeRequest(payload);
-    return this.#inTurn(CALL_KINDS.commit, request, context, peer, () => this.node.commit(request, context));
+    return this.#admit(CALL_KINDS.commit, request, context, peer, () => this.node.commit(request, context));
   }
 
   commitAll(request: CommitAllRequest, context: CallContext, peer: Peer): Observable<CommitAllReply> {
-    return this.#inTurn(CALL_KINDS.commitAll, request, context, peer, () => this.node.commitAll(request, context));
+    return this.#admit(CALL_KINDS.commitAll, request, context, peer, () => this.node.commitAll(request, context));
   }
 
   /** Has no quota, because clients also use it to check that the node is alive. */
@@ -168,7 +168,7 @@ export class NodeMessages {
     return this.node.region(peer.name, decodeRegionRequest(payload), context).pipe(map(encodeRegionReply));
   }
 
-  #inTurn<Request extends RowRequest, Reply>(
+  #admit<Request extends RowRequest, Reply>(
     kind: CallKind<Request>,
     request: Request,
     context: CallContext,

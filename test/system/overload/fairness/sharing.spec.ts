@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { nodeId, type RowKey } from '@app/contracts';
+import { FOLLOWER_PRINCIPAL, nodeId, type RowKey, serviceContext } from '@app/contracts';
 import type { ReplicatedListStore } from '@app/store-client';
 import { type Call, rowOf, SharedCluster } from './shared-cluster.js';
 
@@ -83,6 +83,57 @@ describe('without any setting', () => {
     expect(outcomes['TOO_MANY_REQUESTS']).toBeGreaterThan(10);
     expect(slowestMs(noisy, rowOf('ann', 'counters'))).toBeLessThan(50);
     for (const node of cluster.nodes) expect(noisy.health.circuit('store-read', nodeId(node)).state).toBe('closed');
+  });
+});
+
+describe('a follower that catches up', () => {
+  function catchingUp(callsPerSecond = Infinity) {
+    const { shared, cluster, slowestMs, shop, gateway } = scene();
+    const pageOf = (loop: number): Call => page(shop, rowOf(`user-${loop}`, 'wishes'));
+    const follow = (lanes: number): Record<string, number> =>
+      shared.loops(lanes, (lane) => (context) => pageOf(-lane)(serviceContext(FOLLOWER_PRINCIPAL, context.deadlineMs)));
+    shared.limit('shop', { callsPerSecond });
+    return { shared, cluster, gateway, pageOf, follow, writeMs: () => slowestMs(shop, rowOf('ann', 'wishes')) };
+  }
+
+  it("uses what is left of the application's rate, and delays none of its requests", () => {
+    const { cluster, follow, writeMs } = catchingUp(50);
+    const aloneMs = writeMs();
+    const reads = follow(160);
+    cluster.advance(1_500);
+    expect(writeMs()).toBeLessThan(aloneMs + 3);
+    expect(reads['ok']).toBeGreaterThan(1.5 * 50);
+  });
+
+  it('keeps a tenth of the rate while requests exceed it', () => {
+    const { shared, cluster, pageOf, follow } = catchingUp(20);
+    const requests = shared.loops(60, pageOf);
+    cluster.advance(1_000);
+    const [before, reads] = [requests['ok']!, follow(40)];
+    cluster.advance(3_000);
+    const total = reads['ok']! + requests['ok']! - before;
+    expect(reads['ok']! / total).toBeGreaterThan(0.08);
+    expect(reads['ok']! / total).toBeLessThan(0.2);
+    expect(total).toBeLessThanOrEqual(3 * 20 * 4);
+  });
+
+  it('without a rate, keeps only a few reads in flight ahead of a request', () => {
+    const { cluster, follow, writeMs } = catchingUp();
+    const aloneMs = writeMs();
+    const reads = follow(80);
+    cluster.advance(10);
+    // Behind 80 reads, each of a write's two calls would take 40 ms.
+    expect(writeMs()).toBeLessThan(aloneMs + 10);
+    expect(Object.keys(reads)).toEqual(['ok']);
+  });
+
+  it('without a rate, makes one call at a time while requests are waiting', () => {
+    const { shared, cluster, gateway, pageOf, follow } = catchingUp();
+    shared.outcomeOf(page(gateway, FAVORITES));
+    const [requests, reads] = [shared.loops(30, pageOf), follow(30)];
+    cluster.advance(55);
+    expect(reads['ok']).toBeGreaterThan(5);
+    expect(requests['ok']).toBeGreaterThan(4 * reads['ok']!);
   });
 });
 

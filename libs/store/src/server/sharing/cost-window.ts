@@ -12,22 +12,22 @@ export class CostWindow {
   #period = 0;
   #current = 0;
   #previous = 0;
-  #turn = 0;
-  #spentInTurn = 0;
+  #round = 0;
+  #spentInRound = 0;
 
   constructor(private readonly policy: WindowPolicy) {}
 
-  /** @param turn changes whenever the event loop has had time for other callers */
-  hasRoom(nowMs: number, turn: number): boolean {
+  /** @param round changes whenever the event loop has had time for other callers */
+  hasRoom(nowMs: number, round: number): boolean {
     const period = Math.floor(nowMs / this.policy.periodMs);
-    if (period !== this.#period || turn !== this.#turn) this.#spentInTurn = 0;
+    if (period !== this.#period || round !== this.#round) this.#spentInRound = 0;
     if (period !== this.#period) {
       this.#previous = period === this.#period + 1 ? this.#current : 0;
       this.#current = 0;
     }
     this.#period = period;
-    this.#turn = turn;
-    return this.#current + this.#previous + this.#spentInTurn < this.policy.size;
+    this.#round = round;
+    return this.#current + this.#previous + this.#spentInRound < this.policy.size;
   }
 
   /** Call `hasRoom` first. */
@@ -42,10 +42,10 @@ export class CostWindow {
     return this.#period;
   }
 
-  /** @param spent the cost that counts until the next turn. Otherwise, calls that end synchronously would never fill the window. */
+  /** @param spent the cost that counts until the next round. Otherwise, calls that end synchronously would never fill the window. */
   release(cost: number, period: number, spent: number): void {
     if (period === this.#period) this.#current -= cost;
     else if (period === this.#period - 1) this.#previous -= cost;
-    this.#spentInTurn += spent;
+    this.#spentInRound += spent;
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Holds back one application's reads, or its writes, so that they wait here instead of in the sockets, event loops and logs that all
- * callers share. Each row may have a small cost in flight, and so may the whole queue while the node has other callers. The rows
- * that are waiting take turns.
+ * Holds back one application's reads, its writes or its followers' reads, so that they wait here instead of in the sockets, event
+ * loops and logs that all callers share. Each row may have a small cost in flight, and so may the whole queue while the node has
+ * other callers. The rows that are waiting are served round robin, in rounds at least a millisecond apart.
  *
  * A window needs no setting, unlike a rate: a call ends only when the replicas have done their part, so the window slides at the
  * speed of the cluster, whatever its hardware. Windows and rests run on idle time, which excludes most of the event loop's lag. On
@@ -70,7 +70,7 @@ interface Row extends RowResults {
   hotFromIdleMs: number;
   restBeganMs: number;
   restsUntilIdleMs: number;
-  /** The rests since its last turn. */
+  /** The rests since its last call began. */
   restCount: number;
   keepUntilMs: number;
 }
@@ -79,25 +79,29 @@ export class FairQueue {
   readonly #window = new CostWindow(QUEUE_WINDOW);
   #rows = new Map<string, Row>();
   #sweepAtCount = ROWS_MIN;
-  /** The rows with waiting calls, in the order of their turns. */
+  /** The rows with waiting calls, in round-robin order. */
   readonly #rotation = new Set<Row>();
   #waitingCount = 0;
   #waitingCost = 0;
   /** Whether rows are waiting for the queue's window or rate, so that a new call must not overtake them. */
   #isBacklogged = false;
-  #turn = 0;
-  #nextTurnMs = Infinity;
-  /** How far idle time was behind at the last turn. */
+  #round = 0;
+  #nextRoundMs = Infinity;
+  /** How far idle time was behind at the last round. */
   #lagMs = 0;
-  #cancelTurn: Cancel = () => {};
+  #cancelRound: Cancel = () => {};
   /** When a call last passed the waiting calls of other rows. */
   #lastPassedMs = -Infinity;
 
-  /** @param contention the time until which the node counts as having other callers */
+  /**
+   * @param contention the time until which the node counts as having other callers
+   * @param preferred while one of these queues has a backlog, this one runs a single call at a time
+   */
   constructor(
     private readonly clock: Clock,
-    private readonly rate: RateLimit,
+    private readonly rate: Pick<RateLimit, 'perSecond' | 'waitMs' | 'spend'>,
     private readonly contention: { readonly untilMs: number },
+    private readonly preferred: readonly FairQueue[] = [],
   ) {}
 
   /**
@@ -107,7 +111,7 @@ export class FairQueue {
   run<T>(call: FairCall<T>, nowMs: number): Observable<T> {
     return new DirectObservable<T>((subscriber) => {
       const row = this.#rows.get(call.rowId) ?? this.#addRow(call.rowId, nowMs);
-      const rowHasRoom = row.window.hasRoom(this.#idleMs(nowMs), this.#turn);
+      const rowHasRoom = row.window.hasRoom(this.#idleMs(nowMs), this.#round);
       const hasRoom = this.#hasRoom(nowMs);
       // The newest share is taken, so that those of abandoned PREPAREs are left to expire.
       const prepared = call.step === 'commit' ? row.prepared.pop() : undefined;
@@ -124,15 +128,15 @@ export class FairQueue {
     return (this.#rows.get(rowId)?.prepared.length ?? 0) > 0;
   }
 
-  /** Converts a time to idle time, which slows down while a turn is overdue. */
+  /** Converts a time to idle time, which slows down while a round is overdue. */
   #idleMs(nowMs: number): number {
-    return nowMs - this.#lagMs - EXCLUDED_LAG * Math.max(0, nowMs - this.#nextTurnMs);
+    return nowMs - this.#lagMs - EXCLUDED_LAG * Math.max(0, nowMs - this.#nextRoundMs);
   }
 
   #hasRoom(nowMs: number): boolean {
-    return (
-      (this.#window.hasRoom(this.#idleMs(nowMs), this.#turn) || nowMs >= this.contention.untilMs) && this.rate.waitMs(nowMs) === 0
-    );
+    if (!this.#window.hasRoom(this.#idleMs(nowMs), this.#round) && nowMs < this.contention.untilMs) return false;
+    for (const queue of this.preferred) if (queue.#isBacklogged && !this.#window.isEmpty) return false;
+    return this.rate.waitMs(nowMs) === 0;
   }
 
   #begin<T>(call: FairCall<T>, subscriber: Subscriber<T>, row: Row, nowMs: number, prepared?: Share): void {
@@ -184,18 +188,18 @@ export class FairQueue {
   }
 
   #serveAt(atMs: number, nowMs: number): void {
-    if (atMs >= this.#nextTurnMs) return;
-    this.#cancelTurn();
-    this.#nextTurnMs = atMs;
-    this.#cancelTurn = this.clock.after(atMs - nowMs, () => this.#serve());
+    if (atMs >= this.#nextRoundMs) return;
+    this.#cancelRound();
+    this.#nextRoundMs = atMs;
+    this.#cancelRound = this.clock.after(atMs - nowMs, () => this.#serve());
   }
 
   #serve(): void {
     const nowMs = this.clock.monotonicMs();
     this.#lagMs = nowMs - this.#idleMs(nowMs);
-    this.#nextTurnMs = Infinity;
+    this.#nextRoundMs = Infinity;
     this.#isBacklogged = false;
-    this.#turn++;
+    this.#round++;
     const waitedMs = this.rate.waitMs(nowMs);
     const isShared = nowMs < Math.max(this.contention.untilMs, this.#lastPassedMs + WAIT_MAX_MS);
     // The iteration reaches a row again after it has moved to the end.
@@ -217,11 +221,11 @@ export class FairQueue {
     this.#serveAt(nowMs + Math.max(1, waitMs) + yieldMs, nowMs);
   }
 
-  /** Returns whether a row must skip its turn, and begins a rest if one is due. */
+  /** Returns whether this round must skip a row, and begins a rest if one is due. */
   #holdBack(row: Row, nowMs: number, isShared: boolean): boolean {
     const idleMs = this.#idleMs(nowMs);
     if (idleMs < row.restsUntilIdleMs) return true;
-    const isFull = !row.window.hasRoom(idleMs, this.#turn);
+    const isFull = !row.window.hasRoom(idleMs, this.#round);
     if (!isShared || idleMs < row.hotFromIdleMs) return isFull;
     const outlastedRest = row.restCount === 1 && !row.window.isEmpty;
     if (!isFull && !outlastedRest) return false;

@@ -40,8 +40,8 @@ export class Share {
     this.#queuePeriod = queue?.take(cost) ?? 0;
   }
 
-  release(isInSameTurn: boolean): void {
-    const spent = isInSameTurn ? this.cost : 0;
+  release(isInSameRound: boolean): void {
+    const spent = isInSameRound ? this.cost : 0;
     this.row.release(this.cost, this.#rowPeriod, spent);
     this.queue?.release(this.cost, this.#queuePeriod, spent);
   }

@@ -23,11 +23,11 @@ interface CallOptions {
 function scene() {
   const timers = new SimClock();
   const frozen = { forMs: 0 };
-  const loop = { turnMs: 0 };
+  const loop = { lagMs: 0 };
   const clock = {
     ...timers.at(() => 0),
     monotonicMs: () => timers.monotonicMs() + frozen.forMs,
-    after: (delayMs: number, task: () => void) => timers.after(Math.max(delayMs, loop.turnMs), task),
+    after: (delayMs: number, task: () => void) => timers.after(Math.max(delayMs, loop.lagMs), task),
   };
   const sizes = { bytes: new Map<string, number>(), isComplete: true };
   const tenants = new Tenants({ clock, sizes, systemRowOf: systemRowsIn(PLATFORM_SYSTEM_ROWS), ringShare: () => 0.5 });
@@ -115,7 +115,7 @@ it.each([
   const { timers, loop, events, call } = scene();
   call('read', { peer: peerOf('other') });
   for (let count = 0; count < 30; count++) call('commit', { row: rowOf(count) });
-  loop.turnMs = 10;
+  loop.lagMs = 10;
   timers.advance(150);
   expect(events.splice(0)).toHaveLength(1 + inWindow);
   timers.advance(300);
@@ -127,7 +127,7 @@ it('a hot row rests longer while the node is busy', () => {
   for (let count = 0; count < 300; count++) call('read', { reply$: of({}) });
   call('read', { row: 'bob:wishes' });
   timers.advance(100);
-  loop.turnMs = 10;
+  loop.lagMs = 10;
   timers.advance(50);
   events.length = 0;
   timers.advance(320);
@@ -140,7 +140,7 @@ it('a hot row rests longest if its calls outlast the rest on a busy node', () =>
   for (let count = 0; count < 300; count++) call('read', { reply$ });
   call('read', { row: 'bob:wishes' });
   timers.advance(100);
-  loop.turnMs = 10;
+  loop.lagMs = 10;
   timers.advance(50);
   events.length = 0;
   timers.advance(300);

@@ -7,6 +7,7 @@ import { finalize, type Observable } from 'rxjs';
 import {
   applicationOfReplica,
   type CallContext,
+  FOLLOWER_PRINCIPAL,
   type ListRights,
   type RowKey,
   type RowRequest,
@@ -21,6 +22,7 @@ import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 import type { CallKind } from './call-costs.js';
 import { CallCounter } from './call-counter.js';
 import { FairQueue } from './fair-queue.js';
+import { FollowerRate } from './follower-rate.js';
 import type { ListSizes } from './list-sizes.js';
 import { NAMES_MAX, OTHER_LISTS, type StoreUsage, usageNameOf } from './store-usage.js';
 
@@ -52,6 +54,8 @@ interface Tenant {
   /** Separate, so that reads never wait for a slow disk. */
   readonly reads: FairQueue;
   readonly writes: FairQueue;
+  /** Yields to the other two. Its window always applies, because the requests may come through other coordinators. */
+  readonly followers: FairQueue;
   readonly rate: RateLimit;
   readonly counters: Map<string, CallCounter>;
   /** The lists that its most recent credential may write. */
@@ -78,14 +82,14 @@ export class Tenants {
   }
 
   /**
-   * Runs `begin` when it is the call's turn. Fails with TOO_MANY_REQUESTS if the call has waited too long. Subscribe in the same
-   * turn of the event loop. A watch counts from now on, so it must be subscribed to.
+   * Runs `begin` when the call's queue has room. Fails with TOO_MANY_REQUESTS if the call has waited too long. Subscribe
+   * synchronously. A watch counts from now on, so it must be subscribed to.
    * @throws TriptychError LIST_FULL, WATCH_LIMIT
    */
   admit<Request extends RowRequest, T>(
     kind: CallKind<Request>,
     request: Request,
-    { deadlineMs, priority }: CallContext,
+    { deadlineMs, priority, principal }: CallContext,
     { name, rights }: Pick<Peer, 'name' | 'rights'>,
     begin: () => Observable<T>,
   ): Observable<T> {
@@ -123,7 +127,8 @@ export class Tenants {
     const { item, everyRegion } = request as { item?: string; everyRegion?: true };
     const isFar = request.level === 'EACH_QUORUM' || everyRegion === true;
     const call = { step, cost: kind.cost(request), rowId, item, isFar, deadlineMs, counter, begin };
-    const reply$ = (isWrite ? tenant.writes : tenant.reads).run(call, nowMs);
+    const isFollower = priority === 'background' && !isSystem && principal.name === FOLLOWER_PRINCIPAL;
+    const reply$ = (isWrite ? tenant.writes : isFollower ? tenant.followers : tenant.reads).run(call, nowMs);
     if (step !== 'watch') return reply$;
     this.#countWatch(owner, counter, 1);
     return reply$.pipe(finalize(() => this.#countWatch(owner, counter, -1)));
@@ -206,12 +211,15 @@ export class Tenants {
     const known = this.#tenants.get(id);
     if (known !== undefined) return known;
     const rate = new RateLimit(this.#limits.get(id)?.callsPerSecond ?? Infinity, RATE_BURST_MS);
-    const queue = (): FairQueue => new FairQueue(this.ports.clock, rate, this.#contention);
+    const { clock } = this.ports;
+    const reads = new FairQueue(clock, rate, this.#contention);
+    const writes = new FairQueue(clock, rate, this.#contention);
     const tenant: Tenant = {
       id,
       application,
-      reads: queue(),
-      writes: queue(),
+      reads,
+      writes,
+      followers: new FairQueue(clock, new FollowerRate(rate), { untilMs: Infinity }, [reads, writes]),
       rate,
       counters: new Map(),
       writable: [],
