@@ -1,3 +1,4 @@
+export { AGED_STARTS, ageRows } from './aged-rows.js';
 export { MemoryRow } from './memory-row.js';
 export { codeOf } from './code-of.js';
 export { SimDisk } from './sim-disk.js';
