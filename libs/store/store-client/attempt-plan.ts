@@ -72,7 +72,7 @@ export type GiveUp = 'deadline' | 'refused' | 'exhausted';
 /** Number of coordinators that must report no quorum before the client gives up. */
 const QUORUM_REFUSALS = 2;
 
-/** A node that is behind because of its disk reserve reports no quorum without having asked its peers (replica-room.ts). */
+/** A node that is behind because of its disk reserve reports no quorum without having asked its peers (write-admission.ts). */
 function isNoQuorumConfirmed(attempts: readonly Attempt[]): boolean {
   const reports = attempts.filter(({ failure }) => failure?.error.about === 'quorum' && !('behind' in failure.error.details));
   return new Set(reports.map(({ node }) => node)).size >= QUORUM_REFUSALS;

@@ -95,9 +95,9 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     name: 'tree-toggled-by-a-duplicate',
     breaks: 'C9: the tree changes only if the digest of a row changes',
     file: ROWS,
-    find: '      this.#drafts.release(key, draft);\n      return settle();\n    }\n    if (this.engine.isFull',
+    find: '      this.#drafts.release(key, draft);\n      return settle();\n    }\n    const rejection',
     replace:
-      '      this.#drafts.release(key, draft);\n      this.#drafts.onDurable(key, EMPTY_HEADER, before);\n      return settle();\n    }\n    if (this.engine.isFull',
+      '      this.#drafts.release(key, draft);\n      this.#drafts.onDurable(key, EMPTY_HEADER, before);\n      return settle();\n    }\n    const rejection',
     foundBy: TREE_SPEC,
   },
   {

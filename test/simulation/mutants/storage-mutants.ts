@@ -49,8 +49,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'duplicate-acknowledged-early',
     breaks: 'F12: a duplicate is acknowledged only when its first copy is durable',
     file: ROWS,
-    find: '      if (draft.writesInFlight > 0) return void draft.waiting.push(settle);\n',
-    replace: '',
+    find: 'if (isDuplicate && draft.writesInFlight === 0) {',
+    replace: 'if (isDuplicate) {',
     foundBy: ROWS_SPEC,
   },
   {

@@ -278,7 +278,7 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
     name: 'read-only-node-takes-commits',
     breaks: 'S: a read-only node refuses COMMIT',
     file: 'libs/store/src/node/node-layers.ts',
-    find: "      if (engine.state !== 'open' || engine.isFull === true) throw readOnly(view.self);\n",
+    find: '      admission.checkWritable();\n',
     replace: '',
     foundBy: 'libs/store/src/node/storage/disk-trouble.spec.ts',
   },

@@ -5,7 +5,6 @@
  * Constructors start timers and draw random numbers, so changing their order changes what every seed of the simulator does.
  */
 import { NEVER, type Observable } from 'rxjs';
-import { TriptychError } from '@app/contracts';
 import type { CallContext, ListReply, ListRequest, NodeId, RowKey } from '@app/contracts';
 import { TokenBucket, type TokenBucketPolicy } from '@app/time';
 import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
@@ -32,7 +31,8 @@ import { PeerCalls } from './replication/peer-calls.js';
 import { RoundTimes } from './regions/round-times.js';
 import { RegionParts } from './regions/region-parts.js';
 import { Replica } from './replication/replica.js';
-import { ReplicaRoom } from './replication/replica-room.js';
+import { ReplicaRoom } from './admission/replica-room.js';
+import { WriteAdmission } from './admission/write-admission.js';
 import { WriteConfirmations, WriteRelay } from './replication/write-relay.js';
 import { RowRebuild } from './repair/row-rebuild.js';
 import { RowRelease } from './membership/row-release.js';
@@ -173,6 +173,7 @@ interface RowLayer extends MembershipLayer {
   readonly siblingRuleOf: (table: string) => TableSchema['siblings'];
   readonly minter: DotMinter;
   readonly room: ReplicaRoom;
+  readonly admission: WriteAdmission;
   readonly roundTimes: RoundTimes;
   readonly rebuild: RowRebuild;
   readonly summary: RowSummary;
@@ -185,15 +186,8 @@ export function rowLayer(below: MembershipLayer): RowLayer {
   const { view, engine, clock, random } = options;
   const siblingRuleOf = (table: string): TableSchema['siblings'] => tables.get(table)?.siblings ?? 'latest';
   const roundTimes = new RoundTimes(engine, [...tables.keys()]);
-  const room = new ReplicaRoom({
-    view,
-    tables,
-    systemRowOf: below.systemRowOf,
-    clock,
-    send: calls.send,
-    hasVote: upcalls.hasVote,
-    isDown: upcalls.isDown,
-  });
+  const room = new ReplicaRoom({ view, clock, send: calls.send, isDown: upcalls.isDown });
+  const admission = new WriteAdmission({ view, engine, room, tables, systemRowOf: below.systemRowOf, hasVote: upcalls.hasVote });
   const minter = new DotMinter(random);
   const hasher = new RowHasher(options.digestKey);
   const rows = new RowStore(
@@ -205,8 +199,8 @@ export function rowLayer(below: MembershipLayer): RowLayer {
     (table) => tables.get(table)?.durability ?? 'commit',
     options.inlineRowBytes,
     containment,
+    admission,
   );
-  rows.room = room;
   const rowPorts = { view, rows, clock, scheduler, ask: calls.ask, hasTable };
   const rebuild = new RowRebuild(rowPorts);
   const summary = new RowSummary(
@@ -226,7 +220,7 @@ export function rowLayer(below: MembershipLayer): RowLayer {
     },
     options.summary,
   );
-  return { ...below, rows, hasher, siblingRuleOf, minter, room, roundTimes, rebuild, summary, rowPorts };
+  return { ...below, rows, hasher, siblingRuleOf, minter, room, admission, roundTimes, rebuild, summary, rowPorts };
 }
 
 /** Which peers are down, and which are slow. */
@@ -344,7 +338,7 @@ interface RepairLayer extends RecoveryLayer {
 }
 
 export function repairLayer(below: RecoveryLayer): RepairLayer {
-  const { options, upcalls, scheduler, tables, calls, members, rows, room, summary, rowPorts, isDown, slotSync } = below;
+  const { options, upcalls, scheduler, tables, calls, members, rows, admission, summary, rowPorts, isDown, slotSync } = below;
   const { view, engine, clock, random } = options;
   const release = new RowRelease({ ...rowPorts, isEnteringEpoch: () => members.isEnteringEpoch });
   // Hints that can never be applied would fill the queue. Repair replaces them, unless a hint may be a write's only copy (F17).
@@ -360,7 +354,7 @@ export function repairLayer(below: RecoveryLayer): RepairLayer {
       view,
       applyLocally: (key, delta, settled) => applyHints(key, [delta], settled),
       isDown,
-      hasRoom: () => engine.isFull !== true && !room.isSpent,
+      hasRoom: () => !admission.isRestricted,
       onDropped: upcalls.onHintDropped,
     },
     options.hints ?? HINT_SETTINGS,
@@ -415,8 +409,8 @@ interface RequestLayer extends RepairLayer {
 
 export function requestLayer(below: RepairLayer): RequestLayer {
   const { options, upcalls, containment, tables, hasTable, hlc, latencies, calls, members, requestTable, requestUpdates } = below;
-  const { rows, minter, room, rebuild, rowPorts, detector, snitch, isDown, slotSync, witness, handoff } = below;
-  const { view, engine, clock } = options;
+  const { rows, minter, admission, rebuild, rowPorts, detector, snitch, isDown, slotSync, witness, handoff } = below;
+  const { view, clock } = options;
   const storeHints: HintedHandoff['storeHints'] = (node, key, deltas) => handoff.storeHints(node, key, deltas);
   const relayPorts = { clock, view, send: calls.send, isDown, storeHints };
   const confirmations = new WriteConfirmations(relayPorts, minter.actor);
@@ -441,10 +435,9 @@ export function requestLayer(below: RepairLayer): RequestLayer {
     hlc,
     minter,
     hasVote: (key) => slotSync.hasVote(key),
-    room,
-    isReadOnly: () => engine.state !== 'open' || engine.isFull === true,
+    admission,
     checkWritable: (key) => {
-      if (engine.state !== 'open' || engine.isFull === true) throw readOnly(view.self);
+      admission.checkWritable();
       // A write to a lost slot would disappear when the volumes return.
       if (!witness.mayAcknowledge || slotSync.mayBeLost(key)) throw notSynced(key);
     },
@@ -466,9 +459,6 @@ export function requestLayer(below: RepairLayer): RequestLayer {
   return { ...below, confirmations, relay, answers, coordinator };
 }
 
-const readOnly = (node: NodeId): TriptychError =>
-  new TriptychError('STORE_READ_ONLY', `the disk of ${node} is full or has failed, so the node is read-only`, { node });
-
 /** Sends changes beyond the cluster: to other regions, and to the clients that watch rows. */
 export interface OutboundLayer extends RequestLayer {
   readonly regions: RegionParts;
@@ -480,7 +470,7 @@ export type ListRows = (request: ListRequest, context: CallContext) => Observabl
 
 export function outboundLayer(below: RequestLayer, list: ListRows): OutboundLayer {
   const { options, containment, operations, tables, hlc, calls, members, requestTable, requestUpdates } = below;
-  const { rows, room, roundTimes, rebuild, summary, rowPorts, isDown, slotSync, witness, coordinator } = below;
+  const { rows, admission, roundTimes, rebuild, summary, rowPorts, isDown, slotSync, witness, coordinator } = below;
   const { view, engine, clock, random } = options;
   const regions = new RegionParts({
     ...rowPorts,
@@ -510,8 +500,8 @@ export function outboundLayer(below: RequestLayer, list: ListRows): OutboundLaye
       clock,
       contain: containment.contain,
       refusal: (key) =>
-        watchRefusal(key, { view, rows, engine, tables, requestTable, isDown, hasVote: (row) => slotSync.hasVote(row) }) ??
-        (room.isLeftBehind(key) ? room.behindError() : null),
+        watchRefusal(key, { view, rows, admission, tables, requestTable, isDown, hasVote: (row) => slotSync.hasVote(row) }) ??
+        (admission.isLeftBehind(key) ? admission.behindError() : null),
       regionTag: () => regions.sessions.tag,
       readAtQuorum: (key, seen) =>
         list(

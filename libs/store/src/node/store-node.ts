@@ -51,7 +51,8 @@ import { scanRows } from './rows/scan-rows.js';
 import { heldRow } from './rows/held-row.js';
 import type { ClientCall } from './replication/client-call.js';
 import { isFenced } from './replication/peer-calls.js';
-import type { ReplicaRoom } from './replication/replica-room.js';
+import type { ReplicaRoom } from './admission/replica-room.js';
+import type { WriteAdmission } from './admission/write-admission.js';
 import type { RowStore } from './rows/row-store.js';
 import { UNLIMITED_DEMAND, type Demand } from './rows/row-watch.js';
 import type { RowSummary } from './summary/row-summary.js';
@@ -102,6 +103,11 @@ export class StoreNode {
   /** @internal */
   get room(): ReplicaRoom {
     return this.#parts.room;
+  }
+
+  /** @internal */
+  get admission(): WriteAdmission {
+    return this.#parts.admission;
   }
 
   get rows(): RowStore {

@@ -253,7 +253,13 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     throw error;
   }
   const sizes = new ListSizes(node, engine, clock);
-  const tenants = new Tenants({ clock, sizes, systemRowOf: node.systemRowOf, ringShare: () => ringShareOf(view.ownSlots) });
+  const tenants = new Tenants({
+    clock,
+    admission: node.admission,
+    sizes,
+    systemRowOf: node.systemRowOf,
+    ringShare: () => ringShareOf(view.ownSlots),
+  });
   const backupMemory = new BackupMemory({ node, engine }, directory, !recovery.sameDirectory);
   const backups = new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler, memory: backupMemory });
   const messages = new NodeMessages(node, tenants, backups);

@@ -47,6 +47,7 @@ function handlersOf(cluster: TestCluster, name: string, directory: string) {
       ),
     ) as never;
   const tenants = new Tenants({
+    admission: node.admission,
     clock,
     sizes: new ListSizes(node, engine, clock),
     systemRowOf: node.systemRowOf,

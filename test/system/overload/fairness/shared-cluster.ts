@@ -28,6 +28,7 @@ export class SharedCluster {
     for (const name of cluster.nodes) {
       const node = cluster.node(name);
       const tenants = new Tenants({
+        admission: node.admission,
         clock,
         sizes: new ListSizes(node, cluster.engine(name), clock),
         systemRowOf: node.systemRowOf,

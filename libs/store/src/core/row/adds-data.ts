@@ -4,9 +4,14 @@
  */
 import type { Operation } from '@app/contracts';
 import type { Delta } from './delta.js';
+import type { RowItems } from './inline-items.js';
 
 /** For a PREPARE. */
 export const operationAddsData = ({ kind }: Operation): boolean => kind !== 'remove';
 
 /** For a COMMIT, which need not follow a PREPARE. */
 export const deltaAddsData = ({ version }: Delta): boolean => version !== null;
+
+/** For a replica's change of some items from the versions that it has `held`. */
+export const changeAddsData = (held: RowItems, changed: RowItems): boolean =>
+  [...changed].some(([item, versions]) => versions.some((version) => !held.get(item)?.includes(version)));

@@ -99,7 +99,7 @@ export class Commits {
   ): void {
     if (deltas.some(hasFields)) requireUpdates(this.ports, key.table, deltas.some(isCreation));
     const placement = placementOf(this.ports, key);
-    if (this.ports.room.isShort && deltas.some(deltaAddsData)) this.ports.room.checkAdd(key, level);
+    this.ports.admission.checkRoom(key, level, deltas.some(deltaAddsData));
     const shipping = this.ports.shipping();
     const isShipped = origin !== 'region' && shipping.needsShipping(key, deltas);
     const { hlc, clock } = this.ports;
@@ -138,7 +138,7 @@ export class Commits {
 
   #storeHints(call: ClientCall<CommitReply>, request: CommitRequest, delta: Delta, seen: SeenRow): void {
     if (hasFields(delta)) requireUpdates(this.ports, request.table, isCreation(delta));
-    if (this.ports.room.isShort && deltaAddsData(delta)) this.ports.room.checkAdd(request, 'ANY');
+    this.ports.admission.checkRoom(request, 'ANY', deltaAddsData(delta));
     const owners = this.ports.view.replicasOf(request);
     let [left, keptCount] = [owners.length, 0];
     call.effect = 'changing';

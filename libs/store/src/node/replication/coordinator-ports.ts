@@ -22,12 +22,11 @@ import type { DotMinter } from '../rows/dot-minter.js';
 import type { HintedHandoff } from './hinted-handoff.js';
 import type { QuorumReadPorts } from './quorum-read.js';
 import type { QuorumWritePorts } from './quorum-write.js';
-import type { ReplicaRoom } from './replica-room.js';
+import type { WriteAdmission } from '../admission/write-admission.js';
 
 export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly checkWritable: (key: RowKey) => void;
-  readonly isReadOnly: () => boolean;
-  readonly room: ReplicaRoom;
+  readonly admission: WriteAdmission;
   readonly hasRegions: () => boolean;
   readonly everyRegion: () => EveryRegion;
   readonly shipping: () => Pick<Shipping, 'needsShipping' | 'ship'>;

@@ -138,7 +138,7 @@ export class Coordinator {
     const { level, seen } = resolved;
     this.#checkCanMint(request);
     const { operation } = request;
-    if (this.ports.room.isShort && operationAddsData(operation)) this.ports.room.checkAdd(request, level);
+    this.ports.admission.checkRoom(request, level, operationAddsData(operation));
     if (operation.kind === 'update')
       requireUpdates(this.ports, request.table, (operation.defaults ?? request.refreshAtMs) !== undefined);
     const pending = pendingOf(request, seen);
@@ -186,7 +186,7 @@ export class Coordinator {
    */
   prepareBatch(request: PrepareBatchRequest, context: CallContext, call: ClientCall<PrepareBatchReply>): void {
     const resolved = resolveWrite(request, this.ports);
-    if (this.ports.room.isShort && request.add.length > 0) this.ports.room.checkAdd(request, resolved.level);
+    this.ports.admission.checkRoom(request, resolved.level, request.add.length > 0);
     const names = [...request.add.map(({ item }) => item), ...request.remove];
     this.#readBatch(call, request, names, resolved, context, (read) => {
       const items = this.#batches.prepare(request, resolved, read, false);
@@ -205,7 +205,7 @@ export class Coordinator {
     const resolved = resolveWrite(request, this.ports);
     refuseLevel(resolved.level === 'ANY', 'ANY is not supported for batch adds');
     const { table, row, items, onlyIfNew = false } = request;
-    if (this.ports.room.isShort) this.ports.room.checkAdd(request, resolved.level);
+    this.ports.admission.checkRoom(request, resolved.level, true);
     const names = items.map(({ item }) => item);
     this.#readBatch(call, request, names, resolved, context, (read) => {
       const { achieved } = this.#basisOf(resolved, read);

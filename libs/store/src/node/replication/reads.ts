@@ -69,7 +69,7 @@ export class Reads {
       if ('error' in settled) return call.fail(settled.error);
       call.attempt(() => use(settled.answer));
     });
-    if (level === 'SESSION' && (this.ports.isReadOnly() || this.ports.room.isSpent) && demand.votes === 1)
+    if (level === 'SESSION' && this.ports.admission.missesWrites && demand.votes === 1)
       return this.#readUnlessStale(call, key, placement, context, read);
     call.onCancel(() => read.cancel());
     read.start();
@@ -91,7 +91,7 @@ export class Reads {
       replicasRequired('QUORUM', view.replicationFactor),
       context,
       (isStale) => {
-        if (isStale && !this.ports.isReadOnly()) call.fail(this.ports.room.behindError());
+        if (isStale && !this.ports.admission.isReadOnly) call.fail(this.ports.admission.behindError());
         else if (isStale)
           call.fail(
             new TriptychError('STORE_READ_ONLY', `the disk of ${self} is full or has failed, and the row has changed since`, {

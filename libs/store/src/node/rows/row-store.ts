@@ -34,7 +34,7 @@ import { namesOf, RowNames } from '../../core/row/row-names.js';
 import { rowOfTokenIndexKey, tokenIndexKey, tokenRange } from '../../core/row/token-index.js';
 import { EMPTY_HEADER, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
 import type { Durability, Mutation, StorageEngine } from '../../ports/storage-engine.js';
-import { diskFull, failureOf } from '../store-error.js';
+import { failureOf } from '../store-error.js';
 import { RecentDeltas } from './recent-deltas.js';
 import { growthOfDeletion, itemBytesIn, type RecordGrowth } from './record-growth.js';
 import { RowBatch, type RowBatchPorts } from './row-batch.js';
@@ -48,13 +48,23 @@ import { Containment, isContained, rowQuarantined } from '../containment.js';
 import { changeByDeltas, changeBySnapshot, type RowChange } from './row-change.js';
 import { damageMarkOf, deletionOf, orderIndexRepair } from './row-repairs.js';
 
-/** Maximum number of writes in flight. Further writes are rejected, so that a hung disk cannot exhaust memory. */
+/** Maximum number of writes in flight. Further writes are rejected, so that a stalled engine cannot exhaust memory. */
 const WRITES_MAX = 8_192;
 
 /** What readers see of a quarantined row. Like a damaged row, it has no vote and is not in the Merkle tree. */
 const QUARANTINED: RowHeader = { ...EMPTY_HEADER, isDamaged: true };
 
 export type RowListener = (key: RowKey, before: RowHeader, after: RowHeader, gains: ItemGains) => void;
+
+/** Decides which changes this replica stores (write-admission.ts). */
+export interface ChangeAdmission {
+  /** If false, no change is rejected. */
+  readonly isRestricted: boolean;
+  /** Returns why a change must not be stored, or null. It is also asked before a duplicate waits for its original. */
+  rejectionOf(key: RowKey, change: Pick<RowChange, 'held' | 'items'>, wasDamaged: boolean): Error | null;
+}
+
+const ADMIT_ALL: ChangeAdmission = { isRestricted: false, rejectionOf: () => null };
 
 export class RowStore {
   /** Called once a change is durable. @internal */
@@ -66,8 +76,6 @@ export class RowStore {
   readonly #pages = new FirstPageCache();
   readonly #differences: RowDifferences;
   readonly #batchPorts: RowBatchPorts;
-  /** Rejects the changes that the disk has no room for (replica-room.ts). @internal */
-  room: { readonly isSpent: boolean; rejectionOf(key: RowKey, held: RowItems, changed: RowItems): Error | null } | null = null;
 
   /**
    * @param onDamage called for each damaged row before any of it is served; `isNew` is false if the row was marked earlier
@@ -75,7 +83,7 @@ export class RowStore {
    * @param inlineRowBytes maximum size of a single-record row; 0 to always split rows
    */
   constructor(
-    private readonly engine: Pick<StorageEngine, 'get' | 'scan' | 'write' | 'isFull'>,
+    private readonly engine: Pick<StorageEngine, 'get' | 'scan' | 'write'>,
     private readonly hasher: RowHasher,
     private readonly siblingRuleOf: (table: string) => SiblingRule,
     private readonly onDamage: (key: RowKey, isNew: boolean) => void,
@@ -83,6 +91,7 @@ export class RowStore {
     durabilityOf: (table: string) => Durability = () => 'commit',
     inlineRowBytes = INLINE_ROW_BYTES,
     private readonly containment = new Containment(),
+    private readonly admission = ADMIT_ALL,
   ) {
     this.#batchPorts = { hasher, siblingRuleOf, inlineRowBytes };
     this.#drafts = new RowDrafts(engine, durabilityOf, (key, before, after, { gains, growth, isCold }) => {
@@ -492,7 +501,7 @@ export class RowStore {
     if (isEmpty(header)) return settle();
     if (this.isQuarantined(key)) return settle(rowQuarantined(key));
     const tokenEntry = tokenIndexKey(key, key.token);
-    if (this.engine.isFull === true || this.room?.isSpent === true || !this.#isAbsent(key, tokenEntry)) {
+    if (this.admission.isRestricted || !this.#isAbsent(key, tokenEntry)) {
       // Applying nothing still waits for the row's writes in flight (F12).
       if (coversKnowledge(this.latestHeader(key), header)) return this.applyAll(key, [], settle);
       return this.merge(
@@ -542,19 +551,18 @@ export class RowStore {
     const draft = this.#drafts.get(key)!;
     const before = draft.header;
     assert(before.isDamaged || !change.isDamaged, 'a row is marked damaged only together with a reduced context (F8)');
-    if (change.items.size === 0 && change.isDamaged === before.isDamaged && sameKnowledge(change.knowledge, before)) {
-      if (draft.writesInFlight > 0 && this.engine.isFull === true) return settle(diskFull());
-      if (draft.writesInFlight > 0) return void draft.waiting.push(settle);
+    const isDuplicate =
+      change.items.size === 0 && change.isDamaged === before.isDamaged && sameKnowledge(change.knowledge, before);
+    if (isDuplicate && draft.writesInFlight === 0) {
       this.#drafts.release(key, draft);
       return settle();
     }
-    if (this.engine.isFull === true || (this.room?.isSpent === true && !before.isDamaged)) {
-      const rejection = this.engine.isFull === true ? diskFull() : this.room!.rejectionOf(key, change.held, change.items);
-      if (rejection !== null) {
-        this.#drafts.release(key, draft);
-        return settle(rejection);
-      }
+    const rejection = this.admission.rejectionOf(key, change, before.isDamaged);
+    if (rejection !== null) {
+      this.#drafts.release(key, draft);
+      return settle(rejection);
     }
+    if (isDuplicate) return void draft.waiting.push(settle);
     if (this.#drafts.writesInFlight >= WRITES_MAX) {
       this.#drafts.release(key, draft);
       return settle(this.#tooManyWrites());

@@ -2,7 +2,7 @@
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
+import type { WriteAdmission } from '../admission/write-admission.js';
 import type { ClusterView } from '../membership/cluster-view.js';
 import { notSynced, tableWaiting } from './row-records.js';
 import type { RowStore } from './row-store.js';
@@ -10,7 +10,7 @@ import type { RowStore } from './row-store.js';
 export interface WatchRefusalPorts {
   readonly view: ClusterView;
   readonly rows: RowStore;
-  readonly engine: Pick<StorageEngine, 'state' | 'isFull'>;
+  readonly admission: Pick<WriteAdmission, 'isReadOnly'>;
   readonly tables: ReadonlyMap<string, TableSchema>;
   readonly requestTable: (table: string) => boolean;
   readonly isDown: (node: NodeId) => boolean;
@@ -19,7 +19,7 @@ export interface WatchRefusalPorts {
 
 export function watchRefusal(
   key: RowKey,
-  { view, rows, engine, tables, requestTable, isDown, hasVote }: WatchRefusalPorts,
+  { view, rows, admission, tables, requestTable, isDown, hasVote }: WatchRefusalPorts,
 ): TriptychError | null {
   if (!tables.has(key.table)) return new TriptychError('REQUEST_INVALID', `unknown table ${String(key.table)}`);
   if (!requestTable(key.table)) return tableWaiting(key.table);
@@ -28,7 +28,7 @@ export function watchRefusal(
   if (placement === null)
     return new TriptychError('STORE_NOT_REPLICA', `${self} is not a replica of row ${key.row}`, { node: self });
   // A read-only replica never changes, so listeners would wait forever.
-  if (engine.state !== 'open' || engine.isFull === true)
+  if (admission.isReadOnly)
     return new TriptychError('STORE_READ_ONLY', `the disk of ${self} is full or has failed, so the node receives no changes`, {
       node: self,
     });

@@ -5,7 +5,7 @@
  * plus a **margin** for the log, hints and the writes in flight.
  *
  * A fixed share of the disk would be too small for the copy, and a quota as in etcd would need a setting and miss other programs'
- * files. replica-room.ts decides which writes are rejected at each level.
+ * files. write-admission.ts decides which writes are rejected at each level.
  */
 import { type Cancel, type Clock, pollTimers } from '@app/time';
 import type { Scheduler } from '../../ports/scheduler.js';

@@ -4,6 +4,7 @@ import { serviceContext, type TriptychError, PLATFORM_SYSTEM_ROWS } from '@app/c
 import { SimClock } from '@app/time';
 import { systemRowsIn } from '../../core/row/system-rows.js';
 import { ROW_WATCH_LIMITS } from '../../node/rows/row-watch.js';
+import { testCluster } from '../../testing/test-cluster.js';
 import type { CallKind } from './call-costs.js';
 import { NAMES_MAX } from './store-usage.js';
 import { Tenants } from './tenants.js';
@@ -20,6 +21,8 @@ interface CallOptions {
   readonly reply$?: Observable<object>;
 }
 
+const { admission } = testCluster({ seed: 1 }).node('a1');
+
 function scene() {
   const timers = new SimClock();
   const frozen = { forMs: 0 };
@@ -30,7 +33,7 @@ function scene() {
     after: (delayMs: number, task: () => void) => timers.after(Math.max(delayMs, loop.lagMs), task),
   };
   const sizes = { bytes: new Map<string, number>(), isComplete: true };
-  const tenants = new Tenants({ clock, sizes, systemRowOf: systemRowsIn(PLATFORM_SYSTEM_ROWS), ringShare: () => 0.5 });
+  const tenants = new Tenants({ clock, admission, sizes, systemRowOf: systemRowsIn(PLATFORM_SYSTEM_ROWS), ringShare: () => 0.5 });
   const events: string[] = [];
   const call = (step: CallKind<never>['step'], options: CallOptions = {}): Subscription => {
     const { row = 'ann:wishes', peer = SHOP, cost = 4_000, timeoutMs = 1_000, reply$ = NEVER } = options;

@@ -17,6 +17,7 @@ import {
 import { type Clock, RateLimit } from '@app/time';
 import type { Peer } from '@app/wire';
 import type { SystemRowOf } from '../../core/row/system-rows.js';
+import type { WriteAdmission } from '../../node/admission/write-admission.js';
 import { ROW_WATCH_LIMITS } from '../../node/rows/row-watch.js';
 import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 import type { CallKind } from './call-costs.js';
@@ -42,6 +43,7 @@ export interface ApplicationLimits {
 
 export interface TenantsPorts {
   readonly clock: Clock;
+  readonly admission: Pick<WriteAdmission, 'quotaRejection'>;
   readonly sizes: Pick<ListSizes, 'bytes' | 'isComplete'>;
   readonly systemRowOf: SystemRowOf;
   /** See `StoreUsage.ringShare`. */
@@ -121,8 +123,7 @@ export class Tenants {
       if (this.#last !== null) this.#contention.untilMs = nowMs + CONTENTION_MS;
       this.#last = tenant;
     }
-    if (isWrite && !isSystem && rights !== undefined && this.#isFull(owner.id, rights.write) && kind.addsData!(request))
-      throw this.#storageRejection(owner, counter, nowMs);
+    if (isWrite && rights !== undefined) this.#checkQuota(kind, request, owner.id, rights, counter, nowMs);
     if (step === 'watch') this.#checkWatches(owner, counter, nowMs);
     const { item, everyRegion } = request as { item?: string; everyRegion?: true };
     const isFar = request.level === 'EACH_QUORUM' || everyRegion === true;
@@ -163,20 +164,22 @@ export class Tenants {
     return lists.reduce((sum, list) => sum + (this.ports.sizes.bytes.get(list) ?? 0), 0);
   }
 
-  /** Each node enforces its part of the limit, so the limit needs no messages, and holds while other nodes are down. */
-  #isFull(id: string, lists: readonly string[]): boolean {
-    const maxBytes = this.#limits.get(id)?.maxBytes;
-    if (maxBytes === undefined) return false;
-    const share = this.ports.ringShare();
-    return share > 0 && this.#bytesOf(lists) >= maxBytes * share;
-  }
-
-  #storageRejection({ id }: Tenant, counter: CallCounter, nowMs: number): TriptychError {
+  #checkQuota<Request extends RowRequest>(
+    kind: CallKind<Request>,
+    request: Request,
+    application: string,
+    rights: ListRights,
+    counter: CallCounter,
+    nowMs: number,
+  ): void {
+    const maxBytes = this.#limits.get(application)?.maxBytes;
+    if (maxBytes === undefined) return;
+    const quota = { maxBytes, heldBytes: this.#bytesOf(rights.write), ringShare: this.ports.ringShare() };
+    const rejection = this.ports.admission.quotaRejection(request, quota, () => kind.addsData!(request));
+    if (rejection === null) return;
     counter.count(nowMs);
     counter.rejected++;
-    const maxBytes = this.#limits.get(id)!.maxBytes!;
-    const message = `the lists of this application have reached its storage limit of ${maxBytes} bytes`;
-    return new TriptychError('LIST_FULL', message, { maxBytes });
+    throw rejection;
   }
 
   #checkWatches({ id, watchCount }: Tenant, counter: CallCounter, nowMs: number): void {
