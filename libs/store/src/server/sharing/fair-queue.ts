@@ -24,15 +24,11 @@ const QUEUE_WINDOW: WindowPolicy = { size: 8_000, periodMs: 25 };
 /** Added for a write of the same item as the row's previous write. */
 const SAME_ITEM_COST = 750;
 /**
- * A row whose calls have been waiting for this long without a break is hot. While the node has other work, a hot row rests after
- * each window. Its calls then share packets and disk syncs, and leave the replicas idle in between. Slow replicas work through
- * the whole rest, so it is repeated once if a call is still in flight.
+ * A row whose calls have been waiting for a whole period of its window is hot. While the node has other work, a hot row rests after
+ * each window. Its calls then share packets and disk syncs, and leave the replicas idle in between.
  */
-const HOT_AFTER_MS = 20;
 const REST_MS = 10;
-/** If lag has stretched the first rest to this, the calls are slow for lack of CPU, not of a faster disk or network. */
-const STRETCHED_REST_MS = 13;
-/** The second rest in that case. */
+/** Follows once if a call is still in flight, because slow replicas work through the whole first rest. */
 const LONG_REST_MS = 30;
 /** Idle time runs at least a fifth as fast as real time, so abandoned calls expire even if others keep the node busy. */
 const EXCLUDED_LAG = 0.8;
@@ -42,7 +38,6 @@ const WAIT_MAX_MS = 1_000;
 const WAITING_COST_MAX = 2_000_000;
 /** Above this, rows that have a call waiting get no more. Hot rows then cannot take all 512 permits of a client's circuit. */
 const CROWDED = 384;
-const ROWS_MIN = 256;
 
 export interface FairCall<T> {
   readonly step: CallKind<never>['step'];
@@ -68,7 +63,6 @@ interface Row extends RowResults {
   waiting: InFlightList<Waiting> | null;
   lastItem: string | undefined;
   hotFromIdleMs: number;
-  restBeganMs: number;
   restsUntilIdleMs: number;
   /** The rests since its last call began. */
   restCount: number;
@@ -78,7 +72,7 @@ interface Row extends RowResults {
 export class FairQueue {
   readonly #window = new CostWindow(QUEUE_WINDOW);
   #rows = new Map<string, Row>();
-  #sweepAtCount = ROWS_MIN;
+  #sweepAtCount = 0;
   /** The rows with waiting calls, in round-robin order. */
   readonly #rotation = new Set<Row>();
   #waitingCount = 0;
@@ -166,7 +160,7 @@ export class FairQueue {
     const waitMs = Math.min(WAIT_MAX_MS, (call.deadlineMs - nowMs) / 2);
     const cancelTimeout = this.clock.after(waitMs, () => this.#reject(call, subscriber));
     if (row.waiting === null) {
-      row.hotFromIdleMs = this.#idleMs(nowMs) + HOT_AFTER_MS;
+      row.hotFromIdleMs = this.#idleMs(nowMs) + ROW_WINDOW.periodMs;
       this.#serveAt(nowMs + this.rate.waitMs(nowMs) + 1, nowMs);
     }
     const waiting = (row.waiting ??= new InFlightList());
@@ -229,10 +223,8 @@ export class FairQueue {
     if (!isShared || idleMs < row.hotFromIdleMs) return isFull;
     const outlastedRest = row.restCount === 1 && !row.window.isEmpty;
     if (!isFull && !outlastedRest) return false;
-    const isSaturated = outlastedRest && nowMs - row.restBeganMs >= STRETCHED_REST_MS;
     row.restCount++;
-    row.restBeganMs = nowMs;
-    row.restsUntilIdleMs = idleMs + (isSaturated ? LONG_REST_MS : REST_MS);
+    row.restsUntilIdleMs = idleMs + (outlastedRest ? LONG_REST_MS : REST_MS);
     return true;
   }
 
@@ -251,7 +243,7 @@ export class FairQueue {
       const kept = new Map<string, Row>();
       for (const [keptId, row] of this.#rows) if (row.waiting !== null || nowMs < row.keepUntilMs) kept.set(keptId, row);
       this.#rows = kept;
-      this.#sweepAtCount = ROWS_MIN + 2 * kept.size;
+      this.#sweepAtCount = 2 * (kept.size + 1);
     }
     const window = new CostWindow(ROW_WINDOW);
     const row: Row = {
@@ -261,7 +253,6 @@ export class FairQueue {
       lastItem: undefined,
       valuesCost: 0,
       hotFromIdleMs: 0,
-      restBeganMs: 0,
       restsUntilIdleMs: 0,
       restCount: 0,
       keepUntilMs: nowMs,

@@ -100,7 +100,7 @@ it('a hot row rests only while other rows are in use', () => {
   expect(events).toHaveLength(1 + 10);
 });
 
-it('a hot row rests twice as long if some of its calls outlast the rest', () => {
+it('a hot row rests much longer if some of its calls outlast the rest', () => {
   const { timers, events, call } = scene();
   const replyAfter = (delayMs: number) => new Observable<object>((caller) => timers.after(delayMs, () => caller.next({})));
   for (let count = 0; count < 300; count++) call('read', { cost: 2_000, reply$: replyAfter(count % 2 === 0 ? 8 : 12) });
@@ -108,7 +108,7 @@ it('a hot row rests twice as long if some of its calls outlast the rest', () => 
   timers.advance(100);
   events.length = 0;
   timers.advance(200);
-  expect(events).toHaveLength((2 * 200) / 20);
+  expect(events).toHaveLength((2 * 200) / 40);
 });
 
 it.each([
