@@ -6,6 +6,7 @@ export { certificateUri, type CertifiedName } from './certificate-uri.js';
 export * from './errors.js';
 export { knownReasonCode, type ReasonCode } from './reason-codes.js';
 export * from './follower-messages.js';
+export { fractionBetween, POSITION_DIGITS, POSITION_LENGTH_MAX } from './fraction-between.js';
 export * from './ids.js';
 export { checkJsonDepth } from './json-depth.js';
 export { jsonErrorPosition, parseJson } from './json-text.js';

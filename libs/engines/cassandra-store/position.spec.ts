@@ -36,18 +36,10 @@ describe('positions', () => {
     );
   });
 
-  it('run out at one place after many insertions, with an error that names it', () => {
-    const list: Place[] = [
-      { item: 'a', position: lastPosition(NOW, mark) },
-      { item: 'b', position: lastPosition(NOW + 1, mark) },
-    ];
-    const insert = (): void => {
-      for (let step = 0; step < 2_000; step++) {
-        const item = String(step);
-        list.push({ item, position: positionFor(item, { before: 'b' }, list, NOW + 2 + step, mark) });
-      }
-    };
-    expect(insert).toThrow(expect.objectContaining({ code: 'POSITION_EXHAUSTED', details: { neighbour: 'b' } }));
-    expect(list.length).toBeGreaterThan(100);
+  it('fail with an error that names the neighbour if there is no room', () => {
+    const list: Place[] = ['a', 'b'].map((item) => ({ item, position: lastPosition(NOW, mark) }));
+    expect(() => positionFor('c', { before: 'b' }, list, NOW + 1, mark)).toThrow(
+      expect.objectContaining({ code: 'POSITION_EXHAUSTED', details: { neighbour: 'b' } }),
+    );
   });
 });

@@ -5,22 +5,19 @@
  *
  *     h            9 digits of (MAX - stamp)   mark      first
  *     t            9 digits of the stamp       mark      last
- *     a fraction   9 digits of the stamp       mark      between two items
+ *     a fraction   9 digits of the stamp       mark ...  between two items (fraction-between.ts)
  *
  * The mark identifies the writing process. It keeps the positions of concurrent writers distinct, so there is always room between
  * two items. The digits are in ASCII order. Every position starts with a letter from h to t, whereas the built-in engine uses
  * capitals.
  */
-import { type Placement, TriptychError } from '@app/contracts';
+import { fractionBetween, type Placement, POSITION_DIGITS as DIGITS, TriptychError } from '@app/contracts';
 import type { Random } from '@app/time';
 import type { Place } from './cells.js';
 
-const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 const BASE = DIGITS.length;
 const STAMP_DIGITS = 9;
 const MARK_DIGITS = 4;
-/** The maximum length of a position. Positions grow when many items are inserted at the same place. */
-const LENGTH_MAX = 256;
 
 /**
  * Returns a random mark for this process. The mark never ends in 0, because no position would fit between a string such as "x"
@@ -58,24 +55,11 @@ export function positionFor(item: string, placement: Placement, places: readonly
   const [low, high] = 'before' in placement ? [others[at - 1], found] : [found, others[at + 1]];
   if (low === undefined) return firstPosition(stamp, mark);
   if (high === undefined) return lastPosition(stamp, mark);
-  const position = low.position < high.position ? `${midpoint(low.position, high.position)}${digitsOf(stamp)}${mark}` : '';
-  if (position > low.position && position < high.position && position.length <= LENGTH_MAX) return position;
+  const position = fractionBetween(low.position, high.position, `${digitsOf(stamp)}${mark}`);
+  if (position !== null) return position;
   throw new TriptychError('POSITION_EXHAUSTED', `there is no room left beside ${neighbour}`, { neighbour });
 }
 
-/** Returns a prefix that sorts after `low` and, with any suffix, before `high`. */
-function midpoint(low: string, high: string): string {
-  let digits = '';
-  for (let at = 0, isBelow = false; ; at++) {
-    const from: number = digitAt(low, at, 0);
-    const to: number = isBelow ? BASE : digitAt(high, at, BASE);
-    if (to - from > 1) return digits + DIGITS[(from + to) >> 1];
-    digits += DIGITS[from];
-    isBelow ||= from < to;
-  }
-}
-
-const digitAt = (text: string, at: number, beyond: number): number => (at < text.length ? DIGITS.indexOf(text[at]!) : beyond);
 const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 function digitsOf(number: number): string {

@@ -111,8 +111,8 @@ export const ROW_MUTANTS: readonly Mutant[] = [
     name: 'positions-that-tie',
     breaks: 'C12: two films put in the same place have an order, and it is the same everywhere',
     file: 'libs/store/src/core/row/position.ts',
-    find: 'else position = midpoint(a, b) + dotDigits(dot);',
-    replace: 'else position = midpoint(a, b);',
+    find: 'else return fractionBetween(a, b, dotDigits(dot));',
+    replace: "else return fractionBetween(a, b, '');",
     foundBy: 'libs/store/src/core/row/position.spec.ts',
   },
   {

@@ -12,6 +12,7 @@ import {
   type CountRequest,
   DECLARED_LIST_TABLES,
   type FieldChange,
+  fractionBetween,
   STORED_TABLES,
   ITEMS_AT_ONCE_MAX,
   type GetRequest,
@@ -511,14 +512,10 @@ function wholePosition(beside: string | undefined, step: -1 | 1): string {
   return String(whole).padStart(WHOLE_DIGITS, '0');
 }
 
-/** Returns digits strictly between `low` and `high`. Requires low < high, and that neither has a fraction that ends in 0. */
+/** Keeps the whole part of `low`, which must remain a decimal number. */
 function between(low: string, high: string): string {
-  let digits = '';
-  for (let at = 0; ; at++) {
-    const from = Number(low[at] ?? 0);
-    const to = digits === high.slice(0, at) ? Number(high[at] ?? 0) : 10;
-    const middle = Math.floor((from + to) / 2);
-    digits += String(middle > from ? middle : from);
-    if (middle > from && at >= WHOLE_DIGITS) return digits;
-  }
+  const whole = low.slice(0, WHOLE_DIGITS);
+  const position = fractionBetween(low, high.startsWith(whole) ? high : `${whole}z`, '');
+  if (position === null) throw new TriptychError('POSITION_EXHAUSTED', 'no position is left between the two items');
+  return position;
 }

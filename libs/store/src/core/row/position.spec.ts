@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ActorId, Dot } from '../causality/dot.js';
-import { dotDigits, firstPosition, isLastPosition, lastPosition, MAX_POSITION_LENGTH, positionBetween } from './position.js';
+import { dotDigits, firstPosition, isLastPosition, lastPosition, positionBetween } from './position.js';
 
 const NOW = 1_700_000_000_000 * 256;
 const ACTORS = ['00000000a1b2c3d4', 'ffffffff00000001', '3c91d07e55aa55aa'] as ActorId[];
@@ -100,24 +100,11 @@ describe('positions', () => {
     expect(lastPosition(LATER, dot(501)) > back).toBe(true);
   });
 
-  it('are refused once 256 characters are not enough, after more than a thousand inserts at one place', () => {
-    const [start, end] = [lastPosition(NOW, dot(1)), lastPosition(NOW + 1, dot(2))];
-    for (const [move, keep] of [
-      [0, 1],
-      [1, 0],
-    ] as const) {
-      const bounds = [start, end];
-      let count = 0;
-      for (;;) {
-        const position = positionBetween(bounds[0]!, bounds[1]!, NOW, dot(count + 3));
-        if (position === null) break;
-        expect(position > bounds[0]! && position < bounds[1]!).toBe(true);
-        expect(position.length).toBeLessThanOrEqual(MAX_POSITION_LENGTH);
-        bounds[move] = position;
-        expect(bounds[keep]).toBe([start, end][keep]);
-        count++;
-      }
-      expect(count).toBeGreaterThan(1000);
+  it('stay short if items are always inserted on the same side of one item', () => {
+    for (const side of [0, 1]) {
+      const bounds = [lastPosition(NOW, dot(1)), lastPosition(NOW + 1, dot(2))];
+      for (let count = 3; count < 2_000; count++) bounds[side] = positionBetween(bounds[0]!, bounds[1]!, NOW, dot(count))!;
+      expect([bounds[0]! < bounds[1]!, bounds[side]!.length < 40]).toEqual([true, true]);
     }
   });
 

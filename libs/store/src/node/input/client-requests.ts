@@ -20,6 +20,7 @@ import {
   type NewItem,
   PART_LEAVES,
   type Placement,
+  POSITION_LENGTH_MAX,
   type PrepareBatchRequest,
   type PrepareRequest,
   type RowRequest,
@@ -28,7 +29,6 @@ import {
 } from '@app/contracts';
 import { MAX_PHYSICAL_MS } from '../../core/causality/hybrid-logical-clock.js';
 import { SLOT_COUNT } from '../../core/ring/token-allocator.js';
-import { MAX_POSITION_LENGTH } from '../../core/row/position.js';
 import { VALUE_MAX_BYTES } from '../../core/row/table-schema.js';
 import { checkValueSize, valueTooLarge } from './client-state.js';
 import { check, checkItem, checkRowKey, isId, isInteger, isList, isText } from './fields.js';
@@ -59,7 +59,7 @@ export function checkList(request: ListRequest): void {
 }
 
 function checkCursor(place: NonNullable<ListRequest['after']>): void {
-  const isValid = isText(place?.position, MAX_POSITION_LENGTH) && isText(place.item, NAME_MAX_LENGTH);
+  const isValid = isText(place?.position, POSITION_LENGTH_MAX) && isText(place.item, NAME_MAX_LENGTH);
   check(isValid, 'a cursor must have the position and the name of an item');
 }
 

@@ -3,14 +3,13 @@
  * but an application can send any bytes in their place. The coordinator calls these functions before it does anything else, so that
  * each field is decoded only once.
  */
-import { isJsonField, type RowKey, TriptychError } from '@app/contracts';
+import { isJsonField, POSITION_LENGTH_MAX, type RowKey, TriptychError } from '@app/contracts';
 import { followedBy } from '../../core/row/superseded-dots.js';
 import { COUNTER_MAX, type Dot } from '../../core/causality/dot.js';
 import { decodeSeen, type PendingDot, type SeenRow } from '../../core/causality/seen-row.js';
 import { ANY_ITEM } from '../../core/causality/seen-updates.js';
 import { decodeDelta, type Delta, type Field } from '../../core/row/delta.js';
 import { hasSeen } from '../../core/row/causal-map.js';
-import { MAX_POSITION_LENGTH } from '../../core/row/position.js';
 import { VALUE_MAX_BYTES } from '../../core/row/table-schema.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../ports/storage-engine.js';
 import type { RowStore } from '../rows/row-store.js';
@@ -18,7 +17,7 @@ import { check, checkItem, decoded } from './fields.js';
 
 /** A write names one dot for each concurrent write of its item. */
 export const DOTS_MAX = 4_096;
-const POSITION = new RegExp(`^[0-9A-Za-z]{0,${MAX_POSITION_LENGTH - 1}}[1-9A-Za-z]$`);
+const POSITION = new RegExp(`^[0-9A-Za-z]{0,${POSITION_LENGTH_MAX - 1}}[1-9A-Za-z]$`);
 /** The separators in the key of an order index entry (row-keys.ts). */
 const ORDER_KEY_BYTES = 4;
 
