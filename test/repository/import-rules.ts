@@ -110,7 +110,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   environment: ['contracts', 'files', 'terminal'],
   files: [],
   films: ['caller-context', 'circuit', 'contracts', 'list-store', 'services', 'time'],
-  followers: ['circuit', 'contracts', 'list-store', 'paced-scan', 'time'],
+  followers: ['circuit', 'contracts', 'list-store', 'paced-scan', 'retention', 'time'],
   history: ['contracts'],
   host: [
     'admin-api',

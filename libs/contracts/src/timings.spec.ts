@@ -19,6 +19,8 @@ it.each([
   ['ERASURE_RECORDS_SHARED_FOR_MS', 14_500, 'must still be open'],
   ['LIMITS_VALID_MS', 30_000, 'able to evict'],
   ['MIGRATION_SILENT_MS', 9_000, 'stopped writing'],
+  ['LEASE_VALID_MS', 15_000, 'a holder must stop'],
+  ['LEASE_EXPIRY_MS', 18_000, 'a dead process must be taken in time'],
 ])('no process starts with %s at %d', (name, value, relation) => {
   const changed = SCRIPT.replace(new RegExp(`\\b(${name}(?: =|:)) [^;,]+`), `$1 ${value}`);
   expect(() => runInNewContext(changed, { assert })).toThrow(relation);

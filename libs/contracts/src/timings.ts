@@ -189,3 +189,44 @@ assert(
   'one failed report must not hold the writes of a gateway',
 );
 assert(MIGRATION_REPORT_VALID_MS + settleMs < MIGRATION_SILENT_MS, 'a gateway must have stopped writing before it is ignored');
+
+// ---- Followers (F45, F46)
+
+/** The guarantee: another process continues the work of one that has died or keeps failing within this time. */
+export const FOLLOWER_TAKEOVER_MS = 20_000;
+/** How often a process renews its lease, and how often while a part is about to change hands. */
+export const LEASE_RENEW_MS = 2_000;
+export const LEASE_UNSETTLED_RENEW_MS = 250;
+/** The timeout of each call that a renewal makes. */
+export const LEASE_CALL_TIMEOUT_MS = 3_000;
+/** A process holds its parts for this long after it began a renewal. 0.4.0 uses the same time. */
+export const LEASE_VALID_MS = 13_000;
+/** The others take those parts once they have seen no renewal for this long. 0.4.0 uses the same time. */
+export const LEASE_EXPIRY_MS = 15_000;
+/** A new process waits this long before it takes parts from a live one. */
+export const FOLLOWER_NEWCOMER_MS = 30_000;
+/** A process offers its parts to the others once its handler has only failed for this long. */
+export const FOLLOWER_FAILING_MS = 10_000;
+/** A process waits this long for its calls before it gives up a part. */
+export const FOLLOWER_DRAIN_MS = 20_000;
+/** After an unclean handover, a call of the former holder is corrected if it takes effect within this time. */
+export const FOLLOWER_REPEAT_MS = MINUTE_MS;
+
+/** Observing a change, claiming the part, confirming the claim, and reading the feed. */
+const HANDOVER_MS = LEASE_RENEW_MS + 4 * LEASE_UNSETTLED_RENEW_MS;
+
+assert(
+  LEASE_VALID_MS * (1 + CLOCK_DRIFT) < LEASE_EXPIRY_MS * (1 - CLOCK_DRIFT),
+  'a holder must stop before another process takes its parts',
+);
+assert(2 * LEASE_RENEW_MS + 2 * LEASE_CALL_TIMEOUT_MS < LEASE_VALID_MS, 'a lease must survive a failed renewal');
+assert(LEASE_EXPIRY_MS + HANDOVER_MS <= FOLLOWER_TAKEOVER_MS, 'the parts of a dead process must be taken in time');
+assert(
+  FOLLOWER_FAILING_MS + LEASE_RENEW_MS + HANDOVER_MS <= FOLLOWER_TAKEOVER_MS,
+  'the parts of a failing process must be taken in time',
+);
+assert(
+  LEASE_EXPIRY_MS + HANDOVER_MS < FOLLOWER_NEWCOMER_MS,
+  'a crash loop must not take parts before its last lease has expired',
+);
+assert(FOLLOWER_DRAIN_MS < FOLLOWER_REPEAT_MS, 'the repeat must cover slower calls than the drain does');

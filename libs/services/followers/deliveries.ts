@@ -5,10 +5,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { concatMap, defer, EMPTY, finalize, type Observable, Subscription } from 'rxjs';
 import { backoffMs, type Clock, type Random } from '@app/time';
+import { HandlerRecord, HUNG_MAX_MS } from './handler-record.js';
 
 export interface DeliveryPorts<State> {
-  /** Emits the owner's list, as a QUORUM read shows it. */
-  readonly read: (owner: string) => Observable<State>;
+  /** Emits the owner's list, as a QUORUM read shows it, or fails in time. Calls `onUnreadable` if a value does not fit the schema. */
+  readonly read: (owner: string, onUnreadable: () => void) => Observable<State>;
   /** Has succeeded when it completes. */
   readonly handle: (owner: string, state: State) => Observable<unknown>;
   readonly onFailure: (error: unknown, owner?: string) => void;
@@ -27,12 +28,22 @@ export interface Batch {
 
 /** The batches of one source are added in order, and an owner holds back only the earliest. */
 export interface BatchSource {
-  /** False once this process is no longer responsible for the owners. */
-  readonly isHeld: () => boolean;
-  /** Whether no other process delivers the owners until then. */
+  /** Null for owners that any process may have. */
+  readonly part: SourcePart | null;
+  /** Whether no other process delivers the owners while the part is held. */
   readonly isExclusive: boolean;
   /** Makes the source add all its owners again later, so that the queue can drop one. */
   readonly findAgain?: () => void;
+}
+
+export interface SourcePart {
+  /** False once this process is no longer responsible for the owners. */
+  readonly isHeld: boolean;
+  /** False once no further call may start, because the part is lost or is being handed over. */
+  readonly isOpen: boolean;
+  /** The number of calls in progress. */
+  calls: number;
+  noteUnreadable(): void;
 }
 
 interface Lane {
@@ -45,7 +56,9 @@ interface Lane {
 interface Entry<State> {
   batches: Batch[];
   failures: number;
-  /** A delivery that takes longer counts as failed. It doubles each time, so that a slow handler succeeds in the end. */
+  /** Whether one of those failures was the handler's, and not the read's. */
+  hasFailedCall: boolean;
+  /** A call that takes longer counts as failed. It doubles each time, so that a slow handler succeeds in the end. */
   timeoutMs: number;
   /** True during a delivery and its backoff. */
   isBusy: boolean;
@@ -55,8 +68,8 @@ interface Entry<State> {
 
 const RETRY_FIRST_MS = 500;
 const RETRY_LONGEST_MS = 60_000;
-/** A delivery that takes longer gives up its place in the lane. It is not cancelled, because its effect could still arrive. */
-const STUCK_MS = 10_000;
+/** With more deliveries in progress, the handler's database is probably down, and hung calls give up their places slowly. */
+const RUNNING_MAX = 1_000;
 const TIMEOUT_MS = 60_000;
 /** A delivery is unsubscribed this long after its timeout. */
 const FORGET_MS = 3_600_000;
@@ -64,11 +77,12 @@ const FAILING_MAX = 50_000;
 const CHANGES_MAX = 10_000;
 const SCANNED_MAX = 128;
 /** For a call that has ended after its timeout, and may have overwritten its retry. */
-const LATE_CALLS: BatchSource = { isHeld: () => true, isExclusive: false };
+const LATE_CALLS: BatchSource = { part: null, isExclusive: false };
 
 export class Deliveries<State> {
   /** The number of deliveries in progress. */
   running = 0;
+  readonly #record: HandlerRecord;
   readonly #entries = new Map<string, Entry<State>>();
   readonly #urgent: Lane = { waiting: new Set(), restMs: 0, free: 32 };
   readonly #paced: Lane = { waiting: new Set(), restMs: 8, free: 4 };
@@ -78,9 +92,14 @@ export class Deliveries<State> {
   readonly #work = new Set<Subscription>();
   #isStopped = false;
   #isStarting = false;
-  #isDraining = false;
 
-  constructor(private readonly ports: DeliveryPorts<State>) {}
+  constructor(private readonly ports: DeliveryPorts<State>) {
+    this.#record = new HandlerRecord(ports.clock);
+  }
+
+  get isFailing(): boolean {
+    return this.#record.isFailing;
+  }
 
   get wantsChanges(): boolean {
     return this.#urgent.waiting.size < CHANGES_MAX;
@@ -95,6 +114,7 @@ export class Deliveries<State> {
       const entry = this.#entries.get(owner) ?? {
         batches: [],
         failures: 0,
+        hasFailedCall: false,
         timeoutMs: TIMEOUT_MS,
         isBusy: false,
         unverified: null,
@@ -107,11 +127,6 @@ export class Deliveries<State> {
       (isUrgent ? this.#urgent : this.#paced).waiting.add(owner);
     }
     this.#startWaiting();
-  }
-
-  /** From now on, starts only the deliveries that no other process would repeat. */
-  drain(): void {
-    this.#isDraining = true;
   }
 
   stop(): void {
@@ -128,39 +143,48 @@ export class Deliveries<State> {
         if (lane.free === 0) break;
         lane.waiting.delete(owner);
         const entry = this.#entries.get(owner)!;
-        entry.batches = entry.batches.filter(({ source }) => source.isHeld());
-        if (entry.unverified !== null || (entry.batches.length > 0 && !this.#isDraining)) this.#deliver(owner, entry, lane);
+        entry.batches = entry.batches.filter(isOpen);
+        if (entry.unverified !== null || entry.batches.length > 0) this.#deliver(owner, entry, lane);
         else this.#forget(owner);
       }
     this.#isStarting = false;
   }
 
   #deliver(owner: string, entry: Entry<State>, lane: Lane): void {
-    const { read, handle, onFailure } = this.ports;
+    const { read, handle, onFailure, clock } = this.ports;
     const batches = entry.batches.splice(0);
-    const isExclusive = (): boolean => batches.some(({ source }) => source.isExclusive && source.isHeld());
+    const parts = batches.flatMap(({ source }) => source.part ?? []);
+    const isExclusive = (): boolean => batches.some(({ source }) => source.isExclusive && source.part?.isHeld);
     let called: { readonly state: State } | null = null;
+    let calledAtMs = 0;
     let isLate = false;
     const repeat = (): void => this.add([owner], { pending: 0, source: LATE_CALLS }, true);
-    const delivery$ = defer(() => read(owner)).pipe(
-      concatMap((state) => {
-        const isOwed = entry.unverified !== null && !isDeepStrictEqual(entry.unverified, { state });
-        if (!isOwed && !batches.some(({ source }) => source.isHeld())) return EMPTY;
-        called = { state };
-        return handle(owner, state);
-      }),
-    );
+    const call = (state: State): Observable<unknown> => {
+      const isOwed = entry.unverified !== null && !isDeepStrictEqual(entry.unverified, { state });
+      if (!isOwed && !batches.some(isOpen)) return EMPTY;
+      [called, calledAtMs] = [{ state }, clock.monotonicMs()];
+      for (const part of parts) part.calls++;
+      const hungMs = this.running > RUNNING_MAX ? HUNG_MAX_MS : this.#record.hungAfterMs;
+      // A hung call is not cancelled, because its effect could still arrive.
+      delivery.add(this.#after(hungMs, leave));
+      delivery.add(this.#after(entry.timeoutMs, timeOut));
+      delivery.add(() => parts.forEach((part) => part.calls--));
+      return handle(owner, state);
+    };
     const complete = (): void => {
       if (isLate) return repeat();
       // Without a call, the batches are no longer held, and their progress must not advance.
       if (called !== null) for (const batch of batches) batch.pending--;
+      if (called !== null) this.#record.succeeded(calledAtMs);
       entry.unverified = isExclusive() ? null : called;
-      entry.failures = 0;
+      [entry.failures, entry.hasFailedCall] = [0, false];
       this.#failing.delete(owner);
       this.#requeue(owner, entry, this.#urgent);
     };
     const error = (cause: unknown): void => {
       if (isLate) return repeat();
+      if (called !== null) this.#record.failed(calledAtMs, entry.hasFailedCall);
+      entry.hasFailedCall ||= called !== null;
       if (called !== null && (entry.unverified !== null || !isExclusive())) entry.unverified = {};
       for (const batch of [...batches, ...entry.batches.splice(0)]) holdBack(entry, batch);
       this.#retry(owner, entry);
@@ -173,8 +197,18 @@ export class Deliveries<State> {
       delivery.add(this.#after(FORGET_MS, () => delivery.unsubscribe()));
     };
     entry.isBusy = true;
-    const leave = this.#occupy(lane, () => delivery.add(this.#after(entry.timeoutMs - STUCK_MS, timeOut)));
-    const delivery: Subscription = this.#track(delivery$.pipe(finalize(leave)).subscribe({ complete, error }));
+    this.running++;
+    const leave = this.#occupy(lane);
+    const delivery = this.#track(new Subscription());
+    delivery.add(() => {
+      this.running--;
+      leave();
+    });
+    const delivery$ = defer(() => read(owner, () => parts.forEach((part) => part.noteUnreadable()))).pipe(
+      concatMap(call),
+      finalize(() => delivery.unsubscribe()),
+    );
+    delivery.add(delivery$.subscribe({ complete, error }));
   }
 
   #retry(owner: string, entry: Entry<State>): void {
@@ -195,25 +229,15 @@ export class Deliveries<State> {
     this.#failing.delete(owner);
   }
 
-  /** Returns the function to call at the end of the delivery. */
-  #occupy(lane: Lane, onStuck: () => void): () => void {
+  /** Returns the function that gives up the place. Only its first call counts. */
+  #occupy(lane: Lane): () => void {
     const free = (): void => {
       lane.free++;
       this.#startWaiting();
     };
     lane.free--;
-    this.running++;
-    const stuck = this.#after(STUCK_MS, () => {
-      onStuck();
-      free();
-    });
-    return () => {
-      this.running--;
-      if (stuck.closed) return;
-      stuck.unsubscribe();
-      if (lane.restMs === 0) free();
-      else this.#after(lane.restMs, free);
-    };
+    const place = new Subscription(() => (lane.restMs === 0 || this.#isStopped ? free() : this.#after(lane.restMs, free)));
+    return () => place.unsubscribe();
   }
 
   #requeue(owner: string, entry: Entry<State>, lane: Lane): void {
@@ -239,6 +263,8 @@ export class Deliveries<State> {
     return work;
   }
 }
+
+const isOpen = ({ source }: Batch): boolean => source.part?.isOpen ?? true;
 
 function holdBack({ batches }: Entry<unknown>, batch: Batch): void {
   if (batches.some(({ source }) => source === batch.source)) batch.pending--;

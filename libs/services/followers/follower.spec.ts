@@ -24,13 +24,17 @@ class Scene {
   readonly client = clientOf(this.cluster);
   readonly mirror = new Map<string, string>();
   readonly calls: string[] = [];
+  /** What the last call for each owner was given. */
+  readonly handed = new Map<string, string>();
   readonly failedOwners = new Set<string | undefined>();
   readonly #random = new SeededRandom(1);
   source: FollowerSource = { store: this.client.store, feed: this.client.store.changes };
   /** The nodes whose journals cannot be read. */
   unread: readonly string[] = [];
-  /** Added to the followers' wall clocks. */
+  /** Added to the time that the nodes tell. */
   laterMs = 0;
+  /** The schema that each owner's values need, if not every schema fits. */
+  readonly schemas = new Map<string, string>();
 
   constructor() {
     const { transport } = this.client;
@@ -39,6 +43,10 @@ class Scene {
       pattern === PATTERNS.journal && this.unread.includes(to.node!)
         ? throwError(() => new TriptychError('ROUTE_UNKNOWN', 'an old node'))
         : call(to, pattern, ...rest);
+    const { retention } = this.client.store;
+    const clocks = retention.clocks.bind(retention);
+    retention.clocks = (context) =>
+      clocks(context).map((probe) => ({ ...probe, wallMs$: probe.wallMs$.pipe(map((wallMs) => wallMs + this.laterMs)) }));
     for (const owner of OWNERS) this.add(owner, 'a');
   }
 
@@ -47,19 +55,25 @@ class Scene {
   }
 
   /** @param gate emits when a call takes effect */
-  follow(gate: (owner: string) => Observable<unknown> = () => of(null)) {
-    const clock = new ProcessClock(this.cluster.clock.at(() => this.laterMs));
+  follow(gate: (owner: string) => Observable<unknown> = () => of(null), { name = 'mirror', schema = '', skewMs = 0 } = {}) {
+    const clock = new ProcessClock(this.cluster.clock.at(() => skewMs));
     const follower = new Follower<string>({
-      name: 'mirror',
+      name,
+      schema,
       application: null,
       list: { table: 'user-sets', suffix: ':wishes' },
       source: () => this.source,
-      read: (owner) =>
+      read: (owner, onUnreadable) =>
         readList(this.source.store, keyOf(owner), () => this.cluster.context()).pipe(
-          map((items) => items.map(({ item }) => item).join('')),
+          map((items) => {
+            if ((this.schemas.get(owner) ?? schema) === schema) return items.map(({ item }) => item).join('');
+            onUnreadable();
+            return 'null';
+          }),
         ),
       handle: (owner, items) => {
         this.calls.push(owner);
+        this.handed.set(owner, items);
         return gate(owner).pipe(tap(() => this.mirror.set(owner, items)));
       },
       knownOwners: () => of([...this.mirror.keys()]),
@@ -75,6 +89,15 @@ class Scene {
   after(durationMs: number): string[] {
     this.cluster.advance(durationMs);
     return this.calls.splice(0).sort();
+  }
+
+  /** Adds an item for every owner, and returns how long the mirror takes to show them all. */
+  timeToMirror(item: string): number {
+    const { clock } = this.cluster;
+    const beganMs = clock.monotonicMs();
+    for (const owner of OWNERS) this.add(owner, item);
+    clock.runUntil(() => OWNERS.every((owner) => this.mirror.get(owner)!.endsWith(item)), 100_000);
+    return clock.monotonicMs() - beganMs;
   }
 
   get lagMs(): number {
@@ -147,10 +170,11 @@ it('[F45] processes share the owners, and hand them over without a new pass', ()
   const { scene, first } = following();
   const second = vi.fn<() => Observable<null>>(() => of(null));
   scene.follow(second);
+  scene.after(28_000);
   // The newcomer must not begin before the holder has let go.
   first.clock.stop();
   for (const owner of OWNERS) scene.add(owner, 'b');
-  expect(scene.after(3_000)).toEqual([]);
+  expect(scene.after(4_500)).toEqual([]);
   first.clock.goOn();
   scene.after(5_000);
   second.mockClear();
@@ -163,6 +187,162 @@ it('[F45] processes share the owners, and hand them over without a new pass', ()
   for (const owner of OWNERS) scene.add(owner, 'd');
   scene.after(500);
   expect(new Set(scene.mirror.values())).toEqual(new Set(['abcd']));
+  expect(scene.after(62_000)).toEqual([]);
+});
+
+it('[F45] a crash loop disturbs nobody', () => {
+  const { scene } = following();
+  const looping = vi.fn<() => Observable<null>>(() => of(null));
+  for (const [item, livesMs] of Object.entries({ b: 1_000, c: 4_000, d: 25_000 })) {
+    const { clock } = scene.follow(looping);
+    scene.after(livesMs);
+    clock.kill();
+    expect(scene.timeToMirror(item)).toBeLessThan(1_000);
+  }
+  expect(looping).not.toHaveBeenCalled();
+});
+
+it("[F45] a replica's wrong clock neither removes progress nor starts a resync", () => {
+  const { scene, first } = following();
+  first.follower.stop().subscribe();
+  scene.mirror.clear();
+  scene.follow(undefined, { name: 'other', skewMs: 25 * 3_600_000 });
+  expect(scene.after(20_000)).toHaveLength(OWNERS.length);
+  scene.follow(undefined, { skewMs: 25 * 3_600_000 });
+  expect(scene.after(6_000)).toEqual([]);
+});
+
+/** Returns a handler whose calls take effect after a delay, even if the process has died or unsubscribed by then. */
+const remoteWrites =
+  (scene: Scene, delayMs: () => number) =>
+  (owner: string): Observable<unknown> => {
+    const done$ = new Subject<null>();
+    const items = scene.handed.get(owner)!;
+    scene.cluster.clock.after(delayMs(), () => {
+      scene.mirror.set(owner, items);
+      done$.complete();
+    });
+    return done$;
+  };
+
+function followingSlowly(delayMs: number) {
+  const scene = new Scene();
+  let isSlow = false;
+  const first = scene.follow(remoteWrites(scene, () => (isSlow ? delayMs : 0)));
+  scene.after(5_000);
+  isSlow = true;
+  scene.follow();
+  scene.add('ann', 'a');
+  scene.after(500);
+  scene.add('ann', 'b');
+  return { scene, first };
+}
+
+it('[F45] a holder that stops keeps the lease of a part until its calls have ended, and hands the others over at once', () => {
+  const { scene, first } = followingSlowly(19_000);
+  const stopping = first.follower.stop().subscribe();
+  for (const owner of OWNERS) scene.add(owner, 'b');
+  const early = scene.after(4_000);
+  expect(early.length).toBeGreaterThan(OWNERS.length / 2);
+  expect([early.includes('ann'), scene.after(14_000), stopping.closed]).toEqual([false, [], false]);
+  scene.after(3_000);
+  expect([new Set(scene.mirror.values()), stopping.closed]).toEqual([new Set(['ab']), true]);
+});
+
+it('[F45] a holder waits for its calls before it yields a part to a newcomer', () => {
+  const scene = new Scene();
+  let isSlow = false;
+  scene.follow(remoteWrites(scene, () => (isSlow ? 11_000 : 0)));
+  scene.after(1_000);
+  scene.follow();
+  scene.after(24_000);
+  isSlow = true;
+  for (const owner of OWNERS) scene.add(owner, 'b');
+  scene.after(2_000);
+  for (const owner of OWNERS) scene.add(owner, 'c');
+  expect(scene.after(8_000)).toEqual([]);
+  scene.after(16_000);
+  expect(new Set(scene.mirror.values())).toEqual(new Set(['abc']));
+});
+
+it.each(['stops', 'dies'])('[F46] a successor corrects the late call of a holder that %s', (end) => {
+  const { scene, first } = followingSlowly(50_000);
+  const stopping = end === 'stops' ? first.follower.stop().subscribe() : null;
+  if (stopping === null) first.clock.kill();
+  scene.after(20_100);
+  expect(stopping?.closed).not.toBe(false);
+  scene.after(2_000);
+  expect(scene.mirror.get('ann')).toBe('ab');
+  scene.after(30_000);
+  expect(scene.mirror.get('ann')).toBe('a');
+  expect([scene.after(32_000), scene.mirror.get('ann')]).toEqual([['ann'], 'ab']);
+});
+
+it('[F44] [F46] a successor that stops before its repeat leaves the repeat to the next', () => {
+  const scene = new Scene();
+  const first = scene.follow((owner) => (owner === 'ann' ? NEVER : of(null)));
+  scene.add('ann', 'a');
+  scene.after(3_000);
+  first.clock.kill();
+  const second = scene.follow();
+  scene.after(25_000);
+  second.follower.stop().subscribe();
+  scene.after(500);
+  scene.follow();
+  scene.after(3_000);
+  scene.mirror.set('ann', 'overwritten late');
+  scene.after(60_000);
+  expect(scene.mirror.get('ann')).toBe('a');
+});
+
+it('a healthy replica takes over from one whose handler always fails, which gets a share again once it is repaired', () => {
+  const scene = new Scene();
+  let isBroken = false;
+  const broken = vi.fn<() => Observable<null>>(() => (isBroken ? throwError(() => 'down') : of(null)));
+  scene.follow(broken);
+  scene.follow();
+  scene.after(5_000);
+  isBroken = true;
+  expect(scene.timeToMirror('b')).toBeLessThan(20_000);
+  expect(scene.timeToMirror('c')).toBeLessThan(1_000);
+  isBroken = false;
+  broken.mockClear();
+  scene.after(305_000);
+  scene.timeToMirror('d');
+  expect(broken.mock.calls.length).toBeGreaterThan(10);
+});
+
+it('an owner that fails in every replica makes none of them yield', () => {
+  const scene = new Scene();
+  const gates = [0, 1].map(() =>
+    vi.fn<(owner: string) => Observable<null>>((owner) => (owner === 'ann' ? throwError(() => 'rejected') : of(null))),
+  );
+  for (const gate of gates) scene.follow(gate);
+  scene.after(5_000);
+  scene.add('ann', 'a');
+  scene.after(1_000);
+  scene.timeToMirror('b');
+  scene.after(40_000);
+  expect(gates.filter((gate) => gate.mock.calls.some(([owner]) => owner === 'ann'))).toHaveLength(1);
+});
+
+it('[F48] a part with an unreadable value is delivered again when the schema changes, until that has succeeded', () => {
+  const { scene, first } = following();
+  scene.schemas.set('user-7', 'new');
+  scene.add('user-7', 'b');
+  expect([scene.after(3_000), scene.mirror.get('user-7')]).toEqual([['user-7'], 'null']);
+  let running = first;
+  const restart = (schema: string, gate?: () => Observable<never>): string[] => {
+    running.follower.stop().subscribe();
+    scene.after(500);
+    running = scene.follow(gate, { schema });
+    return scene.after(8_000);
+  };
+  expect(restart('')).toEqual([]);
+  expect(restart('new', () => throwError(() => 'down'))).toContain('user-7');
+  expect(restart('new').length).toBeLessThan(OWNERS.length / 2);
+  expect(scene.mirror.get('user-7')).toBe('ab');
+  expect(restart('newer')).toEqual([]);
 });
 
 it.each([
@@ -229,7 +409,7 @@ it('[F48] corrects the late delivery of a dead process within a day, however oft
   scene.follow();
   expect(scene.after(3_000)).toEqual([]);
   scene.laterMs += 3_600_000;
-  expect(scene.after(125_000)).toEqual(OWNERS.toSorted());
+  expect(scene.after(50_000)).toEqual(OWNERS.toSorted());
   expect(scene.mirror.get('user-7')).toBe('a');
 });
 
@@ -278,6 +458,26 @@ it('a handler that always takes longer than the timeout succeeds, and is then le
   const { clock, delivered } = followingMany(1, (_, time) => pause(time, 70_000));
   clock.advance(600_000);
   expect(delivered).toHaveLength(3);
+});
+
+it('128 calls that hang hardly delay the change of another owner', () => {
+  const { scene } = following((owner) => (owner.startsWith('hung') ? NEVER : of(null)));
+  for (let at = 0; at < 128; at++) scene.add(`hung-${at}`, 'a');
+  expect(scene.timeToMirror('b')).toBeLessThan(2_000);
+});
+
+it('a first pass continues although every twentieth call hangs', () => {
+  const { clock, delivered } = followingMany(1_000, (owner) => (owner % 20 === 0 ? NEVER : of(null)));
+  clock.advance(8_000);
+  expect(delivered).toHaveLength(950);
+});
+
+it('a handler that is always slow does not count as hung', () => {
+  const { clock, delivered } = followingMany(1_000, (_, time) => pause(time, 3_000));
+  clock.advance(30_000);
+  delivered.length = 0;
+  clock.advance(30_000);
+  expect(delivered.length).toBeLessThanOrEqual(40);
 });
 
 it('reports the owner whose handler fails', () => {

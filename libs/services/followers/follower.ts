@@ -1,4 +1,4 @@
-/** Runs one process's share of a follower. Separate loops renew its lease, read the feed, and start resyncs. */
+/** Runs one process's share of a follower. Separate loops renew its lease, read the feed, start resyncs, and learn the time. */
 import { createHash } from 'node:crypto';
 import {
   catchError,
@@ -13,14 +13,30 @@ import {
   merge,
   mergeAll,
   type Observable,
+  of,
   repeat,
+  ReplaySubject,
   Subscription,
-  takeWhile,
+  take,
+  takeUntil,
   tap,
 } from 'rxjs';
 import { pause } from '@app/circuit';
-import { type CallContext, type FollowedList, followedName, type FollowerLag, progressRow, serviceContext } from '@app/contracts';
+import {
+  type CallContext,
+  type FollowedList,
+  followedName,
+  FOLLOWER_DRAIN_MS,
+  FOLLOWER_NEWCOMER_MS,
+  type FollowerLag,
+  LEASE_CALL_TIMEOUT_MS,
+  LEASE_RENEW_MS,
+  LEASE_UNSETTLED_RENEW_MS,
+  progressRow,
+  serviceContext,
+} from '@app/contracts';
 import type { ChangeFeed, FeedPage, FeedRequest, ListStore } from '@app/list-store';
+import { AgreedTime } from '@app/retention';
 import { Deliveries, type DeliveryPorts } from './deliveries.js';
 import { HeldPart } from './held-part.js';
 import { Lease } from './lease.js';
@@ -28,7 +44,7 @@ import { type PassPorts, recall, resync } from './passes.js';
 
 /** The store that serves the list, and that keeps the follower's progress. */
 export interface FollowerSource {
-  readonly store: Pick<ListStore, 'list' | 'write'>;
+  readonly store: Pick<ListStore, 'list' | 'write' | 'retention'>;
   readonly feed: ChangeFeed;
 }
 
@@ -36,6 +52,8 @@ export interface FollowerPorts<State> extends DeliveryPorts<State> {
   readonly name: string;
   readonly application: string | null;
   readonly list: FollowedList;
+  /** Identifies how `read` decodes values. A part with an unreadable value is delivered again when this changes. */
+  readonly schema?: string;
   /** Returns another store after a cutover. */
   readonly source: () => FollowerSource;
   /** Emits the owners that the handler has data for, and that the store may never have had (F47). */
@@ -49,61 +67,84 @@ interface Term extends FollowerSource {
   parts: HeldPart[];
 }
 
-const RENEW_MS = 2_000;
-const UNSETTLED_RENEW_MS = 250;
 const POLL_MS = 200;
 const CATCH_UP_POLL_MS = 20;
-const CALL_TIMEOUT_MS = 3_000;
-const DRAIN_MS = 5_000;
-const RESYNC_CHECK_MS = 60_000;
+const RESYNC_CHECK_MS = 2_000;
+const TIME_CHECK_MS = 10_000;
 
 export class Follower<State> {
   readonly #deliveries: Deliveries<State>;
   readonly #passes: PassPorts;
   readonly #loops = new Subscription();
+  readonly #stopping$ = new ReplaySubject<null>();
+  /** Completes after the renewal that is in progress at the stop, whose writes could otherwise overtake the last ones. */
+  readonly #renewals$ = new ReplaySubject<never>();
   #term: Term | null = null;
   #isCatchingUp = false;
+  #isStopping = false;
+  #startedAtMs = 0;
+  /** The agreed time minus the monotonic time. */
+  #timeOffsetMs: number | undefined;
 
   constructor(private readonly ports: FollowerPorts<State>) {
     this.#deliveries = new Deliveries(ports);
-    this.#passes = { ...ports, deliveries: this.#deliveries };
+    this.#passes = { ...ports, deliveries: this.#deliveries, agreedMs: this.#agreedMs };
   }
 
   start(): void {
-    this.#loop(
+    const { clock, source } = this.ports;
+    const time = new AgreedTime({ clocks: (context) => source().store.retention?.clocks(context) ?? [] }, clock);
+    this.#startedAtMs = clock.monotonicMs();
+    const renewals$ = this.#repeated(
       () => this.#renew(),
-      () => (this.#term?.lease.isSettled ? RENEW_MS : UNSETTLED_RENEW_MS),
+      () => (this.#term?.lease.isSettled ? LEASE_RENEW_MS : LEASE_UNSETTLED_RENEW_MS),
     );
-    this.#loop(
-      () => this.#poll(),
-      () => (this.#isCatchingUp ? CATCH_UP_POLL_MS : POLL_MS),
+    const others$ = merge(
+      this.#repeated(
+        () => this.#poll(),
+        () => (this.#isCatchingUp ? CATCH_UP_POLL_MS : POLL_MS),
+      ),
+      this.#repeated(
+        () => this.#resync(),
+        () => RESYNC_CHECK_MS,
+      ),
+      this.#repeated(
+        () => this.#learnTime(time),
+        () => (this.#timeOffsetMs === undefined ? LEASE_RENEW_MS : TIME_CHECK_MS),
+      ),
     );
-    this.#loop(
-      () => this.#resync(),
-      () => RESYNC_CHECK_MS,
-    );
+    this.#loops.add(renewals$.subscribe(this.#renewals$));
+    this.#loops.add(others$.pipe(takeUntil(this.#stopping$)).subscribe());
   }
 
-  /** Waits a few seconds for the deliveries in progress, and hands over to the other processes. Unsubscribing stops at once. */
+  /**
+   * Starts no further delivery, and hands each part over as soon as its calls have ended. Keeps the lease meanwhile, for at most
+   * 20 seconds. Unsubscribing stops at once.
+   */
   stop(): Observable<never> {
     const { clock } = this.ports;
     const deliveries = this.#deliveries;
+    const step$ = concat(
+      this.#attempt(() => this.#renew()),
+      pause(clock, LEASE_UNSETTLED_RENEW_MS).pipe(ignoreElements()),
+    );
+    const drained$ = defer(() => (deliveries.running === 0 ? of('drained') : step$)).pipe(repeat(), take(1));
     return defer(() => {
-      const [term, untilMs] = [this.#term, clock.monotonicMs() + DRAIN_MS];
-      this.#loops.unsubscribe();
-      deliveries.drain();
-      if (term === null) return EMPTY;
-      const drained$ = pause(clock, CATCH_UP_POLL_MS).pipe(
-        repeat(),
-        takeWhile(() => deliveries.running > 0 && clock.monotonicMs() < untilMs),
-        ignoreElements(),
-      );
+      if (this.#term === null) return EMPTY;
+      this.#isStopping = true;
+      for (const part of this.#term.parts) part.drain();
+      this.#stopping$.next(null);
       return concat(
-        deliveries.running > 0 ? drained$ : EMPTY,
-        defer(() => this.#save(term)),
-        defer(() => (deliveries.running > 0 ? EMPTY : term.lease.release())),
+        concat(this.#renewals$, drained$).pipe(takeUntil(pause(clock, FOLLOWER_DRAIN_MS)), ignoreElements()),
+        defer(() => this.#save(this.#term!)),
+        defer(() => this.#term!.lease.release()),
       );
-    }).pipe(finalize(() => deliveries.stop()));
+    }).pipe(
+      finalize(() => {
+        this.#loops.unsubscribe();
+        deliveries.stop();
+      }),
+    );
   }
 
   /** Returns the lag of this process's parts if the store is scanned, because no store node then reports it. */
@@ -114,17 +155,35 @@ export class Follower<State> {
     return { list: followedName(list), follower, application, lagMs: Math.round(clock.monotonicMs() - currentAtMs) };
   }
 
-  readonly #context = (): CallContext => serviceContext('followers', this.ports.clock.monotonicMs() + CALL_TIMEOUT_MS);
+  readonly #context = (): CallContext => serviceContext('followers', this.ports.clock.monotonicMs() + LEASE_CALL_TIMEOUT_MS);
 
-  #loop(step: () => Observable<unknown>, delayMs: () => number): void {
+  readonly #agreedMs = (): number | undefined =>
+    this.#timeOffsetMs === undefined ? undefined : Math.round(this.ports.clock.monotonicMs() + this.#timeOffsetMs);
+
+  #attempt(step: () => Observable<unknown>): Observable<never> {
     const { clock, onFailure } = this.ports;
-    const step$ = defer(step).pipe(
+    return defer(step).pipe(
       catchError((error: unknown) => {
         onFailure(error);
         return pause(clock, POLL_MS);
       }),
+      ignoreElements(),
     );
-    this.#loops.add(step$.pipe(repeat({ delay: () => pause(clock, delayMs()) })).subscribe());
+  }
+
+  /** Completes after the step that is in progress at the stop. */
+  #repeated(step: () => Observable<unknown>, delayMs: () => number): Observable<never> {
+    return this.#attempt(step).pipe(repeat({ delay: () => pause(this.ports.clock, delayMs()).pipe(takeUntil(this.#stopping$)) }));
+  }
+
+  /** Only schedules need the time, so they just wait while it is unknown. */
+  #learnTime(time: AgreedTime): Observable<unknown> {
+    return time.read().pipe(
+      tap(({ earliestMs, latestMs, isConfirmed }) => {
+        if (isConfirmed && earliestMs === latestMs) this.#timeOffsetMs = earliestMs - this.ports.clock.monotonicMs();
+      }),
+      catchError(() => EMPTY),
+    );
   }
 
   #renew(): Observable<unknown> {
@@ -133,7 +192,16 @@ export class Follower<State> {
     if (storeId === null) return EMPTY;
     if (this.#term?.store !== source.store || this.#term.storeId !== storeId) this.#term?.lease.end();
     const term = this.#term?.lease.isValid ? this.#term : (this.#term = this.#newTerm(source, storeId));
-    return concat(this.#save(term), term.lease.renew().pipe(tap(() => this.#takeParts(term))));
+    const drained = term.parts.filter(({ isDrained }) => isDrained);
+    const renewal$ = defer(() => {
+      for (const held of drained) {
+        held.isGivenUp = true;
+        term.lease.giveUp(held.part);
+      }
+      term.parts = term.parts.filter(({ isGivenUp }) => !isGivenUp);
+      return term.lease.renew();
+    });
+    return concat(this.#save(term), renewal$.pipe(tap(() => this.#takeParts(term))));
   }
 
   #newTerm(source: FollowerSource, storeId: string): Term {
@@ -149,26 +217,31 @@ export class Follower<State> {
       random,
       context: this.#context,
       onFailure,
+      state: () => (this.#isStopping ? 'leaving' : this.#deliveries.isFailing ? 'failing' : 'healthy'),
+      isNewcomer: () => clock.monotonicMs() - this.#startedAtMs < FOLLOWER_NEWCOMER_MS,
+      agreedMs: this.#agreedMs,
     });
     return { ...source, storeId, lease, parts: [] };
   }
 
-  #save({ feed, lease, parts }: Term): Observable<never> {
-    return feed.isResumable && lease.isValid ? merge(...parts.map((part) => part.save())) : EMPTY;
+  #save({ lease, parts }: Term): Observable<never> {
+    return lease.isValid ? merge(...parts.map((part) => part.save())) : EMPTY;
   }
 
   #takeParts(term: Term): void {
-    const { lease, parts } = term;
+    const { lease, parts, feed } = term;
+    const { clock, schema = '' } = this.ports;
+    const ports = { lease, clock, schema, agreedMs: this.#agreedMs, isResumable: feed.isResumable };
     for (const held of parts) held.isGivenUp = !lease.held.includes(held.part);
-    term.parts = lease.held.map(
-      (part) => parts.find((held) => held.part === part) ?? new HeldPart(part, lease, this.ports.clock),
-    );
+    term.parts = lease.held.map((part) => parts.find((held) => held.part === part) ?? new HeldPart(part, ports));
+    for (const held of term.parts) if (!lease.wanted.includes(held.part)) held.drain();
   }
 
   #poll(): Observable<unknown> {
     const { clock, knownOwners } = this.ports;
-    const held = this.#term?.parts.filter(({ isHeld }) => isHeld) ?? [];
+    const held = this.#term?.parts.filter(({ isOpen }) => isOpen) ?? [];
     this.#isCatchingUp = false;
+    for (const part of held) part.repeatIfDue((owners, batch) => this.#deliveries.add(owners, batch, false));
     if (held.length === 0 || !this.#deliveries.wantsChanges) return EMPTY;
     const nowMs = clock.monotonicMs();
     const parts = held.map(({ part, read, delivered: { currentAtMs } }) => ({

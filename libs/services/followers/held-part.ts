@@ -1,7 +1,8 @@
 /** One process's progress in one part of the ring. */
+import { FOLLOWER_DRAIN_MS, FOLLOWER_REPEAT_MS } from '@app/contracts';
 import type { FeedPage } from '@app/list-store';
 import type { Clock } from '@app/time';
-import type { Batch, BatchSource } from './deliveries.js';
+import type { Batch, BatchSource, SourcePart } from './deliveries.js';
 import type { Lease } from './lease.js';
 
 const RESYNC_EVERY_MS = 24 * 3_600_000;
@@ -12,19 +13,40 @@ interface Mark {
   readonly currentAtMs?: number | undefined;
 }
 
+/** The value of the item `part.N`. 0.4.0 ignores the flag and the schema. */
 interface Progress {
   readonly position?: unknown;
-  readonly resyncedAtMs?: number;
+  readonly resyncedAtMs?: number | undefined;
+  /** Absent after a clean handover, when no call of any holder can still take effect. */
+  readonly mayHaveCalls?: true | undefined;
+  /** The schema with which a value of this part could not be decoded. */
+  readonly unreadableWith?: string | undefined;
 }
 
-export class HeldPart {
+export interface PartPorts {
+  readonly lease: Pick<Lease, 'isValid' | 'saved' | 'save' | 'takeUnclean'>;
+  readonly clock: Clock;
+  readonly agreedMs: () => number | undefined;
+  /** Whether a position is of use to another process. */
+  readonly isResumable: boolean;
+  readonly schema: string;
+}
+
+export class HeldPart implements SourcePart {
   /** How far the feed has been read. */
   read: Mark;
-  /** When the last pass over all owners began, in ms since 1970. */
-  resyncedAtMs: number;
+  /** The agreed time at which the last pass over all owners began, in ms since 1970. */
+  resyncedAtMs: number | undefined;
   /** A part that the process gets back is a new HeldPart. */
   isGivenUp = false;
+  calls = 0;
   readonly takenAtMs: number;
+  #drainedByMs: number | null = null;
+  /** After an unclean handover, the owners whose deliveries the former holder may overwrite. `owners` is null once they are queued. */
+  readonly #repeat: (Batch & { readonly before: Mark; owners: Set<string> | null }) | null;
+  #unreadableWith: string | undefined;
+  /** The last resync of this process, until all its owners are delivered. */
+  #resync: { readonly batch: Batch; hasUnreadable: boolean } | null = null;
   /** In the order of their marks. */
   #batches: (Batch & { readonly before: Mark })[] = [];
   /** Precedes the failing owners that only the next resync will find. */
@@ -32,21 +54,36 @@ export class HeldPart {
   readonly #changes = this.#source();
   readonly #dailyResyncs = this.#source();
   readonly #urgentResyncs = this.#source();
-  readonly #recalls: BatchSource = { isHeld: () => this.isHeld, isExclusive: false };
+  readonly #recalls: BatchSource = { part: this, isExclusive: false };
 
   constructor(
     readonly part: number,
-    private readonly lease: Pick<Lease, 'isValid' | 'saved' | 'save'>,
-    private readonly clock: Clock,
+    private readonly ports: PartPorts,
   ) {
-    const { position, resyncedAtMs = clock.wallMs() } = (lease.saved(`part.${part}`) ?? {}) as Progress;
+    const { lease, clock } = ports;
+    const { position, resyncedAtMs, mayHaveCalls, unreadableWith } = (lease.saved(`part.${part}`) ?? {}) as Progress;
     this.read = { position };
     this.resyncedAtMs = resyncedAtMs;
     this.takenAtMs = clock.monotonicMs();
+    this.#unreadableWith = unreadableWith;
+    const isUnclean = lease.takeUnclean(part) || mayHaveCalls === true;
+    this.#repeat = isUnclean ? { pending: 1, source: this.#source(), before: this.read, owners: new Set() } : null;
   }
 
   get isHeld(): boolean {
-    return !this.isGivenUp && this.lease.isValid;
+    return !this.isGivenUp && this.ports.lease.isValid;
+  }
+
+  get isOpen(): boolean {
+    return this.isHeld && this.#drainedByMs === null;
+  }
+
+  get isDrained(): boolean {
+    return this.#drainedByMs !== null && (this.calls === 0 || this.ports.clock.monotonicMs() >= this.#drainedByMs);
+  }
+
+  get hasUnreadable(): boolean {
+    return this.#unreadableWith !== undefined;
   }
 
   /** The latest mark before which every owner has been delivered (F44). */
@@ -55,20 +92,58 @@ export class HeldPart {
   }
 
   get needsResync(): boolean {
-    return this.isHeld && (this.#beforeDropped !== null || Math.abs(this.clock.wallMs() - this.resyncedAtMs) >= RESYNC_EVERY_MS);
+    const nowMs = this.ports.agreedMs();
+    const isDue = nowMs !== undefined && Math.abs(nowMs - (this.resyncedAtMs ?? nowMs)) >= RESYNC_EVERY_MS;
+    const hasNewSchema = this.hasUnreadable && this.#unreadableWith !== this.ports.schema && this.#resync === null;
+    return this.isOpen && (this.#beforeDropped !== null || isDue || hasNewSchema);
+  }
+
+  /** Starts no further call, so that the part can be handed over. */
+  drain(): void {
+    this.#drainedByMs ??= this.ports.clock.monotonicMs() + FOLLOWER_DRAIN_MS;
+  }
+
+  noteUnreadable(): void {
+    // Another schema stays until its resync is complete, so that a successor would repeat it.
+    this.#unreadableWith ??= this.ports.schema;
+    if (this.#resync !== null) this.#resync.hasUnreadable = true;
   }
 
   save(): ReturnType<Lease['save']> {
-    const progress: Progress = { position: this.delivered.position, resyncedAtMs: this.resyncedAtMs };
-    return this.lease.save(`part.${this.part}`, progress);
+    const { lease, agreedMs, isResumable, schema } = this.ports;
+    this.resyncedAtMs ??= agreedMs();
+    if (this.#resync?.batch.pending === 0 && this.#beforeDropped === null) {
+      this.#unreadableWith = this.#resync.hasUnreadable ? schema : undefined;
+      this.#resync = null;
+    }
+    const isClean = this.#drainedByMs !== null && this.calls === 0 && !this.#repeat?.pending;
+    const progress: Progress = {
+      ...(isResumable && {
+        position: this.#safe.position,
+        resyncedAtMs: this.resyncedAtMs,
+        unreadableWith: this.#unreadableWith,
+      }),
+      mayHaveCalls: isClean ? undefined : true,
+    };
+    return lease.save(`part.${this.part}`, progress);
   }
 
   /** Returns the batch to which the caller must add the page's owners at once. */
-  advance({ position, currentAtMs = this.read.currentAtMs }: FeedPage<unknown>): Batch {
+  advance({ position, currentAtMs = this.read.currentAtMs, changed, scanned }: FeedPage<unknown>): Batch {
     const batch = { pending: 0, source: this.#changes, before: this.read };
     this.#batches = [...this.#batches.filter(({ pending }) => pending > 0), batch];
     this.read = { position, currentAtMs };
+    for (const owner of [...changed, ...scanned]) this.#repeat?.owners?.add(owner);
     return batch;
+  }
+
+  /** Once it is time, passes on the owners that the feed has reported since an unclean handover. */
+  repeatIfDue(add: (owners: readonly string[], batch: Batch) => void): void {
+    const repeat = this.#repeat;
+    if (!repeat?.owners || this.ports.clock.monotonicMs() < this.takenAtMs + FOLLOWER_REPEAT_MS) return;
+    add([...repeat.owners], repeat);
+    repeat.owners = null;
+    repeat.pending--;
   }
 
   /** In the returned batch, the listing of the owners counts as pending. */
@@ -78,16 +153,23 @@ export class HeldPart {
     return batch;
   }
 
-  /** Like `beginRecall`, but a daily resync holds back no progress, and so causes no lag. */
+  /** Like `beginRecall`, but only a resync for dropped owners holds back progress, and so causes lag. */
   beginResync(): Batch {
-    if (this.#beforeDropped === null) return { pending: 1, source: this.#dailyResyncs };
-    const batch = { pending: 1, source: this.#urgentResyncs, before: this.#beforeDropped };
-    this.#batches.unshift(batch);
+    const before = this.#beforeDropped;
+    const urgent = before && { pending: 1, source: this.#urgentResyncs, before };
+    const batch = urgent ?? { pending: 1, source: this.#dailyResyncs };
+    if (urgent !== null) this.#batches.unshift(urgent);
     this.#beforeDropped = null;
+    this.#resync = { batch, hasUnreadable: false };
     return batch;
   }
 
+  /** The latest mark before which no owner needs another delivery. */
+  get #safe(): Mark {
+    return this.#repeat?.pending ? this.#repeat.before : this.delivered;
+  }
+
   #source(): BatchSource {
-    return { isHeld: () => this.isHeld, isExclusive: true, findAgain: () => (this.#beforeDropped = this.delivered) };
+    return { part: this, isExclusive: true, findAgain: () => (this.#beforeDropped = this.#safe) };
   }
 }

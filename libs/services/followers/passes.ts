@@ -10,6 +10,7 @@ import type { Deliveries } from './deliveries.js';
 export interface PassPorts {
   readonly deliveries: Pick<Deliveries<unknown>, 'add' | 'wantsScans'>;
   readonly clock: Clock;
+  readonly agreedMs: () => number | undefined;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -32,7 +33,7 @@ export function recall(
   return defer(knownOwners).pipe(
     tap(add),
     tap({ complete: () => batch.pending--, error: onFailure }),
-    retry({ delay: () => (part.isHeld ? pause(clock, RETRY_MS) : EMPTY) }),
+    retry({ delay: () => (part.isOpen ? pause(clock, RETRY_MS) : EMPTY) }),
   );
 }
 
@@ -43,9 +44,9 @@ export function recall(
 export function resync(
   part: HeldPart,
   read: (position: unknown) => Observable<FeedPage<unknown>>,
-  { deliveries, clock, onFailure }: PassPorts,
+  { deliveries, clock, agreedMs, onFailure }: PassPorts,
 ): Observable<unknown> {
-  const [batch, beganAtMs] = [part.beginResync(), clock.wallMs()];
+  const [batch, beganAtMs] = [part.beginResync(), agreedMs()];
   let position: unknown;
   const page$ = defer(() => (deliveries.wantsScans ? read(position) : EMPTY)).pipe(
     catchError((error: unknown) => {
@@ -62,8 +63,8 @@ export function resync(
       deliveries.add(page.scanned, batch, false);
       if (page.currentAtMs === undefined) return;
       batch.pending--;
-      part.resyncedAtMs = beganAtMs;
+      part.resyncedAtMs = beganAtMs ?? part.resyncedAtMs;
     }),
-    takeWhile((page) => part.isHeld && page?.currentAtMs === undefined),
+    takeWhile((page) => part.isOpen && page?.currentAtMs === undefined),
   );
 }

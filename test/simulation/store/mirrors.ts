@@ -1,11 +1,11 @@
 /**
- * Simulates a follower with a process in each zone, whose handler is slow, fails, and overwrites a mirror. The processes pause, crash
- * and stop, in addition to the cluster's faults. In the end, the mirror must equal the store. Each owner is written only for a
- * short time, because a later write would hide a missed one.
+ * Simulates a follower with a process in each zone, whose handler is slow, fails, and overwrites a mirror. The processes have wrong
+ * clocks, and pause, crash, break and are rolled out, in addition to the cluster's faults. In the end, the mirror must equal the
+ * store. Each owner is written only for a short time, because a later write would hide a missed one. Once the cluster is healthy
+ * again, every change must arrive within 20 seconds, during a rollout, a crash loop and the loss of a process.
  */
-import { EMPTY, map, type Observable } from 'rxjs';
-import { pause } from '@app/circuit';
-import type { ConsistencyLevel, RowKey } from '@app/contracts';
+import { EMPTY, map, Observable, throwError } from 'rxjs';
+import { type ConsistencyLevel, FOLLOWER_NEWCOMER_MS, FOLLOWER_TAKEOVER_MS, type RowKey } from '@app/contracts';
 import { Follower } from '@app/followers';
 import { readList } from '@app/list-store';
 import { ProcessClock } from '@app/store/testing';
@@ -17,24 +17,43 @@ const LIST = { table: 'user-sets', suffix: ':wishes' };
 const LEVELS: readonly ConsistencyLevel[] = ['ONE', 'QUORUM', 'QUORUM'];
 const WRITE_EVERY_MS: readonly [number, number] = [0, 200];
 const HANDLER_MS: readonly [number, number] = [0, 400];
+/** The slowest calls outlast the drain. */
+const SLOW_HANDLER_MS: readonly [number, number] = [5_000, 35_000];
+const SLOW_SHARE = 0.1;
+const SKEWS_MS = [0, 0, 25 * 3_600_000, -25 * 3_600_000];
+const CRASH_LOOP_MS: readonly [number, number] = [500, 8_000];
+const ROLLOUT_MS: readonly [number, number] = [0, 8_000];
 const HARM_EVERY_MS: readonly [number, number] = [2_000, 20_000];
 const PAUSE_MS: readonly [number, number] = [5_000, 35_000];
-/** Paused processes resume within this time, and may still overwrite the mirror. */
+/** Paused processes resume and slow calls end within this time, and may still overwrite the mirror. */
 const SETTLE_MS = 40_000;
 const EQUAL_WITHIN_MS = 180_000;
+
+const TIMED_WRITE_EVERY_MS = 500;
+const ADD = { kind: 'add', value: new Uint8Array(0) } as const;
+
+interface Process {
+  readonly region: LeaverScene;
+  readonly gateway: Gateway;
+  readonly follower: Follower<string>;
+  readonly clock: ProcessClock;
+  /** Whether every call fails. */
+  isBroken: boolean;
+}
 
 const keyOf = (owner: string): RowKey => ({ table: LIST.table, row: owner + LIST.suffix });
 
 export class Mirrors {
   readonly #mirrors = new Map<LeaverScene, Map<string, string>>();
-  readonly #running = new Set<Follower<string>>();
+  readonly #running = new Set<Process>();
   readonly #owners = ['owner-0'];
 
   /** @param regions those that are never destroyed; each has its own mirror */
   constructor(private readonly regions: readonly LeaverScene[]) {
     for (const region of regions) {
       this.#mirrors.set(region, new Map());
-      for (const gateway of region.clients) this.#startProcess(region, gateway);
+      for (const gateway of region.clients) this.#harmLater(this.#start(region, gateway));
+      this.#crashLoop(region, () => region.isHarming);
       this.#writeNext(region);
     }
     regions[0]!.cluster.clock.advance(3_000);
@@ -55,8 +74,44 @@ export class Mirrors {
       while ((wrong = wrong.filter(differs)).length > 0 && clock.monotonicMs() < untilMs) clock.advance(5_000);
       if (wrong.length > 0) region.report('no-progress', `the mirror differs from the store for ${wrong.join(', ')}`);
     }
-    for (const follower of this.#running) follower.stop().subscribe();
+    this.#checkDelays();
+    for (const process of this.#running) this.#stop(process);
     clock.advance(15_000);
+  }
+
+  #checkDelays(): void {
+    const { clock } = this.regions[0]!.cluster;
+    const harmAtMs = clock.monotonicMs() + FOLLOWER_NEWCOMER_MS + 5_000;
+    const isWriting = (): boolean => clock.monotonicMs() < harmAtMs + 5_000;
+    for (const process of [...this.#running]) this.#rollOut(process);
+    for (const region of this.regions) {
+      this.#writeTimed(region, isWriting);
+      region.after(ROLLOUT_MS[1] + 5_000, () => this.#crashLoop(region, isWriting));
+    }
+    clock.advance(harmAtMs - clock.monotonicMs());
+    for (const region of this.regions) {
+      const own = [...this.#running].filter((process) => process.region === region);
+      const victim = region.random.pick(own);
+      if (own.length === 1) continue;
+      if (region.random.fraction() < 0.5) victim.isBroken = true;
+      else this.#crash(victim);
+    }
+    clock.advance(5_000 + FOLLOWER_TAKEOVER_MS + 1_000);
+  }
+
+  #writeTimed(region: LeaverScene, isWriting: () => boolean): void {
+    if (!isWriting()) return;
+    const owner = `owner-${this.#owners.length}`;
+    this.#owners.push(owner);
+    const check = (): void => {
+      if (this.#mirrors.get(region)!.get(owner) === 'a') return region.count('followers: change in time');
+      region.report('no-progress', `the change of ${owner} has not reached the mirror within 20 s`);
+    };
+    const write$ = region.random
+      .pick(region.clients)
+      .store.write({ ...keyOf(owner), item: 'a', operation: ADD, level: 'QUORUM' }, region.context());
+    region.cluster.begin(write$.pipe(map(() => region.after(FOLLOWER_TAKEOVER_MS, check))));
+    region.after(TIMED_WRITE_EVERY_MS, () => this.#writeTimed(region, isWriting));
   }
 
   #read(region: LeaverScene, { store }: Gateway, owner: string, level: ConsistencyLevel): Observable<string> {
@@ -71,51 +126,104 @@ export class Mirrors {
       if (!region.isHarming) return;
       if (random.fraction() < 0.3) this.#owners.push(`owner-${this.#owners.length}`);
       const [{ store }, key] = [random.pick(clients), keyOf(random.pick(this.#owners.slice(-4)))];
-      const operation = { kind: 'add', value: new Uint8Array(0) } as const;
-      const add = { ...key, item: random.pick(['a', 'b', 'c', 'd', 'e']), operation, level: random.pick(LEVELS) };
+      const add = { ...key, item: random.pick(['a', 'b', 'c', 'd', 'e']), operation: ADD, level: random.pick(LEVELS) };
       cluster.begin<unknown>(random.fraction() < 0.15 ? store.clear(key, region.context()) : store.write(add, region.context()));
       this.#writeNext(region);
     });
   }
 
-  #startProcess(region: LeaverScene, gateway: Gateway): void {
+  #start(region: LeaverScene, gateway: Gateway): Process {
+    const process = this.#processOn(region, gateway);
+    this.#running.add(process);
+    return process;
+  }
+
+  #processOn(region: LeaverScene, gateway: Gateway): Process {
     const { random } = region;
-    const clock = new ProcessClock(region.cluster.clock);
-    const handle = (owner: string, items: string): void => {
-      // A call can fail before or after its effect.
-      const draw = region.isHarming ? random.fraction() : 1;
-      if (draw > 0.1) this.#mirrors.get(region)!.set(owner, items);
-      if (draw < 0.15) throw new Error('the mirror failed');
-      region.count('followers: delivery');
-    };
+    const skewMs = random.pick(SKEWS_MS);
+    const clock = new ProcessClock(region.cluster.clock.at(() => skewMs));
     const follower = new Follower<string>({
       name: 'mirror',
       application: null,
       list: LIST,
       source: () => ({ store: gateway.store, feed: gateway.store.changes }),
       read: (owner) => this.#read(region, gateway, owner, 'QUORUM'),
-      handle: (owner, items) => pause(clock, between(random, HANDLER_MS)).pipe(map(() => handle(owner, items))),
+      handle: (owner, items) => this.#handle(process, owner, items),
       // Known owners would hide a missed change.
       knownOwners: () => EMPTY,
       onFailure() {},
       clock,
       random,
     });
+    const process: Process = { region, gateway, follower, clock, isBroken: false };
     follower.start();
-    this.#running.add(follower);
+    return process;
+  }
+
+  /** A call can fail before or after its effect. A slow one is in the mirror's database, so it outlives its process. */
+  #handle({ region, clock, isBroken }: Process, owner: string, items: string): Observable<never> {
+    if (isBroken) return throwError(() => new Error('the handler is broken'));
+    const { random, isHarming } = region;
+    const isSlow = isHarming && random.fraction() < SLOW_SHARE;
+    const draw = isHarming ? random.fraction() : 1;
+    return new Observable((subscriber) => {
+      (isSlow ? region.cluster.clock : clock).after(between(random, isSlow ? SLOW_HANDLER_MS : HANDLER_MS), () => {
+        if (!isSlow && subscriber.closed) return;
+        if (draw > 0.1) this.#mirrors.get(region)!.set(owner, items);
+        region.count(isSlow ? 'followers: slow delivery' : 'followers: delivery');
+        clock.after(0, () => (draw < 0.15 ? subscriber.error(new Error('the mirror failed')) : subscriber.complete()));
+      });
+    });
+  }
+
+  #harmLater(process: Process): void {
+    const { region, gateway, clock } = process;
+    const { random } = region;
     region.after(between(random, HARM_EVERY_MS), () => {
       if (!region.isHarming) return;
-      const harm = random.pick(['pause', 'crash', 'stop']);
+      const harm = random.pick(['pause', 'crash', 'rollout', 'break']);
       region.count(`followers: ${harm}`);
-      if (harm === 'pause') {
-        // It does not crash afterwards, because only the next day's resync would then correct its late deliveries.
-        clock.stop();
-        return region.after(between(random, PAUSE_MS), () => clock.goOn());
+      if (harm === 'rollout') return this.#harmLater(this.#rollOut(process));
+      if (harm === 'crash') {
+        this.#crash(process);
+        return this.#harmLater(this.#start(region, gateway));
       }
-      const stopping = follower.stop().subscribe();
-      if (harm === 'crash') stopping.unsubscribe();
-      this.#running.delete(follower);
-      this.#startProcess(region, gateway);
+      if (harm === 'break') process.isBroken = true;
+      else clock.stop();
+      // It does not crash afterwards, because only the next day's resync might then correct its late deliveries.
+      region.after(between(random, PAUSE_MS), () => {
+        process.isBroken = false;
+        clock.goOn();
+      });
     });
+  }
+
+  /** Returns the new process, which starts before the old one stops. */
+  #rollOut(process: Process): Process {
+    const { region, gateway } = process;
+    this.#running.delete(process);
+    region.after(between(region.random, ROLLOUT_MS), () => this.#stop(process));
+    return this.#start(region, gateway);
+  }
+
+  #crashLoop(region: LeaverScene, continues: () => boolean): void {
+    if (!continues()) return;
+    const process = this.#processOn(region, region.random.pick(region.clients));
+    region.after(between(region.random, CRASH_LOOP_MS), () => {
+      this.#crash(process);
+      this.#crashLoop(region, continues);
+    });
+  }
+
+  #stop({ follower }: Process): void {
+    follower.stop().subscribe();
+  }
+
+  #crash(process: Process): void {
+    this.#running.delete(process);
+    process.clock.kill();
+    // This ends its calls to the store, too soon for a handover.
+    const { follower } = process;
+    follower.stop().subscribe().unsubscribe();
   }
 }

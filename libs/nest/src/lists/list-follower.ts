@@ -1,6 +1,6 @@
 /** Connects a team's handler to a Follower, for the lifetime of the application. */
 import type { ModuleMetadata, OnApplicationBootstrap, OnModuleDestroy, Provider, Type } from '@nestjs/common';
-import { concatMap, from, isObservable, lastValueFrom, type Observable, of } from 'rxjs';
+import { concatMap, from, isObservable, lastValueFrom, merge, type Observable, of } from 'rxjs';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import {
   applicationOfReplica,
@@ -23,7 +23,7 @@ export interface ListFollower<Value = unknown> {
    * Receives an owner's whole current list: at first for every owner, and then after each change and once a day. The call has
    * succeeded when its result completes, and is retried if it fails or takes a minute. It must be safe to repeat.
    * @param owner the id of a user, or of a group for a shared list
-   * @param items in list order; empty if the list was cleared or its owner was erased
+   * @param items in list order; empty if the list was cleared or its owner was erased. A value that does not fit the schema is null.
    */
   reconcile(owner: string, items: readonly ListEntry<Value>[]): Observable<unknown> | PromiseLike<unknown> | void;
   /**
@@ -47,7 +47,17 @@ const SCAN_REST_MS = 10_000;
 const WARN_EVERY_MS = 10_000;
 
 /** The followers of each application, by its connection. Two with one name would each get only some of the owners. */
-const registered = new WeakMap<object, Map<string, Pick<Follower<unknown>, 'unreportedLag'>>>();
+const registered = new WeakMap<object, Map<string, Pick<Follower<unknown>, 'unreportedLag' | 'stop'>>>();
+const stopped = new WeakMap<object, Promise<unknown>>();
+
+/** Stops all followers of the application together. Nest destroys one module at a time, so their drains would add up. */
+function stopFollowers(connection: object): Promise<unknown> {
+  if (!stopped.has(connection)) {
+    const stops = [...registered.get(connection)!.values()].map((follower) => follower.stop());
+    stopped.set(connection, lastValueFrom(merge(...stops), { defaultValue: undefined }));
+  }
+  return stopped.get(connection)!;
+}
 
 export const followerLagsOf = (connection: object): FollowerLag[] =>
   [...(registered.get(connection)?.values() ?? [])].flatMap((follower) => follower.unreportedLag() ?? []);
@@ -56,7 +66,7 @@ export function followerProviders(
   declaration: { readonly name: string },
   { name, follower, imports }: FollowerOptions,
 ): Provider[] {
-  const { table, suffix, readerOf } = followableList(declaration);
+  const { table, suffix, schema, readerOf } = followableList(declaration);
   assert(
     typeof name === 'string' && LIST_NAME_PATTERN.test(name),
     `the follower name ${JSON.stringify(name)} must be 1 to 40 characters of a-z 0-9 -, starting with a letter`,
@@ -79,29 +89,36 @@ export function followerProviders(
       const context = () => serviceContext(FOLLOWER_PRINCIPAL, clock.monotonicMs() + READ_TIMEOUT_MS);
       const limits = isListDeclaration(declaration) ? followedLimits(connection, clock, declaration) : undefined;
       const read = readerOf(connection.store, clock, connection.usesCassandra === true, limits);
-      let warnedAtMs = -Infinity;
+      const warning = (message: string): ((details: object) => void) => {
+        let warnedAtMs = -Infinity;
+        return (details) => {
+          if (clock.monotonicMs() - warnedAtMs < WARN_EVERY_MS) return;
+          warnedAtMs = clock.monotonicMs();
+          log.warn({ list: declaration.name, follower: name, ...details }, message);
+        };
+      };
+      const warnOfFailure = warning('a follower failed; will retry');
+      const warnOfValue = warning("a stored value does not fit the follower's schema, and is delivered as null");
       const running = new Follower<readonly ListEntry<unknown>[]>({
         name,
         application: agent?.replica ? applicationOfReplica(connection.wire.identity.name) : null,
         list: { table, suffix },
         source: () => sourceOf(connection, clock),
-        read: (owner) => read(owner, context),
+        schema,
+        read: (owner, onUnreadable) =>
+          read(owner, context, () => {
+            warnOfValue({ owner });
+            onUnreadable();
+          }),
         // The follower may compare the items later, so a handler that modifies them gets a copy.
         handle: (owner, items) => outcomeOf(handler.reconcile(owner, structuredClone(items))),
         knownOwners: () => outcomeOf(handler.knownOwners()) as Observable<readonly string[]>,
-        onFailure(err, owner) {
-          if (clock.monotonicMs() - warnedAtMs < WARN_EVERY_MS) return;
-          warnedAtMs = clock.monotonicMs();
-          log.warn({ list: declaration.name, follower: name, owner, err }, 'a follower failed; will retry');
-        },
+        onFailure: (err, owner) => warnOfFailure({ owner, err }),
         clock,
         random: systemRandom,
       });
       registered.set(connection, followers.set(id, running));
-      return {
-        onApplicationBootstrap: () => running.start(),
-        onModuleDestroy: () => lastValueFrom(running.stop(), { defaultValue: undefined }),
-      };
+      return { onApplicationBootstrap: () => running.start(), onModuleDestroy: () => stopFollowers(connection) };
     },
   };
   const singletonCheck: Provider = {

@@ -1,5 +1,7 @@
 /** Presents declared and built-in lists to followers in the same way. */
+import { createHash } from 'node:crypto';
 import { map, type Observable } from 'rxjs';
+import { z } from 'zod';
 import { assert, type CallContext, type FollowedList, type Item } from '@app/contracts';
 import { readRow } from '@app/list-store';
 import { limitedStore, type LimitSource } from '@app/retention';
@@ -10,9 +12,11 @@ import type { ListEntry } from './list-service.js';
 import { decodeValue } from './list-value.js';
 import { isoOf } from './written-at.js';
 
-type ReadOwner = (owner: string, context: () => CallContext) => Observable<ListEntry<unknown>[]>;
+type ReadOwner = (owner: string, context: () => CallContext, onUnreadable: () => void) => Observable<ListEntry<unknown>[]>;
 
 export interface FollowableList extends FollowedList {
+  /** Changes with the JSON Schema of the list's values. */
+  readonly schema: string;
   /**
    * Returns a function that reads an owner's whole list at QUORUM.
    * @param bypassesCache whether to bypass the cache in front of Cassandra
@@ -27,22 +31,32 @@ export function followableList(declaration: {
   readonly decodeValue?: (bytes: Uint8Array) => unknown;
 }): FollowableList {
   const declared = isListDeclaration(declaration) ? declaration : null;
-  const decode = declared ? (bytes: Uint8Array) => decodeValue(declared, bytes) : declaration?.decodeValue;
-  assert(decode !== undefined, 'only a list can be followed');
+  assert(declared !== null || declaration?.decodeValue !== undefined, 'only a list can be followed');
+  const decode = (bytes: Uint8Array, onUnreadable: () => void): unknown => {
+    if (declared !== null) return decodeValue(declared, bytes, onUnreadable);
+    // Every item of a built-in list has a value.
+    const value = declaration.decodeValue!(bytes);
+    if (value === null) onUnreadable();
+    return value;
+  };
+  const described = declared?.list.value === undefined ? null : z.toJSONSchema(declared.list.value);
   const { table, row: suffix } = declared ? listRow(declared, '') : { table: declaration.name, row: '' };
-  const entryOf = ({ item, value, writtenAtMs }: Item): ListEntry<unknown> => ({
+  const entryOf = ({ item, value, writtenAtMs }: Item, onUnreadable: () => void): ListEntry<unknown> => ({
     item,
-    value: decode(value),
+    value: decode(value, onUnreadable),
     writtenAt: isoOf(writtenAtMs),
   });
   return {
     table,
     suffix,
+    schema: createHash('sha256').update(JSON.stringify(described)).digest('base64url').slice(0, 8),
     readerOf(store, clock, bypassesCache, limits) {
       const rows = limits === undefined ? store : limitedStore(store, limits, clock);
       const options = { level: 'QUORUM', ...(bypassesCache && { forLimits: true as const }) } as const;
-      return (owner, context) =>
-        readRow(rows, { table, row: owner + suffix, ...options }, context).pipe(map(({ items }) => items.map(entryOf)));
+      return (owner, context, onUnreadable) =>
+        readRow(rows, { table, row: owner + suffix, ...options }, context).pipe(
+          map(({ items }) => items.map((item) => entryOf(item, onUnreadable))),
+        );
     },
   };
 }
