@@ -312,6 +312,19 @@ const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
   [/^msgpackr$/, /^libs\/wire\/|^apps\//],
 ];
 
+/**
+ * What a walk over the table needs, and the files of libs/store/src that may import it besides those of node/walk. All others use
+ * `TableWalker`. The scrubber must distrust the token index and see stray keys, and `row-tree.ts` reads a leaf in one step. The code of
+ * backups reads copies of the table, and `node-parts.ts` only asks whether a table has a row.
+ */
+const WALKING: readonly (readonly [names: RegExp, to: RegExp])[] = [
+  [/^(ROWS_START|tokenRange)$/, /^node\/repair\/scrubber\.ts$/],
+  [/^rowOfTokenIndexKey$/, /^node\/(repair\/scrubber\.ts$|backup\/)/],
+  [/^rowOfRecordKey$/, /^node\/(repair\/(scrubber|stream-page)\.ts$|backup\/)|^adapters\/(merge-chains|row-replay)\.ts$/],
+  [/^(KeyCursor|tokenCursor)$/, /^node\/repair\/row-tree\.ts$/],
+  [/^rowsIn$/, /^node\/(node-parts\.ts$|backup\/)|^adapters\/restored-rows\.ts$/],
+];
+
 /** The device client may import neither packages nor Node modules, and its core must be simulatable. */
 const CLIENT = 'libs/client/src/';
 
@@ -335,6 +348,8 @@ function faultOf(from: string, imported: Import): string | null {
   const home = packageOf(from);
   const confined = CONFINED.find(([packages]) => packages.test(specifier));
   if (confined && !confined[1].test(from) && !isTest(from)) return 'only a few files may import this package';
+
+  if (isSecondWalker(from, imported)) return 'walk the table with TableWalker';
 
   const target = specifier.startsWith('.') ? path.posix.join(path.posix.dirname(from), specifier) : null;
   if (target !== null && target !== 'package.json' && packageOf(target) !== home) {
@@ -369,6 +384,13 @@ function faultOf(from: string, imported: Import): string | null {
     }
   }
   return isTest(from) && storeLayerOf(from) !== 'testing' ? null : layerFaultOf(from, imported, target);
+}
+
+function isSecondWalker(from: string, { specifier, typeOnly, names }: Import): boolean {
+  const at = /^libs\/store\/src\/(.*)/.exec(from)?.[1];
+  if (at === undefined || at.startsWith('node/walk/') || typeOnly || isTest(from)) return false;
+  if (names === null) return /\/(row-keys|token-index|key-cursor|token-cursor|rows-in)\.js$/.test(specifier);
+  return WALKING.some(([taken, to]) => names.some((name) => taken.test(name)) && !to.test(at));
 }
 
 function layerFaultOf(from: string, { specifier, typeOnly, names }: Import, target: string | null): string | null {

@@ -10,6 +10,8 @@ export interface TableScanRequest {
   readonly parts: number;
   /** `next` from the previous page of the same part. */
   readonly after?: string;
+  /** For a scan that nobody waits for. Busy replicas then read their rows one zone at a time, so a page can take 5 seconds. */
+  readonly takesTurns?: true;
 }
 
 export interface TableScanReply {

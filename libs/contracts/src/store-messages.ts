@@ -352,8 +352,10 @@ export interface ScanRequest {
   readonly epoch?: number;
   /** `lookedTo` from the previous page. */
   readonly after?: RowKey;
-  /** Number of rows to examine across all tables, 1 to 1,000. */
+  /** Number of rows to examine across all tables, 1 to 1,000. A busy node may examine fewer. */
   readonly limit: number;
+  /** @internal See `TableScanRequest`. */
+  readonly takesTurns?: true;
 }
 
 export interface ScanReply {

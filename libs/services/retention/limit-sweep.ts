@@ -86,8 +86,10 @@ export function sweepLimitedLists(ports: LimitSweepPorts): Observable<never> {
           );
         }),
       );
-    return pacedScan({ engine: ports.engine(), context, retries, share }, { table, part, parts: PARTS }, ({ row }) =>
-      due.has(listIdOf({ table, row }) ?? '') ? trimRow({ table, row }) : null,
+    return pacedScan(
+      { engine: ports.engine(), context, retries, share },
+      { table, part, parts: PARTS, takesTurns: true },
+      ({ row }) => (due.has(listIdOf({ table, row }) ?? '') ? trimRow({ table, row }) : null),
     ).pipe(catchError(report));
   };
 

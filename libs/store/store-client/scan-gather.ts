@@ -36,7 +36,7 @@ interface Answer {
 /** Fails with STORE_QUORUM_UNAVAILABLE, or with REQUEST_INVALID if the part does not exist. */
 export function gatherScan(
   { members, ring, spare, call }: ScanGatherPorts,
-  { table, part, parts, after }: TableScanRequest,
+  { table, part, parts, after, takesTurns }: TableScanRequest,
   context: CallContext,
 ): Observable<TableScanReply> {
   return defer(() => {
@@ -50,6 +50,7 @@ export function gatherScan(
       fromSlot,
       toSlot,
       limit: PAGE,
+      ...(takesTurns && { takesTurns }),
       ...(after !== undefined && { after: JSON.parse(after) as RowKey }),
     };
     const sets = [...new Set(ring.setOfSlot.slice(fromSlot, toSlot))].map((set) => ring.sets[set]!.nodes);

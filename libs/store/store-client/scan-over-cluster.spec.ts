@@ -85,7 +85,7 @@ describe('[N3] a scan of a table', () => {
     client.transport.crash('a1');
     expect([...scanning.all().keys()].sort()).toEqual(scanning.users().sort());
     const ofOlderRing = { table: 'favorites', fromSlot: 0, toSlot: 4_096, limit: 1, epoch: 0 };
-    expect(() => cluster.node('b1').scan(ofOlderRing)).toThrow('has not synced');
+    expect(() => cluster.run(cluster.node('b1').scan(ofOlderRing))).toThrow('has not synced');
   });
 
   it('refuses a part that does not exist', () => {

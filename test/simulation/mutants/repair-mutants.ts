@@ -152,8 +152,8 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     name: 'damaged-row-compared',
     breaks: 'F9: a damaged row is not a source for repair, but is rebuilt',
     file: 'libs/store/src/node/repair/row-tree.ts',
-    find: 'return header.isDamaged ? null : this.hasher.digest(header);',
-    replace: 'return this.hasher.digest(header);',
+    find: 'return header.isDamaged ? null : this.ports.hasher.digest(header);',
+    replace: 'return this.ports.hasher.digest(header);',
     foundBy: ANTI_ENTROPY_SPEC,
   },
   {

@@ -152,8 +152,8 @@ export const STREAM_MUTANTS: readonly Mutant[] = [
   {
     name: 'a-copy-has-foreign-rows',
     breaks: 'W14: a copy has only the rows of the requested slots',
-    file: 'libs/store/src/node/repair/sorted-page.ts',
-    find: 'if (hasLeaf(ranges, names.leaf))',
+    file: 'libs/store/src/node/repair/slot-source.ts',
+    find: 'if (hasLeaf(ranges, row.leaf))',
     replace: 'if (true)',
     foundBy: COPY_SPEC,
   },

@@ -14,7 +14,7 @@ import type { SealedRecord } from '../node/backup/archived-records.js';
 import { editRows, type RowEdit } from '../node/backup/edit-rows.js';
 import { WorkingCopy } from '../node/backup/working-copy.js';
 import { inlineOf, keysOf } from '../node/rows/row-records.js';
-import { rowsIn } from '../node/rows/rows-in.js';
+import { rowsIn } from '../node/walk/rows-in.js';
 import type { OrderedTable } from '../ports/ordered-table.js';
 import { discard, mergeChains, openScratch, runToEnd, type MergeOptions } from './merge-chains.js';
 

@@ -50,7 +50,7 @@ it('responds to every message and role as a node without Nest does, and keeps th
   const transcriptOf = async (start: typeof startNode) => {
     const { running, reports, callerOf } = await started(start);
     // A scan fails until the node has synced its slots.
-    await vi.waitFor(() => running.node.scan(payloads[2] as never), { timeout: 30_000 });
+    await vi.waitFor(() => firstValueFrom(running.node.scan(payloads[2] as never)), { timeout: 30_000 });
     const responses: Record<string, unknown> = {};
     for (const role of ['gateway', 'store', BACKUP_ROLE]) {
       const call = callerOf(role);

@@ -9,7 +9,7 @@ import { WorkingCopy } from './backup/working-copy.js';
 import { SCRUB_SETTINGS } from './repair/scrubber.js';
 import { DeltaPreparation } from './replication/delta-preparation.js';
 import { RowRecords } from './rows/row-records.js';
-import { rowsIn } from './rows/rows-in.js';
+import { rowsIn } from './walk/rows-in.js';
 
 const USERS = Array.from({ length: 12 }, (_, index) => `user-${index}`);
 const FAILED = 'STORE_REQUEST_FAILED';

@@ -46,6 +46,8 @@ import { Witness } from './membership/witness.js';
 import { SCRUB_SETTINGS, Scrubber } from './repair/scrubber.js';
 import type { StoreNodeOptions } from './store-node-options.js';
 import { BackgroundScheduler } from './background/background-scheduler.js';
+import { RowListings } from './walk/row-listings.js';
+import { TableWalker } from './walk/table-walker.js';
 import { Containment, isContained } from './containment.js';
 
 /** At most one read in twenty is hedged. The burst covers the reads that go to a slow replica before the snitch demotes it. */
@@ -177,8 +179,11 @@ interface RowLayer extends MembershipLayer {
   readonly roundTimes: RoundTimes;
   readonly rebuild: RowRebuild;
   readonly summary: RowSummary;
+  readonly listings: RowListings;
   /** The common ports of the components that exchange rows with peers. */
-  readonly rowPorts: RowPeerPorts & Pick<StoreNodeOptions, 'view'> & Pick<BaseLayer, 'scheduler' | 'hasTable'>;
+  readonly rowPorts: RowPeerPorts &
+    Pick<StoreNodeOptions, 'view'> &
+    Pick<BaseLayer, 'scheduler' | 'hasTable'> & { readonly walker: TableWalker };
 }
 
 export function rowLayer(below: MembershipLayer): RowLayer {
@@ -201,7 +206,9 @@ export function rowLayer(below: MembershipLayer): RowLayer {
     containment,
     admission,
   );
-  const rowPorts = { view, rows, clock, scheduler, ask: calls.ask, hasTable };
+  const walker = new TableWalker({ engine, scheduler, clock, contain: containment.contain });
+  const rowPorts = { view, rows, clock, scheduler, walker, ask: calls.ask, hasTable };
+  const listings = new RowListings({ ...rowPorts, hasher, hasVoteForAll: upcalls.hasVoteForAll });
   const rebuild = new RowRebuild(rowPorts);
   const summary = new RowSummary(
     {
@@ -216,11 +223,13 @@ export function rowLayer(below: MembershipLayer): RowLayer {
       hasVoteForAll: upcalls.hasVoteForAll,
       damagedRows: () => [...rebuild.damagedRows, ...containment.quarantined.values()],
       isAwaited: upcalls.isSyncing,
+      isMeasured: (key) => below.systemRowOf(key)?.isAdmittedAtReserve !== true,
       scheduler,
+      walker,
     },
     options.summary,
   );
-  return { ...below, rows, hasher, siblingRuleOf, minter, room, admission, roundTimes, rebuild, summary, rowPorts };
+  return { ...below, rows, hasher, siblingRuleOf, minter, room, admission, roundTimes, rebuild, summary, listings, rowPorts };
 }
 
 /** Which peers are down, and which are slow. */

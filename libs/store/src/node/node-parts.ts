@@ -7,7 +7,7 @@
  */
 import type { NodeId } from '@app/contracts';
 import { UPDATES_FEATURE, UPSERTS_FEATURE } from '../core/membership/features.js';
-import { rowsIn } from './rows/rows-in.js';
+import { rowsIn } from './walk/rows-in.js';
 import { isEmpty } from './rows/row-store.js';
 import type { StoreNodeOptions } from './store-node-options.js';
 import type { StoreNodeStats } from './store-node-stats.js';
@@ -61,9 +61,9 @@ export function startParts(options: StoreNodeOptions, list: ListRows): NodeParts
       parts.summary.ringChanged();
       parts.watches.recheckAll();
     },
-    onRowChanged(key, before, after, gains) {
+    onRowChanged(key, before, after, gains, growth) {
       parts.minter.rowDurable(key, after.context);
-      parts.summary.changed(key, before, after, gains);
+      parts.summary.changed(key, before, after, gains, growth);
       parts.watches.rowChanged(key);
       // Only a row that has moved to other nodes loses its context.
       if (parts.journals !== null && !isEmpty(after)) parts.journals.changed(key);
@@ -103,7 +103,7 @@ function activateStoredFeatures(parts: NodeParts): void {
 export const hasRows = ({ options }: NodeParts, table: string): boolean => rowsIn(options.engine, table).next().done !== true;
 
 export const journalsOf = (parts: NodeParts): ChangeJournals =>
-  (parts.journals ??= new ChangeJournals(parts.rows, parts.options.clock, parts.options.random));
+  (parts.journals ??= new ChangeJournals(parts.listings, parts.options.clock, parts.options.random));
 
 export function statsOf(parts: NodeParts): StoreNodeStats {
   const { peers, ...stalls } = parts.detector.stats();

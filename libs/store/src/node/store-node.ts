@@ -2,7 +2,7 @@
  * The API that a store node offers to clients, peers and administrators. The components that do the work are in node-parts.ts.
  * startNode (server/start-node.ts) runs a node over TCP and LMDB.
  */
-import { type Observable, throwError } from 'rxjs';
+import { defer, type Observable, throwError } from 'rxjs';
 import { TriptychError } from '@app/contracts';
 import type {
   AddAllRequest,
@@ -35,7 +35,6 @@ import type {
 } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import type { NodeRestoreState } from '../core/backup/restore-messages.js';
-import { SLOT_COUNT } from '../core/ring/token-allocator.js';
 import type { UnsyncedReason } from '../core/sync/unsynced-slots.js';
 import type { SystemRowOf } from '../core/row/system-rows.js';
 import type { RegionReply, RegionRequest } from '../ports/region-transport.js';
@@ -47,7 +46,6 @@ import type { StoreNodeOptions } from './store-node-options.js';
 import type { StoreNodeStats } from './store-node-stats.js';
 import type { ClusterMembers } from './membership/cluster-members.js';
 import type { RegionParts } from './regions/region-parts.js';
-import { scanRows } from './rows/scan-rows.js';
 import { heldRow } from './rows/held-row.js';
 import type { ClientCall } from './replication/client-call.js';
 import { isFenced } from './replication/peer-calls.js';
@@ -76,13 +74,14 @@ import {
 import { checkRowKey } from './input/fields.js';
 import { checkPeerRequest, checkRegionRequest } from './input/node-requests.js';
 
-/** The peer requests that wait for the scheduler. Requests for single rows are paced by their sender. */
+/**
+ * The peer requests that wait for the scheduler as a whole. Those that read many rows get their slices from the walker, and requests
+ * for single rows are paced by their sender.
+ */
 const BULK_REQUESTS: ReadonlyMap<PeerRequest['kind'], WorkKind> = new Map([
   ['hints', 'hints'],
   ['tree', 'anti-entropy'],
-  ['leaves', 'anti-entropy'],
   ['slots', 'rebuild'],
-  ['stream', 'rebuild'],
 ]);
 
 export class StoreNode {
@@ -208,7 +207,7 @@ export class StoreNode {
     const reply$ = this.#whenKnown(() => answers.answer(request, context.deadlineMs));
     if ('table' in request) return this.#forRow(request, context, reply$);
     // A relay has the form of hints, but has a client's priority and must not wait (F24).
-    const kind = context.priority === 'background' ? BULK_REQUESTS.get(request.kind) : undefined;
+    const kind = request.kind === 'hints' && context.priority !== 'background' ? undefined : BULK_REQUESTS.get(request.kind);
     return kind === undefined ? reply$ : this.#inSlice(kind, () => reply$);
   };
 
@@ -224,22 +223,13 @@ export class StoreNode {
     return this.#parts.containment.attempt(() => this.#parts.summary.count(request));
   };
 
-  /** Lists local rows (see scanRows). Throws STORE_NOT_SYNCED if any requested slot may be missing rows. */
-  scan = (request: ScanRequest): ScanReply => {
-    checkScan(request);
-    const { view } = this.options;
-    const asked = new Uint8Array(SLOT_COUNT).fill(1, request.fromSlot, request.toSlot);
-    const slots = request.epoch === view.epoch ? view.ownSlots.map((isOwn, slot) => isOwn & asked[slot]!) : asked;
-    if (!this.#parts.slotSync.hasVoteForAll(slots))
-      throw new TriptychError('STORE_NOT_SYNCED', 'this node has not synced all its rows yet', { node: this.id });
-    return this.#parts.containment.attempt(() => scanRows(this.#parts.rows, request));
-  };
+  /** Emits a page of local rows, which it reads in the background. Fails with STORE_NOT_SYNCED if a slot may be missing rows. */
+  scan = (request: ScanRequest): Observable<ScanReply> => invalid(request, checkScan) ?? this.#parts.listings.scan(request);
 
   /** Reads this node's journal of a list (change-journals.ts). @internal */
-  journal = (request: JournalRequest, application: string | null = null): JournalPartReply[] => {
-    checkJournal(request);
-    return this.#parts.containment.attempt(() => journalsOf(this.#parts).read(request, application));
-  };
+  journal = (request: JournalRequest, application: string | null = null): Observable<JournalPartReply[]> =>
+    invalid(request, checkJournal) ??
+    defer(() => this.#parts.containment.attempt(() => journalsOf(this.#parts).read(request, application)));
 
   /** Returns this replica's durable copy of a row, for diagnostics. A long row is truncated to its first items. */
   heldRow(key: RowKey): HeldRow {

@@ -11,6 +11,8 @@ export type WorkKind =
   | 'rebuild'
   | 'copy'
   | 'release'
+  | 'scan'
+  | 'sweep'
   | 'regions'
   | 'backup'
   | 'import';

@@ -49,7 +49,6 @@ import { StoreNode } from '../node/store-node.js';
 import type { DirectoryMemory } from '../ports/directory-memory.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
 import { NodeMessages } from './node-messages.js';
-import { ListSizes } from './sharing/list-sizes.js';
 import { ringShareOf } from './sharing/store-usage.js';
 import { Tenants } from './sharing/tenants.js';
 
@@ -252,11 +251,10 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     await closed(engine);
     throw error;
   }
-  const sizes = new ListSizes(node, engine, clock);
   const tenants = new Tenants({
     clock,
     admission: node.admission,
-    sizes,
+    sizes: node.summary.sizes,
     systemRowOf: node.systemRowOf,
     ringShare: () => ringShareOf(view.ownSlots),
   });
@@ -295,7 +293,6 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     await new Promise<void>((flushed) => node.regions.shipping.flush(flushed));
     backups.close();
     purges.stop();
-    sizes.stop();
     reserve?.stop();
     node.farewell();
     // The farewell messages are flushed at the end of this event loop turn.

@@ -20,7 +20,6 @@ import { codeOf, type TestCluster, testRegions } from '../testing/index.js';
 import { MemoryTable, MemoryTables } from '../testing/memory-table.js';
 import { SAMPLE_ITEMS, SAMPLE_VALUE, sampleMessages } from '../testing/sample-messages.js';
 import { NodeMessages } from './node-messages.js';
-import { ListSizes } from './sharing/list-sizes.js';
 import { Tenants } from './sharing/tenants.js';
 
 const MESSAGES_PER_SEED = 400;
@@ -49,7 +48,7 @@ function handlersOf(cluster: TestCluster, name: string, directory: string) {
   const tenants = new Tenants({
     admission: node.admission,
     clock,
-    sizes: new ListSizes(node, engine, clock),
+    sizes: node.summary.sizes,
     systemRowOf: node.systemRowOf,
     ringShare: () => 1,
   });

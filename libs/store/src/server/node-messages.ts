@@ -107,7 +107,7 @@ export class NodeMessages {
     checkJournal(request);
     const call = { table: request.table, row: `any${request.suffix}`, parts: request.parts };
     const application = peer.rights ? applicationOfReplica(peer.name) : null;
-    return this.#admit(JOURNAL_CALL, call, context, peer, () => of(this.node.journal(request, application)));
+    return this.#admit(JOURNAL_CALL, call, context, peer, () => this.node.journal(request, application));
   }
 
   prepare(payload: unknown, context: CallContext, peer: Peer): Observable<PrepareReply> {
@@ -146,7 +146,7 @@ export class NodeMessages {
 
   scan(request: ScanRequest): Observable<ScanReply> {
     this.#checkTable(request);
-    return of(this.node.scan(request));
+    return this.node.scan(request);
   }
 
   restore(request: unknown): Observable<NodeRestoreState | null> {

@@ -1,5 +1,5 @@
 /** Support for operations on a simulated cluster: tracking a call, dispatching it to a node, and building common requests. */
-import { defer, of, type Observable, type Subscription } from 'rxjs';
+import { of, type Observable, type Subscription } from 'rxjs';
 import {
   type AddAllRequest,
   assert,
@@ -85,9 +85,9 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
     case PATTERNS.count:
       return of(node.count(payload as CountRequest));
     case PATTERNS.scan:
-      return defer(() => of(node.scan(payload as ScanRequest)));
+      return node.scan(payload as ScanRequest);
     case PATTERNS.journal:
-      return defer(() => of(node.journal(payload as JournalRequest)));
+      return node.journal(payload as JournalRequest);
     case PATTERNS.watch:
       return node.watch(payload as WatchRequest, context);
     default:

@@ -2,12 +2,15 @@
 import { nodeId } from '@app/contracts';
 import { RowSummary, SUMMARY_SETTINGS, type RowSummaryPorts } from '../node/summary/row-summary.js';
 import { BackgroundScheduler } from '../node/background/background-scheduler.js';
+import { Containment } from '../node/containment.js';
+import { TableWalker } from '../node/walk/table-walker.js';
 
 type Required = 'engine' | 'rows' | 'hasher' | 'hashKey' | 'clock';
 
 /** Uses small steps, so that a scan of a few rows spans several event loop turns. */
-export const summaryOf = (ports: Pick<RowSummaryPorts, Required> & Partial<RowSummaryPorts>): RowSummary =>
-  new RowSummary(
+export function summaryOf(ports: Pick<RowSummaryPorts, Required> & Partial<RowSummaryPorts>): RowSummary {
+  const { engine, clock, scheduler = new BackgroundScheduler(clock) } = ports;
+  return new RowSummary(
     {
       self: nodeId('a1'),
       ring: () => null,
@@ -15,8 +18,11 @@ export const summaryOf = (ports: Pick<RowSummaryPorts, Required> & Partial<RowSu
       hasVoteForAll: () => true,
       damagedRows: () => [],
       isAwaited: () => false,
-      scheduler: new BackgroundScheduler(ports.clock),
+      isMeasured: () => true,
+      scheduler,
+      walker: new TableWalker({ engine, scheduler, clock, contain: new Containment().contain }),
       ...ports,
     },
     { ...SUMMARY_SETTINGS, stepBytes: 4_096 },
   );
+}

@@ -15,7 +15,7 @@ import { editRows, type RowEdit } from '../node/backup/edit-rows.js';
 import { fillDirectories } from '../node/backup/fill-directories.js';
 import { placeMark } from '../node/backup/place-mark.js';
 import { WorkingCopy } from '../node/backup/working-copy.js';
-import { rowsIn } from '../node/rows/rows-in.js';
+import { rowsIn } from '../node/walk/rows-in.js';
 import { listSegments } from '../node/storage/log-recovery.js';
 import type { Archive, ArchiveFile } from '../ports/archive.js';
 import type { ReadableFiles } from '../ports/disk.js';

@@ -7,7 +7,6 @@ import { testCluster } from '@app/store/testing';
 import { type Peer, type WireHandler, type WireServer } from '@app/wire';
 import { UNLIMITED_DEMAND } from '../../../../libs/store/src/node/rows/row-watch.js';
 import { NodeMessages } from '../../../../libs/store/src/server/node-messages.js';
-import { ListSizes } from '../../../../libs/store/src/server/sharing/list-sizes.js';
 import { type ApplicationLimits, Tenants } from '../../../../libs/store/src/server/sharing/tenants.js';
 import { clientOf } from '../../../../libs/store/store-client/testing/client-of-cluster.js';
 import { ClusterTransport } from '../../../../libs/store/store-client/testing/cluster-transport.js';
@@ -30,7 +29,7 @@ export class SharedCluster {
       const tenants = new Tenants({
         admission: node.admission,
         clock,
-        sizes: new ListSizes(node, cluster.engine(name), clock),
+        sizes: node.summary.sizes,
         systemRowOf: node.systemRowOf,
         ringShare: () => 1,
       });

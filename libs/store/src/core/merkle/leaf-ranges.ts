@@ -87,6 +87,9 @@ export function rangesOfSlots(slots: readonly number[]): LeafRange[] {
   return ranges;
 }
 
+/** @param leaves in ascending order */
+export const rangesOfLeaves = (leaves: readonly number[]): LeafRange[] => leaves.map((leaf) => ({ start: leaf, end: leaf + 1 }));
+
 /** Returns the slots that the ranges touch. A slot may be listed more than once. */
 export function slotsOfRanges(ranges: readonly LeafRange[]): number[] {
   const slots: number[] = [];

@@ -15,7 +15,7 @@ import type { Scheduler, WorkKind } from '../../ports/scheduler.js';
 interface Policy {
   /** The fraction of the time that the kind may use while it is not behind. */
   readonly share: number;
-  /** Only for work that no other process waits for. The share then applies within the zone's turn. */
+  /** Only for work that nobody is in a hurry for. The share then applies within the zone's turn. */
   readonly takesTurns?: true;
 }
 
@@ -31,6 +31,8 @@ const POLICIES: Readonly<Record<WorkKind, Policy>> = {
   // Writing a page to the table takes as long again, outside the slice.
   copy: { share: 0.1 },
   release: { share: 0.05 },
+  scan: { share: 0.15 },
+  sweep: { share: 0.12, takesTurns: true },
   regions: { share: 0.25 },
   backup: { share: 0.05 },
   import: { share: 0.02 },

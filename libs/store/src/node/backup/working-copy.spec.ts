@@ -22,6 +22,9 @@ import { fillDirectories } from './fill-directories.js';
 import { placeMark } from './place-mark.js';
 import { snapshotOfRecords } from './row-snapshot.js';
 import { WorkingCopy } from './working-copy.js';
+import { LEAF_COUNT } from '../../core/merkle/merkle-tree.js';
+import type { RecordReader } from '../rows/row-records.js';
+import { tokenCursor } from '../walk/token-cursor.js';
 
 const KEYS: readonly RowKey[] = ['favorites', 'bookmarks'].flatMap((table) =>
   ['a', 'an', 'ann', 'ann\xff', 'bob', 'cay'].map((row) => ({ table, row })),
@@ -44,7 +47,12 @@ class Scene {
 
   open(clusterId: string, disk = new SimDisk(this.clock, this.random)) {
     const opened = openMemoryEngine({ disk, clusterId, nodeId: 'n', settings: { checkpoint: { pieceBytes: 700 } } });
-    return { ...opened, disk, rows: new RowStore(opened.engine, new RowHasher(digestKeyOf(clusterId)), siblingRuleOf, () => {}) };
+    return {
+      ...opened,
+      disk,
+      reader: opened.engine,
+      rows: new RowStore(opened.engine, new RowHasher(digestKeyOf(clusterId)), siblingRuleOf, () => {}),
+    };
   }
 
   done(begin: (settle: Settle) => void): void {
@@ -140,10 +148,9 @@ function merged(copy: WorkingCopy, records: Iterable<SealedRecord>) {
 }
 
 /** Returns all row state that is visible to a reader, a repair or the scrubber. */
-function stateOf(rows: RowStore) {
-  const indexed: RowKey[] = [];
-  rows.rowsByToken(0n, 1n << 64n, (key) => indexed.push(key) > 0);
-  return indexed.map((key) => {
+function stateOf({ rows, reader }: { rows: RowStore; reader: RecordReader }) {
+  return Array.from(tokenCursor(reader, { ranges: [{ start: 0, end: LEAF_COUNT }] }), ({ table, row }) => {
+    const key = { table, row };
     const { itemCount, isDamaged } = rows.header(key);
     const items = rows.page(key, Infinity).items.map(({ item, position, value }) => {
       const dots = rows.versions(key, item).map(({ dot }) => dotText(dot));
@@ -179,10 +186,10 @@ describe('a restored node', () => {
     const disk = scene.fill(copy.records());
     const started = scene.open('new', disk);
     expect(started.recovery.cleanStop).toBe(true);
-    expect(stateOf(started.rows)).toEqual(stateOf(expected.rows));
+    expect(stateOf(started)).toEqual(stateOf(expected));
     disk.powerLoss();
     disk.erase('live.table');
-    expect(stateOf(scene.open('new', disk).rows)).toEqual(stateOf(expected.rows));
+    expect(stateOf(scene.open('new', disk))).toEqual(stateOf(expected));
   });
 
   it.each(SEEDS)('[F8] has what the plain merge makes of damaged replicas (seed %i)', (seed) => {
@@ -204,7 +211,7 @@ describe('a restored node', () => {
       }
       expect(merged(copy, records)).toEqual(counts);
     }
-    expect(stateOf(scene.open('new', scene.fill(copy.records())).rows)).toEqual(stateOf(plain.rows));
+    expect(stateOf(scene.open('new', scene.fill(copy.records())))).toEqual(stateOf(plain));
   });
 
   it('is not written from a working copy that was damaged on disk', () => {
@@ -230,8 +237,8 @@ it('[B3] a checkpoint that is cut short is rejected, and gives no part of a row'
     chain.archive.files.set(name, bytes.subarray(0, end));
     const copy = scene.workingCopy();
     expect(() => merged(copy, replayed(chain, scene))).toThrow(`${name} is damaged`);
-    expect(stateOf(whole.rows)).toEqual(expect.arrayContaining(stateOf(copy.rows)));
-    rowCounts.add(stateOf(copy.rows).length);
+    expect(stateOf(whole)).toEqual(expect.arrayContaining(stateOf(copy)));
+    rowCounts.add(stateOf(copy).length);
   }
   expect(rowCounts.size).toBeGreaterThan(1);
 });

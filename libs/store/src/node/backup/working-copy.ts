@@ -25,7 +25,7 @@ import { MAX_VALUE_BYTES, type Mutation, type StorageEngine } from '../../ports/
 import type { Settle } from '../rows/row-drafts.js';
 import { rowId, RowRecords, type RecordReader } from '../rows/row-records.js';
 import { RowStore } from '../rows/row-store.js';
-import { rowsIn } from '../rows/rows-in.js';
+import { rowsIn } from '../walk/rows-in.js';
 import { BufferedTable } from '../storage/buffered-table.js';
 import { recordsOf, type SealedRecord } from './archived-records.js';
 import { isSameRow, rehashed } from './row-copy.js';

@@ -5,6 +5,8 @@ import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import type { TestClusterOptions } from '../../testing/test-machines.js';
 import { ANTI_ENTROPY_SETTINGS } from '../repair/anti-entropy.js';
 import { HINT_SETTINGS } from '../replication/hinted-handoff.js';
+import { LEAF_COUNT } from '../../core/merkle/merkle-tree.js';
+import { tokenCursor } from '../walk/token-cursor.js';
 
 const USERS = 24;
 const users = Array.from({ length: USERS }, (_, i) => `user-${i}`);
@@ -12,7 +14,7 @@ const users = Array.from({ length: USERS }, (_, i) => `user-${i}`);
 /** The rows of which a node has records. */
 function rowsAt(cluster: TestCluster, name: string): string[] {
   const rows: string[] = [];
-  cluster.node(name).rows.rowsByToken(0n, 1n << 64n, ({ row }: RowKey) => rows.push(row) > 0);
+  for (const { row } of tokenCursor(cluster.engine(name), { ranges: [{ start: 0, end: LEAF_COUNT }] })) rows.push(row);
   return rows.sort();
 }
 const heldBy = (cluster: TestCluster, name: string): string[] =>
@@ -60,15 +62,17 @@ describe('[M23] rows in slots that now belong to another node', () => {
   it('are looked for in all of those slots, but in only a few at a time', () => {
     const cluster = withLists(1);
     cluster.advance(30_000);
-    const { rows } = cluster.node('b1');
-    const rowsByToken = rows.rowsByToken.bind(rows);
+    const engine = cluster.engine('b1');
+    const scan = engine.scan.bind(engine);
+    const slotAt = (key: Uint8Array): number => (key[2] === 1 ? 4_096 : Buffer.from(key).readUInt16BE(3) >> 4);
     const scansByMoment = new Map<number, number>();
     let slots = 0;
-    vi.spyOn(rows, 'rowsByToken').mockImplementation((start, end, visit) => {
+    vi.spyOn(engine, 'scan').mockImplementation((range, visit) => {
+      if (range.start[0] !== 0 || range.start[1] !== 0x74) return scan(range, visit);
       const nowMs = cluster.clock.monotonicMs();
       scansByMoment.set(nowMs, (scansByMoment.get(nowMs) ?? 0) + 1);
-      slots += Number((end - (start as bigint)) >> 52n);
-      rowsByToken(start, end, visit);
+      slots += slotAt(range.end) - slotAt(range.start);
+      scan(range, visit);
     });
     // Measure only the second half of the interval, after the scrubber's pass has finished.
     cluster.advance(300_000);

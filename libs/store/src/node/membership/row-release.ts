@@ -9,14 +9,16 @@ import type { Subscription } from 'rxjs';
 import { assert, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { knob } from '../../core/knob.js';
+import { type LeafRange, rangesOfSlots } from '../../core/merkle/leaf-ranges.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
-import { firstTokenOfSlot, SLOT_COUNT, slotOf } from '../../core/ring/token-allocator.js';
+import { slotOf } from '../../core/ring/token-allocator.js';
 import { tokenOf } from '../../core/ring/token.js';
 import { coversKnowledge, sameKnowledge } from '../../core/row/causal-map.js';
 import { decodeKnowledge, encodeDifference, encodeKnowledge } from '../../core/row/row-difference.js';
 import { type RowHeader, sameBytes } from '../../core/row/row-header.js';
 import { backgroundCall, type AskPeer, type RowPeerPorts } from '../ask-peer.js';
 import { isEmpty } from '../rows/row-store.js';
+import { firstOf, type TableWalker } from '../walk/table-walker.js';
 import type { ClusterView } from './cluster-view.js';
 import { rethrowViolation } from '../store-error.js';
 import type { Scheduler } from '../../ports/scheduler.js';
@@ -24,6 +26,7 @@ import type { Scheduler } from '../../ports/scheduler.js';
 export interface RowReleasePorts extends RowPeerPorts {
   readonly view: Pick<ClusterView, 'epoch' | 'membership' | 'ownSlots' | 'replicasOf' | 'replicationFactor'>;
   readonly scheduler: Scheduler;
+  readonly walker: TableWalker;
   /** Whether the next epoch is being written to disk. That epoch may assign rows back to this node. */
   readonly isEnteringEpoch: () => boolean;
 }
@@ -31,12 +34,6 @@ export interface RowReleasePorts extends RowPeerPorts {
 export interface RowReleaseStats {
   readonly releasedRows: number;
   readonly handedOverRows: number;
-}
-
-interface ForeignRows {
-  readonly keys: RowKey[];
-  /** The row to resume after, or the slot to resume at. Null at the end of the ring. */
-  readonly next: RowKey | number | null;
 }
 
 /** Delay after a membership change, during which other nodes may still be fetching rows. */
@@ -56,14 +53,15 @@ export class RowRelease {
   #cancelTimer: Cancel;
   #call: Subscription | null = null;
   #isStopped = false;
+  #epochOfPass = 0;
   readonly #counts = { releasedRows: 0, handedOverRows: 0 };
 
   constructor(private readonly ports: RowReleasePorts) {
-    this.#cancelTimer = ports.clock.after(AFTER_CHANGE_MS, () => this.#releasePage());
+    this.#cancelTimer = ports.clock.after(AFTER_CHANGE_MS, () => this.#beginPass());
   }
 
   epochChanged(): void {
-    this.#schedule(AFTER_CHANGE_MS, () => this.#releasePage());
+    this.#schedule(AFTER_CHANGE_MS, () => this.#beginPass());
   }
 
   stats(): RowReleaseStats {
@@ -81,39 +79,32 @@ export class RowRelease {
     if (!this.#isStopped) this.#cancelTimer = this.ports.scheduler.after('release', delayMs, task);
   }
 
-  /** @param from the row to resume after, or the slot to start at */
-  #releasePage(from: RowKey | number = 0): void {
+  #beginPass(): void {
     const { view } = this.ports;
     if (view.membership === null || view.membership.next !== null)
-      return this.#schedule(AFTER_CHANGE_MS, () => this.#releasePage());
-    let page: ForeignRows;
-    try {
-      page = this.#foreignRows(from);
-    } catch (error) {
-      rethrowViolation(error);
-      return this.#schedule(EVERY_MS, () => this.#releasePage()); // an unreadable table is handled elsewhere
-    }
-    const { keys, next } = page;
-    this.#releaseEach(keys, () =>
-      next === null ? this.#schedule(EVERY_MS, () => this.#releasePage()) : this.#schedule(1, () => this.#releasePage(next)),
-    );
+      return this.#schedule(AFTER_CHANGE_MS, () => this.#beginPass());
+    const foreign: number[] = [];
+    view.ownSlots.forEach((isOwn, slot) => isOwn === 0 && foreign.push(slot));
+    this.#epochOfPass = view.epoch;
+    this.#releasePage(rangesOfSlots(foreign), null);
   }
 
-  /** Returns the next page of rows in slots that this node no longer holds. */
-  #foreignRows(from: RowKey | number): ForeignRows {
-    const { rows, view } = this.ports;
-    const own = view.ownSlots;
-    const fromSlot = typeof from === 'number' ? from : slotOf(tokenOf(from.table, from.row));
-    const keys: RowKey[] = [];
-    for (let slot = fromSlot, end = slot, ranges = 0; slot < SLOT_COUNT; slot = end) {
-      while (end < SLOT_COUNT && own[end] === own[slot]) end++;
-      if (own[slot] === 1) continue;
-      if (ranges++ === RANGES_AT_ONCE) return { keys, next: slot };
-      const start = typeof from !== 'number' && slot === fromSlot ? from : firstTokenOfSlot(slot);
-      rows.rowsByToken(start, firstTokenOfSlot(end), (key) => keys.push(key) < knob(ROWS_AT_ONCE, 2));
-      if (keys.length === knob(ROWS_AT_ONCE, 2)) return { keys, next: keys.at(-1)! };
-    }
-    return { keys, next: null };
+  /** @param left the ranges of this pass that remain */
+  #releasePage(left: readonly LeafRange[], after: RowKey | null): void {
+    // The change may have come while a row was being handed over, and has made the ranges obsolete.
+    if (this.ports.view.epoch !== this.#epochOfPass) return this.epochChanged();
+    if (left.length === 0 || this.#isStopped) return this.#schedule(EVERY_MS, () => this.#beginPass());
+    const rowCount = knob(ROWS_AT_ONCE, 2);
+    this.#cancelTimer();
+    this.#cancelTimer = this.ports.walker.byToken(
+      { kind: 'release', delayMs: 1, ranges: left.slice(0, RANGES_AT_ONCE), after, rowCount },
+      (cursor) => firstOf(cursor, rowCount).map(({ table, row }) => ({ table, row })),
+      (keys) => {
+        if (keys === null) return this.#releasePage([], null); // an unreadable table is handled elsewhere
+        const last = keys[rowCount - 1] ?? null;
+        this.#releaseEach(keys, () => this.#releasePage(last === null ? left.slice(RANGES_AT_ONCE) : left, last));
+      },
+    );
   }
 
   #releaseEach(keys: RowKey[], done: () => void): void {

@@ -6,6 +6,7 @@ import { TriptychError, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { sipHash128 } from '../../core/codec/sip-hash.js';
 import { knob } from '../../core/knob.js';
+import { rangesOfLeaves } from '../../core/merkle/leaf-ranges.js';
 import { decodeLeaves, encodeLeafRows } from '../../core/merkle/leaf-rows.js';
 import { slotOfLeaf } from '../../core/merkle/merkle-tree.js';
 import { answerQuestion, rangeHashes, unpackBits, type RangeHash } from '../../core/regions/range-diff.js';
@@ -20,17 +21,17 @@ import type { RowTree } from '../repair/row-tree.js';
 import type { SlotSync } from '../repair/slot-sync.js';
 import type { RowStore } from '../rows/row-store.js';
 import { failureOf } from '../store-error.js';
+import type { SettleSlice, TableWalker } from '../walk/table-walker.js';
 import type { LinkedRegion } from './linked-region.js';
-import type { RegionAnswers, RegionHandler } from './region-answers.js';
+import type { RegionAnswers } from './region-answers.js';
 import type { RegionLinks } from './region-links.js';
-import type { Scheduler } from '../../ports/scheduler.js';
 import type { Containment } from '../containment.js';
 
 export interface PullSourcePorts {
   readonly containment: Containment;
   readonly view: Pick<ClusterView, 'self' | 'ownSlots'>;
   readonly rows: RowStore;
-  readonly scheduler: Scheduler;
+  readonly walker: TableWalker;
   readonly tree: RowTree;
   readonly answers: Pick<RegionAnswers, 'on' | 'rowRejection'>;
   readonly links: Pick<RegionLinks, 'regionalRows'>;
@@ -65,18 +66,15 @@ export class PullSource {
   constructor(private readonly ports: PullSourcePorts) {}
 
   serve(): void {
-    const { answers, scheduler } = this.ports;
-    const inSlice = (settle: Parameters<RegionHandler>[2], reply: () => PullReplyBody): Cancel =>
-      scheduler.run('regions', () => {
-        try {
-          settle(reply());
-        } catch (error) {
-          settle(null, this.ports.containment.contain(error));
-        }
-      });
-    answers.on('compare', (request, _from, settle) => inSlice(settle, () => this.#compare(request)));
-    answers.on('list', (request, _from, settle) => inSlice(settle, () => this.#list(request)));
-    answers.on('pull', (request, from, settle) => inSlice(settle, () => this.#pull(request, from)));
+    const { answers, walker } = this.ports;
+    answers.on('compare', (request, _from, settle) =>
+      walker.atRows({ kind: 'regions', rows: [] }, () => this.#compare(request), settle),
+    );
+    answers.on('list', (request, _from, settle) => this.#list(request, settle));
+    answers.on('pull', (request, from, settle) => {
+      const wanted = request.rows.slice(0, ROWS_PER_PULL).map(([table, row, knowledge]) => ({ key: { table, row }, knowledge }));
+      return walker.atRows({ kind: 'regions', rows: wanted.map(({ key }) => key) }, () => this.#pull(wanted, from), settle);
+    });
   }
 
   #compare({ slots: given, hashes }: Request<'compare'>): PullReplyBody {
@@ -87,21 +85,28 @@ export class PullSource {
     return { kind: 'compared', differing, isIntact: this.#isIntact(slots) };
   }
 
-  #list(request: Request<'list'>): PullReplyBody {
-    const leaves = decodeLeaves(request.leaves);
-    if (leaves.length > LEAVES_PER_LISTING)
-      throw new TriptychError('REQUEST_INVALID', `cannot list ${leaves.length} leaves at once`);
-    const slots = slotMap(leaves.map(slotOfLeaf));
-    this.#checkVote(slots);
-    const { tree } = this.ports;
-    const page = tree.list(leaves, request.after, null, knob(ROWS_PER_LISTING));
-    const ranges = leaves.map((leaf) => ({ start: leaf, end: leaf + 1 }));
-    const isIntact = tree.isComplete(ranges, request.after, page) && this.#isIntact(slots);
-    return { kind: 'listed', rows: encodeLeafRows(page.rows), more: page.more, isIntact };
+  #list({ leaves: encoded, after }: Request<'list'>, settle: SettleSlice<PullReplyBody>): Cancel | void {
+    const { tree, walker, containment } = this.ports;
+    let leaves: number[];
+    try {
+      leaves = decodeLeaves(encoded);
+      if (leaves.length > LEAVES_PER_LISTING)
+        throw new TriptychError('REQUEST_INVALID', `cannot list ${leaves.length} leaves at once`);
+    } catch (error) {
+      return settle(null, containment.contain(error));
+    }
+    const [ranges, rowCount] = [rangesOfLeaves(leaves), knob(ROWS_PER_LISTING)];
+    const list = (cursor: Iterable<RowKey>): PullReplyBody => {
+      const slots = slotMap(leaves.map(slotOfLeaf));
+      this.#checkVote(slots);
+      const page = tree.list(cursor, null, rowCount);
+      const isIntact = tree.isComplete(ranges, after, page) && this.#isIntact(slots);
+      return { kind: 'listed', rows: encodeLeafRows(page.rows), more: page.more, isIntact };
+    };
+    return walker.byToken({ kind: 'regions', ranges, after, rowCount }, list, settle);
   }
 
-  #pull(request: Request<'pull'>, from: LinkedRegion): PullReplyBody {
-    const wanted = request.rows.slice(0, ROWS_PER_PULL).map(([table, row, knowledge]) => ({ key: { table, row }, knowledge }));
+  #pull(wanted: readonly { readonly key: RowKey; readonly knowledge: Uint8Array }[], from: LinkedRegion): PullReplyBody {
     const slots = slotMap(wanted.map(({ key }) => namesOf(key).slot));
     this.#checkVote(slots);
     const differences: (Uint8Array | null)[] = [];

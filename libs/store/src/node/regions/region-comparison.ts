@@ -41,6 +41,7 @@ import type { PullReplyBody, PullRequestBody } from '../../ports/region-transpor
 import { backgroundCall, type RowPeerPorts } from '../ask-peer.js';
 import type { ClusterView } from '../membership/cluster-view.js';
 import type { RowTree } from '../repair/row-tree.js';
+import type { TableWalker } from '../walk/table-walker.js';
 import type { LinkedRegion } from './linked-region.js';
 import { crossingHashes, LEAVES_PER_LISTING, maskName, ROWS_PER_PULL } from './pull-source.js';
 import type { RegionLinks } from './region-links.js';
@@ -49,6 +50,7 @@ import { isContained } from '../containment.js';
 export interface ComparisonPorts extends RowPeerPorts {
   readonly view: Pick<ClusterView, 'placementOf'>;
   readonly tree: RowTree;
+  readonly walker: TableWalker;
   readonly links: RegionLinks;
   readonly hlc: HybridLogicalClock;
   readonly tables: ReadonlyMap<string, unknown>;
@@ -157,13 +159,32 @@ export class RegionComparison {
       concatMap(({ rows, more }) => {
         this.#received(rows.length);
         const listed = decodeLeafRows(rows);
-        const wanted = listed.filter((row) => this.#isWanted(row)).map(({ key }) => key);
-        return repeatWhile<readonly RowKey[]>(
-          wanted,
-          (keys) => this.#pullSome(keys),
-          (keys) => keys.length > 0,
-        ).pipe(map(() => (more ? (listed.at(-1)?.key ?? null) : null)));
+        return this.#wantedOf(listed).pipe(
+          concatMap((wanted) =>
+            repeatWhile<readonly RowKey[]>(
+              wanted,
+              (keys) => this.#pullSome(keys),
+              (keys) => keys.length > 0,
+            ),
+          ),
+          map(() => (more ? (listed.at(-1)?.key ?? null) : null)),
+        );
       }),
+    );
+  }
+
+  /** Compares a listing with this node's rows, in a slice. */
+  #wantedOf(listed: readonly LeafRow[]): Observable<RowKey[]> {
+    return new Observable((subscriber) =>
+      this.ports.walker.atRows(
+        { kind: 'regions', rows: listed.map(({ key }) => key) },
+        () => listed.filter((row) => this.#isWanted(row)).map(({ key }) => key),
+        (wanted, error) => {
+          if (wanted === null) return subscriber.error(error);
+          subscriber.next(wanted);
+          subscriber.complete();
+        },
+      ),
     );
   }
 

@@ -21,6 +21,7 @@ import { RegionLinks, type RegionLinksPorts } from './region-links.js';
 import { RegionPulls, type PullStats } from './region-pulls.js';
 import type { RoundTimes } from './round-times.js';
 import { RowFetch, type RowFetchPorts } from './row-fetch.js';
+import type { TableWalker } from '../walk/table-walker.js';
 import type { Scheduler } from '../../ports/scheduler.js';
 import type { Containment } from '../containment.js';
 
@@ -28,6 +29,7 @@ export interface RegionPartsPorts extends RegionLinksPorts, RowPeerPorts {
   readonly containment: Containment;
   readonly engine: StorageEngine;
   readonly scheduler: Scheduler;
+  readonly walker: TableWalker;
   readonly send: SendToPeer;
   readonly isDown: (node: NodeId) => boolean;
   readonly members: ClusterMembers;

@@ -9,15 +9,17 @@
  *
  * Source: DeCandia et al., Dynamo (SOSP 2007), 4.7.
  */
-import { assert, type NodeId } from '@app/contracts';
+import { assert, type NodeId, type RowKey } from '@app/contracts';
 import { type Cancel, pollTimers, type Random, RateLimit, repeat } from '@app/time';
 import { knob } from '../../core/knob.js';
+import { rangesOfLeaves } from '../../core/merkle/leaf-ranges.js';
 import { decodeLeaves, encodeLeafRows } from '../../core/merkle/leaf-rows.js';
 import { answerDiff } from '../../core/merkle/merkle-diff.js';
 import { slotOfLeaf } from '../../core/merkle/merkle-tree.js';
 import type { PeerReplyBody, TreeRequestBody } from '../../ports/transport.js';
 import { BACKGROUND_BURST_MS } from '../background/background-scheduler.js';
 import type { ClusterView } from '../membership/cluster-view.js';
+import type { SettleSlice } from '../walk/table-walker.js';
 import { TreeExchange, type ExchangeCounts, type ExchangeOutcome, type TreeExchangePorts } from './tree-exchange.js';
 import { rethrowViolation } from '../store-error.js';
 
@@ -119,21 +121,25 @@ export class AntiEntropy {
    * Responds to a peer's tree comparison request from durable state.
    * @throws STORE_RECORD_CORRUPT if the request is malformed
    */
-  answer(request: TreeRequestBody): PeerReplyBody {
-    const { tree } = this.ports;
+  answer(request: TreeRequestBody, settle: SettleSlice<PeerReplyBody>): void {
+    const { tree, walker } = this.ports;
     const slots = this.ports.view.sharedSlots.get(request.from) ?? NO_SLOTS;
     if (request.kind === 'tree')
-      return {
+      return settle({
         kind: 'tree',
         answer: tree.isReady && this.ports.hasVoteForAll(slots) ? answerDiff(tree.over(slots), request.question) : null,
-      };
+      });
     const { lag } = request;
     if (typeof lag === 'number' && lag >= this.#lagOfPeers())
       this.#reported = { lag, untilMs: this.ports.clock.monotonicMs() + REPORTED_LAG_MS };
     const leaves = decodeLeaves(request.leaves).slice(0, LEAVES_PER_ANSWER);
     const shared = leaves.filter((leaf) => slots[slotOfLeaf(leaf)] === 1);
-    const { rows, more } = tree.list(shared, request.after, null, this.#rowsPerPage());
-    return { kind: 'leaves', rows: encodeLeafRows(rows), more };
+    const rowCount = this.#rowsPerPage();
+    const list = (cursor: Iterable<RowKey>): PeerReplyBody => {
+      const { rows, more } = tree.list(cursor, null, rowCount);
+      return { kind: 'leaves', rows: encodeLeafRows(rows), more };
+    };
+    walker.byToken({ kind: 'anti-entropy', ranges: rangesOfLeaves(shared), after: request.after, rowCount }, list, settle);
   }
 
   stats(): AntiEntropyStats {

@@ -17,6 +17,8 @@ import { summaryOf } from '../../testing/summary-of.js';
 import { RowStore } from '../rows/row-store.js';
 import type { RowSummary } from '../summary/row-summary.js';
 import type { RowTree } from './row-tree.js';
+import { rangesOfLeaves } from '../../core/merkle/leaf-ranges.js';
+import { tokenCursor } from '../walk/token-cursor.js';
 
 const KEY = new Uint8Array(16).fill(1);
 const ALL = new Uint8Array(SLOT_COUNT).fill(1);
@@ -50,6 +52,10 @@ class Held {
     );
     this.summary = summaryOf({ engine: this.engine.engine, rows: this.rows, hasher, hashKey: KEY, clock: this.clock });
     this.tree = this.summary.tree;
+  }
+
+  cursor(leaves: number[], after: RowKey | null = null): Iterable<RowKey> {
+    return tokenCursor(this.engine.engine, { ranges: rangesOfLeaves(leaves), after });
   }
 
   ready(tree: RowTree): void {
@@ -190,7 +196,7 @@ describe('[A4] the tree over the rows of a node', () => {
     held.apply(user(1), ann.add('z'));
     held.settle();
     expect(rootOf(held.tree)).toBe(bobAlone);
-    expect(held.tree.list([leafOf(tokenOf('favorites', user(1).row))], null, null, 10).rows).toEqual([
+    expect(held.tree.list(held.cursor([leafOf(tokenOf('favorites', user(1).row))]), null, 10).rows).toEqual([
       { key: user(1), digest: null },
     ]);
     held.rows.clearDamage(user(1), () => {});
@@ -236,9 +242,9 @@ describe('[A4] the tree over the rows of a node', () => {
     expect(new Set(every).size).toBe(150);
     const found: RowKey[] = [];
     for (let after: RowKey | null = null, more = true; more; after = found.at(-1)!) {
-      const page = held.tree.list(every, after, null, 17);
+      const page = held.tree.list(held.cursor(every, after), null, 17);
       found.push(...page.rows.map(({ key }) => key));
-      expect(held.tree.list(every, after, found.at(-1)!, Infinity).rows).toEqual(page.rows);
+      expect(held.tree.list(held.cursor(every, after), found.at(-1)!, Infinity).rows).toEqual(page.rows);
       more = page.more;
     }
     expect(found).toEqual(expected);

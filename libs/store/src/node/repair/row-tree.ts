@@ -14,11 +14,14 @@ import type { RowKey } from '@app/contracts';
 import type { LeafRange } from '../../core/merkle/leaf-ranges.js';
 import type { LeafRow } from '../../core/merkle/leaf-rows.js';
 import type { SharedTree } from '../../core/merkle/merkle-diff.js';
-import { EMPTY_HASH, firstTokenOf, LEAF_COUNT, leafOf, MerkleTree, rowHash, slotOfLeaf } from '../../core/merkle/merkle-tree.js';
+import { EMPTY_HASH, LEAF_COUNT, leafOf, MerkleTree, rowHash, slotOfLeaf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
 import { EMPTY_HEADER, HASH_BYTES, sameBytes, xorInto, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
+import type { RowNames } from '../../core/row/row-names.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
 import { isEmpty, type RowStore } from '../rows/row-store.js';
+import { tokenCursor } from '../walk/token-cursor.js';
 
 /** The approximate number of rows that one call of `recheck` reads. */
 const RECHECK_ROWS = 48;
@@ -28,19 +31,22 @@ export interface LeafPage {
   readonly more: boolean;
 }
 
+export interface RowTreePorts {
+  readonly engine: Pick<StorageEngine, 'scan'>;
+  readonly rows: RowStore;
+  readonly hasher: RowHasher;
+  /** 16 bytes, identical on all nodes of the cluster. */
+  readonly hashKey: Uint8Array;
+}
+
 export class RowTree {
   #tree = new MerkleTree();
   #isReady = false;
   readonly #stale = new Set<number>();
 
-  /**
-   * @param hashKey 16 bytes, identical on all nodes of the cluster
-   * @param onMismatch called if a leaf disagrees with the rows that the token index lists for it. Either may be wrong.
-   */
+  /** @param onMismatch called if a leaf disagrees with the rows that the token index lists for it. Either may be wrong. */
   constructor(
-    private readonly rows: RowStore,
-    private readonly hasher: RowHasher,
-    private readonly hashKey: Uint8Array,
+    private readonly ports: RowTreePorts,
     private readonly onMismatch: () => void = () => {},
   ) {}
 
@@ -70,7 +76,7 @@ export class RowTree {
 
   /** Adds a row that the tree does not contain yet. */
   added(key: RowKey, leaf: number, digest: Uint8Array): void {
-    this.#tree.toggle(leaf, rowHash(this.hashKey, key.table, key.row, digest));
+    this.#tree.toggle(leaf, rowHash(this.ports.hashKey, key.table, key.row, digest));
   }
 
   changed(key: RowKey, before: RowHeader, after: RowHeader, leaf = leafOf(tokenOf(key.table, key.row))): void {
@@ -89,27 +95,17 @@ export class RowTree {
     return { hash: (level, index) => this.#tree.hash(level, index, slots) };
   }
 
-  /**
-   * Lists the rows of the given leaves in token order, from `after` (exclusive) to `until` (inclusive).
-   * @param leaves in ascending order
-   * @param limit maximum number of rows
-   */
-  list(leaves: readonly number[], after: RowKey | null, until: RowKey | null, limit: number): LeafPage {
-    const afterLeaf = after === null ? -1 : leafOfRow(after);
+  /** Lists up to `limit` rows of a cursor by token, and none beyond `until`. */
+  list(cursor: Iterable<RowKey>, until: RowKey | null, limit: number): LeafPage {
     const untilEntry = until === null ? null : tokenIndexKey(until);
-    const keys: RowKey[] = [];
-    let more = false;
-    for (const leaf of leaves) {
-      if (leaf < afterLeaf || more) continue;
-      const start = after !== null && leaf === afterLeaf ? after : firstTokenOf(leaf);
-      this.rows.rowsByToken(start, firstTokenOf(leaf + 1), (key) => {
-        if (untilEntry !== null && Buffer.compare(tokenIndexKey(key), untilEntry) > 0) return false;
-        more = keys.length === limit;
-        if (!more) keys.push(key);
-        return !more;
-      });
+    const rows: LeafRow[] = [];
+    for (const { table, row } of cursor) {
+      const key = { table, row };
+      if (untilEntry !== null && Buffer.compare(tokenIndexKey(key), untilEntry) > 0) break;
+      if (rows.length === limit) return { rows, more: true };
+      rows.push({ key, digest: this.digest(key) });
     }
-    return { rows: keys.map((key) => ({ key, digest: this.digest(key) })), more };
+    return { rows, more: false };
   }
 
   /**
@@ -122,16 +118,16 @@ export class RowTree {
     if (!this.#isReady) return true;
     const from = after === null ? 0 : leafOfRow(after);
     const upTo = more ? leafOfRow(rows.at(-1)!.key) : LEAF_COUNT;
-    const earlier = after === null || from === upTo ? [] : this.list([from], null, after, Infinity).rows;
+    const earlier = after === null || from === upTo ? [] : this.list(this.#rowsOf(from), after, Infinity).rows;
     this.#refresh();
     // A row that was rebuilt from nothing keeps its index entry, but is not in the tree.
-    const emptyDigest = this.hasher.digest(EMPTY_HEADER);
+    const emptyDigest = this.ports.hasher.digest(EMPTY_HEADER);
     const sums = new Map<number, Uint8Array>();
     for (const { key, digest } of [...earlier, ...rows]) {
       if (digest === null || sameBytes(digest, emptyDigest)) continue;
       const leaf = leafOfRow(key);
       if (!sums.has(leaf)) sums.set(leaf, new Uint8Array(HASH_BYTES));
-      xorInto(sums.get(leaf)!, rowHash(this.hashKey, key.table, key.row, digest));
+      xorInto(sums.get(leaf)!, rowHash(this.ports.hashKey, key.table, key.row, digest));
     }
     for (const { start, end } of ranges)
       for (let leaf = Math.max(start, from); leaf < Math.min(end, upTo); leaf++) {
@@ -143,13 +139,13 @@ export class RowTree {
   }
 
   digest(key: RowKey): Uint8Array | null {
-    const header = this.rows.header(key, false);
-    return header.isDamaged ? null : this.hasher.digest(header);
+    const header = this.ports.rows.header(key, false);
+    return header.isDamaged ? null : this.ports.hasher.digest(header);
   }
 
   /** Returns what the row contributes to its leaf. */
   hashOf(key: RowKey): Uint8Array {
-    const header = this.rows.header(key, false);
+    const header = this.ports.rows.header(key, false);
     return hasHash(header) ? this.#hash(key, header) : EMPTY_HASH;
   }
 
@@ -158,7 +154,7 @@ export class RowTree {
   }
 
   #hash(key: RowKey, header: RowHeader): Uint8Array {
-    return rowHash(this.hashKey, key.table, key.row, this.hasher.digest(header));
+    return rowHash(this.ports.hashKey, key.table, key.row, this.ports.hasher.digest(header));
   }
 
   recheck(from: number): { readonly putRight: number; readonly rows: number; readonly upTo: number } {
@@ -191,18 +187,27 @@ export class RowTree {
    * @throws STORE_RECORD_CORRUPT
    */
   #readFrom(from: number): { rows: { leaf: number; key: RowKey; header: RowHeader }[]; upTo: number } {
-    const { rows, upTo } = this.rows.rowsOfLeaves(from, RECHECK_ROWS);
-    return { rows: rows.map(({ leaf, key }) => ({ leaf, key, header: this.rows.header(key, false) })), upTo };
+    const rows: { leaf: number; key: RowKey; header: RowHeader }[] = [];
+    for (const key of this.#rowsOf(from, LEAF_COUNT)) {
+      const { leaf } = key;
+      if (rows.length >= RECHECK_ROWS && leaf !== rows.at(-1)!.leaf) return { rows, upTo: leaf };
+      rows.push({ leaf, key, header: this.ports.rows.header(key, false) });
+    }
+    return { rows, upTo: LEAF_COUNT };
+  }
+
+  /** Bypasses the walker, because a leaf's hash must come from one state of its rows. */
+  #rowsOf(start: number, end = start + 1): Iterable<RowNames> {
+    return tokenCursor(this.ports.engine, { ranges: [{ start, end }] });
   }
 
   #refresh(): void {
     for (const leaf of this.#stale) {
-      const keys: RowKey[] = [];
+      const keys = [...this.#rowsOf(leaf)];
       const hash = new Uint8Array(HASH_BYTES);
-      this.rows.rowsByToken(firstTokenOf(leaf), firstTokenOf(leaf + 1), (key) => keys.push(key) > 0);
       this.#stale.delete(leaf);
       for (const key of keys) {
-        const header = this.rows.header(key, false); // may detect damage, which marks the leaf stale again
+        const header = this.ports.rows.header(key, false); // may detect damage, which marks the leaf stale again
         if (hasHash(header)) xorInto(hash, this.#hash(key, header));
       }
       this.#tree.set(leaf, hash);

@@ -29,6 +29,7 @@ import type { RowSummary } from '../summary/row-summary.js';
 import { summaryOf } from '../../testing/summary-of.js';
 import { SCRUB_SETTINGS, Scrubber, type ScrubSettings, type ScrubStats } from './scrubber.js';
 import { BackgroundScheduler } from '../background/background-scheduler.js';
+import { tokenCursor } from '../walk/token-cursor.js';
 
 const KEY = new Uint8Array(16).fill(1);
 const ALL = new Uint8Array(SLOT_COUNT).fill(1);
@@ -277,8 +278,7 @@ describe('[V1] the scrubber reads everything that a node stores', () => {
       () => {},
     );
     expect(store.pass()).toMatchObject({ indexesRepaired: 4, damagedRows: 0 });
-    const listed: string[] = [];
-    store.rows.rowsByToken(0n, 1n << 64n, ({ row }) => listed.push(row) > 0);
+    const listed = Array.from(tokenCursor(store.opened.engine, { ranges: [{ start: 0, end: LEAF_COUNT }] }), ({ row }) => row);
     expect(listed.sort()).toEqual(['user-0', 'user-1', 'user-2', 'user-3']);
     expect(store.opened.engine.get(entry)).toHaveLength(0);
     expect(store.root()).toBe(root);

@@ -8,24 +8,25 @@ import { decodeRanges, encodeLeafHashes, type LeafRange, rangesOfSlots, slotsOfR
 import { decodeLeafRows, encodeLeafRows, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import type { SharedTree } from '../../core/merkle/merkle-diff.js';
 import { sameBytes } from '../../core/row/row-header.js';
+import { isHeaderKey } from '../../core/row/row-keys.js';
+import type { RowNames } from '../../core/row/row-names.js';
 import { decodeSlots, slotMap } from '../../core/sync/unsynced-slots.js';
 import type { Compressor } from '../../ports/compressor.js';
 import type { PeerReplyBody, SlotsRequestBody, StreamRequestBody } from '../../ports/transport.js';
-import type { RecordReader } from '../rows/row-records.js';
 import type { RowStore } from '../rows/row-store.js';
-import type { StoredRow } from '../rows/stored-row.js';
+import type { StoredRecord, StoredRow } from '../rows/stored-row.js';
+import type { KeyCursor } from '../walk/key-cursor.js';
+import type { SettleSlice, TableWalker } from '../walk/table-walker.js';
 import type { LeafPage, RowTree } from './row-tree.js';
-import { rowsInRanges } from './rows-in-ranges.js';
-import { readSortedPage } from './sorted-page.js';
 import { encodePage } from './stream-page.js';
 import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface SlotSourcePorts {
   readonly rows: RowStore;
-  readonly engine: RecordReader;
+  readonly walker: TableWalker;
   readonly view: { readonly ownSlots: Uint8Array };
   readonly scheduler: Scheduler;
-  readonly tree: Pick<RowTree, 'isComplete'>;
+  readonly tree: Pick<RowTree, 'isComplete' | 'list'>;
   readonly compressor: Compressor | undefined;
   readonly isDirectoryKnown: () => boolean;
   /**
@@ -63,50 +64,59 @@ export class SlotSource {
   /**
    * A node cannot be a source until its peers have confirmed its data directory. Before then, it may have lost data, or may hold
    * rows that its peers reject, such as rows from another restore point.
-   * @throws TriptychError STORE_NOT_SYNCED if the directory is not confirmed yet; STORE_RECORD_CORRUPT if a row may be missing
+   * @param settle receives STORE_RECORD_CORRUPT if a row may be missing
+   * @throws TriptychError STORE_NOT_SYNCED if the directory is not confirmed yet
    */
-  answer(request: SlotsRequestBody | StreamRequestBody): PeerReplyBody {
+  answer(request: SlotsRequestBody | StreamRequestBody, settle: SettleSlice<PeerReplyBody>): void {
     if (!this.ports.isDirectoryKnown())
       throw new TriptychError('STORE_NOT_SYNCED', "this node's peers have not confirmed its data directory yet");
-    if (request.kind === 'slots') return this.#compare(request);
-    const { compressor } = this.ports;
+    if (request.kind === 'slots') return this.#compare(request, settle);
+    const { compressor, walker, scheduler } = this.ports;
     if (compressor === undefined) throw new TriptychError('REQUEST_INVALID', 'this node cannot stream slots');
-    return request.isSorted === true ? this.#sortedPage(request, compressor) : this.#page(request, compressor);
+    const [ranges, { after }] = [decodeRanges(request.ranges), request];
+    if (request.isSorted === true) {
+      const budgetBytes = (): number => this.pageBytes * SORTED_SHARES[scheduler.isServing ? 'serving' : 'idle'];
+      const read = (cursor: KeyCursor): PeerReplyBody => this.#sortedPage(cursor, ranges, compressor);
+      return void walker.byKey({ kind: 'rebuild', from: after ?? null, budgetBytes }, read, settle);
+    }
+    const slice = { kind: 'rebuild', ranges, after, rowCount: knob(ROWS_PER_ANSWER) * this.#share } as const;
+    walker.byToken(slice, (cursor) => this.#page(cursor, request, ranges, compressor), settle);
   }
 
-  #compare(request: SlotsRequestBody): PeerReplyBody {
+  #compare(request: SlotsRequestBody, settle: SettleSlice<PeerReplyBody>): void {
     const slots = decodeSlots(request.slots).slice(0, SLOTS_PER_ANSWER);
     const status = this.statusIn(slots);
     const tree = this.ports.treeOver(slotMap(slots));
     if (tree !== null && request.hash !== undefined && sameBytes(tree.hash(0, 0), request.hash))
-      return { kind: 'slots', ...status, rows: encodeLeafRows([]), more: false };
+      return settle({ kind: 'slots', ...status, rows: encodeLeafRows([]), more: false });
     if (request.canStream === true && this.ports.compressor !== undefined)
-      return { kind: 'hashes', ...status, leaves: tree && encodeLeafHashes(tree, slots), slotCount: this.#slotCount };
+      return settle({ kind: 'hashes', ...status, leaves: tree && encodeLeafHashes(tree, slots), slotCount: this.#slotCount });
     // One of the nodes has no compressor, so the peer pulls each row that differs.
-    const listed: LeafRow[] = [];
-    let more = false;
-    const ranges = rangesOfSlots(slots);
-    for (const key of rowsInRanges(this.ports.rows, ranges, request.after)) {
-      more = listed.length === knob(ROWS_PER_ANSWER);
-      if (more) break;
-      listed.push(this.ports.rows.listed(key));
-    }
-    this.#checkComplete(ranges, request.after, { rows: listed, more });
-    return { kind: 'slots', ...status, rows: encodeLeafRows(listed), more };
+    const [ranges, { after }, rowCount] = [rangesOfSlots(slots), request, knob(ROWS_PER_ANSWER)];
+    const list = (cursor: Iterable<RowKey>): PeerReplyBody => {
+      const page = this.ports.tree.list(cursor, null, rowCount);
+      this.#checkComplete(ranges, after, page);
+      return { kind: 'slots', ...this.statusIn(slots), rows: encodeLeafRows(page.rows), more: page.more };
+    };
+    this.ports.walker.byToken({ kind: 'rebuild', ranges, after, rowCount }, list, settle);
   }
 
-  #page(request: StreamRequestBody, compressor: Compressor): PeerReplyBody {
+  #page(
+    cursor: Iterable<RowKey>,
+    request: StreamRequestBody,
+    ranges: readonly LeafRange[],
+    compressor: Compressor,
+  ): PeerReplyBody {
     const { rows } = this.ports;
-    const ranges = decodeRanges(request.ranges);
     const held = new Map(decodeLeafRows(request.held).map(({ key, digest }) => [idOf(key), digest]));
     const whole: StoredRow[] = [];
     const listed: LeafRow[] = [];
     const examined: LeafRow[] = [];
-    const share = this.ports.scheduler.isServing ? SERVING_SHARE : 1;
+    const share = this.#share;
     const fullBytes = this.pageBytes * share;
     let byteCount = 0;
     let last: RowKey | null = null;
-    for (const key of rowsInRanges(rows, ranges, request.after)) {
+    for (const key of cursor) {
       const theirs = held.size === 0 ? undefined : held.get(idOf(key));
       if (theirs == null || !sameBytes(theirs, rows.listed(key).digest ?? NO_DIGEST)) {
         // If the peer has a copy of a split row, a pull sends only what that copy lacks.
@@ -122,15 +132,46 @@ export class SlotSource {
     }
     this.#checkComplete(ranges, request.after, { rows: examined, more: last !== null });
     const status = this.statusIn(slotsOfRanges(ranges));
-    return { kind: 'page', ...status, records: encodePage(whole, compressor), rows: encodeLeafRows(listed), last };
+    return {
+      kind: 'page',
+      ...status,
+      records: encodePage(whole, compressor),
+      rows: encodeLeafRows(listed),
+      last: last && plainKey(last),
+    };
   }
 
-  #sortedPage({ ranges, after }: StreamRequestBody, compressor: Compressor): PeerReplyBody {
-    const { rows, last } = readSortedPage(this.ports, decodeRanges(ranges), after, {
-      pageBytes: this.pageBytes * SORTED_SHARES[this.ports.scheduler.isServing ? 'serving' : 'idle'],
-      rowBytes: PAGES_PER_ROW * this.pageBytes,
-    });
-    return { kind: 'page', vote: false, isKept: true, records: encodePage(rows, compressor), rows: encodeLeafRows([]), last };
+  /** Reads one page of a copy in key order (sorted-copy.ts). A row that is too large or may be damaged is left to the sync. */
+  #sortedPage(cursor: KeyCursor, ranges: readonly LeafRange[], compressor: Compressor): PeerReplyBody {
+    const rowBytes = PAGES_PER_ROW * this.pageBytes;
+    const whole: StoredRow[] = [];
+    let last = null as RowKey | null;
+    let isAtEnd: boolean;
+    do {
+      const found: { readonly row: RowNames; readonly header: StoredRecord }[] = [];
+      isAtEnd = cursor.read((row, key, record) => {
+        if (record === null) return true;
+        last = row;
+        if (!isHeaderKey(key, row)) return false;
+        if (hasLeaf(ranges, row.leaf)) {
+          found.push({ row, header: { key: Buffer.from(key), value: Buffer.from(record) } });
+          cursor.spend(key.length + record.length);
+        }
+        return true;
+      });
+      for (const { row, header } of found) {
+        const stored = this.ports.rows.storedRow(row, rowBytes, header);
+        if (stored !== null) whole.push(stored);
+        if (stored?.inline == null) cursor.spend(stored?.byteCount ?? rowBytes);
+      }
+      if (!isAtEnd) cursor.skip(last!);
+    } while (!isAtEnd && cursor.hasBudget);
+    const page = { records: encodePage(whole, compressor), rows: encodeLeafRows([]), last: isAtEnd ? null : plainKey(last!) };
+    return { kind: 'page', vote: false, isKept: true, ...page };
+  }
+
+  get #share(): number {
+    return this.ports.scheduler.isServing ? SERVING_SHARE : 1;
   }
 
   get #slotCount(): number {
@@ -145,6 +186,18 @@ export class SlotSource {
 }
 
 const NO_DIGEST = new Uint8Array(0);
+
+const plainKey = ({ table, row }: RowKey): RowKey => ({ table, row });
+
+function hasLeaf(ranges: readonly LeafRange[], leaf: number): boolean {
+  let low = 0;
+  for (let high = ranges.length; low < high;) {
+    const middle = (low + high) >> 1;
+    if (ranges[middle]!.end <= leaf) low = middle + 1;
+    else high = middle;
+  }
+  return low < ranges.length && ranges[low]!.start <= leaf;
+}
 
 /** Unlike `rowId`, this function does not evict hot rows from the cache of names. */
 const idOf = ({ table, row }: RowKey): string => `${table}\0${row}`;

@@ -9,13 +9,12 @@ import { assert, type RowKey } from '@app/contracts';
 import { knob } from '../../core/knob.js';
 import { encodeRanges, type LeafRange } from '../../core/merkle/leaf-ranges.js';
 import { encodeLeafRows } from '../../core/merkle/leaf-rows.js';
-import { leafOf } from '../../core/merkle/merkle-tree.js';
-import { tokenOf } from '../../core/ring/token.js';
+import type { RowNames } from '../../core/row/row-names.js';
 import type { Compressor } from '../../ports/compressor.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { PeerReply, StreamRequestBody } from '../../ports/transport.js';
+import type { TableWalker } from '../walk/table-walker.js';
 import { RowPulls, type RowPullsPorts } from './row-pulls.js';
-import { rowsInRanges } from './rows-in-ranges.js';
 import type { SortedCopy } from './sorted-copy.js';
 import type { SourceSession } from './source-session.js';
 import { decodePage } from './stream-page.js';
@@ -23,6 +22,7 @@ import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface SlotStreamPorts extends RowPullsPorts {
   readonly scheduler: Scheduler;
+  readonly walker: TableWalker;
   readonly engine: Pick<StorageEngine, 'deferCheckpoint'>;
   /** Called before each page of a copy in key order is written. */
   readonly onSortedPage: () => void;
@@ -76,7 +76,18 @@ export class SlotStream {
     if (isAtEnd) return session.end(true);
     const { delayMs } = session;
     if (delayMs > 0) return session.after(delayMs, () => this.#next());
-    const request = this.#request ?? this.#nextWindow();
+    if (this.#request !== null) return this.#ask(this.#request);
+    const ranges = this.#ranges.slice(0, RANGES_PER_WINDOW);
+    const rowCount = this.ports.scheduler.isServing ? HELD_PER_WINDOW_WHILE_SERVING : knob(HELD_PER_WINDOW);
+    this.ports.walker.byToken(
+      { kind: 'rebuild', ranges, rowCount },
+      (cursor) => this.#nextWindow(cursor, ranges, rowCount),
+      (request) => (request === null ? session.end(false) : session.attempt(() => this.#ask(request))),
+    );
+  }
+
+  #ask(request: StreamRequestBody): void {
+    const { session } = this;
     session.askSlots(request, (reply) => {
       if (reply?.kind !== 'page') return session.end(false);
       this.#request = reply.last === null ? null : { ...request, after: reply.last };
@@ -119,14 +130,12 @@ export class SlotStream {
     else session.attempt(() => new RowPulls(ports, session, page.rows, () => this.#next()).start());
   }
 
-  #nextWindow(): StreamRequestBody {
-    const { rows, scheduler } = this.ports;
-    const heldPerWindow = scheduler.isServing ? HELD_PER_WINDOW_WHILE_SERVING : knob(HELD_PER_WINDOW);
-    const candidates = this.#ranges.slice(0, RANGES_PER_WINDOW);
+  #nextWindow(cursor: Iterable<RowNames>, candidates: readonly LeafRange[], heldPerWindow: number): StreamRequestBody {
+    const { rows } = this.ports;
     const held: RowKey[] = [];
     let end = candidates.at(-1)!.end;
-    for (const key of rowsInRanges(rows, candidates)) {
-      const leaf = leafOf(tokenOf(key.table, key.row));
+    for (const key of cursor) {
+      const { leaf } = key;
       if (leaf >= end || held.length === knob(HELD_MAX)) break;
       if (held.push(key) === heldPerWindow) end = leaf + 1;
     }

@@ -13,6 +13,7 @@ import type { Subscription } from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel, RateLimit } from '@app/time';
 import { knob } from '../../core/knob.js';
+import { rangesOfLeaves } from '../../core/merkle/leaf-ranges.js';
 import { decodeLeafRows, encodeLeaves, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import { MerkleDiff } from '../../core/merkle/merkle-diff.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
@@ -21,13 +22,15 @@ import { backgroundCall, type AskPeer, type RowPeerPorts, type SendToPeer } from
 import type { ClusterView } from '../membership/cluster-view.js';
 import { ReadRepair } from './read-repair.js';
 import { rowId } from '../rows/row-records.js';
-import type { RowTree } from './row-tree.js';
+import type { TableWalker } from '../walk/table-walker.js';
+import type { LeafPage, RowTree } from './row-tree.js';
 import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface TreeExchangePorts extends RowPeerPorts {
   readonly view: Pick<ClusterView, 'self'>;
   readonly tree: RowTree;
   readonly scheduler: Scheduler;
+  readonly walker: TableWalker;
   readonly askTree: SendToPeer<TreeRequestBody>;
   /** Whether this node has the table. A peer that runs another release may have more tables. */
   readonly hasTable: (table: string) => boolean;
@@ -122,21 +125,34 @@ export class TreeExchange {
       { kind: 'leaves', from: this.ports.view.self, leaves: encodeLeaves(leaves), after, ...(lag > 0.5 && { lag }) },
       (reply) => {
         if (reply.kind !== 'leaves') return this.#end('failed');
-        let theirs = decodeLeafRows(reply.rows);
-        let last = reply.more ? (theirs.at(-1)?.key ?? null) : null;
-        // This node may have many more rows in the range than the peer. The page then ends at the last local row listed.
-        const ours = this.ports.tree.list(leaves, after, last, 2 * this.rowsPerPage());
-        if (ours.more) {
-          last = ours.rows.at(-1)!.key;
-          const end = tokenIndexKey(last);
-          theirs = theirs.filter(({ key }) => Buffer.compare(tokenIndexKey(key), end) <= 0);
-        }
-        const next = last === null ? (): void => this.#nextLeaves() : (): void => this.#listRows(leaves, last);
-        this.#differing = this.#differingRows(theirs, ours.rows);
-        this.#afterRepairs = next;
-        this.#repairSome();
+        const theirs = { rows: decodeLeafRows(reply.rows), more: reply.more };
+        const rowCount = 2 * this.rowsPerPage();
+        this.#cancelTimer();
+        this.#cancelTimer = this.ports.walker.byToken(
+          { kind: 'anti-entropy', delayMs: 0, ranges: rangesOfLeaves(leaves), after, rowCount },
+          (cursor) => this.#comparePage(theirs, cursor, rowCount),
+          (page) => {
+            if (page === null) return this.#end('failed');
+            const { differing, last } = page;
+            this.#differing = differing;
+            this.#afterRepairs = last === null ? (): void => this.#nextLeaves() : (): void => this.#listRows(leaves, last);
+            this.#repairSome();
+          },
+        );
       },
     );
+  }
+
+  /** `last` is the row after which the next page of these leaves begins, if there is one. */
+  #comparePage(theirs: LeafPage, cursor: Iterable<RowKey>, limit: number): { differing: RowKey[]; last: RowKey | null } {
+    const theirLast = theirs.more ? (theirs.rows.at(-1)?.key ?? null) : null;
+    const ours = this.ports.tree.list(cursor, theirLast, limit);
+    if (!ours.more) return { differing: this.#differingRows(theirs.rows, ours.rows), last: theirLast };
+    // This node has many more rows in the range than the peer, so the page ends at the last local row listed.
+    const last = ours.rows.at(-1)!.key;
+    const end = tokenIndexKey(last);
+    const within = theirs.rows.filter(({ key }) => Buffer.compare(tokenIndexKey(key), end) <= 0);
+    return { differing: this.#differingRows(within, ours.rows), last };
   }
 
   #differingRows(theirs: readonly LeafRow[], ours: readonly LeafRow[]): RowKey[] {

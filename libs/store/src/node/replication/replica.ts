@@ -120,10 +120,10 @@ export class Replica {
         );
       case 'tree':
       case 'leaves':
-        return answer(this.antiEntropy.answer(request));
+        return this.antiEntropy.answer(request, answer);
       case 'slots':
       case 'stream':
-        return answer(this.slotSync.source.answer(request));
+        return this.slotSync.source.answer(request, answer);
       case 'witness':
         return this.witness.answer(request, answer);
       default:

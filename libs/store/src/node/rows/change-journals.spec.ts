@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { FOLLOWER_PARTS, type JournalPartReply } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
+import { Begun } from '../../testing/operations.js';
 import { ChangeJournals } from './change-journals.js';
 
 function journalOfWishes() {
@@ -8,7 +9,7 @@ function journalOfWishes() {
   const journals = new ChangeJournals(null as never, clock, new SeededRandom(1));
   const read = (after: JournalPartReply[] = [], suffix = ':wishes', application = 'shop', follower = 'mirror') => {
     const parts = Array.from({ length: FOLLOWER_PARTS }, (_, part) => ({ part, cursor: after[part]?.cursor }));
-    return journals.read({ table: 'user-sets', suffix, follower, parts }, application);
+    return new Begun(journals.read({ table: 'user-sets', suffix, follower, parts }, application)).result;
   };
   return { clock, journals, read, start: read(), change: (row: string) => journals.changed({ table: 'user-sets', row }) };
 }

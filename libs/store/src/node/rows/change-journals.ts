@@ -2,6 +2,7 @@
  * Remembers which rows have recently changed on this node, for the lists that followers have asked about. The journals share a fixed
  * amount of memory, so no follower can slow a write or fill a disk. A follower that finds a gap scans the node's rows instead.
  */
+import { type Observable, of } from 'rxjs';
 import {
   followedName,
   FOLLOWER_PARTS,
@@ -17,15 +18,13 @@ import type { Clock, Random } from '@app/time';
 import { knob } from '../../core/knob.js';
 import { leafOf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
-import type { RowStore } from './row-store.js';
+import type { Listing, RowListings } from '../walk/row-listings.js';
 
 /** For all journals together, because every zone would run out of memory at the same time. */
 const MEMORY_BYTES = 16 * 2 ** 20;
 /** What an entry takes in addition to the row's name. */
 const ENTRY_BYTES = 32;
 const PAGE_ENTRIES = 500;
-/** Includes the rows of other lists. */
-const SCAN_ROWS = 128;
 /** These two limits apply to each application, so that it cannot lock out another. */
 const JOURNALS_MAX = 256;
 const FOLLOWERS_PER_LIST_MAX = 32;
@@ -59,7 +58,7 @@ export class ChangeJournals {
   #bytes = 0;
 
   constructor(
-    private readonly rows: Pick<RowStore, 'rowsOfLeaves' | 'listed'>,
+    private readonly listings: Pick<RowListings, 'leaves'>,
     private readonly clock: Clock,
     private readonly random: Random,
   ) {}
@@ -77,14 +76,16 @@ export class ChangeJournals {
     if (this.#isAbandoned(journal)) this.#dropAbandoned();
   }
 
-  /** @throws TriptychError WATCH_LIMIT, or STORE_RECORD_CORRUPT from a scan */
-  read(request: JournalRequest, application: string | null): JournalPartReply[] {
+  /**
+   * Emits once. A scan can fail with STORE_RECORD_CORRUPT.
+   * @throws TriptychError WATCH_LIMIT
+   */
+  read(request: JournalRequest, application: string | null): Observable<JournalPartReply[]> {
     const journal = this.#journalOf(request, application);
     this.#noteLag(journal, request, application);
-    return request.parts.map((asked) => ({
-      ...entriesOf(journal, asked),
-      ...(asked.scanFrom !== undefined && { scan: this.#scan(request, asked.part * PART_LEAVES, asked.scanFrom) }),
-    }));
+    const scanned = request.parts.find(({ scanFrom }) => scanFrom !== undefined);
+    if (scanned === undefined) return of(request.parts.map((asked) => entriesOf(journal, asked)));
+    return this.#readWithScan(journal, request, scanned);
   }
 
   /** The lag of a follower that has stopped keeps growing. */
@@ -130,15 +131,28 @@ export class ChangeJournals {
     for (const { part, lagMs } of parts) if (lagMs !== undefined) reader.currentAtMs[part] = nowMs - lagMs;
   }
 
-  #scan({ table, suffix }: JournalRequest, firstLeaf: number, from: number): NonNullable<JournalPartReply['scan']> {
-    const page = this.rows.rowsOfLeaves(firstLeaf + from, knob(SCAN_ROWS, 2));
-    const rows = page.rows
-      .filter(({ key, leaf }) => leaf < firstLeaf + PART_LEAVES && key.table === table && key.row.endsWith(suffix))
-      .map(({ key, leaf }) => {
-        const { digest } = this.rows.listed(key);
-        return { row: key.row, leaf: leaf - firstLeaf, digest: digest && Buffer.from(digest).toString('base64') };
-      });
-    return { rows, upTo: Math.min(PART_LEAVES, page.upTo - firstLeaf) };
+  /**
+   * Rows change between the slices of a scan. The entries are therefore read after the last slice, so that they include every change
+   * that a digest shows (F43). After a gap, they begin before the first slice, so that they include every change that it missed (F42).
+   */
+  #readWithScan(
+    journal: Journal,
+    { table, suffix, parts }: JournalRequest,
+    scanned: JournalPartRequest,
+  ): Observable<JournalPartReply[]> {
+    const before = entriesOf(journal, scanned);
+    const firstLeaf = scanned.part * PART_LEAVES;
+    const scannedPart = (listing: Listing): JournalPartReply => {
+      const entries = entriesOf(journal, before.hasGap ? { ...scanned, cursor: before.cursor } : scanned);
+      // Entries were dropped during the scan, so it may have missed their changes.
+      if (entries.hasGap) return entries;
+      return { ...entries, hasGap: before.hasGap, scan: scanOf(listing, firstLeaf) };
+    };
+    return this.listings.leaves(
+      { start: firstLeaf + scanned.scanFrom!, end: firstLeaf + PART_LEAVES },
+      (key) => key.table === table && key.row.endsWith(suffix),
+      (listing) => parts.map((asked) => (asked === scanned ? scannedPart(listing) : entriesOf(journal, asked))),
+    );
   }
 
   /** A busy list therefore does not shorten the journal of a quiet one. */
@@ -167,6 +181,15 @@ export class ChangeJournals {
 
 const countOf = (all: ReadonlyMap<string, Journal | Reader>, application: string | null): number =>
   [...all.values()].filter((one) => one.application === application).length;
+
+const scanOf = ({ rows, lookedTo }: Listing, firstLeaf: number): NonNullable<JournalPartReply['scan']> => ({
+  rows: rows.map(({ key, digest, isDamaged }) => ({
+    row: key.row,
+    leaf: key.leaf - firstLeaf,
+    digest: isDamaged ? null : Buffer.from(digest).toString('base64'),
+  })),
+  upTo: lookedTo === null ? PART_LEAVES : lookedTo.leaf + 1 - firstLeaf,
+});
 
 function entriesOf({ id, parts }: Journal, { part, cursor }: JournalPartRequest): JournalPartReply {
   const { rows, start } = parts[part]!;

@@ -17,6 +17,8 @@ import { keysOf } from './row-records.js';
 import type { Settle } from './row-drafts.js';
 import { RowStore } from './row-store.js';
 import { StoredRow } from './stored-row.js';
+import { LEAF_COUNT } from '../../core/merkle/merkle-tree.js';
+import { tokenCursor } from '../walk/token-cursor.js';
 
 const KEY: RowKey = { table: 'favorites', row: 'ann' };
 const OTHER: RowKey = { table: 'favorites', row: 'bob' };
@@ -602,7 +604,7 @@ describe.each([
     to.disk.powerLoss();
     to.open();
     expect(storedAt(to).records).toEqual(storedAt(from).records);
-    expect(to.rows.rowsOfLeaves(0, 10).rows.map(({ key }) => key)).toEqual([KEY]);
+    expect([...tokenCursor(to.engine.engine, { ranges: [{ start: 0, end: LEAF_COUNT }] })]).toMatchObject([KEY]);
   });
 
   it('is merged with what the replica has, whether that is durable, in flight or written meanwhile', () => {

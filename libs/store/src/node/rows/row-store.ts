@@ -27,11 +27,9 @@ import {
 import { type Delta, isCell, type LiveDelta } from '../../core/row/delta.js';
 import { INLINE_ROW_BYTES, InlineItems, type RowItems } from '../../core/row/inline-items.js';
 import type { LeafRow } from '../../core/merkle/leaf-rows.js';
-import { firstTokenOf, LEAF_COUNT, leafOf } from '../../core/merkle/merkle-tree.js';
-import { tokenOf } from '../../core/ring/token.js';
 import type { RowDifference } from '../../core/row/row-difference.js';
 import { namesOf, RowNames } from '../../core/row/row-names.js';
-import { rowOfTokenIndexKey, tokenIndexKey, tokenRange } from '../../core/row/token-index.js';
+import { tokenIndexKey } from '../../core/row/token-index.js';
 import { EMPTY_HEADER, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
 import type { Durability, Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { failureOf } from '../store-error.js';
@@ -54,7 +52,13 @@ const WRITES_MAX = 8_192;
 /** What readers see of a quarantined row. Like a damaged row, it has no vote and is not in the Merkle tree. */
 const QUARANTINED: RowHeader = { ...EMPTY_HEADER, isDamaged: true };
 
-export type RowListener = (key: RowKey, before: RowHeader, after: RowHeader, gains: ItemGains) => void;
+export type RowListener = (
+  key: RowKey,
+  before: RowHeader,
+  after: RowHeader,
+  gains: ItemGains,
+  growth?: readonly RecordGrowth[],
+) => void;
 
 /** Decides which changes this replica stores (write-admission.ts). */
 export interface ChangeAdmission {
@@ -67,8 +71,6 @@ export interface ChangeAdmission {
 const ADMIT_ALL: ChangeAdmission = { isRestricted: false, rejectionOf: () => null };
 
 export class RowStore {
-  /** Called once a change is durable. @internal */
-  onGrowth: ((key: RowKey, growth: readonly RecordGrowth[]) => void) | undefined;
   readonly #records: RowRecords;
   readonly #drafts: RowDrafts;
   readonly #headers = new HeaderCache();
@@ -97,10 +99,9 @@ export class RowStore {
     this.#drafts = new RowDrafts(engine, durabilityOf, (key, before, after, { gains, growth, isCold }) => {
       const id = rowId(key);
       if (isCold !== true || this.#headers.get(id) !== undefined) this.#headers.set(id, after);
-      if (growth !== undefined) this.onGrowth?.(key, growth);
       if (containment.quarantined.has(id)) return containment.quarantine(key);
       try {
-        onChange(key, before, after, gains);
+        onChange(key, before, after, gains, growth);
       } catch (error) {
         // Only derived state can be wrong, and a quarantine recomputes it.
         containment.contain(error);
@@ -180,19 +181,6 @@ export class RowStore {
     return { key, digest: header.isDamaged ? null : this.hasher.digest(header) };
   }
 
-  /**
-   * Visits rows in token order until `visit` returns false. `visit` must not call the store.
-   * @param start the first token, or the row to resume after
-   * @param end exclusive, at most 2^64
-   * @throws STORE_RECORD_CORRUPT
-   */
-  rowsByToken(start: bigint | RowKey, end: bigint, visit: (key: RowKey) => boolean): void {
-    this.engine.scan(tokenRange(start, end), (entry) => {
-      const key = rowOfTokenIndexKey(entry);
-      return key === null || visit(key);
-    });
-  }
-
   item(key: RowKey, item: string): Item | null {
     return this.#readIntact(key, () => this.#records.item(key, item));
   }
@@ -216,24 +204,6 @@ export class RowStore {
       const inline = isEmpty(this.header(key)) ? InlineItems.NONE : this.#records.inlineItems(key);
       return inline?.versionsOfAll(items) ?? items.map((item) => this.#records.splitVersions(key, item));
     });
-  }
-
-  /**
-   * Returns about `count` rows, in whole Merkle leaves starting at `from`, and the index of the next leaf.
-   * @throws STORE_RECORD_CORRUPT
-   */
-  rowsOfLeaves(from: number, count: number): { rows: { leaf: number; key: RowKey }[]; upTo: number } {
-    const rows: { leaf: number; key: RowKey }[] = [];
-    let leafReached = from;
-    let isAtEnd = true;
-    this.rowsByToken(firstTokenOf(from), firstTokenOf(LEAF_COUNT), (key) => {
-      const leaf = leafOf(tokenOf(key.table, key.row));
-      isAtEnd = rows.length < count || leaf === leafReached;
-      if (isAtEnd) rows.push({ leaf, key });
-      leafReached = leaf;
-      return isAtEnd;
-    });
-    return { rows, upTo: isAtEnd ? LEAF_COUNT : leafReached };
   }
 
   /**

@@ -1,6 +1,6 @@
 /**
- * Maintains the two structures that a node derives from all of its rows: the Merkle tree (row-tree.ts) and the item counts
- * (item-counts.ts). Both are held in memory and are updated on every durable change.
+ * Maintains what a node derives from all of its rows: the Merkle tree (row-tree.ts), the item counts (item-counts.ts) and the list
+ * sizes (list-sizes.ts). They are held in memory and are updated on every durable change.
  *
  * A clean stop stores them, and the next start loads them (stored-summary.ts). After any other stop, a scan rebuilds them
  * (summary-scan.ts). Storing them with checkpoints would not help after a crash: the log holds only the new value of each record,
@@ -18,9 +18,13 @@ import type { RowHeader } from '../../core/row/row-header.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { RowTree } from '../repair/row-tree.js';
+import type { RecordGrowth } from '../rows/record-growth.js';
 import type { ItemGains } from '../rows/row-drafts.js';
-import { unlessCorrupt } from '../rows/row-records.js';
+import { isCorruption, unlessCorrupt } from '../rows/row-records.js';
+import type { KeyCursor } from '../walk/key-cursor.js';
+import type { TableWalker } from '../walk/table-walker.js';
 import { ItemCounts, type CountScope } from './item-counts.js';
+import { ListSizes } from './list-sizes.js';
 import { decodeSummary, encodeSummary } from './stored-summary.js';
 import { SummaryScan, type SummaryScanPorts } from './summary-scan.js';
 import type { Scheduler } from '../../ports/scheduler.js';
@@ -29,6 +33,7 @@ export interface RowSummaryPorts extends SummaryScanPorts {
   readonly engine: Pick<StorageEngine, 'scan' | 'onCleanStop' | 'takeStopNote'>;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  readonly walker: TableWalker;
   readonly self: NodeId;
   readonly ring: () => TokenRing | null;
   readonly countedTables: readonly string[];
@@ -66,6 +71,8 @@ export interface SummaryStats {
 /** Anti-entropy and item counts wait for the first scan, so it counts as somewhat behind from the start. */
 const FIRST_SCAN_LAG = 0.6;
 const RETRY_MS = 1_000;
+/** A step that takes longer has met a slow disk. A scan that nobody waits for then rests for a multiple of the excess. */
+const SLOW_STEP = { ms: 10, restFactor: 300, restMaxMs: 30_000 };
 /** By this time, a damaged row has usually been rebuilt, and any related damage has been found. */
 const RECOUNT_AFTER_MS = 60_000;
 /** Long enough for the comparison that follows a copy. */
@@ -73,6 +80,8 @@ const POSTPONED_MS = 5_000;
 
 export class RowSummary {
   readonly tree: RowTree;
+  /** @internal */
+  readonly sizes = new ListSizes();
   /** Null while the node is not a member. */
   #scope: CountScope | null;
   #counts: ItemCounts | null = null;
@@ -90,8 +99,8 @@ export class RowSummary {
     private readonly ports: RowSummaryPorts,
     private readonly settings: SummarySettings = SUMMARY_SETTINGS,
   ) {
-    const { engine, rows, hasher, hashKey, clock } = ports;
-    this.tree = new RowTree(rows, hasher, hashKey, () => {
+    const { engine, hashKey, clock } = ports;
+    this.tree = new RowTree(ports, () => {
       if (!this.#isStopped && this.#scan?.repairsIndex !== true) this.#beginScan(true);
     });
     this.#scope = this.#scopeOfRing();
@@ -100,11 +109,12 @@ export class RowSummary {
     if (stored !== null) {
       this.tree.load(stored.leaves);
       this.#counts = stored.counts;
+      if (stored.sizes !== null) this.sizes.adopt(stored.sizes, true);
       this.#stats.loads++;
     }
     ports.scheduler.watchLag('summary', () => (this.#isUrgent ? 1 : this.#isReady ? 0 : FIRST_SCAN_LAG));
     engine.onCleanStop(() => unlessCorrupt(() => this.#encode(), null));
-    this.#cancelStep = clock.after(this.#isReady ? settings.verifyAfterMs : 0, () => this.#beginScan());
+    this.#cancelStep = clock.after(this.#isReady && this.sizes.isComplete ? settings.verifyAfterMs : 0, () => this.#beginScan());
   }
 
   stats(): SummaryStats {
@@ -120,11 +130,14 @@ export class RowSummary {
   }
 
   /** Must be called for every durable change. */
-  changed(key: RowKey, before: RowHeader, after: RowHeader, gains: ItemGains): void {
+  changed(key: RowKey, before: RowHeader, after: RowHeader, gains: ItemGains, growth: readonly RecordGrowth[] = []): void {
     const { leaf } = namesOf(key);
     this.tree.changed(key, before, after, leaf);
     this.#counts?.add(key.table, leaf, gains);
     this.#scan?.changed(key, leaf, before, after, gains);
+    if (!this.ports.isMeasured(key)) return;
+    if (this.sizes.isComplete) for (const { bytes } of growth) this.sizes.add(key, bytes);
+    this.#scan?.grew(key, growth);
   }
 
   /** Must be called when a row is found damaged or its indexes are repaired, because its contribution is then unknown. */
@@ -187,6 +200,7 @@ export class RowSummary {
   #beginScan(repairsIndex = this.#scan?.repairsIndex): void {
     const scope = this.#scope;
     const scan = (this.#scan = new SummaryScan(this.ports, scope === null ? null : new ItemCounts(scope), repairsIndex));
+    if (!this.sizes.isComplete) this.sizes.adopt(scan.sizes, false);
     // The damage marks of these rows may not be on disk yet.
     for (const key of this.ports.damagedRows()) scan.tree.rereadLeafOf(key);
     this.#stepAfter(0, scan, this.#damageCount);
@@ -194,17 +208,28 @@ export class RowSummary {
 
   #stepAfter(delayMs: number, scan: SummaryScan, damageCount: number): void {
     this.#cancelStep();
-    const { scheduler } = this.ports;
-    this.#cancelStep = scheduler.after('summary', delayMs, () => {
-      const { rowCount } = scan;
-      const isDone = unlessCorrupt(
-        () => scan.step(this.settings.stepBytes / (scheduler.isServing && !this.#isUrgent ? 8 : 1)),
-        null,
-      );
+    const { scheduler, walker, clock } = this.ports;
+    const { rowCount } = scan;
+    const budgetBytes = (): number => this.settings.stepBytes / (scheduler.isServing && !this.#isUrgent ? 8 : 1);
+    const step = (cursor: KeyCursor): { isDone: boolean; tookMs: number } => {
+      const startMs = clock.monotonicMs();
+      return { isDone: scan.step(cursor), tookMs: clock.monotonicMs() - startMs };
+    };
+    this.#cancelStep = walker.byKey({ kind: 'summary', delayMs, from: scan.position, budgetBytes }, step, (result, error) => {
+      // After any other failure, the scan's result could be wrong.
+      if (error !== undefined && !isCorruption(error)) throw error.cause ?? error;
       this.#stats.rowsScanned += scan.rowCount - rowCount;
-      if (isDone === true) this.#endScan(scan, damageCount);
-      else this.#stepAfter(isDone === null ? RETRY_MS : 1, scan, damageCount);
+      if (result?.isDone === true) this.#endScan(scan, damageCount);
+      else this.#stepAfter(result === null ? RETRY_MS : this.#restMs(result.tookMs), scan, damageCount);
     });
+  }
+
+  #restMs(tookMs: number): number {
+    const { scheduler, walker } = this.ports;
+    const excessMs = tookMs - SLOW_STEP.ms;
+    const hasDelayedRequests = excessMs > 0 && scheduler.isServing && walker.isCold;
+    const mayRest = hasDelayedRequests && this.#isReady && !this.#isUrgent;
+    return mayRest ? Math.min(SLOW_STEP.restMaxMs, SLOW_STEP.restFactor * excessMs) : 1;
   }
 
   /** Whether this node or a rebuilding peer may be unable to vote until the scan ends. */
@@ -213,10 +238,11 @@ export class RowSummary {
   }
 
   /** @param damageCount the value of `#damageCount` when the scan began */
-  #endScan({ tree, counts }: SummaryScan, damageCount: number): void {
+  #endScan({ tree, counts, sizes }: SummaryScan, damageCount: number): void {
     const previous = this.#counts;
     this.#scan = null;
     this.#stats.scans++;
+    this.sizes.adopt(sizes, true);
     this.#stats.leavesCorrected += this.tree.replaceWith(tree);
     if (
       this.#countedAtDamage === this.#damageCount &&
@@ -239,6 +265,6 @@ export class RowSummary {
     const leaves = this.tree.leaves(); // may find damage
     if (this.ports.damagedRows().length > 0) return null;
     const counts = this.#countedAtDamage === this.#damageCount ? this.#counts : null;
-    return encodeSummary({ leaves, counts }, this.ports.hashKey);
+    return encodeSummary({ leaves, counts, sizes: this.sizes.isComplete ? this.sizes : null }, this.ports.hashKey);
   }
 }

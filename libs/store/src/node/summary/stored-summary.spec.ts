@@ -4,6 +4,7 @@ import { nodeId } from '@app/contracts';
 import { LEAF_COUNT, MerkleTree } from '../../core/merkle/merkle-tree.js';
 import { SLOT_COUNT } from '../../core/ring/token-allocator.js';
 import { ItemCounts, type CountScope } from './item-counts.js';
+import { ListSizes } from './list-sizes.js';
 import { decodeSummary, encodeSummary, type StoredSummary } from './stored-summary.js';
 
 const KEY = new Uint8Array(16).fill(1);
@@ -27,9 +28,10 @@ const anyRow = fc.record({
   gain: fc.integer({ min: 1, max: 100_000 }),
 });
 const anySummary = fc.array(anyRow, { minLength: 1, maxLength: 8 }).map((rows) => {
-  const summary = { leaves: new MerkleTree(), counts: new ItemCounts(SCOPE) };
+  const summary = { leaves: new MerkleTree(), counts: new ItemCounts(SCOPE), sizes: new ListSizes() };
   for (const { leaf, hash, table, item, gain } of rows) {
     summary.leaves.toggle(leaf, hash);
+    summary.sizes.add({ table, row: 'ann' }, gain);
     summary.counts.add(table, leaf, new Map([[item, gain]]));
   }
   return summary;
@@ -41,7 +43,8 @@ describe('[A7] a stored summary', () => {
   it('is decoded as it was encoded', () => {
     fc.assert(
       fc.property(anySummary, (summary) => {
-        const { leaves, counts } = decodeSummary(encodeSummary(summary, KEY), KEY, SCOPE)!;
+        const { leaves, counts, sizes } = decodeSummary(encodeSummary(summary, KEY), KEY, SCOPE)!;
+        expect(sizes).toEqual(summary.sizes);
         expect(leaves.differingLeaves(summary.leaves)).toEqual([]);
         expect(leaves.hash(0, 0, ALL)).toEqual(summary.leaves.hash(0, 0, ALL));
         expect(counts!.differences(summary.counts)).toBe(0);
@@ -53,7 +56,14 @@ describe('[A7] a stored summary', () => {
   it('is ignored under another hash key or format', () => {
     const bytes = encodeSummary(SAMPLE, KEY);
     expect(decodeSummary(bytes, new Uint8Array(16), SCOPE)).toBeNull();
-    expect(decodeSummary(bytes.with(0, 2), KEY, SCOPE)).toBeNull();
+    expect(decodeSummary(bytes.with(0, 3), KEY, SCOPE)).toBeNull();
+  });
+
+  it('yields its tree but no sizes in the format of 0.4.0', () => {
+    const bytes = encodeSummary({ leaves: SAMPLE.leaves, counts: null, sizes: null }, KEY);
+    // Both formats end with an empty scope, which the flag of the sizes precedes.
+    const { leaves, sizes } = decodeSummary(bytes.with(0, 1).subarray(0, -1), KEY, SCOPE)!;
+    expect([leaves.differingLeaves(SAMPLE.leaves), sizes]).toEqual([[], null]);
   });
 
   it.each<[string, CountScope | null]>([

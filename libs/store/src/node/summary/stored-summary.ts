@@ -1,10 +1,11 @@
 /**
- * The encoding of a node's Merkle leaves and item counts in the engine's stop note (stop-note.ts). The engine verifies the note's
- * checksum and binds it to the state of the records. This format binds it to the settings that the values depend on.
+ * The encoding of a node's Merkle leaves, list sizes and item counts in the engine's stop note (stop-note.ts). The engine verifies the
+ * note's checksum and binds it to the state of the records. This format binds it to the settings that the values depend on.
  *
  *     format u8
  *     fingerprint of the hash key, 16 bytes
  *     number of non-empty leaves; for each, the number of empty leaves before it and its hash
+ *     whether the sizes follow, u8; the sizes (list-sizes.ts)
  *     scope of the counts: the name of the replica sets, the node and the counted tables; empty if there are no counts
  *     the counts (item-tally.ts)
  */
@@ -15,16 +16,20 @@ import { LEAF_COUNT, MerkleTree } from '../../core/merkle/merkle-tree.js';
 import { HASH_BYTES, sameBytes } from '../../core/row/row-header.js';
 import { unlessCorrupt } from '../rows/row-records.js';
 import { ItemCounts, type CountScope } from './item-counts.js';
+import { ListSizes } from './list-sizes.js';
 
 /** Increment this number after any change to the encoding, or to how rows are hashed or counted. */
-const FORMAT = 1;
+const FORMAT = 2;
+/** 0.4.0 writes this format. Reading it spares each node of a rolling upgrade the wait for its tree. */
+const WITHOUT_SIZES = 1;
 
 export interface StoredSummary {
   readonly leaves: MerkleTree;
   readonly counts: ItemCounts | null;
+  readonly sizes: ListSizes | null;
 }
 
-export function encodeSummary({ leaves, counts }: StoredSummary, hashKey: Uint8Array): Uint8Array {
+export function encodeSummary({ leaves, counts, sizes }: StoredSummary, hashKey: Uint8Array): Uint8Array {
   const writer = new ByteWriter(4_096);
   writer.u8(FORMAT);
   writer.fixed(fingerprintOf(hashKey));
@@ -36,6 +41,8 @@ export function encodeSummary({ leaves, counts }: StoredSummary, hashKey: Uint8A
     writer.fixed(leaves.leaf(leaf));
     next = leaf + 1;
   });
+  writer.u8(Number(sizes !== null));
+  sizes?.encode(writer);
   writer.string(counts === null ? '' : nameOf(counts.scope));
   counts?.encode(writer);
   return writer.finish();
@@ -48,7 +55,7 @@ export function encodeSummary({ leaves, counts }: StoredSummary, hashKey: Uint8A
 export function decodeSummary(bytes: Uint8Array, hashKey: Uint8Array, scope: CountScope | null): StoredSummary | null {
   return unlessCorrupt(() => {
     const reader = new ByteReader(bytes);
-    reader.format('row summary', FORMAT);
+    const format = reader.format('row summary', FORMAT, WITHOUT_SIZES);
     if (!sameBytes(reader.fixed(HASH_BYTES), fingerprintOf(hashKey))) return null;
     const leaves = new MerkleTree();
     for (let left = reader.varint(), leaf = 0; left > 0; left--, leaf++) {
@@ -56,11 +63,12 @@ export function decodeSummary(bytes: Uint8Array, hashKey: Uint8Array, scope: Cou
       if (leaf >= LEAF_COUNT) throw reader.corrupt('a leaf is outside the tree');
       leaves.toggle(leaf, reader.fixed(HASH_BYTES));
     }
+    const sizes = format !== WITHOUT_SIZES && reader.oneOf([false, true]) ? ListSizes.decode(reader) : null;
     const scopeName = reader.string();
-    if (scope === null || scopeName !== nameOf(scope)) return { leaves, counts: null };
+    if (scope === null || scopeName !== nameOf(scope)) return { leaves, counts: null, sizes };
     const counts = ItemCounts.decode(reader, scope);
     reader.end();
-    return { leaves, counts };
+    return { leaves, counts, sizes };
   }, null);
 }
 

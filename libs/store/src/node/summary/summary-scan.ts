@@ -1,41 +1,41 @@
 /**
- * Builds a Merkle tree and item counts in a single scan of the records, in key order. Token order would cost a random read per row.
- * A single-record row is hashed and counted directly from its bytes. For a split row, only the header and the names in the order
- * index are read.
+ * Builds a Merkle tree, item counts and list sizes in a single scan of the records, in key order. Token order would cost a random read
+ * per row. A single-record row is hashed and counted directly from its bytes. A split row is hashed from its header, counted from the
+ * names in its order index, and then measured record by record.
  *
- * The scan proceeds in steps of whole rows while the node accepts writes. A change to a row that the scan has passed is applied
+ * The scan proceeds in slices while the node accepts writes. A change to a row that the scan has passed is applied
  * to the result. A change to any other row is ignored, because the scan will read the changed row.
  */
 import type { RowKey } from '@app/contracts';
-import { EMPTY_HEADER, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
-import { isHeaderKey, ROWS_START, rowOfRecordKey } from '../../core/row/row-keys.js';
-import { RowNames } from '../../core/row/row-names.js';
-import { MAX_KEY_BYTES, type StorageEngine } from '../../ports/storage-engine.js';
-import { RowTree } from '../repair/row-tree.js';
+import { EMPTY_HEADER, type RowHeader } from '../../core/row/row-header.js';
+import { isHeaderKey, isItemKey } from '../../core/row/row-keys.js';
+import type { RowNames } from '../../core/row/row-names.js';
+import { RowTree, type RowTreePorts } from '../repair/row-tree.js';
+import { itemBytesIn, type RecordGrowth } from '../rows/record-growth.js';
 import type { ItemGains } from '../rows/row-drafts.js';
 import { inlineOf, isCorruption, rowId } from '../rows/row-records.js';
-import { isEmpty, type RowStore } from '../rows/row-store.js';
+import { isEmpty } from '../rows/row-store.js';
+import type { KeyCursor } from '../walk/key-cursor.js';
 import type { ItemCounts } from './item-counts.js';
+import { ListSizes } from './list-sizes.js';
 
-export interface SummaryScanPorts {
-  readonly engine: Pick<StorageEngine, 'scan'>;
-  readonly rows: RowStore;
-  readonly hasher: RowHasher;
-  /** 16 bytes, identical on all nodes of the cluster. */
-  readonly hashKey: Uint8Array;
+export interface SummaryScanPorts extends RowTreePorts {
+  /** Whether a row counts toward the size of a list. */
+  readonly isMeasured: (key: RowKey) => boolean;
 }
 
-/** The work of a step is measured in bytes read, plus these fixed costs. */
-const RECORD_COST_BYTES = 256;
+/** What a split row costs, in addition to the bytes of its records. */
 const SPLIT_ROW_COST_BYTES = 4_096;
-const END = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
+const NAME_COST_BYTES = 256;
 
 export class SummaryScan {
   readonly tree: RowTree;
+  readonly sizes = new ListSizes();
   rowCount = 0;
-  /** The id of the last row that was read. Ids sort like the keys of their records. */
+  /** The first record that is not in the sizes. Null before the first step. */
+  position: Uint8Array | null = null;
+  /** The id of the last row that is in the tree and the counts. Ids sort like the keys of their records. */
   #lastId = '';
-  #workLeft = 0;
   readonly #uncheckedRows: RowKey[] = [];
   /** Reported once the engine's scan has ended. */
   readonly #faults: { readonly key: RowKey; readonly error: unknown }[] = [];
@@ -49,7 +49,7 @@ export class SummaryScan {
     readonly counts: ItemCounts | null,
     readonly repairsIndex = false,
   ) {
-    this.tree = new RowTree(ports.rows, ports.hasher, ports.hashKey);
+    this.tree = new RowTree(ports);
     this.tree.load();
   }
 
@@ -59,41 +59,54 @@ export class SummaryScan {
     this.counts?.add(key.table, leaf, gains);
   }
 
-  /**
-   * Reads about `workBytes` more. Returns true once all rows have been read; the caller must then adopt the result in the same
-   * event loop turn. Must not be called inside an engine callback.
-   * @throws STORE_RECORD_CORRUPT if the table cannot be read
-   */
-  step(workBytes: number): boolean {
-    for (this.#workLeft = workBytes; this.#workLeft > 0;) {
-      const { next, failing, isAtEnd } = this.#readInlineRows();
-      for (const key of failing) this.#reportDamage(key);
-      for (const { key, error } of this.#faults.splice(0)) this.ports.rows.failed(key, error);
-      if (next !== null) this.#readRow(next);
-      for (const key of this.#uncheckedRows.splice(0)) this.ports.rows.ensureTokenEntry(key);
-      if (next === null && isAtEnd) return true;
-    }
-    return false;
+  grew(row: RowKey, growth: readonly RecordGrowth[]): void {
+    if (this.position === null) return;
+    for (const { key, bytes } of growth) if (Buffer.compare(key, this.position) < 0) this.sizes.add(row, bytes);
   }
 
-  /** Reads until the step's budget is spent, or until it reaches a row (`next`) that must be read through the row store. */
-  #readInlineRows(): { next: RowNames | null; failing: RowNames[]; isAtEnd: boolean } {
-    const found = { next: null as RowNames | null, failing: [] as RowNames[], isAtEnd: true };
-    const start = this.#lastId === '' ? ROWS_START : Buffer.from(`${this.#lastId}\x01`, 'latin1');
-    this.ports.engine.scan({ start, end: END }, (recordKey, record) => {
-      const key = rowOfRecordKey(recordKey);
-      if (key === null) return true;
-      const names = new RowNames(key.table, key.row);
-      const isHeader = isHeaderKey(recordKey, key);
-      // If a record fails its checksum, its key may be corrupt and out of order, so the scan must not resume from it.
-      if (record === null && isHeader) found.failing.push(names);
-      if (record === null || names.id === this.#lastId) return true;
-      this.#workLeft -= record.length + RECORD_COST_BYTES;
-      if (isHeader && this.#addInlineRow(names, record)) this.#passed(names);
-      else found.next = names;
-      return (found.isAtEnd = found.next === null && this.#workLeft > 0);
+  /**
+   * Spends the budget of a cursor that starts at `position`. Returns true once all rows have been read; the caller must then adopt the
+   * result in the same event loop turn. Must not be called inside an engine callback.
+   * @throws STORE_RECORD_CORRUPT if the table cannot be read
+   */
+  step(cursor: KeyCursor): boolean {
+    try {
+      do {
+        const { next, failing, isAtEnd } = this.#readRecords(cursor);
+        for (const key of failing) this.#reportDamage(key);
+        for (const { key, error } of this.#faults.splice(0)) this.ports.rows.failed(key, error);
+        if (next !== null && next.id <= this.#lastId) cursor.skip(next);
+        else if (next !== null) this.#readRow(next, cursor);
+        for (const key of this.#uncheckedRows.splice(0)) this.ports.rows.ensureTokenEntry(key);
+        if (isAtEnd) return true;
+      } while (cursor.hasBudget);
+      return false;
+    } finally {
+      this.position = cursor.position;
+    }
+  }
+
+  /** Stops before a row (`next`) that must be read through the row store, or before the order index of a row that was read so. */
+  #readRecords(cursor: KeyCursor): { next: RowNames | null; failing: RowNames[]; isAtEnd: boolean } {
+    let next: RowNames | null = null;
+    const failing: RowNames[] = [];
+    const isAtEnd = cursor.read((row, key, record) => {
+      const isHeader = isHeaderKey(key, row);
+      if (record === null) {
+        if (isHeader) failing.push(row);
+        return true;
+      }
+      const isNew = row.id > this.#lastId;
+      if (!(isNew ? isHeader && this.#addInlineRow(row, record) : isHeader || isItemKey(key, row))) {
+        next = row;
+        return false;
+      }
+      if (isNew) this.#passed(row);
+      if (this.ports.isMeasured(row)) this.sizes.add(row, itemBytesIn(row, key, record));
+      cursor.spend(record.length);
+      return true;
     });
-    return found;
+    return { next, failing, isAtEnd };
   }
 
   /** Returns false, and adds nothing, unless the record is a well-formed single-record row without a damage mark. */
@@ -115,13 +128,13 @@ export class SummaryScan {
   }
 
   /** The row store detects damage, and queues a rebuild for any row that is marked as damaged. */
-  #readRow(key: RowNames): void {
+  #readRow(key: RowNames, cursor: KeyCursor): void {
     const { rows } = this.ports;
     const { leaf } = key;
     const names = this.counts?.covers(key.table, leaf) === true ? rows.itemNames(key) : [];
     this.tree.changed(key, EMPTY_HEADER, rows.header(key, false), leaf);
     this.counts?.add(key.table, leaf, new Map(names.map((name) => [name, 1])));
-    this.#workLeft -= SPLIT_ROW_COST_BYTES + names.length * RECORD_COST_BYTES;
+    cursor.spend(SPLIT_ROW_COST_BYTES + names.length * NAME_COST_BYTES);
     this.#passed(key);
   }
 

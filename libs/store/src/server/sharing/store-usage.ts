@@ -1,5 +1,4 @@
 /** What a store node reports about its callers and lists. */
-import { DECLARED_LIST_TABLES, LIST_NAME_PATTERN, listOfRow, type RowKey } from '@app/contracts';
 
 /** The calls of one application to one list that this node has coordinated since it started. A write counts as one call. */
 export interface CallUsage {
@@ -28,17 +27,6 @@ export interface StoreUsage {
     /** The limit for the whole cluster, or null. */
     readonly maxBytes: number | null;
   }[];
-}
-
-/** A node tracks this many lists, and this many pairs of an application and a list. It reports the rest as OTHER_LISTS. */
-export const NAMES_MAX = 1_000;
-export const OTHER_LISTS = '(other)';
-
-/** Returns the name under which a row is counted: that of its list, or of its table if it belongs to no list. */
-export function usageNameOf(key: RowKey): string {
-  if (key.table !== DECLARED_LIST_TABLES.set && key.table !== DECLARED_LIST_TABLES.map) return key.table;
-  const list = listOfRow(key) ?? key.table;
-  return LIST_NAME_PATTERN.test(list) ? list : OTHER_LISTS;
 }
 
 const ringShares = new WeakMap<Uint8Array, number>();

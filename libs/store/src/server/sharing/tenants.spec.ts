@@ -6,7 +6,7 @@ import { systemRowsIn } from '../../core/row/system-rows.js';
 import { ROW_WATCH_LIMITS } from '../../node/rows/row-watch.js';
 import { testCluster } from '../../testing/test-cluster.js';
 import type { CallKind } from './call-costs.js';
-import { NAMES_MAX } from './store-usage.js';
+import { NAMES_MAX } from '../../node/summary/list-sizes.js';
 import { Tenants } from './tenants.js';
 
 const peerOf = (application: string) => ({ name: `${application}-0123456789`, rights: { read: [], write: ['wishes'] } });

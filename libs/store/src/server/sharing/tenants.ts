@@ -19,13 +19,13 @@ import type { Peer } from '@app/wire';
 import type { SystemRowOf } from '../../core/row/system-rows.js';
 import type { WriteAdmission } from '../../node/admission/write-admission.js';
 import { ROW_WATCH_LIMITS } from '../../node/rows/row-watch.js';
+import { type ListSizes, NAMES_MAX, OTHER_LISTS, usageNameOf } from '../../node/summary/list-sizes.js';
 import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 import type { CallKind } from './call-costs.js';
 import { CallCounter } from './call-counter.js';
 import { FairQueue } from './fair-queue.js';
 import { FollowerRate } from './follower-rate.js';
-import type { ListSizes } from './list-sizes.js';
-import { NAMES_MAX, OTHER_LISTS, type StoreUsage, usageNameOf } from './store-usage.js';
+import type { StoreUsage } from './store-usage.js';
 
 /** The node counts as shared for this long after it has worked for two tenants in succession. */
 const CONTENTION_MS = 60_000;
