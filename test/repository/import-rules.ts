@@ -70,7 +70,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   cache: ['caller-context', 'circuit', 'contracts', 'time', 'wire'],
   'caller-context': ['time'],
   'cassandra-driver': ['cassandra-store'],
-  'cassandra-store': ['cache', 'contracts', 'list-store', 'time'],
+  'cassandra-store': ['cache', 'caller-context', 'contracts', 'list-store', 'time'],
   certificates: ['contracts', 'files', 'terminal'],
   circuit: ['caller-context', 'contracts', 'http', 'time'],
   client: [],

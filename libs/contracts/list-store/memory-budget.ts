@@ -118,24 +118,3 @@ export class MemoryBudget {
     return undefined;
   }
 }
-
-/** The memory that a copy of a row needs for an item, besides its value. */
-const COPIED_ITEM_BYTES = 400;
-/** A smaller copy is part of the fixed cost of a stream, like the buffer of its socket. */
-const UNCOUNTED_COPY_BYTES = 64 * 1024;
-const copies = new MemoryBudget(64 * 1024 * 1024);
-
-/**
- * Counts a copy of a row that a watch keeps in order to find changes, against one budget for the process. A copy stays as long as
- * its stream, so waiting for room would not help.
- * @returns a function that sets the size of the copy. Zero items release it. It throws WATCH_LIMIT if there is no room.
- */
-export function claimCopy(): (itemCount: number, valueBytes?: number) => void {
-  const claim = copies.claim();
-  return (itemCount, valueBytes = 0) => {
-    const bytes = itemCount * COPIED_ITEM_BYTES + valueBytes;
-    if (bytes <= UNCOUNTED_COPY_BYTES) return claim.hold(0);
-    if (!claim.tryHold(bytes)) throw new TriptychError('WATCH_LIMIT', 'too many long lists are being followed', { bytes });
-    claim.hold(bytes);
-  };
-}

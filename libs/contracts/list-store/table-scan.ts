@@ -12,6 +12,11 @@ export interface TableScanRequest {
   readonly after?: string;
   /** For a scan that nobody waits for. Busy replicas then read their rows one zone at a time, so a page can take 5 seconds. */
   readonly takesTurns?: true;
+  /**
+   * @internal Set by a follower, which scans again and again for the rows whose names end with this text. The store can omit other
+   * rows. On Cassandra, only such scans notice a write that arrives long after a later one.
+   */
+  readonly followedSuffix?: string;
 }
 
 export interface TableScanReply {

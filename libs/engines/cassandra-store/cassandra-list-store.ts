@@ -34,13 +34,14 @@ import type {
   WriteReply,
   WriteRequest,
 } from '@app/list-store';
-import { defer, map, Observable, of } from 'rxjs';
+import { concatMap, defer, map, Observable, of } from 'rxjs';
 import { achievedBy } from './achieved.js';
 import { atLevels, levelsOf, readTimeout } from './at-levels.js';
 import type { CellCall, RowCells, RowReader } from './cells.js';
 import { inDatacenter } from './datacenter-sessions.js';
 import { evictItems } from './evict-items.js';
 import { itemsByName } from './items-by-name.js';
+import { LateWrites } from './late-writes.js';
 import type { ListCache } from './list-cache.js';
 import type { ListTable } from './list-table.js';
 import { requireDistinct, requireValidPage } from './page.js';
@@ -68,6 +69,7 @@ export class CassandraListStore implements ListStore, TableScan {
   readonly #tables: ReadonlyMap<string, ListTable>;
   readonly #steps: WriteSteps;
   readonly #watches: RowWatches;
+  readonly #lateWrites: LateWrites;
 
   readonly retention: Retention = {
     clocks: (context) =>
@@ -87,6 +89,7 @@ export class CassandraListStore implements ListStore, TableScan {
     this.#tables = new Map(tables.map((table) => [table.name, table]));
     this.#steps = new WriteSteps(options);
     this.#watches = new RowWatches(cells, clock, watchPolicy);
+    this.#lateWrites = new LateWrites(cells, clock);
   }
 
   /** The number of writes that ended with an unknown outcome. */
@@ -211,6 +214,14 @@ export class CassandraListStore implements ListStore, TableScan {
       const timeoutMs = this.#leftMs(context);
       return scanTable(cells, request, { consistency: 'LOCAL_QUORUM', timeoutMs }, clock.wallMs()).pipe(
         within(clock, timeoutMs, readTimeout),
+        concatMap(({ rows, next }) => {
+          const { followedSuffix } = request;
+          if (followedSuffix === undefined) return of({ rows: rows.map(({ row, version }) => ({ row, version })), next });
+          const untilMs = clock.monotonicMs() + this.#leftMs(context) / 2;
+          return this.#lateWrites
+            .withDigests(request, followedSuffix, rows, untilMs)
+            .pipe(map((checked) => ({ rows: checked, next })));
+        }),
       );
     });
   }

@@ -1,12 +1,13 @@
 /** Scans the rows of a table in token order. */
-import type { TableScanReply, TableScanRequest } from '@app/list-store';
+import type { TableScanRequest } from '@app/list-store';
 import { map, type Observable } from 'rxjs';
 import type { CellCall, Cells, TokenRange } from './cells.js';
+import type { StampedRow } from './late-writes.js';
 
 const PAGE_ROWS = 500;
 const FIRST_TOKEN = -(2n ** 63n);
 const TOKENS = 2n ** 64n;
-/** Longer than any write can be in flight. */
+/** Longer than any request can be in flight. */
 const SETTLED_AFTER_MS = 10_000;
 
 /**
@@ -23,21 +24,21 @@ export function scanTable(
   { table, part, parts, after }: TableScanRequest,
   call: CellCall,
   nowMs: number,
-): Observable<TableScanReply> {
+): Observable<{ readonly rows: readonly StampedRow[]; readonly next: string | null }> {
   const range = tokensOf(part, parts);
   return cells
     .readTable({ table, ...range, ...(after !== undefined && { after: BigInt(after) }), limit: PAGE_ROWS }, call)
     .pipe(
       map((rows) => ({
-        rows: rows.map(({ row, stamp }) => ({ row, version: versionOf(stamp, nowMs) })),
+        rows: rows.map(({ row, stamp }) => ({ row, stamp, version: versionOf(stamp, nowMs) })),
         next: rows.length < PAGE_ROWS ? null : String(rows.at(-1)!.token),
       })),
     );
 }
 
 /**
- * Derives a row's version from its head stamp. A delayed write with a lower stamp changes the row but not the head. To cover such
- * writes, the version changes once more when they have all had time to arrive.
+ * Derives a row's version from its head stamp. A delayed request with a lower stamp changes the row but not the head, so the
+ * version changes once more when such requests have had time to arrive. late-writes.ts covers hints and repairs.
  */
 const versionOf = (stamp: number, nowMs: number): string =>
   stamp / 1_000 > nowMs - SETTLED_AFTER_MS ? `${stamp} new` : String(stamp);

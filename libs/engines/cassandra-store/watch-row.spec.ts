@@ -1,10 +1,13 @@
-import type { Subscription } from 'rxjs';
-import { expect, it, onTestFinished } from 'vitest';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { Observable, Subscription } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { serviceContext, type TriptychError } from '@app/contracts';
-import { claimCopy, type RowEvent } from '@app/list-store';
+import { rowCopies, type RowEvent } from '@app/list-store';
 import { SeededRandom, SimClock } from '@app/time';
+import type { Change } from './cells.js';
 import { CassandraListStore } from './cassandra-list-store.js';
 import { MemoryCells } from './testing/memory-cells.js';
+import { defaultWatchPolicy } from './watch-row.js';
 
 const ROW = { table: 'favorites', row: 'ann' };
 
@@ -23,7 +26,8 @@ it.each([3, 30])('%i watches of a long row share each read of it', (count) => {
   cells.readRow = (key, limit) => ((reads += Number(limit > 600)), readRow(key, limit));
   const heard = Array.from({ length: count }, () => {
     const events: RowEvent[] = [];
-    store.watch(ROW, context).subscribe((event) => events.push(event));
+    const watching = store.watch(ROW, context).subscribe((event) => events.push(event));
+    onTestFinished(() => watching.unsubscribe());
     clock.advance(5);
     return events;
   });
@@ -37,52 +41,111 @@ it.each([3, 30])('%i watches of a long row share each read of it', (count) => {
     expect(events).toMatchObject([{ items: { length: 600 } }, { changes: [{ kind: 'removed', item: 'film-7' }] }]);
 });
 
-function longRow() {
-  const clock = new SimClock();
-  const store = new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1) });
-  for (const from of [0, 300]) {
-    const add = Array.from({ length: 300 }, (_, at) => ({ item: `film-${from + at}`, value: Uint8Array.of(1) }));
-    store.writeAll({ ...ROW, add }, serviceContext('test', clock.monotonicMs() + 1_000)).subscribe();
-    clock.advance(1);
-  }
-  const heard: string[] = [];
-  const watch = (priority: 'read' | 'background'): Subscription => {
-    const subscription = store
-      .watch(ROW, serviceContext('test', Infinity, priority))
-      .subscribe({ next: ({ kind }) => heard.push(kind), error: ({ code }: TriptychError) => heard.push(code) });
-    onTestFinished(() => subscription.unsubscribe());
-    return subscription;
+const put = (item: string, byte = 1): Change => ({
+  kind: 'put',
+  item: { item, position: item, value: Uint8Array.of(byte), writtenAtMs: 1 },
+});
+const films = (count: number): Change[] => Array.from({ length: count }, (_, at) => put(`film-${at}`));
+
+function start(watchPolicy = defaultWatchPolicy) {
+  const [clock, cells, watching] = [new SimClock(), new MemoryCells(), new Subscription()];
+  onTestFinished(() => watching.unsubscribe());
+  const store = new CassandraListStore({ cells, clock, random: new SeededRandom(1), watchPolicy });
+  const write = (stamp: number, changes: Change[], row = 'ann'): void =>
+    void cells.write({ ...ROW, row }, { stamp, head: { stamp, itemCount: null }, changes }).subscribe();
+  const watch = (row = 'ann', priority: 'read' | 'background' = 'read'): string[] => {
+    const heard: string[] = [];
+    const textOf = (event: RowEvent): string =>
+      event.kind === 'full' ? `full ${event.items.length}` : event.changes.map(({ kind, item }) => `${kind} ${item}`).join();
+    watching.add(
+      store
+        .watch({ ...ROW, row }, serviceContext('test', Infinity, priority))
+        .subscribe({ next: (event) => heard.push(textOf(event)), error: ({ code }: TriptychError) => heard.push(code) }),
+    );
+    return heard;
   };
-  return { clock, heard, watch };
+  return { clock, cells, store, watching, write, watch };
 }
 
-/** Leaves room for fewer than 200 items. */
-function fillCopyBudget(): void {
-  const counts = Array.from({ length: 1_000 }, claimCopy);
-  onTestFinished(() => counts.forEach((count) => count(0)));
-  expect(() => counts.forEach((count) => count(200))).toThrow('too many');
-}
-
-it("a gateway's own watch of a long row waits neither for other watches nor for memory", () => {
-  const { clock, heard, watch } = longRow();
-  fillCopyBudget();
-  watch('background');
-  clock.advance(1);
-  expect(heard).toEqual(['full']);
+it('keeps one copy of a row for watches that begin at different times, until the last one ends', () => {
+  const { clock, write, watch, watching } = start();
+  write(1, films(1_000));
+  const heard = Array.from({ length: 5 }, () => (clock.advance(1_000), watch()));
+  clock.advance(1_000);
+  expect(heard).toEqual(Array(5).fill(['full 1000']));
+  expect(rowCopies.heldBytes).toBeGreaterThan(30_000);
+  expect(rowCopies.heldBytes).toBeLessThan(60_000);
+  watching.unsubscribe();
+  expect([rowCopies.heldBytes, clock.pending]).toEqual([0, 0]);
 });
 
-it('counts a copy of a row once for the watches that share it, and rejects a watch whose copy does not fit', () => {
-  const { clock, heard, watch } = longRow();
-  const room = claimCopy();
-  room(700);
-  fillCopyBudget();
-  room(0);
-  const sharing = [watch('read'), watch('read'), watch('read')];
+it("rejects a device's watch whose copy does not fit, but not that of a short row or the gateway's own", () => {
+  const { clock, write, watch } = start();
+  write(1, films(1_000));
+  write(1, films(10), 'bob');
+  const filler = rowCopies.claim();
+  onTestFinished(() => filler.hold(0));
+  filler.hold(64 * 1024 * 1024);
+  const heard = [watch(), watch('bob'), watch('ann', 'background')];
+  expect(heard).toEqual([[], ['full 10'], ['full 1000']]);
   clock.advance(300);
-  watch('read');
+  expect(heard[0]).toEqual(['WATCH_LIMIT']);
+});
+
+it('does not start a watch with a read that began before it', () => {
+  const { clock, cells, write, watch } = start();
+  const readRow = cells.readRow.bind(cells);
+  cells.readRow = (key, limit) =>
+    new Observable((subscriber) => {
+      readRow(key, limit).subscribe((row) => clock.after(100, () => (subscriber.next(row), subscriber.complete())));
+    });
+  const first = watch();
+  write(1, [put('a')]);
+  const second = watch();
+  clock.advance(200);
+  expect([first, second]).toEqual([['full 0', 'added a'], ['full 1']]);
+});
+
+it('notifies each watch of a row in its own async context', () => {
+  const { clock, store, watching, write } = start();
+  const storage = new AsyncLocalStorage<string>();
+  const heard: unknown[] = [];
+  for (const name of ['tv', 'phone'])
+    storage.run(name, () =>
+      watching.add(store.watch(ROW, serviceContext('test', Infinity, 'read')).subscribe(() => heard.push(storage.getStore()))),
+    );
+  write(1, [put('a')]);
   clock.advance(300);
-  for (const subscription of sharing) subscription.unsubscribe();
-  watch('read');
-  clock.advance(300);
-  expect(heard).toEqual(['full', 'full', 'full', 'WATCH_LIMIT', 'full']);
+  expect(heard).toEqual(['tv', 'phone', 'tv', 'phone']);
+});
+
+describe.each(['read', 'background'] as const)('a watch with the priority %s reports a write that the head hides', (priority) => {
+  it.each<[string, Change]>([
+    ['added b', put('b')],
+    ['added a', put('a', 2)],
+    ['removed a', { kind: 'remove', item: 'a' }],
+    ['removed a', { kind: 'clear' }],
+    ['moved a', { kind: 'place', place: { item: 'a', position: 'z' } }],
+  ])('%s', (expected, change) => {
+    const { clock, write, watch } = start();
+    write(1, [put('a')]);
+    write(3, [put('c')]);
+    const heard = watch('ann', priority);
+    clock.advance(60_000);
+    write(2, [change]);
+    clock.advance(10_500);
+    expect(heard).toEqual(['full 2', expected]);
+  });
+});
+
+it.each([4, 40])('reads %i unchanged rows at the same total rate', (count) => {
+  const { clock, cells, write, watch } = start({ ...defaultWatchPolicy, pollMs: 1_000, recheckedPerSecond: 1 });
+  for (let user = 0; user < count; user++) {
+    write(1, films(3), `user-${user}`);
+    watch(`user-${user}`);
+  }
+  clock.advance(5_000);
+  const reads = vi.spyOn(cells, 'readRow');
+  clock.advance(120_000);
+  expect(reads).toHaveBeenCalledTimes(40);
 });

@@ -1,17 +1,27 @@
 /**
  * Watches rows by polling their heads (cells.ts), and reads a row when its head changes. Polling is necessary because Cassandra
  * has no change notifications, and change data capture would need an agent on every node. The total polling rate is limited, so
- * the interval grows with the number of watched rows.
+ * the interval grows with the number of watched rows. The watches of a row share its polls, its reads and its copy.
  *
- * A delayed write with a lower stamp changes the row but not its head, so the row is read once more shortly after each change.
+ * A late write with a lower stamp changes the row but not its head. A delayed request is late by seconds, but a hint or a repair can
+ * be late by days. So a row is read again shortly after each change, and then periodically for as long as it is watched.
  */
-import { type Item, type ItemChange, type RowKey, TriptychError } from '@app/contracts';
-import { claimCopy, LONG_ROW_BYTES, MemoryBudget, type RowEvent, writeDigestOf } from '@app/list-store';
+import { detached } from '@app/caller-context';
+import { type RowKey, TriptychError } from '@app/contracts';
+import {
+  changesBetween,
+  LONG_ROW_BYTES,
+  MemoryBudget,
+  RowCopy,
+  type RowEvent,
+  TextBudget,
+  wholeItem,
+  withDigest,
+} from '@app/list-store';
 import type { Cancel, Clock } from '@app/time';
-import { concatMap, defer, finalize, map, Observable, of, share, type Subscription, take, tap } from 'rxjs';
+import { concatMap, defer, EMPTY, finalize, map, Observable, of, type Subscriber, Subscription, take } from 'rxjs';
 import { readTimeout } from './at-levels.js';
 import type { CellCall, Cells, RowCells } from './cells.js';
-import { itemsByName } from './items-by-name.js';
 import { comparePlaces } from './position.js';
 import { encodeSeen } from './seen.js';
 import { within } from './within.js';
@@ -21,8 +31,12 @@ export interface WatchPolicy {
   readonly pollMs: number;
   /** Maximum total polling rate for the rows that devices watch. */
   readonly pollsPerSecond: number;
-  /** Delay before a changed row is read again. It must exceed the longest time that a write can be in flight. */
+  /** Delay before a changed row is read again. It should exceed the longest time that a request can be in flight. */
   readonly rereadMs: number;
+  /** Minimum interval between two reads of an unchanged row. */
+  readonly recheckMs: number;
+  /** Maximum total rate of those reads for the rows that devices watch, in items. */
+  readonly recheckedPerSecond: number;
   readonly callTimeoutMs: number;
   /** A watch fails after this long without a response. */
   readonly patienceMs: number;
@@ -32,6 +46,8 @@ export const defaultWatchPolicy: WatchPolicy = {
   pollMs: 250,
   pollsPerSecond: 400,
   rereadMs: 3_000,
+  recheckMs: 10_000,
+  recheckedPerSecond: 5_000,
   callTimeoutMs: 1_000,
   patienceMs: 5_000,
 };
@@ -45,172 +61,204 @@ const BUDGET_BYTES = 64 * 1024 * 1024;
 /** A read of a long row may take this many times `callTimeoutMs`. */
 const LONG_READ_FACTOR = 4;
 
-interface ReadRow {
-  readonly stamp: number;
-  readonly items: ReadonlyMap<string, Item>;
+/** Rows that share the rate limits and the memory budgets. */
+interface RowGroup {
+  readonly cells: Cells;
+  readonly clock: Clock;
+  readonly policy: WatchPolicy;
+  readonly rows: Map<string, WatchedRow>;
+  /** The sum over all rows. */
+  itemCount: number;
+  readonly newCopy: () => RowCopy;
+  /** Makes a read of a long row wait until it may run. */
+  readonly admit: <T>(read$: Observable<T>) => Observable<T>;
 }
 
-/** What a watch keeps of a row in order to find changes. It has no values, so its size does not depend on theirs. */
-interface Shown {
-  readonly stamp: number;
-  readonly items: ReadonlyMap<string, { readonly position: string; readonly write: string }>;
-  /** Counts the copy against the budget for as long as a device's watch has it. */
-  readonly count: ReturnType<typeof claimCopy>;
-  holders: number;
-}
-
-/** The watches that share one read also share what they keep of it. */
-interface Look {
-  readonly row: ReadRow;
-  readonly shown: Shown;
+interface Look extends RowCells {
+  /** The new watchers that had subscribed when the read began. It includes every write that their sessions have on a quorum. */
+  readonly joined: readonly Subscriber<RowEvent>[];
 }
 
 export class RowWatches {
-  #deviceCount = 0;
-  readonly #budget = new MemoryBudget(BUDGET_BYTES);
-  readonly #longReads = new Map<string, Observable<Look>>();
+  readonly #forDevices: RowGroup;
+  readonly #forProcess: RowGroup;
 
   constructor(
-    private readonly cells: Cells,
+    cells: Cells,
     private readonly clock: Clock,
-    private readonly policy: WatchPolicy,
-  ) {}
+    policy: WatchPolicy,
+  ) {
+    const budget = new MemoryBudget(BUDGET_BYTES);
+    // Devices often connect together, and those that arrive during this delay share the read.
+    const delay$ = new Observable<void>((subscriber) => clock.after(policy.pollMs, () => subscriber.next())).pipe(take(1));
+    const admit: RowGroup['admit'] = (read$) => {
+      const claim = budget.claim();
+      return delay$.pipe(
+        concatMap(() => claim.reserve(LONG_ROW_BYTES)),
+        concatMap(() => read$),
+        finalize(() => claim.hold(0)),
+      );
+    };
+    const common = { cells, clock, policy, itemCount: 0 };
+    this.#forDevices = { ...common, rows: new Map(), newCopy: () => new RowCopy(), admit };
+    this.#forProcess = {
+      ...common,
+      rows: new Map(),
+      newCopy: () => new RowCopy(new TextBudget(Infinity)),
+      admit: (read$) => read$,
+    };
+  }
 
   /**
    * Sends every subscriber the whole row first, because Cassandra cannot tell what has been removed since an earlier watch. Fails
    * with STORE_READ_TIMEOUT at the deadline, with STORE_QUORUM_UNAVAILABLE after `patienceMs` without a response, and with
-   * WATCH_LIMIT if there is no memory for its copy of the row.
-   * @param isForDevice false exempts the watch from the rate limit and the memory budgets; a migration relies on gateways seeing
-   *   settings changes promptly
+   * WATCH_LIMIT if there is no memory for the copy of the row.
+   * @param isForDevice false exempts the watch from the devices' rate limits and from the memory budgets; a migration relies on
+   *   gateways seeing settings changes promptly
    */
   watch(key: RowKey, deadlineMs: number, isForDevice: boolean): Observable<RowEvent> {
-    const { clock, policy } = this;
+    const { clock } = this;
+    const group = isForDevice ? this.#forDevices : this.#forProcess;
     return new Observable<RowEvent>((subscriber) => {
-      if (isForDevice) this.#deviceCount++;
-      let shown: Shown | null = null;
-      let rereadAtMs = Infinity;
-      let answeredAtMs = clock.monotonicMs();
-      let looking: Subscription | undefined;
-      let cancelNext: Cancel = () => {};
-      const keep = (next: Shown | null): void => {
-        if (isForDevice && shown !== null && --shown.holders === 0) shown.count(0);
-        shown = next;
-        if (!isForDevice || next === null) return;
-        next.holders++;
-        next.count(next.items.size);
-      };
-      const look = (): void => {
-        const isDue = clock.monotonicMs() >= rereadAtMs;
-        looking = this.#look(key, shown, isDue, isForDevice).subscribe({
-          next: (now) => {
-            answeredAtMs = clock.monotonicMs();
-            if (now === null) return;
-            if (isDue) rereadAtMs = Infinity;
-            if (now.row.stamp !== shown?.stamp) rereadAtMs = answeredAtMs + policy.rereadMs;
-            const event = eventOf(shown, now);
-            try {
-              if (!subscriber.closed) keep(now.shown);
-            } catch (error) {
-              return subscriber.error(error);
-            }
-            if (event !== null) subscriber.next(event);
-          },
-          error: (cause: unknown) => {
-            if (clock.monotonicMs() - answeredAtMs < policy.patienceMs) return lookLater();
-            const message = 'no replica of the list has responded for several seconds';
-            subscriber.error(new TriptychError('STORE_QUORUM_UNAVAILABLE', message, {}, { cause }));
-          },
-          complete: () => lookLater(),
-        });
-      };
-      const lookLater = (): void => {
-        const turnMs = isForDevice ? (1_000 * this.#deviceCount) / policy.pollsPerSecond : 0;
-        if (!subscriber.closed) cancelNext = clock.after(Math.max(policy.pollMs, turnMs), look);
-      };
-      const late = new TriptychError('STORE_READ_TIMEOUT', 'the deadline of the watch passed');
-      const cancelEnd =
-        deadlineMs === Infinity
-          ? () => {}
-          : clock.after(Math.max(0, deadlineMs - clock.monotonicMs()), () => subscriber.error(late));
-      look();
-      return () => {
-        if (isForDevice) this.#deviceCount--;
-        cancelEnd();
-        cancelNext();
-        looking?.unsubscribe();
-        keep(null);
-      };
+      const late = (): void => subscriber.error(new TriptychError('STORE_READ_TIMEOUT', 'the deadline of the watch passed'));
+      if (deadlineMs !== Infinity) subscriber.add(clock.after(Math.max(0, deadlineMs - clock.monotonicMs()), late));
+      (group.rows.get(idOf(key)) ?? new WatchedRow({ table: key.table, row: key.row }, group)).join(subscriber);
+    }).pipe(detached);
+  }
+}
+
+const idOf = ({ table, row }: RowKey): string => `${table}\0${row}`;
+
+/** Belongs to its group until its last watcher leaves. */
+class WatchedRow {
+  /** The watchers that have the state of the copy. */
+  readonly #watchers = new Set<Subscriber<RowEvent>>();
+  readonly #newcomers = new Set<Subscriber<RowEvent>>();
+  readonly #copy: RowCopy;
+  #stamp = -1;
+  #itemCount = 0;
+  #rereadAtMs = 0;
+  #respondedAtMs: number;
+  #looking: Subscription | null = null;
+  #cancelNext: Cancel = () => {};
+
+  constructor(
+    private readonly key: RowKey,
+    private readonly group: RowGroup,
+  ) {
+    this.#copy = group.newCopy();
+    this.#respondedAtMs = group.clock.monotonicMs();
+    group.rows.set(idOf(key), this);
+  }
+
+  join(subscriber: Subscriber<RowEvent>): void {
+    this.#newcomers.add(subscriber);
+    subscriber.add(() => {
+      this.#newcomers.delete(subscriber);
+      this.#watchers.delete(subscriber);
+      if (!this.#isWatched) this.#close();
     });
+    if (this.#looking === null) this.#look();
   }
 
-  /** Emits null if the row's head has not changed. */
-  #look(key: RowKey, shown: Shown | null, isDue: boolean, isForDevice: boolean): Observable<Look | null> {
-    const { cells, clock } = this;
-    const call: CellCall = { consistency: 'LOCAL_QUORUM', timeoutMs: this.policy.callTimeoutMs };
-    const long$ = defer(() => (isForDevice ? this.#nextLongRead(key) : this.#readLong(key)));
-    const short$ = cells.readRow(key, SHORT_ROW, call).pipe(
-      within(clock, call.timeoutMs, readTimeout),
-      concatMap((row) => (row.isWhole ? of(lookOf(row)) : long$)),
-    );
-    const whole$ = shown !== null && shown.items.size > SHORT_ROW ? long$ : short$;
-    if (shown === null || isDue) return whole$;
-    return cells.readItems(key, [], call).pipe(
-      within(clock, call.timeoutMs, readTimeout),
-      concatMap(({ head }) => (head.stamp === shown.stamp ? of(null) : whole$)),
-    );
+  get #isWatched(): boolean {
+    return this.#watchers.size + this.#newcomers.size > 0;
   }
 
-  /**
-   * Returns a read that has not begun, so that it includes every earlier write. It begins after `pollMs`, so that all watches of the
-   * row can join it, and then only when the budget has room.
-   */
-  #nextLongRead(key: RowKey): Observable<Look> {
-    const { clock, policy } = this;
-    const id = `${key.table}\0${key.row}`;
-    const known = this.#longReads.get(id);
-    if (known !== undefined) return known;
-    const claim = this.#budget.claim();
-    const close = (): void => void (this.#longReads.get(id) === read$ && this.#longReads.delete(id));
-    const read$: Observable<Look> = new Observable<void>((subscriber) =>
-      clock.after(policy.pollMs, () => subscriber.next()),
-    ).pipe(
-      take(1),
-      concatMap(() => claim.reserve(LONG_ROW_BYTES)),
-      tap(close),
-      concatMap(() => this.#readLong(key)),
-      finalize(() => {
-        close();
-        claim.hold(0);
+  #close(): void {
+    const { rows } = this.group;
+    if (rows.get(idOf(this.key)) === this) rows.delete(idOf(this.key));
+    this.#count(0);
+    this.#copy.release();
+    this.#cancelNext();
+    this.#looking?.unsubscribe();
+  }
+
+  #count(itemCount: number): void {
+    this.group.itemCount += itemCount - this.#itemCount;
+    this.#itemCount = itemCount;
+  }
+
+  #look(): void {
+    if (!this.#isWatched) return;
+    const { clock, policy, rows } = this.group;
+    const isDue = clock.monotonicMs() >= this.#rereadAtMs;
+    const lookLater = (): void => {
+      this.#looking = null;
+      const intervalMs = Math.max(policy.pollMs, (1_000 * rows.size) / policy.pollsPerSecond);
+      if (this.#isWatched) this.#cancelNext = clock.after(intervalMs, () => this.#look());
+    };
+    this.#cancelNext();
+    const looking = (this.#looking = new Subscription());
+    looking.add(
+      (isDue || this.#newcomers.size > 0 ? this.#read() : this.#readIfChanged()).subscribe({
+        next: (look) => this.#show(look, isDue),
+        error: (cause: unknown) => {
+          if (clock.monotonicMs() - this.#respondedAtMs < policy.patienceMs) return lookLater();
+          const message = 'no replica of the list has responded for several seconds';
+          this.#fail(new TriptychError('STORE_QUORUM_UNAVAILABLE', message, {}, { cause }));
+        },
+        complete: () => {
+          this.#respondedAtMs = clock.monotonicMs();
+          if (this.#newcomers.size > 0) this.#look();
+          else lookLater();
+        },
       }),
-      share(),
     );
-    this.#longReads.set(id, read$);
-    return read$;
   }
 
-  #readLong(key: RowKey): Observable<Look> {
-    const call: CellCall = { consistency: 'LOCAL_QUORUM', timeoutMs: LONG_READ_FACTOR * this.policy.callTimeoutMs };
-    return this.cells.readRow(key, WHOLE_ROW, call).pipe(within(this.clock, call.timeoutMs, readTimeout), map(lookOf));
+  #readIfChanged(): Observable<Look> {
+    const { cells, clock, policy } = this.group;
+    const call: CellCall = { consistency: 'LOCAL_QUORUM', timeoutMs: policy.callTimeoutMs };
+    return cells.readItems(this.key, [], call).pipe(
+      within(clock, call.timeoutMs, readTimeout),
+      concatMap(({ head }) => (head.stamp === this.#stamp ? EMPTY : this.#read())),
+    );
   }
-}
 
-function lookOf({ head: { stamp }, items: stored }: RowCells): Look {
-  const items = itemsByName(stored);
-  const kept = [...items.values()].map((one) => [one.item, { position: one.position, write: writeDigestOf(one) }] as const);
-  return { row: { stamp, items }, shown: { stamp, items: new Map(kept), count: claimCopy(), holders: 0 } };
-}
-
-/** Returns null if no item has changed. */
-function eventOf(before: Shown | null, { row, shown }: Look): RowEvent | null {
-  const seen = encodeSeen({ stamp: row.stamp, pending: 0 });
-  if (before === null) return { kind: 'full', items: [...row.items.values()].sort(comparePlaces), seen };
-  const changes: ItemChange[] = [...before.items.keys()]
-    .filter((item) => !row.items.has(item))
-    .map((item) => ({ kind: 'removed', item }));
-  for (const [item, now] of row.items) {
-    const was = before.items.get(item);
-    if (was?.write !== shown.items.get(item)!.write) changes.push({ kind: 'added', item, now });
-    else if (was.position !== now.position) changes.push({ kind: 'moved', item, now });
+  #read(): Observable<Look> {
+    const { cells, clock, policy, admit } = this.group;
+    const readUpTo = (limit: number, timeoutMs: number): Observable<Look & { readonly isWhole: boolean }> =>
+      defer(() => {
+        const joined = [...this.#newcomers];
+        return cells.readRow(this.key, limit, { consistency: 'LOCAL_QUORUM', timeoutMs }).pipe(
+          within(clock, timeoutMs, readTimeout),
+          map((row) => ({ ...row, joined })),
+        );
+      });
+    const long$ = defer(() => admit(readUpTo(WHOLE_ROW, LONG_READ_FACTOR * policy.callTimeoutMs)));
+    if (this.#itemCount > SHORT_ROW) return long$;
+    return readUpTo(SHORT_ROW, policy.callTimeoutMs).pipe(concatMap((look) => (look.isWhole ? of(look) : long$)));
   }
-  return changes.length === 0 ? null : { kind: 'changes', changes, seen };
+
+  #show({ head: { stamp }, items: stored, joined }: Look, isDue: boolean): void {
+    const { clock, policy } = this.group;
+    const items = stored.map(withDigest).sort(comparePlaces);
+    const changes = changesBetween(this.#copy.read(), items);
+    this.#count(items.length);
+    try {
+      if (changes.length > 0) this.#copy.replace(items);
+    } catch (error) {
+      return this.#fail(error);
+    }
+    const recheckMs = Math.max(policy.recheckMs, (1_000 * this.group.itemCount) / policy.recheckedPerSecond);
+    if (stamp !== this.#stamp || changes.length > 0) this.#rereadAtMs = clock.monotonicMs() + policy.rereadMs;
+    else if (isDue) this.#rereadAtMs = clock.monotonicMs() + recheckMs;
+    this.#stamp = stamp;
+
+    const seen = encodeSeen({ stamp, pending: 0 });
+    if (changes.length > 0) for (const watcher of this.#watchers) watcher.next({ kind: 'changes', changes, seen });
+    let whole: RowEvent | undefined;
+    for (const newcomer of joined) {
+      if (!this.#newcomers.delete(newcomer)) continue;
+      this.#watchers.add(newcomer);
+      newcomer.next((whole ??= { kind: 'full', items: items.map(wholeItem), seen }));
+    }
+  }
+
+  /** The row leaves its group first, so that a watcher that retries at once starts afresh. */
+  #fail(error: unknown): void {
+    this.#close();
+    for (const subscriber of [...this.#watchers, ...this.#newcomers]) subscriber.error(error);
+  }
 }

@@ -37,7 +37,7 @@ export class ScanFeed implements ChangeFeed<Position> {
       const scans = positions.map(({ known, next, dueMs }, at) =>
         dueMs > this.clock.monotonicMs() || (known === null && !mayScan)
           ? of(null)
-          : scanPage(ports, next ?? { table, part: parts[at]!.part, parts: FOLLOWER_PARTS }),
+          : scanPage(ports, next ?? { table, part: parts[at]!.part, parts: FOLLOWER_PARTS, followedSuffix: suffix }),
       );
       return forkJoin(scans).pipe(
         map((replies) =>

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
-import { concatWith, NEVER, type Observable, of, Subscription } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { AsyncSubject, map, NEVER, Observable, Subscription } from 'rxjs';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { CassandraListStore } from '@app/cassandra-store';
 import { MemoryCells } from '@app/cassandra-store/testing';
 import { STORED_TABLES, type Item, serviceContext, TriptychError } from '@app/contracts';
-import type { ListStore } from '@app/list-store';
+import { type ListStore, rowCopies, type RowEvent } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { eraseUser, guardedStore } from '@app/privacy';
 import { SeededRandom, SimClock } from '@app/time';
@@ -187,37 +187,51 @@ describe('[F40] a list with limits', () => {
     expect(watcher.items.map(({ value }) => value)).toEqual(range(0, 100).map(valueOf));
   });
 
-  describe('has a memory budget for all its streams', () => {
-    const value = new Uint8Array(1_000);
-    const items = range(0, 2_000).map((item, at) => ({ item, position: item, value, writtenAtMs: at }));
-    /** Opens 40 streams on a list of 2 MB, and returns how many were rejected, and how many trims have begun. */
-    const open = (keepNewest: number, hasLimits: boolean): number[] => {
+  describe('has memory budgets for all its streams', () => {
+    /** Opens 10 streams on a list of 800 items. */
+    const open = (keepNewest: number, valueBytes: number, limits$?: Observable<void>) => {
+      const value = new Uint8Array(valueBytes);
+      const items = range(0, 800).map((item, at) => ({ item, position: item.padEnd(20, '0'), value, writtenAtMs: at }));
       const clock = new SimClock();
-      let [rejected, trims] = [0, 0];
+      const counts = { lists: 0, watches: 0, trims: 0 };
       const store = Object.assign(new MemoryListStore(clock), {
-        watch: () => of({ kind: 'full', items, seen: Uint8Array.of(1) }).pipe(concatWith(NEVER)),
-        list: () => (trims++, NEVER),
+        watch: () =>
+          new Observable<RowEvent>((subscriber) => {
+            counts.watches++;
+            subscriber.add(() => counts.watches--);
+            subscriber.next({ kind: 'full', items, seen: Uint8Array.of(1) });
+          }),
+        list: () => (counts.trims++, NEVER),
       });
-      const known = fixedLimits({ keepNewest });
-      const time = new AgreedTime(store.retention, clock);
-      const ports = { store, retention: store.retention, time, clock, source: hasLimits ? known : { current: () => NEVER } };
+      const known = { all: [{ keepNewest }], mayDelete: () => true };
+      const source = { current: () => limits$?.pipe(map(() => known)) ?? known };
+      const ports = { store, retention: store.retention, time: new AgreedTime(store.retention, clock), clock, source };
       const streams = new Subscription();
-      for (let stream = 0; stream < (keepNewest < items.length ? 10 : 40); stream++) {
+      onTestFinished(() => streams.unsubscribe());
+      for (let stream = 0; stream < 10; stream++) {
         const events$ = watchWithinLimits(ports, { table: 'user-sets', row: 'ann' }, serviceContext('test', Infinity));
-        streams.add(events$.subscribe({ error: ({ code }: TriptychError) => (rejected += Number(code === 'WATCH_LIMIT')) }));
+        streams.add(events$.subscribe(() => counts.lists++));
         clock.advance(10);
       }
-      const counts = [rejected, trims];
-      streams.unsubscribe();
-      return counts;
+      return { counts, clock, streams };
     };
 
-    it('which counts the values until they are sent', () => {
-      expect(open(2_000, false)).toEqual([23, 0]);
-      expect(open(2_000, true)).toEqual([0, 0]);
+    it('so that those with unsent values wait for each other, and then share one copy', () => {
+      const limits$ = new AsyncSubject<void>();
+      const { counts, clock, streams } = open(800, 20_000, limits$);
+      expect(counts).toEqual({ lists: 0, watches: 3, trims: 0 });
+      limits$.next();
+      limits$.complete();
+      clock.advance(100);
+      expect(counts).toEqual({ lists: 10, watches: 10, trims: 0 });
+      expect(rowCopies.heldBytes).toBeGreaterThan(0);
+      expect(rowCopies.heldBytes).toBeLessThan(800 * 70);
+      streams.unsubscribe();
+      expect(rowCopies.heldBytes).toBe(0);
     });
 
-    it('which lets three of them trim a long list at a time', () => expect(open(1_999, true)).toEqual([0, 3]));
+    it('so that three of them trim a long list at a time', () =>
+      expect(open(799, 1).counts).toMatchObject({ lists: 0, trims: 3 }));
   });
 
   it('rejects a removal if it cannot evict first, and keeps the token of a retry', () => {

@@ -46,7 +46,7 @@ export function widest(all: readonly ListLimits[]): ListLimits {
   return { ...most('keepNewest'), ...most('expireAfterMs') };
 }
 
-export const expiresAtMs = ({ writtenAtMs }: Item, { expireAfterMs = Infinity }: ListLimits): number =>
+export const expiresAtMs = ({ writtenAtMs }: Pick<Item, 'writtenAtMs'>, { expireAfterMs = Infinity }: ListLimits): number =>
   writtenAtMs + expireAfterMs;
 
 /**
@@ -55,13 +55,13 @@ export const expiresAtMs = ({ writtenAtMs }: Item, { expireAfterMs = Infinity }:
  * @param all at least one
  * @param uncounted the items that may not have been in the row together with the others. They neither evict nor are evicted by count.
  */
-export function withinLimits(
-  items: readonly Item[],
+export function withinLimits<T extends Omit<Item, 'value'>>(
+  items: readonly T[],
   all: readonly ListLimits[],
   nowMs: number,
   uncounted: ReadonlySet<string> = new Set(),
-): Item[] {
-  const keptBy = (limits: ListLimits): Item[] => {
+): T[] {
+  const keptBy = (limits: ListLimits): T[] => {
     const { keepNewest = Infinity } = limits;
     const unexpired = items.filter((item) => nowMs < expiresAtMs(item, limits));
     if (unexpired.length <= keepNewest) return unexpired;

@@ -3,10 +3,10 @@ import { createServer, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { concat, NEVER, Observable, of, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import { TextBudget } from '@app/list-store';
 import { SeededRandom, SimClock, systemClock } from '@app/time';
 import { Drain } from '../http/drain.js';
 import { EventStream, type EventStreamPolicy, type Step } from './event-stream.js';
-import { StreamMemory } from './stream-memory.js';
 import { PIECE_BYTES } from './unsent-text.js';
 
 const POLICY: EventStreamPolicy = {
@@ -59,7 +59,7 @@ class FakeResponse extends EventEmitter {
 class Scene {
   readonly clock = new SimClock();
   readonly drain = new Drain(this.clock);
-  readonly memory = new StreamMemory(1_000_000);
+  readonly memory = new TextBudget(1_000_000);
   readonly steps = new Subject<Step>();
   readonly refused: unknown[] = [];
   feeds = 0;
@@ -152,7 +152,7 @@ describe('an event stream', () => {
   });
 
   it('keeps a device that reads 100 kB a second over a real socket while another stream waits for memory', async () => {
-    const [clock, memory, bytes] = [new SimClock(), new StreamMemory(), 12_000_000];
+    const [clock, memory, bytes] = [new SimClock(), new TextBudget(64e6), 12_000_000];
     memory.claim().hold(30_000_000);
     memory.claim().reserve(30_000_000).subscribe();
     const feed = (): Observable<Step> => of({ events: [{ event: 'list', data: 'x'.repeat(bytes) }], id: 'one' });
@@ -215,7 +215,7 @@ describe('an event stream', () => {
       clock: systemClock,
       random: new SeededRandom(1),
       drain: new Drain(systemClock),
-      memory: new StreamMemory(),
+      memory: new TextBudget(64e6),
       feed,
     };
     const server = createServer(

@@ -15,9 +15,9 @@
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { type Observable, Subscription } from 'rxjs';
 import { EVENT_STREAM_HEADERS } from '@app/http';
+import type { TextBudget } from '@app/list-store';
 import { type Cancel, captureAsyncContext, type Clock, type Random } from '@app/time';
 import type { Drain } from '../http/drain.js';
-import type { StreamMemory } from './stream-memory.js';
 import { PIECE_BYTES, UnsentText } from './unsent-text.js';
 
 /**
@@ -79,7 +79,7 @@ export interface EventStreamPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly drain: Pick<Drain, 'onBegin'>;
-  readonly memory: StreamMemory;
+  readonly memory: TextBudget;
   /** The steps to send. Each subscription resumes after the last step sent. */
   readonly feed: () => Observable<Step>;
   /** Maximum lifetime of the stream. Unlimited by default. */

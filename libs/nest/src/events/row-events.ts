@@ -21,7 +21,7 @@ import { z } from 'zod';
 import { detached, inCallerContext } from '@app/caller-context';
 import { type AccessPolicy, type RowKey, sharedListOf } from '@app/contracts';
 import { acceptsEvents, EVENT_STREAM_HEADERS, refusalOf } from '@app/http';
-import { NoRoom, type SealSecret } from '@app/list-store';
+import { NoRoom, type SealSecret, TextBudget } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import type { Cancel, Clock, Random } from '@app/time';
 import { AccessControl, isOpen } from '../access/access-control.js';
@@ -40,10 +40,11 @@ import { StoreConnection } from '../store/store-connection.js';
 import { ACCESS_POLICY, CLOCK, LOG, type Log, RANDOM } from '../tokens.js';
 import { EVENT_ID_MAX_LENGTH, openEventId, sealEventId, versionOf } from './event-id.js';
 import { EventStream, type Step } from './event-stream.js';
-import { StreamMemory } from './stream-memory.js';
 import { Turns } from './turns.js';
 import { endWithUnavailable } from './unavailable-event.js';
 
+/** For all streams of a gateway: the lists that are being prepared, and the text that clients have not read yet. */
+export const STREAM_BUDGET_BYTES = 64 * 1024 * 1024;
 /** A list with more items than this is prepared in its own event loop turn, because 1,000 items take about 2 ms. */
 const LONG_LIST = 500;
 /** A list of at most this many items is about one piece of text, and never waits for memory. */
@@ -116,7 +117,7 @@ export class RowEvents {
   @Inject(ProtectedServices) private readonly layer!: ProtectedServices;
   @Inject(StoreConnection) private readonly connection!: StoreConnection;
   /** @internal */
-  readonly memory = new StreamMemory();
+  readonly memory = new TextBudget(STREAM_BUDGET_BYTES);
   readonly #turns: Turns;
   /** A function for each open stream that ends the stream. */
   readonly #open = new Set<() => void>();

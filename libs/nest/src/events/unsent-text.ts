@@ -1,6 +1,5 @@
 /** The text that one stream has yet to write to its socket. It is taken in pieces, and counts against the gateway's budget. */
-import type { MemoryClaim } from '@app/list-store';
-import type { SharedText, StreamMemory } from './stream-memory.js';
+import type { MemoryClaim, SharedText, TextBudget } from '@app/list-store';
 
 export const PIECE_BYTES = 64 * 1024;
 
@@ -12,7 +11,7 @@ export class UnsentText {
   #takenBytes = 0;
   readonly #claim: MemoryClaim;
 
-  constructor(private readonly memory: StreamMemory) {
+  constructor(private readonly memory: TextBudget) {
     this.#claim = memory.claim();
   }
 

@@ -1,23 +1,14 @@
-/**
- * The memory of all event streams of a gateway: the lists that are being prepared, and the text that clients have not read yet.
- * Streams that send the same long text share one copy, so the devices of one list cost as much as one device.
- */
+/** A memory budget in which the holders of equal texts share one copy, so that the devices of one list cost as much as one device. */
 import { hash } from 'node:crypto';
-import { MemoryBudget } from '@app/list-store';
-
-export const STREAM_BUDGET_BYTES = 64 * 1024 * 1024;
+import { MemoryBudget } from './memory-budget.js';
 
 export interface SharedText {
   readonly bytes: Buffer;
   release(): void;
 }
 
-export class StreamMemory extends MemoryBudget {
+export class TextBudget extends MemoryBudget {
   readonly #texts = new Map<string, SharedText & { holders: number }>();
-
-  constructor(capacityBytes: number = STREAM_BUDGET_BYTES) {
-    super(capacityBytes);
-  }
 
   /** Counts the text until every caller that passed the same text has released it. */
   share(text: string): SharedText {
