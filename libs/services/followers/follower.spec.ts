@@ -1,7 +1,8 @@
 /** Followers on simulated nodes of the built-in engine. The rules are those of libs/services/followers/README.md. */
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { map, NEVER, type Observable, of, Subject, tap, throwError } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import { STORED_TABLES, PATTERNS, TriptychError } from '@app/contracts';
+import { STORED_TABLES, PATTERNS, progressRow, TriptychError } from '@app/contracts';
 import { readList, type TableScan } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { ProcessClock, testCluster } from '@app/store/testing';
@@ -411,6 +412,26 @@ it('[F48] corrects the late delivery of a dead process within a day, however oft
   scene.laterMs += 3_600_000;
   expect(scene.after(50_000)).toEqual(OWNERS.toSorted());
   expect(scene.mirror.get('user-7')).toBe('a');
+});
+
+it('[F48] delivers every owner a minute after it has taken over from 0.4.0', () => {
+  const { scene, cluster, first } = following();
+  const [{ store }, row] = [scene.source, progressRow('wishes', null)];
+  first.follower.stop().subscribe();
+  scene.after(500);
+  for (const { item, value } of cluster.run(readList(store, row, () => cluster.context()))) {
+    const { position, resyncedAtMs } = JSON.parse(inflateRawSync(value).toString());
+    const operation = { kind: 'add', value: deflateRawSync(JSON.stringify({ position, resyncedAtMs })) } as const;
+    cluster.run(store.write({ ...row, item, operation }, cluster.context()));
+  }
+  scene.follow();
+  expect([scene.after(59_000), scene.after(8_000)]).toEqual([[], OWNERS.toSorted()]);
+});
+
+it('[F44] a change during a call causes another', () => {
+  const { scene } = followingSlowly(1_000);
+  scene.after(2_000);
+  expect(scene.mirror.get('ann')).toBe('ab');
 });
 
 it('retries a call that does not end, and corrects it if it ends after all', () => {

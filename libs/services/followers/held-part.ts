@@ -17,8 +17,8 @@ interface Mark {
 interface Progress {
   readonly position?: unknown;
   readonly resyncedAtMs?: number | undefined;
-  /** Absent after a clean handover, when no call of any holder can still take effect. */
-  readonly mayHaveCalls?: true | undefined;
+  /** False after a clean handover, when no call of any holder can still take effect. 0.4.0 omits it. */
+  readonly mayHaveCalls?: boolean;
   /** The schema with which a value of this part could not be decoded. */
   readonly unreadableWith?: string | undefined;
 }
@@ -61,12 +61,14 @@ export class HeldPart implements SourcePart {
     private readonly ports: PartPorts,
   ) {
     const { lease, clock } = ports;
-    const { position, resyncedAtMs, mayHaveCalls, unreadableWith } = (lease.saved(`part.${part}`) ?? {}) as Progress;
+    const saved = lease.saved(`part.${part}`) as Progress | undefined;
+    const { position, resyncedAtMs, mayHaveCalls = saved !== undefined, unreadableWith } = saved ?? {};
     this.read = { position };
-    this.resyncedAtMs = resyncedAtMs;
+    // The handovers between processes of 0.4.0 may have left any owner stale.
+    this.resyncedAtMs = saved !== undefined && saved.mayHaveCalls === undefined ? 0 : resyncedAtMs;
     this.takenAtMs = clock.monotonicMs();
     this.#unreadableWith = unreadableWith;
-    const isUnclean = lease.takeUnclean(part) || mayHaveCalls === true;
+    const isUnclean = lease.takeUnclean(part) || mayHaveCalls;
     this.#repeat = isUnclean ? { pending: 1, source: this.#source(), before: this.read, owners: new Set() } : null;
   }
 
@@ -93,7 +95,9 @@ export class HeldPart implements SourcePart {
 
   get needsResync(): boolean {
     const nowMs = this.ports.agreedMs();
-    const isDue = nowMs !== undefined && Math.abs(nowMs - (this.resyncedAtMs ?? nowMs)) >= RESYNC_EVERY_MS;
+    const ageMs = nowMs === undefined ? 0 : Math.abs(nowMs - (this.resyncedAtMs ?? nowMs));
+    // Until the repeat, a former holder may still overwrite what a resync delivers.
+    const isDue = ageMs >= RESYNC_EVERY_MS && !this.#repeat?.owners;
     const hasNewSchema = this.hasUnreadable && this.#unreadableWith !== this.ports.schema && this.#resync === null;
     return this.isOpen && (this.#beforeDropped !== null || isDue || hasNewSchema);
   }
@@ -123,7 +127,7 @@ export class HeldPart implements SourcePart {
         resyncedAtMs: this.resyncedAtMs,
         unreadableWith: this.#unreadableWith,
       }),
-      mayHaveCalls: isClean ? undefined : true,
+      mayHaveCalls: !isClean,
     };
     return lease.save(`part.${this.part}`, progress);
   }

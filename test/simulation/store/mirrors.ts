@@ -2,7 +2,8 @@
  * Simulates a follower with a process in each zone, whose handler is slow, fails, and overwrites a mirror. The processes have wrong
  * clocks, and pause, crash, break and are rolled out, in addition to the cluster's faults. In the end, the mirror must equal the
  * store. Each owner is written only for a short time, because a later write would hide a missed one. Once the cluster is healthy
- * again, every change must arrive within 20 seconds, during a rollout, a crash loop and the loss of a process.
+ * again, every change must arrive within 20 seconds, during a rollout, a crash loop and the loss of a process,
+ * and the late calls of that process must be corrected.
  */
 import { EMPTY, map, Observable, throwError } from 'rxjs';
 import { type ConsistencyLevel, FOLLOWER_NEWCOMER_MS, FOLLOWER_TAKEOVER_MS, type RowKey } from '@app/contracts';
@@ -30,6 +31,9 @@ const SETTLE_MS = 40_000;
 const EQUAL_WITHIN_MS = 180_000;
 
 const TIMED_WRITE_EVERY_MS = 500;
+/** These calls of a dead process take effect after its successor's. */
+const LATE_CALL_MS: readonly [number, number] = [25_000, 35_000];
+const LATE_OWNERS = 12;
 const ADD = { kind: 'add', value: new Uint8Array(0) } as const;
 
 interface Process {
@@ -39,6 +43,8 @@ interface Process {
   readonly clock: ProcessClock;
   /** Whether every call fails. */
   isBroken: boolean;
+  /** Their calls take LATE_CALL_MS. */
+  lateOwners: readonly string[];
 }
 
 const keyOf = (owner: string): RowKey => ({ table: LIST.table, row: owner + LIST.suffix });
@@ -63,40 +69,57 @@ export class Mirrors {
   finish(): void {
     const { clock } = this.regions[0]!.cluster;
     clock.advance(SETTLE_MS);
-    for (const region of this.regions) {
-      const untilMs = clock.monotonicMs() + EQUAL_WITHIN_MS;
-      const differs = (owner: string): boolean => {
-        const read = region.cluster.begin(this.#read(region, region.clients[0]!, owner, 'ALL'));
-        clock.runUntil(() => read.state !== 'waiting', 60_000);
-        return read.state !== 'done' || read.result !== (this.#mirrors.get(region)!.get(owner) ?? '');
-      };
-      let wrong = this.#owners;
-      while ((wrong = wrong.filter(differs)).length > 0 && clock.monotonicMs() < untilMs) clock.advance(5_000);
-      if (wrong.length > 0) region.report('no-progress', `the mirror differs from the store for ${wrong.join(', ')}`);
-    }
+    for (const region of this.regions) this.#awaitEqual(region, this.#owners);
     this.#checkDelays();
     for (const process of this.#running) this.#stop(process);
     clock.advance(15_000);
+  }
+
+  #awaitEqual(region: LeaverScene, owners: readonly string[]): void {
+    const { clock } = region.cluster;
+    const untilMs = clock.monotonicMs() + EQUAL_WITHIN_MS;
+    const differs = (owner: string): boolean => {
+      const read = region.cluster.begin(this.#read(region, region.clients[0]!, owner, 'ALL'));
+      clock.runUntil(() => read.state !== 'waiting', 60_000);
+      return read.state !== 'done' || read.result !== (this.#mirrors.get(region)!.get(owner) ?? '');
+    };
+    let wrong = owners;
+    while ((wrong = wrong.filter(differs)).length > 0 && clock.monotonicMs() < untilMs) clock.advance(5_000);
+    if (wrong.length > 0) region.report('no-progress', `the mirror differs from the store for ${wrong.join(', ')}`);
   }
 
   #checkDelays(): void {
     const { clock } = this.regions[0]!.cluster;
     const harmAtMs = clock.monotonicMs() + FOLLOWER_NEWCOMER_MS + 5_000;
     const isWriting = (): boolean => clock.monotonicMs() < harmAtMs + 5_000;
-    for (const process of [...this.#running]) this.#rollOut(process);
+    for (const process of Array.from(this.#running)) this.#rollOut(process);
     for (const region of this.regions) {
       this.#writeTimed(region, isWriting);
       region.after(ROLLOUT_MS[1] + 5_000, () => this.#crashLoop(region, isWriting));
     }
     clock.advance(harmAtMs - clock.monotonicMs());
-    for (const region of this.regions) {
-      const own = [...this.#running].filter((process) => process.region === region);
-      const victim = region.random.pick(own);
-      if (own.length === 1) continue;
-      if (region.random.fraction() < 0.5) victim.isBroken = true;
-      else this.#crash(victim);
+    const [region] = this.regions as [LeaverScene];
+    const own = [...this.#running].filter((process) => process.region === region);
+    const victim = region.random.pick(own);
+    if (own.length > 1 && region.random.fraction() < 0.5) {
+      victim.isBroken = true;
+      return clock.advance(5_000 + FOLLOWER_TAKEOVER_MS + 1_000);
     }
-    clock.advance(5_000 + FOLLOWER_TAKEOVER_MS + 1_000);
+    const owners = Array.from({ length: LATE_OWNERS }, (_, at) => `late-${at}`);
+    victim.lateOwners = owners;
+    for (const item of ['a', 'b']) {
+      for (const owner of owners) region.cluster.begin(this.#add(region, owner, item));
+      clock.advance(1_000);
+    }
+    this.#crash(victim);
+    if (own.length === 1) this.#start(region, victim.gateway);
+    clock.advance(LATE_CALL_MS[1]);
+    this.#awaitEqual(region, owners);
+  }
+
+  #add(region: LeaverScene, owner: string, item: string): Observable<unknown> {
+    const { store } = region.random.pick(region.clients);
+    return store.write({ ...keyOf(owner), item, operation: ADD, level: 'QUORUM' }, region.context());
   }
 
   #writeTimed(region: LeaverScene, isWriting: () => boolean): void {
@@ -107,10 +130,7 @@ export class Mirrors {
       if (this.#mirrors.get(region)!.get(owner) === 'a') return region.count('followers: change in time');
       region.report('no-progress', `the change of ${owner} has not reached the mirror within 20 s`);
     };
-    const write$ = region.random
-      .pick(region.clients)
-      .store.write({ ...keyOf(owner), item: 'a', operation: ADD, level: 'QUORUM' }, region.context());
-    region.cluster.begin(write$.pipe(map(() => region.after(FOLLOWER_TAKEOVER_MS, check))));
+    region.cluster.begin(this.#add(region, owner, 'a').pipe(map(() => region.after(FOLLOWER_TAKEOVER_MS, check))));
     region.after(TIMED_WRITE_EVERY_MS, () => this.#writeTimed(region, isWriting));
   }
 
@@ -155,19 +175,21 @@ export class Mirrors {
       clock,
       random,
     });
-    const process: Process = { region, gateway, follower, clock, isBroken: false };
+    const process: Process = { region, gateway, follower, clock, isBroken: false, lateOwners: [] };
     follower.start();
     return process;
   }
 
   /** A call can fail before or after its effect. A slow one is in the mirror's database, so it outlives its process. */
-  #handle({ region, clock, isBroken }: Process, owner: string, items: string): Observable<never> {
+  #handle({ region, clock, isBroken, lateOwners }: Process, owner: string, items: string): Observable<never> {
     if (isBroken) return throwError(() => new Error('the handler is broken'));
     const { random, isHarming } = region;
-    const isSlow = isHarming && random.fraction() < SLOW_SHARE;
+    const isLate = lateOwners.includes(owner);
+    const isSlow = isLate || (isHarming && random.fraction() < SLOW_SHARE);
+    const durationMs = between(random, isLate ? LATE_CALL_MS : isSlow ? SLOW_HANDLER_MS : HANDLER_MS);
     const draw = isHarming ? random.fraction() : 1;
     return new Observable((subscriber) => {
-      (isSlow ? region.cluster.clock : clock).after(between(random, isSlow ? SLOW_HANDLER_MS : HANDLER_MS), () => {
+      (isSlow ? region.cluster.clock : clock).after(durationMs, () => {
         if (!isSlow && subscriber.closed) return;
         if (draw > 0.1) this.#mirrors.get(region)!.set(owner, items);
         region.count(isSlow ? 'followers: slow delivery' : 'followers: delivery');
