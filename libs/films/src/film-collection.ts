@@ -1,4 +1,5 @@
 /** A catalog in memory, with its lists by genre and director. The lists are updated with each change, and not rebuilt. */
+import { BoundedCache, heapBytesOf } from '@app/time';
 import type { Film } from './film.js';
 import { genreIdOf, genresOf } from './genre-ids.js';
 import { SortedLists } from './sorted-lists.js';
@@ -27,17 +28,17 @@ type Placed = Pick<CatalogEntry, 'id' | 'order'>;
 export const byOrder = (a: Placed, b: Placed): number => a.order - b.order || (a.id < b.id ? -1 : Number(a.id > b.id));
 
 const ONLY = [''];
-const GENRE_IDS_MAX = 10_000;
-const SELECTIONS_MAX = 10_000;
+const SELECTIONS = { maxBytes: 4 * 2 ** 20 };
+const GENRE_IDS = { maxBytes: 4 * 2 ** 20 };
 
 export class FilmCollection {
   readonly #byId = new Map<string, CatalogEntry>();
   readonly #all = new SortedLists<CatalogEntry>(() => ONLY, byOrder);
   readonly #byGenre = new SortedLists<CatalogEntry>(({ film }) => this.genreIdsOf(film), byOrder);
   readonly #byDirector = new SortedLists<CatalogEntry>(({ film }) => (film.director ? [film.director] : []), byOrder);
-  readonly #genreIds = new Map<string, readonly string[]>();
+  readonly #genreIds = new BoundedCache<string, readonly string[]>(GENRE_IDS);
   readonly #filmLists = new WeakMap<readonly CatalogEntry[], readonly Film[]>();
-  #selections = new Map<string, readonly string[]>();
+  readonly #selections = new BoundedCache<string, readonly string[]>(SELECTIONS);
   #genreNames: ReadonlySet<string> | null = null;
   #genres: readonly KnownGenre[] | null = null;
   #topRated: readonly Film[] | null = null;
@@ -100,8 +101,7 @@ export class FilmCollection {
     if (known !== undefined) return known;
     const ids = select();
     if (ids === null) return null;
-    if (this.#selections.size === SELECTIONS_MAX) this.#selections = new Map();
-    this.#selections.set(key, ids);
+    this.#selections.set(key, ids, heapBytesOf(ids));
     return ids;
   }
 
@@ -140,16 +140,16 @@ export class FilmCollection {
     added.sort(byOrder);
     for (const lists of [this.#all, this.#byGenre, this.#byDirector]) lists.update(removed, added);
     this.#genres = this.#genreNames = this.#topRated = null;
-    this.#selections = new Map();
+    this.#selections.clear();
   }
 
   /** Returns the id in an array, which is empty if the name has no id. */
   #idOf(genre: string): readonly string[] {
-    let ids = this.#genreIds.get(genre);
+    let ids = this.#genreIds.peek(genre);
     if (ids === undefined) {
-      if (this.#genreIds.size === GENRE_IDS_MAX) this.#genreIds.clear();
       const id = genreIdOf({ genre });
-      this.#genreIds.set(genre, (ids = id === null ? [] : [id]));
+      ids = id === null ? [] : [id];
+      this.#genreIds.set(genre, ids, heapBytesOf(ids));
     }
     return ids;
   }

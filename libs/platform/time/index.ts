@@ -1,7 +1,9 @@
 export { Activity, pollTimers } from './activity.js';
 export { type AsyncContext, captureAsyncContext, emptyAsyncContext, outsideCallers } from './async-context.js';
 export { backoffMs } from './backoff.js';
+export { BoundedCache, type CacheBounds } from './bounded-cache.js';
 export type { Cancel, Clock } from './clock.js';
+export { heapBytesOf, stringBytes, viewBytes } from './heap-bytes.js';
 export { type InFlightEntry, InFlightList, InFlightMap } from './in-flight.js';
 export { type LatencyCounts, LatencyHistogram } from './latency-histogram.js';
 export type { Random } from './random.js';

@@ -46,6 +46,14 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     foundBy: ROWS_SPEC,
   },
   {
+    name: 'damage-mark-evicted',
+    breaks: 'F8: a damaged row has no vote, also before its mark is durable',
+    file: ROWS,
+    find: 'this.#headers.pin(id, header);',
+    replace: 'this.#headers.set(id, header);',
+    foundBy: ROWS_SPEC,
+  },
+  {
     name: 'duplicate-acknowledged-early',
     breaks: 'F12: a duplicate is acknowledged only when its first copy is durable',
     file: ROWS,

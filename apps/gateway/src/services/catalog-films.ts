@@ -25,8 +25,8 @@ export class CatalogFilms {
   ) {
     const { registry, ports } = services;
     this.#client = registry.client(filmsDeclaration);
-    this.#lastFilms = new LastAnswers({ entriesMax: 10_000, ageMaxMs: AGE_MAX_MS }, ports.clock);
-    this.#lastLists = new LastAnswers({ entriesMax: 100, ageMaxMs: AGE_MAX_MS }, ports.clock);
+    this.#lastFilms = new LastAnswers({ entriesMax: 10_000, bytesMax: 16 * 2 ** 20, ageMaxMs: AGE_MAX_MS }, ports.clock);
+    this.#lastLists = new LastAnswers({ entriesMax: 100, bytesMax: 8 * 2 ** 20, ageMaxMs: AGE_MAX_MS }, ports.clock);
   }
 
   /** The call gets the whole request's deadline, because a part of the page with more time may share it. */

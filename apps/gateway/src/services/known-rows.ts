@@ -14,6 +14,7 @@ import { fresh, mapReply, orEarlier } from '@app/nest/services/served';
 import type { FilmRows } from '../endpoint-api/request-services.js';
 
 const USERS_MAX = 5_000;
+const BYTES_MAX = 16 * 2 ** 20;
 const ROWS_PER_PAGE = 6;
 const AGE_MAX_MS = 3_600_000;
 
@@ -42,8 +43,8 @@ export class KnownRows {
     private readonly catalog: Pick<FollowedCatalog, 'latest'> | null,
   ) {
     const { clock } = services.ports;
-    this.#rows = new LastAnswers({ entriesMax: USERS_MAX, ageMaxMs: AGE_MAX_MS }, clock);
-    this.#films = new LastAnswers({ entriesMax: ROWS_PER_PAGE * USERS_MAX, ageMaxMs: AGE_MAX_MS }, clock);
+    this.#rows = new LastAnswers({ entriesMax: USERS_MAX, bytesMax: BYTES_MAX, ageMaxMs: AGE_MAX_MS }, clock);
+    this.#films = new LastAnswers({ entriesMax: ROWS_PER_PAGE * USERS_MAX, bytesMax: BYTES_MAX, ageMaxMs: AGE_MAX_MS }, clock);
   }
 
   /** Adds the films to the rows that the service has just listed. Returns null if the service must be asked for them. */

@@ -193,6 +193,12 @@ describe('the last good answer', () => {
     expect(['1', '2', '3'].map((key) => failed(key)[0])).toEqual(['(a)', 'CIRCUIT_OPEN', '(c)']);
   });
 
+  it('drops the oldest results beyond its bytes, also if a result has grown', () => {
+    const answers = new LastAnswers<number, string[]>({ entriesMax: 1_000, bytesMax: 100_000, ageMaxMs: 1 }, new SimClock());
+    for (const length of [1, 10_000]) for (let key = 0; key < 100; key++) answers.remember(key, ['x'.repeat(length)]);
+    expect([answers.size, answers.last(95), answers.last(96) !== null]).toEqual([4, null, true]);
+  });
+
   it('refuses invalid bounds', () => {
     const made = (entriesMax: number, ageMaxMs: number) => () => new LastAnswers({ entriesMax, ageMaxMs }, new SimClock());
     expect(made(0, 1)).toThrow('entriesMax');

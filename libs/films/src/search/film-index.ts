@@ -5,6 +5,7 @@
  * Scores are summed in arrays that all searches share, and only the best films are kept. General-purpose search libraries create
  * an object for every match, which makes a common word in a large catalog cost many milliseconds.
  */
+import { BoundedCache, heapBytesOf } from '@app/time';
 import { ID_PATTERN } from '@app/contracts';
 import { type Film, firstWhere, originalTitlesOf } from '../index.js';
 import { bitCount } from './letter-sets.js';
@@ -14,7 +15,7 @@ import { CLOSENESS, closenessOf, lengthsOf, spellingsOf } from './whole-title.js
 
 /** If at most this many films match the earlier words, the next word is compared with their terms and not with all terms. */
 const NARROWED_FILMS_MAX = 200;
-const COSTLY = { filmsMin: 500, resultsMax: 2_000 };
+const COSTLY = { filmsMin: 500, maxBytes: 4 * 2 ** 20 };
 const BM25 = { k: 1.2, b: 0.7, delta: 0.5 };
 /** The weight of an inexact match, relative to an exact one. */
 const WEIGHTS = { prefix: 0.375, typo: 0.45, swap: 0.3 };
@@ -54,7 +55,7 @@ export class FilmIndex {
   /** A ranking boost from 1 to about 2, because most searches are for popular films. */
   readonly #popularities: number[] = [];
   /** The results of searches that matched many films. There are few such queries, but they are frequent, such as "the". */
-  readonly #costlyResults = new Map<string, readonly string[]>();
+  readonly #costlyResults = new BoundedCache<string, readonly string[]>({ maxBytes: COSTLY.maxBytes });
   #scored = 0;
   #termCountSum = 0;
   #scores = new Float64Array(0);
@@ -122,8 +123,7 @@ export class FilmIndex {
     const key = `${limit} ${query.text}`;
     const scoredBefore = this.#scored;
     const found = this.#costlyResults.get(key) ?? this.#search(query, limit, () => true);
-    if (this.#scored - scoredBefore >= COSTLY.filmsMin) this.#costlyResults.set(key, found);
-    if (this.#costlyResults.size > COSTLY.resultsMax) this.#costlyResults.delete(this.#costlyResults.keys().next().value!);
+    if (this.#scored - scoredBefore >= COSTLY.filmsMin) this.#costlyResults.set(key, found, heapBytesOf(found));
     return found;
   }
 
@@ -219,7 +219,7 @@ export class FilmIndex {
   }
 
   #forgetResults(): void {
-    if (this.#costlyResults.size > 0) this.#costlyResults.clear();
+    this.#costlyResults.clear();
   }
 
   #matchesOf(word: string, pass: Pass, among: readonly Term[] | undefined): Match[] {

@@ -20,6 +20,7 @@ export function encodeAddedFrom({ zone, device }: AddedFrom, genre: string | nul
 
 /** Returns null fields for an unknown version or corrupt bytes, so that the film itself is still listed. */
 export function decodeAddedFrom(value: Uint8Array): AddedFrom {
+  if (value.length > DECODED_VALUE_MAX_BYTES) return decode(value);
   let hash = 0;
   for (let i = 0; i < value.length; i++) hash = (Math.imul(hash, 31) + value[i]!) | 0;
   const slot = (hash >>> 0) % DECODED_MAX;
@@ -31,6 +32,8 @@ export function decodeAddedFrom(value: Uint8Array): AddedFrom {
 }
 
 const DECODED_MAX = 4_093;
+/** Bounds the cache at about 4 MB. */
+const DECODED_VALUE_MAX_BYTES = 256;
 /** Caches decoded values by a hash of their content. There are few distinct ones, but each reply has its own copy of the bytes. */
 const decoded = Array.from<{ readonly value: Uint8Array; readonly from: AddedFrom } | undefined>({ length: DECODED_MAX });
 /** Within a page, equal values share one buffer, so an identity check usually avoids decoding. */

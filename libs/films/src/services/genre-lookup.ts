@@ -21,7 +21,7 @@ import {
 import { pause } from '@app/circuit';
 import { type CallContext, serviceContext } from '@app/contracts';
 import { type Film, genreKeyOf } from '../index.js';
-import type { Clock } from '@app/time';
+import { BoundedCache, type Clock, heapBytesOf } from '@app/time';
 import { chunksOf } from '@app/list-store';
 import type { FilmsService } from './films-service.js';
 import { LOOKUP_MAX, readInPages } from '@app/services';
@@ -76,6 +76,7 @@ export interface GenreLookup {
 }
 
 const FILMS_MAX = 20_000;
+const KNOWN = { maxBytes: 12 * 2 ** 20, maxEntries: FILMS_MAX };
 /** How long a failed match is cached. It expires because the film may still be added to the catalog. */
 const UNKNOWN_FILM_TTL_MS = 60_000;
 const LOOKUP_TIMEOUT_MS = 200;
@@ -83,12 +84,11 @@ const PAGE_TIMEOUT_MS = 2_000;
 const REREAD_INTERVAL_MS = 10_000;
 
 export function genreLookup(films: Pick<FilmsService, 'lookup' | 'page'>, clock: Clock): GenreLookup {
-  const known = new Map<string, { readonly genre: string | null; readonly untilMs: number }>();
+  const known = new BoundedCache<string, { readonly genre: string | null; readonly untilMs: number }>(KNOWN);
   const remember = (film: string, inCatalog: Film | null): string | null => {
     const genre = inCatalog && genreKeyOf(inCatalog);
-    known.delete(film);
-    known.set(film, { genre, untilMs: inCatalog === null ? clock.monotonicMs() + UNKNOWN_FILM_TTL_MS : Infinity });
-    if (known.size > FILMS_MAX) known.delete(known.keys().next().value!);
+    const found = { genre, untilMs: inCatalog === null ? clock.monotonicMs() + UNKNOWN_FILM_TTL_MS : Infinity };
+    known.set(film, found, heapBytesOf(found));
     return genre;
   };
   const lookUp = (asked: readonly string[], context: CallContext): Observable<(string | null)[]> => {

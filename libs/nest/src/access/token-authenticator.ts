@@ -6,7 +6,7 @@
  */
 import { base64url, decodeJwt, decodeProtectedHeader, errors, jwtVerify, type JWTPayload, type JWTVerifyOptions } from 'jose';
 import { TriptychError } from '@app/contracts';
-import type { Clock } from '@app/time';
+import { BoundedCache, type Clock, heapBytesOf } from '@app/time';
 import { onThreadPool } from '../http/thread-pool.js';
 import type { Authenticator, Caller } from './caller.js';
 import { claimAt } from './claim-path.js';
@@ -26,9 +26,8 @@ export interface TokenRules extends ClaimRules {
 }
 
 const ALGORITHMS = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'];
-/** Maximum length of a cached token, in characters. It bounds the cache's memory; longer tokens are verified on every request. */
-const REMEMBERED_LENGTH_MAX = 4_096;
-const REMEMBERED_MAX = 10_000;
+/** Holds 10,000 tokens of about 800 characters, and fewer longer ones. */
+const REMEMBERED = { maxBytes: 24 * 2 ** 20, maxEntries: 10_000 };
 
 interface Remembered {
   readonly caller: Caller;
@@ -37,8 +36,8 @@ interface Remembered {
 }
 
 export class TokenAuthenticator implements Authenticator {
-  /** Keyed by token, oldest first. */
-  readonly #remembered = new Map<string, Remembered>();
+  /** Keyed by token. */
+  readonly #remembered = new BoundedCache<string, Remembered>(REMEMBERED);
 
   constructor(
     private readonly keyRing: KeyRing,
@@ -79,11 +78,7 @@ export class TokenAuthenticator implements Authenticator {
     const { payload, keys } = await this.#verified(token);
     this.#requireAudience(payload);
     const caller = this.#callerOf(payload, token);
-    if (token.length <= REMEMBERED_LENGTH_MAX) {
-      const [oldest] = this.#remembered.keys();
-      if (this.#remembered.size >= REMEMBERED_MAX) this.#remembered.delete(oldest!);
-      this.#remembered.set(token, { caller, keys });
-    }
+    this.#remembered.set(token, { caller, keys }, heapBytesOf(caller));
     return caller;
   }
 

@@ -14,7 +14,7 @@ export type Step = (request: any, context: ScopedContext) => Observable<any>;
 
 /** Enough for a few lookups for each of several hundred films. Larger pages should use batch methods. */
 const SHARED_READS = { entriesMax: 4_000, valuesMax: 1 };
-const LAST_REPLIES = { entriesMax: 5_000, ageMaxMs: 3_600_000 };
+const LAST_REPLIES = { entriesMax: 5_000, bytesMax: 32 * 2 ** 20, ageMaxMs: 3_600_000 };
 
 const sharedReadsOf = (scope: CallScope): RequestCache<string> =>
   scope.valueFor(SHARED_READS, () => new RequestCache(SHARED_READS));

@@ -59,8 +59,8 @@ export interface ReadOptions<Request, Reply, RequestInput = Request, ReplyInput 
   };
   /**
    * The reply to use if the service is unavailable. Pass a function of the request, or `'last'` for the last successful reply to
-   * the same request and principal within the past hour. Each method keeps up to 5,000 replies. Without an earlier reply, the call
-   * fails, which `orMissing` can turn into a value.
+   * the same request and principal within the past hour. Each method keeps up to 5,000 replies, in 32 MiB. Without an earlier
+   * reply, the call fails, which `orMissing` can turn into a value.
    */
   readonly fallback?: 'last' | ((request: Request) => NoInfer<Reply>);
   /** Further errors after which `fallback` is used, such as ITEM_NOT_FOUND for a 404. They still do not count against the circuit. */

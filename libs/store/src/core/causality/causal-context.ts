@@ -56,6 +56,14 @@ export class CausalContext {
     return count;
   }
 
+  /** An upper estimate of the memory that the context takes, with the encodings that are cached for it. */
+  get heapBytes(): number {
+    if (this.isEmpty) return 0;
+    let bytes = 400 + 104 * this.actorCount;
+    for (const intervals of this.ranges) bytes += 12 * intervals.length;
+    return bytes;
+  }
+
   has(dot: Dot): boolean {
     const index = indexOf(this.actors, dot.actor);
     return index >= 0 && contains(this.ranges[index]!, dot.counter);

@@ -4,25 +4,24 @@ import { FirstPageCache } from './first-page-cache.js';
 import type { Page } from './row-records.js';
 
 const header = (): RowHeader => ({ ...EMPTY_HEADER });
-const pageOf = (count: number): Page => ({
-  items: Array.from({ length: count }, (_, index) => ({
-    item: `film-${index}`,
-    position: 'p',
-    value: Uint8Array.of(1),
-    writtenAtMs: 1,
-  })),
+const VALUE = Uint8Array.of(1);
+const pageOf = (count: number, value: Uint8Array): Page => ({
+  items: Array.from({ length: count }, (_, index) => ({ item: `film-${index}`, position: 'p', value, writtenAtMs: 1 })),
   more: false,
 });
+
+/** A page of one such value takes a little under a fortieth of the cache. */
+const LARGE = new Uint8Array(155_000);
 
 /** A cache, and how many pages were read from the row. */
 class Counted {
   readonly pages = new FirstPageCache();
   taken = 0;
 
-  first(id: string, under: RowHeader, limit = 20, count = 3): Page {
+  first(id: string, under: RowHeader, limit = 20, count = 3, value: Uint8Array = VALUE): Page {
     return this.pages.get(id, under, limit, () => {
       this.taken++;
-      return pageOf(count);
+      return pageOf(count, value);
     });
   }
 }
@@ -41,7 +40,7 @@ describe('the cache of first pages', () => {
   it('keeps pages of different lengths apart', () => {
     const counted = new Counted();
     const under = header();
-    counted.pages.get('ann', under, 20, () => ({ ...pageOf(20), more: true }));
+    counted.pages.get('ann', under, 20, () => ({ ...pageOf(20, VALUE), more: true }));
     expect(counted.first('ann', under, 50, 30).items).toHaveLength(30);
     expect(counted.first('ann', under, 29, 29).items).toHaveLength(29);
   });
@@ -63,19 +62,20 @@ describe('the cache of first pages', () => {
     expect(counted.taken).toBe(2);
   });
 
-  it('holds up to 20,000 items and pages, and evicts the least recently used', () => {
+  it('holds up to 12 MiB, and evicts the least recently used', () => {
     const counted = new Counted();
     const under = header();
-    for (let row = 0; row < 40; row++) counted.first(`row-${row}`, under, 500, 499);
-    counted.first('row-0', under, 500, 499);
-    expect(counted.taken).toBe(40);
-    counted.first('row-40', under, 500, 499);
-    counted.first('row-40', under, 500, 499); // evicts row-1
-    counted.first('row-40', under, 500, 499);
-    counted.first('row-0', under, 500, 499);
-    expect(counted.taken).toBe(42);
-    counted.first('row-1', under, 500, 499);
-    expect(counted.taken).toBe(43);
+    for (let read = 0; read < 80; read++) counted.first(`row-${read >> 1}`, under, 20, 1, LARGE);
+    counted.taken = 0;
+    counted.first('row-0', under, 20, 1, LARGE);
+    expect(counted.taken).toBe(0);
+    counted.first('row-40', under, 20, 1, LARGE);
+    counted.first('row-40', under, 20, 1, LARGE); // evicts row-1
+    counted.first('row-40', under, 20, 1, LARGE);
+    counted.first('row-0', under, 20, 1, LARGE);
+    expect(counted.taken).toBe(2);
+    counted.first('row-1', under, 20, 1, LARGE);
+    expect(counted.taken).toBe(3);
   });
 
   it('keeps its pages while many other rows are read once each', () => {
@@ -92,17 +92,18 @@ describe('the cache of first pages', () => {
 
   it('replaces the page of a changed row at once, even when it is full', () => {
     const counted = new Counted();
-    for (let row = 0; row < 40; row++) counted.first(`row-${row}`, header(), 500, 499);
+    for (let row = 0; row < 40; row++) counted.first(`row-${row}`, header(), 20, 1, LARGE);
     const changed = header();
-    expect(counted.first('row-7', changed, 500, 499)).toBe(counted.first('row-7', changed, 500, 499));
+    expect(counted.first('row-7', changed, 20, 1, LARGE)).toBe(counted.first('row-7', changed, 20, 1, LARGE));
   });
 
   it('is bounded for empty rows too', () => {
     const counted = new Counted();
     const under = header();
-    for (let row = 0; row <= 20_000; row++) counted.first(`row-${row}`, under, 20, 0);
-    counted.first('row-20000', under, 20, 0);
+    for (let read = 0; read <= 20_001; read++) counted.first(`row-${read >> 1}`, under, 20, 0);
+    counted.taken = 0;
+    counted.first('row-10000', under, 20, 0);
     counted.first('row-0', under, 20, 0);
-    expect(counted.taken).toBe(20_003);
+    expect(counted.taken).toBe(1);
   });
 });

@@ -5,8 +5,10 @@ import { HeaderCache } from './header-cache.js';
 
 const header = (isDamaged = false): RowHeader => ({ ...EMPTY_HEADER, isDamaged });
 
+const LIMITS = { lasting: { maxBytes: 1e6, maxEntries: 3 }, brief: { maxBytes: 1e6, maxEntries: 2 } };
+
 function fullCache() {
-  const cache = new HeaderCache({ lasting: 3, brief: 2, remembered: 100 });
+  const cache = new HeaderCache(LIMITS);
   for (const id of ['a', 'b', 'c']) cache.set(id, header());
   let others = 0;
   const passTime = () => {
@@ -22,14 +24,15 @@ it('returns the latest header of a row or none, and always the one that was just
   });
   fc.assert(
     fc.property(steps, (changes) => {
-      const cache = new HeaderCache({ lasting: 3, brief: 2, remembered: 5 });
+      const cache = new HeaderCache(LIMITS);
       const latest = new Map<string, RowHeader>();
       for (const { row, isDamaged } of changes) {
         const id = String(row);
         latest.set(id, header(isDamaged));
-        cache.set(id, latest.get(id)!);
+        cache[isDamaged ? 'pin' : 'set'](id, latest.get(id)!);
         const held = [...latest.keys()].filter((each) => cache.get(each) !== undefined);
-        if (!held.includes(id) || held.length > 7 || held.some((each) => cache.get(each) !== latest.get(each))) return false;
+        const unpinned = held.filter((each) => !latest.get(each)!.isDamaged);
+        if (!held.includes(id) || unpinned.length > 7 || held.some((each) => cache.get(each) !== latest.get(each))) return false;
       }
       return true;
     }),
@@ -66,12 +69,17 @@ it('a row that returns replaces the oldest row', () => {
   expect(held('a', 'b', 'c', 'again')).toEqual(['b', 'c', 'again']);
 });
 
-it('a damaged row is kept at once, and evicted last', () => {
-  const { cache, passTime, held } = fullCache();
+it('a pinned header stays until the next header of its row is set', () => {
+  const { cache, held } = fullCache();
+  const evictAll = (): void => {
+    for (let visit = 0; visit < 20; visit++) cache.set(`returning-${visit % 10}`, header());
+  };
+  cache.pin('a', header(true));
+  evictAll();
+  expect(held('a', 'b', 'c')).toEqual(['a']);
   cache.set('a', header(true));
-  cache.set('damaged', header(true));
-  passTime();
-  expect(held('a', 'b', 'c', 'damaged')).toEqual(['a', 'c', 'damaged']);
+  evictAll();
+  expect(held('a')).toEqual([]);
 });
 
 it('soon holds thousands of rows that are read in a cycle, as watched rows are', () => {

@@ -6,7 +6,7 @@
  * every replica accepts enough adds to fill the list. An exact limit would require consensus on every add.
  */
 import type { RowKey } from '@app/contracts';
-import type { Clock } from '@app/time';
+import { BoundedCache, type Clock } from '@app/time';
 import type { Dot } from '../../core/causality/dot.js';
 import { rowId } from './row-records.js';
 import type { RowStore } from './row-store.js';
@@ -15,7 +15,9 @@ import type { RowStore } from './row-store.js';
 const PROMISED_FOR_MS = 2_000;
 /** Adds are tracked only when a list has room for at most this many items. A list never has more adds than this in flight. */
 const NEAR_LIMIT_ITEMS = 5_000;
-const ROWS_MAX = 1_000;
+const BOUNDS = { maxBytes: 8 * 2 ** 20, maxEntries: 1_000, hasOwnKeys: true };
+/** With the longest item name. */
+const ADD_BYTES = 400;
 
 interface PromisedAdd {
   readonly dot: Dot;
@@ -24,7 +26,7 @@ interface PromisedAdd {
 
 export class PromisedAdds {
   /** Keyed by row, then by item. */
-  readonly #rows = new Map<string, Map<string, PromisedAdd>>();
+  readonly #rows = new BoundedCache<string, Map<string, PromisedAdd>>(BOUNDS);
 
   constructor(
     private readonly rows: Pick<RowStore, 'latestHeader'>,
@@ -37,8 +39,7 @@ export class PromisedAdds {
     const id = rowId(key);
     const promised = this.#rows.get(id) ?? new Map<string, PromisedAdd>();
     promised.set(item, { dot, untilMs: this.clock.monotonicMs() + PROMISED_FOR_MS });
-    this.#rows.set(id, promised);
-    if (this.#rows.size > ROWS_MAX) this.#rows.delete(this.#rows.keys().next().value!);
+    this.#rows.set(id, promised, ADD_BYTES * promised.size);
   }
 
   /**

@@ -7,6 +7,7 @@
  * the garbage collector would copy each one twice. The cache has two generations. When the current generation is full, the
  * previous one is dropped.
  */
+import { stringBytes } from '@app/time';
 import { assert } from '@app/contracts';
 import { dotText, type Dot } from '../../core/causality/dot.js';
 import { ByteReader } from '../../core/codec/byte-reader.js';
@@ -18,6 +19,8 @@ import { decodeDelta, encodeDelta, type Delta } from '../../core/row/delta.js';
 export const RECENT_COUNT = 64;
 /** About 20,000 small items. */
 const GENERATION_BYTES = 2_000_000;
+/** For the index of a generation, which outweighs the deltas if row names are long. */
+const INDEX = { maxBytes: 4_000_000, entryBytes: 56 };
 const NO_EARLIER = 0;
 
 class Generation {
@@ -25,6 +28,7 @@ class Generation {
   readonly log = new ByteWriter();
   /** The offset of each row's newest entry. */
   readonly lastOf = new Map<string, number>();
+  indexBytes = 0;
 
   constructor() {
     this.log.u8(0);
@@ -38,10 +42,13 @@ export class RecentDeltas {
   /** @param deltas the deltas that changed the row; they must not be cached already */
   add(rowId: string, deltas: readonly Delta[]): void {
     for (const delta of deltas) {
-      if (this.#young.log.length >= knob(GENERATION_BYTES)) [this.#old, this.#young] = [this.#young, new Generation()];
+      const isFull = this.#young.log.length >= knob(GENERATION_BYTES) || this.#young.indexBytes >= INDEX.maxBytes;
+      if (isFull) [this.#old, this.#young] = [this.#young, new Generation()];
       const { log, lastOf } = this.#young;
       const start = log.length;
-      log.varint(lastOf.get(rowId) ?? NO_EARLIER);
+      const earlier = lastOf.get(rowId) ?? NO_EARLIER;
+      if (earlier === NO_EARLIER) this.#young.indexBytes += INDEX.entryBytes + stringBytes(rowId);
+      log.varint(earlier);
       log.bytes(encodeDelta(delta));
       lastOf.set(rowId, start);
     }

@@ -95,6 +95,15 @@ function countReads(engine: StorageEngine): { count: number } {
   return reads;
 }
 
+it('[F8] a damage mark that is not durable yet outlasts any number of other headers in the cache', () => {
+  const held = new Held();
+  held.rows.markDamaged(KEY);
+  // Each row is read twice, so that the full cache admits it.
+  for (let first = 0; first < 21_000; first += 300)
+    for (let at = 0; at < 600; at++) held.rows.header({ table: 'favorites', row: `user-${first + (at % 300)}` });
+  expect(held.rows.header(KEY).isDamaged).toBe(true);
+});
+
 describe('[T1] readers see durable state only', () => {
   it('[F12] a write becomes visible in items, pages and digests when it is synced, not before', () => {
     const held = new Held();

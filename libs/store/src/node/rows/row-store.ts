@@ -643,7 +643,7 @@ export class RowStore {
     const draft = this.#drafts.get(key) ?? this.#drafts.begin(key, EMPTY_HEADER, InlineItems.NONE);
     this.containment.quarantined.delete(id);
     this.#recent.forget(id);
-    this.#headers.set(id, header);
+    this.#headers.pin(id, header);
     draft.header = header; // already in effect, so the write below reports no change
     draft.damageCount++;
     this.#drafts.write(
