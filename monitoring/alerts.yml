@@ -282,5 +282,5 @@ groups:
           severity: ticket
         annotations:
           summary: 'The follower {{ $labels.follower }} of {{ $labels.list }} is {{ $value | humanizeDuration }} behind'
-          description: Check that the application is running, and search its log for "a follower failed". A first pass over many owners also causes this.
+          description: Check that the application is running, and search its log for "a follower failed". A first pass over many owners also causes this. If the follower was removed or renamed, run `triptych lists unfollow`.
           runbook: docs/reference/monitoring.md#tickets

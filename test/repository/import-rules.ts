@@ -233,7 +233,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   runtime: ['terminal', 'time'],
   services: ['cache', 'caller-context', 'circuit', 'contracts', 'list-store', 'retention', 'time', 'wire'],
   settings: ['circuit', 'contracts', 'list-store', 'time'],
-  store: ['contracts', 'files', 'runtime', 'time', 'wire'],
+  store: ['contracts', 'files', 'list-store', 'runtime', 'time', 'wire'],
   'store-client': ['circuit', 'contracts', 'list-store', 'runtime', 'store', 'time', 'wire'],
   terminal: ['time'],
   time: [],
@@ -315,14 +315,14 @@ const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
 /**
  * What a walk over the table needs, and the files of libs/store/src that may import it besides those of node/walk. All others use
  * `TableWalker`. The scrubber must distrust the token index and see stray keys, and `row-tree.ts` reads a leaf in one step. The code of
- * backups reads copies of the table, and `node-parts.ts` only asks whether a table has a row.
+ * backups reads copies of the table, `node-parts.ts` only asks whether a table has a row, and `follower-lags.ts` lists a few system rows.
  */
 const WALKING: readonly (readonly [names: RegExp, to: RegExp])[] = [
   [/^(ROWS_START|tokenRange)$/, /^node\/repair\/scrubber\.ts$/],
   [/^rowOfTokenIndexKey$/, /^node\/(repair\/scrubber\.ts$|backup\/)/],
   [/^rowOfRecordKey$/, /^node\/(repair\/(scrubber|stream-page)\.ts$|backup\/)|^adapters\/(merge-chains|row-replay)\.ts$/],
   [/^(KeyCursor|tokenCursor)$/, /^node\/repair\/row-tree\.ts$/],
-  [/^rowsIn$/, /^node\/(node-parts\.ts$|backup\/)|^adapters\/restored-rows\.ts$/],
+  [/^rowsIn$/, /^node\/(node-parts\.ts$|backup\/)|^adapters\/restored-rows\.ts$|^server\/follower-lags\.ts$/],
 ];
 
 /** The device client may import neither packages nor Node modules, and its core must be simulatable. */

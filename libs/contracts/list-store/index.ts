@@ -50,3 +50,4 @@ export { changesBetween, type CopiedItem, rowCopies, RowCopy, wholeItem, withDig
 export { type SharedText, TextBudget } from './text-budget.js';
 export { byPlace, readRow, type WholeRow } from './read-row.js';
 export type { ChangeFeed, FeedPage, FeedRequest } from './change-feed.js';
+export { decodeProgress, encodeProgress, progressPrefix, progressPrefixes } from './follower-progress.js';

@@ -62,10 +62,18 @@ export interface FollowerLag {
   readonly lagMs: number;
 }
 
+export const PROGRESS_ROW_PREFIX = 'followers.';
+
 /** Each application has its own row, so that it cannot disturb the followers of another. */
 export const progressRow = (list: string, application: string | null): RowKey => ({
   table: SYSTEM_TABLE,
-  row: `followers.${list}${application === null ? '' : `.${application}`}`,
+  row: `${PROGRESS_ROW_PREFIX}${list}${application === null ? '' : `.${application}`}`,
 });
 
-export const isProgressRow = ({ table, row }: RowKey): boolean => table === SYSTEM_TABLE && row.startsWith('followers.');
+export const isProgressRow = ({ table, row }: RowKey): boolean => table === SYSTEM_TABLE && row.startsWith(PROGRESS_ROW_PREFIX);
+
+/** The inverse of `progressRow`. */
+export function followersOfRow({ row }: RowKey): Pick<FollowerLag, 'list' | 'application'> {
+  const [list = '', ...application] = row.slice(PROGRESS_ROW_PREFIX.length).split('.');
+  return { list, application: application.join('.') || null };
+}

@@ -21,6 +21,7 @@ export {
   gatewayConfiguration,
   type GatewayConfiguration,
   roundRobinConfiguration,
+  runsFollowers,
   storeConfiguration,
   type StoreConfiguration,
   type RoundRobinConfiguration,

@@ -212,3 +212,6 @@ export const gatewayConfiguration = (environment: Environment): GatewayConfigura
 /** @throws ConfigurationError */
 export const roundRobinConfiguration = (environment: Environment): RoundRobinConfiguration =>
   readEnvironment(roundRobinSchema, environment);
+/** Applies to every application, however it connects. @throws ConfigurationError */
+export const runsFollowers = (environment: Environment): boolean =>
+  readEnvironment(z.object({ TRIPTYCH_FOLLOWERS: oneOf('on', 'off').default('on') }), environment).TRIPTYCH_FOLLOWERS === 'on';

@@ -1,5 +1,4 @@
 /** Runs one process's share of a follower. Separate loops renew its lease, read the feed, start resyncs, and learn the time. */
-import { createHash } from 'node:crypto';
 import {
   catchError,
   concat,
@@ -28,6 +27,7 @@ import {
   followedName,
   FOLLOWER_DRAIN_MS,
   FOLLOWER_NEWCOMER_MS,
+  FOLLOWER_PRINCIPAL,
   type FollowerLag,
   LEASE_CALL_TIMEOUT_MS,
   LEASE_RENEW_MS,
@@ -35,7 +35,7 @@ import {
   progressRow,
   serviceContext,
 } from '@app/contracts';
-import type { ChangeFeed, FeedPage, FeedRequest, ListStore } from '@app/list-store';
+import { type ChangeFeed, type FeedPage, type FeedRequest, type ListStore, progressPrefix } from '@app/list-store';
 import { AgreedTime } from '@app/retention';
 import { Deliveries, type DeliveryPorts } from './deliveries.js';
 import { HeldPart } from './held-part.js';
@@ -155,7 +155,8 @@ export class Follower<State> {
     return { list: followedName(list), follower, application, lagMs: Math.round(clock.monotonicMs() - currentAtMs) };
   }
 
-  readonly #context = (): CallContext => serviceContext('followers', this.ports.clock.monotonicMs() + LEASE_CALL_TIMEOUT_MS);
+  readonly #context = (): CallContext =>
+    serviceContext(FOLLOWER_PRINCIPAL, this.ports.clock.monotonicMs() + LEASE_CALL_TIMEOUT_MS);
 
   readonly #agreedMs = (): number | undefined =>
     this.#timeOffsetMs === undefined ? undefined : Math.round(this.ports.clock.monotonicMs() + this.#timeOffsetMs);
@@ -206,13 +207,11 @@ export class Follower<State> {
 
   #newTerm(source: FollowerSource, storeId: string): Term {
     const { name, application, list, clock, random, onFailure } = this.ports;
-    // Linked regions share the row.
-    const scope = createHash('sha256').update(`${list.table}${list.suffix}/${storeId}`).digest('hex').slice(0, 12);
     const row = progressRow(followedName(list), application);
     const lease = new Lease({
       store: source.store,
       row,
-      prefix: `${name}.${scope}.`,
+      prefix: progressPrefix(name, list, storeId),
       clock,
       random,
       context: this.#context,

@@ -6,6 +6,8 @@ import type { Batch, BatchSource, SourcePart } from './deliveries.js';
 import type { Lease } from './lease.js';
 
 const RESYNC_EVERY_MS = 24 * 3_600_000;
+/** The saved date is rounded down, so that the parts of a quiet list are rarely written. */
+const DATE_STEP_MS = { running: 30_000, draining: 1_000 };
 
 interface Mark {
   readonly position: unknown;
@@ -13,10 +15,12 @@ interface Mark {
   readonly currentAtMs?: number | undefined;
 }
 
-/** The value of the item `part.N`. 0.4.0 ignores the flag and the schema. */
+/** The value of the item `part.N`. 0.4.0 ignores the date, the flag and the schema. */
 interface Progress {
   readonly position?: unknown;
   readonly resyncedAtMs?: number | undefined;
+  /** The agreed time before which every change has been delivered. Store nodes compute the lag from it (follower-lags.ts). */
+  readonly currentAtMs?: number | undefined;
   /** False after a clean handover, when no call of any holder can still take effect. 0.4.0 omits it. */
   readonly mayHaveCalls?: boolean;
   /** The schema with which a value of this part could not be decoded. */
@@ -24,7 +28,7 @@ interface Progress {
 }
 
 export interface PartPorts {
-  readonly lease: Pick<Lease, 'isValid' | 'saved' | 'save' | 'takeUnclean'>;
+  readonly lease: Pick<Lease, 'isValid' | 'saved' | 'savedAtMs' | 'save' | 'takeUnclean'>;
   readonly clock: Clock;
   readonly agreedMs: () => number | undefined;
   /** Whether a position is of use to another process. */
@@ -45,6 +49,8 @@ export class HeldPart implements SourcePart {
   /** After an unclean handover, the owners whose deliveries the former holder may overwrite. `owners` is null once they are queued. */
   readonly #repeat: (Batch & { readonly before: Mark; owners: Set<string> | null }) | null;
   #unreadableWith: string | undefined;
+  /** See `Progress.currentAtMs`. */
+  #dateMs: number | undefined;
   /** The last resync of this process, until all its owners are delivered. */
   #resync: { readonly batch: Batch; hasUnreadable: boolean } | null = null;
   /** In the order of their marks. */
@@ -62,12 +68,13 @@ export class HeldPart implements SourcePart {
   ) {
     const { lease, clock } = ports;
     const saved = lease.saved(`part.${part}`) as Progress | undefined;
-    const { position, resyncedAtMs, mayHaveCalls = saved !== undefined, unreadableWith } = saved ?? {};
+    const { position, resyncedAtMs, currentAtMs, mayHaveCalls = saved !== undefined, unreadableWith } = saved ?? {};
     this.read = { position };
     // The handovers between processes of 0.4.0 may have left any owner stale.
     this.resyncedAtMs = saved !== undefined && saved.mayHaveCalls === undefined ? 0 : resyncedAtMs;
     this.takenAtMs = clock.monotonicMs();
     this.#unreadableWith = unreadableWith;
+    this.#dateMs = currentAtMs ?? lease.savedAtMs(`part.${part}`);
     const isUnclean = lease.takeUnclean(part) || mayHaveCalls;
     this.#repeat = isUnclean ? { pending: 1, source: this.#source(), before: this.read, owners: new Set() } : null;
   }
@@ -116,6 +123,7 @@ export class HeldPart implements SourcePart {
   save(): ReturnType<Lease['save']> {
     const { lease, agreedMs, isResumable, schema } = this.ports;
     this.resyncedAtMs ??= agreedMs();
+    this.#advanceDate();
     if (this.#resync?.batch.pending === 0 && this.#beforeDropped === null) {
       this.#unreadableWith = this.#resync.hasUnreadable ? schema : undefined;
       this.#resync = null;
@@ -125,6 +133,7 @@ export class HeldPart implements SourcePart {
       ...(isResumable && {
         position: this.#safe.position,
         resyncedAtMs: this.resyncedAtMs,
+        currentAtMs: this.#dateMs,
         unreadableWith: this.#unreadableWith,
       }),
       mayHaveCalls: !isClean,
@@ -166,6 +175,15 @@ export class HeldPart implements SourcePart {
     this.#beforeDropped = null;
     this.#resync = { batch, hasUnreadable: false };
     return batch;
+  }
+
+  /** Until this process has caught up, the part keeps its earlier date, or that of its first holder's start. */
+  #advanceDate(): void {
+    const [nowMs, { currentAtMs }] = [this.ports.agreedMs(), this.delivered];
+    this.#dateMs ??= nowMs;
+    if (nowMs === undefined || currentAtMs === undefined) return;
+    const stepMs = this.#drainedByMs === null ? DATE_STEP_MS.running : DATE_STEP_MS.draining;
+    this.#dateMs = stepMs * Math.floor((nowMs - (this.ports.clock.monotonicMs() - currentAtMs)) / stepMs);
   }
 
   /** The latest mark before which no owner needs another delivery. */

@@ -61,12 +61,16 @@ it('recovers a row that crashed processes have filled', () => {
   expect([survivor.held.length, stored()]).toEqual([8, ['sql']]);
 });
 
-it('removes the progress of a renamed follower after a day, but not that of an idle one', () => {
+it('removes the progress of a renamed follower after a day if the row is crowded, but not that of an idle one', () => {
   const { clock, lease, renew, stored } = leases();
   for (const name of ['old', 'idle']) lease(name).save('part.0', 1).subscribe();
   clock.advance(25 * 3_600_000);
-  renew(18, lease('idle'), lease('new'));
-  expect(stored()).toEqual(['idle', 'idle', 'new']);
+  const running = [lease('idle'), lease('new')];
+  renew(18, ...running);
+  expect(stored()).toContain('old');
+  for (let item = 0; item < 126; item++) lease('recent').save(`part.${item}`, 1).subscribe();
+  renew(2, ...running);
+  expect(stored().filter((name) => name !== 'recent')).toEqual(['idle', 'idle', 'new']);
 });
 
 it('[F45] a write that arrives late does not withdraw a claim', () => {
@@ -94,6 +98,7 @@ it('[F45] of two processes that claim a part at once, at most one holds it', () 
 
 it('[F45] no date removes the lease of a running follower', () => {
   const { clock, store, lease, renew } = leases();
+  for (let item = 0; item < 129; item++) lease('other').save(`part.${item}`, 1).subscribe();
   const write = vi.spyOn(store, 'write');
   renew(30, lease('other'), lease('ahead', { agreedMs: () => clock.wallMs() + 25 * 3_600_000 }));
   expect(write.mock.calls.filter(([{ operation }]) => operation.kind === 'remove')).toEqual([]);

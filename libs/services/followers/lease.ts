@@ -4,7 +4,6 @@
  * sees the other (Lamport's one-bit mutual exclusion, 1986). As in Kubernetes' leader election, an item expires when a reader has
  * seen it unchanged for long enough, so wall clocks do not matter. A process claims only the free parts that are assigned to it.
  */
-import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { catchError, concatMap, defer, EMPTY, ignoreElements, merge, type Observable, of } from 'rxjs';
 import {
   type CallContext,
@@ -16,7 +15,7 @@ import {
   type RowKey,
   type TriptychError,
 } from '@app/contracts';
-import { type ListStore, readList } from '@app/list-store';
+import { decodeProgress, encodeProgress, type ListStore, readList } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
 import { assign, type Member, PARTS } from './assignment.js';
 
@@ -26,6 +25,8 @@ const SILENT_MS = 5_000;
 const REMOVED_AFTER_MS = LEASE_EXPIRY_MS + LEASE_RENEW_MS;
 /** The nodes have long dropped the journals of a follower that has written nothing for this long. */
 const ABANDONED_MS = 24 * 3_600_000;
+/** Half of what a store node allows. Until then, a stopped follower keeps its progress, and so its lag and its alert. */
+const CROWDED_ITEMS = 128;
 const REMOVALS_PER_RENEWAL = 16;
 
 export type OwnState = Exclude<Member['state'], 'fixed'>;
@@ -124,12 +125,17 @@ export class Lease {
   /** Returns what the last renewal found under the name. */
   saved(name: string): unknown {
     const bytes = this.#items.get(this.ports.prefix + name)?.value;
-    return bytes && decode(bytes);
+    return bytes && decodeProgress(bytes);
+  }
+
+  /** Returns when that was written, by the clock of a store node. */
+  savedAtMs(name: string): number | undefined {
+    return this.#items.get(this.ports.prefix + name)?.writtenAtMs;
   }
 
   /** Only reports a failure, because older progress just repeats deliveries. */
   save(name: string, progress: unknown): Observable<never> {
-    const [value, stored] = [encode(progress), this.#items.get(this.ports.prefix + name)?.value];
+    const [value, stored] = [encodeProgress(progress), this.#items.get(this.ports.prefix + name)?.value];
     return stored !== undefined && value.equals(stored) ? EMPTY : this.#attempt(this.ports.prefix + name, { kind: 'add', value });
   }
 
@@ -160,7 +166,7 @@ export class Lease {
   #writeClaims(): Observable<unknown> {
     if (this.#claims === null) return of(null);
     const claim: Claim = { beat: ++this.#beat, claims: this.#claims, state: this.ports.state() };
-    return this.#write(this.#ownItem, { kind: 'add', value: encode(claim) }).pipe(
+    return this.#write(this.#ownItem, { kind: 'add', value: encodeProgress(claim) }).pipe(
       catchError((error: TriptychError) => {
         if (error.code !== 'LIST_FULL') throw error;
         // A spare still removes the obsolete items.
@@ -193,7 +199,7 @@ export class Lease {
   /** Returns the items of followers that were renamed or removed, or whose cluster is gone. A date alone could be wrong. */
   #abandoned(beganMs: number): string[] {
     const nowMs = this.ports.agreedMs();
-    if (nowMs === undefined) return [];
+    if (nowMs === undefined || this.#items.size <= CROWDED_ITEMS) return [];
     const others = [...this.#items].filter(([item]) => !item.startsWith(this.ports.prefix));
     return [...Map.groupBy(others, ([item]) => item.split('.', 2).join()).values()]
       .filter((group) =>
@@ -207,7 +213,7 @@ export class Lease {
     return [...this.#items].flatMap(([item, { value, sinceMs }]) => {
       const [kind, id = '', generation] = item.slice(prefix.length).split('.');
       if (!item.startsWith(prefix) || kind !== 'member' || id === this.#id) return [];
-      const { claims = [], state } = (decode(value) ?? {}) as Partial<Claim>;
+      const { claims = [], state } = (decodeProgress(value) ?? {}) as Partial<Claim>;
       return { id, generation: Number(generation), claims, state, silentMs: beganMs - sinceMs };
     });
   }
@@ -261,15 +267,4 @@ function membersOf(live: readonly SeenClaim[]): Member[] {
     const { state = 'fixed', silentMs } = items.reduce((a, b) => (b.generation > a.generation ? b : a));
     return { id, claims: items.flatMap(({ claims }) => claims), state: silentMs > SILENT_MS ? 'fixed' : state };
   });
-}
-
-/** A position names every node, and must fit into one value. */
-const encode = (value: unknown): Buffer => deflateRawSync(JSON.stringify(value));
-
-function decode(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(inflateRawSync(bytes).toString());
-  } catch {
-    return undefined;
-  }
 }

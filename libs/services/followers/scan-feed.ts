@@ -15,6 +15,7 @@ interface Position {
 }
 
 export class ScanFeed implements ChangeFeed<Position> {
+  static readonly STORE_ID = 'scanned';
   readonly isResumable = false;
 
   /** @param restMs the time between the end of a part's scan and the start of its next */
@@ -25,7 +26,7 @@ export class ScanFeed implements ChangeFeed<Position> {
   ) {}
 
   storeId(): string {
-    return 'scanned';
+    return ScanFeed.STORE_ID;
   }
 
   read({ table, suffix, parts, mayScan }: FeedRequest<Position>, context: CallContext): Observable<FeedPage<Position>[]> {

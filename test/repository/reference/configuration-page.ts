@@ -59,6 +59,7 @@ const OTHER_VARIABLES = `## Other variables
 | \`OTEL_*\` | [Traces](../operate/logs-and-traces.md#traces) |
 | \`AWS_*\`, \`TRIPTYCH_S3_ADDRESSING\` | [Backups in S3](backup-storage.md#credentials-and-endpoint) |
 | \`TRIPTYCH_CREDENTIAL\`, \`TRIPTYCH_CREDENTIAL_FILE\` | [Applications](../operate/applications.md#run-replicas) |
+| \`TRIPTYCH_FOLLOWERS\` | [Followers](../extend/followers.md#leave-followers-out) |
 | \`TRIPTYCH_TOKEN\` | [Drills](../drill/index.md) |
 | \`TRIPTYCH_CACHE\`, \`XDG_CACHE_HOME\` | [Install](../start/install.md) |
 `;

@@ -169,7 +169,7 @@ it.skipIf(lacks('postgres', whyNoPostgres()))(
       .poll(() => hosts.operate('status').catch(String), POLL)
       .toMatch(/^follower postgres of list wishes in mirror: 0\.\d s behind$/m);
     await expect
-      .poll(async () => (await fetch(`http://127.0.0.1:${hosts.portOf(0) + 4}/metrics`)).text(), POLL)
+      .poll(async () => (await fetch(`http://127.0.0.1:${hosts.portOf(1) + 4}/metrics`)).text(), POLL)
       .toMatch(/^triptych_follower_lag_seconds\{.*application="mirror",list="wishes",follower="postgres".*\} 0\.\d+$/m);
 
     await patientFetch(`http://127.0.0.1:${port}/v1/users/gus/recent/emma`, { method: 'PUT' });

@@ -10,6 +10,7 @@ import { pacedCommand, runJob } from '../list-job.js';
 import { callContext, listNamed } from './list-options.js';
 import { forEachRow, patiently } from './live-rows.js';
 import { tighten } from './tighten.js';
+import { unfollow } from './unfollow.js';
 
 export function lists(context: Context): Command {
   const owners = pacedCommand('owners')
@@ -55,10 +56,11 @@ export function lists(context: Context): Command {
       });
     });
   return new Command('lists')
-    .summary("print a list's owners, tighten its limits, or drop it")
+    .summary("print a list's owners, tighten its limits, retire a follower, or drop it")
     .description('Works on one list of a running cluster, across all of its users or groups.')
     .addCommand(owners)
     .addCommand(tighten(context))
+    .addCommand(unfollow(context))
     .addCommand(drop);
 }
 

@@ -14,7 +14,7 @@ import type { ResizeBlocker } from './resize-blocker.js';
 export function adminState(
   configuration: StoreConfiguration,
   release: string | null,
-  { node, recovery, restorePoint, engine, purges, tenants, server, peerMessages, peerCalls }: CreatedNode,
+  { node, recovery, restorePoint, engine, purges, tenants, followerLags, server, peerMessages, peerCalls }: CreatedNode,
   { tls, blackHoles }: Pick<NodeNetwork, 'tls' | 'blackHoles'>,
   monitor: Pick<ProcessMonitor, 'status'>,
   resize: ResizeBlocker,
@@ -66,7 +66,7 @@ export function adminState(
         lastBackupMs: lastBackupMs(engine),
         purge: { ...purges.state(), setAside: setAsideDirectories(configuration.dataDirectory) },
         usage: tenants.usage(),
-        store,
+        store: { ...store, followers: followerLags.read() },
         wire: {
           connections: server.connections,
           callsInFlight: server.callsInFlight,

@@ -23,6 +23,7 @@ export interface StoreFigures {
     readonly reserve?: RunningNode['reserve'];
     readonly server: Pick<RunningNode['server'], 'callsByPattern'>;
     readonly tenants?: Pick<CreatedNode['tenants'], 'usage'>;
+    readonly followerLags?: CreatedNode['followerLags'];
   };
   /** Free space on the file system of the data directory. */
   readonly freeBytes: () => number;
@@ -47,7 +48,7 @@ export function storeMetrics({ names, running, freeBytes, tls, status, removed =
   );
   replicas(text, stats);
   regionMetrics(text, stats.regions);
-  followerMetrics(text, stats.followers);
+  followerMetrics(text, running.followerLags?.read());
   lastBackupMetrics(text, running.engine);
   if (running.tenants !== undefined) usageMetrics(text, running.tenants.usage());
   const { peers, stalls, stalledMs, membership } = stats;

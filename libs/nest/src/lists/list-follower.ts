@@ -1,5 +1,5 @@
 /** Connects a team's handler to a Follower, for the lifetime of the application. */
-import type { ModuleMetadata, OnApplicationBootstrap, OnModuleDestroy, Provider, Type } from '@nestjs/common';
+import type { ModuleMetadata, OnApplicationBootstrap, OnModuleDestroy, OnModuleInit, Provider, Type } from '@nestjs/common';
 import { concatMap, from, isObservable, lastValueFrom, merge, type Observable, of } from 'rxjs';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import {
@@ -15,6 +15,7 @@ import { followableList, isListDeclaration, type ListEntry } from '@app/services
 import { type Clock, systemRandom } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
+import { FollowerStart } from './follower-start.js';
 import { followedLimits } from './list-limits.js';
 
 /** Keeps something outside the store, such as a table or a search index, in step with a list. See `ListsModule.follow`. */
@@ -46,21 +47,28 @@ const READ_TIMEOUT_MS = 5_000;
 const SCAN_REST_MS = 10_000;
 const WARN_EVERY_MS = 10_000;
 
+interface Registration {
+  readonly running: Pick<Follower<unknown>, 'unreportedLag' | 'stop'>;
+  readonly startup: FollowerStart;
+}
+
 /** The followers of each application, by its connection. Two with one name would each get only some of the owners. */
-const registered = new WeakMap<object, Map<string, Pick<Follower<unknown>, 'unreportedLag' | 'stop'>>>();
+const registered = new WeakMap<object, Map<string, Registration>>();
 const stopped = new WeakMap<object, Promise<unknown>>();
 
 /** Stops all followers of the application together. Nest destroys one module at a time, so their drains would add up. */
 function stopFollowers(connection: object): Promise<unknown> {
   if (!stopped.has(connection)) {
-    const stops = [...registered.get(connection)!.values()].map((follower) => follower.stop());
+    const followers = [...registered.get(connection)!.values()];
+    for (const { startup } of followers) startup.cancel();
+    const stops = followers.map(({ running }) => running.stop());
     stopped.set(connection, lastValueFrom(merge(...stops), { defaultValue: undefined }));
   }
   return stopped.get(connection)!;
 }
 
 export const followerLagsOf = (connection: object): FollowerLag[] =>
-  [...(registered.get(connection)?.values() ?? [])].flatMap((follower) => follower.unreportedLag() ?? []);
+  [...(registered.get(connection)?.values() ?? [])].flatMap(({ running }) => running.unreportedLag() ?? []);
 
 export function followerProviders(
   declaration: { readonly name: string },
@@ -81,7 +89,7 @@ export function followerProviders(
       clock: Clock,
       log: Log,
       agent?: ClusterAgent | null,
-    ): OnApplicationBootstrap & OnModuleDestroy {
+    ): OnModuleInit & OnApplicationBootstrap & OnModuleDestroy {
       const followers = registered.get(connection) ?? new Map();
       assert(!followers.has(id), `the list ${declaration.name} has two followers named ${name}`);
       for (const method of ['reconcile', 'knownOwners'] as const)
@@ -117,8 +125,21 @@ export function followerProviders(
         clock,
         random: systemRandom,
       });
-      registered.set(connection, followers.set(id, running));
-      return { onApplicationBootstrap: () => running.start(), onModuleDestroy: () => stopFollowers(connection) };
+      const startup = new FollowerStart({
+        name,
+        list: { table, suffix },
+        source: () => sourceOf(connection, clock),
+        sharesNames: !agent?.replica && connection.isInMemory !== true,
+        start: () => running.start(),
+        clock,
+        log,
+      });
+      registered.set(connection, followers.set(id, { running, startup }));
+      return {
+        onModuleInit: () => startup.check(),
+        onApplicationBootstrap: () => startup.start(),
+        onModuleDestroy: () => stopFollowers(connection),
+      };
     },
   };
   const singletonCheck: Provider = {

@@ -144,7 +144,7 @@ export class ListsModule {
 
   /**
    * Runs a follower of a list while the application runs. The application's processes share its work, and need only the right to
-   * read the list. Startup fails if the name is malformed or used twice for the list, or if the follower is request-scoped.
+   * read the list. Startup fails if the name is malformed or already used for the list, or if the follower is request-scoped.
    * @param list a declared or built-in list, as its client class or its declaration
    */
   static follow(

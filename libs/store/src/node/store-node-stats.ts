@@ -1,5 +1,6 @@
 /** What a store node reports about itself. */
-import type { FollowerLag, NodeId } from '@app/contracts';
+import type { NodeId } from '@app/contracts';
+import type { ReportedLag } from './rows/change-journals.js';
 import type { EngineStats } from '../ports/storage-engine.js';
 import type { PeerRequestBody } from '../ports/transport.js';
 import type { AntiEntropyStats } from './repair/anti-entropy.js';
@@ -37,7 +38,7 @@ export interface StoreNodeStats {
   readonly release: RowReleaseStats;
   readonly watches: RowWatchStats;
   /** @internal */
-  readonly followers: readonly FollowerLag[];
+  readonly followers: readonly ReportedLag[];
   readonly peers: Readonly<Record<NodeId, PeerStatus & PeerLatency>>;
   readonly stalls: FailureDetectorStats['stalls'];
   readonly stalledMs: FailureDetectorStats['stalledMs'];

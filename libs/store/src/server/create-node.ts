@@ -48,6 +48,7 @@ import type { StoreNodeOptions } from '../node/store-node-options.js';
 import { StoreNode } from '../node/store-node.js';
 import type { DirectoryMemory } from '../ports/directory-memory.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
+import { FollowerLags } from './follower-lags.js';
 import { NodeMessages } from './node-messages.js';
 import { ringShareOf } from './sharing/store-usage.js';
 import { Tenants } from './sharing/tenants.js';
@@ -165,6 +166,8 @@ export interface CreatedNode extends RunningNode {
   readonly backupMemory: BackupMemory;
   /** @internal */
   readonly tenants: Pick<Tenants, 'setLimits' | 'usage'>;
+  /** @internal */
+  readonly followerLags: Pick<FollowerLags, 'read'>;
   /** Records the port on which `server` listens. It differs from the configured port if that was 0. */
   readonly setPort: (port: number) => void;
 }
@@ -310,6 +313,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     recovery,
     purges,
     tenants,
+    followerLags: new FollowerLags({ node, engine, clusterId, clock }),
     reserve,
     server,
     context: (timeoutMs = CALL_TIMEOUT_MS) => serviceContext(self.node, clock.monotonicMs() + timeoutMs, 'write'),

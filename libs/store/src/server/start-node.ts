@@ -25,7 +25,7 @@ import { createNode, type RunningNode, type StartNodeOptions } from './create-no
  * @throws the errors of `openLmdbEngine`, or a system error if the node cannot listen
  */
 export async function startNode(options: StartNodeOptions): Promise<RunningNode> {
-  const { messages, setPort, tenants: _, ...running } = await createNode(options);
+  const { messages, setPort, tenants: _, followerLags: __, ...running } = await createNode(options);
   const { server, address } = running;
   messages.serveDirectly(server);
   try {

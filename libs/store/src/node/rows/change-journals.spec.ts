@@ -35,7 +35,7 @@ it('all journals share 16 MB, and only the busiest lose entries, which is a gap'
 it('the lag of a stopped follower grows until its journal is dropped', () => {
   const { clock, journals, read, start } = journalOfWishes();
   clock.advance(3_600_000);
-  expect(journals.lags()).toEqual([{ list: 'wishes', follower: 'mirror', application: 'shop', lagMs: 3_600_000 }]);
+  expect(journals.lags()).toMatchObject([{ list: 'wishes', follower: 'mirror', application: 'shop', lagMs: 3_600_000 }]);
   clock.advance(6 * 3_600_000);
   expect(journals.lags()).toEqual([]);
   expect(read(start)[0]!.hasGap).toBe(true);

@@ -31,9 +31,16 @@ const FOLLOWERS_PER_LIST_MAX = 32;
 /** A journal, or a follower's lag, is dropped this long after its last request. */
 const KEPT_MS = 6 * 3_600_000;
 
+/** What a follower has told this node. The stored progress gives the lag of the other parts (follower-lags.ts). */
+export interface ReportedLag extends FollowerLag {
+  /** The parts that have not been current since the follower's first request. */
+  readonly unknownParts: readonly number[];
+}
+
 interface Reader extends Omit<FollowerLag, 'lagMs'> {
   /** For each part, the monotonic time up to which the follower has handled all changes. */
   readonly currentAtMs: number[];
+  readonly unknownParts: Set<number>;
   askedAtMs: number;
 }
 
@@ -89,14 +96,15 @@ export class ChangeJournals {
   }
 
   /** The lag of a follower that has stopped keeps growing. */
-  lags(): FollowerLag[] {
+  lags(): ReportedLag[] {
     this.#dropAbandoned();
     return [...this.#journals.values()]
       .flatMap(({ readers }) => [...readers.values()])
-      .map(({ list, follower, application, currentAtMs }) => ({
+      .map(({ list, follower, application, currentAtMs, unknownParts }) => ({
         list,
         follower,
         application,
+        unknownParts: [...unknownParts],
         lagMs: Math.round(this.clock.monotonicMs() - Math.min(...currentAtMs)),
       }));
   }
@@ -124,11 +132,16 @@ export class ChangeJournals {
     if (!journal.readers.has(id)) {
       if (countOf(journal.readers, application) >= FOLLOWERS_PER_LIST_MAX) return;
       const currentAtMs = journal.parts.map(() => nowMs);
-      journal.readers.set(id, { list: followedName(list), follower, application, currentAtMs, askedAtMs: nowMs });
+      const unknownParts = new Set(journal.parts.keys());
+      journal.readers.set(id, { list: followedName(list), follower, application, currentAtMs, unknownParts, askedAtMs: nowMs });
     }
     const reader = journal.readers.get(id)!;
     reader.askedAtMs = nowMs;
-    for (const { part, lagMs } of parts) if (lagMs !== undefined) reader.currentAtMs[part] = nowMs - lagMs;
+    for (const { part, lagMs } of parts) {
+      if (lagMs === undefined) continue;
+      reader.currentAtMs[part] = nowMs - lagMs;
+      reader.unknownParts.delete(part);
+    }
   }
 
   /**

@@ -1,4 +1,4 @@
-/** Lists the rows of a table that serves no requests, such as one that was rebuilt from a backup. */
+/** Lists the rows of a table that serves no requests, such as one that was rebuilt from a backup, or a few rows with a prefix. */
 import type { RowKey } from '@app/contracts';
 import { knob } from '../../core/knob.js';
 import type { RecordReader } from '../rows/row-records.js';
