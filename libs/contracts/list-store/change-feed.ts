@@ -1,6 +1,6 @@
 /** Tells a follower which rows of a list it must read again. */
 import type { Observable } from 'rxjs';
-import type { CallContext, FollowedList } from '@app/contracts';
+import type { CallContext, FollowedList, RowKey } from '@app/contracts';
 
 export interface FeedRequest<Position> extends FollowedList {
   readonly follower: string;
@@ -19,6 +19,8 @@ export interface FeedPage<Position> {
   readonly changed: readonly string[];
   /** Rows that may have changed while the feed could not tell. They are less urgent. */
   readonly scanned: readonly string[];
+  /** The rows that a pass without a position has left out of `scanned`, because they have no items. */
+  readonly empty: readonly string[];
   readonly position: Position;
   /** Whether the requested position was of no use. The store may then lack rows that it has reported before. */
   readonly startsOver: boolean;
@@ -33,6 +35,8 @@ export interface ChangeFeed<Position = unknown> {
   storeId(): string | null;
   /** Whether positions are JSON that another process can resume from. */
   readonly isResumable: boolean;
+  /** Returns the part that a row belongs to. Absent if only the store can tell. */
+  partOf?(key: RowKey): number;
   /** Emits a page for each part. Each write is eventually followed by a page after which a QUORUM read of its row shows it. */
   read(request: FeedRequest<Position>, context: CallContext): Observable<readonly FeedPage<Position>[]>;
 }

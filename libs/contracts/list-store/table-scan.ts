@@ -17,11 +17,18 @@ export interface TableScanRequest {
    * rows. On Cassandra, only such scans notice a write that arrives long after a later one.
    */
   readonly followedSuffix?: string;
+  /**
+   * Moves the rows that have no items on a read quorum to `skipped`. A store keeps a row in `rows` if it is not sure. Never use this
+   * to copy or erase data, because an empty row records removals, and its other replicas may still have items.
+   */
+  readonly skipsEmpty?: true;
 }
 
 export interface TableScanReply {
-  /** Every row with an acknowledged write appears once, even if it is now empty. */
+  /** Every row with an acknowledged write appears once, here or in `skipped`, even if it is now empty. */
   readonly rows: readonly ScannedRow[];
+  /** See `skipsEmpty`. */
+  readonly skipped?: readonly ScannedRow[];
   /** Null at the end of the part. Earlier pages can be empty. */
   readonly next: string | null;
 }

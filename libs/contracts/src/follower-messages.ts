@@ -1,6 +1,7 @@
 /** The message with which a follower reads one node's journal of a list. See libs/services/followers/README.md. */
 import type { RowKey } from './store-messages.js';
 import { SYSTEM_TABLE } from './stored-tables.js';
+import type { Voted } from './store-messages.js';
 
 /** A follower's processes divide the ring into this many equal parts. */
 export const FOLLOWER_PARTS = 8;
@@ -48,8 +49,13 @@ export interface JournalPartReply {
   readonly cursor: JournalCursor;
   readonly more: boolean;
   /** `upTo` is the first leaf that was not scanned. A damaged row has no digest. */
-  readonly scan?: {
-    readonly rows: readonly { readonly row: string; readonly leaf: number; readonly digest: string | null }[];
+  readonly scan?: Voted & {
+    readonly rows: readonly {
+      readonly row: string;
+      readonly leaf: number;
+      readonly digest: string | null;
+      readonly isEmpty?: true;
+    }[];
     readonly upTo: number;
   };
 }

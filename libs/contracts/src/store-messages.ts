@@ -356,11 +356,19 @@ export interface ScanRequest {
   readonly limit: number;
   /** @internal See `TableScanRequest`. */
   readonly takesTurns?: true;
+  /** @internal Empty rows, and those of other tables, then count much less toward `limit`. */
+  readonly skipsEmpty?: true;
 }
 
-export interface ScanReply {
+/** What a node says about a listing of its rows. 0.4.0 says nothing, so none of its rows counts as empty. */
+export interface Voted {
+  /** @internal Set if the node had a vote for all its slots in the range, in this epoch and outside a membership change. */
+  readonly votedInEpoch?: number;
+}
+
+export interface ScanReply extends Voted {
   /** In token order. The digest changes whenever the row changes. */
-  readonly rows: readonly { readonly row: string; readonly digest: Uint8Array }[];
+  readonly rows: readonly { readonly row: string; readonly digest: Uint8Array; readonly isEmpty?: true }[];
   /** The last row examined, in any table. Null at the end of the range. */
   readonly lookedTo: RowKey | null;
 }

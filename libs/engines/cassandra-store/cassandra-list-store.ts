@@ -215,12 +215,16 @@ export class CassandraListStore implements ListStore, TableScan {
       return scanTable(cells, request, { consistency: 'LOCAL_QUORUM', timeoutMs }, clock.wallMs()).pipe(
         within(clock, timeoutMs, readTimeout),
         concatMap(({ rows, next }) => {
-          const { followedSuffix } = request;
-          if (followedSuffix === undefined) return of({ rows: rows.map(({ row, version }) => ({ row, version })), next });
+          const { followedSuffix, skipsEmpty } = request;
+          const empty = new Set(rows.flatMap(({ row, isEmpty }) => (isEmpty ? row : [])));
+          const replyOf = (found: TableScanReply['rows']): TableScanReply => ({
+            rows: found.filter(({ row }) => !empty.has(row)),
+            ...(skipsEmpty && { skipped: found.filter(({ row }) => empty.has(row)) }),
+            next,
+          });
+          if (followedSuffix === undefined) return of(replyOf(rows.map(({ row, version }) => ({ row, version }))));
           const untilMs = clock.monotonicMs() + this.#leftMs(context) / 2;
-          return this.#lateWrites
-            .withDigests(request, followedSuffix, rows, untilMs)
-            .pipe(map((checked) => ({ rows: checked, next })));
+          return this.#lateWrites.withDigests(request, followedSuffix, rows, untilMs).pipe(map(replyOf));
         }),
       );
     });

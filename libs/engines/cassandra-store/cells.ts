@@ -115,6 +115,8 @@ export interface TokenRange {
   readonly after: bigint;
   readonly to: bigint;
   readonly limit: number;
+  /** Whether to find out which rows are empty. */
+  readonly findsEmpty?: true | undefined;
 }
 
 export interface TableRow {
@@ -122,6 +124,8 @@ export interface TableRow {
   readonly token: bigint;
   /** The stamp of the row's head. */
   readonly stamp: number;
+  /** Set if the head counts no items, and a read has confirmed that there are none. */
+  readonly isEmpty?: true;
 }
 
 /**

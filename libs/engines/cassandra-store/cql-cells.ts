@@ -1,6 +1,21 @@
 /** Implements Cells with CQL statements. Each list is a partition whose first row is the head. */
 import { type CountRequest, ID_PATTERN, nodeId, type RowKey, zoneId, type TriptychError } from '@app/contracts';
-import { catchError, concatMap, defer, from, map, type Observable, type ObservableInput, tap, of, throwError } from 'rxjs';
+import {
+  bufferCount,
+  catchError,
+  concatMap,
+  defer,
+  EMPTY,
+  from,
+  map,
+  mergeMap,
+  type Observable,
+  type ObservableInput,
+  of,
+  tap,
+  throwError,
+  toArray,
+} from 'rxjs';
 import type {
   Coordinated,
   CellCall,
@@ -39,6 +54,8 @@ const HAS_FIELDS = 'fields';
 const WHOLE_LIST = 100_000;
 /** The page size for counting. The coordinator queries the replicas once per page. */
 const COUNTED_AT_ONCE = 5_000;
+/** The number of lists that one query confirms to be empty. */
+const CONFIRMED_AT_ONCE = 100;
 
 /** A CqlSession, or a test double that responds synchronously. */
 export interface CqlCalls {
@@ -105,12 +122,21 @@ export class CqlCells implements Cells {
     return this.#ask('write', () => this.session.batch(statements, { consistency, timeoutMs })).pipe(map(answered));
   }
 
-  readTable({ table, after, to, limit }: TokenRange, call: CellCall): Observable<readonly TableRow[]> {
+  readTable({ table, after, to, limit, findsEmpty }: TokenRange, call: CellCall): Observable<readonly TableRow[]> {
     // The head is the first row of each partition. All its cells are selected for the sake of read repair.
     const query = `SELECT list, TOKEN(list) AS place, stamp, item_count, position FROM ${tableIn(this.keyspace, table)} WHERE TOKEN(list) > ? AND TOKEN(list) <= ? PER PARTITION LIMIT 1`;
     return this.#read({ query, parameters: [after, to] }, call, limit).pipe(
-      map(({ rows }) =>
-        rows.map(({ list, place, stamp }) => ({ row: String(list), token: BigInt(place as bigint), stamp: Number(stamp ?? 0) })),
+      concatMap(({ rows }) =>
+        (findsEmpty ? this.#emptyAmong(table, rows, call) : of(new Set())).pipe(
+          map((empty) =>
+            rows.map(({ list, place, stamp }): TableRow => ({
+              row: String(list),
+              token: BigInt(place as bigint),
+              stamp: Number(stamp ?? 0),
+              ...(empty.has(list) && { isEmpty: true }),
+            })),
+          ),
+        ),
       ),
       // A table that was never created has no rows to copy or compare. A failure on any other table must not be
       // mistaken for an empty result.
@@ -124,6 +150,31 @@ export class CqlCells implements Cells {
     const query = `SELECT COUNT(value) AS lists FROM ${tableIn(this.keyspace, table)} WHERE item = ?`;
     return this.#read({ query, parameters: [item] }, call, COUNTED_AT_ONCE).pipe(
       map(({ rows }) => Number(rows[0]?.['lists'] ?? 0)),
+    );
+  }
+
+  /**
+   * Emits the lists that have no items. A head's count can be wrong, so it only selects the lists to read. A read can fail, as when
+   * its lists have too many tombstones together. Those lists then count as having items.
+   */
+  #emptyAmong(table: string, heads: readonly Row[], call: CellCall): Observable<ReadonlySet<unknown>> {
+    if (heads.some(({ position }) => position === HAS_FIELDS)) this.withFields.add(table);
+    const columns = PLACE[this.withFields.has(table) ? 1 : 0];
+    const query = `SELECT list, ${columns} FROM ${tableIn(this.keyspace, table)} WHERE list IN ? AND item > ? PER PARTITION LIMIT 1`;
+    const emptyOf = (lists: readonly unknown[]): Observable<unknown> =>
+      this.#read(
+        { query, parameters: [lists, HEAD] },
+        { ...call, timeoutMs: Math.ceil(call.timeoutMs / 2) },
+        lists.length + 1,
+      ).pipe(
+        concatMap(({ rows, hasMore }) => (hasMore ? [] : lists.filter((list) => !rows.some((row) => row['list'] === list)))),
+        catchError(() => EMPTY),
+      );
+    return from(heads.flatMap(({ list, item_count: itemCount }) => (Number(itemCount ?? 0) > 0 ? [] : [list]))).pipe(
+      bufferCount(CONFIRMED_AT_ONCE),
+      mergeMap(emptyOf),
+      toArray(),
+      map((lists) => new Set(lists)),
     );
   }
 

@@ -17,6 +17,8 @@ import { within } from './within.js';
 
 export interface StampedRow extends ScannedRow {
   readonly stamp: number;
+  /** See `TableRow`. */
+  readonly isEmpty?: true | undefined;
 }
 
 /** The last read of a row. */
@@ -57,11 +59,12 @@ export class LateWrites {
     const { cells, clock } = this;
     const checks = this.#checksOf(request, suffix);
     const rows = page.filter(({ row }) => row.endsWith(suffix));
-    const check = ({ row, version }: StampedRow): Observable<unknown> =>
+    const check = ({ row, version, isEmpty }: StampedRow): Observable<unknown> =>
       defer(() => {
         const atMs = clock.monotonicMs();
         const timeoutMs = untilMs - atMs;
-        if (timeoutMs <= 0) return EMPTY;
+        if (isEmpty) checks.set(row, { version, digest: digestOf([]), itemCount: 0, atMs });
+        if (isEmpty || timeoutMs <= 0) return EMPTY;
         // A row that fails goes to the back, so that it cannot use up the time of every page.
         checks.set(row, { digest: '', itemCount: 0, ...checks.get(row), version, atMs });
         return cells.readRow({ table: request.table, row }, ANY_LIST_MAX_ITEMS, { consistency: 'LOCAL_QUORUM', timeoutMs }).pipe(

@@ -21,16 +21,19 @@ export function tokensOf(part: number, parts: number): Pick<TokenRange, 'after' 
 /** @param nowMs wall-clock time, in ms since 1970 */
 export function scanTable(
   cells: Cells,
-  { table, part, parts, after }: TableScanRequest,
+  { table, part, parts, after, skipsEmpty }: TableScanRequest,
   call: CellCall,
   nowMs: number,
 ): Observable<{ readonly rows: readonly StampedRow[]; readonly next: string | null }> {
   const range = tokensOf(part, parts);
   return cells
-    .readTable({ table, ...range, ...(after !== undefined && { after: BigInt(after) }), limit: PAGE_ROWS }, call)
+    .readTable(
+      { table, ...range, ...(after !== undefined && { after: BigInt(after) }), limit: PAGE_ROWS, findsEmpty: skipsEmpty },
+      call,
+    )
     .pipe(
       map((rows) => ({
-        rows: rows.map(({ row, stamp }) => ({ row, stamp, version: versionOf(stamp, nowMs) })),
+        rows: rows.map(({ row, stamp, isEmpty }) => ({ row, stamp, isEmpty, version: versionOf(stamp, nowMs) })),
         next: rows.length < PAGE_ROWS ? null : String(rows.at(-1)!.token),
       })),
     );

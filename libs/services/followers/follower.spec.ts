@@ -1,9 +1,9 @@
 /** Followers on simulated nodes of the built-in engine. The rules are those of libs/services/followers/README.md. */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { map, NEVER, type Observable, of, Subject, tap, throwError } from 'rxjs';
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { STORED_TABLES, PATTERNS, progressRow, TriptychError } from '@app/contracts';
-import { readList, type TableScan } from '@app/list-store';
+import { type ListStore, readList, type TableScan } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { ProcessClock, testCluster } from '@app/store/testing';
 import { clientOf } from '@app/store-client/testing';
@@ -29,7 +29,7 @@ class Scene {
   readonly handed = new Map<string, string>();
   readonly failedOwners = new Set<string | undefined>();
   readonly #random = new SeededRandom(1);
-  source: FollowerSource = { store: this.client.store, feed: this.client.store.changes };
+  source: FollowerSource & { readonly store: ListStore } = { store: this.client.store, feed: this.client.store.changes };
   /** The nodes whose journals cannot be read. */
   unread: readonly string[] = [];
   /** Added to the time that the nodes tell. */
@@ -546,16 +546,56 @@ it('scans a part in pages, at a limited rate, while changes go first', () => {
   expect(scene.mirror.size).toBe(1_240);
 });
 
-it('on Cassandra, a process that starts after an erasure finds the empty row', () => {
-  const scene = new Scene();
-  const { cluster } = scene;
-  const { clock } = cluster;
-  const store = new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1) });
-  scene.source = { store, feed: new ScanFeed(store, clock, 1_000) };
-  scene.add('ann', 'a');
-  cluster.run(store.clear(keyOf('ann'), cluster.context()));
-  scene.follow();
-  expect([scene.after(2_000), scene.mirror.get('ann')]).toEqual([['ann'], '']);
+describe.each(['journals', 'Cassandra'])('[F49] on %s', (engine) => {
+  /** Ann and Bob have been erased, and the mirror still has Ann's list. */
+  function afterErasures(): Scene {
+    const scene = new Scene();
+    const { cluster } = scene;
+    const { clock } = cluster;
+    if (engine === 'Cassandra') {
+      const store = new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1) });
+      const { retention } = scene.client.store;
+      scene.source = { store: Object.assign(store, { retention }), feed: new ScanFeed(store, clock, 1_000) };
+    }
+    for (const owner of ['ann', 'bob']) {
+      scene.add(owner, 'a');
+      cluster.run(scene.source.store.clear(keyOf(owner), cluster.context()));
+    }
+    cluster.advance(11_000);
+    return scene;
+  }
+
+  it('a first pass and a resync skip an empty row, unless the handler knows its owner', () => {
+    const scene = afterErasures();
+    scene.mirror.set('ann', 'a');
+    // The recall of all known owners (F47) must not be what finds her.
+    vi.spyOn(scene.mirror, 'keys').mockReturnValueOnce(new Map<string, string>().keys());
+    const { feed } = scene.source;
+    const read = feed.read.bind(feed);
+    feed.read = (request, context) => read({ ...request, mayScan: scene.cluster.clock.monotonicMs() > scanAtMs }, context);
+    const scanAtMs = scene.cluster.clock.monotonicMs() + 2_000;
+    scene.follow();
+    expect([scene.after(5_000).includes('bob'), scene.mirror.get('ann')]).toEqual([false, '']);
+    scene.mirror.set('ann', 'late').set('without-a-row', 'late');
+    scene.laterMs = 24 * 3_600_000;
+    expect(scene.after(50_000)).not.toContain('bob');
+    expect([scene.mirror.get('ann'), scene.mirror.get('without-a-row')]).toEqual(['', '']);
+  });
+
+  it('the repeat after an unclean handover corrects a late delivery for a skipped row', () => {
+    const scene = afterErasures();
+    // It dies before it has saved a position.
+    const first = scene.follow(() => NEVER);
+    vi.spyOn(scene.source.feed, 'read').mockReturnValue(NEVER);
+    scene.after(3_000);
+    first.clock.stop();
+    vi.mocked(scene.source.feed).read.mockRestore();
+    scene.follow();
+    scene.after(25_000);
+    scene.mirror.set('ann', 'late');
+    expect(scene.after(60_000)).not.toContain('bob');
+    expect(scene.mirror.get('ann')).toBe('');
+  });
 });
 
 it('follows a migration through its cutover and its rollback', () => {

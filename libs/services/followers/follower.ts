@@ -37,10 +37,11 @@ import {
 } from '@app/contracts';
 import { type ChangeFeed, type FeedPage, type FeedRequest, type ListStore, progressPrefix } from '@app/list-store';
 import { AgreedTime } from '@app/retention';
-import { Deliveries, type DeliveryPorts } from './deliveries.js';
+import { type Batch, Deliveries, type DeliveryPorts } from './deliveries.js';
 import { HeldPart } from './held-part.js';
+import { KnownOwners } from './known-owners.js';
 import { Lease } from './lease.js';
-import { type PassPorts, recall, resync } from './passes.js';
+import { deliverScanned, type PassPorts, recall, resync } from './passes.js';
 
 /** The store that serves the list, and that keeps the follower's progress. */
 export interface FollowerSource {
@@ -56,7 +57,7 @@ export interface FollowerPorts<State> extends DeliveryPorts<State> {
   readonly schema?: string;
   /** Returns another store after a cutover. */
   readonly source: () => FollowerSource;
-  /** Emits the owners that the handler has data for, and that the store may never have had (F47). */
+  /** Emits the owners that the handler has data for, and that the store may never have had (F47) or has no items for (F49). */
   readonly knownOwners: () => Observable<readonly string[]>;
 }
 
@@ -88,7 +89,7 @@ export class Follower<State> {
 
   constructor(private readonly ports: FollowerPorts<State>) {
     this.#deliveries = new Deliveries(ports);
-    this.#passes = { ...ports, deliveries: this.#deliveries, agreedMs: this.#agreedMs };
+    this.#passes = { ...ports, deliveries: this.#deliveries, known: new KnownOwners(ports), agreedMs: this.#agreedMs };
   }
 
   start(): void {
@@ -240,7 +241,7 @@ export class Follower<State> {
     const { clock, knownOwners } = this.ports;
     const held = this.#term?.parts.filter(({ isOpen }) => isOpen) ?? [];
     this.#isCatchingUp = false;
-    for (const part of held) part.repeatIfDue((owners, batch) => this.#deliveries.add(owners, batch, false));
+    for (const part of held) part.repeatIfDue((owners, batch) => this.#deliverScanned(part, owners, batch));
     if (held.length === 0 || !this.#deliveries.wantsChanges) return EMPTY;
     const nowMs = clock.monotonicMs();
     const parts = held.map(({ part, read, delivered: { currentAtMs } }) => ({
@@ -248,7 +249,7 @@ export class Follower<State> {
       position: read.position,
       lagMs: currentAtMs === undefined ? undefined : Math.round(nowMs - currentAtMs),
     }));
-    const mayScan = this.#deliveries.wantsScans;
+    const mayScan = this.#deliveries.wantsScans && this.#passes.known.wantsScans;
     return this.#read(this.#term!, parts, mayScan).pipe(
       tap((pages) => {
         for (const [at, page] of pages.entries()) {
@@ -256,21 +257,32 @@ export class Follower<State> {
           if (page.startsOver && part.part === 0) this.#loops.add(recall(part, knownOwners, this.#passes).subscribe());
           const batch = part.advance(page);
           this.#deliveries.add(page.changed, batch, true);
-          this.#deliveries.add(page.scanned, batch, false);
+          this.#deliverScanned(part, page, batch);
         }
         this.#isCatchingUp = mayScan && pages.some(({ more }) => more);
       }),
     );
   }
 
+  #deliverScanned(part: HeldPart, owners: Parameters<typeof deliverScanned>[0], batch: Batch): void {
+    this.#loops.add(deliverScanned(owners, batch, part.knownSinceMs, this.#passes).subscribe());
+  }
+
   #resync(): Observable<unknown> {
     const term = this.#term;
     if (term === null) return EMPTY;
+    this.#passes.known.dropIfUnused();
+    const { table, suffix } = this.ports.list;
+    const partOf = (owner: string): number => term.feed.partOf?.({ table, row: owner + suffix }) ?? 0;
     const pagesOf =
       ({ part }: HeldPart) =>
       (position: unknown) =>
         this.#read(term, [{ part, position, lagMs: undefined }], true).pipe(mergeAll());
-    return from(term.parts).pipe(concatMap((part) => (part.needsResync ? resync(part, pagesOf(part), this.#passes) : EMPTY)));
+    return from(term.parts).pipe(
+      concatMap((part) =>
+        part.needsResync ? resync(part, pagesOf(part), (owner) => partOf(owner) === part.part, this.#passes) : EMPTY,
+      ),
+    );
   }
 
   /** Emits pages with owners in place of rows. */
@@ -281,7 +293,12 @@ export class Follower<State> {
       .read({ ...list, follower: name, parts, mayScan }, this.#context())
       .pipe(
         map((pages) =>
-          pages.map((page) => ({ ...page, changed: page.changed.map(ownerOf), scanned: page.scanned.map(ownerOf) })),
+          pages.map((page) => ({
+            ...page,
+            changed: page.changed.map(ownerOf),
+            scanned: page.scanned.map(ownerOf),
+            empty: page.empty.map(ownerOf),
+          })),
         ),
       );
   }

@@ -45,9 +45,11 @@ export class HeldPart implements SourcePart {
   isGivenUp = false;
   calls = 0;
   readonly takenAtMs: number;
+  /** A listing of the handler's owners from before this monotonic time may lack what another holder has delivered (F49). */
+  knownSinceMs: number;
   #drainedByMs: number | null = null;
   /** After an unclean handover, the owners whose deliveries the former holder may overwrite. `owners` is null once they are queued. */
-  readonly #repeat: (Batch & { readonly before: Mark; owners: Set<string> | null }) | null;
+  readonly #repeat: (Batch & { readonly before: Mark; owners: Set<string> | null; readonly empty: string[] }) | null;
   #unreadableWith: string | undefined;
   /** See `Progress.currentAtMs`. */
   #dateMs: number | undefined;
@@ -72,11 +74,11 @@ export class HeldPart implements SourcePart {
     this.read = { position };
     // The handovers between processes of 0.4.0 may have left any owner stale.
     this.resyncedAtMs = saved !== undefined && saved.mayHaveCalls === undefined ? 0 : resyncedAtMs;
-    this.takenAtMs = clock.monotonicMs();
+    this.takenAtMs = this.knownSinceMs = clock.monotonicMs();
     this.#unreadableWith = unreadableWith;
     this.#dateMs = currentAtMs ?? lease.savedAtMs(`part.${part}`);
     const isUnclean = lease.takeUnclean(part) || mayHaveCalls;
-    this.#repeat = isUnclean ? { pending: 1, source: this.#source(), before: this.read, owners: new Set() } : null;
+    this.#repeat = isUnclean ? { pending: 1, source: this.#source(), before: this.read, owners: new Set(), empty: [] } : null;
   }
 
   get isHeld(): boolean {
@@ -142,19 +144,22 @@ export class HeldPart implements SourcePart {
   }
 
   /** Returns the batch to which the caller must add the page's owners at once. */
-  advance({ position, currentAtMs = this.read.currentAtMs, changed, scanned }: FeedPage<unknown>): Batch {
+  advance({ position, currentAtMs = this.read.currentAtMs, changed, scanned, empty, startsOver }: FeedPage<unknown>): Batch {
     const batch = { pending: 0, source: this.#changes, before: this.read };
     this.#batches = [...this.#batches.filter(({ pending }) => pending > 0), batch];
     this.read = { position, currentAtMs };
     for (const owner of [...changed, ...scanned]) this.#repeat?.owners?.add(owner);
+    if (this.#repeat?.owners) this.#repeat.empty.push(...empty);
+    if (startsOver) this.knownSinceMs = this.ports.clock.monotonicMs();
     return batch;
   }
 
-  /** Once it is time, passes on the owners that the feed has reported since an unclean handover. */
-  repeatIfDue(add: (owners: readonly string[], batch: Batch) => void): void {
+  /** Once it is time, passes on the owners that the feed has reported since an unclean handover, and those that it has skipped. */
+  repeatIfDue(add: (owners: Pick<FeedPage<unknown>, 'scanned' | 'empty'>, batch: Batch) => void): void {
     const repeat = this.#repeat;
     if (!repeat?.owners || this.ports.clock.monotonicMs() < this.takenAtMs + FOLLOWER_REPEAT_MS) return;
-    add([...repeat.owners], repeat);
+    this.knownSinceMs = this.ports.clock.monotonicMs();
+    add({ scanned: [...repeat.owners], empty: repeat.empty.splice(0) }, repeat);
     repeat.owners = null;
     repeat.pending--;
   }

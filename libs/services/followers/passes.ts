@@ -1,14 +1,29 @@
 /** Delivers the owners that the feed would not report again. */
-import { catchError, concatMap, defaultIfEmpty, defer, EMPTY, type Observable, repeat, retry, takeWhile, tap } from 'rxjs';
+import {
+  catchError,
+  concatMap,
+  defaultIfEmpty,
+  defer,
+  EMPTY,
+  map,
+  type Observable,
+  of,
+  repeat,
+  retry,
+  takeWhile,
+  tap,
+} from 'rxjs';
 import { pause } from '@app/circuit';
 import { ID_PATTERN } from '@app/contracts';
 import type { FeedPage } from '@app/list-store';
 import type { Clock } from '@app/time';
 import type { HeldPart } from './held-part.js';
-import type { Deliveries } from './deliveries.js';
+import type { Batch, Deliveries } from './deliveries.js';
+import type { KnownOwners } from './known-owners.js';
 
 export interface PassPorts {
   readonly deliveries: Pick<Deliveries<unknown>, 'add' | 'wantsScans'>;
+  readonly known: KnownOwners;
   readonly clock: Clock;
   readonly agreedMs: () => number | undefined;
   readonly onFailure: (error: unknown) => void;
@@ -37,16 +52,46 @@ export function recall(
   );
 }
 
+/** Adds the scanned owners to the batch, and of those that were skipped as empty, the ones that the handler knows (F49). */
+export function deliverScanned(
+  { scanned, empty }: Pick<FeedPage<unknown>, 'scanned' | 'empty'>,
+  batch: Batch,
+  knownSinceMs: number,
+  { deliveries, known }: PassPorts,
+): Observable<readonly string[]> {
+  deliveries.add(scanned, batch, false);
+  if (empty.length === 0) return of([]);
+  batch.pending++;
+  return known.among(empty, knownSinceMs).pipe(
+    tap((owners) => {
+      deliveries.add(owners, batch, false);
+      batch.pending--;
+    }),
+  );
+}
+
 /**
- * Delivers every owner of a part again, beside its changes (F48).
+ * Delivers every owner of a part again, beside its changes (F48), and then the handler's owners that have no row.
  * @param read emits the page after a position, with owners in place of rows
+ * @param isInPart whether this part is responsible for an owner without a row
  */
 export function resync(
   part: HeldPart,
   read: (position: unknown) => Observable<FeedPage<unknown>>,
-  { deliveries, clock, agreedMs, onFailure }: PassPorts,
+  isInPart: (owner: string) => boolean,
+  ports: PassPorts,
 ): Observable<unknown> {
-  const [batch, beganAtMs] = [part.beginResync(), agreedMs()];
+  const { deliveries, known, clock, agreedMs, onFailure } = ports;
+  const [batch, beganAtMs, sinceMs] = [part.beginResync(), agreedMs(), clock.monotonicMs()];
+  const delivered = new Set<string>();
+  const end$ = defer(() => known.all(sinceMs)).pipe(
+    tap((owners) => {
+      const rest = [...owners].filter((owner) => !delivered.has(owner) && isInPart(owner));
+      deliveries.add(rest, { pending: 0, source: { part, isExclusive: false } }, false);
+      batch.pending--;
+      part.resyncedAtMs = beganAtMs ?? part.resyncedAtMs;
+    }),
+  );
   let position: unknown;
   const page$ = defer(() => (deliveries.wantsScans ? read(position) : EMPTY)).pipe(
     catchError((error: unknown) => {
@@ -54,17 +99,17 @@ export function resync(
       return EMPTY;
     }),
   );
+  const deliver = (page: FeedPage<unknown>): Observable<FeedPage<unknown>> => {
+    ({ position } = page);
+    return deliverScanned(page, batch, sinceMs, ports).pipe(
+      tap((emptied) => [...page.scanned, ...emptied].forEach((owner) => delivered.add(owner))),
+      concatMap(() => (page.currentAtMs === undefined ? of(null) : end$)),
+      map(() => page),
+    );
+  };
   return pause(clock, PAGE_EVERY_MS).pipe(
-    concatMap(() => page$.pipe(defaultIfEmpty(null))),
+    concatMap(() => page$.pipe(concatMap(deliver), defaultIfEmpty(null))),
     repeat(),
-    tap((page) => {
-      if (page === null) return;
-      ({ position } = page);
-      deliveries.add(page.scanned, batch, false);
-      if (page.currentAtMs === undefined) return;
-      batch.pending--;
-      part.resyncedAtMs = beganAtMs ?? part.resyncedAtMs;
-    }),
     takeWhile((page) => part.isOpen && page?.currentAtMs === undefined),
   );
 }

@@ -38,7 +38,16 @@ export class ScanFeed implements ChangeFeed<Position> {
       const scans = positions.map(({ known, next, dueMs }, at) =>
         dueMs > this.clock.monotonicMs() || (known === null && !mayScan)
           ? of(null)
-          : scanPage(ports, next ?? { table, part: parts[at]!.part, parts: FOLLOWER_PARTS, followedSuffix: suffix }),
+          : scanPage(
+              ports,
+              next ?? {
+                table,
+                part: parts[at]!.part,
+                parts: FOLLOWER_PARTS,
+                followedSuffix: suffix,
+                ...(known === null && { skipsEmpty: true }),
+              },
+            ),
       );
       return forkJoin(scans).pipe(
         map((replies) =>
@@ -52,16 +61,18 @@ export class ScanFeed implements ChangeFeed<Position> {
   }
 
   #pageOf(position: Position, reply: ScanPage | null, suffix: string): Omit<FeedPage<Position>, 'startsOver'> {
-    if (reply === null) return { changed: [], scanned: [], position, more: false };
+    if (reply === null) return { changed: [], scanned: [], empty: [], position, more: false };
     const { known, found } = position;
     const { next } = reply;
     const rows = reply.rows.filter(({ row }) => row.endsWith(suffix));
-    for (const { row, version } of rows) found.set(row, version);
+    const skipped = (reply.skipped ?? []).filter(({ row }) => row.endsWith(suffix));
+    for (const { row, version } of [...rows, ...skipped]) found.set(row, version);
     const differing = rows.flatMap(({ row, version }) => (known?.get(row) === version ? [] : row));
     const vanished = next === null ? [...(known?.keys() ?? [])].filter((row) => !found.has(row)) : [];
     return {
       changed: known === null ? [] : [...differing, ...vanished],
       scanned: known === null ? differing : [],
+      empty: skipped.map(({ row }) => row),
       position:
         next === null ? { known: found, found: new Map(), dueMs: this.clock.monotonicMs() + this.restMs } : { ...position, next },
       more: next !== null,

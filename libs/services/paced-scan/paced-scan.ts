@@ -21,7 +21,7 @@ import {
 } from 'rxjs';
 import { pause } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
-import type { ScannedRow, TableScan, TableScanRequest } from '@app/list-store';
+import type { ScannedRow, TableScan, TableScanReply, TableScanRequest } from '@app/list-store';
 import type { Clock } from '@app/time';
 
 interface ScanPorts {
@@ -39,8 +39,7 @@ interface ScanPorts {
   readonly share?: { readonly clock: Clock; readonly fraction: number };
 }
 
-export interface ScanPage {
-  readonly rows: readonly ScannedRow[];
+export interface ScanPage extends Omit<TableScanReply, 'next'> {
   /** The request for the following page, or null at the end of the part. */
   readonly next: TableScanRequest | null;
 }
@@ -81,7 +80,7 @@ export function pacedScan<Result>(
 /** Emits one page, for a caller that is itself asked for one page at a time. Fails like `TableScan.scan`. */
 export function scanPage({ engine, context, retries }: ScanPorts, request: TableScanRequest): Observable<ScanPage> {
   const page$ = defer(() => engine.scan(request, context())).pipe(
-    map(({ rows, next }) => ({ rows, next: next === null ? null : { ...request, after: next } })),
+    map(({ next, ...page }) => ({ ...page, next: next === null ? null : { ...request, after: next } })),
   );
   if (retries === undefined) return page$;
   const delay = (error: unknown): Observable<unknown> =>

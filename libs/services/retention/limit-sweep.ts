@@ -88,7 +88,7 @@ export function sweepLimitedLists(ports: LimitSweepPorts): Observable<never> {
       );
     return pacedScan(
       { engine: ports.engine(), context, retries, share },
-      { table, part, parts: PARTS, takesTurns: true },
+      { table, part, parts: PARTS, takesTurns: true, skipsEmpty: true },
       ({ row }) => (due.has(listIdOf({ table, row }) ?? '') ? trimRow({ table, row }) : null),
     ).pipe(catchError(report));
   };

@@ -13,9 +13,12 @@ import {
   PART_LEAVES,
   PATTERNS,
   type RingMember,
+  type RowKey,
 } from '@app/contracts';
 import type { ChangeFeed, FeedPage, FeedRequest } from '@app/list-store';
+import { namesOf } from '@app/store';
 import type { Clock } from '@app/time';
+import { emptyOnQuorum } from './empty-rows.js';
 import type { PlacedRing } from './placed-ring.js';
 import type { StoreTransport } from './store-transport.js';
 
@@ -23,6 +26,8 @@ interface NodePosition {
   readonly cursor: JournalCursor;
   /** The first leaf of the part that has not been scanned since the last gap. */
   readonly scannedTo: number;
+  /** Set while the scan belongs to a pass that began without a position, and has met no gap (F49). 0.4.0 drops the flag. */
+  readonly skipsEmpty?: true | undefined;
 }
 
 type Position = Readonly<Partial<Record<NodeId, NodePosition>>>;
@@ -50,6 +55,10 @@ export class JournalFeed implements ChangeFeed<Position> {
     return this.ring()?.reply.clusterId ?? null;
   }
 
+  partOf(key: RowKey): number {
+    return Math.floor(namesOf(key).leaf / PART_LEAVES);
+  }
+
   /** Needs a `storeId`. Fails only if every node fails. */
   read({ parts, mayScan, ...list }: FeedRequest<Position>, context: CallContext): Observable<FeedPage<Position>[]> {
     return defer(() => {
@@ -74,7 +83,9 @@ export class JournalFeed implements ChangeFeed<Position> {
           return parts.map(({ position = {} }, at) => {
             const replies = members.flatMap(({ node }, index): Reply[] => {
               const page = outcomes[index]!.pages?.[at];
-              return page === undefined ? [] : [{ ...page, node, scannedTo: page.hasGap ? 0 : position[node]!.scannedTo }];
+              if (page === undefined) return [];
+              const skipsEmpty = mayStillSkip(position, node, page) || undefined;
+              return [{ ...page, node, scannedTo: page.hasGap ? 0 : position[node]!.scannedTo, skipsEmpty }];
             });
             const { isCurrent, ...page } = pageOf(ring, list.table, position, replies, starts[at]!);
             return isCurrent ? { ...page, currentAtMs: askedAtMs } : page;
@@ -103,6 +114,12 @@ export class JournalFeed implements ChangeFeed<Position> {
   }
 }
 
+/** A node that responds for the first time has lost nothing, so it joins a pass that skips. */
+const mayStillSkip = (position: Position, node: NodeId, { hasGap }: JournalPartReply): boolean =>
+  position[node] === undefined
+    ? Object.values(position).every((other) => other!.skipsEmpty)
+    : position[node].skipsEmpty === true && !hasGap;
+
 function pageOf(
   ring: PlacedRing,
   table: string,
@@ -115,8 +132,10 @@ function pageOf(
   const upTo = hasScan ? Math.min(...replies.map(({ scan }) => scan!.upTo)) : 0;
   const position: Record<NodeId, NodePosition> = {};
   for (const { node } of ring.reply.members) if (before[node] !== undefined) position[node] = before[node];
-  for (const { node, cursor, scannedTo } of replies)
-    position[node] = { cursor, scannedTo: scannedTo < scanFrom ? scannedTo : Math.max(scannedTo, upTo) };
+  for (const { node, cursor, scannedTo: from, skipsEmpty } of replies) {
+    const scannedTo = from < scanFrom ? from : Math.max(from, upTo);
+    position[node] = { cursor, scannedTo, ...(skipsEmpty && scannedTo < PART_LEAVES && { skipsEmpty }) };
+  }
   const current = new Set(replies.flatMap(({ node, more }) => (more || position[node]!.scannedTo < PART_LEAVES ? [] : node)));
   const quorum = ring.replicasNeeded('QUORUM');
   const hasQuorums = (among: readonly NodeId[]): boolean => {
@@ -125,7 +144,7 @@ function pageOf(
   };
   return {
     changed: [...new Set(replies.flatMap(({ changed }) => changed))],
-    scanned: hasScan ? unreportedRows(ring, table, replies, upTo) : [],
+    ...(hasScan ? unreportedRows(ring, table, replies, upTo) : { scanned: [], empty: [] }),
     position,
     startsOver: replies.some(({ hasGap }) => hasGap) && !hasQuorums(replies.flatMap(({ node, hasGap }) => (hasGap ? [] : node))),
     more: current.size < replies.length,
@@ -134,15 +153,28 @@ function pageOf(
 }
 
 /** Omits a row whose state a quorum has already reported (F43), so that a node's restart causes few deliveries. */
-function unreportedRows(ring: PlacedRing, table: string, replies: readonly Reply[], upTo: number): string[] {
+function unreportedRows(
+  ring: PlacedRing,
+  table: string,
+  replies: readonly Reply[],
+  upTo: number,
+): Pick<FeedPage<Position>, 'scanned' | 'empty'> {
   const copies = replies.flatMap(({ node, scan, scannedTo }) =>
-    scan!.rows.flatMap(({ row, leaf, digest }) => (leaf < upTo ? { node, row, digest, isReported: leaf < scannedTo } : [])),
+    scan!.rows.flatMap(({ leaf, ...copy }) => (leaf < upTo ? { ...copy, node, isReported: leaf < scannedTo } : [])),
   );
-  return [...Map.groupBy(copies, ({ row }) => row)].flatMap(([row, own]) => {
+  const maySkip = replies.every(({ skipsEmpty, scannedTo }) => skipsEmpty || scannedTo >= upTo);
+  const isEmpty = emptyOnQuorum(
+    ring,
+    replies.map(({ node, scan }) => ({ ...scan, node })),
+  );
+  const [scanned, empty]: [string[], string[]] = [[], []];
+  for (const [row, own] of Map.groupBy(copies, (copy) => copy.row)) {
     const replicas = ring.replicasOf({ table, row }).map(({ node }) => node);
     const reported = own.filter(({ node, digest, isReported }) => isReported && digest !== null && replicas.includes(node));
     const isKnown = (digest: string | null): boolean =>
       reported.filter((copy) => copy.digest === digest).length >= ring.replicasNeeded('QUORUM');
-    return own.every(({ digest, isReported }) => isReported || isKnown(digest)) ? [] : row;
-  });
+    if (own.every(({ digest, isReported }) => isReported || isKnown(digest))) continue;
+    (maySkip && isEmpty({ table, row }, own) ? empty : scanned).push(row);
+  }
+  return { scanned, empty };
 }

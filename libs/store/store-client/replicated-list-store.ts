@@ -170,7 +170,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
       const spare = ring.replicasNeeded('QUORUM') - 1;
       const call = (member: RingMember, asked: ScanRequest, until: CallContext) =>
         transport.call(member, PATTERNS.scan, { ...asked, epoch: ring.reply.epoch }, until) as Observable<ScanReply>;
-      return gatherScan({ members: ring.reply.members, ring: ring.sets, spare, call }, request, context);
+      return gatherScan({ ring, spare, call }, request, context);
     });
   }
 

@@ -15,12 +15,13 @@ import {
   TriptychError,
 } from '@app/contracts';
 import type { ScannedRow, TableScanReply, TableScanRequest } from '@app/list-store';
-import { type ReplicaSets, type Token, tokenOf } from '@app/store';
+import { type Token, tokenOf } from '@app/store';
 import { catchError, defer, forkJoin, map, type Observable, of, throwError } from 'rxjs';
+import { emptyOnQuorum } from './empty-rows.js';
+import type { PlacedRing } from './placed-ring.js';
 
 export interface ScanGatherPorts {
-  readonly members: readonly RingMember[];
-  readonly ring: ReplicaSets;
+  readonly ring: PlacedRing;
   /** Maximum number of replicas per slot that may fail to respond. */
   readonly spare: number;
   readonly call: (node: RingMember, request: ScanRequest, context: CallContext) => Observable<ScanReply>;
@@ -28,19 +29,19 @@ export interface ScanGatherPorts {
 
 const PAGE = 500;
 
-interface Answer {
+interface Answer extends ScanReply {
   readonly node: NodeId;
-  readonly reply: ScanReply;
 }
 
 /** Fails with STORE_QUORUM_UNAVAILABLE, or with REQUEST_INVALID if the part does not exist. */
 export function gatherScan(
-  { members, ring, spare, call }: ScanGatherPorts,
-  { table, part, parts, after, takesTurns }: TableScanRequest,
+  { ring, spare, call }: ScanGatherPorts,
+  { table, part, parts, after, takesTurns, skipsEmpty }: TableScanRequest,
   context: CallContext,
 ): Observable<TableScanReply> {
   return defer(() => {
-    const slots = ring.setOfSlot.length;
+    const { setOfSlot, sets: allSets } = ring.sets;
+    const slots = setOfSlot.length;
     if (!(Number.isInteger(part) && Number.isInteger(parts) && part >= 0 && part < parts && parts <= slots)) {
       throw new TriptychError('REQUEST_INVALID', `part and parts must be integers with 0 <= part < parts <= ${slots}`);
     }
@@ -51,14 +52,15 @@ export function gatherScan(
       toSlot,
       limit: PAGE,
       ...(takesTurns && { takesTurns }),
+      ...(skipsEmpty && { skipsEmpty }),
       ...(after !== undefined && { after: JSON.parse(after) as RowKey }),
     };
-    const sets = [...new Set(ring.setOfSlot.slice(fromSlot, toSlot))].map((set) => ring.sets[set]!.nodes);
-    const asked = members.filter(({ node }) => sets.some((nodes) => nodes.includes(node)));
+    const sets = [...new Set(setOfSlot.slice(fromSlot, toSlot))].map((set) => allSets[set]!.nodes);
+    const asked = ring.reply.members.filter(({ node }) => sets.some((nodes) => nodes.includes(node)));
     return forkJoin(
       asked.map((member) =>
         call(member, request, context).pipe(
-          map((reply): Answer | null => ({ node: member.node, reply })),
+          map((reply): Answer | null => ({ ...reply, node: member.node })),
           catchError((error: unknown) => (error instanceof TriptychError ? of(null) : throwError(() => error))),
         ),
       ),
@@ -73,31 +75,31 @@ export function gatherScan(
             silent: worst,
             spare,
           });
-        return merged(
-          answers.map(({ reply }) => reply),
-          table,
-        );
+        return merged(answers, table, skipsEmpty && emptyOnQuorum(ring, answers));
       }),
     );
   });
 }
 
-function merged(replies: readonly ScanReply[], table: string): TableScanReply {
+function merged(
+  replies: readonly Answer[],
+  table: string,
+  isEmpty: ReturnType<typeof emptyOnQuorum> | undefined,
+): TableScanReply {
   const ends = replies.flatMap(({ lookedTo }) =>
     lookedTo === null ? [] : { key: lookedTo, token: tokenOf(lookedTo.table, lookedTo.row) },
   );
   const end = ends.length === 0 ? null : ends.reduce((first, other) => (isBefore(other, first) ? other : first));
-  const versions = new Map<string, Set<string>>();
-  for (const { rows } of replies) {
-    for (const { row, digest } of rows) {
-      if (end !== null && isBefore(end, { key: { table, row }, token: tokenOf(table, row) })) continue;
-      const known = versions.get(row) ?? new Set();
-      versions.set(row, known.add(Buffer.from(digest).toString('base64')));
-    }
+  const copies = replies.flatMap(({ node, rows }) => rows.map((copy) => ({ ...copy, node })));
+  const [rows, skipped]: [ScannedRow[], ScannedRow[]] = [[], []];
+  for (const [row, own] of Map.groupBy(copies, (copy) => copy.row)) {
+    const key = { table, row };
+    if (end !== null && isBefore(end, { key, token: tokenOf(table, row) })) continue;
+    // The version combines the digests of all replicas. If they differ, a repair will follow and change the version again.
+    const digests = new Set(own.map(({ digest }) => Buffer.from(digest).toString('base64')));
+    (isEmpty?.(key, own) === true ? skipped : rows).push({ row, version: [...digests].sort().join() });
   }
-  // The version combines the digests of all replicas. If they differ, a repair will follow and change the version again.
-  const rows = [...versions].map(([row, digests]): ScannedRow => ({ row, version: [...digests].sort().join() }));
-  return { rows, next: end === null ? null : JSON.stringify(end.key) };
+  return { rows, ...(isEmpty && { skipped }), next: end === null ? null : JSON.stringify(end.key) };
 }
 
 interface PlacedKey {

@@ -171,7 +171,7 @@ export const FOLLOWER_MUTANTS: readonly Mutant[] = [
     name: 'follower-skips-repeat',
     breaks: 'F46: a successor repeats the owners of an unclean handover',
     file: 'libs/services/followers/held-part.ts',
-    find: 'add([...repeat.owners], repeat);',
+    find: 'add({ scanned: [...repeat.owners], empty: repeat.empty.splice(0) }, repeat);',
     replace: '',
     foundBy: SEEDS,
   },

@@ -5,7 +5,7 @@
  * again, every change must arrive within 20 seconds, during a rollout, a crash loop and the loss of a process,
  * and the late calls of that process must be corrected.
  */
-import { EMPTY, map, Observable, throwError } from 'rxjs';
+import { map, Observable, of, throwError } from 'rxjs';
 import { type ConsistencyLevel, FOLLOWER_NEWCOMER_MS, FOLLOWER_TAKEOVER_MS, type RowKey } from '@app/contracts';
 import { Follower } from '@app/followers';
 import { readList } from '@app/list-store';
@@ -169,8 +169,7 @@ export class Mirrors {
       source: () => ({ store: gateway.store, feed: gateway.store.changes }),
       read: (owner) => this.#read(region, gateway, owner, 'QUORUM'),
       handle: (owner, items) => this.#handle(process, owner, items),
-      // Known owners would hide a missed change.
-      knownOwners: () => EMPTY,
+      knownOwners: () => of(this.#emptiedOwners(region)),
       onFailure() {},
       clock,
       random,
@@ -178,6 +177,18 @@ export class Mirrors {
     const process: Process = { region, gateway, follower, clock, isBroken: false, lateOwners: [] };
     follower.start();
     return process;
+  }
+
+  /** Returns the known owners that a pass might skip. The other known owners would hide a missed change. */
+  #emptiedOwners(region: LeaverScene): string[] {
+    const { cluster } = region;
+    const nodes = cluster.nodes.filter((node) => cluster.isUp(node));
+    const isEmptied = (owner: string): boolean =>
+      nodes.some((node) => {
+        const { itemCount, context } = cluster.node(node).rows.header(keyOf(owner), false);
+        return itemCount === 0 && !context.isEmpty;
+      });
+    return [...this.#mirrors.get(region)!].flatMap(([owner, items]) => (items !== '' && isEmptied(owner) ? owner : []));
   }
 
   /** A call can fail before or after its effect. A slow one is in the mirror's database, so it outlives its process. */

@@ -57,6 +57,22 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
     await cassandra?.end();
   });
 
+  it('confirms which rows are empty, because the count in a head can be wrong', async () => {
+    const call = { consistency: 'LOCAL_QUORUM', timeoutMs: 20_000 } as const;
+    const item = { item: 'heat', position: 'a', value: Uint8Array.of(1), writtenAtMs: 1 };
+    const write = (row: string, stamp: number, change: Parameters<CqlCells['write']>[1]['changes'][number]) =>
+      lastValueFrom(cells.write({ table: 'bookmarks', row }, { stamp, head: { stamp, itemCount: 0 }, changes: [change] }, call));
+    for (const row of ['left', 'miscounted']) await write(row, 1, { kind: 'put', item });
+    await write('left', 2, { kind: 'remove', item: 'heat' });
+    const emptyRows = async (): Promise<string[]> => {
+      const range = { table: 'bookmarks', after: -(2n ** 63n), to: 2n ** 63n - 1n, limit: 500, findsEmpty: true } as const;
+      return (await lastValueFrom(cells.readTable(range, call))).flatMap(({ row, isEmpty }) => (isEmpty ? row : []));
+    };
+    expect(await emptyRows()).toEqual(['left']);
+    await write('updated', 1, { kind: 'merge', role: 'create', item, fields: [], generation: 1 });
+    expect(await emptyRows()).toEqual(['left']);
+  });
+
   it('gateways serve the lists in it, and say what they know of an answer', async () => {
     const environment = { ...process.env, TRIPTYCH_CASSANDRA_SCHEMA: 'create', TRIPTYCH_REPLICATION_FACTOR: '1' };
     const cluster = await localCluster({

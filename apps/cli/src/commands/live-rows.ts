@@ -16,7 +16,7 @@ export function patiently<T>(call: () => Observable<T>): Observable<T> {
   return defer(call).pipe(retry({ count: RETRIES, delay }));
 }
 
-/** Visits the rows of a list or a table, including empty ones, in no particular order. */
+/** Visits the rows of a list or a table, in no particular order. Skips those that the store knows to be empty. */
 export async function visitLiveRows(
   engine: Connection['engine'],
   of: NamedList | string,
@@ -31,7 +31,7 @@ export async function visitLiveRows(
   };
   const retries = { clock, count: RETRIES, pauseMs: RETRY_PAUSE_MS };
   const scan = { engine: servingStore(engine), context, retries, permit, concurrency };
-  const visited$ = pacedScan(scan, { table, part: 0, parts: 1 }, ({ row }) => {
+  const visited$ = pacedScan(scan, { table, part: 0, parts: 1, skipsEmpty: true }, ({ row }) => {
     if (typeof of !== 'string' && !isRowOfList({ table, row }, of)) return null;
     return defer(() => {
       ports.signal.throwIfAborted();

@@ -28,6 +28,11 @@ it('adds up the calls of all nodes, and scales the sizes of those that have meas
   ]);
 });
 
+it('counts the empty rows, even of a list without items, from the nodes that report them', () => {
+  const lines = usageLines(usageStatusOf(surveyOf({ ...REPORT, emptyRows: { dropped: 100_000 } }, REPORT))!);
+  expect(lines).toContain('usage of list dropped: 0 kB, 0 calls/s, 0 calls in total, 200000 empty rows');
+});
+
 it('does not guess', () => {
   expect(usageStatusOf(surveyOf(undefined))).toBeNull();
   expect(usageLines(usageStatusOf(surveyOf({ ...REPORT, listBytes: null }))!)[1]).toContain('wishes: unknown size');

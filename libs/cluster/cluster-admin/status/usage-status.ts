@@ -8,6 +8,8 @@ interface Usage extends Omit<StoreUsage['calls'][number], 'application' | 'list'
   readonly name: string;
   /** Before replication. Null while no node has measured its rows. */
   readonly bytes: number | null;
+  /** The rows whose items have all been removed, before replication. They count toward no limit. Null like `bytes`. */
+  readonly emptyRows: number | null;
   readonly maxBytes?: number;
 }
 
@@ -25,13 +27,11 @@ export function usageStatusOf({ stores, record: { credentials = [] } }: Survey):
   const reports = [...stores.values()].flatMap(({ usage }) => usage ?? []);
   if (reports.length === 0) return null;
   const calls = reports.flatMap((report) => report.calls);
-  const sizes = reports.flatMap(({ listBytes }) => Object.entries(listBytes ?? {}));
-  // This is the replication factor if all nodes respond.
-  const copies = sum(reports.map(({ listBytes, ringShare }) => (listBytes === null ? 0 : ringShare)));
+  const sizes = scaled(reports, ({ listBytes }) => listBytes);
+  const emptyRows = scaled(reports, (report) => report.emptyRows);
   const usageOf = (by: 'application' | 'list', name: string, lists: readonly string[]): Usage => {
     const own = calls.filter((one) => one[by] === name);
     const total = (field: keyof Usage & keyof (typeof own)[number]): number => Math.round(sum(own.map((one) => one[field])));
-    const bytes = sum(sizes.map(([list, size]) => (lists.includes(list) ? size : 0)));
     return {
       name,
       calls: total('calls'),
@@ -39,7 +39,8 @@ export function usageStatusOf({ stores, record: { credentials = [] } }: Survey):
       delayed: total('delayed'),
       rejected: total('rejected'),
       watches: total('watches'),
-      bytes: copies === 0 ? null : Math.round(bytes / copies),
+      bytes: sizes.totalOf(lists),
+      emptyRows: emptyRows.totalOf(lists),
     };
   };
   const limits = reports.flatMap(({ applications }) => applications);
@@ -48,25 +49,42 @@ export function usageStatusOf({ stores, record: { credentials = [] } }: Survey):
     const maxBytes = limits.find((one) => one.name === name && one.maxBytes !== null)?.maxBytes;
     return { ...usageOf('application', name, writable), ...(maxBytes != null && { maxBytes }) };
   });
-  const names = distinct([...calls.map(({ list }) => list), ...sizes.map(([list]) => list)]);
+  const names = distinct([...calls.map(({ list }) => list), ...sizes.lists, ...emptyRows.lists]);
   return { applications, lists: names.filter((name) => name !== SYSTEM_TABLE).map((name) => usageOf('list', name, [name])) };
 }
 
-/** Omits the lists that are empty and idle. */
+/** Adds up a measurement of the nodes that have it, and scales it to one copy of the cluster's rows. */
+function scaled(
+  reports: readonly StoreUsage[],
+  measure: (report: StoreUsage) => Readonly<Record<string, number>> | null | undefined,
+): { readonly lists: readonly string[]; totalOf(lists: readonly string[]): number | null } {
+  const entries = reports.flatMap((report) => Object.entries(measure(report) ?? {}));
+  // This is the replication factor if all nodes respond.
+  const copies = sum(reports.map((report) => (measure(report) == null ? 0 : report.ringShare)));
+  return {
+    lists: entries.map(([list]) => list),
+    totalOf: (lists) =>
+      copies === 0 ? null : Math.round(sum(entries.map(([list, value]) => (lists.includes(list) ? value : 0))) / copies),
+  };
+}
+
+/** Omits the lists that are idle and have no rows. */
 export const usageLines = ({ applications, lists }: UsageStatus): string[] => [
   ...applications.map((usage) => lineOf('application', usage)),
   ...lists
-    .filter(({ bytes, callsPerSecond, watches }) => bytes || callsPerSecond || watches)
+    .filter(({ bytes, emptyRows, callsPerSecond, watches }) => bytes || emptyRows || callsPerSecond || watches)
     .map((usage) => lineOf('list', usage)),
 ];
 
-function lineOf(kind: string, { name, calls, callsPerSecond, delayed, rejected, watches, bytes, maxBytes }: Usage): string {
+function lineOf(kind: string, usage: Usage): string {
+  const { name, calls, callsPerSecond, delayed, rejected, watches, bytes, emptyRows, maxBytes } = usage;
   const parts = [
     `${bytes === null ? 'unknown size' : sizeText(bytes)}${maxBytes === undefined ? '' : ` of ${sizeText(maxBytes)}`}`,
     ...((bytes ?? 0) >= (maxBytes ?? Infinity) ? ['so its adds fail'] : []),
     `${callsPerSecond} calls/s`,
     ...(watches > 0 ? [counted(watches, 'listener')] : []),
     `${counted(calls, 'call')} in total${delayed + rejected > 0 ? ` (${delayed} delayed, ${rejected} rejected)` : ''}`,
+    ...(emptyRows ? [counted(emptyRows, 'empty row')] : []),
   ];
   return `usage of ${kind} ${name}: ${parts.join(', ')}`;
 }

@@ -212,7 +212,7 @@ export class MemoryListStore implements ListStore, TableScan {
   }
 
   /** Returns two rows per page. */
-  scan({ table, part, parts, after = '' }: TableScanRequest): Observable<TableScanReply> {
+  scan({ table, part, parts, after = '', skipsEmpty }: TableScanRequest): Observable<TableScanReply> {
     return defer(() => {
       const failure = this.#failures.shift();
       if (failure !== undefined) return throwError(() => failure);
@@ -221,7 +221,10 @@ export class MemoryListStore implements ListStore, TableScan {
         .versions(table)
         .filter(({ row }) => row > after && partOf(row) === part)
         .sort((a, b) => (a.row < b.row ? -1 : 1));
-      return of({ rows: rows.slice(0, 2), next: rows.length > 2 ? rows[1]!.row : null });
+      const page = rows.slice(0, 2);
+      const skipped = page.filter(({ row }) => skipsEmpty && this.#rows.isEmpty({ table, row }));
+      const next = rows.length > 2 ? rows[1]!.row : null;
+      return of({ rows: page.filter((row) => !skipped.includes(row)), ...(skipsEmpty && { skipped }), next });
     });
   }
 

@@ -410,6 +410,10 @@ export class MemoryRows {
     });
   }
 
+  isEmpty(key: RowKey): boolean {
+    return this.#row(key).items.size === 0;
+  }
+
   #checkRoom(itemCount: number): void {
     const { maxItems } = this.options;
     if (itemCount > maxItems) throw new TriptychError('LIST_FULL', `a list holds at most ${maxItems} items`, { maxItems });

@@ -94,12 +94,13 @@ export class MemoryCells implements Cells {
     });
   }
 
-  readTable({ table, after, to, limit }: TokenRange, _call?: CellCall): Observable<readonly TableRow[]> {
+  readTable({ table, after, to, limit, findsEmpty }: TokenRange, _call?: CellCall): Observable<readonly TableRow[]> {
     return defer(() => {
       const rows = [...this.#partitions].map(([key, { head }]) => ({
         key: JSON.parse(key) as [string, string],
         stamp: head.stamp,
       }));
+      const isEmpty = (key: RowKey): boolean => this.#head(key).itemCount <= 0 && this.#items(key).length === 0;
       const written = rows
         .filter(({ key, stamp }) => key[0] === table && stamp > 0)
         .map(({ key: [, row], stamp }) => ({ row, token: tokenOf(row), stamp }));
@@ -107,7 +108,8 @@ export class MemoryCells implements Cells {
         written
           .filter(({ token }) => token > after && token <= to)
           .sort((a, b) => (a.token < b.token ? -1 : 1))
-          .slice(0, limit),
+          .slice(0, limit)
+          .map((found) => ({ ...found, ...(findsEmpty && isEmpty({ table, row: found.row }) && { isEmpty: true as const }) })),
       );
     });
   }

@@ -21,15 +21,15 @@ import { followedLimits } from './list-limits.js';
 /** Keeps something outside the store, such as a table or a search index, in step with a list. See `ListsModule.follow`. */
 export interface ListFollower<Value = unknown> {
   /**
-   * Receives an owner's whole current list: at first for every owner, and then after each change and once a day. The call has
+   * Receives an owner's whole current list: at first for every owner with items, and then after each change and once a day. The call has
    * succeeded when its result completes, and is retried if it fails or takes a minute. It must be safe to repeat.
    * @param owner the id of a user, or of a group for a shared list
    * @param items in list order; empty if the list was cleared or its owner was erased. A value that does not fit the schema is null.
    */
   reconcile(owner: string, items: readonly ListEntry<Value>[]): Observable<unknown> | PromiseLike<unknown> | void;
   /**
-   * Returns the owners for which you hold data, in one or more arrays. After a restore of the whole cluster or a migration, each is
-   * reconciled, even if the store no longer knows it. Return an empty array if you hold none.
+   * Returns the owners for which you hold data, in one or more arrays. The first pass and the daily pass reconcile each,
+   * even if its list is empty or the store no longer knows it. Return an empty array if you hold none.
    */
   knownOwners(): Observable<readonly string[]> | PromiseLike<readonly string[]> | readonly string[];
 }

@@ -146,6 +146,14 @@ export function decodeHeader(bytes: Uint8Array): RowHeader {
 export const seekItems = (reader: ByteReader): number | null =>
   reader.format('row header', WITH_ITEMS, HEADER_FORMAT) === WITH_ITEMS ? reader.varint() : null;
 
+/** Returns the `itemCount` of a header record, without decoding the contexts. May throw STORE_RECORD_CORRUPT. */
+export function itemCountOfRecord(record: Uint8Array): number {
+  const reader = new ByteReader(record);
+  skipItems(reader);
+  reader.u8();
+  return reader.varint();
+}
+
 function skipItems(reader: ByteReader): boolean {
   const byteCount = seekItems(reader);
   if (byteCount !== null) reader.skip(byteCount);

@@ -195,12 +195,14 @@ export class ChangeJournals {
 const countOf = (all: ReadonlyMap<string, Journal | Reader>, application: string | null): number =>
   [...all.values()].filter((one) => one.application === application).length;
 
-const scanOf = ({ rows, lookedTo }: Listing, firstLeaf: number): NonNullable<JournalPartReply['scan']> => ({
-  rows: rows.map(({ key, digest, isDamaged }) => ({
+const scanOf = ({ rows, lookedTo, voted }: Listing, firstLeaf: number): NonNullable<JournalPartReply['scan']> => ({
+  rows: rows.map(({ key, digest, isDamaged, isEmpty }) => ({
     row: key.row,
     leaf: key.leaf - firstLeaf,
     digest: isDamaged ? null : Buffer.from(digest).toString('base64'),
+    ...(isEmpty && { isEmpty }),
   })),
+  ...voted,
   upTo: lookedTo === null ? PART_LEAVES : lookedTo.leaf + 1 - firstLeaf,
 });
 

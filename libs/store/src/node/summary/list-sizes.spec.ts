@@ -57,6 +57,24 @@ it.each([10, 5_000])('counts an item of %i bytes with a small overhead, and noth
   expect(sizes.bytes.get('favorites')).toBe(0);
 });
 
+it.each([1_024, 0])('counts the empty rows, but not as bytes, with single records of up to %i bytes', (inlineRowBytes) => {
+  const cluster = testCluster({ settings: { inlineRowBytes } });
+  for (const user of ['ann', 'bob', 'cy']) {
+    cluster.add(user, 'heat', { level: 'ALL' });
+    cluster.remove(user, 'heat', { level: 'ALL' });
+  }
+  const measured = (): unknown[] => [
+    bytesOnceComplete(cluster, 'a1') ?? 0,
+    cluster.node('a1').summary.sizes.emptyRows.get('favorites'),
+  ];
+  expect(measured()).toEqual([0, 3]);
+  cluster.add('ann', 'heat', { level: 'ALL' });
+  const [bytes] = measured();
+  expect(measured()).toEqual([bytes, 2]);
+  cluster.restart('a1');
+  expect(measured()).toEqual([bytes, 2]);
+});
+
 it('are measured in the pass that builds the tree, and are known at once after a clean stop', () => {
   const cluster = testCluster();
   for (let user = 0; user < 50; user++) cluster.add(`user-${user}`, 'heat', { level: 'ALL' });

@@ -24,7 +24,7 @@ import { isCorruption, unlessCorrupt } from '../rows/row-records.js';
 import type { KeyCursor } from '../walk/key-cursor.js';
 import type { TableWalker } from '../walk/table-walker.js';
 import { ItemCounts, type CountScope } from './item-counts.js';
-import { ListSizes } from './list-sizes.js';
+import { emptyRowsGained, ListSizes } from './list-sizes.js';
 import { decodeSummary, encodeSummary } from './stored-summary.js';
 import { SummaryScan, type SummaryScanPorts } from './summary-scan.js';
 import type { Scheduler } from '../../ports/scheduler.js';
@@ -136,8 +136,10 @@ export class RowSummary {
     this.#counts?.add(key.table, leaf, gains);
     this.#scan?.changed(key, leaf, before, after, gains);
     if (!this.ports.isMeasured(key)) return;
-    if (this.sizes.isComplete) for (const { bytes } of growth) this.sizes.add(key, bytes);
     this.#scan?.grew(key, growth);
+    if (!this.sizes.isComplete) return;
+    for (const { bytes } of growth) this.sizes.add(key, bytes);
+    this.sizes.addEmptyRows(key, emptyRowsGained(before, after));
   }
 
   /** Must be called when a row is found damaged or its indexes are repaired, because its contribution is then unknown. */

@@ -32,6 +32,7 @@ const anySummary = fc.array(anyRow, { minLength: 1, maxLength: 8 }).map((rows) =
   for (const { leaf, hash, table, item, gain } of rows) {
     summary.leaves.toggle(leaf, hash);
     summary.sizes.add({ table, row: 'ann' }, gain);
+    summary.sizes.addEmptyRows({ table, row: 'ann' }, leaf);
     summary.counts.add(table, leaf, new Map([[item, gain]]));
   }
   return summary;

@@ -7,7 +7,7 @@
  * to the result. A change to any other row is ignored, because the scan will read the changed row.
  */
 import type { RowKey } from '@app/contracts';
-import { EMPTY_HEADER, type RowHeader } from '../../core/row/row-header.js';
+import { EMPTY_HEADER, itemCountOfRecord, type RowHeader } from '../../core/row/row-header.js';
 import { isHeaderKey, isItemKey } from '../../core/row/row-keys.js';
 import type { RowNames } from '../../core/row/row-names.js';
 import { RowTree, type RowTreePorts } from '../repair/row-tree.js';
@@ -17,7 +17,7 @@ import { inlineOf, isCorruption, rowId } from '../rows/row-records.js';
 import { isEmpty } from '../rows/row-store.js';
 import type { KeyCursor } from '../walk/key-cursor.js';
 import type { ItemCounts } from './item-counts.js';
-import { ListSizes } from './list-sizes.js';
+import { emptyRowsGained, ListSizes } from './list-sizes.js';
 
 export interface SummaryScanPorts extends RowTreePorts {
   /** Whether a row counts toward the size of a list. */
@@ -57,6 +57,7 @@ export class SummaryScan {
     if (rowId(key) > this.#lastId) return;
     this.tree.changed(key, before, after, leaf);
     this.counts?.add(key.table, leaf, gains);
+    this.#addEmptyRows(key, emptyRowsGained(before, after));
   }
 
   grew(row: RowKey, growth: readonly RecordGrowth[]): void {
@@ -124,6 +125,7 @@ export class SummaryScan {
       return false;
     }
     this.tree.added(key, key.leaf, digest);
+    this.#addEmptyRows(key, Number(itemCountOfRecord(record) === 0));
     return true;
   }
 
@@ -132,10 +134,16 @@ export class SummaryScan {
     const { rows } = this.ports;
     const { leaf } = key;
     const names = this.counts?.covers(key.table, leaf) === true ? rows.itemNames(key) : [];
-    this.tree.changed(key, EMPTY_HEADER, rows.header(key, false), leaf);
+    const header = rows.header(key, false);
+    this.tree.changed(key, EMPTY_HEADER, header, leaf);
+    this.#addEmptyRows(key, emptyRowsGained(EMPTY_HEADER, header));
     this.counts?.add(key.table, leaf, new Map(names.map((name) => [name, 1])));
     cursor.spend(SPLIT_ROW_COST_BYTES + names.length * NAME_COST_BYTES);
     this.#passed(key);
+  }
+
+  #addEmptyRows(key: RowKey, count: number): void {
+    if (count !== 0 && this.ports.isMeasured(key)) this.sizes.addEmptyRows(key, count);
   }
 
   #reportDamage(key: RowNames): void {

@@ -18,6 +18,8 @@ export interface StoreUsage {
   readonly calls: readonly CallUsage[];
   /** The size of each list's items on this node. Null until the node has read all its rows once. */
   readonly listBytes: Readonly<Record<string, number>> | null;
+  /** The number of each list's rows on this node that no longer have items. Null like `listBytes`; 0.4.0 omits it. */
+  readonly emptyRows?: Readonly<Record<string, number>> | null;
   /** The fraction of the cluster's rows that this node holds, from 0 to 1. */
   readonly ringShare: number;
   readonly applications: readonly {

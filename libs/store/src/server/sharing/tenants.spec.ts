@@ -32,7 +32,7 @@ function scene() {
     monotonicMs: () => timers.monotonicMs() + frozen.forMs,
     after: (delayMs: number, task: () => void) => timers.after(Math.max(delayMs, loop.lagMs), task),
   };
-  const sizes = { bytes: new Map<string, number>(), isComplete: true };
+  const sizes = { bytes: new Map<string, number>(), emptyRows: new Map<string, number>(), isComplete: true };
   const tenants = new Tenants({ clock, admission, sizes, systemRowOf: systemRowsIn(PLATFORM_SYSTEM_ROWS), ringShare: () => 0.5 });
   const events: string[] = [];
   const call = (step: CallKind<never>['step'], options: CallOptions = {}): Subscription => {

@@ -44,7 +44,7 @@ export interface ApplicationLimits {
 export interface TenantsPorts {
   readonly clock: Clock;
   readonly admission: Pick<WriteAdmission, 'quotaRejection'>;
-  readonly sizes: Pick<ListSizes, 'bytes' | 'isComplete'>;
+  readonly sizes: Pick<ListSizes, 'bytes' | 'emptyRows' | 'isComplete'>;
   readonly systemRowOf: SystemRowOf;
   /** See `StoreUsage.ringShare`. */
   readonly ringShare: () => number;
@@ -147,12 +147,13 @@ export class Tenants {
       this.#contention.untilMs = this.ports.clock.monotonicMs() + CONTENTION_MS;
   }
 
-  usage(): StoreUsage {
+  usage(): Required<StoreUsage> {
     const { clock, sizes, ringShare } = this.ports;
     const tenants = [...this.#tenants.values()];
     return {
       calls: tenants.flatMap(({ counters }) => [...counters.values()].map((counter) => counter.usage(clock.monotonicMs()))),
       listBytes: sizes.isComplete ? Object.fromEntries(sizes.bytes) : null,
+      emptyRows: sizes.isComplete ? Object.fromEntries(sizes.emptyRows) : null,
       ringShare: ringShare(),
       applications: tenants.flatMap(({ application: name, writable }) =>
         name === null ? [] : { name, bytes: this.#bytesOf(writable), maxBytes: this.#limits.get(name)?.maxBytes ?? null },
