@@ -56,7 +56,7 @@ const SIZES = {
   largeNodeFavorites: [10_000_000, 2_000],
   soakMinutes: [120, 1],
   soakPerSecond: [40, 20],
-  /** The favorites on each host of the soak, and the memory that the host may use. The table must be the larger. */
+  /** The items on each host of the soak and of the retention sweep, and the memory that the host may use. The table must be the larger. */
   soakFavorites: [1_600_000, 2_000],
   soakMemoryMb: [512, 512],
   followedOwners: [100_000, 200],

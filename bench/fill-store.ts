@@ -23,6 +23,8 @@ export interface StoreFilling {
   readonly films: number;
   /** `same` gives every list identical films and times, which compresses better than real lists. `any` chooses them at random. */
   readonly lists: 'same' | 'any';
+  /** The table of a declared list, and what follows the user in the name of a row. Default: the favorites. */
+  readonly list?: { readonly table: string; readonly suffix: string } | undefined;
   /** The ring that determines this node's rows. Null writes all rows. */
   readonly ring: { readonly members: readonly RingMember[]; readonly replicationFactor: number } | null;
 }
@@ -35,7 +37,8 @@ const AT_ONCE = 1_000;
 const LOOK_EVERY_MS = 10;
 const REPORT_EVERY_MS = 10_000;
 
-const { directory, clusterId, nodeId, users, films, lists, ring } = JSON.parse(process.argv[2]!) as StoreFilling;
+const { directory, clusterId, nodeId, users, films, lists, ring, list } = JSON.parse(process.argv[2]!) as StoreFilling;
+const { table, suffix } = list ?? { table: 'favorites', suffix: '' };
 const { engine } = openLmdbEngine({ directory, clusterId, nodeId, clock: systemClock });
 // The hash key must match the one that the store node uses.
 const rows = new RowStore(
@@ -49,13 +52,13 @@ const tokens =
     ? null
     : new TokenRing(initialMembership(ring.members, ring.replicationFactor, 'nothing').members, ring.replicationFactor);
 
-const isHere = (user: string): boolean => tokens === null || tokens.isReplica(nodeIdOf(nodeId), tokenOf('favorites', user));
+const isHere = (user: string): boolean => tokens === null || tokens.isReplica(nodeIdOf(nodeId), tokenOf(table, user + suffix));
 /** Returns a user's deltas, which are identical on every replica. */
 const listed = (number: number): Delta[] =>
   lists === 'any' ? anyFilms(new SeededRandom(number + 1), films) : new Films().many(films);
 const written = (number: number): Promise<void> =>
   new Promise((resolve, reject) =>
-    rows.applyAll({ table: 'favorites', row: `user-${number}` }, listed(number), (error) => (error ? reject(error) : resolve())),
+    rows.applyAll({ table, row: `user-${number}${suffix}` }, listed(number), (error) => (error ? reject(error) : resolve())),
   );
 
 let favorites = 0;

@@ -17,7 +17,7 @@ import { diskPerFavorite } from './disk-per-favorite.js';
 import { duet } from './duet/duet.js';
 import { followers } from './followers.js';
 import { homePages } from './home-pages.js';
-import { housekeeping } from './housekeeping/housekeeping.js';
+import { housekeeping, retentionSweep } from './housekeeping/housekeeping.js';
 import { largeCatalog } from './large-catalog.js';
 import { largeNode } from './large-node/large-node.js';
 import { manyNodes } from './many-nodes.js';
@@ -56,6 +56,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   ...PUBLISHED,
   'rebuild-time': rebuildTime,
   'rebuild-latency': rebuildLatency,
+  'retention-sweep': retentionSweep,
   start: startTime,
 };
 const DEFAULT_PARTS = Object.keys(PUBLISHED).filter((name) => name !== 'soak');

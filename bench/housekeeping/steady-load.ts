@@ -26,7 +26,7 @@ export class SteadyLoad {
 
   constructor(
     private readonly bench: Bench,
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'urls'>,
     private readonly workload: Workload,
     private readonly onPeriod: (period: Period) => void,
   ) {}

@@ -2,31 +2,23 @@
  * Runs three production hosts for hours, to detect leaks and other growth over time. Their table is larger than their memory, and
  * they serve a steady load with event streams and scheduled backups, while a fault occurs every few minutes.
  */
-import { appendFileSync, lstatSync, readdirSync, rmSync } from 'node:fs';
+import { appendFileSync, readdirSync, rmSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SeededRandom } from '@app/time';
-import { PORTS_PER_WORKER } from '@app/host';
-import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { failuresText, inParallel, p99, runOpenLoop, send } from '../../test/support/load/timed-load.js';
-import { LOOPBACK } from '../../test/support/hosts/launcher.js';
 import { StallWitness } from '../../test/support/stall-witness.js';
 import type { Bench } from '../bench.js';
 import { untilNone } from '../cluster-state.js';
-import { fillStore } from '../filled-stores.js';
+import { fileSizes, FILLED_LIST_LENGTH, fillHosts, formCluster, type LimitedHost, limitedHosts } from '../limited-host.js';
 import { type Finding, median, prose } from '../report.js';
 import { anonymousBytes, cpuMicroseconds } from '../system-counters.js';
 import { CheckedLoad, type CheckedRequest } from './checked-load.js';
 import { EventStreams } from './event-streams.js';
 import { FailureLog, type SentRequest } from './failure-log.js';
 import { type Levels, stillGrowing, trendsOf, trendsText, trimmedMidrange } from './leveling.js';
-import { LimitedHost } from './limited-host.js';
-import { dropFromCache } from '../control-group.js';
 
-const ZONES = ['a', 'b', 'c'];
-/** Lists of this length take the most space per favorite, so the table outgrows the memory after the shortest fill. */
-const FILMS = 50;
 const STREAMS = 30;
 const LONGEST_WINDOW_SECONDS = 60;
 const FEWEST_WINDOWS = 20;
@@ -59,49 +51,17 @@ interface Window extends Levels {
 }
 
 export async function soak(bench: Bench): Promise<Finding> {
-  const { programs, directory, size } = bench;
-  const firstPort = await freePortBlock(LOOPBACK, ZONES.length * PORTS_PER_WORKER);
-  const hosts = ZONES.map((zone, index) => {
-    const plan = { data: path.join(directory, 'soak', zone), zone, port: firstPort + index * PORTS_PER_WORKER };
-    return new LimitedHost(programs, plan, size.soakMemoryMb * 1e6);
-  });
+  const { size } = bench;
+  const hosts = await limitedHosts(bench, 'soak');
   try {
-    const users = Math.ceil(size.soakFavorites / FILMS);
-    const tableMb = await deploy(bench, hosts, users);
+    const users = Math.ceil(size.soakFavorites / FILLED_LIST_LENGTH);
+    await formCluster(hosts);
+    const tableMb = await fillHosts(bench, hosts, users);
     bench.log(prose`soak: each host has a table of ${tableMb} MB`);
     return findingOf(bench, tableMb, await run(bench, hosts, users));
   } finally {
     await Promise.all(hosts.map((host) => host.stop('SIGKILL')));
   }
-}
-
-/** Forms the cluster and fills it. Returns the size of a host's table, in MB. */
-async function deploy(bench: Bench, hosts: readonly LimitedHost[], users: number): Promise<number> {
-  for (const host of hosts) {
-    await host.enroll(hosts[0]!);
-    host.start();
-  }
-  await Promise.all(hosts.map((host) => host.untilRecovered()));
-  const states = await Promise.all(hosts.map((host) => host.state()));
-  await Promise.all(
-    hosts.map(async (host, index) => {
-      const { clusterId, node: nodeId } = states[index]!;
-      await host.stop('SIGTERM');
-      await fillStore(bench, {
-        directory: host.storeDirectory,
-        clusterId,
-        nodeId,
-        users,
-        films: FILMS,
-        lists: 'any',
-        ring: null,
-      });
-      dropFromCache(host.storeDirectory);
-    }),
-  );
-  for (const host of hosts) host.start();
-  await Promise.all(hosts.map((host) => host.untilRecovered()));
-  return Math.max(...fileSizes(hosts[0]!.storeDirectory)) / 1e6;
 }
 
 interface Outcome {
@@ -173,7 +133,7 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
         loadAverage: loadavg()[0]!,
         memoryMb: usage[0]!.memoryMb,
         descriptors: readdirSync(`/proc/${hosts[0]!.pid}/fd`).length,
-        diskPerFavorite: (usage[0]!.diskMb * 1e6) / (users * FILMS + load.acknowledged - load.removed),
+        diskPerFavorite: (usage[0]!.diskMb * 1e6) / (users * FILLED_LIST_LENGTH + load.acknowledged - load.removed),
         p50Ms: result.latencies.getValueAtPercentile(50) / 1_000,
         p99Ms: p99(result),
         failures: failuresText(result.failures),
@@ -261,19 +221,6 @@ async function lookUpRemaining(load: CheckedLoad, anyUrl: () => string): Promise
 async function backupAgeSeconds(host: LimitedHost): Promise<number | null> {
   const lastMs = (await host.state().catch(() => null))?.lastBackupMs ?? null;
   return lastMs === null ? null : (Date.now() - lastMs) / 1_000;
-}
-
-/** Returns the allocated bytes of each file below a directory. Files may be deleted meanwhile. */
-function fileSizes(directory: string): number[] {
-  try {
-    return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
-      const file = path.join(directory, entry.name);
-      return entry.isDirectory() ? fileSizes(file) : (lstatSync(file, { throwIfNoEntry: false })?.blocks ?? 0) * 512;
-    });
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw error;
-  }
 }
 
 const megabytesIn = (directory: string): number => fileSizes(directory).reduce((sum, bytes) => sum + bytes, 0) / 1e6;

@@ -1,10 +1,19 @@
-/** A production host on loopback, which runs under a memory limit and can be killed, frozen and restarted. */
+/** Production hosts on loopback, which run under a memory limit and can be killed, frozen and restarted. */
 import type { ChildProcess } from 'node:child_process';
+import { lstatSync, readdirSync } from 'node:fs';
 import path from 'node:path';
-import { type HostPlan, Launcher, untilHealthy, urlOf } from '../../test/support/hosts/launcher.js';
-import { type StoreState, untilNone, votes } from '../cluster-state.js';
-import { ControlGroup } from '../control-group.js';
+import { PORTS_PER_WORKER } from '@app/host';
+import { freePortBlock } from '../libs/local-cluster/src/plan/free-ports.js';
+import { type HostPlan, Launcher, LOOPBACK, untilHealthy, urlOf } from '../test/support/hosts/launcher.js';
+import type { Bench } from './bench.js';
+import { type StoreState, untilNone, votes } from './cluster-state.js';
+import { ControlGroup, dropFromCache } from './control-group.js';
+import type { StoreFilling } from './fill-store.js';
+import { fillStore } from './filled-stores.js';
 
+const ZONES = ['a', 'b', 'c'];
+/** Lists of this length take the most space per item, so the table outgrows the memory after the shortest fill. */
+export const FILLED_LIST_LENGTH = 50;
 const READY_WITHIN_MS = 20 * 60_000;
 const EXIT_WITHIN_MS = 60_000;
 const ASK_WITHIN_MS = 10_000;
@@ -36,7 +45,7 @@ export class LimitedHost {
     this.url = urlOf(plan.port);
     this.storeDirectory = path.join(plan.data, 'store');
     this.#launcher = new Launcher({ programs, env });
-    this.#limit = ControlGroup.withMemory(plan.zone, memoryBytes);
+    this.#limit = ControlGroup.withMemory(String(plan.port), memoryBytes);
     // This listener must run before the one that removes the benchmark's directory.
     process.prependOnceListener('exit', () => this.#release());
   }
@@ -105,5 +114,57 @@ export class LimitedHost {
     const deadlineMs = performance.now() + LEAVE_WITHIN_MS;
     while (this.#limit.pids().length > 0 && performance.now() < deadlineMs) this.signal('SIGKILL');
     this.#limit.remove();
+  }
+}
+
+/** Returns one host for each zone, with the memory of the soak. None has started yet. */
+export async function limitedHosts({ programs, directory, size }: Bench, name: string): Promise<LimitedHost[]> {
+  const firstPort = await freePortBlock(LOOPBACK, ZONES.length * PORTS_PER_WORKER);
+  return ZONES.map((zone, index) => {
+    const plan = { data: path.join(directory, name, zone), zone, port: firstPort + index * PORTS_PER_WORKER };
+    return new LimitedHost(programs, plan, size.soakMemoryMb * 1e6);
+  });
+}
+
+export async function formCluster(hosts: readonly LimitedHost[]): Promise<void> {
+  for (const host of hosts) {
+    await host.enroll(hosts[0]!);
+    host.start();
+  }
+  await Promise.all(hosts.map((host) => host.untilRecovered()));
+}
+
+/** Restarts the hosts with a list for each user. Returns the size of a host's table, in MB. */
+export async function fillHosts(
+  bench: Bench,
+  hosts: readonly LimitedHost[],
+  users: number,
+  list?: StoreFilling['list'],
+): Promise<number> {
+  const states = await Promise.all(hosts.map((host) => host.state()));
+  await Promise.all(
+    hosts.map(async (host, index) => {
+      const { clusterId, node: nodeId } = states[index]!;
+      const directory = host.storeDirectory;
+      await host.stop('SIGTERM');
+      await fillStore(bench, { directory, clusterId, nodeId, users, films: FILLED_LIST_LENGTH, lists: 'any', ring: null, list });
+      dropFromCache(directory);
+    }),
+  );
+  for (const host of hosts) host.start();
+  await Promise.all(hosts.map((host) => host.untilRecovered()));
+  return Math.max(...fileSizes(hosts[0]!.storeDirectory)) / 1e6;
+}
+
+/** Returns the allocated bytes of each file below a directory. Files may be deleted meanwhile. */
+export function fileSizes(directory: string): number[] {
+  try {
+    return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+      const file = path.join(directory, entry.name);
+      return entry.isDirectory() ? fileSizes(file) : (lstatSync(file, { throwIfNoEntry: false })?.blocks ?? 0) * 512;
+    });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
   }
 }
