@@ -1,4 +1,6 @@
+import { map } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
+import { pause } from '@app/circuit';
 import { serviceContext } from '@app/contracts';
 import type { TableScan } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
@@ -56,6 +58,18 @@ describe('the sweep of limited lists', () => {
     });
     const parts = new Set(scan.mock.calls.map(([{ part }]) => part));
     expect([Math.max(...counts), scan.mock.calls.length, parts.size]).toEqual([1, 32, 32]);
+  });
+
+  it('takes the parts that have waited longest, when a pass takes longer than its period', () => {
+    const taken: number[] = [];
+    const { clock } = sweeping({ codes: { expireAfterMs: MINUTE_MS } }, 0, () => ({
+      scan: ({ part }) => {
+        taken.push(part);
+        return pause(clock, MINUTE_MS).pipe(map(() => ({ rows: [], next: null })));
+      },
+    }));
+    clock.advance(25 * MINUTE_MS);
+    expect(new Set(taken).size).toBe(32);
   });
 
   it('finishes a part in the engine in which it began', () => {

@@ -38,6 +38,8 @@ interface DuePart {
 
 const PROGRESS: RowKey = { table: SYSTEM_TABLE, row: 'limit-sweep' };
 const PARTS = 32;
+/** A gateway takes one of this many parts that have waited longest, so that none starves and two gateways rarely take the same. */
+const CHOICES = 8;
 const POLL_MS = 60_000;
 const IDLE_POLL_MS = 120_000;
 /** The period of a list, unless it expires its items sooner. */
@@ -100,7 +102,7 @@ export function sweepLimitedLists(ports: LimitSweepPorts): Observable<never> {
         const begun = new Map(records.map(({ item, value }) => [item, Number(Buffer.from(value).toString())]));
         const due = dueParts(periods, begun, nowMs);
         if (due.length === 0) return EMPTY;
-        const chosen = due[Math.floor(random.fraction() * due.length)]!;
+        const chosen = due[Math.floor(random.fraction() * Math.min(due.length, CHOICES))]!;
         const operation = { kind: 'add', value: Buffer.from(String(nowMs)) } as const;
         const begun$ = store.write({ ...PROGRESS, item: itemOf(chosen), operation, level: 'QUORUM' }, context());
         return begun$.pipe(concatMap(() => concat(sweepPart(chosen), of(null))));
@@ -130,9 +132,11 @@ function periodsOf(lists: LimitsByList): Periods {
 /** Returns the part's name in the row of the sweep's progress. The sweep of 0.4.0 uses the same names and values. */
 const itemOf = ({ table, part }: Omit<DuePart, 'lists'>): string => `${table}.${part}`;
 
+/** Returns the parts in which a list is due, the least recently begun first. */
 function dueParts(periods: Periods, begun: ReadonlyMap<string, number>, nowMs: number): DuePart[] {
+  const begunMsOf = (part: Omit<DuePart, 'lists'>): number => begun.get(itemOf(part)) || 0;
   const isDue = (table: string, part: number, periodMs: number): boolean => {
-    const begunMs = begun.get(itemOf({ table, part })) ?? -Infinity;
+    const begunMs = begunMsOf({ table, part });
     const periodAt = (ms: number): number => Math.floor(ms / periodMs - part / PARTS);
     // A wrong clock may have recorded a time in the future.
     return periodAt(nowMs) > periodAt(begunMs) || begunMs - nowMs >= periodMs;
@@ -143,5 +147,8 @@ function dueParts(periods: Periods, begun: ReadonlyMap<string, number>, nowMs: n
       return { table, part, lists: new Set(due.map(([list]) => list)) };
     });
   const byTable = Map.groupBy(periods, ([list]) => list.split('.')[0]!);
-  return [...byTable].flatMap(([table, own]) => partsOf(table, own)).filter(({ lists }) => lists.size > 0);
+  return [...byTable]
+    .flatMap(([table, own]) => partsOf(table, own))
+    .filter(({ lists }) => lists.size > 0)
+    .sort((a, b) => begunMsOf(a) - begunMsOf(b));
 }

@@ -38,6 +38,8 @@ const CANARY_EVERY_MS: readonly [number, number] = [2_000, 20_000];
 const CANARY_LASTS_MS: readonly [number, number] = [500, 5_000];
 const IMPORT_EVERY_MS: readonly [number, number] = [200, 3_000];
 const IMPORTED_AGE_MS: readonly [number, number] = [1, 4_000];
+/** Long enough for the gateways to sweep every part once. */
+const PASS_MS = 100_000;
 const SWEPT_WITHIN_MS = 300_000;
 const VALUE = Buffer.from('\u0001{"whole":true,"isSet":true}');
 const DEFAULTS = Buffer.from('\u0001{"whole":true,"isSet":false}');
@@ -92,12 +94,15 @@ export class LimitedLists {
     };
     const untilMs = this.#nowMs + SWEPT_WITHIN_MS;
     const slow = this.#lists.filter(({ limits: { expireAfterMs = Infinity } }) => expireAfterMs >= SWEPT_WITHIN_MS);
+    let forgottenAtMs = -Infinity;
     while (!this.#lists.every(isSwept) && this.#nowMs < untilMs) {
       // These lists are next due in hours. Without the sweep's progress, they are due at once.
-      if (!slow.every(isSwept))
+      if (this.#nowMs - forgottenAtMs >= PASS_MS && !slow.every(isSwept)) {
+        forgottenAtMs = this.#nowMs;
         cluster.begin(
           clients[0]!.store.clear({ table: SYSTEM_TABLE, row: 'limit-sweep', level: 'QUORUM' }, this.#scene.context()),
         );
+      }
       // A canary's limit may still arrive, so the operator repeats the command.
       for (const list of this.#loosened)
         cluster.begin(tightenLimits(clients[0]!.store, listIdOf(list)!, list.limits, () => this.#scene.context(), this.#nowMs));
