@@ -52,7 +52,7 @@ function storeOf(rowCount: number, actorCount: number, valueBytes: number) {
 }
 
 it.each([
-  ['450 actors', 1_200, 450, 10],
+  ['450 actors', 4_200, 450, 10],
   ['a value of 60 kB', 600, 1, 60_000],
 ])('rows with %s keep the caches within their bounds', (_, rowCount, actorCount, valueBytes) => {
   const { rows, keys } = storeOf(rowCount, actorCount, valueBytes);

@@ -252,7 +252,11 @@ interface Layer {
   readonly builtins: Readonly<Record<string, readonly string[] | null>>;
 }
 const LAYERS: Readonly<Record<string, Layer>> = {
-  core: { own: ['core'], others: ['@app/contracts'], builtins: { 'node:zlib': ['crc32'], 'node:buffer': null } },
+  core: {
+    own: ['core'],
+    others: ['@app/contracts'],
+    builtins: { 'node:zlib': ['crc32'], 'node:crypto': ['hash'], 'node:buffer': null },
+  },
   ports: { own: ['ports'], typesOf: ['core'], others: ['@app/contracts', '@app/time', 'rxjs'], builtins: {} },
   node: { own: ['node', 'core', 'ports'], others: ['@app/contracts', '@app/time', 'rxjs'], builtins: {} },
 };

@@ -30,8 +30,8 @@ export const ROW_MUTANTS: readonly Mutant[] = [
     name: 'digest-over-versions-alone',
     breaks: 'F3: "never seen" and "seen and removed" have different digests',
     file: HEADER,
-    find: '    header.context.encode(writer);\n    header.voided.encode(writer);\n    writer.fixed(header.versionsHash);\n    return sipHash128',
-    replace: '    writer.fixed(header.versionsHash);\n    return sipHash128',
+    find: '    header.context.encode(writer);\n    header.voided.encode(writer);\n    writer.fixed(header.versionsHash);\n',
+    replace: '    writer.fixed(header.versionsHash);\n',
     foundBy: COORDINATOR_SPEC,
   },
   {

@@ -1,14 +1,20 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { TriptychError } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import { CausalContext } from './causal-context.js';
 import { actorIdFrom, dotText, type Dot } from './dot.js';
 
-const ACTORS = [1, 2, 3].map((byte) => actorIdFrom(new Uint8Array(8).fill(byte)));
-const dots = fc.array(fc.record({ actor: fc.constantFrom(...ACTORS), counter: fc.integer({ min: 1, max: 30 }) }), {
-  maxLength: 40,
-});
+const ACTORS = Array.from({ length: 40 }, (_, at) => actorIdFrom(Uint8Array.of(at % 3 ? 200 : 7, 0, 0, 0, 6 * at, 0, 0, at)));
+const dotsOf = (actorCount: number, counter: fc.Arbitrary<number>, minLength = 0) =>
+  fc.array(fc.record({ actor: fc.constantFrom(...ACTORS.slice(0, actorCount)), counter }), { minLength, maxLength: 60 });
+/** Contexts with more than 16 actors are packed. */
+const dots = fc.oneof(
+  dotsOf(3, fc.integer({ min: 1, max: 30 })),
+  dotsOf(18, fc.constantFrom(1, 2), 45),
+  dotsOf(40, fc.constantFrom(1, 2, 3, 128, 129, 130), 30),
+);
 const names = (context: CausalContext): string[] => [...context.dots()].map(dotText);
 const sorted = (set: Iterable<Dot>): string[] => [...new Set([...set].map(dotText))].sort();
 
@@ -33,12 +39,20 @@ describe('[C1] a context is a set of dots', () => {
         let without = grown;
         for (const dot of removed) without = without.without(dot);
         expect(without.equals(less)).toBe(true);
+        for (const other of [less, less.union(CausalContext.of(second.slice(0, 2)))]) {
+          const theirs = names(other);
+          expect(names(grown.minus(other)).sort()).toEqual(sorted(first).filter((name) => !theirs.includes(name)));
+          expect(other.union(grown).equals(CausalContext.of([...first, ...other.dots()]))).toBe(true);
+          expect(other.hash === grown.hash).toBe(other.equals(grown));
+        }
+        expect(less.dotCount).toBe(names(less).length);
         expect(grown.dotCount).toBe(sorted(first).length);
-        for (const dot of [...first, ...second])
-          expect(grown.has(dot)).toBe(first.some((each) => dotText(each) === dotText(dot)));
-        for (const actor of ACTORS)
-          expect(grown.highest(actor)).toBe(Math.max(0, ...first.filter((dot) => dot.actor === actor).map((dot) => dot.counter)));
-        expect(grown.covers(CausalContext.of(second))).toBe(sorted(second).every((name) => names(grown).includes(name)));
+        const held = new Set(first.map(dotText));
+        expect([...first, ...second].filter((dot) => grown.has(dot) !== held.has(dotText(dot)))).toEqual([]);
+        expect(ACTORS.map((actor) => grown.highest(actor))).toEqual(
+          ACTORS.map((actor) => Math.max(0, ...first.filter((dot) => dot.actor === actor).map((dot) => dot.counter))),
+        );
+        expect(grown.covers(CausalContext.of(second))).toBe(sorted(second).every((name) => held.has(name)));
       }),
     );
   });
@@ -53,6 +67,12 @@ describe('[C1] a context is a set of dots', () => {
         reader.end();
       }),
     );
+  });
+
+  it.each([3, 40])('rejects an encoding of %i actors that is cut or out of order', (actorCount) => {
+    const bytes = encoded(CausalContext.of(ACTORS.slice(0, actorCount).map((actor) => ({ actor, counter: 1 }))));
+    expect(() => CausalContext.decode(new ByteReader(bytes.subarray(0, -1)))).toThrow(TriptychError);
+    expect(() => CausalContext.decode(new ByteReader(bytes.with(1, 255)))).toThrow('out-of-order');
   });
 
   it('[C2] pays for a gap once, not for each dot after it', () => {

@@ -5,26 +5,30 @@
  * A dot that was prepared but never committed leaves a gap, which costs one extra interval. The usual representation stores the
  * highest contiguous counter plus individual dots, so it would grow with every dot after the gap (row model, C2).
  */
-import type { ByteReader } from '../codec/byte-reader.js';
+import { hash } from 'node:crypto';
+import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import type { ActorId, Dot } from './dot.js';
+import { dotCountOf, type Intervals, NO_INTERVALS, PackedContext, readIntervals, writeEntry } from './packed-context.js';
 
-/** Inclusive intervals as a flat array [first, last, first, last, ...], ascending and never adjacent. */
-type Intervals = readonly number[];
+/** A context with more actors is packed. */
+const UNPACKED_MAX = 16;
 
 export class CausalContext {
   static readonly EMPTY = new CausalContext([], []);
-  /**
-   * The encoded context, cached once it has been encoded twice. Caching pays because every reply contains the row's context, and
-   * the context grows with each node restart.
-   */
+  /** The encoded actors, cached once they have been encoded twice. Caching pays because every reply contains the row's context. */
   #bytes: Uint8Array | null = null;
   #wasEncoded = false;
+  #hash: string | null = null;
 
-  /** `actors` is sorted, and may be shared between contexts. `ranges` holds at least one interval for each actor. */
+  /**
+   * `actors` is sorted, and may be shared between contexts. `ranges` holds at least one interval for each actor. Both are empty if
+   * the context is `packed`.
+   */
   private constructor(
     private readonly actors: readonly ActorId[],
     private readonly ranges: readonly Intervals[],
+    private readonly packed: PackedContext | null = null,
   ) {}
 
   static of(dots: Iterable<Dot>): CausalContext {
@@ -39,46 +43,70 @@ export class CausalContext {
       }
       return intervals;
     });
-    return new CausalContext(actors, ranges);
+    return CausalContext.#from(actors, ranges);
+  }
+
+  static #from(actors: readonly ActorId[], ranges: readonly Intervals[]): CausalContext {
+    if (actors.length <= UNPACKED_MAX) return new CausalContext(actors, ranges);
+    return CausalContext.#fromPacked(PackedContext.read(new ByteReader(entriesOf(actors, ranges)), actors.length));
+  }
+
+  static #fromPacked(packed: PackedContext): CausalContext {
+    if (packed.actorCount > UNPACKED_MAX) return new CausalContext(NO_ACTORS, NO_RANGES, packed);
+    const actors = actorsOf(packed);
+    return new CausalContext(
+      actors,
+      actors.map((_, index) => packed.intervalsAt(index)),
+    );
   }
 
   get isEmpty(): boolean {
-    return this.actors.length === 0;
+    return this.actors.length === 0 && this.packed === null;
   }
 
   get actorCount(): number {
-    return this.actors.length;
+    return this.packed === null ? this.actors.length : this.packed.actorCount;
   }
 
   get dotCount(): number {
-    let count = 0;
-    for (const { from, to } of this.intervals()) count += to - from + 1;
-    return count;
+    return this.packed?.dotCount ?? this.ranges.reduce((count, intervals) => count + dotCountOf(intervals), 0);
+  }
+
+  /** 96 bits of the SHA-256 of the encoded actors, in base64url. Tokens hold it, so it must never change. */
+  get hash(): string {
+    return (this.#hash ??= hash('sha256', this.packed?.entries ?? entriesOf(this.actors, this.ranges), 'base64url').slice(0, 16));
   }
 
   /** An upper estimate of the memory that the context takes, with the encodings that are cached for it. */
   get heapBytes(): number {
     if (this.isEmpty) return 0;
+    if (this.packed !== null) return 800 + 2 * this.packed.entries.length + 14 * this.actorCount;
     let bytes = 400 + 104 * this.actorCount;
     for (const intervals of this.ranges) bytes += 12 * intervals.length;
     return bytes;
   }
 
   has(dot: Dot): boolean {
+    if (this.packed !== null) return contains(this.packed.intervalsOf(dot.actor), dot.counter);
     const index = indexOf(this.actors, dot.actor);
     return index >= 0 && contains(this.ranges[index]!, dot.counter);
   }
 
   /** Returns the actor's highest counter, or 0 if the actor has no dots. */
   highest(actor: ActorId): number {
+    if (this.packed !== null) return this.packed.intervalsOf(actor).at(-1) ?? 0;
     const index = indexOf(this.actors, actor);
     return index < 0 ? 0 : this.ranges[index]!.at(-1)!;
   }
 
   with({ actor, counter }: Dot): CausalContext {
-    const { actors, ranges } = this;
+    const { actors, ranges, packed } = this;
+    if (packed !== null) {
+      const held = packed.intervalsOf(actor);
+      return contains(held, counter) ? this : CausalContext.#fromPacked(packed.with(actor, unite(held, [counter, counter])));
+    }
     const index = indexOf(actors, actor);
-    if (index < 0) return new CausalContext(inserted(actors, ~index, actor), inserted(ranges, ~index, [counter, counter]));
+    if (index < 0) return CausalContext.#from(inserted(actors, ~index, actor), inserted(ranges, ~index, [counter, counter]));
     const intervals = ranges[index]!;
     const last = intervals.length - 1;
     if (counter === intervals[last]! + 1)
@@ -95,8 +123,11 @@ export class CausalContext {
   union(other: CausalContext): CausalContext {
     if (other === this || other.isEmpty) return this;
     if (this.isEmpty) return other;
-    const actors = [...new Set([...this.actors, ...other.actors])].sort();
-    return new CausalContext(
+    if (other.packed !== null && this.packed === null) return other.union(this);
+    const theirs = other.actorsUnlike(this);
+    if (this.packed !== null && theirs.length <= UNPACKED_MAX) return this.combined(this.packed, other, theirs, unite);
+    const actors = [...new Set([...this.actorsUnlike(CausalContext.EMPTY), ...theirs])].sort();
+    return CausalContext.#from(
       actors,
       actors.map((actor) => unite(this.intervalsOf(actor), other.intervalsOf(actor))),
     );
@@ -104,15 +135,16 @@ export class CausalContext {
 
   minus(other: CausalContext): CausalContext {
     if (other.isEmpty || this.isEmpty) return this;
+    if (this.packed !== null && other.packed === null) return this.combined(this.packed, other, other.actors, subtract);
     const actors: ActorId[] = [];
     const ranges: Intervals[] = [];
-    this.actors.forEach((actor, index) => {
-      const rest = subtract(this.ranges[index]!, other.intervalsOf(actor));
-      if (rest.length === 0) return;
+    for (const actor of this.actorsUnlike(other)) {
+      const rest = subtract(this.intervalsOf(actor), other.intervalsOf(actor));
+      if (rest.length === 0) continue;
       actors.push(actor);
       ranges.push(rest);
-    });
-    return new CausalContext(actors, ranges);
+    }
+    return CausalContext.#from(actors, ranges);
   }
 
   covers(other: CausalContext): boolean {
@@ -120,6 +152,7 @@ export class CausalContext {
   }
 
   equals(other: CausalContext): boolean {
+    if (this.packed !== null || other.packed !== null) return other.packed !== null && this.packed?.equals(other.packed) === true;
     if (this.actors.length !== other.actors.length) return false;
     for (let index = 0; index < this.actors.length; index++) {
       const ours = this.ranges[index]!;
@@ -138,75 +171,84 @@ export class CausalContext {
 
   /** Sorted by actor, then counter; both ends are inclusive. */
   *intervals(): Generator<{ readonly actor: ActorId; readonly from: number; readonly to: number }> {
-    for (const [index, actor] of this.actors.entries()) {
-      const intervals = this.ranges[index]!;
+    const { packed, actorCount } = this;
+    for (let index = 0; index < actorCount; index++) {
+      const actor = packed?.actorAt(index) ?? this.actors[index]!;
+      const intervals = packed?.intervalsAt(index) ?? this.ranges[index]!;
       for (let i = 0; i < intervals.length; i += 2) yield { actor, from: intervals[i]!, to: intervals[i + 1]! };
     }
   }
 
-  /** Layout: actor count; per actor, sorted: 8-byte id and interval count; per interval: preceding gap and length. */
+  /** Layout: actor count, and then an entry for each actor, sorted (packed-context.ts). */
   encode(writer: ByteWriter): void {
-    if (this.actors.length < 2 || !this.#wasEncoded) {
-      this.#wasEncoded = true;
-      return this.encodeActors(writer);
-    }
-    if (this.#bytes === null) {
-      const own = new ByteWriter();
-      this.encodeActors(own);
-      this.#bytes = new Uint8Array(own.finish()); // copied, because a small view would keep the whole buffer pool in memory
-    }
-    writer.fixed(this.#bytes);
-  }
-
-  private encodeActors(writer: ByteWriter): void {
-    writer.varint(this.actors.length);
-    for (let index = 0; index < this.actors.length; index++) {
-      const intervals = this.ranges[index]!;
-      writer.hex(this.actors[index]!);
-      writer.varint(intervals.length / 2);
-      let end = 0;
-      for (let i = 0; i < intervals.length; i += 2) {
-        writer.varint(intervals[i]! - end - 1);
-        writer.varint(intervals[i + 1]! - intervals[i]!);
-        end = intervals[i + 1]! + 1;
-      }
-    }
+    const { actors, ranges, packed } = this;
+    writer.varint(packed === null ? actors.length : packed.actorCount);
+    if (packed !== null) return writer.fixed(packed.entries);
+    // Copied, because a small view would keep the whole buffer pool in memory.
+    if (actors.length >= 2 && this.#wasEncoded) return writer.fixed((this.#bytes ??= new Uint8Array(entriesOf(actors, ranges))));
+    this.#wasEncoded = true;
+    for (let index = 0; index < actors.length; index++) writeEntry(actors[index]!, ranges[index]!, writer);
   }
 
   /** @throws TriptychError STORE_RECORD_CORRUPT if the bytes are not a valid encoding */
   static decode(reader: ByteReader): CausalContext {
     const actorCount = reader.varint();
     if (actorCount === 0) return CausalContext.EMPTY;
+    if (actorCount > UNPACKED_MAX) return CausalContext.#fromPacked(PackedContext.read(reader, actorCount));
     const actors: ActorId[] = [];
     const ranges: Intervals[] = [];
     let previous = '';
     for (let a = 0; a < actorCount; a++) {
       const actor = reader.hex(8) as ActorId;
-      const intervalCount = reader.varint();
-      if (actor <= previous || intervalCount === 0) throw reader.corrupt('a context has an empty or out-of-order actor');
+      const intervals = readIntervals(reader);
+      if (actor <= previous || intervals.length === 0) throw reader.corrupt('a context has an empty or out-of-order actor');
       previous = actor;
-      const intervals: number[] = [];
-      let end = 0;
-      for (let i = 0; i < intervalCount; i++) {
-        const first = end + reader.varint() + 1;
-        const last = first + reader.varint();
-        if (!Number.isSafeInteger(last)) throw reader.corrupt('a counter in a context exceeds 2^53 - 1');
-        intervals.push(first, last);
-        end = last + 1;
-      }
       actors.push(actor);
-      ranges.push(intervals.slice()); // contexts are cached, so trim the spare capacity (`push` allocates 17 slots)
+      ranges.push(intervals);
     }
     return new CausalContext(actors, ranges);
   }
 
   private intervalsOf(actor: ActorId): Intervals {
+    if (this.packed !== null) return this.packed.intervalsOf(actor);
     const index = indexOf(this.actors, actor);
     return index < 0 ? NO_INTERVALS : this.ranges[index]!;
   }
+
+  /** Returns the actors. It may omit those that have the same intervals in `other`. */
+  private actorsUnlike(other: CausalContext): readonly ActorId[] {
+    if (this.packed === null) return this.actors;
+    return other.packed === null ? actorsOf(this.packed) : this.packed.actorsUnlike(other.packed);
+  }
+
+  /** Combines the intervals of a few `actors` with those that they have in `other`. */
+  private combined(
+    packed: PackedContext,
+    other: CausalContext,
+    actors: readonly ActorId[],
+    combine: typeof unite,
+  ): CausalContext {
+    let result = packed;
+    for (const actor of actors) {
+      const held = packed.intervalsOf(actor);
+      const intervals = combine(held, other.intervalsOf(actor));
+      if (dotCountOf(intervals) !== dotCountOf(held)) result = result.with(actor, intervals);
+    }
+    return result === packed ? this : CausalContext.#fromPacked(result);
+  }
 }
 
-const NO_INTERVALS: Intervals = [];
+const NO_ACTORS: readonly ActorId[] = [];
+const NO_RANGES: readonly Intervals[] = [];
+
+const actorsOf = (packed: PackedContext): ActorId[] =>
+  Array.from({ length: packed.actorCount }, (_, index) => packed.actorAt(index));
+
+function entriesOf(actors: readonly ActorId[], ranges: readonly Intervals[]): Uint8Array {
+  const writer = new ByteWriter();
+  for (let index = 0; index < actors.length; index++) writeEntry(actors[index]!, ranges[index]!, writer);
+  return writer.finish();
+}
 
 /** Returns the actor's index or, if the actor is absent, the bitwise complement of its insertion point. */
 function indexOf(actors: readonly ActorId[], actor: ActorId): number {

@@ -92,6 +92,11 @@ export class ByteReader {
     return copy;
   }
 
+  /** Returns a copy of the bytes that were read since the offset `start`. */
+  copiedSince(start: number): Uint8Array {
+    return new Uint8Array(this.#buffer.subarray(start, this.#offset));
+  }
+
   skip(byteCount: number): void {
     if (byteCount < 0) throw this.corrupt('a length is too short for its content');
     this.#take(byteCount);

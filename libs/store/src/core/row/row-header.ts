@@ -30,6 +30,9 @@ export interface RowHeader extends RowKnowledge {
 
 export const HASH_BYTES = 16;
 
+/** With more actors, hashing a header costs more than remembering its digest. */
+const COSTLY_ACTORS = 64;
+
 export const EMPTY_HEADER: RowHeader = {
   ...NOTHING_KNOWN,
   versionsHash: new Uint8Array(HASH_BYTES),
@@ -41,6 +44,8 @@ export const EMPTY_HEADER: RowHeader = {
 /** Hashes rows. All nodes of a cluster must use the same 16-byte key. */
 export class RowHasher {
   readonly #writer = new ByteWriter(512);
+  /** A header is hashed when it enters the Merkle tree, when it is read, and when it leaves the tree. */
+  readonly #costlyDigests = new WeakMap<RowHeader, Uint8Array>();
 
   constructor(private readonly key: Uint8Array) {}
 
@@ -65,14 +70,19 @@ export class RowHasher {
     return sipHash128(this.key, writer.finish());
   }
 
-  /** Returns the row's 16-byte digest. */
+  /** Returns the row's 16-byte digest, which must not be modified. */
   digest(header: RowHeader): Uint8Array {
+    const isCostly = header.context.actorCount > COSTLY_ACTORS;
+    const known = isCostly ? this.#costlyDigests.get(header) : undefined;
+    if (known !== undefined) return known;
     const writer = this.#writer;
     writer.clear();
     header.context.encode(writer);
     header.voided.encode(writer);
     writer.fixed(header.versionsHash);
-    return sipHash128(this.key, writer.finish());
+    const digest = sipHash128(this.key, writer.finish());
+    if (isCostly) this.#costlyDigests.set(header, digest);
+    return digest;
   }
 
   /**
