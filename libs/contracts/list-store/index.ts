@@ -27,7 +27,7 @@ export type {
 export { LIST_STORE_METHODS } from './list-store.js';
 export type { ScannedRow, TableScan, TableScanReply, TableScanRequest } from './table-scan.js';
 export { openRetryToken, RETRY_TOKEN_MAX_LENGTH, sealRetryToken } from './retry-token.js';
-export { seal, type SealSecret, unseal } from './seal.js';
+export { seal, sealedMaxBytes, type SealSecret, unseal } from './seal.js';
 export type { SeenRow, SeenRows, SessionMemory } from './session-memory.js';
 export { SESSION_TOKEN_MAX_LENGTH, SessionToken } from './session-token.js';
 export { retryAfterRemoval, sameOperation, UncertainWrite } from './uncertain-write.js';

@@ -14,6 +14,8 @@ export interface SessionMemory {
   isSameState?(one: Uint8Array, other: Uint8Array): boolean;
   /** Returns bytes that name the state in a watch event's `seen`, and are equal in every region. Default: the `seen` itself. */
   stateOf?(seen: Uint8Array): Uint8Array;
+  /** Shortens a watch event's `seen` that is too long for an event id. A watch must be able to resume from the result. */
+  abridgeEvent?(seen: Uint8Array): Uint8Array;
   /** Returns the `seen` to send, if any, for a row that is no longer in the token. `forgotten` (see SeenRows) is never 0. */
   recall(forgotten: number): Uint8Array | undefined;
   /** Returns what to send instead of `seen` once the token is half full, so that the engine can prepare to forget it. */

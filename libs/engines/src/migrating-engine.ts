@@ -53,6 +53,7 @@ function servingMemory(serving: () => RememberingSide): SessionMemory {
       return made(one) && made(other) && sessionMemory.isSameState?.(one, other) === true;
     },
     stateOf: (seen) => memory().stateOf?.(seen) ?? seen,
+    abridgeEvent: (seen) => memory().abridgeEvent?.(seen) ?? seen,
     recall: (forgotten) => memory().recall(forgotten),
     whenCrowded: (seen) => (serving().made(seen) ? memory().whenCrowded(seen) : seen),
     forgetSome(rows: SeenRows) {

@@ -1,9 +1,19 @@
+export {
+  abridged,
+  abridgedEvent,
+  apartFromWrites,
+  Fingerprint,
+  forgottenWith,
+  isLong,
+  withoutContext,
+} from './core/causality/abridged-context.js';
 export { CausalContext } from './core/causality/causal-context.js';
 export { actorIdFrom, type Dot } from './core/causality/dot.js';
 export {
   decodeSeen,
   encodeSeen,
   isEncodedSeen,
+  isFingerprint,
   isForeign,
   NOTHING_SEEN,
   type PendingDot,

@@ -25,6 +25,7 @@ import {
 } from '@app/contracts';
 import { chunksOf, type ClearRequest, pendingBatch, UncertainBatch } from '@app/list-store';
 import {
+  apartFromWrites,
   decodeSeen,
   type Delta,
   encodeDelta,
@@ -122,7 +123,8 @@ export class BatchRun {
         tap(({ achieved: { level, replicationFactor: copies } }) => {
           this.isSent = true;
           this.unacknowledged = this.unacknowledged.slice(some.length);
-          this.seen = seenAfterWrites(this.seen, some, replicasRequired(level, copies) >= replicasRequired('QUORUM', copies));
+          const isOnQuorum = replicasRequired(level, copies) >= replicasRequired('QUORUM', copies);
+          this.seen = seenAfterWrites(isOnQuorum ? this.seen : apartFromWrites(this.seen), some, isOnQuorum);
         }),
       );
     };

@@ -1,5 +1,5 @@
 import { type SealSecret, SESSION_TOKEN_MAX_LENGTH, SessionToken } from '@app/list-store';
-import { actorIdFrom, CausalContext, decodeSeen, encodeSeen, NOTHING_SEEN, type SeenRow } from '@app/store';
+import { actorIdFrom, CausalContext, decodeSeen, encodeSeen, isFingerprint, NOTHING_SEEN, type SeenRow } from '@app/store';
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -68,8 +68,9 @@ describe('the session token of the replicated store', () => {
         }
         token = roundTrip(token);
         for (const [user, isOnQuorum] of truth) {
-          const { context, forgotten } = decodeSeen(token.seenOf(row(user))!);
-          if (context.isEmpty) expect(isOnQuorum ? ['on-quorum', 'anywhere'] : ['anywhere']).toContain(forgotten);
+          const { context, forgotten, pending } = decodeSeen(token.seenOf(row(user))!);
+          if (context.isEmpty || pending.some(isFingerprint))
+            expect(isOnQuorum ? ['on-quorum', 'anywhere'] : ['anywhere']).toContain(forgotten);
         }
       }),
       { numRuns: 60 },
@@ -79,7 +80,7 @@ describe('the session token of the replicated store', () => {
   it('holds 55 actors of one row, or 13 rows of three', () => {
     const ofOne = (actors: number): SeenRow => decodeSeen(EMPTY.after(row('ann'), seen(actors)).seenOf(row('ann'))!);
     expect(ofOne(55).context.actorCount).toBe(55);
-    expect(ofOne(90)).toMatchObject({ context: CausalContext.EMPTY, forgotten: 'on-quorum' });
+    expect(ofOne(90)).toMatchObject({ context: { actorCount: 1 }, forgotten: 'on-quorum' });
     let token = EMPTY;
     for (let user = 0; user < 13; user++) token = token.after(row(`user-${user}`), seen(3));
     expect(decodeSeen(token.seenOf(row('user-0'))!).context.actorCount).toBe(3);
@@ -116,6 +117,23 @@ describe('the session token of the replicated store', () => {
     let small = EMPTY.after(row('ann'), seen(3));
     small = roundTrip(small);
     expect(decodeSeen(small.seenOf(row('ann'))!).forgotten).toBe('nothing'); // while the token has room, reading one replica is enough
+  });
+
+  it('[F19] abridges an old list, and keeps the young ones whole', () => {
+    const token = roundTrip(EMPTY.after(row('young'), seen(3, { isOnQuorum: false })).after(row('old'), seen(450)));
+    expect(plain(token.seenOf(row('young')))).toEqual(plain(seen(3, { isOnQuorum: false })));
+    expect(token.seenOf(row('stranger'))).toBeUndefined();
+    // Devices keep tokens across releases.
+    expect(decodeSeen(token.seenOf(row('old'))!).pending).toEqual([{ item: '#ci.fqE54DfKHrUnIm7F', dot: dot(0, 7) }]);
+  });
+
+  it('[F19] merges the replies of one request without losing a fingerprint’s dots or a long context’s quorum', () => {
+    const merged = (...both: [Uint8Array, Uint8Array]): SeenRow[] =>
+      [both, both.toReversed()].map(([one, other]) => decodeSeen(causalSessionMemory.merge(one!, other!)));
+    const later = EMPTY.after(row('ann'), seen(451)).seenOf(row('ann'))!;
+    for (const one of merged(seen(450), later)) expect(one).toMatchObject({ forgotten: 'on-quorum', pending: [] });
+    for (const one of merged(seen(450), seen(1, { isOnQuorum: false })))
+      expect(one).toMatchObject({ forgotten: 'on-quorum', context: { actorCount: 1 }, isOnQuorum: false });
   });
 
   it('keeps the pending writes of a row longest', () => {

@@ -9,9 +9,12 @@
  */
 import { concatMap, from, type Observable, toArray } from 'rxjs';
 import type { CallContext } from '@app/contracts';
-import type { ListStoreRequest } from '@app/list-store';
+import type { ListStoreRequest, PendingWrite } from '@app/list-store';
 import {
+  abridged,
   CausalContext,
+  decodeDelta,
+  Fingerprint,
   decodeSeen,
   type Delta,
   encodeSeen,
@@ -36,7 +39,10 @@ export function removedSince(
 ): Observable<Delta[]> {
   const settled = basis.context.minus(dotsOf(basis.pending));
   const foundBy = (delta: Delta): Delta['supersedes'] => namedBy(delta).filter((dot) => settled.has(dot));
-  const expected = basis.context.union(CausalContext.of(deltas.flatMap((delta) => [delta.dot, ...namedBy(delta)])));
+  const own = CausalContext.of(deltas.flatMap((delta) => [delta.dot, ...namedBy(delta)])).minus(basis.context);
+  const fingerprint = Fingerprint.of(basis);
+  const hasOnlyOwn = (now: CausalContext): boolean =>
+    fingerprint === null ? basis.context.covers(now.minus(own)) : fingerprint.matches(now.minus(own));
   const rowRequest = { table, row, level: readLevelOf(level), fallback: fallback && readLevelOf(fallback) };
 
   const check = (adds: readonly Delta[]): Observable<Delta> => {
@@ -49,7 +55,7 @@ export function removedSince(
       concatMap(({ items, seen }) => {
         const now = decodeSeen(seen);
         // If nobody else has written, at most the session's own late removal has arrived, which the add overrides (F14).
-        if (expected.covers(now.context)) return [];
+        if (hasOnlyOwn(now.context)) return [];
         const unseen = dotsOf(now.pending).minus(now.context);
         // In another region, the item may be absent only because it has not arrived.
         return adds.filter(
@@ -59,6 +65,22 @@ export function removedSince(
     );
   };
   return from(inParts(deltas.filter((delta) => isCell(delta) && foundBy(delta).length > 0))).pipe(concatMap(check), toArray());
+}
+
+/** Half of a retry token, or about 550 actors. */
+const BASIS_MAX_BYTES = 6 * 1024;
+
+/**
+ * Abridges a basis that might not fit in a retry token. It still lists the writes that the delta names. Whether the store has lost
+ * other writes of the basis is then known only while the row has no more dots than the basis (`Fingerprint.exceeds`).
+ */
+export function withShortBasis(pending: PendingWrite): PendingWrite {
+  const { basis } = pending;
+  if (basis === undefined || basis.length <= BASIS_MAX_BYTES) return pending;
+  const delta = decodeDelta(pending.delta);
+  const bases = delta.version !== null && 'bases' in delta.version ? delta.version.bases : [];
+  // A basis is not a promise to a session, so a retry never needs all replicas merely to recognize it.
+  return { ...pending, basis: encodeSeen(abridged({ ...decodeSeen(basis), isOnQuorum: true }, [...namedBy(delta), ...bases])) };
 }
 
 const namedBy = (delta: Delta): Delta['supersedes'] => [...delta.supersedes, ...followedBy(delta)];

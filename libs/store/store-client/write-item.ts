@@ -17,6 +17,7 @@ import {
   type CallContext,
   type CommitReply,
   type CommitRequest,
+  type ConsistencyLevel,
   type GetReply,
   type GetRequest,
   type Item,
@@ -27,14 +28,21 @@ import {
   type RowRequest,
   TriptychError,
 } from '@app/contracts';
-import { type PendingWrite, retryAfterRemoval, sameOperation, UncertainWrite, type WriteRequest } from '@app/list-store';
-import { decodeDelta, decodeSeen, type Delta, encodeSeen, isEncodedSeen, seenStillAhead } from '@app/store';
+import {
+  type PendingWrite,
+  retryAfterRemoval,
+  sameOperation,
+  UncertainWrite,
+  SESSION_TOKEN_MAX_LENGTH,
+  type WriteRequest,
+} from '@app/list-store';
+import { apartFromWrites, decodeDelta, decodeSeen, type Delta, encodeSeen, isEncodedSeen, seenStillAhead } from '@app/store';
 import { catchError, map, type Observable, of } from 'rxjs';
 import { uncertainFailure } from './attempt-failure.js';
 import type { AttemptsFailed } from './attempt-run.js';
 import { decoded } from './batch-run.js';
 import { mustStartOver } from './must-start-over.js';
-import { removedSince } from './removed-since.js';
+import { removedSince, withShortBasis } from './removed-since.js';
 import { asItIs, type ReplicaCalls } from './replica-calls.js';
 
 /** Like the port's WriteReply, but with every field of `achieved` present. */
@@ -46,7 +54,9 @@ interface KnownWrite {
   readonly pending: PendingWrite;
   /** The session's `seen`, which records this write as having an unknown outcome. */
   readonly seen: Uint8Array | undefined;
+  /** The coordinator and the level of the PREPARE, if this request made it. */
   readonly first?: NodeId;
+  readonly level?: ConsistencyLevel;
   /** Set if PREPARE could not honor the session token. */
   readonly isTokenAhead?: boolean;
   /** 'sent-write' once a COMMIT may have had an effect. */
@@ -86,6 +96,7 @@ export function writeItem(calls: ReplicaCalls, request: WriteRequest, context: C
           pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared,
           seen: seenThen,
           first: node,
+          level: achieved.level,
           isTokenAhead: achieved.tokenAhead,
           effect: 'write',
         };
@@ -161,7 +172,7 @@ function commitDelta(
     table: rowRequest.table,
     row: rowRequest.row,
     level: rowRequest.level,
-    seen: seen ?? rowRequest.seen,
+    seen: seenForCommit(seen ?? rowRequest.seen, rowRequest.level ?? known.level),
     delta: pending.delta,
   };
   const answer = (reply: CommitReply): WriteReply => ({
@@ -173,7 +184,14 @@ function commitDelta(
     if (!failed.uncertain) return calls.plain(failed, rowRequest);
     known.effect = 'sent-write';
     const kept = isTokenAhead ? encodeSeen(seenStillAhead(decodeSeen(rowRequest.seen!), decodeSeen(seen!))) : seen;
-    return uncertainFailure(failed, pending, kept);
+    return uncertainFailure(failed, first === undefined ? pending : withShortBasis(pending), kept);
   };
   return calls.run(calls.phases.commit, payload, context, { effect, answer, failure }, first);
+}
+
+/** Abridges a long context if the write may not reach a quorum, or if no session token could hold it anyway. */
+function seenForCommit(seen: Uint8Array | undefined, level: ConsistencyLevel = 'ONE'): Uint8Array | undefined {
+  const mayMissQuorum = level === 'ONE' || level === 'TWO' || level === 'ANY';
+  if (seen === undefined || (seen.length < SESSION_TOKEN_MAX_LENGTH && !mayMissQuorum) || !isEncodedSeen(seen)) return seen;
+  return encodeSeen(apartFromWrites(decoded('REQUEST_INVALID', 'the session state', () => decodeSeen(seen))));
 }

@@ -1,4 +1,5 @@
 import { ABANDONED_WRITE_MUTANTS } from './abandoned-write-mutants.js';
+import { AGED_ROW_MUTANTS } from './aged-row-mutants.js';
 import { BACKUP_MUTANTS } from './backup-mutants.js';
 import { BATCH_MUTANTS } from './batch-mutants.js';
 import { CASSANDRA_MUTANTS } from './cassandra-mutants.js';
@@ -53,6 +54,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...WATCH_MUTANTS,
   ...SHIPPING_MUTANTS,
   ...TOKEN_MUTANTS,
+  ...AGED_ROW_MUTANTS,
   ...RETRY_MUTANTS,
   ...BACKUP_MUTANTS,
   ...ERASURE_MUTANTS,

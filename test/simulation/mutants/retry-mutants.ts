@@ -47,7 +47,7 @@ export const RETRY_MUTANTS: readonly Mutant[] = [
     name: 'retry-loses-to-own-removal',
     breaks: "F29: an add still overrides its session's late removal",
     file: CHECK,
-    find: 'expected.covers(now.context)',
+    find: 'hasOnlyOwn(now.context)',
     replace: 'false',
     foundBy: SPEC,
     test: 'late removal',

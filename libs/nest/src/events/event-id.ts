@@ -5,13 +5,17 @@
  */
 import { createHash } from 'node:crypto';
 import type { RowKey } from '@app/contracts';
-import { seal, type SealSecret, type SessionMemory, unseal } from '@app/list-store';
+import { seal, sealedMaxBytes, type SealSecret, type SessionMemory, unseal } from '@app/list-store';
 
-/** Maximum length in characters, chosen to fit in a header. A context grows by about 12 bytes per replica restart. */
+/** Maximum length in characters, chosen to fit in a header. */
 export const EVENT_ID_MAX_LENGTH = 4096;
 
 const VERSION = 1;
 const DOMAIN = 'triptych event id';
+
+/** A context grows with each start of a node. One that no longer fits is abridged. */
+export const fittedToId = (seen: Uint8Array, memory: SessionMemory): Uint8Array =>
+  seen.length < sealedMaxBytes(EVENT_ID_MAX_LENGTH) ? seen : (memory.abridgeEvent?.(seen) ?? seen);
 
 /**
  * Returns null if the id would be too long. The client then receives the whole list when it reconnects.

@@ -38,7 +38,7 @@ import { RequestScope } from '../request/request-scope.js';
 import { ProtectedServices } from '../services/protected-services.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { ACCESS_POLICY, CLOCK, LOG, type Log, RANDOM } from '../tokens.js';
-import { EVENT_ID_MAX_LENGTH, openEventId, sealEventId, versionOf } from './event-id.js';
+import { EVENT_ID_MAX_LENGTH, fittedToId, openEventId, sealEventId, versionOf } from './event-id.js';
 import { EventStream, type Step } from './event-stream.js';
 import { Turns } from './turns.js';
 import { endWithUnavailable } from './unavailable-event.js';
@@ -241,7 +241,7 @@ export class RowEvents {
           seen = Uint8Array.from(event.seen);
           isDegraded ||= degraded;
           if (isDegraded) return { events, id: null, endsInMs: DEGRADED_MS };
-          const id = sealEventId(seen, row, ownerOf(context.principal), this.secrets);
+          const id = sealEventId(fittedToId(seen, this.connection.sessionMemory), row, ownerOf(context.principal), this.secrets);
           return { events, id, version: versionOf(seen, this.connection.sessionMemory) };
         }),
       );

@@ -1,8 +1,10 @@
 /** Gives the rows of a test cluster the history of a cluster that has run for years, without simulating those years. */
 import { hash } from 'node:crypto';
 import { assert, type RowKey } from '@app/contracts';
+import { CausalContext } from '../core/causality/causal-context.js';
 import type { ActorId } from '../core/causality/dot.js';
 import { tokenOf } from '../core/ring/token.js';
+import { NOTHING_KNOWN } from '../core/row/causal-map.js';
 import type { Delta } from '../core/row/delta.js';
 import type { TestCluster } from './test-cluster.js';
 
@@ -29,6 +31,8 @@ export function writesOfStarts(starts: number): readonly Delta[] {
  */
 export function ageRows(cluster: TestCluster, keys: Iterable<RowKey>, starts = AGED_STARTS): void {
   const { ring } = cluster;
+  const context = CausalContext.of(writesOfStarts(starts).map(({ dot }) => dot));
+  const snapshot = { ...NOTHING_KNOWN, context, base: NOTHING_KNOWN, live: CausalContext.EMPTY, versions: [] };
   let writing = 0;
   const settle = (error?: Error): void => {
     if (error !== undefined) throw error;
@@ -42,7 +46,7 @@ export function ageRows(cluster: TestCluster, keys: Iterable<RowKey>, starts = A
   for (const key of keys) {
     for (const { node } of ring.replicas(tokenOf(key.table, key.row))) {
       writing++;
-      cluster.node(node).rows.applyAll(key, writesOfStarts(starts), settle);
+      cluster.node(node).rows.merge(key, snapshot, settle);
     }
     if (writing > 1_000) finish();
   }

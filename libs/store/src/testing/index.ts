@@ -1,4 +1,4 @@
-export { AGED_STARTS, ageRows } from './aged-rows.js';
+export { AGED_STARTS, ageRows, writesOfStarts } from './aged-rows.js';
 export { MemoryRow } from './memory-row.js';
 export { codeOf } from './code-of.js';
 export { SimDisk } from './sim-disk.js';
@@ -11,4 +11,5 @@ export { INLINE_ROW_BYTES } from '../core/row/inline-items.js';
 export { NOTHING_KNOWN } from '../core/row/causal-map.js';
 export { ProcessClock } from './process-clock.js';
 export { encoded, extremeOf } from './extremes.js';
+export { SHORT_CONTEXT_ACTORS } from '../core/causality/abridged-context.js';
 export { withKnobs } from '../core/knob.js';

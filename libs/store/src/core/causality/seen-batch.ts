@@ -11,7 +11,7 @@
 import { isCell, type Delta } from '../row/delta.js';
 import { CausalContext } from './causal-context.js';
 import { sameDot, type ActorId, type Dot } from './dot.js';
-import { seenAfterPrepare, withRecentAdds, type PendingDot, type SeenRow } from './seen-row.js';
+import { isFingerprint, seenAfterPrepare, withRecentAdds, type PendingDot, type SeenRow } from './seen-row.js';
 import { ANY_ITEM } from './seen-updates.js';
 
 /** Leaves room in the session token for the marker and a context of about eight actors. */
@@ -42,7 +42,7 @@ export const hasUnlistedRemovals = ({ pending }: SeenRow): boolean => pending.so
  * arrived from another region (G4).
  */
 export const listedWrites = ({ context, pending, recent = [] }: SeenRow): PendingDot[] => [
-  ...pending.filter((each) => !isMarker(each)),
+  ...pending.filter((each) => !isMarker(each) && !isFingerprint(each)),
   ...recent.filter(({ dot }) => !context.has(dot)),
 ];
 

@@ -32,8 +32,9 @@ export interface SeenRow {
    */
   readonly pending: readonly PendingDot[];
   /**
-   * Whether part of `context` was dropped to fit into the session token. With 'on-quorum', a quorum has the dropped part, so the
-   * next read queries a quorum. With 'anywhere', only one replica may have it, so the next read queries all replicas.
+   * Whether part of `context` was dropped to fit into a token. With 'on-quorum', a quorum has the dropped part, so the next read
+   * queries a quorum. With 'anywhere', only one replica may have it, so the next read queries all replicas. Neither is needed if the
+   * replicas recognize the part by its fingerprint (abridged-context.ts).
    */
   readonly forgotten: 'nothing' | 'on-quorum' | 'anywhere';
   /**
@@ -49,6 +50,11 @@ export interface SeenRow {
 }
 
 export type { PendingDot };
+
+/** Begins the item of a pending dot that holds a fingerprint (abridged-context.ts). No valid name begins with it. */
+export const FINGERPRINT_PREFIX = '#';
+
+export const isFingerprint = ({ item }: PendingDot): boolean => item.startsWith(FINGERPRINT_PREFIX);
 
 export const NOTHING_SEEN: SeenRow = {
   context: CausalContext.EMPTY,
@@ -72,7 +78,7 @@ export function isForeign({ context, forgotten, region }: SeenRow, ownTag: numbe
  * data.
  */
 export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: boolean, hlc: number): SeenRow {
-  const unseen = seen.pending.filter(({ dot }) => !hasSeen(row, dot));
+  const unseen = seen.pending.filter((each) => !hasSeen(row, each.dot) && !isFingerprint(each));
   // Without a quorum, only one replica may have seen a dot. The dot then remains pending while the same item has an unseen write,
   // because that write may supersede it.
   const open = isOnQuorum ? null : new Set(unseen.map(({ item }) => item));

@@ -13,6 +13,8 @@
 import { catchError, defaultIfEmpty, forkJoin, map, of } from 'rxjs';
 import { FETCH_TIMEOUT_MS, type CallContext, type RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
+import { Fingerprint, isShownToInclude } from '../../core/causality/abridged-context.js';
+import type { CausalContext } from '../../core/causality/causal-context.js';
 import { isForeign, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
 import type { ClientCall } from '../replication/client-call.js';
 import type { QuorumAnswer } from '../replication/quorum-read.js';
@@ -53,7 +55,11 @@ export class ForeignSessions {
   /** Returns whether a read for this request must use `read`, because it may need another region. */
   mayFetch(key: RowKey, { seen, isBasis }: ResolvedRequest): boolean {
     const { links, rows } = this.ports;
-    return isBasis ? links.isLinked && !rows.header(key).context.covers(seen.context) : this.isForeign(seen);
+    return isBasis ? links.isLinked && !this.#includes(key, rows.header(key).context, seen) : this.isForeign(seen);
+  }
+
+  #includes(key: RowKey, context: CausalContext, seen: SeenRow): boolean {
+    return isShownToInclude(context, seen, () => this.ports.rows.recentDeltas(key));
   }
 
   /** Makes the session belong to this region. Call it only if the session is not foreign, or after `read`. */
@@ -78,8 +84,10 @@ export class ForeignSessions {
     readLocally: (seen: SeenRow, use: Use<T>) => void,
     use: Use<T>,
   ): void {
-    const isCovered = ({ row }: QuorumAnswer<T>): boolean => row.context.covers(seen.context);
-    const isComplete = (answer: QuorumAnswer<T>): boolean => seen.forgotten === 'nothing' && isCovered(answer);
+    const fingerprint = Fingerprint.of(seen);
+    const isCovered = ({ row }: QuorumAnswer<T>): boolean =>
+      row.context.covers(fingerprint?.listed ?? seen.context) && !fingerprint?.exceeds(row.context);
+    const isComplete = ({ row }: QuorumAnswer<T>): boolean => this.#includes(key, row.context, seen);
     // A restore or lost disks can remove a basis from its own region after it has reached another.
     const home = isBasis ? undefined : seen.region;
     readLocally(ANY_QUORUM, (first) => {

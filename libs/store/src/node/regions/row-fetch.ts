@@ -6,7 +6,7 @@ import { concatMap, EMPTY, expand, last, map, Observable, of, takeUntil } from '
 import { TriptychError, type CallContext, type ListReply, type ListRequest, type RowKey } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import type { CausalContext } from '../../core/causality/causal-context.js';
-import { decodeSeen, encodeSeen, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
+import { decodeSeen, encodeSeen, isFingerprint, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
 import type { RowKnowledge } from '../../core/row/causal-map.js';
 import { decodeDifference, decodeKnowledge, encodeKnowledge, type RowDifference } from '../../core/row/row-difference.js';
 import { namesOf } from '../../core/row/row-names.js';
@@ -66,7 +66,13 @@ export class RowFetch {
   fetch(region: LinkedRegion, { table, row }: RowKey, context: CallContext, options: FetchOptions = {}): Observable<RemoteRow> {
     const { seen, level, difference } = options;
     const session = seen && {
-      seen: encodeSeen({ ...NOTHING_SEEN, context: seen.context, forgotten: seen.forgotten, region: region.tag }),
+      seen: encodeSeen({
+        ...NOTHING_SEEN,
+        context: seen.context,
+        pending: seen.pending.filter(isFingerprint),
+        forgotten: seen.forgotten,
+        region: region.tag,
+      }),
     };
     const key = namesOf({ table, row });
     const part$ = this.#askAnyReplica(region, context, () => {

@@ -285,10 +285,19 @@ export class Coordinator {
 
   #basisOf(
     resolved: ResolvedRequest,
-    { row, replicas, votes, versions, repaired, hedged, isSessionAhead }: QuorumAnswer<unknown>,
+    {
+      row,
+      replicas,
+      votes,
+      isOnQuorum = isQuorum(this.ports, votes),
+      versions,
+      repaired,
+      hedged,
+      isSessionAhead,
+    }: QuorumAnswer<unknown>,
   ): ReplyBasis {
     const { level } = resolved;
-    const after = seenAfterRead(this.ports.sessions().adopted(resolved), row, isQuorum(this.ports, votes), this.ports.hlc.last);
+    const after = seenAfterRead(this.ports.sessions().adopted(resolved), row, isOnQuorum, this.ports.hlc.last);
     return {
       achieved: achievedBy(this.ports, level, replicas, { versions, repaired, hedged, tokenAhead: isSessionAhead }),
       seen: after,

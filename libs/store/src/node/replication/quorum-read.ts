@@ -48,6 +48,8 @@ export interface ReadDemand {
   readonly votes: number;
   readonly copies: number;
   readonly seen: CausalContext;
+  /** Whether a state may lack the part of the session that `seen` does not list. */
+  readonly lacksAbridged?: ((context: CausalContext) => boolean) | undefined;
   readonly isLinearizable: boolean;
 }
 
@@ -55,6 +57,8 @@ export interface QuorumAnswer<T> {
   readonly value: T;
   readonly row: RowHeader;
   readonly votes: number;
+  /** Set if a quorum is known to have the state, although fewer replicas have voted. */
+  readonly isOnQuorum?: boolean;
   /** The largest number of distinct states found among the voters in any one comparison. */
   readonly versions: number;
   /** True if all replicas voted and together they still hold less than the session has seen. */
@@ -256,7 +260,7 @@ export class QuorumRead<T> {
   }
 
   #conclude(voters: readonly NodeId[], { value, row }: LocalState<T>): void {
-    const isSessionAhead = !row.context.covers(this.demand.seen);
+    const isSessionAhead = !row.context.covers(this.demand.seen) || this.demand.lacksAbridged?.(row.context) === true;
     const votes = isSessionAhead ? escalatedVotes(this.#votes, this.demand.copies) : null;
     if (votes !== null) {
       assert(votes > this.#votes, 'a read that misses its session asks more replicas (F19)');

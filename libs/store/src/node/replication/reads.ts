@@ -1,15 +1,28 @@
-/** Runs the read behind a client request: in this region, and first in other regions if its level or its session needs them. */
+/**
+ * Runs the read behind a client request: in this region, and first in other regions if its level or its session needs them.
+ *
+ * A token cannot list a long context (abridged-context.ts). If only this replica were known to have it, the session's next read might
+ * need all replicas. A read below a quorum therefore first tries to confirm a long context with a quorum, once for each state (F19).
+ */
 import { TriptychError, type CallContext, type ConsistencyLevel, type RowKey } from '@app/contracts';
+import { Fingerprint, isLong } from '../../core/causality/abridged-context.js';
+import type { CausalContext } from '../../core/causality/causal-context.js';
 import type { SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired, votesToRead } from '../../core/quorum/consistency-level.js';
+import type { RowHeader } from '../../core/row/row-header.js';
 import type { RowPlacement } from '../membership/cluster-view.js';
 import type { ClientCall } from './client-call.js';
-import { type CoordinatorPorts, placementOf } from './coordinator-ports.js';
+import { type CoordinatorPorts, isQuorum, placementOf } from './coordinator-ports.js';
 import { QuorumRead, type QuorumAnswer } from './quorum-read.js';
 import type { ResolvedRequest } from './resolved-request.js';
 import { checkStaleCopy } from './stale-copy-check.js';
 
+/** Less than the time after which a client tries another coordinator. */
+const CONFIRM_WITHIN_MS = 50;
+
 export class Reads {
+  readonly #confirmed = new WeakSet<RowHeader>();
+
   constructor(private readonly ports: CoordinatorPorts) {}
 
   /**
@@ -32,7 +45,12 @@ export class Reads {
       return this.ports.everyRegion().read(call, key, level === 'ALL' ? 'ALL' : 'QUORUM', context, readHere, use);
     }
     const sessions = this.ports.sessions();
-    if (!sessions.mayFetch(key, resolved)) return this.#readInRegion(call, key, resolved.seen, level, context, readValue, use);
+    if (!sessions.mayFetch(key, resolved)) {
+      const { seen } = resolved;
+      if (level === 'QUORUM' && seen.forgotten !== 'anywhere')
+        return this.#readInRegion(call, key, seen, level, context, readValue, use);
+      return this.#readRecognizing(call, key, resolved, level, context, readValue, use);
+    }
     sessions.read(
       call,
       key,
@@ -41,6 +59,54 @@ export class Reads {
       (seen, then) => this.#readInRegion(call, key, seen, level, context, readValue, then),
       use,
     );
+  }
+
+  /** Recognizes the session's fingerprint, and confirms a state that the token may have to abridge. */
+  #readRecognizing<T>(
+    call: ClientCall<unknown>,
+    key: RowKey,
+    { seen: sent, isBasis }: ResolvedRequest,
+    level: ConsistencyLevel,
+    context: CallContext,
+    readValue: () => T,
+    use: (answer: QuorumAnswer<T>) => void,
+  ): void {
+    const { rows, view, clock } = this.ports;
+    const placement = placementOf(this.ports, key);
+    const header = rows.header(key);
+    const fingerprint = Fingerprint.of(sent);
+    if (fingerprint === null && !isLong(header.context))
+      return this.#readInRegion(call, key, sent, level, context, readValue, use);
+    const known = fingerprint?.recognize(header.context, () => rows.recentDeltas(key));
+    const isOnQuorum = sent.isOnQuorum && sent.forgotten !== 'anywhere';
+    const seen: SeenRow = known ? { ...sent, context: known.union(fingerprint!.listed), isOnQuorum, forgotten: 'nothing' } : sent;
+    const isConfirmed = (row: RowHeader): boolean =>
+      this.#confirmed.has(row) || (seen.isOnQuorum && row.context.equals(seen.context));
+    const readAtLevel = (): void =>
+      this.#readInRegion(call, key, seen, level, context, readValue, (answer) =>
+        use(isConfirmed(answer.row) ? { ...answer, isOnQuorum: true } : answer),
+      );
+    const copies = view.replicationFactor;
+    const votes = replicasRequired('QUORUM', copies);
+    const isBelowQuorum = !isQuorum(this.ports, votesToRead(level, copies, seen));
+    if (!isBelowQuorum || isBasis || isConfirmed(header) || !header.context.covers(seen.context)) return readAtLevel();
+    const { detector, inReadOrder } = this.ports;
+    const others = inReadOrder(key, placement.others).filter(
+      (node) => !detector.isDown(node) && !detector.isSilent(node, placement.others),
+    );
+    if (others.length + 1 < votes) return readAtLevel();
+    const nowMs = clock.monotonicMs();
+    const briefly = { ...context, deadlineMs: nowMs + Math.min(CONFIRM_WITHIN_MS, (context.deadlineMs - nowMs) / 2) };
+    const demand = { votes, copies, seen: seen.context, isLinearizable: false };
+    const read = new QuorumRead<T>(this.ports, key, { ...placement, others }, demand, briefly, readValue, (settled) =>
+      call.attempt(() => {
+        if ('error' in settled) return readAtLevel();
+        this.#confirmed.add(settled.answer.row);
+        use(settled.answer);
+      }),
+    );
+    call.onCancel(() => read.cancel());
+    read.start();
   }
 
   #readInRegion<T>(
@@ -59,10 +125,13 @@ export class Reads {
     const placement = placementOf(this.ports, key);
     const others = inReadOrder(key, placement.others);
     const asked = others === placement.others ? placement : { ...placement, others };
+    const fingerprint = seen.forgotten === 'nothing' ? null : Fingerprint.of(seen);
     const demand = {
-      votes: votesToRead(level, copies, seen),
+      // A quorum may recognize the fingerprint, so the other replicas are asked only if it does not.
+      votes: votesToRead(level, copies, fingerprint === null ? seen : { ...seen, forgotten: 'on-quorum' }),
       copies,
-      seen: seen.context,
+      seen: fingerprint?.listed ?? seen.context,
+      lacksAbridged: fingerprint === null ? undefined : this.#lacks(key, seen, fingerprint),
       isLinearizable: level === 'LINEARIZABLE',
     };
     const read = new QuorumRead<T>(this.ports, key, asked, demand, context, readValue, (settled) => {
@@ -73,6 +142,12 @@ export class Reads {
       return this.#readUnlessStale(call, key, placement, context, read);
     call.onCancel(() => read.cancel());
     read.start();
+  }
+
+  /** A quorum has what was on a quorum, unless a restore or lost disks have removed it. Anything else must be recognized. */
+  #lacks(key: RowKey, { forgotten }: SeenRow, fingerprint: Fingerprint): (context: CausalContext) => boolean {
+    if (forgotten === 'on-quorum') return (context) => fingerprint.exceeds(context);
+    return (context) => fingerprint.recognize(context, () => this.ports.rows.recentDeltas(key)) === null;
   }
 
   /** On a node that misses writes, fails a SESSION read if the other replicas have newer data, so that the client uses one of them. */

@@ -10,7 +10,7 @@
  * reduced to what the intact versions prove, and the row has no vote until it is rebuilt (F8, row-rebuild.ts). Any
  * other failure ends only its operation, or quarantines the row (containment.ts), so callers see no error but a TriptychError.
  */
-import { assert, TriptychError, type Item, type ItemChange, type RowKey } from '@app/contracts';
+import { assert, BATCH_ITEMS_MAX, TriptychError, type Item, type ItemChange, type RowKey } from '@app/contracts';
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import {
   asItem,
@@ -33,7 +33,7 @@ import { tokenIndexKey } from '../../core/row/token-index.js';
 import { EMPTY_HEADER, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
 import type { Durability, Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { failureOf } from '../store-error.js';
-import { RecentDeltas } from './recent-deltas.js';
+import { RECENT_COUNT, RecentDeltas } from './recent-deltas.js';
 import { growthOfDeletion, itemBytesIn, type RecordGrowth } from './record-growth.js';
 import { RowBatch, type RowBatchPorts } from './row-batch.js';
 import { RowDrafts, writeRefused, type Draft, type ItemGains, type Settle } from './row-drafts.js';
@@ -259,6 +259,11 @@ export class RowStore {
     const header = this.header(key);
     if (header !== QUARANTINED && coversKnowledge(peer, header)) return null;
     return this.#readIntact(key, () => this.#differences.forReplica(key, header, peer));
+  }
+
+  /** Returns the row's latest operations, oldest first, as far as they are remembered. @internal */
+  recentDeltas(key: RowKey): readonly Delta[] {
+    return this.#recent.of(rowId(key), BATCH_ITEMS_MAX + RECENT_COUNT);
   }
 
   /**

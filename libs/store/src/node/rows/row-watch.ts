@@ -11,6 +11,9 @@
  * replica first reads the row at a quorum. If the quorum also lacks the write, no quorum ever acknowledged it, and the listener
  * is sent the whole row. A replica that cannot serve the row (watch-refusal.ts) ends the stream, and the client fails over.
  *
+ * An abridged event id holds only a fingerprint of its context (abridged-context.ts). If the replica does not recognize it even after
+ * that read, the row has changed, and the listener is sent the whole row.
+ *
  * An event names its region, as a session token does. If a listener resumes in another region, the quorum read fetches what is
  * missing there (foreign-sessions.ts). If that fails, the listener is sent the whole row.
  *
@@ -25,8 +28,9 @@
 import { Observable, Subscription, type Subscriber } from 'rxjs';
 import { listOfRow, TriptychError, WATCH_BEAT_MS, type RowKey, type WatchEvent, type WatchRequest } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
+import { Fingerprint, isShownToInclude } from '../../core/causality/abridged-context.js';
 import { CausalContext } from '../../core/causality/causal-context.js';
-import { encodeSeen, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
+import { encodeSeen, isFingerprint, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
 import { decodeRequestSeen } from '../input/client-state.js';
 import { DueWatches } from './due-watches.js';
 import { rowId } from './row-records.js';
@@ -42,7 +46,7 @@ export interface Demand {
 export const UNLIMITED_DEMAND: Demand = { credit: Infinity, whenCredit: () => {} };
 
 export interface RowWatchPorts {
-  readonly rows: Pick<RowStore, 'header' | 'page' | 'changesSince'>;
+  readonly rows: Pick<RowStore, 'header' | 'page' | 'changesSince' | 'recentDeltas'>;
   readonly clock: Clock;
   readonly contain: (error: unknown) => TriptychError;
   readonly refusal: (key: RowKey) => TriptychError | null;
@@ -86,6 +90,8 @@ interface Watch {
   seen: CausalContext | null;
   /** The region in which the listener saw the state that it resumes from. */
   readonly resumedRegion: number | undefined;
+  /** The state that the listener resumes from, while it is known only by its fingerprint. */
+  abridged: { readonly seen: SeenRow; readonly fingerprint: Fingerprint; isCaughtUp: boolean } | null;
   sessionSeen: SeenRow | null;
   wasSentSinceBeat: boolean;
   catchingUp: Subscription | null;
@@ -124,12 +130,14 @@ export class RowWatches {
       const key = { table, row };
       const resumed = seen === undefined ? null : decodeRequestSeen(seen);
       const sessionSeen = atLeast === undefined ? null : decodeRequestSeen(atLeast);
+      const fingerprint = resumed && Fingerprint.of(resumed);
       const watch: Watch = {
         key,
         list: listOfRow(key) ?? table,
         subscriber,
         demand,
-        seen: resumed?.context ?? null,
+        seen: fingerprint === null ? (resumed?.context ?? null) : null,
+        abridged: fingerprint && { seen: resumed, fingerprint, isCaughtUp: false },
         resumedRegion: resumed?.region,
         sessionSeen,
         wasSentSinceBeat: false,
@@ -214,11 +222,17 @@ export class RowWatches {
       }
       if (watch.whole !== null) return this.#continueWholeRow(watch, watch.whole);
       const { context } = this.ports.rows.header(watch.key);
+      const recent = () => this.ports.rows.recentDeltas(watch.key);
       const { sessionSeen } = watch;
       watch.sessionSeen = null;
-      const isBehindSession =
-        sessionSeen !== null && (sessionSeen.forgotten !== 'nothing' || !context.covers(sessionSeen.context));
-      if (isBehindSession) return this.#catchUp(watch, sessionSeen);
+      if (sessionSeen !== null && !isShownToInclude(context, sessionSeen, recent)) return this.#catchUp(watch, sessionSeen);
+      if (watch.abridged !== null) {
+        const { seen, fingerprint, isCaughtUp } = watch.abridged;
+        watch.seen = fingerprint.recognize(context, recent);
+        watch.abridged.isCaughtUp = true;
+        if (watch.seen === null && !isCaughtUp) return this.#catchUp(watch, seen);
+        watch.abridged = null;
+      }
       if (watch.seen === null) return this.#sendWholeRow(watch, context);
       if (watch.wasSentSinceBeat && watch.seen === context) return 0;
       if (!context.covers(watch.seen))
@@ -304,11 +318,12 @@ export class RowWatches {
     return count;
   }
 
-  #catchUp(watch: Watch, { context: seen, forgotten, region }: SeenRow): number {
+  #catchUp(watch: Watch, { context: seen, pending, forgotten, region }: SeenRow): number {
     // A stream never waits for all replicas.
     const wanted: SeenRow = {
       ...NOTHING_SEEN,
       context: seen,
+      pending: pending.filter(isFingerprint),
       region,
       forgotten: forgotten === 'nothing' ? forgotten : 'on-quorum',
     };

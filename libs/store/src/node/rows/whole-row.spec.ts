@@ -49,6 +49,7 @@ class Watched {
     const rows = {
       header: (key: RowKey) => this.rows.header(key),
       page,
+      recentDeltas: () => [],
       changesSince: (...asked: Parameters<RowStore['changesSince']>) => this.rows.changesSince(...asked),
     };
     // Each turn takes some time, so that writes can reach the disk between turns.
