@@ -18,6 +18,7 @@ export const SECTIONS = {
   housekeeping: 'Background work',
   'large-node': 'Large nodes',
   disk: 'Disk space',
+  aged: 'Aged lists',
   'many-nodes': 'Many store nodes',
   regions: 'Regions',
   followers: 'Followers',

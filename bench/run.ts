@@ -10,6 +10,7 @@ import { availableParallelism, tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { answerHelp } from '@app/terminal';
+import { agedRows } from './aged-rows.js';
 import type { Bench } from './bench.js';
 import { type BenchOptions, benchOptions, SIZE_OPTIONS } from './bench-size.js';
 import { cachedLists } from './cached-lists.js';
@@ -45,6 +46,7 @@ const PUBLISHED: Readonly<Record<keyof typeof SECTIONS, Part>> = {
   housekeeping,
   'large-node': largeNode,
   disk: diskPerFavorite,
+  aged: agedRows,
   'many-nodes': manyNodes,
   regions,
   followers,

@@ -1,7 +1,7 @@
 /** One cluster of a simulated run with its gateways, as faults, devices and the final checks see it. */
 import type { CallContext } from '@app/contracts';
 import type { HistoryRecorder, Violation } from '@app/history';
-import type { TestCluster } from '@app/store/testing';
+import { ageRows, favorites, type TestCluster } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';
 import { collectCounts } from './coverage.js';
 import type { FaultScene, Trap } from './fault.js';
@@ -64,6 +64,13 @@ export class ClusterScene implements FaultScene, CheckedRun {
       return this.#faults.springTraps(message);
     };
     this.clients = ZONES.map((zone) => gatewayIn(zone, cluster, random));
+  }
+
+  ageLists(): void {
+    const { earlierStarts } = this.profile;
+    if (earlierStarts === undefined) return;
+    ageRows(this.cluster, this.users.map(favorites), earlierStarts);
+    this.count('profile: aged lists');
   }
 
   beginFaults(): void {
@@ -149,7 +156,8 @@ export class ClusterScene implements FaultScene, CheckedRun {
   /** One actor for each process, a few for each disk fault, and one for each membership change in which a node gained rows. */
   get ownActorsAtMost(): number {
     const { nodes, membership } = this.cluster;
-    return this.#endedProcesses + nodes.length + 4 * this.limits.diskFaultCount + membership.epoch;
+    const { earlierStarts = 0 } = this.profile;
+    return earlierStarts + this.#endedProcesses + nodes.length + 4 * this.limits.diskFaultCount + membership.epoch;
   }
 
   get actorsAtMost(): number {

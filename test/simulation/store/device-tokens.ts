@@ -1,6 +1,8 @@
 /** The tokens that a simulated device holds: a session token for each list, and a retry token for each write of unknown outcome. */
 import type { WriteOperation } from '@app/history';
-import type { PendingWrite } from '@app/list-store';
+import { type PendingWrite, SessionToken } from '@app/list-store';
+import { causalSessionMemory } from '@app/store-client';
+import { favorites } from '@app/store/testing';
 
 /** The content of a retry token, and the corresponding operation in the history. */
 export interface UnfinishedWrite {
@@ -22,3 +24,7 @@ export class DeviceTokens {
 }
 
 export const keyOf = (user: string, film: string): string => `${user}/${film}`;
+
+/** Returns what a real session token keeps of `seen`. */
+export const asInSessionToken = (user: string, seen: Uint8Array): Uint8Array =>
+  SessionToken.begin(causalSessionMemory).after(favorites(user), seen).seenOf(favorites(user))!;

@@ -19,7 +19,7 @@ import { favorites } from '@app/store/testing';
 import type { Observable, Subscription } from 'rxjs';
 import { objectIn } from '../../../libs/contracts/list-store/testing/field-operations.js';
 import { DeviceBatches, type BatchWorld } from './batches.js';
-import { DeviceTokens, keyOf, type UnfinishedWrite } from './device-tokens.js';
+import { asInSessionToken, DeviceTokens, keyOf, type UnfinishedWrite } from './device-tokens.js';
 import { between } from './fault.js';
 import { LATE_COMMIT_MS, LOSES_COMMITS, LOST_COMMIT_TIMEOUT_MS, type Gateway } from './gateway.js';
 import { ORDINARY, type Habits } from './habits.js';
@@ -349,7 +349,7 @@ export class Device {
   /** Stores the token of a response. Returns whether the response covers everything that the session had seen. */
   #updateToken(user: string, seen: Uint8Array, tokenAhead: boolean): boolean {
     if (!this.#hasToken) return false;
-    this.#tokens.sessions.set(user, seen);
+    this.#tokens.sessions.set(user, this.world.profile.earlierStarts === undefined ? seen : asInSessionToken(user, seen));
     if (!tokenAhead) return true;
     this.world.count('session token ahead of all replicas');
     this.#sessionNumber++;

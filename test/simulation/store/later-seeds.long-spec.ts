@@ -28,6 +28,8 @@ it.each([
   // An add between a read and its confirmation is not counted (F36).
   { from: 20_291_209, count: 1, flags: [] },
   { from: 1, count: 3, flags: ['--followers'] },
+  { from: 1, count: 10, flags: ['--aged'] },
+  { from: 1, count: 2, flags: ['--aged', '--regions'] },
   { from: 1_001, count: 60, flags: [] },
   // These shrink the sizes of pages and caches.
   { from: 10_010, count: 10, flags: [] },

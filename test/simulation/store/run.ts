@@ -12,6 +12,7 @@
  *     --retries    adds pairs of devices that lose and retry their writes, to sets and to maps
  *     --limits     adds devices whose lists keep their newest items, or expire them
  *     --followers  adds a follower, whose mirror must end equal to the store
+ *     --aged       starts from lists with hundreds of actors, which session tokens must abridge
  *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed
  *     --record     writes the results to test/simulation/store/README.md
@@ -23,10 +24,22 @@ import { disableFastApiCalls } from '@app/runtime';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
-import { ABANDONED, BATCHES, ERASURES, FIELDS, FOLLOWERS, LIMITS, MANY_ADDS, POSITIONS, REGIONS, RETRIES } from './simulation.js';
+import {
+  ABANDONED,
+  AGED,
+  BATCHES,
+  ERASURES,
+  FIELDS,
+  FOLLOWERS,
+  LIMITS,
+  MANY_ADDS,
+  POSITIONS,
+  REGIONS,
+  RETRIES,
+} from './simulation.js';
 
 const USAGE =
-  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--retries] [--limits] [--followers] [--regions] [--history] [--record]';
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--retries] [--limits] [--followers] [--aged] [--regions] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -44,6 +57,7 @@ interface Options {
   readonly withPositions: boolean;
   readonly withFields: boolean;
   readonly withRetries: boolean;
+  readonly isAged: boolean;
   readonly withRegions: boolean;
   readonly withHistory: boolean;
   readonly isRecorded: boolean;
@@ -68,6 +82,7 @@ function parseOptions(): Options {
         positions: { type: 'boolean', default: false },
         fields: { type: 'boolean', default: false },
         retries: { type: 'boolean', default: false },
+        aged: { type: 'boolean', default: false },
         regions: { type: 'boolean', default: false },
         history: { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
@@ -78,7 +93,7 @@ function parseOptions(): Options {
       throw new Error('--seeds, --from and --workers must be integers >= 1');
     if (values.backups && values['many-adds']) throw new Error('--backups and --many-adds cannot be combined');
     if (values.regions && (values.backups || values['many-adds'] || values.batches || values.erasures || values.positions))
-      throw new Error('--regions can be combined only with --abandoned, --limits, --followers, --fields and --retries');
+      throw new Error('--regions can be combined only with --abandoned, --limits, --followers, --fields, --retries and --aged');
     if (values.retries && (values.backups || values.erasures || values.abandoned))
       throw new Error('--retries cannot be combined with --backups, --erasures or --abandoned');
     if (values.limits && (values.backups || values.erasures || values.abandoned || values.fields || values.retries))
@@ -92,6 +107,8 @@ function parseOptions(): Options {
       throw new Error('--abandoned cannot be combined with --backups or --erasures');
     if (values.positions && (values.backups || values.erasures))
       throw new Error('--positions cannot be combined with --backups or --erasures');
+    if (values.aged && (values.backups || values.erasures))
+      throw new Error('--aged cannot be combined with --backups or --erasures');
     return {
       count,
       from,
@@ -106,6 +123,7 @@ function parseOptions(): Options {
       withPositions: values.positions,
       withFields: values.fields,
       withRetries: values.retries,
+      isAged: values.aged,
       withRegions: values.regions,
       withHistory: values.history,
       isRecorded: values.record,
@@ -130,6 +148,7 @@ async function main({
   withPositions,
   withFields,
   withRetries,
+  isAged,
   withRegions,
   withHistory,
   isRecorded,
@@ -145,6 +164,7 @@ async function main({
     ...(withPositions && POSITIONS),
     ...(withFields && FIELDS),
     ...(withRetries && RETRIES),
+    ...(isAged && AGED),
     ...(withRegions && REGIONS),
   };
   const flag =
@@ -157,6 +177,7 @@ async function main({
     (withPositions ? ' --positions' : '') +
     (withFields ? ' --fields' : '') +
     (withRetries ? ' --retries' : '') +
+    (isAged ? ' --aged' : '') +
     (withRegions ? ' --regions' : '');
   const tally = new RunTally();
   const progress = new Progress(count);

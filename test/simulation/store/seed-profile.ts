@@ -47,6 +47,8 @@ export interface SeedProfile {
   readonly addsMany: boolean;
   /** Devices also send batches and clears (batches.ts). */
   readonly writesBatches: boolean;
+  /** The actors that each list has at the start, as after that many starts of nodes. Devices then hold tokens of the real size. */
+  readonly earlierStarts?: number;
   /** Additional users erase their data (leavers.ts). */
   readonly erases?: boolean;
   /** Additional devices use lists with limits (limited-lists.ts). Only one clock is then wrong at a time. */

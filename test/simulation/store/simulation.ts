@@ -4,7 +4,7 @@
  * gateway's store client down to the bytes on the simulated disk, and a seed always produces the same run, message for message.
  * The profile (seed-profile.ts), devices and faults are biased towards rare cases.
  */
-import { testCluster, withKnobs } from '@app/store/testing';
+import { AGED_STARTS, SHORT_CONTEXT_ACTORS, testCluster, withKnobs } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
 import { restoreInto } from '../../../libs/store/src/testing/test-backup.js';
 import { Backups, type RestorePoint } from './backups.js';
@@ -45,6 +45,7 @@ export type SimulationOptions = Partial<
     | 'writesBatches'
     | 'hasBackups'
     | 'habits'
+    | 'earlierStarts'
     | 'erases'
     | 'hasLimits'
     | 'hasFollowers'
@@ -110,13 +111,16 @@ export const LIMITS: SimulationOptions = {
 /** A follower mirrors an additional list. */
 export const FOLLOWERS: SimulationOptions = { ...LIMITS, hasLimits: false, hasFollowers: true };
 
+/** The lists begin with hundreds of actors. An abridged token does not always notice a restore, so there is none. */
+export const AGED: SimulationOptions = { earlierStarts: AGED_STARTS, hasBackups: false, olderRelease: 'none' };
+
 /** Two or three linked clusters (regions/region-simulation.ts). */
 export const REGIONS: SimulationOptions = { hasRegions: true };
 
 /** Planted bugs are found by seeds up to this one, so those keep their schedules. */
 const LAST_UNMIXED_SEED = 10_000;
 /** The options of a later seed that is given none, by its last digit. No seed in past-seeds.ts ends in these digits. */
-const MIXED_IN: Readonly<Record<number, SimulationOptions>> = { 8: { ...FIELDS, ...BATCHES }, 9: LIMITS };
+const MIXED_IN: Readonly<Record<number, SimulationOptions>> = { 6: AGED, 8: { ...FIELDS, ...BATCHES }, 9: LIMITS };
 
 function optionsOf(seed: number, given: SimulationOptions): SimulationOptions {
   const options = seed > LAST_UNMIXED_SEED && Object.keys(given).length === 0 ? (MIXED_IN[seed % 10] ?? given) : given;
@@ -129,10 +133,12 @@ function optionsOf(seed: number, given: SimulationOptions): SimulationOptions {
 /** @param overrides for the seed's profile */
 export function simulate(seed: number, overrides: SimulationOptions = {}): SimulationResult {
   const { shrinksSizes = seed > LAST_UNMIXED_SEED && seed % 20 >= 10, ...given } = overrides;
-  if (!shrinksSizes) return simulateProfile(seed, given);
   const random = new SeededRandom(Math.imul(seed, 214_013));
   const sizes = new Map<number, number>();
-  const sizeFor = (size: number): number => sizes.get(size) ?? sizes.set(size, random.pick([size, 1, 2, 3])).get(size)!;
+  const shrunk = (size: number): number => sizes.get(size) ?? sizes.set(size, random.pick([size, 1, 2, 3])).get(size)!;
+  // Only aged runs treat a context as long, so that the other seeds keep their schedules. No other knob has this size.
+  const shortActors = optionsOf(seed, given).earlierStarts === undefined ? Infinity : SHORT_CONTEXT_ACTORS;
+  const sizeFor = (size: number): number => (size === SHORT_CONTEXT_ACTORS ? shortActors : shrinksSizes ? shrunk(size) : size);
   return withKnobs(sizeFor, () => simulateProfile(seed, given));
 }
 
@@ -144,6 +150,7 @@ function simulateProfile(seed: number, given: SimulationOptions): SimulationResu
   if (options.hasRegions === true)
     return simulateRegions(seed, {
       copiesSorted,
+      ...(options.earlierStarts && AGED),
       ...(options.plainUsers && ONE_FAULTY_ZONE),
       ...(options.hasLimits && LIMITS),
       ...(options.editingUsers && { ...FIELDS, editingUsers: options.editingUsers }),
@@ -235,6 +242,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
   }
 
   #begin(): void {
+    this.ageLists();
     for (const user of this.idleUsers) this.cluster.add(user, IDLE_FILM);
     const lastWriter = new Map<string, Gateway>();
     this.devices = Array.from(

@@ -109,6 +109,7 @@ class RegionSimulation {
     const { losesRegion, joiner, hasBackups } = this.#profile;
     const doomed = losesRegion ? random.pick(this.#regions) : null;
     const survivor = this.#regions.find((region) => region !== doomed)!;
+    for (const region of this.#regions) region.ageLists();
     for (const user of survivor.idleUsers) survivor.cluster.add(user, IDLE_FILM);
     this.#beginDevices();
     if (this.#profile.erases) {
