@@ -23,8 +23,12 @@ const UNCOUNTED_LENGTH = 32 * 1024;
 /** 66 bits. Two writes of an item must also have the same date to be confused. */
 const DIGEST_LENGTH = 11;
 
+const BUDGET_BYTES = 64 * 1024 * 1024;
+/** Admitted copies may exceed the budget by this much, because lists grow, and the holders of a text change it one after another. */
+const MARGIN_BYTES = 16 * 1024 * 1024;
+
 /** The copies of this process. */
-export const rowCopies = new TextBudget(64 * 1024 * 1024);
+export const rowCopies = new TextBudget(BUDGET_BYTES);
 /** The watches of one read get the same values, so each value is hashed once. */
 const digests = new WeakMap<Uint8Array, string>();
 
@@ -55,9 +59,12 @@ export class RowCopy {
         isHidden ? [item, position, writtenAtMs, digest, 1] : [item, position, writtenAtMs, digest],
       ),
     );
+    const { budget } = this;
+    const [wasAdmitted, bytesBefore] = [typeof this.#text !== 'string', budget.heldBytes];
     this.release();
-    this.#text = text.length <= UNCOUNTED_LENGTH ? text : this.budget.share(text);
-    if (!this.budget.isExhausted) return;
+    this.#text = text.length <= UNCOUNTED_LENGTH ? text : budget.share(text);
+    if (!budget.isExhausted || budget.heldBytes <= bytesBefore) return;
+    if (wasAdmitted && budget.heldBytes <= BUDGET_BYTES + MARGIN_BYTES) return;
     this.release();
     throw new TriptychError('WATCH_LIMIT', 'too many long lists are being followed', { bytes: text.length });
   }

@@ -27,8 +27,9 @@ interface Check {
   readonly version: string;
   /** Empty until a read has succeeded. */
   readonly digest: string;
-  readonly itemCount: number;
   readonly atMs: number;
+  /** The minimum time until the next read, unless the head changes. */
+  readonly restMs: number;
 }
 
 /** Operators must repair within `gc_grace_seconds`, so a write is not later than its default. */
@@ -39,6 +40,8 @@ const YOUNG_MS = 60_000;
 const RECHECKED_MAX = 20;
 /** An unchanged row rests this long for each of its items. */
 const REST_PER_ITEM_MS = 5;
+/** A row whose read has failed rests this long, so that it cannot use up the time of every scan. */
+const FAILED_REST_MS = 60_000;
 const READS_AT_ONCE = 2;
 /** The checks of a part are dropped once the process has not scanned it for this long. */
 const ABANDONED_MS = 3_600_000;
@@ -63,13 +66,14 @@ export class LateWrites {
       defer(() => {
         const atMs = clock.monotonicMs();
         const timeoutMs = untilMs - atMs;
-        if (isEmpty) checks.set(row, { version, digest: digestOf([]), itemCount: 0, atMs });
+        if (isEmpty) checks.set(row, { version, digest: digestOf([]), atMs, restMs: 0 });
         if (isEmpty || timeoutMs <= 0) return EMPTY;
-        // A row that fails goes to the back, so that it cannot use up the time of every page.
-        checks.set(row, { digest: '', itemCount: 0, ...checks.get(row), version, atMs });
+        checks.set(row, { version, digest: checks.get(row)?.digest ?? '', atMs, restMs: FAILED_REST_MS });
         return cells.readRow({ table: request.table, row }, ANY_LIST_MAX_ITEMS, { consistency: 'LOCAL_QUORUM', timeoutMs }).pipe(
           within(clock, timeoutMs, readTimeout),
-          tap(({ items }) => checks.set(row, { version, digest: digestOf(items), itemCount: items.length, atMs })),
+          tap(({ items }) =>
+            checks.set(row, { version, digest: digestOf(items), atMs, restMs: items.length * REST_PER_ITEM_MS }),
+          ),
           catchError(() => EMPTY),
         );
       });
@@ -97,7 +101,7 @@ export class LateWrites {
       const [last, ageMs] = [checks.get(one.row), Math.max(YOUNG_MS, wallMs - one.stamp / 1_000)];
       if (ageMs > LATE_MAX_MS) checks.delete(one.row);
       else if (last?.version !== one.version) changed.push(one);
-      else if (nowMs - last.atMs >= last.itemCount * REST_PER_ITEM_MS) rested.push({ one, urgency: (nowMs - last.atMs) / ageMs });
+      else if (nowMs - last.atMs >= last.restMs) rested.push({ one, urgency: (nowMs - last.atMs) / ageMs });
     }
     const rechecked = rested.sort((a, b) => b.urgency - a.urgency).slice(0, RECHECKED_MAX);
     return [...rechecked.map(({ one }) => one), ...changed];

@@ -149,3 +149,12 @@ it.each([4, 40])('reads %i unchanged rows at the same total rate', (count) => {
   clock.advance(120_000);
   expect(reads).toHaveBeenCalledTimes(40);
 });
+
+it("polls the gateway's own rows at full speed, however many there are", () => {
+  const { clock, write, watch } = start({ ...defaultWatchPolicy, pollsPerSecond: 1 });
+  for (let user = 0; user < 5; user++) watch(`user-${user}`, 'background');
+  const heard = watch('settings', 'background');
+  write(1, [put('a')], 'settings');
+  clock.advance(defaultWatchPolicy.pollMs);
+  expect(heard).toEqual(['full 0', 'added a']);
+});

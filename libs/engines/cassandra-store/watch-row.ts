@@ -35,7 +35,7 @@ export interface WatchPolicy {
   readonly rereadMs: number;
   /** Minimum interval between two reads of an unchanged row. */
   readonly recheckMs: number;
-  /** Maximum total rate of those reads for the rows that devices watch, in items. */
+  /** Maximum total rate of those reads, in items. It applies separately to the devices' rows and to the others. */
   readonly recheckedPerSecond: number;
   readonly callTimeoutMs: number;
   /** A watch fails after this long without a response. */
@@ -103,6 +103,7 @@ export class RowWatches {
     this.#forDevices = { ...common, rows: new Map(), newCopy: () => new RowCopy(), admit };
     this.#forProcess = {
       ...common,
+      policy: { ...policy, pollsPerSecond: Infinity },
       rows: new Map(),
       newCopy: () => new RowCopy(new TextBudget(Infinity)),
       admit: (read$) => read$,

@@ -1,5 +1,5 @@
 /** On Cassandra, a hint keeps its original timestamp, so it can change a list without changing the list's head. */
-import { map, of, throwError } from 'rxjs';
+import { map, NEVER, of, throwError } from 'rxjs';
 import { expect, it, vi } from 'vitest';
 import { CassandraListStore } from '@app/cassandra-store';
 import { MemoryCells } from '@app/cassandra-store/testing';
@@ -96,4 +96,16 @@ it('an unreadable row neither fails the scan nor hides a late write to another',
   const before = scan();
   write('ann', 2, put('b'));
   expect(scan()).toEqual({ ann: expect.not.stringContaining(before['ann']!), bob: before['bob'] });
+});
+
+it('rows whose reads hang do not use up the time of every scan', () => {
+  const { cells, write, scan } = start();
+  for (const row of ['bob', 'eve']) write(row, 1, put('a'));
+  const readRow = cells.readRow.bind(cells);
+  cells.readRow = (key, limit) => (key.row === 'ann' ? readRow(key, limit) : NEVER);
+  scan();
+  write('ann', 1, put('a'));
+  const before = scan();
+  write('ann', 2, put('b'));
+  expect(scan()['ann']).not.toBe(before['ann']);
 });
