@@ -1,4 +1,4 @@
-import { nodeId, type RowKey } from '@app/contracts';
+import { nodeId } from '@app/contracts';
 import { describe, expect, it, vi } from 'vitest';
 import { favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
