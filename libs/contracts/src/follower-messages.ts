@@ -66,6 +66,8 @@ export interface FollowerLag {
   /** Null for a process without an application's credential. */
   readonly application: string | null;
   readonly lagMs: number;
+  /** Set if the follower got null for a value that does not fit its schema. */
+  readonly hasUnreadableValues?: true;
 }
 
 export const PROGRESS_ROW_PREFIX = 'followers.';

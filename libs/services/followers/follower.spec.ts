@@ -526,8 +526,11 @@ it('after a cutover to a store without journals, it scans for changes', () => {
   for (const owner of OWNERS.slice(1)) scene.add(owner, 'b');
   scene.after(5_000);
   expect(OWNERS.map((owner) => scene.mirror.get(owner))).toEqual(OWNERS.map((_, at) => (at === 0 ? '' : 'b')));
+  expect(first.follower.unreportedLag()).not.toHaveProperty('hasUnreadableValues');
+  scene.schemas.set('user-7', 'newer');
   scene.add('user-7', 'c');
   expect(scene.after(3_000)).toEqual(['user-7']);
+  expect(first.follower.unreportedLag()).toHaveProperty('hasUnreadableValues');
   expect(first.follower.unreportedLag()!.lagMs).toBeLessThan(2_000);
   vi.spyOn(store, 'scan').mockReturnValue(throwError(() => new Error('down')));
   scene.after(5_000);

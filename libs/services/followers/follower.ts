@@ -153,7 +153,8 @@ export class Follower<State> {
     const { name: follower, application, list, clock } = this.ports;
     if (this.#term === null || this.#term.feed.isResumable || this.#term.parts.length === 0) return null;
     const currentAtMs = Math.min(...this.#term.parts.map(({ delivered, takenAtMs }) => delivered.currentAtMs ?? takenAtMs));
-    return { list: followedName(list), follower, application, lagMs: Math.round(clock.monotonicMs() - currentAtMs) };
+    const lag = { list: followedName(list), follower, application, lagMs: Math.round(clock.monotonicMs() - currentAtMs) };
+    return this.#term.parts.some(({ hasUnreadable }) => hasUnreadable) ? { ...lag, hasUnreadableValues: true } : lag;
   }
 
   readonly #context = (): CallContext =>

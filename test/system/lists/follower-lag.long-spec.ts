@@ -27,14 +27,15 @@ function scene() {
       clusterId,
       clock: cluster.clock.at(() => aheadMs),
     });
-  const follow = (aheadMs: number, outcome$: Observable<unknown> = EMPTY) => {
+  const follow = (aheadMs: number, outcome$: Observable<unknown> = EMPTY, schema = 'fits') => {
     const clock = new ProcessClock(cluster.clock.at(() => aheadMs));
     const follower = new Follower({
       name: 'sql',
       application: null,
       list: LIST,
       source: () => ({ store, feed: store.changes }),
-      read: () => of(null),
+      schema,
+      read: (_, onUnreadable) => of(schema === 'fits' ? null : onUnreadable()),
       handle: () => outcome$,
       knownOwners: () => EMPTY,
       onFailure() {},
@@ -95,6 +96,18 @@ it("a failing follower stays behind when it and the hosts restart, and a node's 
   follow(0);
   cluster.advance(5_000);
   expect(lagsOn('a1', 25 * HOUR_MS).read()[0]!.lagMs).toBeLessThan(1_000);
+});
+
+it('an unreadable value shows until a follower with another schema has delivered it', () => {
+  const { cluster, lagsOn, follow } = scene();
+  const lags = lagsOn('a1');
+  const older = follow(0, EMPTY, 'older');
+  cluster.advance(5_000);
+  older.stop();
+  expect(lags.read()).toMatchObject([{ hasUnreadableValues: true }]);
+  follow(0);
+  cluster.advance(8_000);
+  expect(lags.read()[0]).not.toHaveProperty('hasUnreadableValues');
 });
 
 it('progress that 0.4.0 wrote has a lag, which also grows on a node whose clock is behind', () => {

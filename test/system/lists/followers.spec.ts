@@ -9,11 +9,13 @@ import {
   type ListEntry,
   type ListFollower,
   ListsModule,
+  LOG,
+  type Log,
   PrivacyModule,
 } from '@triptych-queue/triptych/nest';
 import { createTestGateway } from '@triptych-queue/triptych/nest/testing';
 import { of, tap } from 'rxjs';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
 const cart = defineList('cart', { kind: 'map', value: z.int(), keepNewest: 2 });
@@ -49,6 +51,23 @@ it('followers in a test gateway get decoded values within the limits, and forget
   await expect.poll(mirrors, { timeout: 10_000 }).toEqual([{ ann: [2, 3], gone: [] }, { ann: 2 }]);
   await app.inject({ method: 'POST', url: '/v1/users/ann/erase', payload: {} });
   await expect.poll(mirrors, { timeout: 10_000 }).toEqual([{ ann: [], gone: [] }, { ann: 0 }]);
+});
+
+it('a value of a newer schema arrives as null and is logged, and a failing follower leaves the gateway ready', async () => {
+  class Failing extends WithPromise {
+    override reconcile = () => Promise.reject(new Error('the database is down'));
+  }
+  const app = await gatewayWith(
+    ListsModule.follow(defineList('cart', { kind: 'map', value: z.int().max(1) }), { name: 'older', follower: WithPromise }),
+    ListsModule.follow(cart, { name: 'failing', follower: Failing }),
+  );
+  onTestFinished(() => app.close());
+  const warn = vi.spyOn(app.get<Log>(LOG), 'warn');
+  for (const value of [1, 2]) await app.inject({ method: 'PUT', url: `/v1/users/ann/cart/${value}`, payload: { value } });
+  await expect.poll(() => app.get(WithPromise).carts['ann'], { timeout: 10_000 }).toEqual([1, null]);
+  expect(warn).toHaveBeenCalledWith({ list: 'cart', follower: 'older', owner: 'ann' }, expect.stringContaining('does not fit'));
+  await expect.poll(() => warn.mock.calls.flat(), { timeout: 10_000 }).toContain('a follower failed; will retry');
+  expect((await app.inject({ url: '/health/ready' })).statusCode).toBe(200);
 });
 
 it('the built-in lists can be followed', async () => {

@@ -11,6 +11,14 @@ it('one node that has just started, or is cut off from a follower, does not deci
   ]);
 });
 
+it('shows that any process has met a value that it cannot decode', () => {
+  const lag = { list: 'wishes', follower: 'sql', application: null, lagMs: 900 };
+  const reports = [{ followers: [{ ...lag, lagMs: 10, hasUnreadableValues: true }] }, { followers: [lag] }];
+  expect(followerStatusOf({ stores: new Map(), gateways: new Map(Object.entries(reports)) as never }).map(followerLine)).toEqual([
+    'follower sql of list wishes: 0.9 s behind; some values do not fit its schema',
+  ]);
+});
+
 it('the slowest process decides the lag of a follower that scans', () => {
   const reportOf = (lagMs: number) => ({ followers: [{ list: 'wishes', follower: 'sql', application: null, lagMs }] });
   const gateways = new Map(Object.entries([10, 9_000, 20].map(reportOf))) as never;

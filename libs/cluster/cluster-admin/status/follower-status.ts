@@ -9,11 +9,13 @@ export function followerStatusOf({ stores, gateways }: Pick<Survey, 'stores' | '
   // A node that the follower cannot reach overstates the lag, and one that has just started understates it.
   for (const [label, sorted] of ofNodes) lags.set(label, sorted[Math.floor(sorted.length / 2)]!);
   // On Cassandra, each process reports its own parts.
-  for (const [label, sorted] of ofScans) lags.set(label, sorted.at(-1)!);
+  for (const [label, sorted] of ofScans)
+    lags.set(label, { ...sorted.find(({ hasUnreadableValues }) => hasUnreadableValues), ...sorted.at(-1)! });
   return [...lags.keys()].sort().map((label) => lags.get(label)!);
 }
 
-export const followerLine = (lag: FollowerLag): string => `${labelOf(lag)}: ${(lag.lagMs / 1_000).toFixed(1)} s behind`;
+export const followerLine = (lag: FollowerLag): string =>
+  `${labelOf(lag)}: ${(lag.lagMs / 1_000).toFixed(1)} s behind${lag.hasUnreadableValues ? '; some values do not fit its schema' : ''}`;
 
 const byFollower = (reports: readonly FollowerLag[]): Map<string, FollowerLag[]> =>
   Map.groupBy(

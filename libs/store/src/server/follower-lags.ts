@@ -30,11 +30,13 @@ export interface FollowerLagPorts {
 }
 
 interface SeenPart {
+  readonly part: number;
   readonly writtenAtMs: number;
   /** In ms since 1970. */
   readonly currentAtMs: number;
   /** The monotonic time since which the item has had that date. */
   readonly sinceMs: number;
+  readonly hasUnreadableValues: boolean;
 }
 
 export class FollowerLags {
@@ -49,13 +51,16 @@ export class FollowerLags {
     const seen = new Map<string, SeenPart>();
     const lags = unlessDamaged(() => [...rowsIn(engine, SYSTEM_TABLE, PROGRESS_ROW_PREFIX)]).flatMap((key) => {
       const { list, application } = followersOfRow(key);
-      return [...this.#partsIn(key, list)].map(([follower, parts]): FollowerLag => {
+      return [...this.#partsIn(key, list)].map(([follower, items]): FollowerLag => {
         const report = reports.find((one) => one.follower === follower && one.list === list && one.application === application);
         const { unknownParts, ...reported } = report ?? { list, follower, application, lagMs: 0, unknownParts: undefined };
-        const lagsMs = parts
-          .filter((part) => unknownParts?.includes(partOf(part)) ?? true)
-          .map((part) => this.#storedLagMs(`${key.row}/${part.item}`, part, seen));
-        return { ...reported, lagMs: Math.round(Math.max(reported.lagMs, ...lagsMs)) };
+        const parts = items.map((item) => this.#see(`${key.row}/${item.item}`, item, seen));
+        const lagsMs = parts.filter(({ part }) => unknownParts?.includes(part) ?? true).map((part) => this.#storedLagMs(part));
+        return {
+          ...reported,
+          lagMs: Math.round(Math.max(reported.lagMs, ...lagsMs)),
+          ...(parts.some(({ hasUnreadableValues }) => hasUnreadableValues) && { hasUnreadableValues: true }),
+        };
       });
     });
     this.#seen = seen;
@@ -76,21 +81,29 @@ export class FollowerLags {
     return own;
   }
 
-  /** The lag grows even while a wrong clock puts the date in the future. */
-  #storedLagMs(id: string, { value, writtenAtMs }: Item, seen: Map<string, SeenPart>): number {
-    const { clock } = this.ports;
+  /** Decodes an item only if it has changed. */
+  #see(id: string, item: Item, seen: Map<string, SeenPart>): SeenPart {
+    const { value, writtenAtMs } = item;
     let part = this.#seen.get(id);
     if (part?.writtenAtMs !== writtenAtMs) {
-      const { currentAtMs } = Object(decodeProgress(value)) as { readonly currentAtMs?: number };
+      const { currentAtMs, unreadableWith } = Object(decodeProgress(value)) as { currentAtMs?: number; unreadableWith?: string };
       // 0.4.0 saves no date. It writes the item whenever its position advances.
       part = {
+        part: partOf(item),
         writtenAtMs,
         currentAtMs: Number.isSafeInteger(currentAtMs) ? currentAtMs! : writtenAtMs,
-        sinceMs: clock.monotonicMs(),
+        sinceMs: this.ports.clock.monotonicMs(),
+        hasUnreadableValues: unreadableWith !== undefined,
       };
     }
     seen.set(id, part);
-    return Math.max(clock.wallMs() - part.currentAtMs, clock.monotonicMs() - part.sinceMs);
+    return part;
+  }
+
+  /** The lag grows even while a wrong clock puts the date in the future. */
+  #storedLagMs({ currentAtMs, sinceMs }: SeenPart): number {
+    const { clock } = this.ports;
+    return Math.max(clock.wallMs() - currentAtMs, clock.monotonicMs() - sinceMs);
   }
 }
 
