@@ -42,6 +42,10 @@ export interface BookmarksPage {
   readonly erasedAt?: string | null;
   /** With `erasure=latest`: whether the list evicts or expires its items. */
   readonly isLimited?: boolean;
+  /** With `erasure=latest`, and without `ids`: an opaque name of the state that was read, like the `version` of an event. */
+  readonly version?: string;
+  /** With `erasure=latest` and `ids`: the `position` of each of `items`. Absent if a custom service does not report them. */
+  readonly positions?: readonly string[];
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
@@ -142,6 +146,10 @@ export interface FavoritesPage {
   readonly erasedAt?: string | null;
   /** With `erasure=latest`: whether the list evicts or expires its items. */
   readonly isLimited?: boolean;
+  /** With `erasure=latest`, and without `ids`: an opaque name of the state that was read, like the `version` of an event. */
+  readonly version?: string;
+  /** With `erasure=latest` and `ids`: the `position` of each of `items`. Absent if a custom service does not report them. */
+  readonly positions?: readonly string[];
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
@@ -289,6 +297,10 @@ export interface RatingsPage {
   readonly erasedAt?: string | null;
   /** With `erasure=latest`: whether the list evicts or expires its items. */
   readonly isLimited?: boolean;
+  /** With `erasure=latest`, and without `ids`: an opaque name of the state that was read, like the `version` of an event. */
+  readonly version?: string;
+  /** With `erasure=latest` and `ids`: the `position` of each of `items`. Absent if a custom service does not report them. */
+  readonly positions?: readonly string[];
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }

@@ -50,7 +50,10 @@ export interface FollowOptions {
 
 /** An option that only the offline queue sets. */
 export interface StepOptions extends FollowOptions {
-  /** Replaces the listener. Called after every step of the stream, even if the list looks unchanged. `list` is null for a poll. */
+  /**
+   * Replaces the listener. Called after every step of the stream, even if the list looks unchanged. `list` is null for a poll. A new
+   * follower with this option reconnects at once after an outage.
+   */
   readonly onStep?: (list: FollowedList | null, update: Update) => void;
 }
 
@@ -95,6 +98,8 @@ export function makeFollow(
   let cancel: Cancel = () => {};
   /** Cancels the latest poll. */
   let cancelPoll: Cancel | null = null;
+  /** Whether a poll has started since the last attempt to connect. */
+  let hasPolled = false;
   let stopListening: Cancel = () => {};
 
   /** Notifies the current followers, skipping any that unsubscribe in the meantime. */
@@ -149,6 +154,7 @@ export function makeFollow(
   };
 
   const connect = (): void => {
+    hasPolled = false;
     if (ports.isHidden()) return board.following(listPath, 'off');
     const before = cancel;
     if ((board.followed.get(listPath) || 'off') === 'off') board.following(listPath, 'connecting');
@@ -267,6 +273,7 @@ export function makeFollow(
   const poll = (): void => {
     const { signal, abort } = newSignal();
     cancel = cancelPoll = abort;
+    hasPolled = true;
     const then = (use: () => void): void => {
       if (signal.aborted) return;
       use();
@@ -351,7 +358,7 @@ export function makeFollow(
         forgetFailures();
       };
       connect();
-    } else if (isMore) restart();
+    } else if (isMore || (onStep && hasPolled && board.followed.get(listPath) !== 'polling')) restart();
     else if (shown && !onStep) {
       const first = shown;
       clock.after(0, () => {

@@ -11,7 +11,7 @@ export interface Items<Entry> {
 }
 
 /** Maximum number of ids in one URL. Some proxies reject URLs longer than 8 kB. */
-const IDS_MAX = 50;
+export const IDS_MAX = 50;
 
 /** Reads one film's entry at its own path. Resolves with null if there is none. */
 export const readOne =

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SessionToken } from '@app/list-store';
-import { decodeSeen, encodeSeen, stampedSessionMemory } from './seen.js';
+import { decodeSeen, encodeSeen, stampedSessionMemory, withDigest } from './seen.js';
 
 const SECRETS = [{ id: 'k', key: new Uint8Array(32).fill(7) }];
 const row = (user: number) => ({ table: 'favorites', row: `user-${user}` });
@@ -10,6 +10,12 @@ describe('what a session has seen', () => {
     const [one, other] = [encodeSeen({ stamp: 7, pending: 0 }), encodeSeen({ stamp: 5, pending: 9 })];
     for (const merged of [stampedSessionMemory.merge(one, other), stampedSessionMemory.merge(other, one)])
       expect(decodeSeen(merged)).toEqual({ stamp: 7, pending: 9 });
+  });
+
+  it('names the same state after a read of the list as after an event', () => {
+    const ofEvent = encodeSeen({ stamp: 7, pending: 0 });
+    for (const seen of [ofEvent, withDigest(ofEvent, new Uint8Array(8))])
+      expect(stampedSessionMemory.stateOf!(seen)).toEqual(ofEvent);
   });
 
   it('is nothing in the words of another engine', () => {

@@ -76,6 +76,7 @@ export const stampedSessionMemory: SessionMemory = {
     const datacenter = a.datacenter === b.datacenter ? a.datacenter : undefined;
     return encodeSeen({ stamp: Math.max(a.stamp, b.stamp), pending: Math.max(a.pending, b.pending), datacenter });
   },
+  stateOf: (seen) => (digestIn(seen) === null ? seen : seen.subarray(0, -DIGEST_BYTES - 1)),
   recall: () => encodeSeen(NOTHING),
   whenCrowded: (seen) => seen,
   forgetSome({ rows }: SeenRows): SeenRows {

@@ -61,11 +61,15 @@ it('the first example of docs/use/client.md adds a film and shows the list', asy
 it('an offline queue tells an unchanged list from one that only looks unchanged, on any gateway', async () => {
   const stored = new Map<string, string>();
   const conflicts: Conflict[] = [];
+  let streamCount = 0;
   const start = (gateway: string, isOnline: boolean) =>
     createOfflineClient({
       gateways: [gateway],
       user: 'offline-node',
-      fetch: (url, init) => (isOnline ? fetch(url, init) : Promise.reject(new Error('offline'))),
+      fetch(url, init) {
+        if (url.endsWith('/events')) streamCount++;
+        return isOnline ? fetch(url, init) : Promise.reject(new Error('offline'));
+      },
       queueStorage: { getItem: (key) => stored.get(key), setItem: (key, value) => stored.set(key, value), removeItem() {} },
       onConflict: (conflict) => conflicts.push(conflict),
     });
@@ -87,6 +91,7 @@ it('an offline queue tells an unchanged list from one that only looks unchanged,
     await offline.queue.flush().catch(() => {});
     offline.close();
     await meanwhile();
+    streamCount = 0;
     const after = start(gateways[1]!, true);
     await eventually(
       () =>
@@ -102,11 +107,23 @@ it('an offline queue tells an unchanged list from one that only looks unchanged,
     return (await phone.favorites.all()).map(({ filmId }) => filmId);
   };
   expect([await addOffline('kept', async () => {}), conflicts]).toEqual([['first', 'kept'], []]);
+  // A quorum read names the same version as the stream that the device follows, so the queue needs no download of its own.
+  expect(streamCount).toBe(1);
   const addAndRemove = () => phone.favorites.add('gone').then(() => phone.favorites.remove('gone'));
   expect([await addOffline('gone', addAndRemove), conflicts]).toMatchObject([
     ['first', 'kept'],
     [{ reason: 'unknown', isApplied: false }],
   ]);
+});
+
+it('a read for an offline queue has the positions that a stream shows', async () => {
+  const list = `${gateways[0]}/v1/users/offline-positions/favorites`;
+  for (const film of ['a', 'b']) await fetch(`${list}/${film}`, { method: 'PUT', headers: { consistency: 'all' } });
+  let text = '';
+  for await (const chunk of (await fetch(`${list}/events`)).body!)
+    if ((text += Buffer.from(chunk).toString()).includes(']}')) break;
+  const [a, b] = [...text.matchAll(/"position":"(.+?)"/g)].map(([, position]) => position);
+  expect(await (await fetch(`${list}?ids=b,none,a&erasure=latest`)).json()).toMatchObject({ positions: [b, a] });
 });
 
 it('every route of a list and an account works through the client', async () => {

@@ -36,13 +36,19 @@ const move = (world: World): void => world.other('PATCH', 'favorites/a', { posit
 const addAgain = (world: World): void => (['DELETE', 'PUT'] as const).forEach((method) => world.other(method, 'favorites/a'));
 
 describe('a long drain', () => {
-  it.each<[string, (tv: Device) => void, number]>([
-    ['is current', () => {}, 1],
-    ['lags', (tv) => (tv.streamMs = 1_000), 1],
-    ['breaks', (tv) => tv.cutStreams(), 1],
-    ['stalls', stall, 1],
-  ])('notices a move by another device if the stream %s', async (_, harm, downloadCount) => {
-    expect(await drain(harm, move)).toEqual({ hasA: true, held: 'changed', downloadCount });
+  it.each<[string, (tv: Device) => void]>([
+    ['is current', () => {}],
+    ['lags', (tv) => (tv.streamMs = 1_000)],
+    ['breaks', (tv) => tv.cutStreams()],
+    ['stalls', stall],
+    ['comes from a replica that lacks only that move', (tv) => tv.world.cluster.unreplicated.add('a')],
+  ])('notices a move by another device without a download if the stream %s', async (_, harm) => {
+    expect(await drain(harm, move)).toEqual({ hasA: true, held: 'changed', downloadCount: 0 });
+  });
+
+  it('notices that move through the gateways of 0.4.0, with another download', async () => {
+    const rollBack = (tv: Device): void => void (tv.world.cluster.hasQueueFields = false);
+    expect(await drain(rollBack, move)).toEqual({ hasA: true, held: 'changed', downloadCount: 1 });
   });
 
   it.each<[string, (tv: Device) => void]>([
@@ -61,17 +67,74 @@ describe('a long drain', () => {
     expect(await drain(stall, move, script)).toMatchObject({ hasA: true, held: 'changed' });
   });
 
-  it('downloads the list once, and notices a move, if bookmarks separate its changes', async () => {
+  it('notices a move without a download if bookmarks separate its changes', async () => {
     const script: Script = ({ favorites, bookmarks }) =>
       'bcdefgha'
         .split('')
         .flatMap((film) => [favorites.remove(film), ...Array.from({ length: 55 }, (_, at) => bookmarks.set(film + at, 60))]);
-    expect(await drain(() => {}, move, script)).toEqual({ hasA: true, held: 'changed', downloadCount: 1 });
+    expect(await drain(() => {}, move, script)).toEqual({ hasA: true, held: 'changed', downloadCount: 0 });
   });
+
+  it('notices a move without a download before its first write to the list', async () => {
+    const script: Script = ({ favorites, bookmarks }) => [
+      ...Array.from({ length: 70 }, (_, at) => bookmarks.set(`f${at}`, 60)),
+      favorites.remove('a'),
+    ];
+    expect(await drain(() => {}, move, script)).toEqual({ hasA: true, held: 'changed', downloadCount: 0 });
+  });
+
+  it.each([true, false])(
+    'sends a move whose item has lost its place to another (a cut stream resumes: %s)',
+    async (canResume) => {
+      const cut = (tv: Device): void => ((tv.world.cluster.canResume = canResume), tv.cutStreams());
+      let cluster!: World['cluster'];
+      const moveFirst = (world: World): void => (
+        ({ cluster } = world),
+        world.other('PATCH', 'favorites/c', { position: 'first' })
+      );
+      await drain(cut, moveFirst, (client) => [...addsOf(client), client.favorites.move('a', 'first')]);
+      expect(cluster.films.slice(0, 3)).toEqual(['a', 'c', 'b']);
+    },
+  );
 
   it('does not hold a move that another device has made too', async () => {
     const moveFirst = (world: World): void => world.other('PATCH', 'favorites/c', { position: 'first' });
     const script: Script = (client) => [...addsOf(client), client.favorites.move('c', 'first')];
-    expect(await drain(() => {}, moveFirst, script)).toMatchObject({ held: '', downloadCount: 1 });
+    expect(await drain(() => {}, moveFirst, script)).toMatchObject({ held: '', downloadCount: 0 });
+  });
+});
+
+describe('the first check', () => {
+  async function start() {
+    const world = new World();
+    world.other('PUT', 'favorites/a');
+    const tv = new Device(world);
+    await world.advance(500);
+    return { world, tv };
+  }
+
+  it('shares the download of a stream that cannot resume, even if nothing tells the device that the network is back', async () => {
+    const { world, tv } = await start();
+    tv.setOnline(false);
+    await tv.client.favorites.remove('a');
+    await world.advance(30_000);
+    world.cluster.downloadCount = 0;
+    tv.setOnline(true, false);
+    await world.settle(tv.client.queue.flush());
+    await world.advance(15_000);
+    expect([world.cluster.films, world.cluster.downloadCount]).toEqual([[], 1]);
+  });
+
+  it('does not take the list of a replica that lacks an add and its removal', async () => {
+    const { world, tv } = await start();
+    tv.onWrite = () => 'uncertain';
+    await tv.client.bookmarks.set('x', 1);
+    await tv.client.favorites.add('b');
+    await world.advance(3_000);
+    world.cluster.unreplicated.add('b');
+    for (const method of ['PUT', 'DELETE'] as const) world.other(method, 'favorites/b');
+    tv.onWrite = () => {};
+    await world.settle(tv.client.queue.flush());
+    expect([world.cluster.films, tv.client.queue.status.conflicts]).toMatchObject([['a'], [{ reason: 'unknown' }]]);
   });
 });

@@ -47,9 +47,8 @@ export class EntryList implements ListState {
     return mirror;
   }
 
-  /** Returns a copy without a version. */
-  copy(): EntryList {
-    return new EntryList(this.items, null, new Map(this.byId));
+  copy(version: string | null = null): EntryList {
+    return new EntryList(this.items, version, new Map(this.byId));
   }
 
   get(id: string): Placed | null {
@@ -103,7 +102,7 @@ export class EntryList implements ListState {
   }
 
   /** Inserts a new entry in the order of the positions, which all entries must have. */
-  private place(item: Placed): void {
+  place(item: Placed): void {
     const { items } = this;
     let [low, high] = [0, items.length];
     while (low < high) {

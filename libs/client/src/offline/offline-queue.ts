@@ -157,7 +157,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   };
 
   const sender = makeSender({
-    ...{ parts, store, key, window, madeMs, ages, signal, sent, knownOf, whenUnsure, offline },
+    ...{ parts, store, key, window, madeMs, ages, signal, sent, copyOf, whenUnsure, offline },
     person: account === user ? user : undefined,
     ended(error) {
       if (error && error.advice !== 'retry') report(error);

@@ -30,8 +30,8 @@ export class RunChecks {
   ) {}
 
   listOf(name: string): CheckedList {
-    const { parts, knownOf } = this.environment;
-    if (!this.lists.has(name)) this.lists.set(name, new CheckedList(parts, name, knownOf(name), this.options));
+    const { parts, copyOf } = this.environment;
+    if (!this.lists.has(name)) this.lists.set(name, new CheckedList(parts, name, () => copyOf(name).known, this.options));
     return this.lists.get(name)!;
   }
 

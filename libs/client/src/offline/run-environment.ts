@@ -4,7 +4,7 @@ import type { AbortSignalLike } from '../platform.js';
 import type { ChangeAges } from './change-ages.js';
 import type { Entry, Placed } from './conflict-rule.js';
 import type { OfflineOptions } from './interfaces.js';
-import type { KnownLists } from './known-lists.js';
+import type { ListCopy } from './list-copy.js';
 import type { OfflinePorts } from './ports.js';
 import type { QueueState } from './queue-state.js';
 import type { Edit } from './queue-store.js';
@@ -21,7 +21,8 @@ export interface RunEnvironment extends Pick<OfflineOptions, 'whenUnsure'> {
   readonly state: () => QueueState;
   /** Saves an edit. Rejects if this window may no longer send. */
   readonly step: (edit: Edit) => Promise<void>;
-  readonly knownOf: (list: string) => KnownLists;
+  /** Starts to follow the list if necessary. */
+  readonly copyOf: (list: string) => ListCopy;
   /** @param item the item's entry after the change; undefined if the change should not be shown */
   readonly sent: (entry: Entry, item: Placed | null | undefined, mayHaveRaced: boolean) => void;
 }

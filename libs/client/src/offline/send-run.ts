@@ -81,7 +81,7 @@ export class SendRun {
 
   /** Sends the first change, together with the adds and removals that can share its batch. */
   private async sendFront(first: Entry, changes: readonly Entry[], isPrompt: boolean): Promise<void> {
-    const { parts, knownOf } = this.environment;
+    const { parts, copyOf } = this.environment;
     const { checks } = this;
     const list = checks.listOf(first.list);
     let theirs: Placed | null = null;
@@ -92,7 +92,7 @@ export class SendRun {
       } catch (error) {
         return this.reject([first], error as ClientError);
       }
-      knownOf(first.list).remember(idOf(first), theirs);
+      copyOf(first.list).known.remember(idOf(first), theirs);
     }
     const decision = isPrompt ? 'send' : checks.decide(first, theirs);
     if (decision === 'done') return this.skip(first, theirs);

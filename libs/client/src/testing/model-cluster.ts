@@ -15,6 +15,8 @@ export interface Effect {
   readonly type: 'add' | 'remove' | 'move' | 'set';
 }
 
+const placed = ({ favorite, place }: Entry): Placed => ({ ...favorite, position: (5e7 + place).toFixed(9) });
+
 const problem = (status: number, code: string): Result => [
   status,
   { type: `urn:triptych:error:${code}`, code, detail: 'because' },
@@ -25,6 +27,10 @@ export class ModelCluster {
   readonly marks: Record<string, Map<string, object>> = { bookmarks: new Map(), ratings: new Map() };
   /** False makes the gateway ignore `erasure=latest`. */
   hasErasureQuery = true;
+  /** False for the gateways of 0.4.0, whose pages have no version and no positions. */
+  hasQueueFields = true;
+  /** The replica behind the streams does not receive the changes of these films. */
+  readonly unreplicated = new Set<string>();
   capacity = Infinity;
   /** The number of responses and events that held the whole list. */
   downloadCount = 0;
@@ -68,12 +74,13 @@ export class ModelCluster {
 
   /** Streams the whole list, and then the changes. The version changes with every write, like a row's causal context. */
   stream(text: StreamHandlers['text'], lastEventId?: string): Cancel {
-    const placed = ({ favorite, place }: Entry): Placed => ({ ...favorite, position: (5e7 + place).toFixed(9) });
     const event = (name: string, data: object, id = `${this.region}-${this.#version}`): string =>
       `id: ${id}\n${id !== '0' && this.hasVersions ? `version: v${this.#version}\n` : ''}event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
     let shownCount = this.canResume ? this.#effectCounts.get(lastEventId) : undefined;
     const notify = (): void => {
-      const effects = this.effects.slice(shownCount).filter(({ list }) => list === 'favorites');
+      const effects = this.effects
+        .slice(shownCount)
+        .filter(({ list, filmId }) => list === 'favorites' && !this.unreplicated.has(filmId));
       const events: [string, object][] =
         shownCount === undefined
           ? [['list', { items: this.#entries.map(placed) }]]
@@ -102,7 +109,11 @@ export class ModelCluster {
     const erasure = this.hasErasureQuery && url.searchParams.has('erasure') && { erasedAt: this.#erasedAt };
     const pageOf = (all: readonly any[]): Result => {
       const items = ids ? ids.flatMap((id) => all.filter((item) => item.filmId === id)) : all;
-      return [200, { items, nextCursor: null, total: items.length, ...erasure }];
+      const hasFields = erasure && this.hasQueueFields && !marks;
+      const fields = ids
+        ? hasFields && { positions: items.map((item) => placed(this.#byFilm.get(item.filmId)!).position) }
+        : hasFields && this.hasVersions && { version: `v${this.#version}` };
+      return [200, { items, nextCursor: null, total: items.length, ...erasure, ...fields }];
     };
     if (list === 'erase') {
       for (const film of this.films) this.#remove(film, by);

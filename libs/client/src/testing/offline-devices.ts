@@ -96,8 +96,10 @@ export class Device {
     this.#start();
   }
 
-  setOnline(isOnline: boolean): void {
+  /** @param isNoticed whether the client learns of the change */
+  setOnline(isOnline: boolean, isNoticed = true): void {
     this.#isOnline = isOnline;
+    if (!isNoticed) return;
     for (const each of [...(isOnline ? this.#woken : this.#streams)]) each();
   }
 

@@ -30,7 +30,7 @@ import { EVENTS_OPERATION, RowEvents, type RowFeed } from '../events/row-events.
 import type { ListQuery } from '../paging/list-query.js';
 import { ProtocolController } from '../http/protocol-controller.js';
 import { Id, UserPath } from '../http/schemas.js';
-import { ListPages, type ListSource } from '../paging/list-pages.js';
+import { type CountedPage, ListPages, type ListSource } from '../paging/list-pages.js';
 import { Context } from '../request/context.decorator.js';
 import { foundItem } from '../request/found-item.js';
 import { Operation, type OperationOptions } from '../request/operation.js';
@@ -96,14 +96,14 @@ class ListController {
       row: this.rowOf({ user }),
       isFiltered: filter !== undefined,
       page: (request) => list.page({ user, ...filter, ...request }, context),
-      lookup: (items) => list.lookup({ user, [names.items]: items }, context),
+      lookup: (items) => list.lookup({ user, [names.items]: items, ...(query.erasure && { withPositions: true }) }, context),
       idOf: (entry) => entry[names.item],
       dateOf,
       viewOf,
       details,
     };
-    const read$ = this.pages.read(source, query, context);
-    const page$ = query.erasure ? read$.pipe(withQueueFields(this.routes, this.connection.store, source.row, context)) : read$;
+    const read = (from: typeof source): Observable<CountedPage<object>> => this.pages.read(from, query, context);
+    const page$ = query.erasure ? withQueueFields(this.routes, this.connection, source, read, context) : read(source);
     if (query.include === undefined) return page$;
     return page$.pipe(switchMap((page) => details!.of(page.items, context).pipe(map((included) => ({ ...page, ...included })))));
   }

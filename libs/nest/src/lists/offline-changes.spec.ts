@@ -24,6 +24,8 @@ const LISTS = [
   defineList('recent', { kind: 'set', keepNewest: 3 }),
   defineList('cart', { kind: 'map', value: Line, updatable: true, expireAfterMs: 60 * MINUTE_MS }),
   defineList('wishes', { kind: 'set' }),
+  defineList('saved', { kind: 'set', keepNewest: 100 }),
+  defineList('seen', { kind: 'set', expireAfterMs: 60 * MINUTE_MS }),
 ];
 
 async function start() {
@@ -38,9 +40,14 @@ async function start() {
     validToken: 'first',
     /** Runs before each write. It may throw, as `fetch` does. */
     beforeWrite: (_headers: Record<string, string>): unknown => undefined,
+    afterWrite: (): void => {},
     writes: [] as { readonly method: string; readonly age: string | undefined }[],
     conflicts: [] as Conflict<ListChange>[],
     sent: [] as string[],
+    /** The number of whole lists that the device has received. */
+    downloadCount: 0,
+    /** Whether the streams deliver nothing more. */
+    isStalled: false,
   };
   const canActivate = (execution: { getArgByIndex(index: 0): { headers: { authorization?: string } } }): boolean =>
     [undefined, `Bearer ${device.validToken}`].includes(execution.getArgByIndex(0).headers.authorization);
@@ -65,7 +72,16 @@ async function start() {
     if (init.method !== 'GET') await device.beforeWrite(init.headers);
     const response = await fetch(url, init as RequestInit);
     if (init.method !== 'GET' && response.ok) device.writes.push({ method: init.method, age: init.headers['write-age'] });
-    return response;
+    if (init.method !== 'GET') device.afterWrite();
+    if (url.includes('limit=500')) device.downloadCount++;
+    if (!url.endsWith('/events')) return response;
+    const counter = new TransformStream<Uint8Array, Uint8Array>({
+      transform(chunk, next) {
+        device.downloadCount += Buffer.from(chunk).toString().split('event: list').length - 1;
+        if (!device.isStalled) next.enqueue(chunk);
+      },
+    });
+    return new Response(response.body!.pipeThrough(counter), response);
   };
   const stored = new Map<string, string>();
   const setItem = (key: string, text: string): void => {
@@ -297,6 +313,48 @@ it('delayed changes to a list without limits share a batch', async () => {
       .then(() => pass(1));
   await reconnect(client);
   expect(device.writes.map(({ method, age }) => [method, Math.round(Number(age) / MINUTE_MS)])).toEqual([['POST', 3]]);
+});
+
+describe.each(['wishes', 'saved', 'seen'])('a drain of `%s` that outlasts its checks', (name) => {
+  /** After a restart, sends three adds, a move of `c` and a removal of `a`. `meanwhile` runs before the first add arrives. */
+  async function drain(meanwhile: (theirs: List<undefined>, device: { isStalled: boolean }) => unknown, isOpen = true) {
+    const { device, other, open, offline, reconnect, pass, held } = await start();
+    const theirs = other.list(name);
+    // This item expires from `seen` while the device is offline.
+    await theirs.add('old');
+    pass(50);
+    for (const item of 'abc') await theirs.add(item);
+    let client = await offline(name);
+    const mine = client.list(name);
+    for (const item of 'xyz') await mine.add(item, { position: 'last' });
+    await Promise.all([mine.move('c', 'first'), mine.remove('a')]);
+    if (!isOpen) client = (client.close(), open());
+    pass(20);
+    device.downloadCount = 0;
+    device.beforeWrite = () => device.writes.length === 0 && meanwhile(theirs, device);
+    // A check is valid for two seconds.
+    device.afterWrite = () => pass(0.04);
+    await reconnect(client);
+    const items = (await theirs.all()).map(({ itemId }) => itemId).join('');
+    return [
+      items.replace('old', ''),
+      held().map(({ change, reason }) => `${(change as ListChange).itemId} ${reason}`),
+      device.downloadCount,
+    ];
+  }
+
+  it.each([true, false])('downloads the list once (the application has opened it: %s)', async (isOpen) => {
+    expect(await drain(() => {}, isOpen)).toEqual(['cbxyz', [], 1]);
+  });
+
+  it('holds the removal of an item whose move the stream lacks, but not a move that another device has made too', async () => {
+    const move = async (theirs: List<undefined>, device: { isStalled: boolean }): Promise<void> => {
+      device.isStalled = true;
+      await theirs.move('a', 'last');
+      await theirs.move('c', 'first');
+    };
+    expect(await drain(move)).toEqual(['cbaxyz', ['a changed'], 1]);
+  });
 });
 
 describe('a write with an age', () => {

@@ -16,7 +16,10 @@ export const ItemListQuery = Page.extend({
     'Returns these entries in the given order, omitting any that are not in the list. `limit` is ignored. ' +
       'Cannot be combined with `cursor`, `sort`, `order` or a filter.',
   ),
-  erasure: z.enum(['latest']).optional().describe('Adds `erasedAt` and `isLimited` to the page.'),
+  erasure: z
+    .enum(['latest'])
+    .optional()
+    .describe('Adds the fields that an offline queue needs, such as `erasedAt`, to the page.'),
 });
 
 export type ListQuery = Omit<z.output<typeof ItemListQuery>, 'sort'> & { readonly sort?: ListOrder['sort'] };
@@ -37,5 +40,26 @@ const ErasedAt = z.iso
 
 const IsLimited = z.boolean().optional().describe('With `erasure=latest`: whether the list evicts or expires its items.');
 
+const Version = z
+  .string()
+  .optional()
+  .describe(
+    'With `erasure=latest`, and without `ids`: an opaque name of the state that was read, like the `version` of an event.',
+  );
+
+const Positions = z
+  .array(z.string())
+  .optional()
+  .describe(
+    'With `erasure=latest` and `ids`: the `position` of each of `items`. Absent if a custom service does not report them.',
+  );
+
 /** The fields of a page besides its `items`. */
-export const PAGE_FIELDS = { nextCursor: NextCursor, total: Total, erasedAt: ErasedAt, isLimited: IsLimited };
+export const PAGE_FIELDS = {
+  nextCursor: NextCursor,
+  total: Total,
+  erasedAt: ErasedAt,
+  isLimited: IsLimited,
+  version: Version,
+  positions: Positions,
+};

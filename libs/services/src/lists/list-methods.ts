@@ -41,7 +41,9 @@ type Placed<Entry> = Entry & { readonly position: string };
 
 export type WithItem<Names extends ListNames = PlaceholderNames> = Field<Names['item'], string>;
 export type ItemWrite<Names extends ListNames = PlaceholderNames> = Omit<ListWrite, 'item'> & WithItem<Names> & Aged;
-type Lookup<Names extends ListNames> = Owner & ConsistencyOptions & Field<Names['items'], readonly string[]>;
+/** `withPositions` asks for the `position` of each entry. A service may ignore it. */
+type Lookup<Names extends ListNames> = Owner &
+  ConsistencyOptions & { readonly withPositions?: boolean } & Field<Names['items'], readonly string[]>;
 type Batch<Add> = ListClear & Aged & { readonly add?: readonly Add[]; readonly remove?: readonly string[] };
 
 export interface FieldsUpdate {

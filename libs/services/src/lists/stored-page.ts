@@ -80,13 +80,14 @@ function allShown<T>(items: readonly Item[], shown: (item: Item) => T | null): T
 export function storedLookup<T>(
   listStore: Pick<ListStore, 'get'>,
   row: RowKey,
-  { level, fallback, seen }: ConsistencyOptions,
+  { level, fallback, seen, withPositions }: ConsistencyOptions & { readonly withPositions?: boolean },
   items: readonly string[],
   shown: (item: Item) => T | null,
   context: CallContext,
 ): Observable<LookupReply<T>> {
+  const entryOf = withPositions ? withPosition(shown) : shown;
   return deferMap(
     () => listStore.get({ ...row, level, fallback, seen, items }, context),
-    (reply) => ({ ...metadataOf(reply), found: reply.items.map((item) => item && shown(item)) }),
+    (reply) => ({ ...metadataOf(reply), found: reply.items.map((item) => item && entryOf(item)) }),
   );
 }
