@@ -98,8 +98,8 @@ export function makeFollow(
   let cancel: Cancel = () => {};
   /** Cancels the latest poll. */
   let cancelPoll: Cancel | null = null;
-  /** Whether a poll has started since the last attempt to connect. */
-  let hasPolled = false;
+  /** Whether the client has given up on streams until its next round. */
+  let isBackingOff = false;
   let stopListening: Cancel = () => {};
 
   /** Notifies the current followers, skipping any that unsubscribe in the meantime. */
@@ -154,14 +154,14 @@ export function makeFollow(
   };
 
   const connect = (): void => {
-    hasPolled = false;
     if (ports.isHidden()) return board.following(listPath, 'off');
     const before = cancel;
     if ((board.followed.get(listPath) || 'off') === 'off') board.following(listPath, 'connecting');
     if (cancel !== before) return;
     const gateway = board.order().find((each) => !failed.includes(each));
     // While streaming is unavailable, make only one connection attempt between polls.
-    if (gateway === undefined || clock.monotonicMs() < streamsFromMs || (failedRounds > 0 && failed.length > 0)) return poll();
+    isBackingOff = gateway === undefined || (failedRounds > 0 && failed.length > 0);
+    if (gateway === undefined || isBackingOff || clock.monotonicMs() < streamsFromMs) return poll();
     const eventsPath = `${listPath}/events${included ? `?include=${included}` : ''}`;
     const tell = board.begin(`GET ${eventsPath}`);
     const attempt = { gateway, sentMs: clock.monotonicMs() };
@@ -273,7 +273,6 @@ export function makeFollow(
   const poll = (): void => {
     const { signal, abort } = newSignal();
     cancel = cancelPoll = abort;
-    hasPolled = true;
     const then = (use: () => void): void => {
       if (signal.aborted) return;
       use();
@@ -358,7 +357,7 @@ export function makeFollow(
         forgetFailures();
       };
       connect();
-    } else if (isMore || (onStep && hasPolled && board.followed.get(listPath) !== 'polling')) restart();
+    } else if (isMore || (onStep && isBackingOff && board.followed.get(listPath) !== 'polling')) restart();
     else if (shown && !onStep) {
       const first = shown;
       clock.after(0, () => {

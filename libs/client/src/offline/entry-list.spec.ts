@@ -19,6 +19,17 @@ function after(films: string, { type, filmId, position: place }: AnyChange): str
   return rest.replace(neighbour, 'before' in place! ? filmId + neighbour : neighbour + filmId);
 }
 
+it('keeps its order through any number of insertions into one gap', () => {
+  const list = new EntryList();
+  const add = (filmId: string, position?: AnyChange['position']): void =>
+    list.apply({ id: '', list: 'favorites', type: 'add', filmId, position, madeAt: '' });
+  const films = Array.from({ length: 200 }, (_, at) => `f${at}`);
+  for (const film of ['a', 'y', 'z']) add(film);
+  for (const film of films) add(film, { before: 'z' });
+  expect(list.items.map(idOf)).toEqual(['a', 'y', ...films, 'z']);
+  expect(films.map((film) => idOf(list.get(film)!))).toEqual(films);
+});
+
 it('applies changes as a plain list does, and has the hash that 0.4.0 stored with its changes', () => {
   fc.assert(
     fc.property(fc.array(change, { minLength: 10, maxLength: 30 }), (changes) => {

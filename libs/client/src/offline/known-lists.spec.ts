@@ -164,3 +164,21 @@ it('the first update after a restart has the queued changes, even if the queue l
   await world.advance(500);
   expect(lengths).toEqual([4]);
 });
+
+it("during a drain of a long list, the user's next change shows at once, and another device's soon", async () => {
+  const world = new World();
+  for (let at = 0; at < 1_000; at++) world.other('PUT', `favorites/old-${at}`);
+  const tv = new Device(world);
+  await world.advance(500);
+  tv.setOnline(false);
+  const { favorites, queue } = tv.client;
+  await Promise.all(Array.from({ length: 40 }, (_, at) => favorites.add(`new-${at}`, { position: 'last' })));
+  await world.advance(500);
+  tv.setOnline(true);
+  await world.advance(150);
+  await Promise.all([favorites.add('mine'), world.advance(25)]);
+  expect(tv.shown).toContain('mine');
+  world.other('PUT', 'favorites/theirs');
+  await world.advance(250);
+  expect([tv.shown!.includes('theirs'), queue.status.changes.length > 10]).toEqual([true, true]);
+});

@@ -13,6 +13,8 @@ import { type Copy, StoredCopy } from './stored-copy.js';
 const SINGLES_MAX = 2_000;
 /** Changes in quick succession are stored together. */
 const SAVE_AFTER_MS = 200;
+/** A save compares every entry with the stored one, so the next save waits this long for each. */
+const SAVE_ENTRY_MS = 0.2;
 
 const withoutFilm = ({ film: _film, ...rest }: Listed): Listed => rest;
 
@@ -47,6 +49,7 @@ export class KnownLists {
   private derived: { followed?: EntryList | null; ahead?: EntryList | null; stamp?: ListStamp } = {};
   private readonly stored: StoredCopy;
   private cancelSave: Cancel | null = null;
+  private nextSaveMs = -Infinity;
 
   /** @param earlier reads the single entries from where earlier releases stored them */
   constructor(
@@ -213,6 +216,7 @@ export class KnownLists {
     this.cancelSave();
     this.cancelSave = null;
     this.isStored = true;
+    this.nextSaveMs = this.clock.monotonicMs() + SAVE_ENTRY_MS * (this.served ? this.served.items.length : 0);
     await this.inTurn(() =>
       this.stored.save({ favorites: this.latest, glimpsed: [...this.singles], onlineMs: this.times.lastMs || this.onlineMs }),
     ).catch(() => (this.isStored = false));
@@ -245,7 +249,8 @@ export class KnownLists {
   }
 
   private saveSoon(): void {
-    this.cancelSave = this.cancelSave || this.clock.after(SAVE_AFTER_MS, () => void this.save());
+    const delayMs = Math.max(SAVE_AFTER_MS, this.nextSaveMs - this.clock.monotonicMs());
+    this.cancelSave = this.cancelSave || this.clock.after(delayMs, () => void this.save());
   }
 
   private keep(acknowledged: ShownChange[]): void {

@@ -16,7 +16,7 @@ import type { ListMethods, Page } from '../open-list.js';
 import { cloneOf, entryIn } from '../outcome.js';
 import type { AnyChange } from './change.js';
 import type { Placed } from './conflict-rule.js';
-import { withChanges } from './entry-list.js';
+import { EntryList, withChanges } from './entry-list.js';
 import type { Reading } from './known-lists.js';
 import type { ListCopy } from './list-copy.js';
 import type { QueueParts } from './offline-queue.js';
@@ -45,6 +45,13 @@ function copyOf<Value>(value: Value): Value {
   if (Array.isArray(value)) return value.map(copyOf) as Value;
   const copy = { ...value };
   for (const name in copy) if (typeof copy[name] === 'object') copy[name] = copyOf(copy[name]);
+  return copy;
+}
+
+/** Like `copyOf(withoutPosition(item))`, with one copy instead of two. */
+function publicEntry(item: Placed): Listed {
+  const copy: Record<string, unknown> = {};
+  for (const name in item) if (name !== 'position') copy[name] = copyOf(item[name as keyof Placed]);
   return copy;
 }
 
@@ -298,14 +305,22 @@ function follow(list: DeviceList, listener: (update: Update) => void, given: Fol
   const { parts, queued, remote, copy } = list;
   if (typeof listener !== 'function') throw mistake('the listener must be a function');
   let last: readonly Listed[] | null = null;
+  /** The copy with the changes of the last update, to which further changes can be added until the copy changes. */
+  let shown: EntryList | null = null;
+  let applied: readonly AnyChange[] = [];
+  let appliedEdition = 0;
   const update = (changes: readonly AnyChange[]): number => {
-    const { followed } = copy.known;
+    const { followed, edition } = copy.known;
     const base = followed ? followed.items : list.standIn();
     if (!base) return 0;
-    const items = withChanges(base, changes, parts.device);
+    if (!shown || edition !== appliedEdition || applied.some(({ id }, at) => id !== Object(changes[at]).id))
+      [shown, applied] = [changes.length === 0 ? null : followed ? followed.copy() : new EntryList(base), []];
+    for (const change of changes.slice(applied.length)) shown!.apply(change, parts.device);
+    [applied, appliedEdition] = [changes, edition];
+    const items = (shown ? shown.items : base).slice();
     const isNew = !last || !isSameList(last, items);
     last = items;
-    if (isNew) listener({ items: items.map((item) => copyOf(withoutPosition(item))), changes: null });
+    if (isNew) listener({ items: items.map(publicEntry), changes: null });
     return items.length;
   };
   const stops = [watchList(queued, list.name, parts.ports.clock, update), remote.follow(() => {}, { ...given, onStep() {} })];

@@ -1,11 +1,65 @@
-/** Counts what one change costs, at a usual size and at ten or a hundred times that. `json` stands for the CPU time. */
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { Device, World } from '../testing/offline-devices.js';
+/** Counts what one change costs, at a usual size and at ten or a hundred times that. `json` and the steps stand for the CPU time. */
+import { Session } from 'node:inspector';
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { Device } from '../testing/offline-devices.js';
 
 type Costs = Record<'written' | 'read' | 'json', number>;
 
+/** The code that handles a list's entries. */
+const LIST_CODE = /offline\/(entry-list|known-lists|stored-copy|checked-list|conflict-rule|offline-list)\.ts/;
+/** The functions that make a listener's own copy of the list. */
+const LISTENER_CODE = /^(copyOf|publicEntry)$/;
+
+type Steps = Record<'list' | 'listener' | 'queue', number>;
+
+/**
+ * Counts the steps of the modules that are imported after this call. A step is a call of a function, an iteration of its busiest loop, or
+ * an entry that `indexOf` passes or that a new Map receives.
+ * @returns a function that returns the steps since its last call, per change
+ */
+function countSteps(onEnd: (stop: () => void) => void): (changeCount: number) => Steps {
+  const session = new Session();
+  session.connect();
+  session.post('Profiler.enable');
+  session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
+  vi.resetModules();
+  let nativeCount = 0;
+  const { indexOf } = Array.prototype;
+  const NativeMap = Map;
+  Array.prototype.indexOf = function (this: unknown[], value: unknown, from?: number) {
+    const at = indexOf.call(this, value, from);
+    if (Object(value).addedAt) nativeCount += at + 1;
+    return at;
+  };
+  globalThis.Map = new Proxy(NativeMap, {
+    construct(_, args, newTarget) {
+      const map: Map<unknown, unknown> = Reflect.construct(NativeMap, args, newTarget);
+      if (map.has('old-1')) nativeCount += map.size;
+      return map;
+    },
+  });
+  onEnd(() => {
+    [Array.prototype.indexOf, globalThis.Map] = [indexOf, NativeMap];
+    session.post('Profiler.stopPreciseCoverage');
+    session.disconnect();
+  });
+  return (changeCount) => {
+    const steps: Steps = { list: nativeCount, listener: 0, queue: 0 };
+    nativeCount = 0;
+    session.post('Profiler.takePreciseCoverage', (_, { result }) => {
+      for (const { url, functions } of result.filter(({ url }) => /offline\/[\w-]+(?<!spec)\.ts/.test(url)))
+        for (const { functionName, ranges } of functions) {
+          const kind = LISTENER_CODE.test(functionName) ? 'listener' : LIST_CODE.test(url) ? 'list' : 'queue';
+          steps[kind] += Math.max(...ranges.map(({ count }) => count));
+        }
+    });
+    return { list: steps.list / changeCount, listener: steps.listener / changeCount, queue: steps.queue / changeCount };
+  };
+}
+
 /** A device that follows a list of `itemCount` films, and the status of its queue. */
 async function start(itemCount: number, hasLocks = false) {
+  const { Device, World } = await import('../testing/offline-devices.js');
   const world = new World();
   const { cluster } = world;
   cluster.canResume = true;
@@ -66,6 +120,59 @@ function expectNoGrowth(usual: Costs, large: Costs): void {
   for (const name of ['written', 'read', 'json'] as const) expect([name, large[name] <= 1.5 * usual[name]]).toEqual([name, true]);
 }
 
+async function drain(changeCount: number, prepare: (tv: Device) => void, steps?: ReturnType<typeof countSteps>) {
+  const { world, tv, queue, meter } = await start(10 * changeCount);
+  await queue(changeCount);
+  const shown = tv.shown;
+  const { cluster } = world;
+  // As for a list with limits, the stream starts with the whole list.
+  [cluster.canResume, cluster.downloadCount] = [false, 0];
+  // The download is counted separately.
+  let costs: ReturnType<typeof meter> | undefined;
+  tv.onWrite = () => void (costs ??= (steps?.(1), meter()));
+  prepare(tv);
+  tv.setOnline(true);
+  await world.settle(tv.client.queue.flush());
+  const result = { costs: costs!(changeCount), steps: steps?.(changeCount), downloadCount: cluster.downloadCount };
+  expect([cluster.films.join('') === shown, tv.conflicts.filter(({ isApplied }) => !isApplied)]).toEqual([true, []]);
+  expect([...tv.stored.keys()].filter((key) => key.includes('queue'))).toEqual(['triptych.queue.ann']);
+  tv.client.close();
+  return result;
+}
+
+// V8 does not count reliably in code that it has compiled before, so these tests come first and share one count.
+describe('counted in steps', () => {
+  let steps: ReturnType<typeof countSteps>;
+  beforeAll(() => {
+    const stops: (() => void)[] = [];
+    steps = countSteps((stop) => stops.push(stop));
+    return () => stops.forEach((stop) => stop());
+  });
+
+  it("a change touches no other entries of its list, apart from a listener's copy", async () => {
+    const stepsOf = async (changeCount: number, itemCount: number): Promise<Steps> => {
+      const { queue, trickle } = await start(itemCount, true);
+      await queue(changeCount);
+      steps(1);
+      await trickle();
+      return steps(16);
+    };
+    const [usual, longList, longQueue] = [await stepsOf(10, 100), await stepsOf(10, 10_000), await stepsOf(1_000, 10_000)];
+    expect(longList.list + longList.queue).toBeLessThan(1.5 * (usual.list + usual.queue));
+    expect(longList.listener / 10_000).toSatisfy((perItem: number) => perItem >= 1 && perItem < 10);
+    // An edit still passes over the queued changes.
+    expect((longQueue.list + longQueue.queue) / 1_000).toBeLessThan(30);
+  });
+
+  it('a drain downloads the list once, and 1,000 changes to 10,000 items each cost as much as 100 changes to 1,000', async () => {
+    const [usual, large] = [await drain(100, () => {}, steps), await drain(1_000, () => {}, steps)];
+    expect([usual.downloadCount, large.downloadCount]).toEqual([1, 1]);
+    expectNoGrowth(usual.costs, large.costs);
+    expect(large.steps!.list + large.steps!.listener).toBeLessThan(1.5 * (usual.steps!.list + usual.steps!.listener));
+    expect(large.steps!.queue / 1_000).toBeLessThan(10);
+  });
+});
+
 describe('a change costs the same', () => {
   it.each([false, true])(
     'in a queue of 10 changes to 100 items, and of 1,000 or 3,000 to 10,000 (locks: %s)',
@@ -112,37 +219,10 @@ describe('a change costs the same', () => {
   });
 });
 
-describe('a drain of 100 changes to 1,000 items, and of 1,000 changes to 10,000', () => {
-  async function drain(changeCount: number, prepare: (tv: Device) => void = () => {}) {
-    const { world, tv, queue, meter } = await start(10 * changeCount);
-    await queue(changeCount);
-    const shown = tv.shown;
-    const { cluster } = world;
-    cluster.downloadCount = 0;
-    // The download is counted separately.
-    let costs: ReturnType<typeof meter> | undefined;
-    tv.onWrite = () => void (costs ??= meter());
-    prepare(tv);
-    tv.setOnline(true);
-    await world.settle(tv.client.queue.flush());
-    const result = { costs: costs!(changeCount), downloadCount: cluster.downloadCount };
-    expect([cluster.films.join('') === shown, tv.conflicts.filter(({ isApplied }) => !isApplied)]).toEqual([true, []]);
-    expect([...tv.stored.keys()].filter((key) => key.includes('queue'))).toEqual(['triptych.queue.ann']);
-    tv.client.close();
-    return result;
-  }
-
-  it('downloads the list once, and costs the same per change', async () => {
-    const [usual, large] = [await drain(100), await drain(1_000)];
-    expect([usual.downloadCount, large.downloadCount]).toEqual([1, 1]);
-    expectNoGrowth(usual.costs, large.costs);
-  });
-
-  it('downloads the list once without streams too, besides the regular polls of `follow`', async () => {
-    const withoutStreams = (tv: Device): void => void (tv.canStream = false);
-    const [usual, large] = [await drain(100, withoutStreams), await drain(1_000, withoutStreams)];
-    // The drains take 2 s and 20 s, and `follow` polls at once and then every 10 s.
-    expect(usual.downloadCount).toBeLessThanOrEqual(1 + 2);
-    expect(large.downloadCount).toBeLessThanOrEqual(1 + 3);
-  });
+it('a drain downloads the list once without streams too, besides the regular polls of `follow`', async () => {
+  const withoutStreams = (tv: Device): void => void (tv.canStream = false);
+  const [usual, large] = [await drain(100, withoutStreams), await drain(1_000, withoutStreams)];
+  // The drains take 2 s and 20 s, and `follow` polls at once and then every 10 s.
+  expect(usual.downloadCount).toBeLessThanOrEqual(1 + 2);
+  expect(large.downloadCount).toBeLessThanOrEqual(1 + 3);
 });

@@ -55,15 +55,19 @@ export function changesToKeep(change: AnyChange): AnyChange[] {
   return Object.keys(fields).length > 0 ? [{ ...change, fields }] : [];
 }
 
-/** An entry that the update does not change stays the same object, so that it is not stored again. */
-export const withEach = (state: QueueState, update: (entry: Entry) => Partial<Entry> | false): QueueState => ({
-  ...state,
-  changes: state.changes.map((entry) => {
+/**
+ * An entry that the update does not change stays the same object, so that it is not stored again.
+ * @param count limits the update to this many entries at the front
+ */
+export function withEach(state: QueueState, update: (entry: Entry) => Partial<Entry> | false, count?: number): QueueState {
+  const changes = state.changes.slice();
+  changes.slice(0, count).forEach((entry, at) => {
     const fields = update(entry);
-    const differs = fields && (Object.keys(fields) as (keyof Entry)[]).some((name) => fields[name] !== entry[name]);
-    return differs ? { ...entry, ...fields } : entry;
-  }),
-});
+    if (fields && (Object.keys(fields) as (keyof Entry)[]).some((name) => fields[name] !== entry[name]))
+      changes[at] = { ...entry, ...fields };
+  });
+  return { ...state, changes };
+}
 
 export const withoutConflict = (state: QueueState, id: string): QueueState => ({
   ...state,

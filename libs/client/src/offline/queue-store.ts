@@ -166,8 +166,14 @@ export function openQueueStore(ports: OfflinePorts, key: string, window: string,
 
   const add = (edit: Edit, isKept: boolean): Promise<ClientError | null> =>
     new Promise((settle) => {
-      unsaved.push({ edit, isKept, settle });
-      state = edit(state);
+      // The stored state is usually still the one that the edit has just been applied to.
+      let first: readonly [before: QueueState, after: QueueState] | null = [state, (state = edit(state))];
+      const again: Edit = (before) => {
+        const after = first && first[0] === before ? first[1] : edit(before);
+        first = null;
+        return after;
+      };
+      unsaved.push({ edit: again, isKept, settle });
       isDue = true;
       if (!isSaving) void saveAll();
     });
