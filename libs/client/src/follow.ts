@@ -158,10 +158,10 @@ export function makeFollow(
     const before = cancel;
     if ((board.followed.get(listPath) || 'off') === 'off') board.following(listPath, 'connecting');
     if (cancel !== before) return;
-    const gateway = board.order().find((each) => !failed.includes(each));
+    const gateway = board.order().find((each) => !failed.includes(each))!;
     // While streaming is unavailable, make only one connection attempt between polls.
     isBackingOff = gateway === undefined || (failedRounds > 0 && failed.length > 0);
-    if (gateway === undefined || isBackingOff || clock.monotonicMs() < streamsFromMs) return poll();
+    if (isBackingOff || clock.monotonicMs() < streamsFromMs) return poll();
     const eventsPath = `${listPath}/events${included ? `?include=${included}` : ''}`;
     const tell = board.begin(`GET ${eventsPath}`);
     const attempt = { gateway, sentMs: clock.monotonicMs() };

@@ -160,6 +160,7 @@ export class CheckedList {
     this.stopListening =
       this.stopListening ||
       methods.follow(() => {}, {
+        signal: this.options.signal!,
         onStep: (list, { changes }) => {
           if (changes) for (const change of changes) this.changed.add(idOf(change));
           else this.resent = list;
@@ -197,8 +198,8 @@ export class CheckedList {
   private async download(isRequired?: boolean): Promise<boolean> {
     const streamed = await this.firstStep();
     if (!streamed && !isRequired) return false;
-    const { all } = this.parts.listOf(this.name).methods;
-    this.entries = streamed || new EntryList(await all({ ...this.options, consistency: 'quorum' }));
+    const { methods } = this.parts.listOf(this.name);
+    this.entries = streamed || new EntryList(await methods.all({ ...this.options, consistency: 'quorum' }));
     [this.hasOrder, this.covered] = [!!streamed, null];
     return true;
   }

@@ -135,12 +135,14 @@ export class EntryList implements ListState {
   }
 
   private insert(at: number, item: Placed): void {
-    const { [at - 1]: low = (this.ranks[0] || 0) - 2, [at]: high = low + 2 } = this.ranks;
+    const { ranks } = this;
+    const low = at > 0 ? ranks[at - 1]! : (ranks[0] || 0) - 2;
+    const high = at < ranks.length ? ranks[at]! : low + 2;
     const rank = (low + high) / 2;
     this.items.splice(at, 0, item);
     // About 40 insertions into the same gap exhaust the precision of a number.
     if (rank === low || rank === high) return this.rank();
-    this.ranks.splice(at, 0, rank);
+    ranks.splice(at, 0, rank);
     this.rankById.set(idOf(item), rank);
   }
 
