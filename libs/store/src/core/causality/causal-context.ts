@@ -82,7 +82,7 @@ export class CausalContext {
     if (this.isEmpty) return 0;
     if (this.packed !== null) return 800 + 2 * this.packed.entries.length + 14 * this.actorCount;
     let bytes = 400 + 104 * this.actorCount;
-    for (const intervals of this.ranges) bytes += 12 * intervals.length;
+    for (let index = 0; index < this.ranges.length; index++) bytes += 12 * this.ranges[index]!.length;
     return bytes;
   }
 

@@ -51,7 +51,8 @@ export class FirstPageCache {
 function bytesOf({ items }: Page): number {
   let bytes = PAGE_BYTES;
   let previous: Uint8Array | undefined;
-  for (const { item, position, value } of items) {
+  for (let at = 0; at < items.length; at++) {
+    const { item, position, value } = items[at]!;
     bytes += ITEM_BYTES + 2 * (item.length + position.length);
     if (value !== previous) bytes += viewBytes(value) + value.length;
     previous = value;
