@@ -28,6 +28,8 @@ const HARM_EVERY_MS: readonly [number, number] = [2_000, 20_000];
 const PAUSE_MS: readonly [number, number] = [5_000, 35_000];
 /** Paused processes resume and slow calls end within this time, and may still overwrite the mirror. */
 const SETTLE_MS = 40_000;
+/** Until its repeat, a part keeps a position from before the cluster's faults, so a successor would have to scan it first. */
+const REPEATED_WITHIN_MS = 130_000;
 const EQUAL_WITHIN_MS = 180_000;
 
 const TIMED_WRITE_EVERY_MS = 500;
@@ -68,8 +70,10 @@ export class Mirrors {
   /** Call this after the faults have ended. */
   finish(): void {
     const { clock } = this.regions[0]!.cluster;
+    const repeatedAtMs = clock.monotonicMs() + REPEATED_WITHIN_MS;
     clock.advance(SETTLE_MS);
     for (const region of this.regions) this.#awaitEqual(region, this.#owners);
+    clock.advance(Math.max(0, repeatedAtMs - clock.monotonicMs()));
     this.#checkDelays();
     for (const process of this.#running) this.#stop(process);
     clock.advance(15_000);
