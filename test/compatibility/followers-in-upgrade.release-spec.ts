@@ -1,6 +1,6 @@
 /** A follower's replicas and the hosts are upgraded from 0.4.0, while lists change and calls are in flight. Both are installed packages. */
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -39,7 +39,7 @@ async function startMirror() {
     delaysMs: new Map<string, number>(),
     calls: 0,
   };
-  const server = createServer(async (request, response) => {
+  async function apply(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const body = await json(request).catch(() => null);
     if (body === null) return;
     const { replica, owner, films } = body as { replica: string; owner: string; films: string };
@@ -51,7 +51,8 @@ async function startMirror() {
     mirror.films.set(owner, films);
     mirror.calls--;
     response.end();
-  }).listen(0, '127.0.0.1');
+  }
+  const server = createServer((request, response) => void apply(request, response)).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   mirror.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
