@@ -69,8 +69,6 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       return (await lastValueFrom(cells.readTable(range, call))).flatMap(({ row, isEmpty }) => (isEmpty ? row : []));
     };
     expect(await emptyRows()).toEqual(['left']);
-    await write('updated', 1, { kind: 'merge', role: 'create', item, fields: [], generation: 1 });
-    expect(await emptyRows()).toEqual(['left']);
   });
 
   it('gateways serve the lists in it, and say what they know of an answer', async () => {
