@@ -10,7 +10,7 @@ export const RESULTS_DIRECTORY = path.join(root, '.triptych-release');
 
 const FRESH_SEEDS = 5_000;
 /** The turns of test/support/rotation.ts, which divide the mutants. */
-const TURNS = [0, 1, 2, 3];
+const TURNS = [0, 1, 2, 3, 4];
 
 /** A long or release spec belongs to the part with the longest prefix of its path. */
 const SUBJECTS = {

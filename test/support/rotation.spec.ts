@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { currentTurn, ROTATING_FILES, shareOf, skippedFiles } from './rotation.js';
 
 const turnOf = (counter: string) => currentTurn({ TRIPTYCH_ROTATE: '1', TRIPTYCH_TURN: counter });
-const TURNS = ['7', '8', '9', '10'].map(turnOf);
+const TURNS = ['7', '8', '9', '10', '11'].map(turnOf);
 
 describe('a rotating file', () => {
   const files = ROTATING_FILES.flat();
 
-  it('runs in exactly one of any four consecutive runs', () => {
+  it('runs in exactly one of any five consecutive runs', () => {
     const run = TURNS.flatMap((turn) => files.filter((file) => !skippedFiles(turn).includes(file)));
     expect(run.toSorted()).toEqual([...new Set(files)].toSorted());
   });
@@ -29,7 +29,7 @@ describe('a rotating file', () => {
   });
 });
 
-it('a rotating case runs in exactly one of any four consecutive runs', () => {
+it('a rotating case runs in exactly one of any five consecutive runs', () => {
   const cases = 'abcdefghij'.split('');
   expect(TURNS.flatMap((turn) => shareOf(cases, turn)).toSorted()).toEqual(cases);
   expect(shareOf(cases, null)).toEqual(cases);

@@ -14,7 +14,6 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/defaults/backups.long-spec.ts',
     'test/system/applications/examples.long-spec.ts',
     'test/system/drill/drill.long-spec.ts',
-    'test/system/faults/full-disks/growing-data.long-spec.ts',
     'test/system/http/films.long-spec.ts',
     'test/system/http/schemathesis.long-spec.ts',
     'test/repository/nest-build.long-spec.ts',
@@ -31,7 +30,6 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/data-tools/import-postgres.long-spec.ts',
     'test/system/data-tools/import-stop.long-spec.ts',
     'test/system/drill/drill-deployment.long-spec.ts',
-    'test/system/engines/datacenters.long-spec.ts',
   ],
   [
     'apps/cli/src/commands/local-cluster.e2e-spec.ts',
@@ -39,12 +37,10 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'libs/platform/runtime/idle-memory.e2e-spec.ts',
     'test/costs/list-costs.long-spec.ts',
     'test/system/applications/nest-conventions.long-spec.ts',
-    'test/system/applications/wish-mirror.long-spec.ts',
     'test/system/drill/broken-applications.long-spec.ts',
     'test/repository/site.long-spec.ts',
     'test/support/stall-witness.e2e-spec.ts',
     'test/system/browser/local-regions.long-spec.ts',
-    'test/system/browser/tv.long-spec.ts',
     'test/system/monitoring/prometheus.long-spec.ts',
   ],
   [
@@ -58,7 +54,17 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/defaults/leaving.long-spec.ts',
     'test/system/operations/region-drain.long-spec.ts',
     'test/system/engines/nearest-replicas.long-spec.ts',
+  ],
+  [
+    'libs/client/src/offline/stored-queue.long-spec.ts',
     'test/repository/commands.long-spec.ts',
+    'test/system/applications/wish-mirror.long-spec.ts',
+    'test/system/browser/tv.long-spec.ts',
+    'test/system/engines/datacenters.long-spec.ts',
+    'test/system/engines/positions.long-spec.ts',
+    'test/system/faults/full-disks/growing-data.long-spec.ts',
+    'test/system/lists/follower-names.long-spec.ts',
+    'test/system/overload/fairness/floods.long-spec.ts',
   ],
 ];
 
