@@ -12,6 +12,7 @@ import { SeededRandom } from '@app/time';
 import { actorIdFrom } from '../../core/causality/dot.js';
 import { SLOT_COUNT } from '../../core/ring/token-allocator.js';
 import { namesOf } from '../../core/row/row-names.js';
+import { tokenIndexKey } from '../../core/row/token-index.js';
 import type { Prefetcher } from '../../ports/prefetcher.js';
 import { type KeyRange, MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 import { extremeOf } from '../../testing/extremes.js';
@@ -162,6 +163,21 @@ describe('[N4] a page of a scan', () => {
     const { rows, lookedTo } = cluster.run(node.scan(WHOLE_RING));
     expect([unloaded, Math.max(...loads.map(({ length }) => length))]).toEqual([[], 8]);
     expect([rows.map(({ row }) => row), lookedTo]).toEqual([NAMES.slice(0, 128), KEYS[127]]);
+  });
+
+  it.each([
+    ['name', 1],
+    ['checksum', 0],
+  ])('keeps its place at an index entry whose %s is damaged', (_, flipped) => {
+    const cluster = clusterWith(KEYS);
+    const engine = cluster.engine('a1');
+    const scan = engine.scan.bind(engine);
+    // The cursor reads 32 entries at a time, and resumes after the last one.
+    const entry = Buffer.from(tokenIndexKey(KEYS[31]!));
+    const damaged = entry.with(-1, entry.at(-1)! ^ flipped);
+    engine.scan = (range, visit) => scan(range, (key, record) => (entry.equals(key) ? visit(damaged, null) : visit(key, record)));
+    const { rows } = cluster.run(cluster.node('a1').scan(WHOLE_RING));
+    expect(rows.map(({ row }) => row)).toEqual(NAMES.toSpliced(31, flipped));
   });
 
   it('fails if the node loses its vote between two slices', () => {

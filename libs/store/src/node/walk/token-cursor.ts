@@ -5,7 +5,7 @@ import type { LeafRange } from '../../core/merkle/leaf-ranges.js';
 import { firstTokenOf, leafOf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
 import { RowNames } from '../../core/row/row-names.js';
-import { rowOfTokenIndexKey, tokenRange } from '../../core/row/token-index.js';
+import { rowOfTokenIndexKey, tokenIndexKey, tokenRange } from '../../core/row/token-index.js';
 import type { KeyRange, StorageEngine } from '../../ports/storage-engine.js';
 
 export interface RingSpan {
@@ -26,9 +26,11 @@ export function* tokenCursor(table: Pick<StorageEngine, 'scan'>, span: RingSpan)
   for (const { from, end } of remainderOf(span)) {
     for (let start: bigint | RowKey | undefined = from; start !== undefined;) {
       const keys: RowNames[] = [];
-      table.scan(tokenRange(start, firstTokenOf(end)), (entry) => {
+      table.scan(tokenRange(start, firstTokenOf(end)), (entry, record) => {
         const key = rowOfTokenIndexKey(entry);
-        return key === null || keys.push(new RowNames(key.table, key.row)) < batchSize;
+        // A damaged name has another token, so a walk that resumed after it would jump to another place in the ring.
+        if (key === null || (record === null && Buffer.compare(tokenIndexKey(key), entry) !== 0)) return true;
+        return keys.push(new RowNames(key.table, key.row)) < batchSize;
       });
       yield* keys;
       start = keys[batchSize - 1];
