@@ -53,3 +53,10 @@ it('weighs nested values, the whole buffer of a view, and cycles', () => {
   ];
   for (const value of values) expect(heapBytesOf(value)).toBeGreaterThan(10_000);
 });
+
+it('a buffer counts once, however many views of it a value has', () => {
+  const message = new Uint8Array(100_000);
+  const values = Array.from({ length: 500 }, (_, at) => message.subarray(200 * at, 200 * (at + 1)));
+  expect(heapBytesOf(values)).toBeGreaterThan(message.length);
+  expect(heapBytesOf(values)).toBeLessThan(3 * message.length);
+});

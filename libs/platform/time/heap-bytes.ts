@@ -15,15 +15,23 @@ const UNTRACKED_OBJECTS = 64;
 /** One character beyond Latin-1 makes all characters of a string take two bytes. */
 export const stringBytes = (text: string): number => 32 + 2 * text.length;
 
-/** A view keeps its whole buffer alive, such as a message or Node's pool of small buffers. */
-export const viewBytes = (view: ArrayBufferView): number =>
-  VIEW_BYTES + (view.byteOffset === 0 && view.byteLength <= ON_HEAP_MAX_BYTES ? view.byteLength : view.buffer.byteLength);
+/**
+ * A view keeps its whole buffer alive, such as a message or Node's pool of small buffers.
+ * @param counted the buffers of the value's earlier views, to which this one's is added
+ */
+export function viewBytes(view: ArrayBufferView, counted?: Set<ArrayBufferLike>): number {
+  if (view.byteOffset === 0 && view.byteLength <= ON_HEAP_MAX_BYTES) return VIEW_BYTES + view.byteLength;
+  if (counted?.has(view.buffer) === true) return VIEW_BYTES;
+  counted?.add(view.buffer);
+  return VIEW_BYTES + view.buffer.byteLength;
+}
 
 /** Walks the enumerable properties of objects, and the elements of arrays, Maps and Sets. */
 export function heapBytesOf(root: unknown): number {
   const waiting = [root];
   let [bytes, objectCount] = [0, 0];
   let seen: Set<object> | undefined;
+  let buffers: Set<ArrayBufferLike> | undefined;
   while (waiting.length > 0) {
     const value = waiting.pop();
     bytes += WORD_BYTES;
@@ -33,7 +41,7 @@ export function heapBytesOf(root: unknown): number {
       if (++objectCount > UNTRACKED_OBJECTS) (seen ??= new Set()).add(value);
       bytes += OBJECT_BYTES;
       if (Array.isArray(value)) for (const element of value) waiting.push(element);
-      else if (ArrayBuffer.isView(value)) bytes += viewBytes(value);
+      else if (ArrayBuffer.isView(value)) bytes += viewBytes(value, (buffers ??= new Set()));
       else if (value instanceof ArrayBuffer) bytes += value.byteLength;
       else if (value instanceof Map || value instanceof Set) for (const entry of value.entries()) waiting.push(entry);
       else
