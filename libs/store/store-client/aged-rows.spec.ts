@@ -2,8 +2,17 @@
 import { describe, expect, it } from 'vitest';
 import { type Operation, PATTERNS, type RowKey } from '@app/contracts';
 import { openRetryToken, type RowEvent, sealRetryToken, type UncertainWrite } from '@app/list-store';
-import { CausalContext, decodeSeen, encodeSeen } from '@app/store';
-import { addOf, ageRows, codeOf, favorites, testCluster, type TestCluster, testRegions } from '@app/store/testing';
+import { abridged, CausalContext, decodeSeen, encodeSeen, Fingerprint, NOTHING_SEEN, seenStillAhead } from '@app/store';
+import {
+  addOf,
+  ageRows,
+  codeOf,
+  favorites,
+  testCluster,
+  type TestCluster,
+  testRegions,
+  writesOfStarts,
+} from '@app/store/testing';
 import { causalSessionMemory } from './causal-session-memory.js';
 import { clientOf, ClusterTransport, TokenDevice } from './testing/index.js';
 
@@ -22,13 +31,21 @@ function replicateOnlyTo(cluster: TestCluster, ...nodes: string[]): void {
   cluster.network.hold = ({ kind, to, isReply }) => !isReply && !nodes.includes(to) && (kind === 'apply' || kind === 'hints');
 }
 
+/** Keeps clients from hedging to another coordinator than a1 during `request`. */
+function onlyThroughA1<T>(transport: ClusterTransport, request: () => T): T {
+  for (const node of ['b1', 'c1']) transport.stop(node);
+  const result = request();
+  for (const node of ['b1', 'c1']) transport.goOn(node);
+  return result;
+}
+
 /** The device has read `x`, which only a1 has. */
 function afterLoneRead() {
   const scene = aged();
-  const { cluster, a, device } = scene;
+  const { cluster, transport, a, device } = scene;
   cluster.isolate('a1');
   cluster.add('ann', 'x', { via: 'a1', level: 'ONE' });
-  expect(device.list(a, ROW, 'ONE')).toEqual(['x']);
+  expect(onlyThroughA1(transport, () => device.list(a, ROW, 'ONE'))).toEqual(['x']);
   return scene;
 }
 
@@ -54,12 +71,36 @@ describe('[F19] a session on an old list', () => {
     expect(replicas).toEqual([2, 1]);
   });
 
-  it('waits at most 50 ms for a quorum that does not respond', () => {
-    const { cluster, a, device } = aged();
+  it('waits at most 140 ms for a quorum that does not respond', () => {
+    const { cluster, transport, a, device } = aged();
     cluster.isolate('a1');
     const startMs = cluster.clock.monotonicMs();
-    device.list(a, ROW, 'ONE');
-    expect(cluster.clock.monotonicMs() - startMs).toBeLessThan(55);
+    onlyThroughA1(transport, () => device.list(a, ROW, 'ONE'));
+    expect(cluster.clock.monotonicMs() - startMs).toBeLessThan(145);
+  });
+
+  it.each<[string, (cluster: TestCluster) => void]>([
+    ['the nearest zone had just gone silent', ({ network }) => network.stop('b1')],
+    [
+      'the other zones were slow',
+      ({ network }) => {
+        for (const to of ['b1', 'c1']) network.degrade('a1', to, { latencyMs: [80, 80], loss: 0, duplication: 0 });
+      },
+    ],
+  ])("survives a zone's loss with a token that was issued when %s", (_, disturb) => {
+    // The loss of a zone uses up the budget for hedges.
+    const { cluster, transport, a, b, device } = aged(testCluster({ settings: { hedgeBudget: { perRequest: 0, burst: 0 } } }));
+    disturb(cluster);
+    onlyThroughA1(transport, () => device.list(a, ROW, 'ONE'));
+    cluster.network.heal();
+    cluster.network.goOn('b1');
+    cluster.add('ann', 'x', { level: 'ALL' });
+    for (const node of cluster.nodes) {
+      cluster.restart(node);
+      cluster.advance(1_000);
+    }
+    transport.crash('a1');
+    expect([device.list(b, ROW, 'QUORUM'), device.achieved.tokenAhead]).toEqual([['x'], false]);
   });
 
   it('never goes back on a replica that has as many operations, but other ones', () => {
@@ -111,6 +152,32 @@ describe('[F19] a session on an old list', () => {
     device.write(a, ROW, 'x', addOf());
     device.list(a, ROW, 'QUORUM');
     expect([device.list(aged().a, ROW, 'QUORUM'), device.achieved.tokenAhead]).toEqual([[], true]);
+  });
+
+  it('is still told so after a write that has failed', () => {
+    const { a: before, device } = aged();
+    for (const item of ['x', 'y']) device.write(before, ROW, item, addOf());
+    device.list(before, ROW, 'QUORUM');
+    const { cluster, transport, a } = aged();
+    cluster.add('ann', 'z');
+    transport.lose = (pattern) => (pattern === PATTERNS.commit ? false : null);
+    const request = { ...ROW, item: 'z', operation: REMOVE, seen: device.token.seenOf(ROW) };
+    const call = cluster.begin(a.store.write(request, cluster.context()));
+    cluster.advance(2_000);
+    device.token = device.token.after(ROW, (call.error as UncertainWrite).seen!);
+    expect([device.list(a, ROW, 'QUORUM'), device.achieved.tokenAhead]).toEqual([['z'], true]);
+  });
+
+  it('[G3] does not let the fingerprint of a failed batch stand for what it saw in another region', () => {
+    const seenIn = (region: number, starts: number) => ({
+      ...NOTHING_SEEN,
+      context: CausalContext.of(writesOfStarts(starts).map(({ dot }) => dot)),
+      region,
+    });
+    for (const before of [seenIn(1, 21), abridged(seenIn(1, 21))]) {
+      const kept = seenStillAhead(before, abridged(seenIn(2, 20)));
+      expect([Fingerprint.of(kept), kept.forgotten]).toEqual([null, 'on-quorum']);
+    }
   });
 
   it('[G3] is fetched from its region, and is not reported as ahead where it has arrived', () => {

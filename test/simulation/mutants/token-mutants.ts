@@ -172,7 +172,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     name: 'failed-write-abroad-not-pending',
     breaks: 'F14: a failed write remains pending, even if its token could not be honored',
     file: SEEN,
-    find: '  pending: after.pending,\n',
+    find: '  pending: after.pending.filter((each) => !isFingerprint(each)),\n',
     replace: '',
     foundBy: SPEC,
     test: 'remains in the session if it fails',

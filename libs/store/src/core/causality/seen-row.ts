@@ -157,12 +157,21 @@ export function mergeSeen(one: SeenRow, other: SeenRow): SeenRow {
 /**
  * Returns the session after a write that failed, and whose read could not honor `before`. A failure cannot report `tokenAhead`, so
  * the session keeps what it had seen, and the next response reports it. The failed write remains pending (F14).
+ *
+ * A fingerprint stands for all that is forgotten, so that of `after` cannot remain. That of `before` remains within one region, where
+ * a quorum read finds what `after` has on a quorum.
  */
-export const seenStillAhead = (before: SeenRow, after: SeenRow): SeenRow => ({
-  ...mergeSeen(before, after),
-  pending: after.pending,
-  forgotten: before.forgotten,
-});
+export function seenStillAhead(before: SeenRow, after: SeenRow): SeenRow {
+  const both: SeenRow = {
+    ...mergeSeen(before, after),
+    pending: after.pending.filter((each) => !isFingerprint(each)),
+    forgotten: before.forgotten,
+  };
+  if (both.forgotten === 'nothing') return { ...both, forgotten: after.forgotten };
+  const fingerprint = before.pending.find(isFingerprint);
+  if (fingerprint === undefined || before.region !== after.region) return both;
+  return { ...both, context: after.isOnQuorum ? before.context : both.context, pending: [fingerprint, ...both.pending] };
+}
 
 const FORMAT = 1;
 const REGIONS_FORMAT = 2;

@@ -5,6 +5,7 @@
  * need all replicas. A read below a quorum therefore first tries to confirm a long context with a quorum, once for each state (F19).
  */
 import { TriptychError, type CallContext, type ConsistencyLevel, type RowKey } from '@app/contracts';
+import { TokenBucket } from '@app/time';
 import { Fingerprint, isLong } from '../../core/causality/abridged-context.js';
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import type { SeenRow } from '../../core/causality/seen-row.js';
@@ -17,8 +18,8 @@ import { QuorumRead, type QuorumAnswer } from './quorum-read.js';
 import type { ResolvedRequest } from './resolved-request.js';
 import { checkStaleCopy } from './stale-copy-check.js';
 
-/** Less than the time after which a client tries another coordinator. */
-const CONFIRM_WITHIN_MS = 50;
+/** More than the longest delay of a hedge, and less than the time after which a client falls back. */
+const CONFIRM_WITHIN_MS = 140;
 
 export class Reads {
   readonly #confirmed = new WeakSet<RowHeader>();
@@ -98,7 +99,9 @@ export class Reads {
     const nowMs = clock.monotonicMs();
     const briefly = { ...context, deadlineMs: nowMs + Math.min(CONFIRM_WITHIN_MS, (context.deadlineMs - nowMs) / 2) };
     const demand = { votes, copies, seen: seen.context, isLinearizable: false };
-    const read = new QuorumRead<T>(this.ports, key, { ...placement, others }, demand, briefly, readValue, (settled) =>
+    // The loss of a zone uses up the node's budget for hedges, which is when a token most needs its confirmation.
+    const ports = { ...this.ports, hedgeBudget: new TokenBucket({ perRequest: 1, burst: 1 }) };
+    const read = new QuorumRead<T>(ports, key, { ...placement, others }, demand, briefly, readValue, (settled) =>
       call.attempt(() => {
         if ('error' in settled) return readAtLevel();
         this.#confirmed.add(settled.answer.row);
