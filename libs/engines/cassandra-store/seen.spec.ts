@@ -14,8 +14,11 @@ describe('what a session has seen', () => {
 
   it('names the same state after a read of the list as after an event', () => {
     const ofEvent = encodeSeen({ stamp: 7, pending: 0 });
-    for (const seen of [ofEvent, withDigest(ofEvent, new Uint8Array(8))])
+    const ofReads = [encodeSeen({ stamp: 7, pending: 0, datacenter: 3 }), encodeSeen({ stamp: 7, pending: 9 })];
+    for (const seen of [ofEvent, withDigest(ofEvent, new Uint8Array(8)), ...ofReads])
       expect(stampedSessionMemory.stateOf!(seen)).toEqual(ofEvent);
+    const foreign = new Uint8Array(40).fill(1);
+    expect(stampedSessionMemory.stateOf!(foreign)).toEqual(foreign);
   });
 
   it('is nothing in the words of another engine', () => {

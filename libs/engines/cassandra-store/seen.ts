@@ -76,7 +76,11 @@ export const stampedSessionMemory: SessionMemory = {
     const datacenter = a.datacenter === b.datacenter ? a.datacenter : undefined;
     return encodeSeen({ stamp: Math.max(a.stamp, b.stamp), pending: Math.max(a.pending, b.pending), datacenter });
   },
-  stateOf: (seen) => (digestIn(seen) === null ? seen : seen.subarray(0, -DIGEST_BYTES - 1)),
+  /** An event has only the head's stamp, so a read must name its state without the session's other fields. */
+  stateOf(seen) {
+    const decoded = decodeSeen(seen);
+    return decoded === NOTHING ? seen : encodeSeen({ stamp: decoded.stamp, pending: 0 });
+  },
   recall: () => encodeSeen(NOTHING),
   whenCrowded: (seen) => seen,
   forgetSome({ rows }: SeenRows): SeenRows {
