@@ -137,4 +137,34 @@ describe('the first check', () => {
     await world.settle(tv.client.queue.flush());
     expect([world.cluster.films, tv.client.queue.status.conflicts]).toMatchObject([['a'], [{ reason: 'unknown' }]]);
   });
+
+  it('recognizes a move that another device has made too, without streams', async () => {
+    const { world, tv } = await start();
+    world.other('PUT', 'favorites/b');
+    await world.advance(500);
+    tv.setOnline(false);
+    await tv.client.favorites.move('b', 'first');
+    await world.advance(1_500);
+    world.other('PATCH', 'favorites/b', { position: 'first' });
+    tv.canStream = false;
+    tv.setOnline(true);
+    await world.settle(tv.client.queue.flush());
+    expect([tv.writes, tv.conflicts]).toEqual([[], []]);
+  });
+
+  it('does not mistake a removal that the stream lacks for an eviction, at the end of a long queue', async () => {
+    const { world, tv } = await start();
+    const { cluster } = world;
+    [cluster.canResume, cluster.isLimited] = [true, true];
+    tv.setOnline(false);
+    await Promise.all([...addsOf(tv.client), tv.client.favorites.add('a', { position: 'last' })]);
+    await world.advance(1_500);
+    // The stream then has the current version without the removal, as after a late write on Cassandra.
+    cluster.unreplicated.add('a');
+    world.other('DELETE', 'favorites/a');
+    world.other('PUT', 'favorites/b');
+    tv.setOnline(true);
+    await world.settle(tv.client.queue.flush());
+    expect([cluster.films.includes('a'), tv.client.queue.status.conflicts]).toMatchObject([false, [{ reason: 'changed' }]]);
+  });
 });

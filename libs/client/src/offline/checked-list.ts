@@ -48,7 +48,7 @@ export class CheckedList {
   erasedAt: ListState['erasedAt'];
   isLimited: ListState['isLimited'];
   /** Whether `entries` are in the order of their positions. */
-  hasOrder = false;
+  private hasOrder = false;
   private checkedMs = -Infinity;
   /** Null if the last check downloaded the list. */
   private covered: Set<string> | null = null;
@@ -70,6 +70,11 @@ export class CheckedList {
 
   covers({ id }: Entry): boolean {
     return this.nowMs() - this.checkedMs <= CHECK_MS && (!this.covered || this.covered.has(id));
+  }
+
+  /** Whether `entries` are in the list's order. Pages have that order too, although they have no positions. */
+  knowsOrder(): boolean {
+    return this.hasOrder || !this.covered;
   }
 
   /** Makes the last check valid from now on, or no longer valid. */
@@ -110,8 +115,10 @@ export class CheckedList {
     }
 
     const next = queued.slice(0, Math.ceil(CHANGES_PER_CHECK / batchMax) * batchMax);
-    const own = needsWhole && this.hasOrder ? next : [...next, ...unassessed];
-    const ids = [...new Set([...own.map(idOf), ...next.map(neighbourOf).filter(Boolean), ...changed] as string[])];
+    // In a list with limits, an item that is present now may later count as evicted, so the stream's word is not enough.
+    const own = needsWhole && this.hasOrder && !this.isLimited ? next : [...next, ...unassessed];
+    // The items that are sent first are read last, so that the other reads do not age them.
+    const ids = [...new Set([...own.map(idOf), ...next.map(neighbourOf).filter(Boolean), ...changed] as string[])].reverse();
     changed.clear();
     const found: Placed[] = [];
     for (let at = 0; at < ids.length; at += IDS_MAX) {

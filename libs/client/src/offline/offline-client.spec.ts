@@ -466,6 +466,27 @@ describe('the storage', () => {
     expect(windows[1]!.client.queue.status.changes.map(({ filmId }) => filmId)).toEqual(['w', 'x', 'y', 'z']);
   });
 
+  it("remembers that it has sent a change if another window's simultaneous write puts a change before it", async () => {
+    const world = new World();
+    world.other('PUT', 'favorites/a');
+    const [one, two] = [new Device(world), new Device(world)];
+    await world.advance(500);
+    two.setOnline(false);
+    await two.client.favorites.add('b');
+    await world.advance(100);
+    two.crash();
+    one.onWrite = () => {
+      one.onWrite = () => {};
+      for (const [key, text] of two.stored) one.stored.set(key, text);
+      return 'response-lost';
+    };
+    await one.client.favorites.remove('a');
+    await world.advance(500);
+    one.setOnline(true);
+    await world.settle(one.client.queue.flush());
+    expect(one.acknowledged).toMatchObject([{ change: { filmId: 'b' } }, { change: { filmId: 'a' }, mayHaveRaced: true }]);
+  });
+
   it("loses nothing if two windows without locks overwrite each other's write", async () => {
     const world = new World();
     const windows = [0, 1].map(() => ({ copy: new Map<string, string>(), pendingCount: 0, onStored() {} }));

@@ -57,14 +57,15 @@ export function changesToKeep(change: AnyChange): AnyChange[] {
 
 /**
  * An entry that the update does not change stays the same object, so that it is not stored again.
- * @param count limits the update to this many entries at the front
+ * @param lastId ends the update after this entry
  */
-export function withEach(state: QueueState, update: (entry: Entry) => Partial<Entry> | false, count?: number): QueueState {
+export function withEach(state: QueueState, update: (entry: Entry) => Partial<Entry> | false, lastId?: string): QueueState {
   const changes = state.changes.slice();
-  changes.slice(0, count).forEach((entry, at) => {
+  state.changes.some((entry, at) => {
     const fields = update(entry);
     if (fields && (Object.keys(fields) as (keyof Entry)[]).some((name) => fields[name] !== entry[name]))
       changes[at] = { ...entry, ...fields };
+    return entry.id === lastId;
   });
   return { ...state, changes };
 }

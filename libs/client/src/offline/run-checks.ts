@@ -46,9 +46,10 @@ export class RunChecks {
   }
 
   decide(entry: Entry, theirs = this.theirs(entry)): Decision {
-    const { entries, hasOrder } = this.listOf(entry.list);
+    const list = this.listOf(entry.list);
+    const { entries } = list;
     const neighbour = neighbourOf(entry);
-    const knowsPlace = !entry.position || (hasOrder && (!neighbour || !!entries.get(neighbour)));
+    const knowsPlace = !entry.position || (list.knowsOrder() && (!neighbour || !!entries.get(neighbour)));
     const decided = decide(entry, theirs, knowsPlace && entries.shows(entry));
     const decision = decided === 'send' && entry.isUnsure ? 'unsure' : decided;
     return decision === 'unsure' && this.environment.whenUnsure === 'hold' ? 'unknown' : decision;

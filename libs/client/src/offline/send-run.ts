@@ -164,7 +164,7 @@ export class SendRun {
     const list = this.checks.listOf(group[0]!.list);
     const byId = new Map(group.map((entry) => [entry.id, entry]));
     const update = (fields: (entry: Entry) => Partial<Entry>): Promise<void> =>
-      step((before) => withEach(before, ({ id }) => byId.has(id) && fields(byId.get(id)!), group.length));
+      step((before) => withEach(before, ({ id }) => byId.has(id) && fields(byId.get(id)!), group[group.length - 1]!.id));
     await update(({ isUnsure, position }) => ({ isUnsure, position, wasSent: true }));
     // In the meantime, a change may have been replaced, or undone because it could not be saved.
     if (!group.every(({ id }, at) => Object(state().changes[at]).id === id)) return;

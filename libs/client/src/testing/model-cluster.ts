@@ -29,6 +29,8 @@ export class ModelCluster {
   hasErasureQuery = true;
   /** False for the gateways of 0.4.0, whose pages have no version and no positions. */
   hasQueueFields = true;
+  /** What a page reports. The model evicts nothing. */
+  isLimited: boolean | undefined;
   /** The replica behind the streams does not receive the changes of these films. */
   readonly unreplicated = new Set<string>();
   capacity = Infinity;
@@ -106,7 +108,8 @@ export class ModelCluster {
     const [, , , , list = '', filmId] = url.pathname.split('/');
     const ids = url.searchParams.get('ids')?.split(',');
     const marks = this.marks[list];
-    const erasure = this.hasErasureQuery && url.searchParams.has('erasure') && { erasedAt: this.#erasedAt };
+    const erasure = this.hasErasureQuery &&
+      url.searchParams.has('erasure') && { erasedAt: this.#erasedAt, isLimited: this.isLimited };
     const pageOf = (all: readonly any[]): Result => {
       const items = ids ? ids.flatMap((id) => all.filter((item) => item.filmId === id)) : all;
       const hasFields = erasure && this.hasQueueFields && !marks;
