@@ -173,7 +173,7 @@ const CLIENT_INTERNALS =
   '^((monotonic|avoid|avoidMax|avoidedUntil|closedUntil|pause|pauseMax|patience|readPatience|writePatience|retryAfter|sent|until)Ms|' +
   'patienceGrowth|mayHaveApplied|canRenewSession|hasRenewed|nextAttempt|forRequest|levelsOf|batchMax|addBody|callsMax|' +
   'erasureChecksMs|checkedMs|hasBatches|assessed|checkLists|dropErased|lastMs|environment|isForeign|isPrompt|itemsOf|mayBeErased|requestOf|sendFront|' +
-  'acknowledge|acknowledged|withAcknowledged|dropVersion|inTurn|isAwaited|remember|saveSoon|sawList|unsave|' +
+  'acknowledge|acknowledged|withAcknowledged|dropVersion|inOrder|isAwaited|remember|saveSoon|sawList|unsave|' +
   'copyOf|knownOf|listOf|madeMs|makeRoom|isLoaded|isItemwise|batchBody|checkValue|setQuery|enqueue|isGuess|refuser|triesOf|' +
   'decide|entryOf|isDamaged|isHidden|isWrite|listIn|onStored|onWake|timeMs|verdict|followed|' +
   'atMs|draw|isKept|isLocked|isOnce|keyOf|listen|newId|nowMs|onChange|onFailure|onStep|onToken|received|retryMs|settle|' +

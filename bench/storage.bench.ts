@@ -24,7 +24,7 @@ export interface StorageBenchFigures {
   readonly checkpointMs: number;
   readonly putP99DuringCheckpointMs: number;
   /** The longest event loop iteration during the checkpoint. */
-  readonly longestTurnMs: number;
+  readonly longestIterationMs: number;
   /**
    * The time to open the engine after a clean stop, and after a crash with a log that holds half as many batches as there are
    * records.
@@ -99,11 +99,11 @@ export async function storageBench({
     const cleanMs = performance.now();
     engine = open(1);
     const cleanOpenMs = performance.now() - cleanMs;
-    let longestTurnMs = 0;
+    let longestIterationMs = 0;
     let turnMs = performance.now();
     let isWatching = true;
     const watch = () => {
-      longestTurnMs = Math.max(longestTurnMs, performance.now() - turnMs);
+      longestIterationMs = Math.max(longestIterationMs, performance.now() - turnMs);
       turnMs = performance.now();
       if (isWatching) setImmediate(watch);
     };
@@ -137,7 +137,7 @@ export async function storageBench({
       scanUs,
       checkpointMs,
       putP99DuringCheckpointMs: quantile(putTimesDuring, 0.99),
-      longestTurnMs,
+      longestIterationMs,
       cleanOpenMs,
       recoverMs,
     };

@@ -54,7 +54,7 @@ async function compile(groups, output) {
   if ('client' in programs) (await import('./client-types.mjs')).writeClientTypes(path.join(output, 'client'));
   if ('tv' in programs) (await import('./tv-page.mjs')).writeTvPage(path.join(output, 'apps/tv'));
   if ('bench/run' in programs)
-    for (const file of ['test/support/hosts/delay_line.py', 'test/support/stall-witness-process.mjs'])
+    for (const file of ['test/support/hosts/delay_line.py', 'test/support/stall-monitor-process.mjs'])
       cpSync(path.join(root, file), path.join(output, 'apps/bench', path.basename(file)));
   if ('gateway/main' in programs) {
     const swagger = path.join(root, 'node_modules/swagger-ui-dist');

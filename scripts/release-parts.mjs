@@ -9,8 +9,8 @@ import { END_TO_END, LOAD, LONG, MAIN_JOB, MUTANTS, properties, ROTATION, slowUn
 export const RESULTS_DIRECTORY = path.join(root, '.triptych-release');
 
 const FRESH_SEEDS = 5_000;
-/** The turns of test/support/rotation.ts, which divide the mutants. */
-const TURNS = [0, 1, 2, 3, 4];
+/** The groups of test/support/rotation.ts, which divide the mutants. */
+const GROUPS = [0, 1, 2, 3, 4];
 
 /** A long or release spec belongs to the part with the longest prefix of its path. */
 const SUBJECTS = {
@@ -49,11 +49,11 @@ function subjectPart(prefixes) {
   return part(...stagesOf('long'), ...stagesOf('release', '--maxWorkers=1'));
 }
 
-function mutantsPart(turn) {
+function mutantsPart(group) {
   // Only the first part tests the runner itself.
-  const flags = turn === 0 ? [] : ['--testNamePattern=^(?!a runner )'];
+  const flags = group === 0 ? [] : ['--testNamePattern=^(?!a runner )'];
   return part(
-    tests('planted bugs', { mode: LONG, only: [MUTANTS], flags, variables: { ...ROTATION, TRIPTYCH_TURN: `${turn}` } }),
+    tests('planted bugs', { mode: LONG, only: [MUTANTS], flags, variables: { ...ROTATION, TRIPTYCH_GROUP: `${group}` } }),
   );
 }
 
@@ -98,7 +98,7 @@ export const releaseParts = (commit) => ({
   'slow-units': part(slowUnitTests, properties),
   'end-to-end': part(tests('end-to-end tests', { mode: END_TO_END, except: MAIN_JOB })),
   ...Object.fromEntries(Object.entries(SUBJECTS).map(([name, prefixes]) => [name, subjectPart(prefixes)])),
-  ...Object.fromEntries(TURNS.map((turn) => [`mutants-${turn + 1}`, mutantsPart(turn)])),
+  ...Object.fromEntries(GROUPS.map((group) => [`mutants-${group + 1}`, mutantsPart(group)])),
   seeds: seedsPart(commit),
   load: part(tests('speed measurements', { mode: LOAD, except: ['bench/claims'] })),
   claims: part(tests('failed requests in benchmarks', { mode: LOAD, only: ['bench/claims'] })),

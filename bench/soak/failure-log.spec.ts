@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Period, Stall } from '../../test/support/stall-witness.js';
+import type { Period, Stall } from '../../test/support/stall-monitor.js';
 import { FailureLog } from './failure-log.js';
 
 it('every failure counts, and names its time, the fault and any stall of the machine', async () => {

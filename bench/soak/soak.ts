@@ -8,7 +8,7 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SeededRandom } from '@app/time';
 import { failuresText, inParallel, p99, runOpenLoop, send } from '../../test/support/load/timed-load.js';
-import { StallWitness } from '../../test/support/stall-witness.js';
+import { StallMonitor } from '../../test/support/stall-monitor.js';
 import type { Bench } from '../bench.js';
 import { untilNone } from '../cluster-state.js';
 import { fileSizes, FILLED_LIST_LENGTH, fillHosts, formCluster, type LimitedHost, limitedHosts } from '../limited-host.js';
@@ -97,7 +97,7 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
   const streams = new EventStreams(STREAMS, anyUrl);
   const faults = new Faults(hosts, (seconds * 1_000) / 3, log);
   const windows: Window[] = [];
-  const failures = new FailureLog(await StallWitness.start(), log);
+  const failures = new FailureLog(await StallMonitor.start(), log);
   const beganMs = performance.now();
   try {
     while (windows.length < count) {

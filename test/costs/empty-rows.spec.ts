@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { lastValueFrom, map, type Observable, of, tap } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { CassandraListStore, MemoryCells } from '@app/cassandra-store/testing';
+import { CassandraListStore, MemoryPartitions } from '@app/cassandra-store/testing';
 import { type JournalRequest, PATTERNS, type RowKey, serviceContext, STORED_TABLES } from '@app/contracts';
 import { Follower } from '@app/followers';
 import { type ListStore, readList, type TableScan } from '@app/list-store';
@@ -113,7 +113,7 @@ describe.each<[string, () => Engine]>([
   [
     'Cassandra',
     () => ({
-      store: new CassandraListStore({ cells: new MemoryCells(), clock: new SimClock(), random: new SeededRandom(1) }),
+      store: new CassandraListStore({ partitions: new MemoryPartitions(), clock: new SimClock(), random: new SeededRandom(1) }),
       run: lastValueFrom,
     }),
   ],

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { firstValueFrom, map } from 'rxjs';
@@ -43,7 +43,7 @@ it.each<[string, (bytes: Buffer) => unknown]>([
     work(Buffer.alloc(BYTES, step));
     if (step % 10 > 0) continue;
     clock.advance(1_000);
-    await nextTurn();
+    await nextIteration();
     gc({ type: 'minor' });
   }
   gc({ type: 'minor' });

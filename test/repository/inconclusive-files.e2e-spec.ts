@@ -1,4 +1,4 @@
-/** Runs a stage of the suites on small test files, which use the real judge of failed requests and a witness that always stalls. */
+/** Runs a stage of the suites on small test files, which use the real judge of failed requests and a monitor that always stalls. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -10,7 +10,7 @@ const support = (name: string): string => JSON.stringify(path.resolve('test/supp
 const PREAMBLE = `
 import { appendFileSync, readFileSync } from 'node:fs';
 import { current, expectNoFailures } from ${support('failed-requests.ts')};
-current.judge.witness.stallsIn = async () => [{ cause: 'steal', fromMs: 0, toMs: Infinity }];
+current.judge.monitor.stallsIn = async () => [{ cause: 'steal', fromMs: 0, toMs: Infinity }];
 appendFileSync(import.meta.filename + '.runs', '.');
 const isFirstRun = readFileSync(import.meta.filename + '.runs', 'utf8') === '.';
 const stall = () => expectNoFailures([{ fromMs: 0, toMs: 3_000, status: 504, what: 'late' }]);

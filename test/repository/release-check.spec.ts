@@ -32,9 +32,9 @@ describe('the parts of the release check', () => {
     expect(files.filter((file) => plainRunsOf(file).length > 1)).toEqual([MUTANTS]);
   });
 
-  it('rotate only the mutants, and through every turn', () => {
+  it('rotate only the mutants, and through every group', () => {
     expect(files.filter((file) => runsOf(file).some((variables) => 'TRIPTYCH_ROTATE' in variables))).toEqual([MUTANTS]);
-    expect(runsOf(MUTANTS)).toEqual(ROTATING_FILES.map((_, turn) => ({ TRIPTYCH_ROTATE: '1', TRIPTYCH_TURN: `${turn}` })));
+    expect(runsOf(MUTANTS)).toEqual(ROTATING_FILES.map((_, group) => ({ TRIPTYCH_ROTATE: '1', TRIPTYCH_GROUP: `${group}` })));
   });
 
   it('simulate other seeds on another commit', () => {

@@ -1,7 +1,7 @@
 import { TriptychError } from '@app/contracts';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { coveredMsOf, errorWithStatus, RequestJudge, statusOf, type FailedRequest } from './failed-requests.js';
-import type { Period, Stall } from './stall-witness.js';
+import type { Period, Stall } from './stall-monitor.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0, toFake: ['Date'] }));
 afterEach(() => void vi.useRealTimers());
@@ -58,7 +58,7 @@ it.each([
   expect(await verdictOn([{ status }], LONG)).toBe(verdict);
 });
 
-it('without a witness, nothing is excused', async () => {
+it('without a monitor, nothing is excused', async () => {
   expect(await verdictOn([{}], null)).toBe('failed');
 });
 

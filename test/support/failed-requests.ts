@@ -1,12 +1,12 @@
 /**
  * Judges and counts failed requests. A test that claims availability fails on any of them, unless a stall of the machine explains
- * it (stall-witness.ts). If stalls explain too much, the test is inconclusive.
+ * it (stall-monitor.ts). If stalls explain too much, the test is inconclusive.
  *
  * That verdict comes after the test's end. An exception in its middle would skip the test's other checks, so that a repeat could hide
  * a lost add, and would leave a shared cluster in the wrong state for the next test.
  */
 import { PROBLEMS } from '@app/http';
-import type { Period, StallWitness } from './stall-witness.js';
+import type { Period, StallMonitor } from './stall-monitor.js';
 
 export interface FailedRequest extends Period {
   /** Null if there was no response, or if the response was only late or degraded. */
@@ -71,7 +71,7 @@ function outageMsOf(failures: readonly Period[]): number {
   return totalMs;
 }
 
-export type Witness = Pick<StallWitness, 'stallsIn' | 'reportedIn'>;
+export type Monitor = Pick<StallMonitor, 'stallsIn' | 'reportedIn'>;
 
 /** The failed requests of one test. */
 export class RequestJudge {
@@ -79,8 +79,8 @@ export class RequestJudge {
   readonly #excused: FailedRequest[] = [];
   readonly #fromMs = Date.now();
 
-  /** @param witness without one, nothing is excused */
-  constructor(readonly witness: Witness | null) {}
+  /** @param monitor without one, nothing is excused */
+  constructor(readonly monitor: Monitor | null) {}
 
   /** @throws Error listing the failures that no stall of the machine explains */
   async judge(failures: readonly FailedRequest[]): Promise<void> {
@@ -105,7 +105,7 @@ export class RequestJudge {
     if (repeats + failovers + claims === 0) return null;
     const period = { fromMs: this.#fromMs, toMs: Date.now() };
     const durationMs = period.toMs - period.fromMs;
-    const stalledMs = coveredMsOf(this.witness?.reportedIn(period).stalls ?? [], period);
+    const stalledMs = coveredMsOf(this.monitor?.reportedIn(period).stalls ?? [], period);
     const excused = this.#excused;
     const excusedMs = outageMsOf(excused);
     const summary = [
@@ -121,12 +121,12 @@ export class RequestJudge {
   /** Returns why a failure is not excused, or null. */
   async #objectionTo({ fromMs, toMs, status }: FailedRequest): Promise<string | null> {
     if (!isExcusable(status)) return `a ${status} is never excused`;
-    if (this.witness === null) return 'this kind of test excuses nothing';
+    if (this.monitor === null) return 'this kind of test excuses nothing';
     const period = { fromMs: fromMs - AFTERMATH_MS, toMs };
-    const stalls = await this.witness.stallsIn(period);
+    const stalls = await this.monitor.stallsIn(period);
     const unexplainedMs = toMs - fromMs - coveredMsOf(stalls, { fromMs, toMs });
     if (stalls.length > 0 && unexplainedMs <= UNEXPLAINED_MAX_MS) return null;
-    const own = this.witness.reportedIn(period).ownSlowdowns.at(-1);
+    const own = this.monitor.reportedIn(period).ownSlowdowns.at(-1);
     if (own !== undefined) return `${own.cause} slowdown, but ${own.reason}`;
     return stalls.length === 0 ? 'no stall' : `${Math.round(unexplainedMs)} ms without a stall`;
   }

@@ -6,7 +6,7 @@ import supertest from 'supertest';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { current, RequestJudge } from './failed-requests.js';
 import { patientFetch, patientRequest } from './patient-requests.js';
-import type { Stall } from './stall-witness.js';
+import type { Stall } from './stall-monitor.js';
 import { strictCall, strictly, strictRequest } from './strict-requests.js';
 
 let stalls: Stall[];

@@ -1,20 +1,20 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { currentTurn, ROTATING_FILES, shareOf, skippedFiles } from './rotation.js';
+import { currentGroup, ROTATING_FILES, shareOf, skippedFiles } from './rotation.js';
 
-const turnOf = (counter: string) => currentTurn({ TRIPTYCH_ROTATE: '1', TRIPTYCH_TURN: counter });
-const TURNS = ['7', '8', '9', '10', '11'].map(turnOf);
+const groupOf = (counter: string) => currentGroup({ TRIPTYCH_ROTATE: '1', TRIPTYCH_GROUP: counter });
+const GROUPS = ['7', '8', '9', '10', '11'].map(groupOf);
 
 describe('a rotating file', () => {
   const files = ROTATING_FILES.flat();
 
   it('runs in exactly one of any five consecutive runs', () => {
-    const run = TURNS.flatMap((turn) => files.filter((file) => !skippedFiles(turn).includes(file)));
+    const run = GROUPS.flatMap((group) => files.filter((file) => !skippedFiles(group).includes(file)));
     expect(run.toSorted()).toEqual([...new Set(files)].toSorted());
   });
 
   it('is never skipped silently, because an invalid counter throws', () => {
-    for (const counter of ['next', '-1', '0.5']) expect(() => turnOf(counter)).toThrow(RangeError);
+    for (const counter of ['next', '-1', '0.5']) expect(() => groupOf(counter)).toThrow(RangeError);
   });
 
   it('exists', () => {
@@ -31,11 +31,11 @@ describe('a rotating file', () => {
 
 it('a rotating case runs in exactly one of any five consecutive runs', () => {
   const cases = 'abcdefghij'.split('');
-  expect(TURNS.flatMap((turn) => shareOf(cases, turn)).toSorted()).toEqual(cases);
+  expect(GROUPS.flatMap((group) => shareOf(cases, group)).toSorted()).toEqual(cases);
   expect(shareOf(cases, null)).toEqual(cases);
 });
 
 it('nothing is skipped in a release, or in a file that is run by name', () => {
-  for (const variables of [{}, { TRIPTYCH_ROTATE: '0', TRIPTYCH_TURN: '1' }]) expect(currentTurn(variables)).toBeNull();
+  for (const variables of [{}, { TRIPTYCH_ROTATE: '0', TRIPTYCH_GROUP: '1' }]) expect(currentGroup(variables)).toBeNull();
   expect(skippedFiles(null)).toEqual([]);
 });

@@ -5,7 +5,7 @@
  */
 import { COMMIT } from './commit-under-test.js';
 
-/** The files of each turn. All turns should take about the same time. */
+/** The files of each group. All groups should take about the same time. */
 export const ROTATING_FILES: readonly (readonly string[])[] = [
   [
     'apps/cli/src/commands/start.e2e-spec.ts',
@@ -39,7 +39,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/applications/nest-conventions.long-spec.ts',
     'test/system/drill/broken-applications.long-spec.ts',
     'test/repository/site.long-spec.ts',
-    'test/support/stall-witness.e2e-spec.ts',
+    'test/support/stall-monitor.e2e-spec.ts',
     'test/system/browser/local-regions.long-spec.ts',
     'test/system/monitoring/prometheus.long-spec.ts',
   ],
@@ -69,21 +69,21 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
 ];
 
 /**
- * Returns the index of this run's turn, or null if everything runs. Only the whole suite sets TRIPTYCH_ROTATE, so a file that is
+ * Returns the index of this run's group, or null if everything runs. Only the whole suite sets TRIPTYCH_ROTATE, so a file that is
  * run by name always runs.
- * @throws RangeError unless TRIPTYCH_TURN is empty or an integer >= 0
+ * @throws RangeError unless TRIPTYCH_GROUP is empty or an integer >= 0
  */
-export function currentTurn({ TRIPTYCH_ROTATE, TRIPTYCH_TURN } = process.env): number | null {
+export function currentGroup({ TRIPTYCH_ROTATE, TRIPTYCH_GROUP } = process.env): number | null {
   if (TRIPTYCH_ROTATE !== '1') return null;
-  const counter = Number(TRIPTYCH_TURN || COMMIT.count);
-  if (!Number.isSafeInteger(counter) || counter < 0) throw new RangeError(`the turn must be an integer >= 0, not ${counter}`);
+  const counter = Number(TRIPTYCH_GROUP || COMMIT.count);
+  if (!Number.isSafeInteger(counter) || counter < 0) throw new RangeError(`the group must be an integer >= 0, not ${counter}`);
   return counter % ROTATING_FILES.length;
 }
 
 /** Returns the cases that a run includes, of a test with too many to run each time. */
-export const shareOf = <Case>(cases: readonly Case[], turn = currentTurn()): Case[] =>
-  cases.filter((_, index) => turn === null || index % ROTATING_FILES.length === turn);
+export const shareOf = <Case>(cases: readonly Case[], group = currentGroup()): Case[] =>
+  cases.filter((_, index) => group === null || index % ROTATING_FILES.length === group);
 
 /** Returns the patterns of the files that a run skips. */
-export const skippedFiles = (turn = currentTurn()): string[] =>
-  turn === null ? [] : ['**/*.release-spec.ts', ...ROTATING_FILES.filter((_, index) => index !== turn).flat()];
+export const skippedFiles = (group = currentGroup()): string[] =>
+  group === null ? [] : ['**/*.release-spec.ts', ...ROTATING_FILES.filter((_, index) => index !== group).flat()];

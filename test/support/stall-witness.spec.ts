@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ownPartIn, type Stall, type Usage } from './stall-witness.js';
+import { ownPartIn, type Stall, type Usage } from './stall-monitor.js';
 
 /** Cores, and MB per second. */
 type Rates = Partial<Record<'own' | 'foreign' | 'ownMb' | 'foreignMb' | 'diskMb', number>>;

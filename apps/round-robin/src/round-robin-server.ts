@@ -1,5 +1,5 @@
 /**
- * A minimal load balancer. It sends each request to the next gateway in turn, and tries one more gateway if the connection is
+ * A minimal load balancer. It sends each request to the next gateway in rotation, and tries one more gateway if the connection is
  * refused.
  *
  * It balances requests rather than connections, because clients keep their connections open and would otherwise depend on one
@@ -86,7 +86,7 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
   const { answerTimeoutMs, streamTimeoutMs, keepAliveMs, cors, onOverload } = { ...DEFAULTS, ...options };
   const agent = new Agent({ keepAlive: true, timeout: answerTimeoutMs });
   const backlogs = gateways.map(() => new Backlog(systemClock));
-  let turn = 0;
+  let rotation = 0;
 
   function forward(incoming: IncomingMessage, outgoing: ServerResponse, first: number, attempt: number): void {
     const gateway = gateways[(first + attempt) % gateways.length] as GatewayAddress;
@@ -160,8 +160,8 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
   // Forward requests with a missing Host header or an unknown `Expect` value. The gateways reject them with a problem response.
   const serverOptions = { keepAliveTimeout: keepAliveMs, requireHostHeader: false, maxHeaderSize: HEADERS_MAX_BYTES };
   const server = createServer(serverOptions, (incoming, outgoing) => {
-    turn = (turn + 1) % gateways.length;
-    forward(incoming, outgoing, turn, 0);
+    rotation = (rotation + 1) % gateways.length;
+    forward(incoming, outgoing, rotation, 0);
   });
   keepRequestOrder(server);
   respondAfterHalfClose(server, systemClock);

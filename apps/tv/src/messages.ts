@@ -7,7 +7,7 @@ import type { TvState } from './tv-state.js';
 
 const NOTE_MS = 4_000;
 const ALERT_MS = 8_000;
-/** Further alerts wait for their turn. */
+/** Further alerts wait in a queue. */
 const ALERTS_MAX = 3;
 /** A change is shown as unsaved once an attempt has failed, or after this time. */
 const UNSAVED_MS = 1_000;

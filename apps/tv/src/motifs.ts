@@ -73,7 +73,7 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
   rays(draw, { shapes: [a, b, c] }) {
     const [x, y] = [between(draw, 20, 180), oneOf(draw, [190, 150])];
     const count = 9 + Math.floor(draw() * 4);
-    const at = (turn: number): readonly [number, number] => [x + 320 * Math.cos(turn), y - 320 * Math.sin(turn)];
+    const at = (angle: number): readonly [number, number] => [x + 320 * Math.cos(angle), y - 320 * Math.sin(angle)];
     const width = Math.PI / count;
     return [
       ...times(count, (index) => polygon(index % 3 === 1 ? b : a, [x, y], at(index * width), at((index + 0.5) * width))),

@@ -7,7 +7,7 @@ import { assert } from '@app/contracts';
 import type { CacheStatus, ReadCounts, ReadResult } from './cache-status.js';
 import { type Codec, jsonCodec } from './codecs.js';
 import { type Entry, entryOf, secondsOf, setCommand, storedKey, valueOf } from './entries.js';
-import { ask, type Fill, ignore, Leases } from './leases.js';
+import { ask, type Fill, ignore, Tickets } from './tickets.js';
 import { ReadThrough } from './read-through.js';
 import type { Reply } from './reply-parser.js';
 import { type Copy, NAME_PATTERN, type Topology } from './topology.js';
@@ -184,7 +184,7 @@ export class CacheApp<T> {
   refill<R>(key: string, source$: Observable<R>, select: (result: R) => T | undefined): Observable<R> {
     return defer(() => {
       const stored = this.#keyOf(key);
-      return new Leases(this.#fillOf(stored, SOURCE_TIMEOUT_MS, select)).takeAllAndFill(
+      return new Tickets(this.#fillOf(stored, SOURCE_TIMEOUT_MS, select)).takeAllAndFill(
         this.topology.copiesOf(stored),
         inCallerContext(source$),
       );
@@ -280,7 +280,7 @@ export class CacheApp<T> {
       }
     };
     const ttlSeconds = this.#lifetimeOf(this.#ttlMs);
-    return { key, ttlSeconds, leaseSeconds: Math.ceil(timeoutMs / 1_000) + 1, entryOf: entryOfResult };
+    return { key, ttlSeconds, ticketSeconds: Math.ceil(timeoutMs / 1_000) + 1, entryOf: entryOfResult };
   }
 }
 

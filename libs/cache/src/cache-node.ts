@@ -106,7 +106,7 @@ export class CacheNode {
   }
 
   #probe(connection: Connection): void {
-    // Only a lease shows whether CAS is enabled. A cache that takes no leases works without it.
+    // Only a ticket shows whether CAS is enabled. A cache that takes no tickets works without it.
     connection.send(this.#lastFailure?.kind === 'cas-disabled' ? 'mg probe N1 c' : 'mg probe', (reply) => {
       if (reply === null) return connection.close(this.#lastFailure!);
       this.#circuit.close();

@@ -1,5 +1,5 @@
 /**
- * One pipelined connection to memcached. The commands of an event loop turn are sent in one write, and replies arrive in the same
+ * One pipelined connection to memcached. The commands of an event loop iteration are sent in one write, and replies arrive in the same
  * order. All commands have the same timeout, so one timer for the oldest command is enough.
  *
  * A command that times out keeps its place in the queue, so that its late reply is recognized. Each command carries a number (the opaque)

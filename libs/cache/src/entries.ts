@@ -1,6 +1,6 @@
 /**
  * Converts an application's keys and values to memcached's. An entry's client flags hold a checksum of its key and value, so a
- * damaged value, another key's value and the empty placeholder of a lease all read as misses.
+ * damaged value, another key's value and the empty placeholder of a ticket all read as misses.
  */
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';

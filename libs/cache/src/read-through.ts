@@ -21,7 +21,7 @@ import {
 } from 'rxjs';
 import { pause } from '@app/circuit';
 import type { ReadResult } from './cache-status.js';
-import { ask, type Fill, ignore, Leases } from './leases.js';
+import { ask, type Fill, ignore, Tickets } from './tickets.js';
 import type { Reply } from './reply-parser.js';
 import type { Copy, Topology } from './topology.js';
 
@@ -44,7 +44,7 @@ export class ReadThrough<T> {
   /** Cache failures never make it fail. */
   readonly outcome$ = new AsyncSubject<Outcome<T>>();
   readonly #waits$ = new Subject<number>();
-  readonly #leases: Leases<T>;
+  readonly #tickets: Tickets<T>;
   #failure: ReadResult = 'unavailable';
   #isCalling = false;
   #isRefreshing = false;
@@ -60,7 +60,7 @@ export class ReadThrough<T> {
     private readonly options: ReadThroughOptions<T>,
     private readonly source$: Observable<T>,
   ) {
-    this.#leases = new Leases(options);
+    this.#tickets = new Tickets(options);
   }
 
   start(): void {
@@ -70,15 +70,15 @@ export class ReadThrough<T> {
     const direct$ = this.#waits$.pipe(
       mergeMap((waitMs) => pause(topology.ports.clock, waitMs)),
       take(1),
-      concatMap(() => this.#loaded(this.#leases.fill(this.#call$))),
+      concatMap(() => this.#loaded(this.#tickets.fill(this.#call$))),
     );
-    const release = (): void => void (this.#isRefreshing || this.#leases.release());
+    const release = (): void => void (this.#isRefreshing || this.#tickets.release());
     race(direct$, this.#read(copy, second))
       .pipe(tap({ next: release, error: release }))
       .subscribe(this.outcome$);
   }
 
-  /** Calls the source after `waitMs` at the latest, because a node may be slow, or the lease holder may have crashed. */
+  /** Calls the source after `waitMs` at the latest, because a node may be slow, or the ticket holder may have crashed. */
   callWithin(waitMs: number): void {
     if (!this.#isCalling) this.#waits$.next(waitMs);
   }
@@ -97,10 +97,10 @@ export class ReadThrough<T> {
     );
   }
 
-  /** `R` grants the lease of an item whose remaining TTL is below the given seconds. */
+  /** `R` grants the ticket of an item whose remaining TTL is below the given seconds. */
   #lookUp(copy: Copy): Observable<Reply | null> {
     const { staleSeconds } = this.options;
-    return this.#leases.take(copy, ` R${staleSeconds === 0 ? 0 : staleSeconds + 1} v t`);
+    return this.#tickets.take(copy, ` R${staleSeconds === 0 ? 0 : staleSeconds + 1} v t`);
   }
 
   #afterMiss(copy: Copy, miss: Reply, other: Copy | null): Observable<Outcome<T>> {
@@ -121,7 +121,7 @@ export class ReadThrough<T> {
   #waitOrLoad(copy: Copy, first: Reply): Observable<Outcome<T>> {
     const poll$ = pause(this.topology.ports.clock, POLL_MS).pipe(concatMap(() => this.#lookUp(copy)));
     return of<Reply | null>(first).pipe(
-      expand((reply) => (isLeasedToAnother(reply) ? poll$ : EMPTY)),
+      expand((reply) => (isReservedByAnother(reply) ? poll$ : EMPTY)),
       last(),
       concatMap((reply): Observable<Outcome<T>> => {
         const value = this.options.valueOf(reply);
@@ -144,7 +144,7 @@ export class ReadThrough<T> {
   }
 
   #load(source$: Observable<T>): Observable<Outcome<T>> {
-    return this.#loaded(this.#leases.takeAllAndFill(this.topology.copiesOf(this.options.key), source$));
+    return this.#loaded(this.#tickets.takeAllAndFill(this.topology.copiesOf(this.options.key), source$));
   }
 
   #loaded(value$: Observable<T>): Observable<Outcome<T>> {
@@ -152,5 +152,5 @@ export class ReadThrough<T> {
   }
 }
 
-const isLeasedToAnother = (reply: Reply | null): boolean =>
+const isReservedByAnother = (reply: Reply | null): boolean =>
   reply?.status === 'value' && reply.flags === 0 && reply.value.length === 0 && !reply.hasWon;

@@ -116,7 +116,7 @@ export class Topology {
       if (node === null) continue;
       const isQuarantined = quarantineMs > 0 && this.ports.clock.monotonicMs() < node.recoveredAtMs + quarantineMs;
       if (!zone.isWriteOnly && !isQuarantined) return { zone, connection: node.connection };
-      // This lookup measures the hit rate, which shows when the zone is warm. A lease's placeholder has flags of 0.
+      // This lookup measures the hit rate, which shows when the zone is warm. A ticket's placeholder has flags of 0.
       if (after === undefined && this.isOwn(zone))
         node.connection.send(`mg ${key} f`, (reply) => reply !== null && zone.count(reply.flags !== 0));
     }

@@ -257,7 +257,7 @@ describe('fetch', () => {
     expect(source).toHaveBeenCalledOnce();
   });
 
-  it('passes on an error of the source, and releases the lease for the next caller', () => {
+  it('passes on an error of the source, and releases the ticket for the next caller', () => {
     const { app, appIn, run, start, source, clock } = scene();
     const failing = new Subject<string>();
     const first = start(app.fetch('k', () => failing));
@@ -307,7 +307,7 @@ describe('fetch', () => {
     }
   });
 
-  it("does not mistake another client's value for a lease", () => {
+  it("does not mistake another client's value for a ticket", () => {
     const { app, start, clock, a } = scene();
     a.execute('ms films:k 2 T60\r\nhi\r\n');
     const results = start(app.fetch('k', () => of('new')));
@@ -316,7 +316,7 @@ describe('fetch', () => {
   });
 });
 
-describe('a lease is released, so that no other caller waits for it,', () => {
+describe('a ticket is released, so that no other caller waits for it,', () => {
   it.each(['a', 'c'])('if zone %s grants it after the timeout', (zone) => {
     const { app, server, run, source, clock } = scene();
     server(zone).delayMs = 20;
@@ -352,11 +352,11 @@ describe('races', () => {
     expect([a, b, c].map(({ items }) => items.size)).toEqual([0, 0, 0]);
   });
 
-  it('late lease: a lease that is granted after the source was called stores nothing', () => {
+  it('late ticket: a ticket that is granted after the source was called stores nothing', () => {
     const { app, start, source, clock, a } = scene();
     a.delayMs = 10;
     start(app.fetch('k', () => source('old'), { waitMs: 1 }));
-    // The delete of another process arrives after the call began, but before the request for the lease.
+    // The delete of another process arrives after the call began, but before the request for the ticket.
     clock.advance(5);
     a.execute('md films:k\r\n');
     clock.advance(200);
@@ -392,7 +392,7 @@ describe('races', () => {
     expect(run(app.lookUp('k')).result).toBe('hit');
   });
 
-  it('node restarts: a lease from before the restart does not fill a new lease with the same number', () => {
+  it('node restarts: a ticket from before the restart does not fill a new ticket with the same number', () => {
     const { app, appIn, run, start, source, clock, a } = scene();
     start(app.fetch('k', () => source('old', 1_000)));
     clock.advance(10);

@@ -160,8 +160,8 @@ class OpossumMachine implements CircuitMachine {
     this.#bucketsBegun = due;
   }
 
-  #rotate(turns: number): void {
-    for (let i = 0; i < turns; i++) this.#rotation.emit('rotate');
+  #rotate(count: number): void {
+    for (let i = 0; i < count; i++) this.#rotation.emit('rotate');
   }
 
   #enter(to: CircuitState): void {

@@ -21,8 +21,8 @@ export function makeAsk(
 ): Ask {
   const { ports, running, session } = environment;
   const { clock } = ports;
-  const takeTurn = turns(1);
-  const takeSlot = turns(ports.callsMax);
+  const takePath = gate(1);
+  const takeSlot = gate(ports.callsMax);
 
   /** Queues the call, and returns a function that takes it out of the queues. */
   const enqueue = (ticket: Ticket): Cancel => {
@@ -35,10 +35,10 @@ export function makeAsk(
       freeSlot = takeSlot('', () => fly(environment, ticket, [ticket], ticket.finish, () => freeSlot()));
     };
     // Writes to the same path are sent one at a time, so that the last call wins.
-    const endTurn = isRead ? begin() : takeTurn(asked.path, begin);
+    const leavePath = isRead ? begin() : takePath(asked.path, begin);
     return () => {
       freeSlot();
-      if (endTurn) endTurn();
+      if (leavePath) leavePath();
     };
   };
 
@@ -84,13 +84,13 @@ export function makeAsk(
 }
 
 /** Queues `begin`, which may run immediately. Call the returned function when the work finishes or is abandoned. */
-type TakeTurn = (key: string, begin: () => void) => Cancel;
+type Enter = (key: string, begin: () => void) => Cancel;
 
 /**
  * Queues in which only the first entries run, one queue per key.
  * @param width how many entries with the same key may run at once
  */
-function turns(width: number): TakeTurn {
+function gate(width: number): Enter {
   const queues = new Map<string, (() => void)[]>();
   return (key, begin) => {
     const queue = queues.get(key) || [];

@@ -17,8 +17,8 @@ function scene(more: Partial<InjectableFaults> = {}) {
   return { clock, faults, ask };
 }
 
-describe('a fault with a lease', () => {
-  it('ends unless its lease is renewed', () => {
+describe('a fault with a timeout', () => {
+  it('ends unless its timeout is renewed', () => {
     const { clock, faults, ask } = scene();
     const { id } = ask('POST', 'faults', { peer: ['b1', 'b2'], fault: 'hold', leaseMs: 1_000 });
     ask('POST', 'faults', { peer: 'c1', fault: 'hold', leaseMs: 1_000 });
@@ -87,7 +87,7 @@ describe('a process that allows only service faults', () => {
     return { clock, active, ask };
   }
 
-  it('ends them when their lease expires', () => {
+  it('ends them when their timeout expires', () => {
     const { clock, active, ask } = gateway();
     ask('POST', { ...FAULT, leaseMs: 1_000 });
     expect(ask('GET')).toEqual({ faults: [{ id: '1', ...FAULT, share: 1, callsHit: 7 }] });

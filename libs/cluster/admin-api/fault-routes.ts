@@ -1,4 +1,4 @@
-/** Admin routes that inject faults, for drills and the console. A lease ensures that a fault ends if its creator dies. */
+/** Admin routes that inject faults, for drills and the console. A timeout ensures that a fault ends if its creator dies. */
 import { z } from 'zod';
 import { ID_PATTERN, TriptychError } from '@app/contracts';
 import { type Cancel, type Clock, stopClockInPauses } from '@app/time';
@@ -24,10 +24,10 @@ export interface FaultLog {
 }
 
 const DELAY_MAX_MS = 60_000;
-const LEASE_MAX_MS = 600_000;
+const TIMEOUT_MAX_MS = 600_000;
 const SKEW_MAX_MS = 366 * 24 * 3_600_000;
 
-const leaseMs = z.int().min(1).max(LEASE_MAX_MS);
+const leaseMs = z.int().min(1).max(TIMEOUT_MAX_MS);
 const PEERS = 'a process name, *, or an array of names';
 const peerName = z.string().refine((peer) => peer === '*' || ID_PATTERN.test(peer), { error: PEERS });
 const delayMs = z.number().min(1).max(DELAY_MAX_MS);
@@ -97,18 +97,18 @@ const INJECTION = `Injects a fault and returns \`{"id": "1"}\`. The body has one
 
 \`peer\` is a process name, the cluster id of a linked region, an array of these, or \`*\`. The first link fault that matches a
 peer applies. An optional \`patternPrefix\`, such as \`store.peer\`, limits a link fault other than \`refuse\` to matching calls. With the optional \`leaseMs\`
-(1 to ${LEASE_MAX_MS}), a fault ends unless its lease is renewed. Faults are kept in memory and end with the process.
+(1 to ${TIMEOUT_MAX_MS}), a fault ends unless its timeout is renewed. Faults are kept in memory and end with the process.
 
-A service fault needs a lease, and \`delayMs\`, \`fail\` or both. \`share\` (default 1) is the fraction of calls that it hits. \`requests\`
+A service fault needs a timeout, and \`delayMs\`, \`fail\` or both. \`share\` (default 1) is the fraction of calls that it hits. \`requests\`
 is \`"all"\`, or \`{"tracePrefix": "..."}\` for the requests whose trace id starts with those 8 to 64 characters.
 
 All fault routes fail with \`ACCESS_DENIED\` unless the process was started with \`TRIPTYCH_FAULTS=on\` or \`--faults\`. A gateway with
 \`TRIPTYCH_SERVICE_FAULTS=on\` accepts only service faults.`;
 
 interface Injected extends Injection {
-  /** The request body, without its lease. */
+  /** The request body, without its timeout. */
   readonly body: object;
-  cancelLease?: Cancel;
+  cancelTimeout?: Cancel;
 }
 
 export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, clock: Clock): AdminRoute[] {
@@ -116,7 +116,7 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
   let count = 0;
 
   const add = (request: FaultBody): { id: string } => {
-    const { leaseMs: lease, ...body } = request;
+    const { leaseMs: timeout, ...body } = request;
     const id = String(++count);
     const fault: Injected = {
       body,
@@ -124,12 +124,12 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
     };
     injected.set(id, fault);
     log.warn({ id, fault: body }, 'fault injected');
-    if (lease !== undefined) renew(id, fault, lease);
+    if (timeout !== undefined) renew(id, fault, timeout);
     return { id };
   };
-  const renew = (id: string, fault: Injected, lease: number): void => {
-    fault.cancelLease?.();
-    fault.cancelLease = clock.after(lease, () => void lift([id]));
+  const renew = (id: string, fault: Injected, timeout: number): void => {
+    fault.cancelTimeout?.();
+    fault.cancelTimeout = clock.after(timeout, () => void lift([id]));
   };
   const list = () => ({
     faults: [...injected].map(([id, { body, callsHit }]) => ({ id, ...body, ...(callsHit && { callsHit: callsHit() }) })),
@@ -138,7 +138,7 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
     for (const id of ids) {
       const fault = injected.get(id);
       injected.delete(id);
-      fault?.cancelLease?.();
+      fault?.cancelTimeout?.();
       fault?.lift();
     }
     log.warn({ lifted: ids }, 'faults lifted');
@@ -148,9 +148,9 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
     if (injected.has(id)) return lift([id]);
     throw new TriptychError('ROUTE_UNKNOWN', 'no such fault is active', { id }, { reasonCode: 'unknown-fault' });
   };
-  const renewAll = ({ ids, leaseMs: lease }: z.infer<typeof Renewal>) => {
+  const renewAll = ({ ids, leaseMs: timeout }: z.infer<typeof Renewal>) => {
     const renewed = ids.filter((id) => injected.has(id));
-    for (const id of renewed) renew(id, injected.get(id)!, lease);
+    for (const id of renewed) renew(id, injected.get(id)!, timeout);
     return { renewed };
   };
 
@@ -158,7 +158,7 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
   const put = adminRoute(ADMIN_API.renewFaults, {
     isAudited: false,
     description:
-      'Renews the leases of faults. The body is `{"ids": ["1"], "leaseMs": 5000}`. Returns `{"renewed": ["1"]}`, which ' +
+      'Renews the timeouts of faults. The body is `{"ids": ["1"], "leaseMs": 5000}`. Returns `{"renewed": ["1"]}`, which ' +
       'omits faults that have ended.',
     body: Renewal,
     handle: renewAll,

@@ -12,7 +12,7 @@ export async function injectFault(cluster: Admin, process: ProcessRecord, body: 
   return (await cluster.admin(process, callTo(ADMIN_API.injectFault, { body, timeoutMs: TIMEOUT_MS }))).id;
 }
 
-/** Removes a fault. Succeeds if the fault no longer exists, because its lease expired or another client removed it. */
+/** Removes a fault. Succeeds if the fault no longer exists, because its timeout expired or another client removed it. */
 export async function removeFault(cluster: Admin, process: ProcessRecord, id: string): Promise<void> {
   const call = callTo(ADMIN_API.removeFault, { parameters: { id }, timeoutMs: TIMEOUT_MS });
   await cluster.admin(process, call).catch((error: Error) => {

@@ -73,7 +73,7 @@ export abstract class ClusterAgent {
   /** Adds an entry to the audit log without waiting for other nodes, so that operators can still act during an outage. */
   abstract record(entry: AuditEntry): void;
 
-  /** Takes the next turn at updating this copy of the state. */
+  /** Runs the next round of updating this copy of the state. */
   protected abstract sync(): Promise<void> | void;
 
   /** Tells the store nodes that this process is stopping. */

@@ -35,7 +35,7 @@ async function open(lists: Readonly<Record<string, string>>, table: 'favorites' 
   const sent: string[] = [];
   transport.lose = (pattern) => (pattern !== PATTERNS.ring && sent.push(pattern), null);
   const target: ListStore = { ...guardedStore({ store }, clock, { sharesErasureReads: true }) };
-  const rounds = () => copyFile(source, { target, clock, context, turn: () => of(null), concurrency: 2 });
+  const rounds = () => copyFile(source, { target, clock, context, permit: () => of(null), concurrency: 2 });
   return {
     cluster,
     transport,
@@ -165,7 +165,7 @@ describe('a copy from a file of many groups', () => {
     const addAll = store.addAll.bind(store);
     store.addAll = (request, context) => (down.has(request.row) ? UNAVAILABLE$ : addAll(request, context));
     const context = () => serviceContext('test', clock.monotonicMs() + 10_000);
-    return { clock, read, round$: copyFile(source, { target: store, clock, context, turn: () => of(null), concurrency: 2 }) };
+    return { clock, read, round$: copyFile(source, { target: store, clock, context, permit: () => of(null), concurrency: 2 }) };
   }
 
   it('reads only the groups with failed lists in a later round, and still counts all lists', async () => {

@@ -33,7 +33,7 @@ import {
 import { mergeList, type MergePorts } from './merge-list.js';
 import type { FileList, FileSource } from './sources/file-options.js';
 
-export interface FileCopyPorts extends MergePorts, Pick<CopyPorts, 'turn' | 'concurrency'> {
+export interface FileCopyPorts extends MergePorts, Pick<CopyPorts, 'permit' | 'concurrency'> {
   readonly clock: Clock;
 }
 
@@ -54,7 +54,7 @@ export function copyFile(source: FileSource, ports: FileCopyPorts): Observable<C
     const lists = source.listsIn(group);
     const left: number[] = [];
     const copy = (at: number): Observable<CopyCounts> =>
-      ports.turn().pipe(
+      ports.permit().pipe(
         // Calls to an unreachable store fail synchronously. Scheduling each list separately prevents a stack overflow.
         subscribeOn(asapScheduler),
         concatMap(() => copyFileList(table, lists[at]!, ports)),

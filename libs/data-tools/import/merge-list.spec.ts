@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { CassandraListStore, MemoryCells } from '@app/cassandra-store/testing';
+import { CassandraListStore, MemoryPartitions } from '@app/cassandra-store/testing';
 import { STORED_TABLES, serviceContext } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
@@ -16,7 +16,7 @@ import { plainOutput } from '@app/terminal';
 import { SeededRandom, SimClock } from '@app/time';
 import { concatMap, from, type Observable } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
-import { SlowCells } from '../../engines/cassandra-store/testing/slow-cells.js';
+import { SlowPartitions } from '../../engines/cassandra-store/testing/slow-partitions.js';
 import { slowStore } from '../../engines/migration/testing/slow-store.js';
 import { importLists } from './import-lists.js';
 import type { SourceOptions } from './sources/open-source.js';
@@ -37,7 +37,12 @@ const ENGINES: Record<string, Engine> = {
   'the built-in engine': () => clientOf(testCluster({ tablesOf: () => tables })),
   Cassandra: (clock = new SimClock(), random = new SeededRandom(1)) => ({
     clock,
-    store: new CassandraListStore({ cells: new SlowCells(new MemoryCells(), clock, random), clock, random, tables }),
+    store: new CassandraListStore({
+      partitions: new SlowPartitions(new MemoryPartitions(), clock, random),
+      clock,
+      random,
+      tables,
+    }),
   }),
 };
 

@@ -5,7 +5,7 @@ import { type CopyPorts, isCopied, partsOf, type TablePart } from '@app/migratio
 import type { Output } from '@app/terminal';
 import type { Clock } from '@app/time';
 import { map } from 'rxjs';
-import { type Pace, turnsOf } from './pace.js';
+import { type Pace, permitsOf } from './pace.js';
 
 export interface JobPorts {
   readonly clock: Clock;
@@ -31,10 +31,10 @@ export const callContext = (clock: Clock, timeoutMs: number = 10_000): CallConte
 export const pacedPorts = ({
   clock,
   pace,
-}: JobPorts): Pick<CopyPorts, 'context' | 'turn' | 'concurrency'> & { clock: Clock } => ({
+}: JobPorts): Pick<CopyPorts, 'context' | 'permit' | 'concurrency'> & { clock: Clock } => ({
   clock,
   context: () => callContext(clock),
-  turn: turnsOf(pace, clock),
+  permit: permitsOf(pace, clock),
   concurrency: pace.workers,
 });
 

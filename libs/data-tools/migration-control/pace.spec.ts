@@ -1,6 +1,6 @@
 import { SimClock } from '@app/time';
 import { expect, it } from 'vitest';
-import { turnsOf, waitMs } from './pace.js';
+import { permitsOf, waitMs } from './pace.js';
 
 it('copies only between the given times of the day, also over midnight', () => {
   const night = { from: 22 * 60, to: 6 * 60 };
@@ -12,9 +12,9 @@ it('copies only between the given times of the day, also over midnight', () => {
 
 it('reads no more lists a second than allowed', () => {
   const clock = new SimClock();
-  const turn = turnsOf({ listsPerSecond: 10, workers: 1 }, clock);
+  const permit = permitsOf({ listsPerSecond: 10, workers: 1 }, clock);
   let turns = 0;
-  for (let list = 0; list < 100; list++) turn().subscribe(() => turns++);
+  for (let list = 0; list < 100; list++) permit().subscribe(() => turns++);
   clock.advance(1_950);
   expect(turns).toBe(20);
   clock.advance(60_000);

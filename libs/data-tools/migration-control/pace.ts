@@ -23,7 +23,7 @@ export function waitMs(between: Pace['between'], minute: number): number {
 }
 
 /** Returns a function whose Observable emits when the next list may be read. */
-export function turnsOf({ listsPerSecond = Infinity, between }: Pace, clock: Clock): () => Observable<unknown> {
+export function permitsOf({ listsPerSecond = Infinity, between }: Pace, clock: Clock): () => Observable<unknown> {
   const rate = new RateLimit(listsPerSecond);
   return () =>
     defer(() => {

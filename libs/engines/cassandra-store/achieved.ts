@@ -1,6 +1,6 @@
 import type { Achieved } from '@app/list-store';
 import type { AtLevel } from './at-levels.js';
-import type { Coordinated } from './cells.js';
+import type { Coordinated } from './partitions.js';
 
 /** Omits the list of replicas, because Cassandra does not report which ones responded. */
 export function achievedBy(

@@ -3,7 +3,7 @@ import { type ConsistencyLevel, TriptychError } from '@app/contracts';
 import type { ListStoreRequest } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { catchError, defer, map, type Observable } from 'rxjs';
-import type { CqlLevel } from './cells.js';
+import type { CqlLevel } from './partitions.js';
 import { cqlLevelOf } from './levels.js';
 import { within } from './within.js';
 

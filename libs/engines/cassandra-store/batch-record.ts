@@ -5,7 +5,7 @@
  * Layout: the byte 0xca, and then the record as JSON.
  */
 import { batchItems, type PackedResult, packResult, unpackResult, type WriteAllRequest } from '@app/list-store';
-import type { Change, Mutation } from './cells.js';
+import type { Change, Mutation } from './partitions.js';
 import type { PlannedBatch, PlannedClear } from './plan-batch.js';
 import { foreign, requireRecent, VERSION } from './write-record.js';
 

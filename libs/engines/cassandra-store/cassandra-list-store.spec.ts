@@ -4,33 +4,37 @@ import { SeededRandom, SimClock } from '@app/time';
 import { catchError, concatMap, EMPTY, forkJoin, mergeMap, NEVER, type Observable, range, tap, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { CassandraListStore } from './cassandra-list-store.js';
-import type { CellCall, Cells } from './cells.js';
+import type { PartitionCall, Partitions } from './partitions.js';
 import { stampedSessionMemory } from './seen.js';
-import { contractOverCells } from './testing/contract-over-cells.js';
-import { LosingCells } from './testing/losing-cells.js';
-import { MemoryCells } from './testing/memory-cells.js';
-import { SlowCells } from './testing/slow-cells.js';
+import { contractOverPartitions } from './testing/contract-over-partitions.js';
+import { LosingPartitions } from './testing/losing-partitions.js';
+import { MemoryPartitions } from './testing/memory-partitions.js';
+import { SlowPartitions } from './testing/slow-partitions.js';
 
-contractOverCells('CassandraListStore over cells in memory', () => new MemoryCells());
+contractOverPartitions('CassandraListStore over partitions in memory', () => new MemoryPartitions());
 
 const ROW = { table: 'favorites', row: 'ann' } as const;
 const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };
 const REMOVE: Operation = { kind: 'remove' };
 const HOUR_MS = 3_600_000;
 
-/** A gateway with a clock of its own, over cells that it shares with others. */
+/** A gateway with a clock of its own, over partitions that it shares with others. */
 class Gateway {
   readonly store: CassandraListStore;
-  readonly cells: LosingCells;
+  readonly partitions: LosingPartitions;
 
   constructor(
-    cells: Cells,
+    partitions: Partitions,
     readonly clock: SimClock,
     skewMs = 0,
     seed = 1,
   ) {
-    this.cells = new LosingCells(cells);
-    this.store = new CassandraListStore({ cells: this.cells, clock: clock.at(() => skewMs), random: new SeededRandom(seed) });
+    this.partitions = new LosingPartitions(partitions);
+    this.store = new CassandraListStore({
+      partitions: this.partitions,
+      clock: clock.at(() => skewMs),
+      random: new SeededRandom(seed),
+    });
   }
 
   hear<T>(call: (context: CallContext) => Observable<T>, timeoutMs = 1_000): { value?: T; error?: WriteFailure; atMs?: number } {
@@ -77,9 +81,9 @@ describe('batches and clears', () => {
   };
 
   it('are one mutation each, and a clear is one tombstone after it has advanced the head', () => {
-    const cells = new MemoryCells();
-    const write = vi.spyOn(cells, 'write');
-    const gateway = new Gateway(cells, new SimClock());
+    const partitions = new MemoryPartitions();
+    const write = vi.spyOn(partitions, 'write');
+    const gateway = new Gateway(partitions, new SimClock());
     const films = Array.from({ length: 500 }, (_, at) => `film-${999 - at}`);
     gateway.addAll(films);
     expect(gateway.list({ limit: 500 })).toEqual(films);
@@ -91,17 +95,17 @@ describe('batches and clears', () => {
     ['fails', throwError(() => new TriptychError('STORE_READ_TIMEOUT', 'too many tombstones'))],
     ['never ends', NEVER],
   ])('a clear succeeds if the scan of the list %s', (_, scan$) => {
-    const gateway = new Gateway(new MemoryCells(), new SimClock());
+    const gateway = new Gateway(new MemoryPartitions(), new SimClock());
     gateway.addAll(['a', 'b']);
-    gateway.cells.readPlaces = () => scan$;
+    gateway.partitions.readPlaces = () => scan$;
     expect([gateway.clear().value?.removed, gateway.list()]).toEqual([2, []]);
   });
 
   it('a late clear from a clock that is an hour ahead keeps a later add', () => {
-    const [cells, clock] = [new MemoryCells(), new SimClock()];
-    const [ahead, right] = [new Gateway(cells, clock, HOUR_MS), new Gateway(cells, clock, 0, 2)];
+    const [partitions, clock] = [new MemoryPartitions(), new SimClock()];
+    const [ahead, right] = [new Gateway(partitions, clock, HOUR_MS), new Gateway(partitions, clock, 0, 2)];
     right.addAll(['old']);
-    ahead.cells.lost.push(false);
+    ahead.partitions.lost.push(false);
     const resume = resumeOf(ahead.clear());
     right.write('new', ADD);
     expect(ahead.clear(resume).value).toMatchObject({ removed: 1 });
@@ -109,13 +113,13 @@ describe('batches and clears', () => {
   });
 
   it('a late clear keeps a later add, even if it supersedes a lost write from a clock that is an hour ahead', () => {
-    const [cells, clock] = [new MemoryCells(), new SimClock()];
-    const [ahead, right] = [new Gateway(cells, clock, HOUR_MS), new Gateway(cells, clock, 0, 2)];
-    ahead.cells.lost.push(false);
+    const [partitions, clock] = [new MemoryPartitions(), new SimClock()];
+    const [ahead, right] = [new Gateway(partitions, clock, HOUR_MS), new Gateway(partitions, clock, 0, 2)];
+    ahead.partitions.lost.push(false);
     const { seen } = resumeOf(ahead.addAll(['lost']));
-    const write = ahead.cells.write.bind(ahead.cells);
-    const losing = vi.spyOn(ahead.cells, 'write').mockImplementation((key, mutation, call) => {
-      if (mutation.changes[0]?.kind === 'clear') ahead.cells.lost.push(false);
+    const write = ahead.partitions.write.bind(ahead.partitions);
+    const losing = vi.spyOn(ahead.partitions, 'write').mockImplementation((key, mutation, call) => {
+      if (mutation.changes[0]?.kind === 'clear') ahead.partitions.lost.push(false);
       return write(key, mutation, call);
     });
     const resume = resumeOf(ahead.clear({ seen }));
@@ -126,9 +130,9 @@ describe('batches and clears', () => {
   });
 
   it("a session's add survives its own late clear, although the item was still present", () => {
-    const gateway = new Gateway(new MemoryCells(), new SimClock());
+    const gateway = new Gateway(new MemoryPartitions(), new SimClock());
     gateway.write('film', ADD);
-    gateway.cells.lost.push(false);
+    gateway.partitions.lost.push(false);
     const { pending, seen } = resumeOf(gateway.clear());
     gateway.write('film', ADD, { ...ROW, seen });
     gateway.clear({ pending });
@@ -136,8 +140,8 @@ describe('batches and clears', () => {
   });
 
   it("a session's clear supersedes its own late batch", () => {
-    const gateway = new Gateway(new MemoryCells(), new SimClock());
-    gateway.cells.lost.push(false);
+    const gateway = new Gateway(new MemoryPartitions(), new SimClock());
+    gateway.partitions.lost.push(false);
     const { pending, seen } = resumeOf(gateway.addAll(['film']));
     gateway.clear({ seen });
     gateway.addAll(['film'], { pending });
@@ -145,18 +149,18 @@ describe('batches and clears', () => {
   });
 
   it('a batch with adds cannot be retried once tombstones may have expired', () => {
-    const [cells, clock] = [new MemoryCells(), new SimClock()];
-    const gateway = new Gateway(cells, clock);
-    gateway.cells.lost.push(true);
+    const [partitions, clock] = [new MemoryPartitions(), new SimClock()];
+    const gateway = new Gateway(partitions, clock);
+    gateway.partitions.lost.push(true);
     const resume = resumeOf(gateway.addAll(['film']));
-    expect(new Gateway(cells, clock, 10 * 24 * HOUR_MS).addAll(['film'], resume).error?.code).toBe('RETRY_TOKEN_INVALID');
+    expect(new Gateway(partitions, clock, 10 * 24 * HOUR_MS).addAll(['film'], resume).error?.code).toBe('RETRY_TOKEN_INVALID');
   });
 });
 
 describe('clocks', () => {
   it('an hour apart lose nothing while writes see each other', () => {
-    const [cells, clock] = [new MemoryCells(), new SimClock()];
-    const [ahead, right] = [new Gateway(cells, clock, HOUR_MS), new Gateway(cells, clock, 0, 2)];
+    const [partitions, clock] = [new MemoryPartitions(), new SimClock()];
+    const [ahead, right] = [new Gateway(partitions, clock, HOUR_MS), new Gateway(partitions, clock, 0, 2)];
     for (let turn = 0; turn < 3; turn++) {
       ahead.write('film', ADD);
       expect(right.list()).toEqual(['film']);
@@ -170,8 +174,8 @@ describe('clocks', () => {
 });
 
 describe('the deadline', () => {
-  const hanging = (): Cells =>
-    Object.assign(new LosingCells(new MemoryCells()), { readItems: () => NEVER, readRow: () => NEVER });
+  const hanging = (): Partitions =>
+    Object.assign(new LosingPartitions(new MemoryPartitions()), { readItems: () => NEVER, readRow: () => NEVER });
 
   it('ends a read to the millisecond, and a write whose read hangs, with nothing applied', () => {
     const gateway = new Gateway(hanging(), new SimClock());
@@ -188,18 +192,21 @@ describe('the deadline', () => {
   });
 
   it('keeps a write unknown that is sent again to nobody, but not another one that overrides it', () => {
-    const cells = new LosingCells(new MemoryCells());
-    const gateway = new Gateway(cells, new SimClock());
-    gateway.cells.lost.push(false);
+    const partitions = new LosingPartitions(new MemoryPartitions());
+    const gateway = new Gateway(partitions, new SimClock());
+    gateway.partitions.lost.push(false);
     const pending = gateway.write('film', ADD).error!.pending!;
-    cells.write = () => throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few'));
+    partitions.write = () => throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few'));
     expect(gateway.write('film', ADD, { ...ROW, pending }).error).toMatchObject({ code: 'STORE_WRITE_UNCERTAIN', pending });
     const { error } = gateway.write('film', REMOVE, { ...ROW, pending });
     expect([error?.code, error?.pending]).toEqual(['STORE_QUORUM_UNAVAILABLE', undefined]);
   });
 
   it('ends a write that Cassandra does not acknowledge as uncertain, with all that continues it', () => {
-    const gateway = new Gateway(Object.assign(new LosingCells(new MemoryCells()), { write: () => NEVER }), new SimClock());
+    const gateway = new Gateway(
+      Object.assign(new LosingPartitions(new MemoryPartitions()), { write: () => NEVER }),
+      new SimClock(),
+    );
     const { error, atMs } = gateway.write('film', ADD);
     expect([error?.code, error?.applied, error?.pending?.item, atMs]).toEqual(['DEADLINE_EXCEEDED', 'unknown', 'film', 1_000]);
     expect([gateway.clock.pending, gateway.store.uncertainWrites]).toEqual([0, 1]);
@@ -208,10 +215,10 @@ describe('the deadline', () => {
 
 describe('a write of unknown outcome', () => {
   it('may be repeated while Cassandra remembers a removal of the film, and a removal at any time', () => {
-    const [clock, cells] = [new SimClock(), new MemoryCells()];
-    const gateway = new Gateway(cells, clock);
+    const [clock, partitions] = [new SimClock(), new MemoryPartitions()];
+    const gateway = new Gateway(partitions, clock);
     const lose = (operation: Operation): PendingWrite => {
-      gateway.cells.lost.push(true);
+      gateway.partitions.lost.push(true);
       return gateway.write('film', operation).error!.pending!;
     };
     const [added, removed] = [lose(ADD), lose(REMOVE)];
@@ -226,24 +233,24 @@ describe('a write of unknown outcome', () => {
 
 describe('a fallback', () => {
   /** Only one replica is left. */
-  function oneLeft(cells: Cells): Cells {
+  function oneLeft(partitions: Partitions): Partitions {
     const none = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few', { needed: 2, alive: 1 });
     const guard =
       <A extends unknown[], T>(call: (...words: A) => Observable<T>) =>
       (...words: A): Observable<T> =>
-        (words.at(-1) as CellCall).consistency === 'LOCAL_ONE' ? call(...words) : throwError(() => none);
+        (words.at(-1) as PartitionCall).consistency === 'LOCAL_ONE' ? call(...words) : throwError(() => none);
     return {
-      readTable: (...w) => cells.readTable(...w),
-      readItems: guard((...w) => cells.readItems(...w)),
-      readRow: guard((...w) => cells.readRow(...w)),
-      readPlaces: guard((...w) => cells.readPlaces(...w)),
-      write: guard((...w) => cells.write(...w)),
-      count: guard((...w) => cells.count(...w)),
+      readTable: (...w) => partitions.readTable(...w),
+      readItems: guard((...w) => partitions.readItems(...w)),
+      readRow: guard((...w) => partitions.readRow(...w)),
+      readPlaces: guard((...w) => partitions.readPlaces(...w)),
+      write: guard((...w) => partitions.write(...w)),
+      count: guard((...w) => partitions.count(...w)),
     };
   }
 
   it('answers where the level cannot be had, and says so', () => {
-    const gateway = new Gateway(oneLeft(new MemoryCells()), new SimClock());
+    const gateway = new Gateway(oneLeft(new MemoryPartitions()), new SimClock());
     const refused = gateway.write('film', ADD).error;
     expect([refused?.code, refused?.applied, refused?.details]).toEqual([
       'STORE_QUORUM_UNAVAILABLE',
@@ -256,13 +263,13 @@ describe('a fallback', () => {
   });
 
   it('that is rejected leaves a write unknown if the level wanted may have had it', () => {
-    const cells = new LosingCells(new MemoryCells());
-    const write = cells.write.bind(cells);
+    const partitions = new LosingPartitions(new MemoryPartitions());
+    const write = partitions.write.bind(partitions);
     const none = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few');
-    cells.write = (key, mutation, call) =>
+    partitions.write = (key, mutation, call) =>
       call.consistency === 'LOCAL_ONE' ? throwError(() => none) : write(key, mutation, call);
-    const gateway = new Gateway(cells, new SimClock());
-    cells.lost.push(true);
+    const gateway = new Gateway(partitions, new SimClock());
+    partitions.lost.push(true);
     const { error } = gateway.write('film', ADD, { ...ROW, fallback: 'ONE' });
     expect([error?.code, error?.applied, error?.pending?.item]).toEqual(['STORE_WRITE_UNCERTAIN', 'unknown', 'film']);
     expect(gateway.list()).toEqual(['film']);
@@ -272,8 +279,8 @@ describe('a fallback', () => {
 describe('adds at the same time', () => {
   it('leave room between them', () => {
     const clock = new SimClock();
-    const gateway = new Gateway(new SlowCells(new MemoryCells(), clock, new SeededRandom(5)), clock);
-    new Gateway(gateway.cells, clock, HOUR_MS).write('first', ADD);
+    const gateway = new Gateway(new SlowPartitions(new MemoryPartitions(), clock, new SeededRandom(5)), clock);
+    new Gateway(gateway.partitions, clock, HOUR_MS).write('first', ADD);
     const films = ['a', 'b', 'c'];
     gateway.hear((context) => forkJoin(films.map((item) => gateway.store.write({ ...ROW, item, operation: ADD }, context))));
     for (const item of films) expect(gateway.write('new', { ...ADD, placement: { before: item } }).error).toBeUndefined();
@@ -285,7 +292,7 @@ describe('adds at the same time', () => {
   ])(
     'stop at the limit of the list through $gateways gateways, or at most $excess films later',
     ({ gateways, atOnce, excess }) => {
-      const [clock, memory] = [new SimClock(), new MemoryCells()];
+      const [clock, memory] = [new SimClock(), new MemoryPartitions()];
       const maxItemsPerRow = 100;
       const tables = [{ name: 'favorites', siblings: 'earliest', maxItemsPerRow }] as const;
       const context: CallContext = {
@@ -298,7 +305,7 @@ describe('adds at the same time', () => {
       let left = gateways;
       for (let number = 0; number < gateways; number++) {
         const store = new CassandraListStore({
-          cells: new SlowCells(memory, clock, new SeededRandom(number)),
+          partitions: new SlowPartitions(memory, clock, new SeededRandom(number)),
           clock,
           random: new SeededRandom(number),
           tables,
@@ -322,10 +329,10 @@ describe('adds at the same time', () => {
 
 describe('the level ALL', () => {
   it('cannot be had while a replica is dead, also by a write that changes nothing', () => {
-    const gateway = new Gateway(new MemoryCells(), new SimClock());
+    const gateway = new Gateway(new MemoryPartitions(), new SimClock());
     gateway.write('film', ADD);
-    const { readItems } = gateway.cells;
-    gateway.cells.readItems = (...call) =>
+    const { readItems } = gateway.partitions;
+    gateway.partitions.readItems = (...call) =>
       call[2].consistency === 'ALL'
         ? throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few'))
         : readItems(...call);
@@ -336,20 +343,20 @@ describe('the level ALL', () => {
 describe('a session', () => {
   it('is told when Cassandra has lost what it had seen', () => {
     const clock = new SimClock();
-    const before = new Gateway(new MemoryCells(), clock);
+    const before = new Gateway(new MemoryPartitions(), clock);
     const { seen } = before.write('film', ADD).value!;
-    const after = new Gateway(new MemoryCells(), clock);
+    const after = new Gateway(new MemoryPartitions(), clock);
     const { value } = after.hear((context) => after.store.list({ ...ROW, limit: 5, seen }, context));
     expect([value?.items, value?.achieved.tokenAhead]).toEqual([[], true]);
   });
 
   it('reads its own writes at ONE, too, though one replica has only the last of them', () => {
-    const [all, one] = [new MemoryCells(), new MemoryCells()];
+    const [all, one] = [new MemoryPartitions(), new MemoryPartitions()];
     const gateway = new Gateway(all, new SimClock());
     gateway.write('missed', ADD);
-    gateway.cells.write = (...call) => all.write(...call).pipe(concatMap(() => one.write(...call)));
-    gateway.cells.readRow = (key, limit, call) => (call.consistency === 'LOCAL_ONE' ? one : all).readRow(key, limit);
-    gateway.cells.readItems = (key, items, call) => (call.consistency === 'LOCAL_ONE' ? one : all).readItems(key, items);
+    gateway.partitions.write = (...call) => all.write(...call).pipe(concatMap(() => one.write(...call)));
+    gateway.partitions.readRow = (key, limit, call) => (call.consistency === 'LOCAL_ONE' ? one : all).readRow(key, limit);
+    gateway.partitions.readItems = (key, items, call) => (call.consistency === 'LOCAL_ONE' ? one : all).readItems(key, items);
     const { seen } = gateway.write('last', ADD).value!;
     expect(gateway.list({ level: 'ONE' })).toEqual(['last']);
     const forgotten = stampedSessionMemory.recall(1)!;
@@ -363,7 +370,7 @@ describe('a session', () => {
 
 describe('a long list', () => {
   it('is shown page by page, from both ends and with a filter', () => {
-    const gateway = new Gateway(new MemoryCells(), new SimClock());
+    const gateway = new Gateway(new MemoryPartitions(), new SimClock());
     const names = Array.from({ length: 700 }, (_, at) => `film-${(at * 337) % 700}`);
     for (let at = 0; at < names.length; at += 200) {
       const items = names
@@ -396,15 +403,15 @@ describe('a long list', () => {
   it.each(['first', 'last'] as const)(
     'resumes after the last item of a page that another device puts %s while the page is read',
     (placement) => {
-      const gateway = new Gateway(new MemoryCells(), new SimClock());
+      const gateway = new Gateway(new MemoryPartitions(), new SimClock());
       const films = Array.from({ length: 300 }, (_, at) => ({ item: `film-${at}`, value: Uint8Array.of(1) }));
       for (let at = 0; at < films.length; at += 100)
         gateway.hear((context) => gateway.store.addAll({ ...ROW, items: films.slice(at, at + 100) }, context));
       const page = (after?: Item) =>
         gateway.hear((context) => gateway.store.list({ ...ROW, limit: 100, ...(after && { after }) }, context)).value!.items;
-      const { readPlaces } = gateway.cells;
-      gateway.cells.readPlaces = (...call) => {
-        gateway.cells.readPlaces = readPlaces;
+      const { readPlaces } = gateway.partitions;
+      gateway.partitions.readPlaces = (...call) => {
+        gateway.partitions.readPlaces = readPlaces;
         return readPlaces(...call).pipe(tap(() => gateway.write('film-99', { kind: 'move', placement })));
       };
       const last = page().at(-1)!;

@@ -1,5 +1,5 @@
 /**
- * Implements ListStore on Apache Cassandra, by mapping lists to timestamped cells. cells.ts explains heads and stamps, and
+ * Implements ListStore on Apache Cassandra, by mapping lists to timestamped columns. partitions.ts explains heads and stamps, and
  * write-steps.ts explains how writes are ordered.
  */
 import {
@@ -37,7 +37,7 @@ import type {
 import { concatMap, defer, map, Observable, of } from 'rxjs';
 import { achievedBy } from './achieved.js';
 import { atLevels, levelsOf, readTimeout } from './at-levels.js';
-import type { CellCall, RowCells, RowReader } from './cells.js';
+import type { PartitionCall, RowRead, RowReader } from './partitions.js';
 import { inDatacenter } from './datacenter-sessions.js';
 import { evictItems } from './evict-items.js';
 import { itemsByName } from './items-by-name.js';
@@ -84,12 +84,12 @@ export class CassandraListStore implements ListStore, TableScan {
   };
 
   constructor(options: CassandraListStoreOptions) {
-    const { cells, clock, tables = STORED_TABLES, watchPolicy = defaultWatchPolicy } = options;
+    const { partitions, clock, tables = STORED_TABLES, watchPolicy = defaultWatchPolicy } = options;
     this.#options = options;
     this.#tables = new Map(tables.map((table) => [table.name, table]));
     this.#steps = new WriteSteps(options);
-    this.#watches = new RowWatches(cells, clock, watchPolicy);
-    this.#lateWrites = new LateWrites(cells, clock);
+    this.#watches = new RowWatches(partitions, clock, watchPolicy);
+    this.#lateWrites = new LateWrites(partitions, clock);
   }
 
   /** The number of writes that ended with an unknown outcome. */
@@ -120,8 +120,8 @@ export class CassandraListStore implements ListStore, TableScan {
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
     return this.#inSession(request, context, (local, table) => {
       requireValidPage(request, table);
-      return this.#reading('page', local, context, (cells) => {
-        const read$ = this.#readForSession(local, context, (call) => readPage(cells, request, call));
+      return this.#reading('page', local, context, (partitions) => {
+        const read$ = this.#readForSession(local, context, (call) => readPage(partitions, request, call));
         return read$.pipe(map(({ answer, ...reply }) => ({ ...answer.page, ...reply })));
       });
     });
@@ -130,8 +130,8 @@ export class CassandraListStore implements ListStore, TableScan {
   get(request: GetRequest & ListStoreRequest, context: CallContext): Observable<GetReply> {
     return this.#inSession(request, context, (local) => {
       requireDistinct(request.items);
-      return this.#reading('lookup', local, context, (cells) =>
-        this.#readForSession(local, context, (call) => cells.readItems(request, request.items, call)).pipe(
+      return this.#reading('lookup', local, context, (partitions) =>
+        this.#readForSession(local, context, (call) => partitions.readItems(request, request.items, call)).pipe(
           map(({ answer, ...reply }) => {
             const found = itemsByName(answer.items);
             const count = request.forLimits && { estimatedTotal: answer.head.itemCount };
@@ -162,18 +162,18 @@ export class CassandraListStore implements ListStore, TableScan {
     kind: 'page' | 'lookup',
     request: ListStoreRequest,
     context: CallContext,
-    read: (cells: RowReader) => Observable<R>,
+    read: (partitions: RowReader) => Observable<R>,
   ): Observable<R> {
-    const { cells, clock, listCache } = this.#options;
-    if (listCache === undefined) return read(cells);
+    const { partitions, clock, listCache } = this.#options;
+    if (listCache === undefined) return read(partitions);
     const halfTime$ = new Observable((subscriber) => clock.after(this.#leftMs(context) / 2, () => subscriber.next(null)));
-    return listCache.read(kind, request, cells, read, halfTime$);
+    return listCache.read(kind, request, partitions, read, halfTime$);
   }
 
-  #readForSession<T extends Omit<RowCells, 'items'>>(
+  #readForSession<T extends Omit<RowRead, 'items'>>(
     request: ListStoreRequest,
     context: CallContext,
-    read: (call: CellCall) => Observable<T>,
+    read: (call: PartitionCall) => Observable<T>,
   ): Observable<Pick<GetReply, 'achieved' | 'seen'> & { readonly answer: T }> {
     const { pending } = decodeSeen(request.seen);
     return atLevels(this.#options.clock, levelsOf(request), context.deadlineMs, (first, timeoutMs) =>
@@ -193,7 +193,7 @@ export class CassandraListStore implements ListStore, TableScan {
       if (this.#table(request).counted !== true)
         throw new TriptychError('REQUEST_INVALID', `items of ${request.table} are not counted`);
       const timeoutMs = this.#leftMs(context);
-      return this.#options.cells.count(request, { consistency: 'LOCAL_ONE', timeoutMs }).pipe(
+      return this.#options.partitions.count(request, { consistency: 'LOCAL_ONE', timeoutMs }).pipe(
         within(this.#options.clock, timeoutMs, readTimeout),
         map((count) => ({ count, coverage: 1, missing: [] })),
       );
@@ -210,9 +210,9 @@ export class CassandraListStore implements ListStore, TableScan {
   scan(request: TableScanRequest, context: CallContext): Observable<TableScanReply> {
     return defer(() => {
       this.#table(request);
-      const { cells, clock } = this.#options;
+      const { partitions, clock } = this.#options;
       const timeoutMs = this.#leftMs(context);
-      return scanTable(cells, request, { consistency: 'LOCAL_QUORUM', timeoutMs }, clock.wallMs()).pipe(
+      return scanTable(partitions, request, { consistency: 'LOCAL_QUORUM', timeoutMs }, clock.wallMs()).pipe(
         within(clock, timeoutMs, readTimeout),
         concatMap(({ rows, next }) => {
           const { followedSuffix, skipsEmpty } = request;

@@ -7,9 +7,9 @@ import type { ListStore, TableScan } from '@app/list-store';
 import { type Cancel, type Clock, type Random, systemClock, systemRandom } from '@app/time';
 import { defer, throwError } from 'rxjs';
 import { CassandraListStore } from './cassandra-list-store.js';
-import type { Cells } from './cells.js';
+import type { Partitions } from './partitions.js';
 import { durabilityError, readCommitLogSyncs, weakestOf } from './commit-log-sync.js';
-import { type CellCounts, CqlCells, NO_CALLS } from './cql-cells.js';
+import { type CallCounts, CqlPartitions, NO_CALLS } from './cql-partitions.js';
 import type { CqlSession, CqlSessionOptions, OpenCqlSession } from './cql-session.js';
 import { datacenterTagOf } from './datacenter-sessions.js';
 import { translateError } from './driver-errors.js';
@@ -63,7 +63,7 @@ export interface CassandraState {
   readonly commitLogSync: string | null;
   /** Non-fatal problems that the operator should fix, one per line; null if there are none. */
   readonly warning: string | null;
-  readonly attempts: CellCounts & { readonly uncertainWrites: number };
+  readonly attempts: CallCounts & { readonly uncertainWrites: number };
   /** Always empty, because the driver itself avoids failing nodes. */
   readonly circuits: readonly [];
 }
@@ -90,7 +90,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
     warn = (text) => process.emitWarning(text),
   } = options;
   let session: CqlSession | null = null;
-  let cells: CqlCells | null = null;
+  let partitions: CqlPartitions | null = null;
   let failure = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'still connecting to Cassandra', { needed: 1, alive: 0 });
   let found: {
     readonly copies: number;
@@ -151,7 +151,12 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
         removalsKeptMs: await readRemovalsKeptMs(session, keyspace),
         commitLogSync: weakestOf(syncs),
       };
-      cells = new CqlCells(session, keyspace, absentTables(keyspace, tables, columns), new Set(tablesWithFields(columns)));
+      partitions = new CqlPartitions(
+        session,
+        keyspace,
+        absentTables(keyspace, tables, columns),
+        new Set(tablesWithFields(columns)),
+      );
       for (const text of warnings) warn(text);
     } catch (error) {
       failure = error instanceof TriptychError ? error : translateError(error, 'read');
@@ -169,8 +174,8 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
       late: false,
     }));
   const store = new CassandraListStore({
-    cells: whenConnected(
-      () => cells,
+    partitions: whenConnected(
+      () => partitions,
       () => failure,
     ),
     clock,
@@ -183,7 +188,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
     removalsKeptMs: () => found?.removalsKeptMs ?? Infinity,
   });
   const obstacle = (): TriptychError | null => {
-    if (cells === null) return failure;
+    if (partitions === null) return failure;
     if (nodes().some(({ connection }) => connection === 'up')) return null;
     return new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no Cassandra node is reachable', { needed: 1, alive: 0 });
   };
@@ -198,7 +203,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
       nodes: nodes(),
       commitLogSync: found?.commitLogSync ?? null,
       warning: found?.warning ?? null,
-      attempts: { ...(cells?.counts ?? NO_CALLS), uncertainWrites: store.uncertainWrites },
+      attempts: { ...(partitions?.counts ?? NO_CALLS), uncertainWrites: store.uncertainWrites },
       circuits: [],
     }),
     close: () => {
@@ -209,16 +214,16 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
   };
 }
 
-/** Delegates to `cells()`, and fails with `failure()` while that returns null. */
-function whenConnected(cells: () => Cells | null, failure: () => TriptychError): Cells {
-  const orFail = <K extends keyof Cells>(name: K): Cells[K] =>
+/** Delegates to `partitions()`, and fails with `failure()` while that returns null. */
+function whenConnected(partitions: () => Partitions | null, failure: () => TriptychError): Partitions {
+  const orFail = <K extends keyof Partitions>(name: K): Partitions[K] =>
     ((...call: unknown[]) =>
       defer(() => {
-        const connected = cells();
+        const connected = partitions();
         return connected === null
           ? throwError(failure)
-          : (connected[name] as (...given: unknown[]) => ReturnType<Cells[K]>)(...call);
-      })) as Cells[K];
+          : (connected[name] as (...given: unknown[]) => ReturnType<Partitions[K]>)(...call);
+      })) as Partitions[K];
   return {
     readItems: orFail('readItems'),
     readRow: orFail('readRow'),

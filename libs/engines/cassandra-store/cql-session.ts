@@ -1,7 +1,7 @@
 /**
  * The interface to a Cassandra driver. Its implementation, libs/engines/cassandra-driver, is loaded only by processes that use Cassandra.
  */
-import type { CqlLevel } from './cells.js';
+import type { CqlLevel } from './partitions.js';
 
 export interface CqlStatement {
   readonly query: string;

@@ -4,19 +4,19 @@ import { SeededRandom, SimClock } from '@app/time';
 import { defer, NEVER, type Observable, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { CassandraListStore } from './cassandra-list-store.js';
-import type { CellCall, CqlLevel, Mutation } from './cells.js';
+import type { PartitionCall, CqlLevel, Mutation } from './partitions.js';
 import { datacenterTagOf } from './datacenter-sessions.js';
 import { copiesElsewhere } from './replication.js';
 import { decodeSeen, digestIn, encodeSeen, stampedSessionMemory, withDigest } from './seen.js';
-import { LosingCells } from './testing/losing-cells.js';
-import { MemoryCells } from './testing/memory-cells.js';
+import { LosingPartitions } from './testing/losing-partitions.js';
+import { MemoryPartitions } from './testing/memory-partitions.js';
 
 const ROW = { table: 'favorites', row: 'ann' };
 const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };
 const REMOVE: Operation = { kind: 'remove' };
 
 /** A data centre whose writes reach the other one only through `replicate`, or through a read that involves both. */
-class Datacenter extends MemoryCells {
+class Datacenter extends MemoryPartitions {
   readonly store: CassandraListStore;
   readonly levels: CqlLevel[] = [];
   readonly #written: Mutation[] = [];
@@ -31,14 +31,14 @@ class Datacenter extends MemoryCells {
     super();
     const datacenterTag = (): number => datacenterTagOf(name);
     this.store = new CassandraListStore({
-      cells: this,
+      partitions: this,
       clock: clock.at(() => skewMs),
       random: new SeededRandom(1),
       datacenterTag,
     });
   }
 
-  override readRow(key: RowKey, limit: number, call: CellCall): ReturnType<MemoryCells['readRow']> {
+  override readRow(key: RowKey, limit: number, call: PartitionCall): ReturnType<MemoryPartitions['readRow']> {
     return defer(() => {
       this.levels.push(call.consistency);
       if (call.consistency.startsWith('LOCAL_')) return super.readRow(key, limit);
@@ -49,7 +49,7 @@ class Datacenter extends MemoryCells {
     });
   }
 
-  override write(key: RowKey, mutation: Mutation): ReturnType<MemoryCells['write']> {
+  override write(key: RowKey, mutation: Mutation): ReturnType<MemoryPartitions['write']> {
     this.#written.push(mutation);
     return super.write(key, mutation);
   }
@@ -194,13 +194,13 @@ it.each([
   ['there are several data centres', datacenterTagOf('us')],
   ['its session has a write of unknown outcome', null],
 ])('the clear of a set outdates a lost add that rewrites its item because %s', (_, tag) => {
-  const [clock, cells] = [new SimClock(), new LosingCells(new MemoryCells())];
-  const store = new CassandraListStore({ cells, clock, random: new SeededRandom(1), datacenterTag: () => tag });
+  const [clock, partitions] = [new SimClock(), new LosingPartitions(new MemoryPartitions())];
+  const store = new CassandraListStore({ partitions, clock, random: new SeededRandom(1), datacenterTag: () => tag });
   const run = <T extends RowReply>(call: (context: CallContext) => Observable<T>): T => new Device().run({ clock }, call);
   const add = (more?: Partial<WriteRequest>) =>
     run((context) => store.write({ ...ROW, item: 'x', operation: ADD, ...more }, context));
   const lose = (more: Partial<WriteRequest>): UncertainWrite => {
-    cells.lost.push(false);
+    partitions.lost.push(false);
     try {
       add(more);
     } catch (error) {

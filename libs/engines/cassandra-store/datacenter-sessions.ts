@@ -12,13 +12,13 @@ import type { ListStoreRequest, RowReply } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
 import { readTimeout } from './at-levels.js';
-import type { Cells } from './cells.js';
+import type { Partitions } from './partitions.js';
 import { ANY_LIST_MAX_ITEMS } from './read-page.js';
 import { decodeSeen, digestIn, encodeSeen, withDigest } from './seen.js';
 import { within } from './within.js';
 
 export interface DatacenterOptions {
-  readonly cells: Cells;
+  readonly partitions: Partitions;
   readonly clock: Clock;
   /** Returns the tag of the local datacenter if the keyspace also has replicas in another one, and otherwise null. */
   readonly datacenterTag?: () => number | null;
@@ -50,14 +50,14 @@ export function inDatacenter<Request extends ListStoreRequest, Reply extends Row
 
 /** Emits whether a local quorum now has everything that any datacenter has acknowledged, including the write with `stamp`. */
 function catchUp(
-  { cells, clock }: DatacenterOptions,
+  { partitions, clock }: DatacenterOptions,
   key: ListStoreRequest,
   stamp: number,
   { deadlineMs }: CallContext,
 ): Observable<boolean> {
   return defer(() => {
     const timeoutMs = Math.min(FETCH_TIMEOUT_MS, (deadlineMs - clock.monotonicMs()) / 2);
-    return cells
+    return partitions
       .readRow(key, ANY_LIST_MAX_ITEMS, { consistency: 'EACH_QUORUM', timeoutMs })
       .pipe(within(clock, timeoutMs, readTimeout));
   }).pipe(

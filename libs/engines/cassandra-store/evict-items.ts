@@ -6,8 +6,8 @@ import { BATCH_ITEMS_MAX, type CallContext, type Item } from '@app/contracts';
 import { chunksOf, type EvictRequest } from '@app/list-store';
 import { concatMap, from, map, type Observable, reduce } from 'rxjs';
 import { atLevels, levelsOf } from './at-levels.js';
-import type { Change, StoredItem } from './cells.js';
-import { generationOf } from './item-cells.js';
+import type { Change, StoredItem } from './partitions.js';
+import { generationOf } from './item-columns.js';
 import { ANY_LIST_MAX_ITEMS } from './read-page.js';
 import { decodeSeen, encodeSeen } from './seen.js';
 import type { WriteSteps } from './write-steps.js';
@@ -17,12 +17,12 @@ export function evictItems(
   request: EvictRequest,
   context: CallContext,
 ): Observable<{ readonly seen: Uint8Array }> {
-  const { cells, clock } = steps.options;
+  const { partitions, clock } = steps.options;
   const [seen, levels] = [decodeSeen(request.seen), levelsOf({ level: 'QUORUM' })];
   const shown = new Map(request.items.map((one) => [one.item, one]));
   // Reading the whole row also corrects the count in its head, which decides when the next add evicts.
   return atLevels(clock, levels, context.deadlineMs, (consistency, timeoutMs) =>
-    cells.readRow(request, ANY_LIST_MAX_ITEMS, { consistency, timeoutMs }),
+    partitions.readRow(request, ANY_LIST_MAX_ITEMS, { consistency, timeoutMs }),
   ).pipe(
     concatMap(({ value: { head, items } }) => {
       const evicted = items.filter((found) => isAsShown(found, shown.get(found.item), seen.stamp));

@@ -1,5 +1,5 @@
 import type { Item } from '@app/contracts';
-import type { StoredItem } from './cells.js';
+import type { StoredItem } from './partitions.js';
 
 /** Indexes items by name, and drops their internal stamps. */
 export const itemsByName = (items: readonly StoredItem[]): ReadonlyMap<string, Item> =>

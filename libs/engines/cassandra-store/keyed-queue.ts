@@ -10,7 +10,7 @@ export class KeyedQueue {
   constructor(private readonly clock: Clock) {}
 
   /**
-   * Queues `work`, which holds its turn until it ends or is unsubscribed. Fails with `late()` if it has not started within
+   * Queues `work`, which holds the key until it ends or is unsubscribed. Fails with `late()` if it has not started within
    * `timeoutMs`.
    */
   take<T>(name: string, timeoutMs: number, late: () => TriptychError, work: () => Observable<T>): Observable<T> {

@@ -11,7 +11,7 @@ import { type ScannedRow, type TableScanRequest, withDigest } from '@app/list-st
 import type { Clock } from '@app/time';
 import { catchError, defer, EMPTY, from, map, mergeMap, type Observable, tap, toArray } from 'rxjs';
 import { readTimeout } from './at-levels.js';
-import type { Cells, StoredItem } from './cells.js';
+import type { Partitions, StoredItem } from './partitions.js';
 import { ANY_LIST_MAX_ITEMS } from './read-page.js';
 import { within } from './within.js';
 
@@ -50,7 +50,7 @@ export class LateWrites {
   readonly #parts = new Map<string, { readonly checks: Map<string, Check>; readonly scannedAtMs: number }>();
 
   constructor(
-    private readonly cells: Cells,
+    private readonly partitions: Partitions,
     private readonly clock: Clock,
   ) {}
 
@@ -59,7 +59,7 @@ export class LateWrites {
    * in a later scan.
    */
   withDigests(request: TableScanRequest, suffix: string, page: readonly StampedRow[], untilMs: number): Observable<ScannedRow[]> {
-    const { cells, clock } = this;
+    const { partitions, clock } = this;
     const checks = this.#checksOf(request, suffix);
     const rows = page.filter(({ row }) => row.endsWith(suffix));
     const check = ({ row, version, isEmpty }: StampedRow): Observable<unknown> =>
@@ -69,13 +69,15 @@ export class LateWrites {
         if (isEmpty) checks.set(row, { version, digest: digestOf([]), atMs, restMs: 0 });
         if (isEmpty || timeoutMs <= 0) return EMPTY;
         checks.set(row, { version, digest: checks.get(row)?.digest ?? '', atMs, restMs: FAILED_REST_MS });
-        return cells.readRow({ table: request.table, row }, ANY_LIST_MAX_ITEMS, { consistency: 'LOCAL_QUORUM', timeoutMs }).pipe(
-          within(clock, timeoutMs, readTimeout),
-          tap(({ items }) =>
-            checks.set(row, { version, digest: digestOf(items), atMs, restMs: items.length * REST_PER_ITEM_MS }),
-          ),
-          catchError(() => EMPTY),
-        );
+        return partitions
+          .readRow({ table: request.table, row }, ANY_LIST_MAX_ITEMS, { consistency: 'LOCAL_QUORUM', timeoutMs })
+          .pipe(
+            within(clock, timeoutMs, readTimeout),
+            tap(({ items }) =>
+              checks.set(row, { version, digest: digestOf(items), atMs, restMs: items.length * REST_PER_ITEM_MS }),
+            ),
+            catchError(() => EMPTY),
+          );
       });
     return from(this.#toCheck(rows, checks)).pipe(
       mergeMap(check, READS_AT_ONCE),

@@ -3,7 +3,7 @@
  * whether it has every write that a session has seen. A quorum gives the same guarantee at a higher cost.
  */
 import { type ConsistencyLevel, TriptychError } from '@app/contracts';
-import type { CqlLevel } from './cells.js';
+import type { CqlLevel } from './partitions.js';
 
 const CQL_LEVELS: Readonly<Partial<Record<ConsistencyLevel, CqlLevel>>> = {
   ONE: 'LOCAL_ONE',

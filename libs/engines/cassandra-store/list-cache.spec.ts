@@ -7,16 +7,17 @@ import { SeededRandom } from '@app/time';
 import { CassandraListStore } from './cassandra-list-store.js';
 import { ListCache } from './list-cache.js';
 import { stampedSessionMemory } from './seen.js';
-import { MemoryCells } from './testing/memory-cells.js';
+import { MemoryPartitions } from './testing/memory-partitions.js';
 
 const ROW = { table: 'favorites', row: 'ann' };
 
 function scene() {
   const sim = simCaches();
   const { clock } = sim;
-  const cells = new MemoryCells();
+  const partitions = new MemoryPartitions();
   const caches = { a: sim.process('a'), b: sim.process('b') };
-  const storeWith = (listCache?: ListCache) => new CassandraListStore({ cells, clock, random: new SeededRandom(1), listCache });
+  const storeWith = (listCache?: ListCache) =>
+    new CassandraListStore({ partitions, clock, random: new SeededRandom(1), listCache });
   /** The gateway `lossy` has no cache, so all of its invalidations are lost. */
   const stores = {
     a: storeWith(new ListCache(caches.a, () => true)),
@@ -51,14 +52,14 @@ function scene() {
   const tv = device();
   tv.add('heat');
   tv.list();
-  return { sim, clock, cells, caches, stores, context, device, tv };
+  return { sim, clock, partitions, caches, stores, context, device, tv };
 }
 
 it('serves pages and lookups of an unchanged list in every zone without Cassandra, but never a quorum read', () => {
-  const { tv, cells } = scene();
+  const { tv, partitions } = scene();
   tv.add('alien');
   const { achieved: _, ...fromStore } = tv.page();
-  const reads = [vi.spyOn(cells, 'readRow'), vi.spyOn(cells, 'readItems')];
+  const reads = [vi.spyOn(partitions, 'readRow'), vi.spyOn(partitions, 'readItems')];
   const items = fromStore.items.map((item) => ({ ...item, value: Buffer.from([0, 200]) }));
   expect(tv.page()).toEqual({ ...fromStore, items, achieved: { level: 'SESSION', fallback: false, cache: 'hit' } });
   expect([tv.list('b'), tv.has('heat'), tv.has('ronin'), tv.session.cache]).toEqual([['heat', 'alien'], true, false, 'hit']);
@@ -121,10 +122,10 @@ describe('races', () => {
   });
 
   it('concurrent writes: a removal that leaves the head unchanged is not undone', () => {
-    const { tv, cells, sim } = scene();
-    const write = cells.write.bind(cells);
+    const { tv, partitions, sim } = scene();
+    const write = partitions.write.bind(partitions);
     let late$!: Observable<unknown>;
-    vi.spyOn(cells, 'write').mockImplementationOnce((...args) => ((late$ = write(...args)), of({})));
+    vi.spyOn(partitions, 'write').mockImplementationOnce((...args) => ((late$ = write(...args)), of({})));
     tv.remove('heat');
     tv.add('alien');
     expect(tv.list()).toEqual(['heat', 'alien']);

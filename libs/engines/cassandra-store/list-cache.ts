@@ -23,7 +23,7 @@ import {
   takeUntil,
   tap,
 } from 'rxjs';
-import type { RowCells, RowReader, StoredItem } from './cells.js';
+import type { RowRead, RowReader, StoredItem } from './partitions.js';
 import { decodeSeen, DIGEST_BYTES, digestIn, withDigest } from './seen.js';
 
 const TTL_MS = 10_000;
@@ -41,21 +41,21 @@ export class ListCache {
   }
 
   /**
-   * Runs `read` on the cached list if it matches the session token, and otherwise on `cells`.
+   * Runs `read` on the cached list if it matches the session token, and otherwise on `partitions`.
    * @param kind only a page reads the whole list, and so can fill the cache
    * @param isLate$ emits when the read must stop waiting for the cache
    */
   read<R extends RowReply>(
     kind: 'page' | 'lookup',
     request: ListStoreRequest,
-    cells: RowReader,
-    read: (cells: RowReader) => Observable<R>,
+    partitions: RowReader,
+    read: (partitions: RowReader) => Observable<R>,
     isLate$: Observable<unknown>,
   ): Observable<R> {
     const { level, seen } = request;
     const app = level === 'SESSION' || level === 'ONE' ? this.#appFor(request) : null;
     const { stamp, pending } = decodeSeen(seen);
-    if (app === null || stamp === 0 || pending !== 0) return read(cells);
+    if (app === null || stamp === 0 || pending !== 0) return read(partitions);
     const key = keyOf(request);
     const digest = digestIn(seen);
     let result: Achieved['cache'];
@@ -71,13 +71,13 @@ export class ListCache {
     if (digest === null) app.reads.miss++;
     const bypass = (): Observable<R> => {
       if (result === undefined) app.reads[(result = 'unavailable')]++;
-      return read(cells);
+      return read(partitions);
     };
     return found$.pipe(
       concatMap(({ value: entry, ...found }) => {
         ({ result } = found);
         if (entry !== undefined) return startRead(readerOf(decodeRow(entry))).pipe(map((reply) => ({ ...reply, seen: seen! })));
-        return kind === 'page' && result !== 'unavailable' ? refill(app, key, cells, startRead) : startRead(cells);
+        return kind === 'page' && result !== 'unavailable' ? refill(app, key, partitions, startRead) : startRead(partitions);
       }),
       takeUntil(isLate$.pipe(filter(() => !isReading))),
       concatWith(defer(() => (isReading ? EMPTY : bypass()))),
@@ -106,15 +106,15 @@ const served = <R extends RowReply>(reply: R, cache: Achieved['cache']): R => ({
 function refill<R extends RowReply>(
   app: CacheApp<Uint8Array>,
   key: string,
-  cells: RowReader,
-  read: (cells: RowReader) => Observable<R>,
+  partitions: RowReader,
+  read: (partitions: RowReader) => Observable<R>,
 ): Observable<R> {
-  let whole: RowCells | null = null;
+  let whole: RowRead | null = null;
   const recording: RowReader = {
     readRow: (...args) =>
-      cells.readRow(...args).pipe(tap((row) => (whole = row.isWhole && row.items.length <= ITEMS_MAX ? row : null))),
-    readPlaces: (...args) => cells.readPlaces(...args),
-    readItems: (...args) => cells.readItems(...args),
+      partitions.readRow(...args).pipe(tap((row) => (whole = row.isWhole && row.items.length <= ITEMS_MAX ? row : null))),
+    readPlaces: (...args) => partitions.readPlaces(...args),
+    readItems: (...args) => partitions.readItems(...args),
   };
   const read$ = defer(() => read(recording)).pipe(
     map((reply) => {
@@ -127,7 +127,7 @@ function refill<R extends RowReply>(
     .pipe(map(({ reply, entry }) => (entry === undefined ? reply : { ...reply, seen: withDigest(reply.seen, digestOf(entry)) })));
 }
 
-function readerOf({ head, items }: RowCells): RowReader {
+function readerOf({ head, items }: RowRead): RowReader {
   return {
     readRow: () => of({ head, items, isWhole: true }),
     readPlaces: () => of({ head, places: items }),
@@ -138,7 +138,7 @@ function readerOf({ head, items }: RowCells): RowReader {
 type PackedItem = [item: string, position: string, value: string, writtenAtMs: number, stamp: number];
 
 /** An entry is the digest of its JSON text, followed by that text. */
-function encodeRow({ head, items }: RowCells): Uint8Array {
+function encodeRow({ head, items }: RowRead): Uint8Array {
   const pack = ({ item, position, value, writtenAtMs, stamp }: StoredItem): PackedItem => [
     item,
     position,
@@ -150,8 +150,8 @@ function encodeRow({ head, items }: RowCells): Uint8Array {
   return Buffer.concat([digestOf(hash('sha256', text, 'buffer')), text]);
 }
 
-function decodeRow(entry: Uint8Array): RowCells {
-  const [head, packed] = JSON.parse(new TextDecoder().decode(entry.subarray(DIGEST_BYTES))) as [RowCells['head'], PackedItem[]];
+function decodeRow(entry: Uint8Array): RowRead {
+  const [head, packed] = JSON.parse(new TextDecoder().decode(entry.subarray(DIGEST_BYTES))) as [RowRead['head'], PackedItem[]];
   const unpack = ([item, position, value, writtenAtMs, stamp]: PackedItem): StoredItem => ({
     item,
     position,

@@ -1,7 +1,7 @@
 /** Pure functions that validate page requests and select the items of a page. */
 import { ITEMS_AT_ONCE_MAX, type ListReply, type ListRequest, TriptychError } from '@app/contracts';
 import { foreignCursorError } from '@app/list-store';
-import type { Place } from './cells.js';
+import type { Place } from './partitions.js';
 import type { ListTable } from './list-table.js';
 import { comparePlaces } from './position.js';
 

@@ -5,7 +5,7 @@
  */
 import { type Item, TriptychError } from '@app/contracts';
 import type { ItemResult, WriteAllRequest } from '@app/list-store';
-import type { Change, Mutation, RowCells } from './cells.js';
+import type { Change, Mutation, RowRead } from './partitions.js';
 import { planAdd } from './plan-write.js';
 import type { Seen } from './seen.js';
 import type { WriteInputs } from './write-plan.js';
@@ -24,7 +24,7 @@ export interface PlannedClear {
 /** The positions of new items come from consecutive stamps that end at `inputs.stamp`. */
 export function planBatch(
   { add = [], remove = [], refreshAtMs }: WriteAllRequest,
-  read: RowCells,
+  read: RowRead,
   inputs: WriteInputs,
 ): PlannedBatch {
   const { stamp, places } = inputs;
@@ -62,7 +62,7 @@ export function planBatch(
  * @param limit the stamp to use instead, for a clear that is limited to earlier writes
  */
 export function planClear(
-  { head }: Pick<RowCells, 'head'>,
+  { head }: Pick<RowRead, 'head'>,
   seen: Seen,
   nextStamp: (after: number) => number,
   limit?: number,

@@ -2,7 +2,7 @@ import { forkJoin, map } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ListStoreDriver, objectIn, setOf, updateOf, upsertOf } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
-import { CassandraListStore, LosingCells, MemoryCells } from './testing/index.js';
+import { CassandraListStore, LosingPartitions, MemoryPartitions } from './testing/index.js';
 
 /** Two gateways, of which one has a clock that is an hour ahead. */
 let right: ListStoreDriver;
@@ -10,10 +10,10 @@ let ahead: ListStoreDriver;
 const rice = (): unknown => objectIn(right.found('rice'));
 
 beforeEach(() => {
-  const [clock, cells] = [new SimClock(), new LosingCells(new MemoryCells())];
+  const [clock, partitions] = [new SimClock(), new LosingPartitions(new MemoryPartitions())];
   const gateway = (skewMs: number): ListStoreDriver => {
-    const store = new CassandraListStore({ cells, clock: clock.at(() => skewMs), random: new SeededRandom(skewMs) });
-    const harness = { store, clock, loseNextReply: (applied: boolean) => cells.lost.push(applied), forgetSteps: () => {} };
+    const store = new CassandraListStore({ partitions, clock: clock.at(() => skewMs), random: new SeededRandom(skewMs) });
+    const harness = { store, clock, loseNextReply: (applied: boolean) => partitions.lost.push(applied), forgetSteps: () => {} };
     return Object.assign(new ListStoreDriver(harness, []), { table: 'user-maps' });
   };
   [right, ahead] = [gateway(0), gateway(3_600_000)];
@@ -103,15 +103,15 @@ describe('in a list with limits', () => {
     ['upserted', upsertOf({ quantity: 5 }, {})],
   ])("a field that was %s wins over the defaults of another datacenter's upsert", (_, first) => {
     const clock = new SimClock();
-    const [here, there, merged] = [new MemoryCells(), new MemoryCells(), new MemoryCells()];
+    const [here, there, merged] = [new MemoryPartitions(), new MemoryPartitions(), new MemoryPartitions()];
     let isCut = false;
-    const datacenter = (own: MemoryCells, other: MemoryCells): ListStoreDriver => {
-      const cells: MemoryCells = Object.create(own);
+    const datacenter = (own: MemoryPartitions, other: MemoryPartitions): ListStoreDriver => {
+      const partitions: MemoryPartitions = Object.create(own);
       for (const method of ['readRow', 'readItems', 'readPlaces'] as const)
-        Object.assign(cells, { [method]: own[method].bind(own) });
-      cells.write = (...call) =>
+        Object.assign(partitions, { [method]: own[method].bind(own) });
+      partitions.write = (...call) =>
         forkJoin([own, merged, ...(isCut ? [] : [other])].map((one) => one.write(...call))).pipe(map(([reply]) => reply!));
-      const store = new CassandraListStore({ cells, clock, random: new SeededRandom(1) });
+      const store = new CassandraListStore({ partitions, clock, random: new SeededRandom(1) });
       const list = new ListStoreDriver({ store, clock, loseNextReply() {}, forgetSteps() {} }, []);
       list.options.refreshAtMs = clock.wallMs();
       return Object.assign(list, { table: 'user-maps' });

@@ -4,8 +4,8 @@
  * and regardless of clocks (row model, F26 and F28).
  */
 import { checkUpdate, type Operation, TriptychError } from '@app/contracts';
-import type { Merge, StoredItem } from './cells.js';
-import { entriesOf, generationOf, storedItem, writtenFields } from './item-cells.js';
+import type { Merge, StoredItem } from './partitions.js';
+import { entriesOf, generationOf, storedItem, writtenFields } from './item-columns.js';
 import type { PlannedWrite, WriteInputs } from './write-plan.js';
 
 /** Limits the entries of an item, because a deleted field keeps its entry until the next set. */
@@ -40,8 +40,8 @@ export function planUpdate(
 
 /** Returns exactly the bytes that a read will show. */
 function valueAfter(found: StoredItem, entries: Readonly<Record<string, string>>): Uint8Array {
-  const cells = found.updated?.cells ?? { value: found, position: found.position, fields: null };
-  const fields = { ...cells.fields, ...entries };
-  if (JSON.stringify(fields).length <= ENTRIES_MAX_LENGTH) return storedItem(found.item, { ...cells, fields })!.value;
+  const columns = found.updated?.columns ?? { value: found, position: found.position, fields: null };
+  const fields = { ...columns.fields, ...entries };
+  if (JSON.stringify(fields).length <= ENTRIES_MAX_LENGTH) return storedItem(found.item, { ...columns, fields })!.value;
   throw new TriptychError('STORE_VALUE_TOO_LARGE', `too many fields of ${found.item} have been updated: set its whole value`);
 }

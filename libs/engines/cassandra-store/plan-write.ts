@@ -9,8 +9,8 @@ import {
   TriptychError,
   withFields,
 } from '@app/contracts';
-import type { Change, Mutation, RowCells, StoredItem } from './cells.js';
-import { generationOf } from './item-cells.js';
+import type { Change, Mutation, RowRead, StoredItem } from './partitions.js';
+import { generationOf } from './item-columns.js';
 import type { ListTable } from './list-table.js';
 import { planUpdate } from './plan-update.js';
 import { hasNeighbour, positionFor } from './position.js';
@@ -19,7 +19,7 @@ import type { PlannedWrite, WriteInputs } from './write-plan.js';
 export const VALUE_MAX_BYTES = 8 * 1024;
 /**
  * Once a list exceeds this fraction of the item limit, every add counts the items exactly. Shorter lists use the approximate
- * count in the head (cells.ts), which is corrected periodically. The approximate count drifts because concurrent adds read the
+ * count in the head (partitions.ts), which is corrected periodically. The approximate count drifts because concurrent adds read the
  * same number, and each of them writes that number plus one.
  */
 const EXACT_FROM = 0.9;
@@ -29,7 +29,7 @@ const COUNTED_EVERY = 0.01;
 /** Returns whether the write must read all positions, either to find a neighbour or to count the items exactly. */
 export function needsPlaces(
   { maxItemsPerRow }: ListTable,
-  { head, items }: RowCells,
+  { head, items }: RowRead,
   newCount: number,
   operation?: Operation,
 ): boolean {
@@ -41,7 +41,7 @@ export function needsPlaces(
 }
 
 /** @throws TriptychError ITEM_NOT_FOUND, NEIGHBOUR_NOT_FOUND, POSITION_EXHAUSTED, LIST_FULL, STORE_VALUE_TOO_LARGE */
-export function planWrite(item: string, operation: Operation, read: RowCells, inputs: WriteInputs): PlannedWrite {
+export function planWrite(item: string, operation: Operation, read: RowRead, inputs: WriteInputs): PlannedWrite {
   if (operation.kind === 'update' && inputs.table.updatable !== true)
     throw new TriptychError('REQUEST_INVALID', `the items of ${inputs.table.name} have no fields to update`);
   const found = read.items.find((stored) => stored.item === item) ?? null;
@@ -49,7 +49,7 @@ export function planWrite(item: string, operation: Operation, read: RowCells, in
   const itemCount = places?.length ?? read.head.itemCount;
   if (operation.kind === 'remove' && inputs.writtenBeforeMs !== undefined) {
     if (found === null || found.writtenAtMs >= inputs.writtenBeforeMs) return { mutation: null, result: null };
-    // A tombstone wins a tie. It gets the lowest stamp that covers the old cells, so that it loses to a concurrent write.
+    // A tombstone wins a tie. It gets the lowest stamp that covers the old columns, so that it loses to a concurrent write.
     const removal = mutationOf(stamp, Math.max(0, itemCount - 1), [{ kind: 'remove', item }]);
     return { mutation: { ...removal, stamp: Math.max(generationOf(found), 1_000 * inputs.writtenBeforeMs - 1) }, result: null };
   }

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '@app/time';
-import type { Place } from './cells.js';
+import type { Place } from './partitions.js';
 import { comparePlaces, firstPosition, lastPosition, positionFor, writerMark } from './position.js';
 
 const NOW = 1_700_000_000_000_000;

@@ -13,7 +13,7 @@
  */
 import { fractionBetween, type Placement, POSITION_DIGITS as DIGITS, TriptychError } from '@app/contracts';
 import type { Random } from '@app/time';
-import type { Place } from './cells.js';
+import type { Place } from './partitions.js';
 
 const BASE = DIGITS.length;
 const STAMP_DIGITS = 9;

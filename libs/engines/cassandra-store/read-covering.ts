@@ -4,7 +4,7 @@
  */
 import { TriptychError } from '@app/contracts';
 import { catchError, concatMap, type Observable, of } from 'rxjs';
-import type { CqlLevel, RowHead } from './cells.js';
+import type { CqlLevel, RowHead } from './partitions.js';
 import { NEXT_LEVEL } from './levels.js';
 import { decodeSeen } from './seen.js';
 

@@ -4,7 +4,7 @@
  */
 import type { Item, ListRequest } from '@app/contracts';
 import { concatMap, map, type Observable, of } from 'rxjs';
-import type { Coordinated, CellCall, Place, RowHead, RowReader, StoredItem } from './cells.js';
+import type { Coordinated, PartitionCall, Place, RowHead, RowReader, StoredItem } from './partitions.js';
 import { itemsByName } from './items-by-name.js';
 import { matches, type Page, placesFor } from './page.js';
 
@@ -21,14 +21,15 @@ export interface PageRead extends Coordinated {
   readonly page: Page;
 }
 
-export function readPage(cells: RowReader, request: ListRequest, call: CellCall): Observable<PageRead> {
-  return cells.readRow(request, request.whole ? ANY_LIST_MAX_ITEMS : WHOLE_MAX_ITEMS, call).pipe(
+export function readPage(partitions: RowReader, request: ListRequest, call: PartitionCall): Observable<PageRead> {
+  return partitions.readRow(request, request.whole ? ANY_LIST_MAX_ITEMS : WHOLE_MAX_ITEMS, call).pipe(
     concatMap((row) => {
       if (row.isWhole && request.whole) return of({ ...row, page: allRemaining(request, row.items) });
       if (row.isWhole) return fillPage(request, row.items, () => of(row.items)).pipe(map((page) => ({ ...row, page })));
-      return cells.readPlaces(request, call).pipe(
+      return partitions.readPlaces(request, call).pipe(
         concatMap(({ places, ...read }) => {
-          const readSome = (names: readonly string[]) => cells.readItems(request, names, call).pipe(map(({ items }) => items));
+          const readSome = (names: readonly string[]) =>
+            partitions.readItems(request, names, call).pipe(map(({ items }) => items));
           return fillPage(request, places, readSome).pipe(map((page) => ({ ...read, page })));
         }),
       );

@@ -1,7 +1,7 @@
 /** Scans the rows of a table in token order. */
 import type { TableScanRequest } from '@app/list-store';
 import { map, type Observable } from 'rxjs';
-import type { CellCall, Cells, TokenRange } from './cells.js';
+import type { PartitionCall, Partitions, TokenRange } from './partitions.js';
 import type { StampedRow } from './late-writes.js';
 
 const PAGE_ROWS = 500;
@@ -20,13 +20,13 @@ export function tokensOf(part: number, parts: number): Pick<TokenRange, 'after' 
 
 /** @param nowMs wall-clock time, in ms since 1970 */
 export function scanTable(
-  cells: Cells,
+  partitions: Partitions,
   { table, part, parts, after, skipsEmpty }: TableScanRequest,
-  call: CellCall,
+  call: PartitionCall,
   nowMs: number,
 ): Observable<{ readonly rows: readonly StampedRow[]; readonly next: string | null }> {
   const range = tokensOf(part, parts);
-  return cells
+  return partitions
     .readTable(
       { table, ...range, ...(after !== undefined && { after: BigInt(after) }), limit: PAGE_ROWS, findsEmpty: skipsEmpty },
       call,

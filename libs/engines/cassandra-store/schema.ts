@@ -15,7 +15,7 @@ export const COLUMNS = {
   item_count: 'int',
 } as const;
 
-/** The column of an updatable table that holds the updates (item-cells.ts). Only updates fail if an older keyspace lacks it. */
+/** The column of an updatable table that holds the updates (item-columns.ts). Only updates fail if an older keyspace lacks it. */
 const FIELDS = { column: 'fields', type: 'map<text, text>' } as const;
 
 export interface SchemaPlace {

@@ -4,16 +4,16 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { serviceContext, type TriptychError } from '@app/contracts';
 import { rowCopies, type RowEvent } from '@app/list-store';
 import { SeededRandom, SimClock } from '@app/time';
-import type { Change } from './cells.js';
+import type { Change } from './partitions.js';
 import { CassandraListStore } from './cassandra-list-store.js';
-import { MemoryCells } from './testing/memory-cells.js';
+import { MemoryPartitions } from './testing/memory-partitions.js';
 import { defaultWatchPolicy } from './watch-row.js';
 
 const ROW = { table: 'favorites', row: 'ann' };
 
 it.each([3, 30])('%i watches of a long row share each read of it', (count) => {
-  const [clock, cells] = [new SimClock(), new MemoryCells()];
-  const store = new CassandraListStore({ cells, clock, random: new SeededRandom(1) });
+  const [clock, partitions] = [new SimClock(), new MemoryPartitions()];
+  const store = new CassandraListStore({ partitions, clock, random: new SeededRandom(1) });
   const context = { ...serviceContext('test', Infinity), priority: 'read' } as const;
   const write = (request: object): void => {
     store.writeAll({ ...ROW, ...request }, { ...context, deadlineMs: clock.monotonicMs() + 1_000 }).subscribe();
@@ -22,8 +22,8 @@ it.each([3, 30])('%i watches of a long row share each read of it', (count) => {
   for (const from of [0, 300])
     write({ add: Array.from({ length: 300 }, (_, at) => ({ item: `film-${from + at}`, value: Uint8Array.of(1) })) });
   let reads = 0;
-  const readRow = cells.readRow.bind(cells);
-  cells.readRow = (key, limit) => ((reads += Number(limit > 600)), readRow(key, limit));
+  const readRow = partitions.readRow.bind(partitions);
+  partitions.readRow = (key, limit) => ((reads += Number(limit > 600)), readRow(key, limit));
   const heard = Array.from({ length: count }, () => {
     const events: RowEvent[] = [];
     const watching = store.watch(ROW, context).subscribe((event) => events.push(event));
@@ -48,11 +48,11 @@ const put = (item: string, byte = 1): Change => ({
 const films = (count: number): Change[] => Array.from({ length: count }, (_, at) => put(`film-${at}`));
 
 function start(watchPolicy = defaultWatchPolicy) {
-  const [clock, cells, watching] = [new SimClock(), new MemoryCells(), new Subscription()];
+  const [clock, partitions, watching] = [new SimClock(), new MemoryPartitions(), new Subscription()];
   onTestFinished(() => watching.unsubscribe());
-  const store = new CassandraListStore({ cells, clock, random: new SeededRandom(1), watchPolicy });
+  const store = new CassandraListStore({ partitions, clock, random: new SeededRandom(1), watchPolicy });
   const write = (stamp: number, changes: Change[], row = 'ann'): void =>
-    void cells.write({ ...ROW, row }, { stamp, head: { stamp, itemCount: null }, changes }).subscribe();
+    void partitions.write({ ...ROW, row }, { stamp, head: { stamp, itemCount: null }, changes }).subscribe();
   const watch = (row = 'ann', priority: 'read' | 'background' = 'read'): string[] => {
     const heard: string[] = [];
     const textOf = (event: RowEvent): string =>
@@ -64,7 +64,7 @@ function start(watchPolicy = defaultWatchPolicy) {
     );
     return heard;
   };
-  return { clock, cells, store, watching, write, watch };
+  return { clock, partitions, store, watching, write, watch };
 }
 
 it('keeps one copy of a row for watches that begin at different times, until the last one ends', () => {
@@ -93,9 +93,9 @@ it("rejects a device's watch whose copy does not fit, but not that of a short ro
 });
 
 it('does not start a watch with a read that began before it', () => {
-  const { clock, cells, write, watch } = start();
-  const readRow = cells.readRow.bind(cells);
-  cells.readRow = (key, limit) =>
+  const { clock, partitions, write, watch } = start();
+  const readRow = partitions.readRow.bind(partitions);
+  partitions.readRow = (key, limit) =>
     new Observable((subscriber) => {
       readRow(key, limit).subscribe((row) => clock.after(100, () => (subscriber.next(row), subscriber.complete())));
     });
@@ -139,13 +139,13 @@ describe.each(['read', 'background'] as const)('a watch with the priority %s rep
 });
 
 it.each([4, 40])('reads %i unchanged rows at the same total rate', (count) => {
-  const { clock, cells, write, watch } = start({ ...defaultWatchPolicy, pollMs: 1_000, recheckedPerSecond: 1 });
+  const { clock, partitions, write, watch } = start({ ...defaultWatchPolicy, pollMs: 1_000, recheckedPerSecond: 1 });
   for (let user = 0; user < count; user++) {
     write(1, films(3), `user-${user}`);
     watch(`user-${user}`);
   }
   clock.advance(5_000);
-  const reads = vi.spyOn(cells, 'readRow');
+  const reads = vi.spyOn(partitions, 'readRow');
   clock.advance(120_000);
   expect(reads).toHaveBeenCalledTimes(40);
 });

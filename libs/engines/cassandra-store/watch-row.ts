@@ -1,5 +1,5 @@
 /**
- * Watches rows by polling their heads (cells.ts), and reads a row when its head changes. Polling is necessary because Cassandra
+ * Watches rows by polling their heads (partitions.ts), and reads a row when its head changes. Polling is necessary because Cassandra
  * has no change notifications, and change data capture would need an agent on every node. The total polling rate is limited, so
  * the interval grows with the number of watched rows. The watches of a row share its polls, its reads and its copy.
  *
@@ -21,7 +21,7 @@ import {
 import type { Cancel, Clock } from '@app/time';
 import { concatMap, defer, EMPTY, finalize, map, Observable, of, type Subscriber, Subscription, take } from 'rxjs';
 import { readTimeout } from './at-levels.js';
-import type { CellCall, Cells, RowCells } from './cells.js';
+import type { PartitionCall, Partitions, RowRead } from './partitions.js';
 import { comparePlaces } from './position.js';
 import { encodeSeen } from './seen.js';
 import { within } from './within.js';
@@ -63,7 +63,7 @@ const LONG_READ_FACTOR = 4;
 
 /** Rows that share the rate limits and the memory budgets. */
 interface RowGroup {
-  readonly cells: Cells;
+  readonly partitions: Partitions;
   readonly clock: Clock;
   readonly policy: WatchPolicy;
   readonly rows: Map<string, WatchedRow>;
@@ -74,7 +74,7 @@ interface RowGroup {
   readonly admit: <T>(read$: Observable<T>) => Observable<T>;
 }
 
-interface Look extends RowCells {
+interface Look extends RowRead {
   /** The new watchers that had subscribed when the read began. It includes every write that their sessions have on a quorum. */
   readonly joined: readonly Subscriber<RowEvent>[];
 }
@@ -84,7 +84,7 @@ export class RowWatches {
   readonly #forProcess: RowGroup;
 
   constructor(
-    cells: Cells,
+    partitions: Partitions,
     private readonly clock: Clock,
     policy: WatchPolicy,
   ) {
@@ -99,7 +99,7 @@ export class RowWatches {
         finalize(() => claim.hold(0)),
       );
     };
-    const common = { cells, clock, policy, itemCount: 0 };
+    const common = { partitions, clock, policy, itemCount: 0 };
     this.#forDevices = { ...common, rows: new Map(), newCopy: () => new RowCopy(), admit };
     this.#forProcess = {
       ...common,
@@ -209,20 +209,20 @@ class WatchedRow {
   }
 
   #readIfChanged(): Observable<Look> {
-    const { cells, clock, policy } = this.group;
-    const call: CellCall = { consistency: 'LOCAL_QUORUM', timeoutMs: policy.callTimeoutMs };
-    return cells.readItems(this.key, [], call).pipe(
+    const { partitions, clock, policy } = this.group;
+    const call: PartitionCall = { consistency: 'LOCAL_QUORUM', timeoutMs: policy.callTimeoutMs };
+    return partitions.readItems(this.key, [], call).pipe(
       within(clock, call.timeoutMs, readTimeout),
       concatMap(({ head }) => (head.stamp === this.#stamp ? EMPTY : this.#read())),
     );
   }
 
   #read(): Observable<Look> {
-    const { cells, clock, policy, admit } = this.group;
+    const { partitions, clock, policy, admit } = this.group;
     const readUpTo = (limit: number, timeoutMs: number): Observable<Look & { readonly isWhole: boolean }> =>
       defer(() => {
         const joined = [...this.#newcomers];
-        return cells.readRow(this.key, limit, { consistency: 'LOCAL_QUORUM', timeoutMs }).pipe(
+        return partitions.readRow(this.key, limit, { consistency: 'LOCAL_QUORUM', timeoutMs }).pipe(
           within(clock, timeoutMs, readTimeout),
           map((row) => ({ ...row, joined })),
         );

@@ -16,7 +16,7 @@ import {
 import { catchError, concatMap, defer, map, Observable, of, race, take } from 'rxjs';
 import { afterReading, type AtLevel, atLevels, type Levels, levelsOf, readTimeout } from './at-levels.js';
 import { batchRecord, clearRecord, repeatedBatch, repeatedClear } from './batch-record.js';
-import type { CellCall, Change, Mutation, RowCells } from './cells.js';
+import type { PartitionCall, Change, Mutation, RowRead } from './partitions.js';
 import type { ListTable } from './list-table.js';
 import { requireDistinct } from './page.js';
 import { planBatch, planClear, type PlannedBatch, type PlannedClear } from './plan-batch.js';
@@ -87,10 +87,10 @@ function addOverTombstones(
   steps: WriteSteps,
   request: WriteAllRequest,
   { head, changes }: Mutation,
-  read: RowCells,
+  read: RowRead,
   context: CallContext,
 ): Observable<unknown> {
-  const isIn = ({ items }: RowCells, name: string): boolean => items.some(({ item }) => item === name);
+  const isIn = ({ items }: RowRead, name: string): boolean => items.some(({ item }) => item === name);
   const stamp = read.head.stamp + 1;
   const doubtful = changes.flatMap((change) =>
     change.kind === 'put' && (change.stamp ?? stamp) < stamp && !isIn(read, change.item.item) ? change.item : [],
@@ -118,7 +118,7 @@ function withPlan<T>(
   request: WriteAllRequest & { readonly isImport?: true },
   names: readonly string[],
   context: CallContext,
-  apply: (planned: PlannedBatch, read: AtLevel<RowCells>) => Observable<T>,
+  apply: (planned: PlannedBatch, read: AtLevel<RowRead>) => Observable<T>,
 ): Observable<T> {
   const seen = decodeSeen(request.seen);
   // Only some replicas may still have a tombstone that is older, so they would disagree on whether it hides the item.
@@ -128,7 +128,7 @@ function withPlan<T>(
       const { value: read, level } = found;
       const added = new Set(request.add?.map(({ item }) => item));
       const isWhole = needsPlaces(table, { ...read, items: read.items.filter(({ item }) => added.has(item)) }, added.size);
-      return steps.inTurn(isWhole, request, context, () =>
+      return steps.inOrder(isWhole, request, context, () =>
         steps
           .inputs(table, request, read, isWhole, seen.pending, seen, level, context, names.length)
           .pipe(
@@ -145,7 +145,7 @@ function withPlan<T>(
 }
 
 export function clearRow(steps: WriteSteps, request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
-  const { cells, clock } = steps.options;
+  const { partitions, clock } = steps.options;
   const [levels, seen, state] = [levelsOf(request), decodeSeen(request.seen), resumedState(request)];
   const nextStamp = (after: number): number => steps.stamps.next(after);
   const commit = (planned: PlannedClear, at: Levels): Observable<ClearReply> =>
@@ -156,12 +156,12 @@ export function clearRow(steps: WriteSteps, request: LimitedClearRequest, contex
   // One replica may lack acknowledged items, so a clear at ONE reads from a quorum if a quorum is available.
   const isAtOne = levels.level === 'ONE';
   const readLevels = isAtOne ? levelsOf({ level: 'QUORUM', fallback: 'ONE' }) : levels;
-  const readWith = <T>(read: (call: CellCall) => Observable<T>): Observable<AtLevel<T>> =>
+  const readWith = <T>(read: (call: PartitionCall) => Observable<T>): Observable<AtLevel<T>> =>
     atLevels(clock, readLevels, context.deadlineMs, (consistency, timeoutMs) => read({ consistency, timeoutMs }));
   const limit = request.within && Math.max(1, ...request.within.map(decodeSeen).flatMap((one) => [one.stamp, one.pending]));
   // Like a removal, a clear must outdate another device's lost write, whose retry would bring its item back.
   const sessionStamp = limit ?? Math.max(seen.stamp, seen.pending, nextStamp(0));
-  return readWith((call) => cells.readItems(request, [], call)).pipe(
+  return readWith((call) => partitions.readItems(request, [], call)).pipe(
     concatMap(({ value: { head } }) =>
       head.stamp >= sessionStamp ? of(null) : advanceHead(steps, request, sessionStamp, levels, context),
     ),
@@ -177,12 +177,12 @@ export function clearRow(steps: WriteSteps, request: LimitedClearRequest, contex
  * there are very many. A clear is the remedy for such a list, so it then uses the head's approximate count.
  */
 function readCountedHead(
-  { options: { cells, clock } }: WriteSteps,
+  { options: { partitions, clock } }: WriteSteps,
   key: RowKey,
-  call: CellCall,
-): Observable<Omit<RowCells, 'items'>> {
-  const head$ = defer(() => cells.readItems(key, [], call));
-  const counted$ = cells.readPlaces(key, call).pipe(
+  call: PartitionCall,
+): Observable<Omit<RowRead, 'items'>> {
+  const head$ = defer(() => partitions.readItems(key, [], call));
+  const counted$ = partitions.readPlaces(key, call).pipe(
     map(({ places, ...read }) => ({ ...read, head: { ...read.head, itemCount: places.length } })),
     catchError((error: unknown) => {
       if (error instanceof TriptychError && error.code === 'STORE_READ_TIMEOUT') return head$;

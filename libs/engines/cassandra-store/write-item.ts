@@ -34,7 +34,7 @@ export function writeItem(
       const overrides = isUpdate && read.head.stamp < seen.stamp ? Math.max(unknown, seen.stamp) : unknown;
       const newCount = operation.kind === 'add' || (isUpdate && operation.defaults !== undefined) ? 1 : 0;
       const isWhole = needsPlaces(table, read, newCount, operation);
-      return steps.inTurn(isWhole && newCount > 0, request, context, () =>
+      return steps.inOrder(isWhole && newCount > 0, request, context, () =>
         steps.inputs(table, request, read, isWhole, overrides, seen, achieved.level, context).pipe(
           concatMap((inputs) => {
             const planned = planWrite(item, operation, read, {

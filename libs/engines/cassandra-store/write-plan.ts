@@ -1,6 +1,6 @@
 /** What the functions that plan a write receive and return. */
 import type { Item } from '@app/contracts';
-import type { Mutation, Place } from './cells.js';
+import type { Mutation, Place } from './partitions.js';
 import type { ListTable } from './list-table.js';
 
 export interface WriteInputs {

@@ -5,7 +5,7 @@
  */
 import { fieldsOfValue, TriptychError } from '@app/contracts';
 import type { PendingWrite } from '@app/list-store';
-import type { Change, Mutation } from './cells.js';
+import type { Change, Mutation } from './partitions.js';
 
 const KINDS = ['put', 'place', 'remove', 'update', 'keep', 'create'] as const;
 /** No other engine's records start with this byte. */

@@ -18,7 +18,7 @@ import type { Random } from '@app/time';
 import { map, type Observable, of, throwError } from 'rxjs';
 import { achievedBy } from './achieved.js';
 import { type AtLevel, atLevels, type Levels, readTimeout } from './at-levels.js';
-import type { Coordinated, Mutation, RowCells } from './cells.js';
+import type { Coordinated, Mutation, RowRead } from './partitions.js';
 import type { DatacenterOptions } from './datacenter-sessions.js';
 import { KeyedQueue } from './keyed-queue.js';
 import { cqlLevelOf } from './levels.js';
@@ -55,15 +55,15 @@ export class WriteSteps {
    * Reads items before a write. The read uses the write's consistency level, because if nothing needs to change, the response is
    * based on this read alone.
    */
-  read(key: RowKey, items: readonly string[], levels: Levels, context: CallContext): Observable<AtLevel<RowCells>> {
-    const { cells, clock } = this.options;
+  read(key: RowKey, items: readonly string[], levels: Levels, context: CallContext): Observable<AtLevel<RowRead>> {
+    const { partitions, clock } = this.options;
     return atLevels(clock, levels, context.deadlineMs, (consistency, timeoutMs) =>
-      cells.readItems(key, items, { consistency, timeoutMs }),
+      partitions.readItems(key, items, { consistency, timeoutMs }),
     );
   }
 
   /** Serializes adds that need an exact item count, so that each sees the earlier ones. */
-  inTurn<T>(isCounting: boolean, { table, row }: RowKey, context: CallContext, work: () => Observable<T>): Observable<T> {
+  inOrder<T>(isCounting: boolean, { table, row }: RowKey, context: CallContext, work: () => Observable<T>): Observable<T> {
     return isCounting ? this.#countingAdds.take(`${table}/${row}`, this.#leftMs(context), readTimeout, work) : work();
   }
 
@@ -71,7 +71,7 @@ export class WriteSteps {
   inputs(
     table: ListTable,
     key: RowKey,
-    read: RowCells,
+    read: RowRead,
     isWhole: boolean,
     overrides: number,
     seen: Seen,
@@ -79,7 +79,7 @@ export class WriteSteps {
     context: CallContext,
     count = 1,
   ): Observable<WriteInputs> {
-    const { cells, clock } = this.options;
+    const { partitions, clock } = this.options;
     const inputsOf = (headStamp: number): Omit<WriteInputs, 'places'> => {
       const first = this.stamps.next(Math.max(headStamp, overrides, seen.stamp), count);
       // An erasure's time is stored as a date in the system table. That date must not be later than the clear that follows.
@@ -90,14 +90,14 @@ export class WriteSteps {
     };
     if (!isWhole) return of({ ...inputsOf(read.head.stamp), places: null });
     const timeoutMs = this.#leftMs(context);
-    return cells.readPlaces(key, { consistency: cqlLevelOf(level), timeoutMs }).pipe(
+    return partitions.readPlaces(key, { consistency: cqlLevelOf(level), timeoutMs }).pipe(
       within(clock, timeoutMs, readTimeout),
       map(({ head, places }) => ({ ...inputsOf(Math.max(head.stamp, read.head.stamp)), places })),
     );
   }
 
   /** Returns the reply to a write that would change nothing, according to the preceding read. */
-  unchanged(read: RowCells, at: Omit<AtLevel<unknown>, 'value'>, { pending }: Seen): RowReply {
+  unchanged(read: RowRead, at: Omit<AtLevel<unknown>, 'value'>, { pending }: Seen): RowReply {
     return { achieved: this.achieved(read, at), seen: encodeSeen({ stamp: read.head.stamp, pending }) };
   }
 
@@ -105,12 +105,12 @@ export class WriteSteps {
     // Nothing has been sent yet, so the write is known not to have been applied.
     if (this.#leftMs(context) <= 0) return throwError(readTimeout);
     const late = () => new TriptychError('DEADLINE_EXCEEDED', 'the deadline passed before Cassandra acknowledged the write');
-    const { cells, clock } = this.options;
+    const { partitions, clock } = this.options;
     return atLevels(
       clock,
       levels,
       context.deadlineMs,
-      (consistency, timeoutMs) => cells.write(key, mutation, { consistency, timeoutMs }),
+      (consistency, timeoutMs) => partitions.write(key, mutation, { consistency, timeoutMs }),
       late,
     );
   }

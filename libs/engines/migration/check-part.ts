@@ -12,7 +12,7 @@ import { type CopyPorts, type TablePart } from './copy-part.js';
 import type { ListDifference } from './list-difference.js';
 import { compareLists } from './repair-list.js';
 
-export interface CheckPorts extends Pick<CopyPorts, 'source' | 'context' | 'turn' | 'concurrency'> {
+export interface CheckPorts extends Pick<CopyPorts, 'source' | 'context' | 'permit' | 'concurrency'> {
   readonly target: CopyPorts['source'];
   readonly clock: Clock;
 }
@@ -98,7 +98,7 @@ function differentIn(ports: CheckPorts, keys: readonly RowKey[]): Observable<rea
       catchError(() => of({ key, difference: null })),
     );
   return from(keys).pipe(
-    mergeMap((key) => ports.turn().pipe(concatMap(() => compare(key))), ports.concurrency),
+    mergeMap((key) => ports.permit().pipe(concatMap(() => compare(key))), ports.concurrency),
     toArray(),
   );
 }

@@ -26,7 +26,7 @@ export interface CopyPorts extends ListCopyPorts {
   readonly source: Pick<ListStore, 'list'> & TableScan;
   readonly checkpoints: Checkpoints;
   /** Emits and completes when the next list may be read. */
-  readonly turn: () => Observable<unknown>;
+  readonly permit: () => Observable<unknown>;
   /** The number of lists to copy concurrently. */
   readonly concurrency: number;
   /** Copies one list, and never fails. Default: makes the target's list equal to the source's. */
@@ -108,7 +108,7 @@ export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCoun
         }),
       );
     let unchanged = 0;
-    const { source: engine, context, turn: permit, concurrency } = ports;
+    const { source: engine, context, permit, concurrency } = ports;
     const copied$ = pacedScan({ engine, context, permit, concurrency }, part, (row) => {
       if (!known.has(row)) return defer(() => copy(row));
       unchanged++;

@@ -38,7 +38,7 @@ beforeEach(async () => {
         principal: { kind: 'service', name: 'test' },
       }) satisfies CallContext,
     checkpoints: { load: (part) => saved.get(nameOf(part)) ?? null, save: (part, bytes) => void saved.set(nameOf(part), bytes) },
-    turn: () => defer(() => of(++turns)),
+    permit: () => defer(() => of(++turns)),
     concurrency: 3,
   };
   for (const row of USERS) await add(source, 'favorites', row, 'alien', 'brazil');

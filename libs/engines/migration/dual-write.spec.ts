@@ -116,7 +116,7 @@ it('a repeated write that is late delays the step to double writes, and cannot b
   };
   const copied = lastValueFrom(
     copyRound(
-      { source: stores.old, target: stores.new, context, clock, checkpoints, turn: () => of(null), concurrency: 4 },
+      { source: stores.old, target: stores.new, context, clock, checkpoints, permit: () => of(null), concurrency: 4 },
       partsOf(['favorites'], 1),
       1,
     ),

@@ -146,9 +146,9 @@ export class TwoStores implements ListStore {
     return plan.pipe(
       map(({ serving }) => sides[serving]),
       distinctUntilChanged(),
-      switchMap((side, turn) => {
+      switchMap((side, attempt) => {
         const { table, row, seen, atLeast } = request;
-        const own = (bytes: Uint8Array | undefined): boolean => turn === 0 && bytes !== undefined && side.made(bytes);
+        const own = (bytes: Uint8Array | undefined): boolean => attempt === 0 && bytes !== undefined && side.made(bytes);
         return side.store.watch(
           { table, row, ...(own(seen) && { seen: seen! }), ...(own(atLeast) && { atLeast: atLeast! }) },
           context,

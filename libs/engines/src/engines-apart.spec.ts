@@ -1,6 +1,6 @@
 /** During a migration, devices send back data from either engine. One engine's data must never be mistaken for the other's. */
 import { CassandraListStore } from '@app/cassandra-store';
-import { LosingCells, MemoryCells } from '@app/cassandra-store/testing';
+import { LosingPartitions, MemoryPartitions } from '@app/cassandra-store/testing';
 import { type CallContext, type Operation, type Placement, PATTERNS } from '@app/contracts';
 import type { ListStore, WriteFailure, WriteReply } from '@app/list-store';
 import { clientOf } from '@app/store-client/testing';
@@ -23,11 +23,11 @@ function triptych(): Opened {
 
 function cassandra(): Opened {
   const clock = new SimClock();
-  const cells = new LosingCells(new MemoryCells());
+  const partitions = new LosingPartitions(new MemoryPartitions());
   return {
-    store: new CassandraListStore({ cells, clock, random: new SeededRandom(1) }),
+    store: new CassandraListStore({ partitions, clock, random: new SeededRandom(1) }),
     clock,
-    lose: () => void cells.lost.push(true),
+    lose: () => void partitions.lost.push(true),
   };
 }
 

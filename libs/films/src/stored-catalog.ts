@@ -173,10 +173,10 @@ export class StoredCatalog extends FollowedCatalog {
     const intervalMs = this.clock.activity?.isIdle ? IDLE_PROBE_INTERVAL_MS : PROBE_INTERVAL_MS;
     if (this.latest === null || nowMs - this.#probedAtMs < intervalMs) return of(null);
     this.#probedAtMs = nowMs;
-    const turn = this.#probes++;
-    // The full read takes the legacy row's turn, so that no shard misses a probe.
-    if (turn % PROBES_PER_REREAD === PROBES_PER_REREAD - 2 && !this.#probesAll) return of(this.#rereadNextRow(nowMs));
-    const rows = this.#probesAll ? this.#rows : [this.#rows[turn % 2 === 0 ? 0 : 1 + ((turn >> 1) % SHARDS.length)]!];
+    const count = this.#probes++;
+    // The full read takes the legacy row's place, so that no shard misses a probe.
+    if (count % PROBES_PER_REREAD === PROBES_PER_REREAD - 2 && !this.#probesAll) return of(this.#rereadNextRow(nowMs));
+    const rows = this.#probesAll ? this.#rows : [this.#rows[count % 2 === 0 ? 0 : 1 + ((count >> 1) % SHARDS.length)]!];
     this.#probesAll = false;
     const probe = (row: FilmRow): Observable<unknown> =>
       this.store.list({ ...row.key, ...this.#levels, limit: 1, after: row.lastItem }, this.#context()).pipe(

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { concurrently } from './concurrently.js';
 
@@ -6,7 +6,7 @@ it('respects the concurrency limit, and returns the results in the order of the 
   let [running, peak] = [0, 0];
   const results = await concurrently([3, 1, 2, 0, 1], 2, async (turns, index) => {
     peak = Math.max(peak, ++running);
-    for (let turn = 0; turn < turns; turn++) await nextTurn();
+    for (let turn = 0; turn < turns; turn++) await nextIteration();
     running--;
     return `${index}:${turns}`;
   });
@@ -16,9 +16,9 @@ it('respects the concurrency limit, and returns the results in the order of the 
 it('starts no call after a failure, and rejects only when the calls in flight have ended', async () => {
   const ended: number[] = [];
   const calls = concurrently([0, 1, 2, 3], 2, async (item) => {
-    await nextTurn();
+    await nextIteration();
     if (item === 0) throw new Error('failed');
-    await nextTurn();
+    await nextIteration();
     ended.push(item);
   });
   await expect(calls).rejects.toThrow('failed');

@@ -30,7 +30,7 @@ const ENTRY_BYTES = 128;
 /** `admits` treats a cache as full from this share of `maxBytes`, so that a value that is turned away need not be weighed. */
 const FULL_SHARE = 15 / 16;
 /** `admits` remembers as many keys as the cache has entries, but at least this many, in at most this share of `maxBytes`. */
-const TURNED_AWAY = { leastCount: 64, share: 1 / 8 };
+const REJECTED = { leastCount: 64, share: 1 / 8 };
 
 export class BoundedCache<Key, Value> {
   /** Read-only. What the entries take. */
@@ -41,8 +41,8 @@ export class BoundedCache<Key, Value> {
   #entries = new InFlightMap<Key, Entry<Key, Value>>();
   #oldest: Entry<Key, Value> | null = null;
   #newest: Entry<Key, Value> | null = null;
-  #turnedAway = new Set<Key>();
-  #turnedAwayBytes = 0;
+  #rejected = new Set<Key>();
+  #rejectedBytes = 0;
 
   constructor({ maxBytes, maxEntries = Infinity, hasOwnKeys = false }: CacheBounds) {
     this.#maxBytes = maxBytes;
@@ -92,15 +92,15 @@ export class BoundedCache<Key, Value> {
   admits(key: Key): boolean {
     const { size } = this.#entries;
     const hasRoom = size < this.#maxEntries && this.bytes < FULL_SHARE * this.#maxBytes;
-    if (hasRoom || this.#entries.has(key) || this.#turnedAway.delete(key)) return true;
+    if (hasRoom || this.#entries.has(key) || this.#rejected.delete(key)) return true;
     const keyBytes = bytesOf(key);
-    const hasEnough = this.#turnedAway.size >= Math.max(size, TURNED_AWAY.leastCount);
-    if (hasEnough || this.#turnedAwayBytes + keyBytes > TURNED_AWAY.share * this.#maxBytes) {
-      this.#turnedAway = new Set();
-      this.#turnedAwayBytes = 0;
+    const hasEnough = this.#rejected.size >= Math.max(size, REJECTED.leastCount);
+    if (hasEnough || this.#rejectedBytes + keyBytes > REJECTED.share * this.#maxBytes) {
+      this.#rejected = new Set();
+      this.#rejectedBytes = 0;
     }
-    this.#turnedAway.add(this.#own(key));
-    this.#turnedAwayBytes += keyBytes;
+    this.#rejected.add(this.#own(key));
+    this.#rejectedBytes += keyBytes;
     return false;
   }
 

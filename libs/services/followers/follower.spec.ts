@@ -9,7 +9,7 @@ import { ProcessClock, testCluster } from '@app/store/testing';
 import { clientOf } from '@app/store-client/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { pause } from '@app/circuit';
-import { CassandraListStore, MemoryCells } from '@app/cassandra-store/testing';
+import { CassandraListStore, MemoryPartitions } from '@app/cassandra-store/testing';
 import { context as background, SimulatedMigration } from '../../engines/migration/testing/simulated-migration.js';
 import { Follower, type FollowerSource } from './follower.js';
 import { ScanFeed } from './scan-feed.js';
@@ -556,7 +556,7 @@ describe.each(['journals', 'Cassandra'])('[F49] on %s', (engine) => {
     const { cluster } = scene;
     const { clock } = cluster;
     if (engine === 'Cassandra') {
-      const store = new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1) });
+      const store = new CassandraListStore({ partitions: new MemoryPartitions(), clock, random: new SeededRandom(1) });
       const { retention } = scene.client.store;
       scene.source = { store: Object.assign(store, { retention }), feed: new ScanFeed(store, clock, 1_000) };
     }

@@ -2,14 +2,14 @@
 import { map, NEVER, of, throwError } from 'rxjs';
 import { expect, it, vi } from 'vitest';
 import { CassandraListStore } from '@app/cassandra-store';
-import { MemoryCells } from '@app/cassandra-store/testing';
+import { MemoryPartitions } from '@app/cassandra-store/testing';
 import { serviceContext, TriptychError } from '@app/contracts';
 import { readList } from '@app/list-store';
 import { SeededRandom, SimClock } from '@app/time';
 import { Follower } from './follower.js';
 import { ScanFeed } from './scan-feed.js';
 
-type Change = Parameters<MemoryCells['write']>[1]['changes'][number];
+type Change = Parameters<MemoryPartitions['write']>[1]['changes'][number];
 
 const table = 'favorites';
 const REST_MS = 10_000;
@@ -20,13 +20,13 @@ const put = (item: string, value = 1): Change => ({
 });
 
 function start() {
-  const [clock, cells, random] = [new SimClock(), new MemoryCells(), new SeededRandom(1)];
-  const store = new CassandraListStore({ cells, clock, random });
+  const [clock, partitions, random] = [new SimClock(), new MemoryPartitions(), new SeededRandom(1)];
+  const store = new CassandraListStore({ partitions, clock, random });
   const context = () => serviceContext('test', clock.monotonicMs() + 3_000);
   const beganMs = clock.wallMs();
   const write = (row: string, hoursAgo: number, change: Change): void => {
     const stamp = 1_000 * (beganMs - hoursAgo * HOUR_MS);
-    cells.write({ table, row }, { stamp, head: { stamp, itemCount: null }, changes: [change] }).subscribe();
+    partitions.write({ table, row }, { stamp, head: { stamp, itemCount: null }, changes: [change] }).subscribe();
   };
   const delivered: string[] = [];
   const follow = (): void => {
@@ -54,7 +54,7 @@ function start() {
     clock.advance(REST_MS);
     return versions;
   };
-  return { clock, cells, write, delivered, follow, scan };
+  return { clock, partitions, write, delivered, follow, scan };
 }
 
 it.each<[string, Change, string]>([
@@ -75,23 +75,23 @@ it.each<[string, Change, string]>([
 });
 
 it.each([30, 300])('a page of %i unchanged rows reads 20 of them, and each of them in time', (count) => {
-  const { cells, write, scan } = start();
+  const { partitions, write, scan } = start();
   const rows = Array.from({ length: count }, (_, at) => `user-${at}`);
   for (const row of rows) write(row, 1, put('a'));
   write('dormant', 11 * 24, put('a'));
   const before = scan();
   for (const row of rows) write(row, 2, put('b'));
-  const reads = vi.spyOn(cells, 'readRow');
+  const reads = vi.spyOn(partitions, 'readRow');
   const passes = Array.from({ length: Math.ceil(count / 20) }, scan);
   expect(reads).toHaveBeenCalledTimes(20 * passes.length);
   expect(Object.keys(before).filter((row) => passes.at(-1)![row] === before[row])).toEqual(['dormant']);
 });
 
 it('an unreadable row neither fails the scan nor hides a late write to another', () => {
-  const { cells, write, scan } = start();
+  const { partitions, write, scan } = start();
   for (const row of ['ann', 'bob']) write(row, 1, put('a'));
-  const readRow = cells.readRow.bind(cells);
-  cells.readRow = (key, limit) =>
+  const readRow = partitions.readRow.bind(partitions);
+  partitions.readRow = (key, limit) =>
     key.row === 'bob' ? throwError(() => new TriptychError('STORE_FAILED', 'too many tombstones')) : readRow(key, limit);
   const before = scan();
   write('ann', 2, put('b'));
@@ -99,10 +99,10 @@ it('an unreadable row neither fails the scan nor hides a late write to another',
 });
 
 it('rows whose reads hang do not use up the time of every scan', () => {
-  const { cells, write, scan } = start();
+  const { partitions, write, scan } = start();
   for (const row of ['bob', 'eve']) write(row, 1, put('a'));
-  const readRow = cells.readRow.bind(cells);
-  cells.readRow = (key, limit) => (key.row === 'ann' ? readRow(key, limit) : NEVER);
+  const readRow = partitions.readRow.bind(partitions);
+  partitions.readRow = (key, limit) => (key.row === 'ann' ? readRow(key, limit) : NEVER);
   scan();
   write('ann', 1, put('a'));
   const before = scan();

@@ -115,7 +115,7 @@ describe('an erasure during a migration', () => {
         return of();
       };
       const checkpoints = { load: () => null, save: () => {} };
-      const ports = { source: sides.old.store, target, context, clock, checkpoints, turn: () => of(null), concurrency: 4 };
+      const ports = { source: sides.old.store, target, context, clock, checkpoints, permit: () => of(null), concurrency: 4 };
       const copying = copyRound(ports, partsOf([FAVORITES.table], 1), 1).subscribe();
       clock.advance(random.below(60));
       eraseUser({ ...stores, clock, random }, 'ann', user.context).subscribe();

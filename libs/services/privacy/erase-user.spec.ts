@@ -1,6 +1,6 @@
 import { throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { CassandraListStore, MemoryCells } from '@app/cassandra-store/testing';
+import { CassandraListStore, MemoryPartitions } from '@app/cassandra-store/testing';
 import { TriptychError } from '@app/contracts';
 import { type ListStore, readList, type UncertainBatch, type WriteFailure } from '@app/list-store';
 import { MemoryListStore, updateOf } from '@app/list-store/testing';
@@ -27,9 +27,9 @@ function onCluster(nodesPerZone = 1) {
   return { cluster, user, transport };
 }
 
-const cassandraOver = (cells: MemoryCells, clock: SimClock, skewMs = 0): ListStore =>
+const cassandraOver = (partitions: MemoryPartitions, clock: SimClock, skewMs = 0): ListStore =>
   new CassandraListStore({
-    cells,
+    partitions,
     clock: {
       wallMs: () => clock.wallMs() + skewMs,
       monotonicMs: () => clock.monotonicMs(),
@@ -49,7 +49,7 @@ function failureOf<Failure>(call: () => unknown): Failure {
 
 describe.each<[string, () => TestUser]>([
   ['the built-in engine', () => onCluster().user],
-  ['Cassandra', (clock = new SimClock()) => new TestUser({ store: cassandraOver(new MemoryCells(), clock) }, clock)],
+  ['Cassandra', (clock = new SimClock()) => new TestUser({ store: cassandraOver(new MemoryPartitions(), clock) }, clock)],
 ])('an erasure on %s', (_, open) => {
   it("empties all of the user's rows and no others, and is recorded", () => {
     const user = open();
@@ -278,8 +278,8 @@ describe('new data survives the sweep', () => {
   });
 
   it('on Cassandra, if it is added through a gateway whose clock is behind', () => {
-    const [clock, cells] = [new SimClock(), new MemoryCells()];
-    const [user, behind] = [0, -5_000].map((skewMs) => new TestUser({ store: cassandraOver(cells, clock, skewMs) }, clock));
+    const [clock, partitions] = [new SimClock(), new MemoryPartitions()];
+    const [user, behind] = [0, -5_000].map((skewMs) => new TestUser({ store: cassandraOver(partitions, clock, skewMs) }, clock));
     user!.add('alien');
     user!.erase();
     behind!.add('brazil');

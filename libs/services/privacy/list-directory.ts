@@ -39,16 +39,16 @@ export const declarationItem = ({ table, name, isShared, declaredAs }: NamedList
 
 /**
  * Emits once a quorum has the declaration. Fails with the errors of a write.
- * @param lease see limit-leases.ts in libs/services/retention
+ * @param notice see limit-notices.ts in libs/services/retention
  */
 export function publishList(
   store: Pick<ListStore, 'write'>,
   list: Required<NamedList>,
   context: NextContext,
-  lease?: object,
+  notice?: object,
 ): Observable<unknown> {
-  const whole = JSON.stringify({ schema: list.schema, lease });
-  const json = Buffer.byteLength(whole) <= SCHEMA_MAX_BYTES ? whole : JSON.stringify({ lease });
+  const whole = JSON.stringify({ schema: list.schema, lease: notice });
+  const json = Buffer.byteLength(whole) <= SCHEMA_MAX_BYTES ? whole : JSON.stringify({ lease: notice });
   const operation = { kind: 'add', value: Buffer.from(`\u0001${json}`) } as const;
   const item = declarationItem(list);
   return defer(() => store.write({ ...LIST_DECLARATIONS, item, operation, level: 'QUORUM' }, context()));

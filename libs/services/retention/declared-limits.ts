@@ -1,6 +1,6 @@
 /**
  * One process's side of the record (F41): it records the limits that the process declares, and keeps a copy of each list's limits.
- * Store nodes of 0.4.0 deny applications the record. The lease in the list's declaration then stands in for it.
+ * Store nodes of 0.4.0 deny applications the record. The notice in the list's declaration then stands in for it.
  */
 import {
   catchError,
@@ -33,7 +33,7 @@ import {
 } from '@app/contracts';
 import { readRow } from '@app/list-store';
 import { type Clock, pollTimers } from '@app/time';
-import { type Lease, leasedLimits, leaseOf } from './limit-leases.js';
+import { type Notice, noticedLimits, noticeOf } from './limit-notices.js';
 import { distinct, type LimitsByList, listIdOf, missingIn, recordedIn, recordLimits, type RecordStore } from './limit-record.js';
 import type { KnownLimits, LimitSource } from './limit-source.js';
 import { covers, isLimited, isOverruled, type ListLimits, sameLimits, widest } from './limits.js';
@@ -44,8 +44,8 @@ export interface Declaration {
   readonly key: RowKey;
   readonly name: string;
   readonly limits: ListLimits;
-  /** Publishes the declaration with a lease. Absent if the process only reads the list, and so records nothing. */
-  readonly publish?: (lease: Lease, context: () => CallContext) => Observable<unknown>;
+  /** Publishes the declaration with a notice. Absent if the process only reads the list, and so records nothing. */
+  readonly publish?: (notice: Notice, context: () => CallContext) => Observable<unknown>;
 }
 
 /** One read of the record. */
@@ -205,7 +205,7 @@ export class DeclaredList implements LimitSource {
     if (!copy.isOnQuorum) throw unconfirmed();
     const { limits } = this.declaration;
     const isRenewed = this.process.clock.monotonicMs() - this.#renewedAtMs < LIMIT_RENEW_MS;
-    // A lease must be read again to delete by it.
+    // A notice must be read again to delete by it.
     if (recorded.length === 0) return copy.lists === null && isRenewed && !isLimited(limits) ? of(null) : this.#renew();
     const isPublished = missingIn(recorded, [limits]).length === 0 && sameLimits(this.#published ?? {}, widest(recorded));
     return this.isReadOnly || (isRenewed && isPublished) ? of(null) : this.#renew();
@@ -241,9 +241,9 @@ export class DeclaredList implements LimitSource {
             // A node of 0.4.0 can still deny the read after another has allowed it.
             const recorded = copy.lists === null ? this.#recorded : (copy.lists.get(this.#id) ?? []);
             const isNew = recorded.length + registered.length + declarations.length === 0;
-            const leased = isNew ? [] : leasedLimits(declarations, copy.lists === null ? [] : recorded, process.clock.wallMs());
-            return this.#record(copy, recorded, [...recorded, ...leased]).pipe(
-              tap(() => this.#adopt([...recorded, ...leased], { ...copy, isCurrent })),
+            const noticed = isNew ? [] : noticedLimits(declarations, copy.lists === null ? [] : recorded, process.clock.wallMs());
+            return this.#record(copy, recorded, [...recorded, ...noticed]).pipe(
+              tap(() => this.#adopt([...recorded, ...noticed], { ...copy, isCurrent })),
             );
           }),
         ),
@@ -260,9 +260,9 @@ export class DeclaredList implements LimitSource {
       copy.lists === null ? [] : distinct([...missingIn(recorded, all), ...(isOverruled(limits, all) ? [limits] : [])]);
     const recorded$ = unlessDenied(recordLimits(store, this.#id, written, context)).pipe(
       tap(() => written.length > 0 && this.process.forget()),
-      // Without `isInForce`, others add the lease to the record.
+      // Without `isInForce`, others add the notice to the record.
       concatMap((reply) =>
-        publish!({ ...leaseOf(all, clock.wallMs()), isInForce: copy.lists !== null && reply !== null }, context),
+        publish!({ ...noticeOf(all, clock.wallMs()), isInForce: copy.lists !== null && reply !== null }, context),
       ),
     );
     return unlessDenied(recorded$).pipe(

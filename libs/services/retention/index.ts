@@ -1,7 +1,7 @@
 /** Lists that limit themselves, on any engine. libs/services/retention/README.md has the rules. */
 export { AgreedTime } from './agreed-time.js';
 export { type Declaration, DeclaredLimits, type DeclaredList } from './declared-limits.js';
-export { leaseOf, limitsOfDeclaration } from './limit-leases.js';
+export { noticeOf, limitsOfDeclaration } from './limit-notices.js';
 export { type LimitsByList, limitsIn, limitsOfRow, listIdOf, readLimits, recordLimits, tightenLimits } from './limit-record.js';
 export { fixedLimits, type LimitSource } from './limit-source.js';
 export { sweepLimitedLists } from './limit-sweep.js';

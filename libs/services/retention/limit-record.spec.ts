@@ -50,7 +50,7 @@ function cluster() {
         key: KEY,
         name,
         limits,
-        publish: (lease) => publishList(store, { ...CART, declaredAs: name }, context, lease),
+        publish: (notice) => publishList(store, { ...CART, declaredAs: name }, context, notice),
       });
       const running = source.keep(() => {}).subscribe();
       return Object.assign(over(limitedStore(store, source, clock)), {
@@ -58,10 +58,10 @@ function cluster() {
         isWaiting: () => declared.waiting().length > 0,
       });
     },
-    /** What a process of 0.4.0 does at its start and every five minutes. One of 0.3.0 publishes no lease. */
-    publishAsBefore: (lease?: object, declaredAs = 'cart'): void => {
+    /** What a process of 0.4.0 does at its start and every five minutes. One of 0.3.0 publishes no notice. */
+    publishAsBefore: (notice?: object, declaredAs = 'cart'): void => {
       registryOf(memory).register(KEY, context).subscribe();
-      publishList(memory, { ...CART, declaredAs }, context, lease && { renewedAtMs: clock.wallMs(), ...lease }).subscribe();
+      publishList(memory, { ...CART, declaredAs }, context, notice && { renewedAtMs: clock.wallMs(), ...notice }).subscribe();
     },
     sweep: (seed = 1): void => {
       sweepLimitedLists({
@@ -73,7 +73,7 @@ function cluster() {
       }).subscribe();
     },
     tighten: (limits: ListLimits) => stored.answer(tightenLimits(memory, 'user-sets.cart.user', limits, context, clock.wallMs())),
-    lease: (): ListLimits => {
+    notice: (): ListLimits => {
       const [declaration] = stored.answer(memory.list({ ...LIST_DECLARATIONS, limit: 9 }, context())).items;
       const { keepNewest, expireAfterMs } = Object(storedValue(declaration!.value)).lease;
       return { keepNewest, expireAfterMs };
@@ -98,13 +98,13 @@ describe('[F41] the limits of a list', () => {
   });
 
   it.each([DAY, {}])('are not tightened by a canary, beside %j', (limits) => {
-    const { start, sweep, clock, lease, stored } = cluster();
+    const { start, sweep, clock, notice, stored } = cluster();
     const app = start(limits);
     app.added('tea');
     sweep();
     clock.advance(MINUTE_MS);
     const canary = start(SECOND);
-    expect([canary.items(), canary.isWaiting(), lease()]).toEqual([['tea'], true, limits]);
+    expect([canary.items(), canary.isWaiting(), notice()]).toEqual([['tea'], true, limits]);
     canary.stop();
     app.stop();
     clock.advance(7 * HOUR_MS);
@@ -112,7 +112,7 @@ describe('[F41] the limits of a list', () => {
   });
 
   it('are tightened by the command, in every process', () => {
-    const { start, clock, tighten, lease, stored } = cluster();
+    const { start, clock, tighten, notice, stored } = cluster();
     const before = start({});
     before.added('a', 'b', 'c');
     before.stop();
@@ -120,7 +120,7 @@ describe('[F41] the limits of a list', () => {
     expect([after.items(), after.isWaiting()]).toEqual([['a', 'b', 'c'], true]);
     tighten({ keepNewest: 2 });
     clock.advance(11_000);
-    expect([after.items(), stored.items(), after.isWaiting(), lease()]).toEqual([
+    expect([after.items(), stored.items(), after.isWaiting(), notice()]).toEqual([
       ['b', 'c'],
       ['b', 'c'],
       false,
@@ -240,12 +240,12 @@ describe.each<[string, Fault]>([
     ['starts from a limit that lasted a week', { ...ONE, followsOlder: true, sinceMs: 1 }, ['c']],
     ['ignores an invalid limit', { keepNewest: 0 }, ['a', 'b', 'c']],
   ])('%s, and publishes only that to the sweep of 0.4.0', (_title, before, kept) => {
-    const { start, publishAsBefore, stored, clock, lease } = cluster();
+    const { start, publishAsBefore, stored, clock, notice } = cluster();
     publishAsBefore(before);
     stored.added('a', 'b', 'c');
     clock.advance(HOUR_MS);
     const app = start(ONE, { fault });
-    expect([app.items(), stored.items(), lease().keepNewest]).toEqual([kept, kept, kept.length < 3 ? kept.length : undefined]);
+    expect([app.items(), stored.items(), notice().keepNewest]).toEqual([kept, kept, kept.length < 3 ? kept.length : undefined]);
   });
 
   it('takes a registered list without a declaration for unlimited', () => {

@@ -14,7 +14,7 @@ import {
   sharedListOf,
 } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
-import { leasedLimits, leaseOf, withLease } from './limit-leases.js';
+import { noticedLimits, noticeOf, withNotice } from './limit-notices.js';
 import { isLimited, isOverruled, limitsProblem, type ListLimits, sameLimits } from './limits.js';
 
 /** The limits of each list, by the list's id. */
@@ -52,7 +52,7 @@ export function limitsIn(record: readonly Item[], declarations: readonly Item[],
   const all = new Map(recordedIn(record));
   for (const [list, items] of Map.groupBy(declarations, listOfItem)) {
     const recorded = all.get(list) ?? [];
-    all.set(list, distinct([...recorded, ...leasedLimits(items, recorded, nowMs)]));
+    all.set(list, distinct([...recorded, ...noticedLimits(items, recorded, nowMs)]));
   }
   return all;
 }
@@ -130,10 +130,10 @@ export function tightenLimits(
   return defer(() => recordLimits(store, list, [limits], context)).pipe(
     concatMap(() => readRows(store, context)),
     concatMap(([record, declarations]) =>
-      // The leases come first, or the limit of a process of 0.4.0 that has just stopped would be recorded again.
+      // The notices come first, or the limit of a process of 0.4.0 that has just stopped would be recorded again.
       from(declarations.filter((one) => listOfItem(one) === list)).pipe(
         concatMap((one) => {
-          const operation = { kind: 'add', value: withLease(one, leaseOf([limits], nowMs)) } as const;
+          const operation = { kind: 'add', value: withNotice(one, noticeOf([limits], nowMs)) } as const;
           return store.write({ ...LIST_DECLARATIONS, item: one.item, operation, level: 'QUORUM' }, context());
         }),
         toArray(),

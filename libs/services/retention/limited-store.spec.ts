@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { AsyncSubject, map, NEVER, Observable, Subscription } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { CassandraListStore } from '@app/cassandra-store';
-import { MemoryCells } from '@app/cassandra-store/testing';
+import { MemoryPartitions } from '@app/cassandra-store/testing';
 import { STORED_TABLES, type Item, serviceContext, TriptychError } from '@app/contracts';
 import { type ListStore, rowCopies, type RowEvent } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
@@ -66,7 +66,12 @@ describe('[F40] a list with limits', () => {
         const store =
           engine === 'in memory'
             ? memory
-            : new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1), tables: STORED_TABLES });
+            : new CassandraListStore({
+                partitions: new MemoryPartitions(),
+                clock,
+                random: new SeededRandom(1),
+                tables: STORED_TABLES,
+              });
         const list = over(limitedStore(store, fixedLimits(limits), clock));
         const watcher = isWatched && store === memory ? list.watch() : null;
         const dates = new Map<string, number>();

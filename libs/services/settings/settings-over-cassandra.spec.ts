@@ -1,6 +1,6 @@
 /** The settings do not depend on any feature that only the built-in engine has. */
 import { CassandraListStore } from '@app/cassandra-store';
-import { MemoryCells } from '@app/cassandra-store/testing';
+import { MemoryPartitions } from '@app/cassandra-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { Subscription } from 'rxjs';
 import { expect, it, vi } from 'vitest';
@@ -12,7 +12,7 @@ import { LiveSettings } from './live-settings.js';
 it('a gateway over Cassandra follows the settings within a second, and takes no level that Cassandra lacks', () => {
   const clock = new SimClock();
   const random = new SeededRandom(1);
-  const store = new CassandraListStore({ cells: new MemoryCells(), clock, random });
+  const store = new CassandraListStore({ partitions: new MemoryPartitions(), clock, random });
   const settings = new LiveSettings();
   const following = followSettings(settings, { store, clock }).subscribe();
   const change = (set: SettingTexts): string => {
@@ -38,7 +38,7 @@ it('a gateway over Cassandra follows the settings within a second, and takes no 
 it('a gateway hears of a change in time for a migration, however many lists its devices watch', () => {
   const clock = new SimClock();
   const random = new SeededRandom(1);
-  const store = new CassandraListStore({ cells: new MemoryCells(), clock, random });
+  const store = new CassandraListStore({ partitions: new MemoryPartitions(), clock, random });
   const device = { deadlineMs: Infinity, traceId: 't', priority: 'read', principal: { kind: 'device', name: 'tv' } } as const;
   const watching = new Subscription();
   for (let user = 0; user < 2_000; user++)
@@ -56,9 +56,9 @@ it('a gateway hears of a change in time for a migration, however many lists its 
 
 it('the looks at lists stay limited, also when a service watches them for its users', () => {
   const clock = new SimClock();
-  const cells = new MemoryCells();
-  const looks = vi.spyOn(cells, 'readItems');
-  const store = new CassandraListStore({ cells, clock, random: new SeededRandom(1) });
+  const partitions = new MemoryPartitions();
+  const looks = vi.spyOn(partitions, 'readItems');
+  const store = new CassandraListStore({ partitions, clock, random: new SeededRandom(1) });
   const service = {
     deadlineMs: Infinity,
     traceId: 't',

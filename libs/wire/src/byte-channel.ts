@@ -59,7 +59,7 @@ export interface WireNetwork {
     accept: (channel: ByteChannel, remote: string) => ChannelEvents,
     settled: (error: Error | undefined, port: number) => void,
   ): WireListener;
-  /** Runs `task` at the end of the current event loop turn, so that the turn's writes are sent together. */
+  /** Runs `task` at the end of the current event loop iteration, so that the iteration's writes are sent together. */
   defer(task: () => void): void;
 }
 

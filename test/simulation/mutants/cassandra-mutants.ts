@@ -16,7 +16,7 @@ export const CASSANDRA_MUTANTS: readonly Mutant[] = [
   {
     name: 'cassandra-creation-shares-keys',
     breaks: 'the later write of a field wins over a creation',
-    file: `${STORE}/item-cells.ts`,
+    file: `${STORE}/item-columns.ts`,
     find: "role === 'create' ? 'c' : 'u'",
     replace: "'u'",
     foundBy: SPEC,

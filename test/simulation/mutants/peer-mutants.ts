@@ -62,7 +62,7 @@ export const PEER_MUTANTS: readonly Mutant[] = [
     name: 'repair-waits-for-a-disk',
     breaks: 'D5: a read does not wait for one replica whose disk hangs',
     file: 'libs/store/src/node/replication/quorum-read.ts',
-    find: 'this.#repair === repair && this.#turnToOthers()',
+    find: 'this.#repair === repair && this.#askOthers()',
     replace: '{}',
     foundBy: 'libs/store/src/node/replication/coordinator.spec.ts',
   },

@@ -66,7 +66,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'listeners-served-in-one-piece',
-    breaks: 'E11: each turn of the event loop sends some items',
+    breaks: 'E11: each iteration of the event loop sends some items',
     file: 'libs/store/src/node/rows/due-watches.ts',
     find: 'itemsLeft <= 0 || ',
     replace: '',

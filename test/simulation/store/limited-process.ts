@@ -100,7 +100,7 @@ export function startProcess(paged: ListStore, clock: Clock, list: List, limits:
     key: list,
     name: stored.name,
     limits,
-    publish: (lease, context) => publishList(store, described, context, lease),
+    publish: (notice, context) => publishList(store, described, context, notice),
   });
   return { store: limitedStore(store, source, clock), running: source.keep(() => {}).subscribe() };
 }

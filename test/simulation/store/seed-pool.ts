@@ -64,7 +64,7 @@ function reportOf({ seed, options }: SeedRun): SeedReport {
 export function serveSeeds(): void {
   // Errors are routine here, and capturing their stack traces is most of their cost.
   Error.stackTraceLimit = 0;
-  // RxJS reports an unhandled error in a later turn of the event loop, so the report waits for that turn.
+  // RxJS reports an unhandled error in a later iteration of the event loop, so the report waits for that iteration.
   const unhandledErrors: unknown[] = [];
   config.onUnhandledError = (error) => unhandledErrors.push(error);
   parentPort!.on('message', (run: SeedRun) => {

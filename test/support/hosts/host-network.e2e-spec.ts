@@ -17,10 +17,10 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
     const directory = mkdtempSync(path.join(tmpdir(), 'triptych-network-'));
     const network = await HostNetwork.create(directory);
     onTestFinished(() => network.destroy().then(() => rmSync(directory, { recursive: true })));
-    const [lost, peer, witness] = [
+    const [lost, peer, observer] = [
       await network.add('lost.example', process.env),
       await network.add('peer.example', process.env),
-      await network.add('witness.example', process.env),
+      await network.add('observer.example', process.env),
     ];
     await runUntilPrinted(peer, "net.createServer().listen(80, () => console.log('done'))");
     await runUntilPrinted(lost, "net.connect(80, 'peer.example', () => console.log('done'))");
@@ -29,6 +29,6 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
     await lost.destroy();
 
     const connect = "net.connect(80, 'lost.example').on('error', ({ code }) => console.log(code))";
-    expect((await witness.start(process.execPath, '-e', connect).ended).stdout).toBe('EHOSTUNREACH\n');
+    expect((await observer.start(process.execPath, '-e', connect).ended).stdout).toBe('EHOSTUNREACH\n');
   },
 );

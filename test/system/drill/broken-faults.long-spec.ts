@@ -11,7 +11,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { DrillReport } from '../../../apps/drill/src/report/drill-report.js';
 import { urlOf } from '../../support/hosts/launcher.js';
 import { LoopbackHosts, programOf, type Started, ZONES } from '../../support/hosts/loopback-hosts.js';
-import { currentTurn, shareOf } from '../../support/rotation.js';
+import { currentGroup, shareOf } from '../../support/rotation.js';
 
 const LOAD = '--rate 40 --users 8 --list-size 2 --mix list=2,add=1,remove=1 --arrivals uniform'.split(' ');
 /** The subject is the fault, so the only goal is one that a busy machine meets too. */
@@ -204,7 +204,7 @@ describe('a drill of production hosts', { timeout: 400_000 }, () => {
   it.each(shareOf(CASES))('does not pass %s, but passes the healthy twin', (_, test) => expect(test()).resolves.toBeUndefined());
 
   // The last turn has the shortest case.
-  it.runIf((currentTurn() ?? 3) === 3)("stops on the team's alarm, and undoes the fault", async () => {
+  it.runIf((currentGroup() ?? 3) === 3)("stops on the team's alarm, and undoes the fault", async () => {
     const freeze = shipped(
       'freeze-zone',
       'alarmed',
@@ -228,7 +228,7 @@ describe('a drill of production hosts', { timeout: 400_000 }, () => {
 });
 
 /** These take too long for a turn, so they run before a release, and when the file is run by name. */
-describe.runIf(currentTurn() === null)('a longer drill of production hosts', { timeout: 400_000 }, () => {
+describe.runIf(currentGroup() === null)('a longer drill of production hosts', { timeout: 400_000 }, () => {
   it('does not pass a kill that systemd undoes, but passes it as a restart', () => {
     const run = on('b', `${KILL_HOST}; (sleep 2; systemctl start triptych) >/dev/null 2>&1 &`);
     return expectVerdicts(

@@ -1,7 +1,7 @@
 /** Runs the matrix of test/system/lists, and then the book shop, on three real Cassandra nodes. */
 import { defer, of } from 'rxjs';
 import { afterAll, beforeAll, describe } from 'vitest';
-import { CqlCells, createSchema } from '@app/cassandra-store/testing';
+import { CqlPartitions, createSchema } from '@app/cassandra-store/testing';
 import { STORED_TABLES } from '@app/contracts';
 import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
 import { engine } from '../lists/list-hosts.js';
@@ -23,14 +23,14 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('on Apache Cassandra', { timeo
       await createSchema({ execute: async (...call) => session.execute(...call) }, place, STORED_TABLES);
       // The hosts' deadlines are in virtual time, which stands still during a call.
       const timeoutMs = 20_000;
-      const cells = new CqlCells(
+      const partitions = new CqlPartitions(
         {
           execute: (statement, options) => defer(() => of(session.execute(statement, { ...options, timeoutMs }))),
           batch: (statements, options) => defer(() => of(session.batch(statements, { ...options, timeoutMs }))),
         },
         place.keyspace,
       );
-      engine.attach = (...host) => useCassandra(cells, ...host);
+      engine.attach = (...host) => useCassandra(partitions, ...host);
       return () => {
         delete engine.attach;
         return session.close();

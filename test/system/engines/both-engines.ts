@@ -1,7 +1,7 @@
 /** A migration between the built-in engine and Cassandra's store, in virtual time. */
 import { BehaviorSubject } from 'rxjs';
 import { CassandraListStore } from '@app/cassandra-store';
-import { LosingCells, MemoryCells } from '@app/cassandra-store/testing';
+import { LosingPartitions, MemoryPartitions } from '@app/cassandra-store/testing';
 import { DECLARED_LIST_TABLES, STORED_TABLES } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { ListStoreDriver, updateOf, upsertOf } from '@app/list-store/testing';
@@ -16,14 +16,17 @@ import { clientOf } from '../../../libs/store/store-client/testing/client-of-clu
 
 export function migrationFrom(from: keyof typeof MADE_BY) {
   const { store: builtIn, transport, clock } = clientOf(new TestCluster({ seed: 5, settings: { tables: STORED_TABLES } }));
-  const [cells, random] = [new LosingCells(new MemoryCells()), new SeededRandom(1)];
-  const stores = { triptych: builtIn, cassandra: slowStore(new CassandraListStore({ cells, clock, random }), clock, random) };
+  const [partitions, random] = [new LosingPartitions(new MemoryPartitions()), new SeededRandom(1)];
+  const stores = {
+    triptych: builtIn,
+    cassandra: slowStore(new CassandraListStore({ partitions, clock, random }), clock, random),
+  };
   const sideOf = (engine: typeof from) => ({ engine, store: stores[engine], ...MADE_BY[engine] });
   const sides = { old: sideOf(from), new: sideOf(from === 'triptych' ? 'cassandra' : 'triptych') };
   const plan = new BehaviorSubject<MigrationPlan>({ ...NOT_MIGRATING, writesBoth: true });
   const ports = { sides, plan, clock, isIn: (share: number) => share === 1 };
   const loseNextReply = (applied: boolean): void => {
-    if (from === 'cassandra') cells.lost.push(applied);
+    if (from === 'cassandra') partitions.lost.push(applied);
     else transport.lose = (pattern) => (pattern.startsWith('store.commit') ? applied : null);
   };
   const driverOf = (store: ListStore): ListStoreDriver =>

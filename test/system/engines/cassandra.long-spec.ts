@@ -3,7 +3,7 @@
  * still while the server works.
  */
 import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
-import { contractOverCells, CqlCells, createSchema, PrefixedCells } from '@app/cassandra-store/testing';
+import { contractOverPartitions, CqlPartitions, createSchema, PrefixedPartitions } from '@app/cassandra-store/testing';
 import { connectCassandraStore, type ListTable } from '@app/cassandra-store';
 import { type CallContext, STORED_TABLES, type Operation, serviceContext } from '@app/contracts';
 import { objectIn, setOf, updateOf, upsertOf } from '@app/list-store/testing';
@@ -31,7 +31,7 @@ const TOMBSTONES_MAX = 5_000;
 describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () => {
   let cassandra: RunningCassandra | undefined;
   let session: BlockingSession | undefined;
-  let cells: CqlCells;
+  let partitions: CqlPartitions;
   beforeAll(async () => {
     cassandra = await runCassandra({ version: OLDEST_VERSION, settings: { tombstone_failure_threshold: TOMBSTONES_MAX } });
     const opened = (session = blockingSession({
@@ -44,7 +44,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       { keyspace: KEYSPACE, datacenter: DATACENTER, replicationFactor: 1 },
       STORED_TABLES,
     );
-    cells = new CqlCells(
+    partitions = new CqlPartitions(
       {
         execute: (...words) => defer(() => of(opened.execute(...words))),
         batch: (...words) => defer(() => of(opened.batch(...words))),
@@ -60,13 +60,15 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
   it('confirms which rows are empty, because the count in a head can be wrong', async () => {
     const call = { consistency: 'LOCAL_QUORUM', timeoutMs: 20_000 } as const;
     const item = { item: 'heat', position: 'a', value: Uint8Array.of(1), writtenAtMs: 1 };
-    const write = (row: string, stamp: number, change: Parameters<CqlCells['write']>[1]['changes'][number]) =>
-      lastValueFrom(cells.write({ table: 'bookmarks', row }, { stamp, head: { stamp, itemCount: 0 }, changes: [change] }, call));
+    const write = (row: string, stamp: number, change: Parameters<CqlPartitions['write']>[1]['changes'][number]) =>
+      lastValueFrom(
+        partitions.write({ table: 'bookmarks', row }, { stamp, head: { stamp, itemCount: 0 }, changes: [change] }, call),
+      );
     for (const row of ['left', 'miscounted']) await write(row, 1, { kind: 'put', item });
     await write('left', 2, { kind: 'remove', item: 'heat' });
     const emptyRows = async (): Promise<string[]> => {
       const range = { table: 'bookmarks', after: -(2n ** 63n), to: 2n ** 63n - 1n, limit: 500, findsEmpty: true } as const;
-      return (await lastValueFrom(cells.readTable(range, call))).flatMap(({ row, isEmpty }) => (isEmpty ? row : []));
+      return (await lastValueFrom(partitions.readTable(range, call))).flatMap(({ row, isEmpty }) => (isEmpty ? row : []));
     };
     expect(await emptyRows()).toEqual(['left']);
   });
@@ -293,5 +295,5 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
   });
 
   let tests = 0;
-  contractOverCells('CassandraListStore', () => new PrefixedCells(cells, `test-${++tests}`));
+  contractOverPartitions('CassandraListStore', () => new PrefixedPartitions(partitions, `test-${++tests}`));
 });

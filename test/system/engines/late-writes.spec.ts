@@ -1,6 +1,6 @@
 /** A row of the table in docs/reference/engines.md: what a wrong clock does. Both engines in virtual time. */
 import { CassandraListStore } from '@app/cassandra-store';
-import { LosingCells, MemoryCells } from '@app/cassandra-store/testing';
+import { LosingPartitions, MemoryPartitions } from '@app/cassandra-store/testing';
 import type { CallContext, Operation } from '@app/contracts';
 import type { ListStore, PendingWrite, WriteFailure } from '@app/list-store';
 
@@ -24,10 +24,10 @@ interface Scene {
 }
 
 function overCassandra(): Scene {
-  const [clock, cells] = [new SimClock(), new MemoryCells()];
-  const losing = new LosingCells(cells);
-  const ahead = new CassandraListStore({ cells: losing, clock: clock.at(() => HOUR_MS), random: new SeededRandom(1) });
-  const right = new CassandraListStore({ cells, clock, random: new SeededRandom(2) });
+  const [clock, partitions] = [new SimClock(), new MemoryPartitions()];
+  const losing = new LosingPartitions(partitions);
+  const ahead = new CassandraListStore({ partitions: losing, clock: clock.at(() => HOUR_MS), random: new SeededRandom(1) });
+  const right = new CassandraListStore({ partitions, clock, random: new SeededRandom(2) });
   return { clock, ahead, right, loseNext: () => void losing.lost.push(false) };
 }
 

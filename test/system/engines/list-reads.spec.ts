@@ -11,7 +11,7 @@ import { CatalogReader } from '../../../libs/films/src/search/catalog-reader.js'
 import { askOverTime, testGateway } from '../../../apps/gateway/src/testing/test-gateway.js';
 import { CassandraListStore } from '../../../libs/engines/cassandra-store/cassandra-list-store.js';
 import { stampedSessionMemory } from '../../../libs/engines/cassandra-store/seen.js';
-import { MemoryCells } from '../../../libs/engines/cassandra-store/testing/memory-cells.js';
+import { MemoryPartitions } from '../../../libs/engines/cassandra-store/testing/memory-partitions.js';
 import { SimulatedMigration } from '../../../libs/engines/migration/testing/simulated-migration.js';
 import { servicesOver } from '../../../libs/films/src/testing/memory-services.js';
 import { Gateway } from '../../simulation/papers/gateway.js';
@@ -31,7 +31,7 @@ function builtIn(cluster = testCluster(), zone = 'a'): Engine {
 
 function cassandra(): Engine {
   const clock = new SimClock();
-  const store = new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1) });
+  const store = new CassandraListStore({ partitions: new MemoryPartitions(), clock, random: new SeededRandom(1) });
   return { clock, store, sessionMemory: stampedSessionMemory };
 }
 

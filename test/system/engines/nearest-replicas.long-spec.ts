@@ -1,11 +1,11 @@
 import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
-import { CqlCells, createSchema } from '@app/cassandra-store/testing';
+import { CqlPartitions, createSchema } from '@app/cassandra-store/testing';
 import { STORED_TABLES } from '@app/contracts';
 import { objectIn } from '@app/list-store/testing';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { openCqlSession } from '../../../libs/engines/cassandra-driver/driver.js';
-import type { Change } from '../../../libs/engines/cassandra-store/cells.js';
+import type { Change } from '../../../libs/engines/cassandra-store/partitions.js';
 import { nodeClocks } from '../../../libs/engines/cassandra-store/node-clocks.js';
 import { lacks } from '../../support/capability.js';
 import { NO_CASSANDRA, runCassandra } from '../../support/cassandra.js';
@@ -74,8 +74,8 @@ describe.skipIf(isMissing)('a session with Cassandra', () => {
       ask(`ALTER KEYSPACE torn WITH replication = {'class': 'NetworkTopologyStrategy', '${DATACENTER}': ${count}}`, true);
     const table = { ...STORED_TABLES[0]!, name: 'carts', updatable: true, counted: false };
     await createSchema(session, { keyspace: 'torn', datacenter: DATACENTER, replicationFactor: 2 }, [table]);
-    const cellsAt = (node: string): CqlCells =>
-      new CqlCells(
+    const cellsAt = (node: string): CqlPartitions =>
+      new CqlPartitions(
         {
           execute: (statement, more) => session.execute(statement, more.consistency === 'LOCAL_ONE' ? { ...more, node } : more),
           batch: (...args) => session.batch(...args),
@@ -85,12 +85,12 @@ describe.skipIf(isMissing)('a session with Cassandra', () => {
         new Set([table.name]),
       );
     const replicas = session.nodes().map(({ address }) => cellsAt(address));
-    const cells = replicas[0]!;
+    const partitions = replicas[0]!;
     const keyOf = (row: string) => ({ table: table.name, row });
     const itemAt = (item: string, writtenAtMs: number) => ({ item, position: item, value: Buffer.from('\x01{}'), writtenAtMs });
     const write = (row: string, atMs: number, ...changes: Change[]) => {
       const stamp = atMs * 1_000;
-      return firstValueFrom(cells.write(keyOf(row), { stamp, head: { stamp, itemCount: atMs }, changes }, options));
+      return firstValueFrom(partitions.write(keyOf(row), { stamp, head: { stamp, itemCount: atMs }, changes }, options));
     };
     const readEach = (row: string) =>
       Promise.all(
@@ -116,9 +116,11 @@ describe.skipIf(isMissing)('a session with Cassandra', () => {
     });
     await setReplicas(2);
 
-    await firstValueFrom(cells.readPlaces(keyOf('sorted'), options));
+    await firstValueFrom(partitions.readPlaces(keyOf('sorted'), options));
     await ask("SELECT item, position, WRITETIME(value), stamp, item_count FROM torn.carts WHERE list = 'sorted-by-0.4.0'");
-    await firstValueFrom(cells.readTable({ table: table.name, after: -(2n ** 63n), to: 2n ** 63n - 1n, limit: 10 }, options));
+    await firstValueFrom(
+      partitions.readTable({ table: table.name, after: -(2n ** 63n), to: 2n ** 63n - 1n, limit: 10 }, options),
+    );
 
     const sorted = ['again 1900 {}', 'new 1900 {}', 'upserted 2900 {"count":2}'];
     expect

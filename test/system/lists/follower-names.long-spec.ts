@@ -17,7 +17,7 @@ vi.mock('../../../libs/nest/src/configuration/package-files.js', () => ({
 it('a follower name belongs to one application until an operator retires the follower', async () => {
   const cluster = await WireCluster.startOne();
   const { argv } = process;
-  process.argv = ['node', '/srv/main.js'];
+  process.argv = ['node', 'dist/main.js'];
   onTestFinished(() => {
     process.argv = argv;
     vi.unstubAllEnvs();

@@ -23,7 +23,7 @@ export async function visitLiveRows(
   ports: JobPorts,
   visit: (key: RowKey) => Promise<void>,
 ): Promise<void> {
-  const { clock, turn: permit, concurrency } = pacedPorts(ports);
+  const { clock, permit, concurrency } = pacedPorts(ports);
   const table = typeof of === 'string' ? of : of.table;
   const context = (): CallContext => {
     ports.signal.throwIfAborted();

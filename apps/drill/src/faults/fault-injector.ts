@@ -1,6 +1,6 @@
 /**
  * Injects a script's faults into a running cluster, and records which processes were affected and when. Kills and pauses go
- * through the supervisor. Network, clock, disk and service faults go to each process's admin port, under a lease that this class
+ * through the supervisor. Network, clock, disk and service faults go to each process's admin port, under a timeout that this class
  * renews. Operator faults (operator-faults.ts) need no access to the cluster.
  */
 import { ADMIN_API, callTo, type GatewayReport, type MachineFaultRequest, type ServiceFaultRequest } from '@app/admin-api';
@@ -40,7 +40,7 @@ export interface FaultSpan {
   sightings?: Sightings;
 }
 
-const LEASE_MS = 8_000;
+const FAULT_TIMEOUT_MS = 8_000;
 const RENEW_MS = 2_000;
 const POLL_MS = 50;
 const ZONE_POLL_MS = 250;
@@ -68,7 +68,7 @@ export class FaultInjector {
   readonly absences: Absence[] = [];
   /** Faults after which a process did not recover. The verdict counts them as failures. */
   readonly notRecovered: string[] = [];
-  /** Processes on which a fault ended early, because they restarted or the lease was not renewed in time. */
+  /** Processes on which a fault ended early, because they restarted or the timeout was not renewed in time. */
   readonly lapsed: string[] = [];
   readonly #injected = new Set<Injected>();
   readonly #renewing: NodeJS.Timeout;
@@ -188,7 +188,7 @@ export class FaultInjector {
       case 'kill':
       case 'stop':
       case 'pause': {
-        // The lease of this fault needs no renewal, because its clock stops too.
+        // The timeout of this fault needs no renewal, because its clock stops too.
         const clocks =
           fault.kind === 'pause' && fault.stopsClock ? await this.#apply(processes, () => ({ pause: 'stops-clock' })) : null;
         for (const one of clocks?.injected ?? []) this.#injected.delete(one);
@@ -239,7 +239,7 @@ export class FaultInjector {
     const results = await Promise.allSettled(
       processes.map(async (process): Promise<Injected | null> => {
         if (process.role === 'cache') return null;
-        const body = { ...bodyOf(process), leaseMs: LEASE_MS };
+        const body = { ...bodyOf(process), leaseMs: FAULT_TIMEOUT_MS };
         const id = await injectFault(this.cluster, process, body).catch((error: Error) => {
           if (!isNoResponse(error, directory)) throw new CommandError(`${process.name} rejected the fault: ${error.message}`);
           this.log(`${process.name} is unreachable: ${error.message}`);
@@ -265,12 +265,12 @@ export class FaultInjector {
     const byProcess = Map.groupBy(this.#injected, ({ process }) => process);
     await Promise.all(
       [...byProcess].map(async ([process, injected]) => {
-        const body = { ids: injected.map(({ id }) => id), leaseMs: LEASE_MS };
+        const body = { ids: injected.map(({ id }) => id), leaseMs: FAULT_TIMEOUT_MS };
         const renewal = callTo(ADMIN_API.renewFaults, { body, timeoutMs: ADMIN_TIMEOUT_MS });
-        const lease = await this.cluster.admin(process, renewal).catch(() => null);
-        if (lease === null) return;
+        const reply = await this.cluster.admin(process, renewal).catch(() => null);
+        if (reply === null) return;
         for (const one of injected)
-          if (!lease.renewed.includes(one.id) && this.#injected.delete(one)) this.lapsed.push(process.name);
+          if (!reply.renewed.includes(one.id) && this.#injected.delete(one)) this.lapsed.push(process.name);
       }),
     );
   }

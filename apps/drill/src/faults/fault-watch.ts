@@ -67,7 +67,7 @@ const POLL_PAUSE_MS = 700;
 /** Keeps the polls of a large cluster from competing with the load. */
 const PAUSE_PER_PROCESS_MS = 20;
 const PROBE_TIMEOUT_MS = 10_000;
-const WITNESSES = 3;
+const OBSERVERS = 3;
 
 /**
  * Records the state before a fault, and then watches until `finish` is called or `signal` is aborted.
@@ -114,7 +114,7 @@ export async function watchFault(
     if (healthy >= 0) void read(healthy, 'all, quorum');
   };
 
-  const polled = [...scope.processes, ...(expectation === 'down' ? witnessesOf(scope, processes) : [])];
+  const polled = [...scope.processes, ...(expectation === 'down' ? observersOf(scope, processes) : [])];
   const poll = async (): Promise<void> => {
     if (cluster !== null) await pollInto(sightings.polls!, cluster, polled);
   };
@@ -140,11 +140,11 @@ export async function watchFault(
 }
 
 /** Returns store nodes that the fault spares, in different zones of the same region. */
-function witnessesOf({ processes: affected }: FaultScope, processes: readonly ProcessRecord[]): ProcessRecord[] {
+function observersOf({ processes: affected }: FaultScope, processes: readonly ProcessRecord[]): ProcessRecord[] {
   const others = processes.filter(
     (process) => process.role === 'store' && process.region === affected[0]?.region && !affected.includes(process),
   );
-  return [...Map.groupBy(others, ({ zone }) => zone).values()].map(([first]) => first!).slice(0, WITNESSES);
+  return [...Map.groupBy(others, ({ zone }) => zone).values()].map(([first]) => first!).slice(0, OBSERVERS);
 }
 
 /** Records each reply as it arrives, because a frozen process may hold the poll until the fault has ended. */

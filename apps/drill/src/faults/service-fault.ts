@@ -12,7 +12,7 @@ import { affectedBy } from './fault-effects.js';
 export const tracePrefixFor = ({ steps }: DrillScript): string | undefined =>
   steps.some(({ fault }) => fault.kind === 'service') ? randomBytes(8).toString('hex') : undefined;
 
-/** Returns the body for `POST /admin/faults`, without a lease. */
+/** Returns the body for `POST /admin/faults`, without a timeout. */
 export function serviceFaultBody(
   { service, share, delayMs, fail, users }: FaultOf<'service'>,
   tracePrefix?: string,

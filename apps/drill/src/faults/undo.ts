@@ -13,7 +13,7 @@ export type Undo =
   | {
       readonly kind: 'lift';
       readonly directory: string | null;
-      /** Not sent to the guard. The guard connects through `directory`, or lets the fault's lease expire if that is null. */
+      /** Not sent to the guard. The guard connects through `directory`, or lets the fault's timeout expire if that is null. */
       readonly admin?: ClusterConnection['admin'];
       readonly process: ProcessRecord;
       readonly id: string;
@@ -69,7 +69,7 @@ async function lift({ directory, admin, process, id }: Extract<Undo, { kind: 'li
   admin ??= directory === null ? undefined : connectCluster(directory, {}).admin;
   if (admin === undefined) return;
   await removeFault({ admin }, process, id).catch((error: Error) => {
-    // An unreachable process needs no undo: its faults end when it restarts, or when their leases expire.
+    // An unreachable process needs no undo: its faults end when it restarts, or when their timeouts expire.
     if (!isNoResponse(error, directory)) throw new CommandError(`${process.name}: ${error.message}`);
   });
 }

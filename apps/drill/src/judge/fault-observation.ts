@@ -209,15 +209,15 @@ function peersFinding(watched: Watched, stores: readonly ProcessRecord[], aliveM
   // The peers can notice only a fault that has taken effect.
   const onsetMs = isRefuted ? watched.inForceMs : lastAliveMs;
   const views = pollsDuring(watched).flatMap(({ sentMs, replies }) => {
-    const witnesses = [...replies].flatMap(([name, { endMs, state }]) => {
+    const observers = [...replies].flatMap(([name, { endMs, state }]) => {
       if (state === null || endMs >= watched.healMs || watched.scope.processes.some((one) => one.name === name)) return [];
       if (!names.every((node) => node in state.peers)) return [];
-      // A witness that is itself cut off reports every peer as down.
+      // An observer that is itself cut off reports every peer as down.
       const spared = Object.keys(state.peers).filter((peer) => !names.includes(peer));
       return spared.length > 0 && !Object.values(state.peers).includes(true) ? [] : [state.peers];
     });
-    const up = names.filter((name) => witnesses.every((peers) => peers[name]));
-    return witnesses.length === 0 ? [] : [{ sentMs, up, peers: witnesses[0]! }];
+    const up = names.filter((name) => observers.every((peers) => peers[name]));
+    return observers.length === 0 ? [] : [{ sentMs, up, peers: observers[0]! }];
   });
   const late = views.filter(
     ({ sentMs, up, peers }) =>

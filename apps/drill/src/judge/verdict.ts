@@ -135,7 +135,7 @@ export function judge(evidence: Evidence): Verdict {
   return {
     figures,
     bounds: service.bounds,
-    violations: byRuleInTurn(violations),
+    violations: interleavedByRule(violations),
     faults,
     notRecovered: evidence.notUndone,
     faultsOfTheDrill: [...faultGaps(faults), ...faultsOfTheDrill(evidence), ...regionGaps(evidence), ...cacheGaps(evidence)],
@@ -149,7 +149,7 @@ export function judge(evidence: Evidence): Verdict {
 }
 
 /** Reports show only the first violations, and the many of one rule must not hide that another was broken. */
-const byRuleInTurn = (violations: readonly TracedViolation[]): TracedViolation[] =>
+const interleavedByRule = (violations: readonly TracedViolation[]): TracedViolation[] =>
   [...Map.groupBy(violations, ({ rule }) => rule).values()]
     .flatMap((ofRule) => ofRule.slice(0, VIOLATIONS_KEPT_PER_RULE).map((violation, rank) => ({ violation, rank })))
     .sort((a, b) => a.rank - b.rank)
@@ -288,7 +288,7 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
       faults.push(`${what}: the fault started too late, after a slow command or an earlier recovery; use a longer forS`);
   }
   for (const name of new Set(evidence.lapsed))
-    faults.push(`a fault ended too early at ${name}: the process restarted, or its lease was not renewed in time`);
+    faults.push(`a fault ended too early at ${name}: the process restarted, or its timeout was not renewed in time`);
   if (
     !history.some(
       (operation) =>

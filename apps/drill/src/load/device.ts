@@ -85,13 +85,13 @@ export class Device {
   readonly gateways: readonly GatewayRecord[];
   /** The gateways of each region, the preferred region first. */
   readonly #regions: number[][] | undefined;
-  #turn: number;
+  #rotation: number;
 
   constructor(
     readonly profile: DeviceProfile,
     readonly environment: DeviceEnvironment,
   ) {
-    this.#turn = profile.home;
+    this.#rotation = profile.home;
     this.gateways = Array.from({ length: environment.gateways }, newGateway);
     const { regions } = environment;
     this.#regions =
@@ -112,7 +112,7 @@ export class Device {
     const { profile, environment, gateways } = this;
     return profile.kind === 'zone'
       ? [profile.home]
-      : gatewayOrder(gateways, this.#turn++, environment.clock.monotonicMs(), this.#regions);
+      : gatewayOrder(gateways, this.#rotation++, environment.clock.monotonicMs(), this.#regions);
   }
 }
 

@@ -33,7 +33,7 @@ export class FieldEditors {
   readonly #added = new Map<string, Entry['value']>();
   readonly #reverts = new Map<string, WriteOperation>();
   readonly #user: string;
-  #turn = 0;
+  #rotation = 0;
   #isStopped = false;
   #wake = (): void => {};
   #running = Promise.resolve();
@@ -134,7 +134,7 @@ export class FieldEditors {
         recorder.ended(record, outcome);
         resolve(body);
       };
-      const close = http.send(own[this.#turn++ % own.length]!, request, (result) => {
+      const close = http.send(own[this.#rotation++ % own.length]!, request, (result) => {
         cancelTimeout();
         if (result.kind === 'answer') record.traceId = result.headers['trace-id'];
         if (result.kind === 'answer' && result.status === 200) end('acknowledged', result.body);

@@ -21,7 +21,7 @@ export type Gateways = readonly (readonly string[])[];
 
 /** Sends requests to a zone. The zone's gateways are used in round-robin order. */
 export class NodeHttp implements HttpPort {
-  readonly #zones: readonly { readonly gateways: readonly RequestOptions[]; turn: number }[];
+  readonly #zones: readonly { readonly gateways: readonly RequestOptions[]; rotation: number }[];
   readonly #authorization: { readonly authorization?: string };
 
   constructor(gateways: Gateways, { token, ca }: Access = {}) {
@@ -37,14 +37,14 @@ export class NodeHttp implements HttpPort {
         agent: protocol === 'https:' ? new HttpsAgent({ ...pool, ...tls }) : new HttpAgent(pool),
       };
     };
-    this.#zones = gateways.map((urls) => ({ gateways: urls.map(optionsOf), turn: 0 }));
+    this.#zones = gateways.map((urls) => ({ gateways: urls.map(optionsOf), rotation: 0 }));
     this.#authorization = token ? { authorization: `Bearer ${token}` } : {};
   }
 
   /** Starts a request. The caller must handle its `error` event. */
   open(zone: number, { method, path, headers, body }: HttpRequest): ClientRequest {
     const { gateways } = this.#zones[zone]!;
-    const gateway = gateways[this.#zones[zone]!.turn++ % gateways.length]!;
+    const gateway = gateways[this.#zones[zone]!.rotation++ % gateways.length]!;
     const length = body === undefined ? 0 : Buffer.byteLength(body);
     return (gateway.protocol === 'https:' ? httpsRequest : httpRequest)({
       ...gateway,

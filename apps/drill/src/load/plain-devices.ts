@@ -43,7 +43,7 @@ export class PlainDevice {
   readonly #films: Film[] = [];
   /** A device stays in one region, because the guarantee does not order the writes of different regions. */
   readonly #gateways: readonly number[];
-  #turn: number;
+  #rotation: number;
   #inFlight = 0;
   #cancelTimer = (): void => {};
   #onIdle = (): void => {};
@@ -58,7 +58,7 @@ export class PlainDevice {
     const { gateways, regions } = plan;
     const home = [...new Set(regions)][index % new Set(regions).size];
     this.#gateways = [...gateways.keys()].filter((gateway) => regions?.[gateway] === home);
-    this.#turn = index;
+    this.#rotation = index;
   }
 
   start(): void {
@@ -93,7 +93,7 @@ export class PlainDevice {
   #write(film: Film): void {
     const { user, plan } = this;
     const { http, clock, recorder, values } = this.environment;
-    const position = (film.failedAt === undefined ? this.#turn++ : film.failedAt + 1) % this.#gateways.length;
+    const position = (film.failedAt === undefined ? this.#rotation++ : film.failedAt + 1) % this.#gateways.length;
     const gateway = this.#gateways[position]!;
     const action = { kind: film.next, film: film.id };
     const name = `plain-${this.index}`;

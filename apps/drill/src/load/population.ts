@@ -36,7 +36,7 @@ const LINEARIZABLE: LevelProfile = {
   keepsToken: false,
 };
 
-export interface Turn {
+export interface Visit {
   readonly device: Device;
   readonly action: Action;
   readonly release: () => void;
@@ -63,16 +63,16 @@ export class Population {
     return this.#own.has(device.profile.user);
   }
 
-  /** Skips the turns of other generators. */
-  nextOwn(): Turn {
+  /** Skips the visits of other generators. */
+  nextOwn(): Visit {
     for (;;) {
-      const turn = this.next();
-      if (this.owns(turn.device)) return turn;
-      turn.release();
+      const visit = this.next();
+      if (this.owns(visit.device)) return visit;
+      visit.release();
     }
   }
 
-  next(): Turn {
+  next(): Visit {
     const { plan, random } = this;
     const isLinearizable = random.fraction() < LINEARIZABLE_SHARE && plan.hasLinearizable !== false;
     const user = isLinearizable ? random.pick(linearizableUsers(plan)) : userName(plan, this.#users.draw(random));

@@ -24,7 +24,7 @@ const SETTINGS = callTo(ADMIN_API.settings, { timeoutMs: 2_000 });
 @Injectable()
 export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
   #cancel: Cancel = () => {};
-  #turn = 0;
+  #rotation = 0;
   #failures = 0;
   #version = 0;
 
@@ -57,7 +57,7 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
       gateways.length <= GATEWAYS_ASKED
         ? gateways
         : neighborsOf(`${agent.options.name}/${this.#failures}`, gateways, GATEWAYS_ASKED);
-    const { name } = asked[this.#turn++ % asked.length]!;
+    const { name } = asked[this.#rotation++ % asked.length]!;
     const response = await agent.call(name, SETTINGS);
     if (response.version == null || response.version < this.#version) return;
     this.#applyLogLevel(response.settings);

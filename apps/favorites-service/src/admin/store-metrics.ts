@@ -183,7 +183,7 @@ function usageMetrics(text: MetricsText, { calls, listBytes, ringShare, applicat
   const measured = listBytes === null ? [] : applications;
   text
     .counter('triptych_list_calls_total', 'Reads, writes and watches that this node was asked to coordinate.', byCaller('calls'))
-    .counter('triptych_list_calls_delayed_total', 'Calls that had to wait for their turn.', byCaller('delayed'))
+    .counter('triptych_list_calls_delayed_total', 'Calls that had to wait in the fair queue.', byCaller('delayed'))
     .counter('triptych_list_calls_rejected_total', 'Calls that waited too long or exceeded a limit.', byCaller('rejected'))
     .gauge('triptych_list_watches', 'Open watches.', byCaller('watches'))
     .gauge(

@@ -6,7 +6,7 @@ import { StoreNode } from '@app/store';
 import { StoreTransport } from '@app/store/module';
 import { pollTimers, repeat } from '@app/time';
 import { BackupProcess } from './backup-process.js';
-import { candidatesIn, isDue, lastRunIn, runAfter, runnerOf, scheduleProblem } from './backup-turn.js';
+import { candidatesIn, isDue, lastRunIn, runAfter, runnerOf, scheduleProblem } from './backup-runner.js';
 import { SharedHistories } from './shared-histories.js';
 
 const CHECK_EVERY_MS = 1_000;
@@ -15,7 +15,7 @@ const WAKE_EARLY_MS = 10_000;
 /** A stuck run must not block later runs. The next run resumes the copy. */
 const RUN_TIMEOUT_MS = 3 * 60 * 60 * 1_000;
 
-/** Runs the cluster's backup schedule whenever it is this node's turn (backup-turn.ts). */
+/** Runs the cluster's backup schedule whenever this node is the runner (backup-runner.ts). */
 @Injectable()
 export class BackupScheduler {
   #running: { readonly sinceMs: number; readonly stop: AbortController } | null = null;
@@ -42,7 +42,7 @@ export class BackupScheduler {
     });
   }
 
-  /** Only the node whose turn it is reports a problem, so that `status` shows it once. */
+  /** Only the runner reports a problem, so that `status` shows it once. */
   problems(): ProcessProblem[] {
     const { agent } = this;
     const schedule = agent && this.#ownSchedule(agent);
@@ -56,7 +56,7 @@ export class BackupScheduler {
       return;
     }
     const schedule = this.#ownSchedule(agent);
-    // A late backup would put more writes at risk than the schedule allows, so an idle node wakes before its turn.
+    // A late backup would put more writes at risk than the schedule allows, so an idle node wakes before its run.
     if (schedule !== null && isDue(schedule, lastRunIn(agent.state), agent.clock.wallMs() + WAKE_EARLY_MS))
       agent.clock.activity?.note();
     // A run on copied directories stops and says why, which the operator of a staging cluster should see at once.
@@ -69,7 +69,7 @@ export class BackupScheduler {
   }
 
   /**
-   * Returns the schedule if it is this node's turn. Returns null during a restore, because a backup would then contain incomplete
+   * Returns the schedule if this node is the runner. Returns null during a restore, because a backup would then contain incomplete
    * lists.
    */
   #ownSchedule(agent: StoreAgent): BackupSchedule | null {

@@ -5,7 +5,7 @@ import { ADMIN_API, type AdminRoute, adminRoute, callTo, type NewSchedule, type 
 import { SHORTEST_BACKUP_INTERVAL_MS, type StoreAgent, storesIn } from '@app/cluster-agent';
 import { ID_PATTERN, TriptychError } from '@app/contracts';
 import type { BackupProcess } from './backup-process.js';
-import { lastRunIn, scheduleProblem } from './backup-turn.js';
+import { lastRunIn, scheduleProblem } from './backup-runner.js';
 import type { SharedHistories } from './shared-histories.js';
 
 const PROBE_TIMEOUT_MS = 40_000;

@@ -7,7 +7,7 @@ import { hostsIn, recordedLocation } from '@app/store';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { CreatedNode } from '@app/store/server';
 import { pollTimers, repeat } from '@app/time';
-import { lastRunIn } from './backup-turn.js';
+import { lastRunIn } from './backup-runner.js';
 
 /** A copy needs longer than this to become ready, so it is accepted before the next host is moved. */
 const CHECK_EVERY_MS = 3_000;

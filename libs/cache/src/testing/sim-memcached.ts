@@ -9,7 +9,7 @@ interface Item {
   flags: number;
   cas: number;
   expiresAtSeconds: number;
-  isLeased: boolean;
+  isReserved: boolean;
 }
 
 export class SimMemcached {
@@ -91,7 +91,7 @@ export class SimMemcached {
     if (this.items.has(key) && this.items.get(key)!.expiresAtSeconds <= now) this.items.delete(key);
     const found = this.items.get(key);
     const create = (ttl: number): Item => {
-      const item = { value, flags: flags.get('F') ?? 0, cas: ++this.#cas, expiresAtSeconds: now + ttl, isLeased: false };
+      const item = { value, flags: flags.get('F') ?? 0, cas: ++this.#cas, expiresAtSeconds: now + ttl, isReserved: false };
       this.items.set(key, item);
       return item;
     };
@@ -107,10 +107,10 @@ export class SimMemcached {
     const item = found ?? create(flags.get('N')!);
     if (flags.has('T')) item.expiresAtSeconds = now + flags.get('T')!;
     const ttl = item.expiresAtSeconds - now;
-    const lease = item.isLeased ? ['Z'] : found === undefined || ttl < (flags.get('R') ?? 0) ? ['W'] : [];
-    item.isLeased = lease.length > 0;
+    const ticket = item.isReserved ? ['Z'] : found === undefined || ttl < (flags.get('R') ?? 0) ? ['W'] : [];
+    item.isReserved = ticket.length > 0;
     const values: Record<string, number | undefined> = { f: item.flags, c: item.cas, t: ttl, O: flags.get('O') };
-    const head = [...[...flags.keys()].flatMap((flag) => (flag in values ? `${flag}${values[flag]}` : [])), ...lease].join(' ');
+    const head = [...[...flags.keys()].flatMap((flag) => (flag in values ? `${flag}${values[flag]}` : [])), ...ticket].join(' ');
     return flags.has('v') ? `VA ${item.value.length} ${head}\r\n${item.value}` : `HD ${head}`;
   }
 }

@@ -102,7 +102,7 @@ export class AdmissionQueue {
    * Requests a permit. `answer` is called once, possibly synchronously. It receives null if the permit is granted, and otherwise
    * the reason for the rejection. It is not called after `leave`. A caller that holds a permit must call `leave` once, and a
    * waiting caller may call `leave` to cancel.
-   * @param deadlineMs monotonic time, or Infinity; checked only when the caller's turn comes
+   * @param deadlineMs monotonic time, or Infinity; checked only when the caller is next
    */
   enter(priority: AdmissionPriority, deadlineMs: number, answer: (refusal: AdmissionRefusal | null) => void): Visit {
     const line = this.#lineOf[priority];
@@ -283,7 +283,7 @@ class Line {
 
   /**
    * Whether the queue has existed for longer than `burstWaitMs`. Being briefly empty does not reset its age, because many
-   * requests can end in a single event loop turn.
+   * requests can end in a single event loop iteration.
    */
   isStanding(nowMs: number): boolean {
     return this.waiting > 0 && nowMs - this.#formedMs > this.policy.burstWaitMs;

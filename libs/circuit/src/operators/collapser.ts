@@ -24,7 +24,7 @@ import { deadlineError } from './with-timeout.js';
 
 /** Determines when collected lookups are sent as one batch: after `windowMs`, or at `keysMax` keys. */
 export interface CollapsePolicy {
-  /** Time from the first lookup until the batch is sent, in ms, >= 0. With 0, a batch covers one turn of the event loop. */
+  /** Time from the first lookup until the batch is sent, in ms, >= 0. With 0, a batch covers one iteration of the event loop. */
   readonly windowMs: number;
   /** Maximum number of distinct keys in a batch, >= 1. A full batch is sent immediately. */
   readonly keysMax: number;

@@ -14,7 +14,7 @@ interface Visitor {
 export class AdmissionModel {
   readonly log: string[] = [];
   #nowMs = 0;
-  #turn = 0;
+  #rotation = 0;
   readonly #visitors: Visitor[] = [];
   readonly #formedMs = new Map<AdmissionPriority, number>();
 
@@ -67,8 +67,8 @@ export class AdmissionModel {
     const first = this.#nextOf(ADMISSION_PRIORITIES);
     if (first === undefined) return false;
     const lower = this.#nextOf(ADMISSION_PRIORITIES.slice(ADMISSION_PRIORITIES.indexOf(first.priority) + 1));
-    const isLowersTurn = lower !== undefined && ++this.#turn % this.policy.lowerEvery === 0;
-    this.#answer(isLowersTurn ? lower : first, 'in');
+    const isLowerNext = lower !== undefined && ++this.#rotation % this.policy.lowerEvery === 0;
+    this.#answer(isLowerNext ? lower : first, 'in');
     return true;
   }
 

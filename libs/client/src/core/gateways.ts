@@ -16,7 +16,7 @@ export interface AvoidPolicy {
 export const newGateway = (): GatewayRecord => ({ failures: 0, avoidedUntilMs: -Infinity });
 
 /**
- * Returns gateway indexes in the order to try them, with recently failed gateways last. The regions take turns, two gateways at a
+ * Returns gateway indexes in the order to try them, with recently failed gateways last. The regions alternate, two gateways at a
  * time: a failed zone causes no region failover, and an unreachable region costs two timeouts regardless of its size.
  * @param first where the rotation through each region's gateways begins
  * @param regions the gateway indexes of each region, the preferred region first
@@ -30,9 +30,7 @@ export function gatewayOrder(
   const order: number[] = [];
   for (const isAvoided of [false, true]) {
     const queues = regions.map((own) =>
-      own
-        .map((_, turn) => own[(first + turn) % own.length]!)
-        .filter((each) => gateways[each]!.avoidedUntilMs > nowMs === isAvoided),
+      own.map((_, at) => own[(first + at) % own.length]!).filter((each) => gateways[each]!.avoidedUntilMs > nowMs === isAvoided),
     );
     while (queues.some((queue) => queue.length > 0)) queues.forEach((queue) => order.push(...queue.splice(0, 2)));
   }

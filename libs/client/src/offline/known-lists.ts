@@ -97,7 +97,7 @@ export class KnownLists {
 
   /** Damaged contents are ignored, because the server has the same data. */
   private load(earlier?: () => Promise<unknown>): Promise<unknown> {
-    return this.inTurn(async () => {
+    return this.inOrder(async () => {
       try {
         const copy = await this.stored.load();
         const { favorites, glimpsed: singles = [], onlineMs = 0 } = copy || ({ glimpsed: earlier && (await earlier()) } as Copy);
@@ -207,7 +207,7 @@ export class KnownLists {
     if (this.cancelSave) this.cancelSave();
     this.cancelSave = null;
     this.isStored = false;
-    await this.inTurn(() => this.stored.remove());
+    await this.inOrder(() => this.stored.remove());
   }
 
   /** Stores any unsaved state now. A failure loses only the ability to read the lists offline after a restart. */
@@ -217,13 +217,13 @@ export class KnownLists {
     this.cancelSave = null;
     this.isStored = true;
     this.nextSaveMs = this.clock.monotonicMs() + SAVE_ENTRY_MS * (this.served ? this.served.items.length : 0);
-    await this.inTurn(() =>
+    await this.inOrder(() =>
       this.stored.save({ favorites: this.latest, glimpsed: [...this.singles], onlineMs: this.times.lastMs || this.onlineMs }),
     ).catch(() => (this.isStored = false));
   }
 
   /** Runs storage operations in order. If none is pending, `access` starts synchronously, because the page may be closing. */
-  private inTurn(access: () => Promise<unknown>): Promise<unknown> {
+  private inOrder(access: () => Promise<unknown>): Promise<unknown> {
     const result = this.pending ? this.pending.then(access) : access();
     const end = (): void => void (this.pending === pending && (this.pending = null));
     const pending: Promise<void> = (this.pending = result.then(end, end));

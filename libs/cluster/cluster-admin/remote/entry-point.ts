@@ -83,8 +83,8 @@ export class EntryPoint {
     let previous: Promise<unknown> = Promise.resolve();
     const attempts = addresses.map((address, i) => {
       const target = { ...address, isTrusted: (key: string) => keys.includes(key) };
-      const turn = i === 0 ? previous : Promise.race([previous.catch(() => {}), sleep(i * STAGGER_MS, { signal, clock })]);
-      const attempt = turn.then(async () => {
+      const ready = i === 0 ? previous : Promise.race([previous.catch(() => {}), sleep(i * STAGGER_MS, { signal, clock })]);
+      const attempt = ready.then(async () => {
         const { isCutOff } = await this.#client.call(target, { ...DESCRIBE, signal });
         if (!isCutOff) return target;
         lastResort ??= target;

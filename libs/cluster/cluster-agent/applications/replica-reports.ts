@@ -32,7 +32,7 @@ export class ReplicaReports {
   readonly rights: ListRights;
   #address: ProcessAddress | null = null;
   #digest = '';
-  #turn = 0;
+  #rotation = 0;
   /** When each store node last responded, by its address. A failure deletes the entry. */
   readonly #reachedAtMs = new Map<string, number>();
   /** The number of consecutive failures that need the same warning, by address. */
@@ -56,7 +56,7 @@ export class ReplicaReports {
   /** Reports to the next store node, and to all that are due. Call it about once a second. */
   tick(): void {
     const stores = this.#stores();
-    const next = stores[this.#turn++ % stores.length];
+    const next = stores[this.#rotation++ % stores.length];
     const nowMs = this.context.clock.monotonicMs();
     for (const store of stores) {
       const place = placeOf(store);

@@ -52,13 +52,13 @@ export class RegionTrust {
   readonly #polledAtMs = new Map<string, number>();
   readonly #failing = new Set<string>();
   /** Each node begins at a different store node, so that no node is polled by a whole region. */
-  #turn: number;
+  #rotation: number;
 
   constructor(
     private readonly agent: Agent,
     private readonly client: AdminCaller,
   ) {
-    this.#turn = crc32(agent.options.name);
+    this.#rotation = crc32(agent.options.name);
   }
 
   /** Polls the regions that are due. Call it about once a second. */
@@ -117,22 +117,22 @@ export class RegionTrust {
 
   /** Calls the store node that responded last, and then others. Retries prefer other hosts, because a host's workers fail together. */
   async #call({ keys: { stores } }: OtherRegion, call: AdminCall): Promise<unknown> {
-    const first = this.#turn % stores.length;
-    const inTurn = [...stores.slice(first), ...stores.slice(0, first)];
-    const oneOfEachHost = [...Map.groupBy(inTurn, ({ host }) => host).values()].map(([store]) => store!);
+    const first = this.#rotation % stores.length;
+    const rotated = [...stores.slice(first), ...stores.slice(0, first)];
+    const oneOfEachHost = [...Map.groupBy(rotated, ({ host }) => host).values()].map(([store]) => store!);
     let failure: unknown;
-    for (const store of [...new Set([...oneOfEachHost, ...inTurn])].slice(0, ATTEMPTS)) {
+    for (const store of [...new Set([...oneOfEachHost, ...rotated])].slice(0, ATTEMPTS)) {
       const { host, adminPort: port, key } = store;
       try {
         const response = await this.client.call({ host, port, isTrusted: (shown) => shown === key }, call);
-        if (store !== inTurn[0]) this.#turn = stores.indexOf(store);
+        if (store !== rotated[0]) this.#rotation = stores.indexOf(store);
         return response;
       } catch (error) {
         failure = error;
       }
     }
     // Advance by one only, so that the nodes of this region remain spread out after a link failure.
-    this.#turn = first + 1;
+    this.#rotation = first + 1;
     throw failure;
   }
 

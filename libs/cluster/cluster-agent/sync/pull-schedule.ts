@@ -37,8 +37,8 @@ interface Sources {
 export const placeOf = (source: Address): string => textOfAddresses([source]);
 
 export class PullSchedule {
-  #turn = 0;
-  #spareTurn = 0;
+  #rotation = 0;
+  #spareIndex = 0;
   /** The number of upcoming turns to skip. */
   #skipsLeft = 0;
   /** By address, for the sources whose last pull failed. */
@@ -59,17 +59,17 @@ export class PullSchedule {
     return [...neighbors, ...strangers.slice(0, SPARES_AT_ONCE)];
   }
 
-  /** Returns the sources of this turn, for a process that has reached no store node yet. */
+  /** Returns the sources of this round, for a process that has reached no store node yet. */
   firstSources(): Address[] {
     const { neighbors, strangers, others } = this.#sources();
     const spares = [...strangers, ...(this.#failures.size > 0 ? others : [])];
     const isLarge = patienceIn(this.context) > 1;
-    const known = isLarge ? neighbors.slice(0, 1).map(() => neighbors[this.#turn++ % neighbors.length]!) : neighbors;
-    const next = spares.slice(0, isLarge ? 1 : SPARES_AT_ONCE).map(() => spares[this.#spareTurn++ % spares.length]!);
+    const known = isLarge ? neighbors.slice(0, 1).map(() => neighbors[this.#rotation++ % neighbors.length]!) : neighbors;
+    const next = spares.slice(0, isLarge ? 1 : SPARES_AT_ONCE).map(() => spares[this.#spareIndex++ % spares.length]!);
     return [...known, ...next];
   }
 
-  /** Returns the source of this turn, or undefined if the turn is skipped. */
+  /** Returns the source of this round, or undefined if the round is skipped. */
   nextSource(): Address | undefined {
     const { clock, options } = this.context;
     if (this.#skipsLeft-- > 0 && !clock.activity?.isIdle) return undefined;
@@ -104,15 +104,15 @@ export class PullSchedule {
     this.#failures.set(place, { timeouts, retryAtMs: clock.monotonicMs() + pauseMs });
   }
 
-  /** The neighbors take turns. One more turn goes to the unknown seeds, and to the other nodes if a neighbor has failed. */
+  /** The neighbors alternate. One more round goes to the unknown seeds, and to the other nodes if a neighbor has failed. */
   #rotate(): Address | undefined {
     const { neighbors, strangers, others } = this.#sources();
     // An idle process pulls too rarely to keep several connections open. The first neighbors of all nodes form a ring.
     const [first] = neighbors;
     if (this.context.clock.activity?.isIdle && first !== undefined && !this.#hasFailed(first)) return first;
     const spares = [...strangers, ...(neighbors.some(this.#hasFailed) ? others : [])];
-    const turn = this.#turn++ % (neighbors.length + Math.min(1, spares.length));
-    return neighbors[turn] ?? spares[this.#spareTurn++ % spares.length];
+    const round = this.#rotation++ % (neighbors.length + Math.min(1, spares.length));
+    return neighbors[round] ?? spares[this.#spareIndex++ % spares.length];
   }
 
   /** Returns the admin ports of the other store nodes, and the seeds. */

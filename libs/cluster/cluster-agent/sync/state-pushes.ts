@@ -13,7 +13,7 @@ const PUSH_AGAIN_MS = 200;
 const PUSH_TO_GATEWAY_AGAIN_MS = 300_000;
 
 export class StatePushes {
-  #gatewayTurn = 0;
+  #gatewayIndex = 0;
   /** When this node last pushed the state to each gateway. */
   readonly #pushedAtMs = new Map<string, number>();
 
@@ -69,7 +69,7 @@ export class StatePushes {
         neighborsOf(one.name, stores).some(({ name }) => name === options.name),
     );
     if (gateways.length === 0) return;
-    const gateway = gateways[this.#gatewayTurn++ % gateways.length]!;
+    const gateway = gateways[this.#gatewayIndex++ % gateways.length]!;
     if (await this.#push(gateway, state.entriesFor('gateway'))) this.#pushedAtMs.set(gateway.key, nowMs);
   }
 

@@ -1,6 +1,6 @@
 /**
  * Checks a backup before a run extends it. The usual check is cheap: it sums up the names and sizes in the latest chains, and rereads the files
- * whose turn it is. Any sign of new damage leads to a check of every file, because only that shows which times can still be restored.
+ * that are due. Any sign of new damage leads to a check of every file, because only that shows which times can still be restored.
  */
 import { crc32 } from 'node:zlib';
 import type { ArchiveCipher } from '@app/store/adapters';
@@ -13,7 +13,7 @@ import { beginsChain, type Damage, survey } from './survey.js';
 
 export const HOUR_MS = 3_600_000;
 /**
- * The hours in which every restore point has one turn. The oldest one lists the files of whole chains, so each of its files has a turn of
+ * The hours in which every restore point is read once. The oldest one lists the files of whole chains, so each of its files has an hour of
  * its own. A file that pruning moves there is therefore reread within two cycles.
  */
 const CYCLE = 14 * 24;
@@ -42,7 +42,7 @@ export async function corruptFilesOf(
 export interface CheckResult {
   /** Null if there is no new damage. */
   readonly damage: Damage | null;
-  /** The hour up to which files have had their turn. */
+  /** The hour up to which files have been reread. */
   readonly checkedHour: number;
 }
 
@@ -60,7 +60,7 @@ export async function findDamage(backup: Backup, { hour, corrupt, signal }: Chec
     return { damage: found.byFolder.size + unreadable.length === 0 ? null : { ...found, unreadable }, checkedHour: hour };
   }
   const isNew = (folder: string): boolean => latest.damagedFolders?.includes(folder) !== true;
-  const { isWhole, checkedHour } = await takeTurns(backup, stored, { hour, isNew, hasTime });
+  const { isWhole, checkedHour } = await rereadDue(backup, stored, { hour, isNew, hasTime });
   if (isWhole && (await addsUp(backup, stored, isNew))) return { damage: null, checkedHour };
   const { points } = await readAll(storage, cipher);
   // The sums also differ if 0.4.0 has written the latest restore point.
@@ -90,17 +90,17 @@ async function addsUp(backup: Backup, stored: StoredFiles, isNew: (folder: strin
   return true;
 }
 
-interface Turns {
+interface Schedule {
   readonly hour: number;
   readonly isNew: (folder: string) => boolean;
   readonly hasTime: () => boolean;
 }
 
 /** Rereads the files whose hours have begun since the last check. The next run continues where this one fails or runs out of time. */
-async function takeTurns(
+async function rereadDue(
   backup: Backup,
   stored: StoredFiles,
-  { hour, isNew, hasTime }: Turns,
+  { hour, isNew, hasTime }: Schedule,
 ): Promise<{ isWhole: boolean; checkedHour: number }> {
   const { storage, cipher, numbers } = backup.contents;
   const partsOf = async (some: readonly number[]): Promise<ChainPart[]> =>
@@ -111,11 +111,11 @@ async function takeTurns(
   let checkedHour = Math.min(hour, Math.max(lastHour, hour - CYCLE));
   while (checkedHour < hour && hasTime()) {
     const slot = ++checkedHour % CYCLE;
-    const inTurn = ({ folder, files }: ChainPart): Pick<ChainPart, 'folder' | 'files'> => ({
+    const dueFiles = ({ folder, files }: ChainPart): Pick<ChainPart, 'folder' | 'files'> => ({
       folder,
       files: files.filter(({ name }) => crc32(`${folder}/${name}`) % CYCLE === slot),
     });
-    for (const due of [...oldest.map(inTurn), ...(await partsOf(numbers.slice(1).filter((one) => one % CYCLE === slot)))]) {
+    for (const due of [...oldest.map(dueFiles), ...(await partsOf(numbers.slice(1).filter((one) => one % CYCLE === slot)))]) {
       await stored.reread(due);
       isWhole &&= (await stored.firstDamage(due)) === null;
     }

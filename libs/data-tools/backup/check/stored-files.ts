@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { TriptychError } from '@app/contracts';
 import { type ArchiveCipher, verifyArchivedFile } from '@app/store/adapters';
 import { filesUpTo } from '../format/read-restore-points.js';
@@ -79,7 +79,7 @@ export class StoredFiles {
     for (const name of names) {
       try {
         for (const _ of verifyArchivedFile(path.join(root, folder), name, this.cipher)) {
-          await nextTurn(); // Lets signal handlers run.
+          await nextIteration(); // Lets signal handlers run.
           this.signal?.throwIfAborted();
         }
       } catch (error) {

@@ -9,7 +9,7 @@ import { plainOutput, type Output } from '@app/terminal';
 import { backoffMs, systemRandom } from '@app/time';
 import { timeOf } from '../format/restore-point.js';
 import { isBehind } from './backup-report.js';
-import { backUpInTurn, type BackupRequest, CheckFailed } from './create-restore-point.js';
+import { backUpWhenFree, type BackupRequest, CheckFailed } from './create-restore-point.js';
 
 export interface ContinuousRequest extends BackupRequest {
   /** Called before each run, because the members can change. */
@@ -45,7 +45,7 @@ export async function keepBackingUp(request: ContinuousRequest): Promise<boolean
     let waitMs: number;
     try {
       const details = state.coveredMs === null ? output : plainOutput(() => {});
-      const coveredMs = await backUpInTurn({ ...request, cluster: await request.readCluster(), details });
+      const coveredMs = await backUpWhenFree({ ...request, cluster: await request.readCluster(), details });
       if (state.failure !== null) output.print('the backup is up to date again');
       state = report({ withinMs: everyMs, coveredMs, failure: null });
       waitMs = nextStartMs(startedMs, performance.now(), everyMs) - performance.now();

@@ -3,7 +3,7 @@
  * log segments. Each run either continues the chain or begins a new one.
  */
 import path from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { TriptychError } from '@app/contracts';
 import type { Mark } from '@app/store';
 import { removeUnfinishedFiles, type CopiedFiles } from '@app/store/adapters';
@@ -54,7 +54,7 @@ export async function copyNode(backup: Backup, request: NodeToCopy): Promise<Cha
         if (step.done === true) return step.value;
         request.onProgress((copiedBytes += step.value));
         for (const folder of new Set(Object.values(folders))) await backup.publish(folder, directory);
-        await nextTurn(); // Lets signal handlers and timers run.
+        await nextIteration(); // Lets signal handlers and timers run.
         signal?.throwIfAborted();
       }
     });

@@ -67,7 +67,7 @@ const BUSY_TIMEOUT_MS = 30_000;
 const BUSY_RETRY_MS = 250;
 
 /** Like `backUp`, but waits for a limited time if another run is writing to the same backup. */
-export function backUpInTurn(run: Run): Promise<number> {
+export function backUpWhenFree(run: Run): Promise<number> {
   return retried(() => backUp(run), {
     intervalMs: BUSY_RETRY_MS,
     timeoutMs: BUSY_TIMEOUT_MS,

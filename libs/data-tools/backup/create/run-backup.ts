@@ -9,7 +9,7 @@ import { untilStopped } from '../stopping.js';
 import { readerOf } from '../storage/storage-at.js';
 import { backupMetrics, isBehind } from './backup-report.js';
 import { keepBackingUp } from './continuous-backup.js';
-import { backUpInTurn, type BackupRequest, type Run } from './create-restore-point.js';
+import { backUpWhenFree, type BackupRequest, type Run } from './create-restore-point.js';
 
 export interface BackupCommand extends BackupRequest, Pick<Run, 'confirmTakeOver'> {
   /** Names this build; null if unknown. */
@@ -36,7 +36,7 @@ export async function runBackup(
       const corrupt = verifies ? await rereadAll(request, output, signal) : undefined;
       const cluster = await readCluster();
       try {
-        const coveredMs = await backUpInTurn({ ...request, corrupt, cluster, output, details: output, signal });
+        const coveredMs = await backUpWhenFree({ ...request, corrupt, cluster, output, details: output, signal });
         status.update({ coveredMs, withinMs: null, failure: null });
         return true;
       } catch (error) {

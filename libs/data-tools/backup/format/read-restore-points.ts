@@ -3,7 +3,7 @@
  * listed. The reader therefore finds those files by listing the chain's folder, and adds them to the next restore point.
  */
 import path from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { chunksOf } from '@app/list-store';
 import type { ArchiveCipher } from '@app/store/adapters';
 import { orFail } from '@app/terminal';
@@ -91,7 +91,7 @@ export async function readNumbered(
   const all: NumberedPoint[] = [];
   const damaged: DamagedPoint[] = [];
   for (const chunk of chunksOf(numbers, READS_AT_ONCE)) {
-    await nextTurn(); // Lets signal handlers run.
+    await nextIteration(); // Lets signal handlers run.
     const some = chunk.map((number) => ({ number, file: `${backup.location}/${fileOf(number)}` }));
     const contents = await Promise.all(some.map(({ number, file }) => orFail(file, () => backup.read(fileOf(number)))));
     for (const [index, { number, file }] of some.entries()) {

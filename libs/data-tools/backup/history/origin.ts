@@ -55,7 +55,7 @@ export function originOf(point: RestorePoint, evidence: Evidence): Origin {
  * @param latest the location's latest restore point, once it has been read
  */
 export function isHistoryGone(location: string, highest: number, evidence: Evidence, latest?: RestorePoint): boolean {
-  // A location has several records if disks take turns at one path.
+  // A location has several records if disks alternate at one path.
   const here = evidence.records.filter((record) => record.location === location && record.number > 0);
   const continued = here.filter(({ id }) => id === latest?.history?.id);
   return here.length > 0 && (continued.length > 0 ? continued : here).every(({ number }) => number > highest);

@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { DECLARED_LIST_TABLES, STORED_TABLES, type RowKey, SYSTEM_TABLE, sharedListOf, TriptychError } from '@app/contracts';
 import { RestoredRows, type restoreNodes } from '@app/store/adapters';
 import { CommandError, counted, type Output } from '@app/terminal';
@@ -14,7 +14,7 @@ import { skippedMember } from './list-changes.js';
 
 /** The name of a restore's work folder. A node does not start while this folder exists in its data directory. */
 export const RESTORING = 'restoring';
-const ROWS_PER_TURN = 100;
+const ROWS_PER_ITERATION = 100;
 
 type RestoreOptions = Required<Parameters<typeof restoreNodes>[0]>;
 type MergeOptions = Pick<RestoreOptions, 'tables' | 'onMerged' | 'onSkipped' | 'onDamaged'>;
@@ -95,7 +95,7 @@ export async function leaveOutErasedMembers(rows: RestoredRows, { erased }: Back
   if (erased.latest.size === 0) return;
   const edits: { key: RowKey; remove: string[] }[] = [];
   for (const table of Object.values(DECLARED_LIST_TABLES)) {
-    for await (const key of inTurns(rows.rowsOf(table))) {
+    for await (const key of inSlices(rows.rowsOf(table))) {
       if (sharedListOf(key) === null) continue;
       const remove = rows.items(key).flatMap((one) => (erased.namesErasedUser(one) ? one.item : []));
       for (const item of remove) output.warn(skippedMember(key, item));
@@ -133,16 +133,16 @@ async function merge<T>(opened: OpenedBackup, directory: string, output: Output,
 }
 
 /** Yields the same rows, but lets signal handlers and timers run in between. */
-export async function* inTurns<Row>(rows: Iterable<Row>): AsyncGenerator<Row> {
+export async function* inSlices<Row>(rows: Iterable<Row>): AsyncGenerator<Row> {
   let count = 0;
   for (const row of rows) {
-    if (++count % ROWS_PER_TURN === 0) await nextTurn();
+    if (++count % ROWS_PER_ITERATION === 0) await nextIteration();
     yield row;
   }
 }
 
 export async function countRows(rows: RestoredRows, table: string): Promise<number> {
   let count = 0;
-  for await (const _ of inTurns(rows.rowsOf(table))) count++;
+  for await (const _ of inSlices(rows.rowsOf(table))) count++;
   return count;
 }

@@ -10,7 +10,7 @@ import { goesBackTo, missingReplicas, timeOf, type ChainPart, type RestorePoint 
 import { pointNumbersOf } from '../format/restore-point-files.js';
 import type { RestoredState } from './logged-evictions.js';
 import type { RowToFill } from './put-back.js';
-import { inTurns, withBackup, type ReadBackup } from './read-backup.js';
+import { inSlices, withBackup, type ReadBackup } from './read-backup.js';
 import { readNumbered } from '../format/read-restore-points.js';
 import { readerOf } from '../storage/storage-at.js';
 import { type RowSelection, selectRows } from './row-selection.js';
@@ -155,7 +155,7 @@ async function* removedBetween(
     for (const table of selected.tables) for (const key of before.rowsOf(table)) if (written.items(key).length === 0) yield key;
     for (const key of written.rows) if (written.items(key).length > 0) yield key;
   };
-  for await (const key of inTurns(keys())) {
+  for await (const key of inSlices(keys())) {
     if (!selected.has(key) || isSkipped?.(key)) continue;
     const left = after.items(key);
     const removed = new Map([...before.items(key), ...written.items(key)].map((item) => [item.item, item]));

@@ -17,7 +17,7 @@ import {
 } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
-import { inTurns } from './read-backup.js';
+import { inSlices } from './read-backup.js';
 
 /** A row must match every field that is given. */
 export interface RowFilter {
@@ -68,7 +68,7 @@ export async function selectRows(
     (!subject || isRowOfSubject(key, subject));
   async function* keys(): AsyncGenerator<RowKey> {
     const sources = subject ? [backupRowsOfUser(rows, subject)] : tables.map((one) => rows.rowsOf(one));
-    for (const source of sources) for await (const key of inTurns(source)) if (has(key)) yield key;
+    for (const source of sources) for await (const key of inSlices(source)) if (has(key)) yield key;
   }
   return {
     tables,
@@ -104,7 +104,7 @@ function chooseList(lists: readonly NamedList[], name: string, owner: Owner | un
 async function listsIn(rows: RestoredRows): Promise<NamedList[]> {
   const stored = new Map<string, NamedList>();
   for (const table of Object.values(DECLARED_LIST_TABLES)) {
-    for await (const key of inTurns(rows.rowsOf(table))) {
+    for await (const key of inSlices(rows.rowsOf(table))) {
       const list = partsOfRow(key)?.list;
       if (list) stored.set(fullNameOf(list), list);
     }

@@ -7,7 +7,7 @@ import { ringOf, tokenOf, type NodeRestoreState } from '@app/store';
 import { RestoreTarget, type RestoredRows } from '@app/store/adapters';
 import { CommandError, type Output } from '@app/terminal';
 import type { WireIdentity, WireNetwork } from '@app/wire';
-import { countRows, inTurns } from './read-backup.js';
+import { countRows, inSlices } from './read-backup.js';
 
 export interface TargetOptions {
   readonly seeds: readonly Address[];
@@ -72,7 +72,7 @@ export class TargetCluster {
     let done = 0;
     try {
       for (const table of tables) {
-        for await (const key of inTurns(rows.rowsOf(table))) {
+        for await (const key of inSlices(rows.rowsOf(table))) {
           const replicas = ring.replicas(tokenOf(key.table, key.row));
           for (const part of rows.partsOf(key, takesRecords))
             for (const { node } of replicas) await this.#nodes.get(node)!.add(part, epochMark);

@@ -104,7 +104,7 @@ class RedisKeys implements LiveLists {
   async read(users: readonly string[]): Promise<Item[][]> {
     const keys = users.map((user) => this.pattern.keyOf(user));
     const types = (await this.#all(keys.map((key) => ['type', key]))) as string[];
-    const contents = (await this.#all(keys.map((key, at) => commandFor(types[at]!, key)))).map(inTurn);
+    const contents = (await this.#all(keys.map((key, at) => commandFor(types[at]!, key)))).map(flattened);
     const errors = new ErrorCollector();
     const lists = users.map((user, at) => errors.collect(() => this.#itemsOf(user, keys[at]!, types[at]!, contents[at]!)) ?? []);
     errors.raise();
@@ -140,7 +140,7 @@ const COMMANDS: Readonly<Record<RedisType, (key: string) => string[]>> = {
 const commandFor = (type: string, key: string): string[] => (type in COMMANDS ? COMMANDS[type as RedisType](key) : ['type', key]);
 
 /** Flattens the object that ioredis returns for a hash into alternating fields and values. */
-const inTurn = (reply: unknown): string[] =>
+const flattened = (reply: unknown): string[] =>
   Array.isArray(reply) ? (reply as string[]) : Object.entries(reply as Record<string, string>).flat();
 
 function unavailable(error: Error): never {

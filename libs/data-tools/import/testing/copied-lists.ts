@@ -44,7 +44,7 @@ export async function copied(source: OpenedSource['source'], target: Target, clo
     clock,
     context,
     checkpoints: { load: () => null, save: () => {} },
-    turn: () => of(null),
+    permit: () => of(null),
     concurrency: 2,
   };
   const copyList = (key: RowKey) => mergeList(ports, key, readList(source as LiveSource, key, context));

@@ -133,7 +133,7 @@ export class SimulatedMigration {
       context,
       clock,
       checkpoints,
-      turn: () => of(null),
+      permit: () => of(null),
       concurrency: 4,
     };
     return this.run(copyRound(ports, partsOf(['favorites', 'catalog'], 4), 2))!;

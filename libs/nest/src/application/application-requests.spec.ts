@@ -75,7 +75,7 @@ class OwnFilter {
   }
 }
 
-async function afterTurns(count: number): Promise<void> {
+async function afterIterations(count: number): Promise<void> {
   for (let turn = 0; turn < count; turn++) await new Promise(setImmediate);
 }
 
@@ -190,7 +190,7 @@ describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name
     const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
     vi.spyOn(app.get(LateArrivals), 'hold').mockImplementationOnce(() => {
       // This comes after the check of a write that is not held.
-      void afterTurns(8).then(() => socket.destroy());
+      void afterIterations(8).then(() => socket.destroy());
       return true;
     });
     socket.write('PUT /ann/abandoned HTTP/1.1\r\nHost: shop\r\nContent-Length: 0\r\n\r\n');

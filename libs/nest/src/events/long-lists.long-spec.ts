@@ -1,14 +1,14 @@
 /** Counts the memory and the reads of streams on long lists, over real sockets. The gateway's clock is virtual. */
 import { type ClientRequest, get } from 'node:http';
 import { createInterface } from 'node:readline';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { map } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { CassandraListStore, stampedSessionMemory } from '@app/cassandra-store';
-import { MemoryCells } from '@app/cassandra-store/testing';
+import { MemoryPartitions } from '@app/cassandra-store/testing';
 import { serviceContext } from '@app/contracts';
 import { rowCopies } from '@app/list-store';
 import type { MemoryListStore } from '@app/list-store/testing';
@@ -33,14 +33,14 @@ interface StreamedEvent {
 
 function onCassandra(): TestGatewayOptions {
   const clock = new SimClock();
-  const store = new CassandraListStore({ cells: new MemoryCells(), clock, random: new SeededRandom(1) });
+  const store = new CassandraListStore({ partitions: new MemoryPartitions(), clock, random: new SeededRandom(1) });
   return { clock, store: store as unknown as MemoryListStore, sessionMemory: stampedSessionMemory };
 }
 
 /** Returns the size of the live objects and buffers of the process. */
 async function retainedBytes(): Promise<number> {
   gc();
-  await nextTurn();
+  await nextIteration();
   gc();
   const { heapUsed, arrayBuffers } = process.memoryUsage();
   return heapUsed + arrayBuffers;

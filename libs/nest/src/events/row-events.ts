@@ -40,12 +40,12 @@ import { StoreConnection } from '../store/store-connection.js';
 import { ACCESS_POLICY, CLOCK, LOG, type Log, RANDOM } from '../tokens.js';
 import { EVENT_ID_MAX_LENGTH, fittedToId, openEventId, sealEventId, versionOf } from './event-id.js';
 import { EventStream, type Step } from './event-stream.js';
-import { Turns } from './turns.js';
+import { LongTasks } from './long-tasks.js';
 import { endWithUnavailable } from './unavailable-event.js';
 
 /** For all streams of a gateway: the lists that are being prepared, and the text that clients have not read yet. */
 export const STREAM_BUDGET_BYTES = 64 * 1024 * 1024;
-/** A list with more items than this is prepared in its own event loop turn, because 1,000 items take about 2 ms. */
+/** A list with more items than this is prepared in its own event loop iteration, because 1,000 items take about 2 ms. */
 const LONG_LIST = 500;
 /** A list of at most this many items is about one piece of text, and never waits for memory. */
 const SHORT_LIST = 50;
@@ -118,7 +118,7 @@ export class RowEvents {
   @Inject(StoreConnection) private readonly connection!: StoreConnection;
   /** @internal */
   readonly memory = new TextBudget(STREAM_BUDGET_BYTES);
-  readonly #turns: Turns;
+  readonly #longTasks: LongTasks;
   /** A function for each open stream that ends the stream. */
   readonly #open = new Set<() => void>();
 
@@ -133,7 +133,7 @@ export class RowEvents {
     private readonly readiness: Readiness,
     private readonly drain: Drain,
   ) {
-    this.#turns = new Turns(clock);
+    this.#longTasks = new LongTasks(clock);
     settings.versions$.subscribe(() => {
       if (settings.current.isDrained) for (const end of this.#open) end();
     });
@@ -250,11 +250,11 @@ export class RowEvents {
       concatMap((event) => {
         const length = feed.lengthOf(event);
         claim.require(length > SHORT_LIST ? length * ITEM_BYTES : 0);
-        const step$ = length > LONG_LIST ? this.#turns.next$().pipe(concatMap(() => stepOf(event))) : stepOf(event);
+        const step$ = length > LONG_LIST ? this.#longTasks.next$().pipe(concatMap(() => stepOf(event))) : stepOf(event);
         // By then, the stream has counted the step's text instead.
         return step$.pipe(tap({ complete: () => claim.hold(0) }));
       }),
-      // A stream that finds no room has dropped the list, and reads it again when it is its turn.
+      // A stream that finds no room has dropped the list, and reads it again once it has room.
       retry({
         delay: (error: unknown) =>
           error instanceof NoRoom ? claim.reserve(error.bytes).pipe(detached) : throwError(() => error),

@@ -79,7 +79,7 @@ export function refuseEarly(
 
 /**
  * A client may have disconnected while its connection was waiting to be accepted. Node still reads the request, and notices the
- * disconnect one turn of the event loop later. This function therefore waits two turns, which takes microseconds on an idle loop.
+ * disconnect one iteration of the event loop later. This function therefore waits two iterations, which takes microseconds on an idle loop.
  */
 function ifStillConnected({ socket }: IncomingMessage, then: () => void, otherwise: () => void): void {
   setImmediate(() => setImmediate(() => (socket.destroyed ? otherwise() : then())));

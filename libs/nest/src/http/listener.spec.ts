@@ -35,7 +35,7 @@ describe('the sockets of a gateway', () => {
     expect(gateway.counters.counts()).toEqual({ inFlight: 0, answered: {}, abandoned: 20 });
   });
 
-  it.skipIf(process.platform !== 'linux')('accept several connections in a turn of the event loop', async () => {
+  it.skipIf(process.platform !== 'linux')('accept several connections in an iteration of the event loop', async () => {
     let accepted = 0;
     gateway.app.getHttpServer().on('connection', () => accepted++);
     comeAndGo(160);

@@ -14,7 +14,7 @@ let runningCount = 0;
 const waiting: (() => void)[] = [];
 
 /**
- * Runs `job` once it is its turn.
+ * Runs `job` once the earlier jobs have made room.
  * @throws GATEWAY_OVERLOADED if too many jobs are waiting
  */
 export async function onThreadPool<Result>(job: () => Promise<Result>): Promise<Result> {

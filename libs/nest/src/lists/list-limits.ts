@@ -31,7 +31,7 @@ export function servedLimits(connection: StoreConnection, clock: Clock, list: Li
     const described = describeList(list);
     const served = declared.limits.declare({
       ...declarationOf(list),
-      publish: (lease, context) => publishList(connection.store, described, context, lease),
+      publish: (notice, context) => publishList(connection.store, described, context, notice),
     });
     declared.lists.set(list, served);
   }

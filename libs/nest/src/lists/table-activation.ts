@@ -13,7 +13,7 @@ import { pause } from '@app/circuit';
 import { type CallContext, DECLARED_LIST_TABLES, serviceContext, type TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { publishList, registryOf } from '@app/privacy';
-import { isLimited, leaseOf, listIdOf, recordLimits, widest } from '@app/retention';
+import { isLimited, noticeOf, listIdOf, recordLimits, widest } from '@app/retention';
 import { describeList, type ListDeclaration, listRow } from '@app/services';
 import type { Clock } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
@@ -109,7 +109,7 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
     const limits = servedLimits(connection, clock, list);
     if (limits === null) {
       const own = isLimited(list.list) ? [widest([list.list])] : [];
-      const published$ = publishList(store, describeList(list), context, leaseOf([list.list], clock.wallMs()));
+      const published$ = publishList(store, describeList(list), context, noticeOf([list.list], clock.wallMs()));
       return concat(recordLimits(store, listIdOf(key)!, own, context), registered$, published$).pipe(
         retry({ delay: unlessDenied }),
       );

@@ -5,7 +5,7 @@ import { testGateway } from '../../../../apps/gateway/src/testing/test-gateway.j
 import { ListsModule } from '../lists/lists.module.js';
 
 it.each([2, 20])(
-  'the description of %i lists is built once, a route per turn of the event loop, and refers to shared parts',
+  'the description of %i lists is built once, a route per iteration of the event loop, and refers to shared parts',
   async (count) => {
     const lists = Array.from({ length: count }, (_, at) => defineList(`list-${at}`, { kind: 'map', value: z.string() }));
     const gateway = await testGateway({ imports: [ListsModule.forFeature(...lists)] });
@@ -14,9 +14,9 @@ it.each([2, 20])(
     const parse = vi.spyOn(JSON, 'parse');
     onTestFinished(() => parse.mockRestore());
     const { mock } = parse;
-    let [counted, mostInATurn] = [0, 0];
+    let [counted, mostInAnIteration] = [0, 0];
     const look = (): void => {
-      mostInATurn = Math.max(mostInATurn, mock.calls.length - counted);
+      mostInAnIteration = Math.max(mostInAnIteration, mock.calls.length - counted);
       counted = mock.calls.length;
       turn = setImmediate(look);
     };
@@ -25,7 +25,7 @@ it.each([2, 20])(
     look();
     clearImmediate(turn);
     expect(counted).toBeGreaterThan(20 * count);
-    expect(mostInATurn).toBeLessThan(40);
+    expect(mostInAnIteration).toBeLessThan(40);
     await gateway.ask('GET', '/docs/json');
     expect(mock.calls.length - counted).toBeLessThan(5);
     expect(text.length).toBeLessThan(130_000 + 30_000 * count);

@@ -1,6 +1,6 @@
 /** Serves Swagger UI at /docs, and the OpenAPI description at /docs/json. */
 import path from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { ModulesContainer } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { type OpenAPIObject, type OperationObject, type SwaggerDocumentOptions, SwaggerModule } from '@nestjs/swagger';
@@ -56,7 +56,7 @@ async function documentOf(
     [...controllers.values()].some((controller) => !servesRows(controller.metatype!)) ? [metatype] : [],
   );
   const swagger = SwaggerModule.createDocument(app, base, { include, standardSchemaConverter });
-  await nextTurn();
+  await nextIteration();
   // `@Operation` has its own default names, so its routes take only the names that a decorator gives.
   const unnamed = SwaggerModule.createDocument(app, base, {
     include,
@@ -66,7 +66,7 @@ async function documentOf(
   });
   const declared: DocumentedRoute[] = [];
   for (const route of routes) {
-    await nextTurn();
+    await nextIteration();
     declared.push(...[documentedRoute(route) ?? []].flat());
   }
   const declaredAt = new Set(declared.map(({ method, url }) => `${method} ${templateOf(url)}`));
@@ -84,11 +84,11 @@ async function documentOf(
     const isList = route.declared?.controller !== undefined && servesRows(route.declared.controller);
     const theirs = isList ? undefined : item?.[route.method.toLowerCase() as 'get'];
     description.add(route, (operation) => shared.referTo(withDecorators(operation, theirs, route)));
-    await nextTurn();
+    await nextIteration();
   }
   const ours = description.document(info, shared.components);
   const schemas = withReferenced(ours, swagger.components?.schemas ?? {});
-  await nextTurn();
+  await nextIteration();
   return Buffer.from(JSON.stringify({ ...ours, components: { ...ours.components, schemas } }));
 }
 

@@ -29,7 +29,7 @@ export class HeldResponse {
       if (this.#checkCount++ === 0) this.#hold();
       return check$.pipe(
         tap({ error: (error: unknown) => refusalOf(error).status < 500 && (this.#denial = error) }),
-        // By the next turn, the route has either handled the denial or ended its stream.
+        // By the next iteration, the route has either handled the denial or ended its stream.
         finalize(() => setImmediate(() => --this.#checkCount === 0 && this.#release())),
       );
     });

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { firstValueFrom } from 'rxjs';
 import { connectCache } from '@app/cache';
 import { CassandraListStore, ListCache, stampedSessionMemory } from '@app/cassandra-store';
-import { MemoryCells } from '@app/cassandra-store/testing';
+import { MemoryPartitions } from '@app/cassandra-store/testing';
 import { gatewayConfiguration } from '@app/environment';
 import type { MemoryListStore } from '@app/list-store/testing';
 import { DEFAULT_SETTINGS } from '@app/settings';
@@ -53,7 +53,7 @@ describe.skipIf(lacksMemcached())('with real memcached', { timeout: 30_000 }, ()
     let isOn = true;
     const listCache = new ListCache(cache, () => isOn);
     const store = new CassandraListStore({
-      cells: new MemoryCells(),
+      partitions: new MemoryPartitions(),
       clock: new SimClock(),
       random: new SeededRandom(1),
       listCache,

@@ -45,7 +45,7 @@ export class CachedMethod {
     const reply$ = defer(() => next(request, this.#sharedContext(context, clock.monotonicMs() + timeoutMs)));
     // A public reply is served to every caller, so it must not depend on the async context of one.
     const load = (): Observable<unknown> => (this.method.public ? runningIn(emptyAsyncContext(), reply$) : reply$);
-    // If a node is slow, or the lease holder has crashed, half of the time remains for calling the service directly.
+    // If a node is slow, or the ticket holder has crashed, half of the time remains for calling the service directly.
     const waitMs = Math.min(timeoutMs, (context.deadlineMs - clock.monotonicMs()) / 2);
     return this.#app.fetch(this.#keyOf(request, context), load, { timeoutMs, waitMs, when: this.method.cache!.when }).pipe(
       map(({ value, ...status }) => {

@@ -3,7 +3,7 @@
  *
  * An address is avoided after it fails, or after several consecutive calls were abandoned without a response. The second rule
  * detects an address that hangs, because the transport sees a timeout or a hedge only as an unsubscription. After a while, one
- * call probes the address, and any response restores it. If all addresses are avoided, they take turns, because only the circuit
+ * call probes the address, and any response restores it. If all addresses are avoided, they are tried round robin, because only the circuit
  * rejects calls.
  *
  * Source: Envoy's zone-aware routing, least-request balancing and outlier detection.
@@ -35,7 +35,7 @@ interface AddressState<Address> {
   readonly address: Address;
   readonly isInOtherZone: boolean;
   inFlight: number;
-  lastTurn: number;
+  lastChoice: number;
   abandonedInARow: number;
   /** 0 while the address is healthy. */
   avoidMs: number;
@@ -45,7 +45,7 @@ interface AddressState<Address> {
 
 export class AddressChoice<Address> {
   readonly #states: readonly AddressState<Address>[];
-  #turn = 0;
+  #choices = 0;
   #responses = 0;
 
   constructor(
@@ -57,7 +57,7 @@ export class AddressChoice<Address> {
       address,
       isInOtherZone: zone !== ownZone,
       inFlight: 0,
-      lastTurn: 0,
+      lastChoice: 0,
       abandonedInARow: 0,
       avoidMs: 0,
       avoidedUntilMs: 0,
@@ -73,17 +73,17 @@ export class AddressChoice<Address> {
   begin(excluded: ReadonlySet<Address>, tried: ReadonlySet<Address>): Attempt<Address> {
     const beganMs = this.clock.monotonicMs();
     const rankOf = (state: AddressState<Address>): number[] => {
-      const { address, isInOtherZone, inFlight, lastTurn } = state;
+      const { address, isInOtherZone, inFlight, lastChoice } = state;
       const order = this.#isAvoided(state, beganMs)
-        ? [1, +tried.has(address), lastTurn]
-        : [0, +tried.has(address), +isInOtherZone, inFlight, lastTurn];
+        ? [1, +tried.has(address), lastChoice]
+        : [0, +tried.has(address), +isInOtherZone, inFlight, lastChoice];
       return [+excluded.has(address), ...order];
     };
     const state = this.#states.reduce((best, other) => (isBefore(rankOf(other), rankOf(best)) ? other : best));
     const isProbe = state.avoidMs > 0 && !this.#isAvoided(state, beganMs);
     if (isProbe) this.#avoid(state, Math.min(2 * state.avoidMs, AVOID_MAX_MS));
     state.inFlight++;
-    state.lastTurn = ++this.#turn;
+    state.lastChoice = ++this.#choices;
     let isOver = false;
     return {
       address: state.address,

@@ -40,7 +40,7 @@ export function openLmdbEngine({
       disk: wrapDisk(disk),
       tables,
       compressor: zstdCompressor,
-      atTurnEnd: (task) => void setImmediate(task),
+      atIterationEnd: (task) => void setImmediate(task),
     });
   } catch (error) {
     disk.close();

@@ -1,6 +1,6 @@
 /** Reads the backups of individual nodes, and merges their rows. */
 import { mkdirSync, rmSync } from 'node:fs';
-import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
+import { setImmediate as nextIteration, setTimeout as delay } from 'node:timers/promises';
 import { TriptychError, type RowKey } from '@app/contracts';
 import type { Mark } from '../core/backup/mark.js';
 import { TimeCut } from '../core/backup/time-cut.js';
@@ -116,6 +116,6 @@ export async function runToEnd<T>(steps: Generator<unknown, T>): Promise<T> {
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;
-    await (step.value === 'waiting' ? delay(1) : nextTurn());
+    await (step.value === 'waiting' ? delay(1) : nextIteration());
   }
 }

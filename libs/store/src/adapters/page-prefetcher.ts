@@ -17,7 +17,7 @@ const FAULTS_PER_SECOND_MIN = 5;
 const NEEDED_FOR_MS = 10_000;
 /** The pool has four threads, and the commit log must find a free one. */
 const THREADS_MAX = 2;
-/** A thread gets new work only once per event loop turn, so waiting requests go together. */
+/** A thread gets new work only once per event loop iteration, so waiting requests go together. */
 const REQUESTS_AT_ONCE = 32;
 
 export interface PagePrefetcherPorts {

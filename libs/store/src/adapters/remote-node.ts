@@ -3,7 +3,7 @@
  * run is interrupted, the next run skips the files that were already copied.
  */
 import { createHash } from 'node:crypto';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { type HistoryRecord, PATTERNS, TriptychError, type RingMember } from '@app/contracts';
 import { retried } from '@app/runtime';
 import { type Cancel, type Clock, RateLimit, repeat, systemClock, systemRandom } from '@app/time';
@@ -233,7 +233,7 @@ export class RemoteNode {
     for (const _ of steps) {
       const byteCount = folder.readBytes - pacedBytes;
       pacedBytes += byteCount;
-      await (byteCount > 0 ? this.#pace(byteCount) : nextTurn());
+      await (byteCount > 0 ? this.#pace(byteCount) : nextIteration());
     }
   }
 
@@ -241,7 +241,7 @@ export class RemoteNode {
   async #pace(byteCount: number): Promise<void> {
     const { clock = systemClock } = this.options;
     const waitMs = this.#rate.reserve(byteCount, clock.monotonicMs());
-    await (waitMs >= 1 ? new Promise<void>((resolve) => clock.after(waitMs, resolve)) : nextTurn());
+    await (waitMs >= 1 ? new Promise<void>((resolve) => clock.after(waitMs, resolve)) : nextIteration());
   }
 
   async #read(piece: {

@@ -33,8 +33,8 @@ import { check } from '../node/input/fields.js';
 const SILENCE_LIMIT_MS = 5 * 60_000;
 /** Limit on concurrent runs. Each run holds deleted files open, which uses disk space. */
 const RUNS_MAX = 4;
-/** Files opened per event loop turn. Opening one takes about 10 microseconds. */
-const FILES_A_TURN = 50;
+/** Files opened per event loop iteration. Opening one takes about 10 microseconds. */
+const FILES_PER_ITERATION = 50;
 
 interface Run {
   readonly files: HeldFiles;
@@ -99,14 +99,14 @@ export class ServedBackups {
     this.#runs.set(run, { files, cancelEnd: this.#endLater(run) });
     files.hold(isCheckpoint);
     // A node that is short of space may trim the log of these checkpoints before the mark arrives.
-    return concat(byTurns(files.holding((name) => name.startsWith('log-'))), of({ checkpoints: offeredCheckpoints(files) }));
+    return concat(inSlices(files.holding((name) => name.startsWith('log-'))), of({ checkpoints: offeredCheckpoints(files) }));
   }
 
   #mark(files: HeldFiles, { mark }: Extract<BackupRequest, { kind: 'mark' }>): Observable<MarkedLog> {
     return answerMark(this.ports, mark).pipe(
       concatMap((answer) =>
         concat(
-          byTurns(files.holding((name) => name.startsWith('log-') && name <= answer.segment)),
+          inSlices(files.holding((name) => name.startsWith('log-') && name <= answer.segment)),
           defer(() => of({ ...answer, segments: listSegments(files) })),
         ),
       ),
@@ -144,11 +144,11 @@ function failToRemember(cause: Error): never {
 }
 
 /** Runs the steps in batches, yielding to the event loop in between so that requests are still served. */
-function byTurns(steps: Generator<void>): Observable<never> {
+function inSlices(steps: Generator<void>): Observable<never> {
   return new Observable((subscriber) => {
     const goOn = (): void => {
       try {
-        for (let i = 0; i < FILES_A_TURN; i++) if (steps.next().done === true) return subscriber.complete();
+        for (let i = 0; i < FILES_PER_ITERATION; i++) if (steps.next().done === true) return subscriber.complete();
       } catch (error) {
         return subscriber.error(error);
       }

@@ -116,7 +116,7 @@ describe('the formats on disk', () => {
     const table = new MemoryTable(disk);
     for (const [index, batch] of BATCHES.slice(0, 3).entries()) table.apply(decodeGroup(groupOf(index + 1, batch), 0)!.mutations);
     let outcome: Error | undefined | null = null;
-    const atTurnEnd = (task: () => void) => void clock.after(0, task);
+    const atIterationEnd = (task: () => void) => void clock.after(0, task);
     new CheckpointWriter(
       {
         disk,
@@ -129,7 +129,7 @@ describe('the formats on disk', () => {
         whenSynced: (synced) => synced(),
         onDamage: () => {},
         wallMs: () => WALL_MS,
-        atTurnEnd,
+        atIterationEnd,
         scheduler: () => new BackgroundScheduler(clock),
       },
       (error) => (outcome = error),

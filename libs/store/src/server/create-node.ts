@@ -298,7 +298,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     purges.stop();
     reserve?.stop();
     node.farewell();
-    // The farewell messages are flushed at the end of this event loop turn.
+    // The farewell messages are flushed at the end of this event loop iteration.
     await new Promise<void>((sent) => network.defer(sent));
     node.stop();
     transport.close();

@@ -20,7 +20,7 @@ export function openMemoryEngine({ disk, clusterId, nodeId, settings }: MemoryEn
   const mount = disk.mount();
   const tables = new MemoryTables(mount, disk.cache);
   try {
-    const atTurnEnd = (task: () => void) => void disk.clock.after(0, task);
+    const atIterationEnd = (task: () => void) => void disk.clock.after(0, task);
     return {
       ...openLogEngine({
         disk: mount,
@@ -29,7 +29,7 @@ export function openMemoryEngine({ disk, clusterId, nodeId, settings }: MemoryEn
         clock: disk.clock,
         clusterId,
         nodeId,
-        atTurnEnd,
+        atIterationEnd,
         settings,
       }),
       tables,

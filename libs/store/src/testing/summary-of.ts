@@ -7,7 +7,7 @@ import { TableWalker } from '../node/walk/table-walker.js';
 
 type Required = 'engine' | 'rows' | 'hasher' | 'hashKey' | 'clock';
 
-/** Uses small steps, so that a scan of a few rows spans several event loop turns. */
+/** Uses small steps, so that a scan of a few rows spans several event loop iterations. */
 export function summaryOf(ports: Pick<RowSummaryPorts, Required> & Partial<RowSummaryPorts>): RowSummary {
   const { engine, clock, scheduler = new BackgroundScheduler(clock) } = ports;
   return new RowSummary(

@@ -10,7 +10,7 @@ import { identityOf } from '../testing/sim-wire.js';
 import { WireClient } from '../wire-client.js';
 import type { WireLimits } from '../wire-limits.js';
 import { WireServer } from '../wire-server.js';
-import { afterThisTurn, plainSockets, tcpNetwork, type SocketFactory } from './tcp-channel.js';
+import { afterThisIteration, plainSockets, tcpNetwork, type SocketFactory } from './tcp-channel.js';
 
 const context = (timeoutMs = 5000): CallContext => ({
   deadlineMs: systemClock.monotonicMs() + timeoutMs,
@@ -175,7 +175,7 @@ describe('over TCP', () => {
 });
 
 it('a chain of deferred tasks advances by two in each turn', async () => {
-  const defer = afterThisTurn();
+  const defer = afterThisIteration();
   let count = 0;
   const task = (): unknown => ++count < 5 && defer(task);
   defer(task);

@@ -51,16 +51,16 @@ export function tcpNetwork(sockets: SocketFactory = plainSockets): WireNetwork {
       const server = sockets.listen((socket) => new TcpChannel(socket, accept));
       return listening(server, address, settled);
     },
-    defer: afterThisTurn(),
+    defer: afterThisIteration(),
   };
 }
 
 /**
- * Returns a function that defers tasks to the end of the current event loop turn, using a single `setImmediate`. The tasks that
- * those tasks defer run in the same turn, such as the sending of a COMMIT after a local PREPARE. Any further ones wait for the next
- * turn, so that a chain of local calls cannot keep sockets from being read.
+ * Returns a function that defers tasks to the end of the current event loop iteration, using a single `setImmediate`. The tasks that
+ * those tasks defer run in the same iteration, such as the sending of a COMMIT after a local PREPARE. Any further ones wait for the next
+ * iteration, so that a chain of local calls cannot keep sockets from being read.
  */
-export function afterThisTurn(): WireNetwork['defer'] {
+export function afterThisIteration(): WireNetwork['defer'] {
   let tasks: (() => void)[] = [];
   let isScheduled = false;
   const runDue = (): void => {

@@ -13,7 +13,7 @@ import { tlsNetwork } from './tls-network.js';
 const old = new TestCertificates();
 const next = new TestCertificates();
 const soon = { timeout: 8000, interval: 2 };
-const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** One end of a connection, with its own files. Its timers run only when the test advances `clock`. */
 function endOf(process: TestProcess) {
@@ -99,7 +99,7 @@ describe.each([
   it('a connection ends once the CA of the peer is withdrawn, and its TLS session cannot be resumed', async () => {
     const { ends, events, call } = await connected();
     ends[end].trust(next);
-    await nextTurn();
+    await nextIteration();
     ends[end].clock.advance(5000);
     await vi.waitUntil(() => events.length >= 4, soon);
     expect(events.slice(1).map(({ kind }) => kind)).not.toContain('up');
@@ -109,7 +109,7 @@ describe.each([
   it('a connection remains open if an unrelated CA is withdrawn', async () => {
     const { ends, reports, call } = await connected([old, next]);
     ends[end].trust(old);
-    await nextTurn();
+    await nextIteration();
     ends[end].clock.advance(60_000);
     expect(await call('echo')).toBe(1);
     expect(reports).toEqual([]);
@@ -128,7 +128,7 @@ it.each([
   for (const end of both) {
     end.useCertificateFrom(next);
     expect(end.network.state()).toMatchObject({ issuer: nextName, issuersInUse: expect.arrayContaining([oldName]) });
-    await nextTurn();
+    await nextIteration();
     end.clock.advance(2000);
     // The first connection remains open for the held call, next to its successor.
     while (!both.every(({ network }) => network.state().issuersInUse!.includes(nextName!))) await call('echo');
@@ -139,7 +139,7 @@ it.each([
   expect(await inFlight).toBe('done');
   while (both.some(({ network }) => network.state().issuersInUse!.join() !== nextName)) await call('echo');
   for (const end of both) end.trust(next);
-  await nextTurn();
+  await nextIteration();
   for (const end of both) end.clock.advance(60_000);
   expect(await call('echo')).toBe(1);
   expect(events.map(({ kind }) => kind)).toEqual(['up']);

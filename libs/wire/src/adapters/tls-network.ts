@@ -17,7 +17,7 @@ import { disableFastApiCalls, rememberedLookup } from '@app/runtime';
 import type { Clock } from '@app/time';
 import type { ByteChannel, ChannelEvents, PeerCertificate, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
 import { refusal } from '../handshake.js';
-import { afterThisTurn, listening, TcpChannel } from './tcp-channel.js';
+import { afterThisIteration, listening, TcpChannel } from './tcp-channel.js';
 import { EitherChannel, peerCertificateOf, PendingChannel, TlsChannel } from './tls-channels.js';
 import { TlsConnections } from './tls-connections.js';
 import { authorityName, TlsFiles, urisOf, type TlsCredentials } from './tls-files.js';
@@ -108,7 +108,7 @@ interface TlsSession {
 }
 
 class TlsSockets implements TlsNetwork {
-  readonly defer = afterThisTurn();
+  readonly defer = afterThisIteration();
   readonly #isRequired: boolean;
   readonly #files: TlsFiles;
   readonly #connections: TlsConnections;

@@ -3,7 +3,7 @@
  * is a JSON array with the name of a command and its arguments, to which it responds with one line of JSON.
  */
 import { createInterface } from 'node:readline';
-import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
+import { setImmediate as nextIteration, setTimeout as delay } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import { AS_SERVICE, clientOf, defineList, FavoritesService, ListsModule, TriptychModule } from '@triptych-queue/triptych/nest';
 import { firstValueFrom, retry } from 'rxjs';
@@ -30,7 +30,7 @@ const outcomeOf = (call$) =>
 const loops = (count, call) => (signal, note) =>
   Promise.all(
     times(count, async (loop) => {
-      while (!signal.aborted) await outcomeOf(call(loop)).then(note).then(nextTurn);
+      while (!signal.aborted) await outcomeOf(call(loop)).then(note).then(nextIteration);
     }),
   );
 
@@ -38,7 +38,7 @@ const floods = {
   async control(signal) {
     while (!signal.aborted) {
       for (const untilMs = performance.now() + 10; performance.now() < untilMs;);
-      await nextTurn();
+      await nextIteration();
     }
   },
   'one item': loops(200, (loop) => list.set({ user: 'hot', item: 'counter', value: `${loop}` }, AS_SERVICE)),
@@ -67,7 +67,7 @@ const commands = {
   flood(name) {
     const [controller, outcomes] = [new AbortController(), {}];
     const note = (outcome) => void (outcomes[outcome] = (outcomes[outcome] ?? 0) + 1);
-    flooding = { controller, outcomes, ended: nextTurn().then(() => floods[name](controller.signal, note)) };
+    flooding = { controller, outcomes, ended: nextIteration().then(() => floods[name](controller.signal, note)) };
   },
   /** Returns the number of the flood's calls by outcome. */
   async stop() {

@@ -1,6 +1,6 @@
 /**
  * Caches the values derived from a row's table and name: its ring position, storage keys and cache id. A request needs them about
- * twenty times, across several event loop turns. Full scans bypass this cache. Cache entries live long enough to reach V8's old
+ * twenty times, across several event loop iterations. Full scans bypass this cache. Cache entries live long enough to reach V8's old
  * generation, so a scan would fill an idle node's heap with garbage.
  *
  * Sending the ring position (the token) with each request would not help. A wrong token would file the row under the wrong Merkle

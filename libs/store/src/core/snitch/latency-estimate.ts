@@ -31,7 +31,7 @@ export class LatencyEstimate {
 
   answered(latencyMs: number, nowMs: number): void {
     this.#average(latencyMs, nowMs);
-    this.#turn(nowMs);
+    this.#rotate(nowMs);
     this.#current[bucketOf(latencyMs)]!++;
   }
 
@@ -42,7 +42,7 @@ export class LatencyEstimate {
 
   /** Returns the `fraction` quantile (0 to 1) of the last 5 to 10 s, in ms, or null if there are too few samples. */
   quantileMs(fraction: number, nowMs: number): number | null {
-    this.#turn(nowMs);
+    this.#rotate(nowMs);
     let total = 0;
     for (let i = 0; i < BUCKET_COUNT; i++) total += this.#current[i]! + this.#previous[i]!;
     if (total < SAMPLES_MIN) return null;
@@ -58,7 +58,7 @@ export class LatencyEstimate {
     this.#sampledAtMs = nowMs;
   }
 
-  #turn(nowMs: number): void {
+  #rotate(nowMs: number): void {
     const ageMs = nowMs - this.#windowStartMs;
     if (ageMs < WINDOW_MS) return;
     [this.#previous, this.#current] = [this.#current, this.#previous];

@@ -56,7 +56,7 @@ export class Silence {
 
   heard(nowMs: number): void {
     if (this.#openSinceMs !== null) {
-      this.#turn(nowMs);
+      this.#rotate(nowMs);
       this.#usual(nowMs - this.#openSinceMs);
     }
     this.#heardAtMs = nowMs;
@@ -66,7 +66,7 @@ export class Silence {
 
   /** Records that this process stalled for the last `forMs`. Overlapping stalls, as from several late timers, count once. */
   stoodStill(forMs: number, nowMs: number): void {
-    this.#turn(nowMs);
+    this.#rotate(nowMs);
     this.#usual(TIMES_OWN_STALL * forMs);
     this.#startLater(Math.min(forMs, nowMs - this.#stoodStillUntilMs), nowMs);
     this.#stoodStillUntilMs = nowMs;
@@ -88,7 +88,7 @@ export class Silence {
   /** Returns the time at which the peer will count as silent unless a message arrives, or Infinity if no probe is outstanding. */
   fromMs(nowMs: number): number {
     if (this.#openSinceMs === null || this.#probedSinceMs === null) return Infinity;
-    this.#turn(nowMs);
+    this.#rotate(nowMs);
     const usualMs = Math.max(this.#longestMs, this.#longestBeforeMs);
     const patienceMs = Math.min(SILENT_MAX_MS, Math.max(SILENT_MIN_MS, TIMES_USUAL * usualMs));
     return Math.max(this.#openSinceMs + patienceMs, this.#probedSinceMs + PROBE_PATIENCE_MS);
@@ -103,7 +103,7 @@ export class Silence {
     if (waitMs > this.#longestMs && waitMs <= SILENT_MAX_MS) this.#longestMs = waitMs;
   }
 
-  #turn(nowMs: number): void {
+  #rotate(nowMs: number): void {
     this.#windowStartMs ??= nowMs;
     const ageMs = nowMs - this.#windowStartMs;
     if (ageMs < WINDOW_MS) return;

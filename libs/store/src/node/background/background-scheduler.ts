@@ -3,7 +3,7 @@
  * is timed, and its kind then rests for long enough to stay within its share. Without clients, nothing rests. A kind that falls
  * behind gets a larger share, as with ScyllaDB's backlog controllers.
  *
- * Yielding between slices is not enough. A request needs several event loop turns on several nodes, and would wait for a slice in
+ * Yielding between slices is not enough. A request needs several event loop iterations on several nodes, and would wait for a slice in
  * each. A limit in bytes per second is not enough either, because it ignores the speed of the machine and of its disk.
  *
  * Replicas log the same writes, so their checkpoints are due together. The zones therefore take turns, by the wall clock. That needs
@@ -66,7 +66,7 @@ interface Queue extends Policy {
 export class BackgroundScheduler implements Scheduler {
   readonly #queues = new Map<WorkKind, Queue>();
   #servingUntilMs = -Infinity;
-  #turn = { index: 0, count: 1 };
+  #rotation = { index: 0, count: 1 };
   #isStopped = false;
 
   constructor(private readonly clock: Clock) {}
@@ -83,7 +83,7 @@ export class BackgroundScheduler implements Scheduler {
   /** @param zones the zone of each member, in any order */
   takeTurnsWith(zones: readonly string[], own: string): void {
     const order = [...new Set([own, ...zones])].sort();
-    this.#turn = { index: order.indexOf(own), count: order.length };
+    this.#rotation = { index: order.indexOf(own), count: order.length };
   }
 
   run(kind: WorkKind, slice: () => void): Cancel {
@@ -162,8 +162,8 @@ export class BackgroundScheduler implements Scheduler {
   }
 
   #untilTurnMs(): number {
-    const roundMs = this.#turn.count * TURN_MS;
-    const sinceTurnMs = (this.clock.wallMs() + roundMs - this.#turn.index * TURN_MS) % roundMs;
+    const roundMs = this.#rotation.count * TURN_MS;
+    const sinceTurnMs = (this.clock.wallMs() + roundMs - this.#rotation.index * TURN_MS) % roundMs;
     return sinceTurnMs < TURN_MS ? 0 : roundMs - sinceTurnMs;
   }
 }

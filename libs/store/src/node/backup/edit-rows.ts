@@ -12,7 +12,7 @@ import { lastPosition } from '../../core/row/position.js';
 import { RowRecords } from '../rows/row-records.js';
 import type { WorkingCopy } from './working-copy.js';
 
-const EDITS_A_TURN = 100;
+const EDITS_PER_ITERATION = 100;
 
 export interface RowEdit {
   readonly key: RowKey;
@@ -64,6 +64,6 @@ export function* editRows(copy: WorkingCopy, edits: Iterable<RowEdit>, actor: Ac
   let count = 0;
   for (const edit of edits) {
     copy.orSkip(edit.key, () => apply(edit));
-    if (++count % EDITS_A_TURN === 0) yield;
+    if (++count % EDITS_PER_ITERATION === 0) yield;
   }
 }

@@ -33,7 +33,7 @@ import { readerOf, snapshotOfRecords } from './row-snapshot.js';
 import { isContained } from '../containment.js';
 import { deletionOf } from '../rows/row-repairs.js';
 
-const RECORDS_A_TURN = 1_000;
+const RECORDS_PER_ITERATION = 1_000;
 /** Copied records per transaction. Token index entries are scattered, so larger transactions rewrite fewer pages per entry. */
 const COPIES_AT_ONCE = 8_192;
 const HINTS = hintRange(null, null);
@@ -99,7 +99,7 @@ export class WorkingCopy {
     let count = 0;
     try {
       for (const record of records) {
-        if (++count % RECORDS_A_TURN === 0) yield;
+        if (++count % RECORDS_PER_ITERATION === 0) yield;
         const key = record.key[0] === 0 ? null : rowOfRecordKey(record.key);
         if (key === null) this.#applyIfHint(record, keeps);
         else if (key.row === row?.key.row && key.table === row.key.table) row.records.push(record);
@@ -154,7 +154,7 @@ export class WorkingCopy {
       for (const key of rowsIn(this.reader, name)) {
         for (const versions of this.orSkip(key, () => records.items(key))?.values() ?? [])
           for (const version of versions) features.add(featureOf(version));
-        if (++count % RECORDS_A_TURN === 0) yield;
+        if (++count % RECORDS_PER_ITERATION === 0) yield;
       }
     }
     return [...features].filter((feature) => feature !== null);

@@ -4,7 +4,7 @@
  * beat.
  *
  * - Any response, even an error, shows that a peer is alive. An idle peer gets one heartbeat per second. If more than six peers
- *   are idle, they take turns at six heartbeats per second, so the cost does not grow with the cluster. A peer with an
+ *   are idle, they share six heartbeats per second, so the cost does not grow with the cluster. A peer with an
  *   outstanding request gets a heartbeat on every beat.
  * - A peer is **suspect** once a request has been outstanding for 750 ms with no response of any kind. It is **down** after 1,500
  *   ms, or immediately if there is no connection. These states are only advisory: a down peer is asked last, and quorums count
@@ -245,10 +245,10 @@ export class FailureDetector {
     const up = watched.filter((node) => !this.isDown(node)).map((node) => this.#peer(node));
     const openMs = ({ silence: { openSinceMs } }: Peer): number => (openSinceMs === null ? 0 : nowMs - openSinceMs);
     const isQuiet = (peer: Peer): boolean => openMs(peer) === 0 && nowMs - peer.silence.heardAtMs >= heartbeatMs - beatMs / 2;
-    const inTurn = this.#nextHeartbeats(up.filter(isQuiet));
+    const due = this.#nextHeartbeats(up.filter(isQuiet));
     for (const peer of up) {
       if (openMs(peer) >= downAfterMs) this.#markDown(peer, 'silent');
-      else if (openMs(peer) > 0 || inTurn.has(peer)) this.#ping(peer);
+      else if (openMs(peer) > 0 || due.has(peer)) this.#ping(peer);
     }
     for (const { node, cancelRetry } of [...this.#peers.values()]) {
       if (watched.includes(node)) continue;

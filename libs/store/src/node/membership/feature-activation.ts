@@ -46,10 +46,10 @@ const ANSWERS_WITHIN_MS = 2_000;
 const ASK_AGAIN_MS = 100;
 const PROPOSE_TIMEOUT_MS = 5_000;
 /**
- * Probability per check that a member proposes out of turn (about once every 25 s). This is a fallback in case the first live
+ * Probability per check that a member proposes although it is not first (about once every 25 s). This is a fallback in case the first live
  * member cannot propose.
  */
-const OUT_OF_TURN_PROBABILITY = 0.02;
+const TAKEOVER_PROBABILITY = 0.02;
 
 export class FeatureActivation {
   #cancelChecks: Cancel | null = null;
@@ -143,7 +143,7 @@ export class FeatureActivation {
       for (const { node } of members) if (node !== self) gossip.exchangeWith(node);
     }
     const firstUp = members.find(({ node }) => node === self || !isDown(node));
-    if (this.#demanded.size > 0 || firstUp!.node === self || random.fraction() < OUT_OF_TURN_PROBABILITY)
+    if (this.#demanded.size > 0 || firstUp!.node === self || random.fraction() < TAKEOVER_PROBABILITY)
       this.#proposeKnown(known, waiting);
   }
 

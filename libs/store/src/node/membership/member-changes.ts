@@ -54,8 +54,8 @@ const ASK_TIMEOUT_MS = 1_000;
 const FINISH_TIMEOUT_MS = 5_000;
 /** How long a value accepted by this node may remain undecided before this node completes the decision. */
 const STALE_VOTE_MS = 3_000;
-/** Probability per check that a member proposes out of turn (about every 25 s). */
-const OUT_OF_TURN_PROBABILITY = 0.02;
+/** Probability per check that a member proposes although it is not first (about every 25 s). */
+const TAKEOVER_PROBABILITY = 0.02;
 /** Every member polls the progress of a change on every Nth check, to keep its own status current. */
 const CHECKS_PER_STATUS = 4;
 
@@ -174,7 +174,7 @@ export class MemberChanges {
     if (this.#isVoteStale()) return this.#finish(known, null);
     if (this.#progress() === null) return;
     const firstUp = allMembers(known.membership).find(({ node }) => node === self || !isDown(node));
-    const mayFinish = firstUp?.node === self || random.fraction() < OUT_OF_TURN_PROBABILITY;
+    const mayFinish = firstUp?.node === self || random.fraction() < TAKEOVER_PROBABILITY;
     if (mayFinish || ++this.#checkCount % CHECKS_PER_STATUS === 0) this.#askProgress(known, mayFinish);
   }
 

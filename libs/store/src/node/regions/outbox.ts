@@ -122,7 +122,7 @@ export class Outbox {
     const messages = Map.groupBy(this.#queue.splice(0, count), (entry) => this.#receiverOf(entry));
     let unsettled = messages.size;
     this.#batchesInFlight++;
-    assert(unsettled > 0 && this.#batchesInFlight <= BATCHES_IN_FLIGHT, 'a batch has a message, and waits for its turn');
+    assert(unsettled > 0 && this.#batchesInFlight <= BATCHES_IN_FLIGHT, 'a batch has a message, and waits for room');
     const settled = (): void => void (--unsettled === 0 && this.#batchesInFlight--);
     for (const [node, entries] of messages) {
       if (node !== undefined) this.#send(node, entries, settled);
@@ -137,8 +137,8 @@ export class Outbox {
   #receiverOf({ key, lane, failures }: Entry): NodeId | undefined {
     if (!this.region.crosses(key.table)) return undefined;
     const replicas = this.region.replicasOf(key).toSorted();
-    const inTurn = replicas.map((_, index) => replicas[(lane + failures + index) % replicas.length]!);
-    return inTurn.find((node) => !this.region.isNodeDown(node)) ?? inTurn[0];
+    const rotated = replicas.map((_, index) => replicas[(lane + failures + index) % replicas.length]!);
+    return rotated.find((node) => !this.region.isNodeDown(node)) ?? rotated[0];
   }
 
   #send(node: NodeId, entries: readonly Entry[], settled: () => void): void {

@@ -218,7 +218,7 @@ export class RegionComparison {
     );
   }
 
-  /** Defers `#take` to a new event loop turn, because the previous row's write may have completed in an engine callback. */
+  /** Defers `#take` to a new event loop iteration, because the previous row's write may have completed in an engine callback. */
   #takeLater(key: RowKey, bytes: Uint8Array): Observable<RowKey[]> {
     return pause(this.ports.clock, 0).pipe(
       concatMap(() => this.#take(key, bytes)),
@@ -261,7 +261,7 @@ export class RegionComparison {
     );
   }
 
-  /** Waits for the rate limit, then builds the request in a new turn, because the tree must not be read in an engine callback. */
+  /** Waits for the rate limit, then builds the request in a new iteration, because the tree must not be read in an engine callback. */
   #ask<Kind extends PullReplyBody['kind']>(expected: Kind, request: () => PullRequestBody): Observable<Reply<Kind>> {
     const { clock } = this.ports;
     const { region, source, epoch, pace } = this.options;
@@ -287,7 +287,7 @@ export class RegionComparison {
   }
 }
 
-/** Emits once after the delay, and always in a new event loop turn. */
+/** Emits once after the delay, and always in a new event loop iteration. */
 export const pause = (clock: Clock, delayMs: number): Observable<void> =>
   new Observable((subscriber) =>
     clock.after(delayMs, () => {

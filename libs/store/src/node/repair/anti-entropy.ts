@@ -2,7 +2,7 @@
  * Keeps replicas in sync even if their rows are never read. In each round, a node compares its Merkle tree with one peer's over
  * the slots they share, and repairs differences in both directions.
  *
- * Rounds run about every ten seconds and rotate through the peers. A peer is compared out of turn when it comes back up, when the
+ * Rounds run about every ten seconds and rotate through the peers. A peer is compared early when it comes back up, when the
  * last comparison failed, or when a hint for it was dropped.
  *
  * There are no tombstones and no garbage collection deadline, so a replica can be away for any length of time.

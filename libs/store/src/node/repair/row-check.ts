@@ -37,7 +37,7 @@ export interface ReadCounts {
   failingRecords: number;
 }
 
-/** After this many attempts to read a changing row in pieces, it is read in a single event loop turn. */
+/** After this many attempts to read a changing row in pieces, it is read in a single event loop iteration. */
 const ATTEMPTS_IN_PIECES = 4;
 
 export class RowCheck {

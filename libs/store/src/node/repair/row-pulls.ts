@@ -102,7 +102,7 @@ export class RowPulls {
     assert(this.#pulling > 0, 'each pull of a row ends once');
     if (!isTaken) this.#hasFailed = true;
     this.#pulling--;
-    // Continue in a new event loop turn to avoid recursion, because the next pull may also end synchronously.
+    // Continue in a new event loop iteration to avoid recursion, because the next pull may also end synchronously.
     if (this.#pulling === 0 || this.#waiting.length > 0) this.session.after(0, () => this.#pullSome());
   }
 }

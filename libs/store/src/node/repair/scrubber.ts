@@ -126,7 +126,7 @@ export class Scrubber {
   ) {
     this.#pace = new RateLimit(settings.bytesPerSecond, BACKGROUND_BURST_MS);
     this.#hurriedPace = new RateLimit(settings.hurriedBytesPerSecond, BACKGROUND_BURST_MS);
-    this.#cancelTimer = ports.clock.after(settings.startAfterMs, () => this.#turn());
+    this.#cancelTimer = ports.clock.after(settings.startAfterMs, () => this.#nextStep());
     ports.engine.onDamage?.((keys) => this.#repair(keys));
   }
 
@@ -143,7 +143,7 @@ export class Scrubber {
     this.#cancelTimer();
   }
 
-  #turn(): void {
+  #nextStep(): void {
     if (this.ports.engine.state !== 'open') return;
     const { clock } = this.ports;
     const before = this.#cost();
@@ -161,7 +161,7 @@ export class Scrubber {
     const pace = this.#isHurried() ? this.#hurriedPace : this.#pace;
     pace.spend(this.#cost() - before, nowMs);
     if (nowMs - this.#savedAtMs >= this.settings.savePositionEveryMs && this.#at?.phase !== 'done') this.#save();
-    this.#cancelTimer = this.ports.scheduler.after('scrub', Math.max(pauseMs, pace.waitMs(nowMs)), () => this.#turn());
+    this.#cancelTimer = this.ports.scheduler.after('scrub', Math.max(pauseMs, pace.waitMs(nowMs)), () => this.#nextStep());
   }
 
   #step(at: ScrubPosition): number {

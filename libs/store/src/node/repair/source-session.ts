@@ -80,13 +80,13 @@ export class SourceSession {
     return Math.min(this.pace.waitMs(this.ports.clock.monotonicMs()), RATE_LOOK_MS);
   }
 
-  /** Runs a step in a later event loop turn. Replaces any step that is still waiting. */
+  /** Runs a step in a later event loop iteration. Replaces any step that is still waiting. */
   after(delayMs: number, step: () => void): void {
     this.#cancelTimer();
     if (!this.#calls.closed) this.#cancelTimer = this.ports.scheduler.after('rebuild', delayMs, () => this.attempt(step));
   }
 
-  /** Runs a step of a copy in a later event loop turn, after the steps that were queued before it. */
+  /** Runs a step of a copy in a later event loop iteration, after the steps that were queued before it. */
   queue(step: () => void): void {
     const cancel = this.ports.scheduler.after('copy', 0, () => {
       this.#calls.remove(cancel);

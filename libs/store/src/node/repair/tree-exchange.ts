@@ -211,7 +211,7 @@ export class TreeExchange {
         if (outcome.kind === 'repaired') this.counts.rowsRepaired++;
         if (outcome.kind === 'failed' && outcome.error.code === 'STORE_FAILED') this.#isUnwritable = true;
         if (this.#isUnwritable && this.isBrief) return this.#end('unwritable');
-        // Continue in a new event loop turn to avoid recursion, because the next repair may also end synchronously.
+        // Continue in a new event loop iteration to avoid recursion, because the next repair may also end synchronously.
         this.#after(0, () => this.#repairSome());
       },
     );

@@ -233,13 +233,13 @@ export class QuorumRead<T> {
       this.#restartWithout(outcome.node);
     });
     this.#repair = repair;
-    this.#timers.push(clock.after(this.#repairPatienceMs, () => this.#repair === repair && this.#turnToOthers()));
+    this.#timers.push(clock.after(this.#repairPatienceMs, () => this.#repair === repair && this.#askOthers()));
     this.#repairPatienceMs *= 2;
     repair.start();
   }
 
   /** Restarts the read, asking the replicas that have not voted first. The current voters remain as a fallback. */
-  #turnToOthers(): void {
+  #askOthers(): void {
     const others = this.#others.filter((node) => !this.#voters.includes(node) && !this.ports.detector.isSurelyDown(node));
     if (others.length === 0) return;
     this.#hedged = true;

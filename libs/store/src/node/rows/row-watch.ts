@@ -17,7 +17,7 @@
  * An event names its region, as a session token does. If a listener resumes in another region, the quorum read fetches what is
  * missing there (foreign-sessions.ts). If that fails, the listener is sent the whole row.
  *
- * Large updates are spread over several event loop turns, so that requests are served in between. A long row stays in memory
+ * Large updates are spread over several event loop iterations, so that requests are served in between. A long row stays in memory
  * while it is sent, so only a few listeners receive one at a time. The others wait in order, and receive empty parts as beats.
  *
  * Rejected alternatives:
@@ -195,7 +195,7 @@ export class RowWatches {
     this.#count--;
     this.#due.delete(watch);
     this.#waiting.delete(watch);
-    this.#passTurn(watch);
+    this.#passOn(watch);
     watch.catchingUp?.unsubscribe();
     if (this.#count > 0) return;
     this.#cancelBeat?.();
@@ -287,7 +287,7 @@ export class RowWatches {
     return 0;
   }
 
-  #passTurn(from: Watch): void {
+  #passOn(from: Watch): void {
     const [next] = this.#waiting;
     if (!this.#receiving.delete(from) || next === undefined) return;
     this.#waiting.delete(next);
@@ -307,7 +307,7 @@ export class RowWatches {
       count += items.length;
       if (more) watch.subscriber.next(event);
       else {
-        this.#passTurn(watch);
+        this.#passOn(watch);
         watch.whole = null;
         this.#sent.full++;
         this.#send(watch, row.context, event);

@@ -15,7 +15,7 @@ import { asStoreError } from '../store-error.js';
 const KEY: RowKey = { table: 'favorites', row: 'ann' };
 const FILMS = 2_000;
 /** Less than 10 ms of work (10,000 items take 70 ms). */
-const ITEMS_IN_A_TURN = 1_200;
+const ITEMS_PER_ITERATION = 1_200;
 const TURN_MS = 5;
 
 /** A replica with a long row and its listeners. Counts the items that the replica has read and sent. */
@@ -101,7 +101,7 @@ class Watched {
   }
 
   /** Runs task by task. @returns the most items that one task has handled */
-  mostInATurn(forMs: number, between: () => void = () => {}): number {
+  mostInAnIteration(forMs: number, between: () => void = () => {}): number {
     const endMs = this.clock.monotonicMs() + forMs;
     let most = 0;
     for (;;) {
@@ -113,12 +113,12 @@ class Watched {
   }
 }
 
-it('[E11] 20 listeners of a long row hold up nobody: each turn of the event loop reads and sends some items', () => {
+it('[E11] 20 listeners of a long row hold up nobody: each iteration of the event loop reads and sends some items', () => {
   const watched = new Watched();
   const listeners = Array.from({ length: 20 }, () => watched.listen());
-  const most = watched.mostInATurn(2_000);
+  const most = watched.mostInAnIteration(2_000);
   expect(most).toBeGreaterThan(0);
-  expect(most).toBeLessThanOrEqual(ITEMS_IN_A_TURN);
+  expect(most).toBeLessThanOrEqual(ITEMS_PER_ITERATION);
   for (const known of listeners) expect([...known]).toEqual(watched.names());
 });
 
@@ -128,7 +128,7 @@ it('[E11] a listener of a row that changes while it is read and sent ends with t
     const random = new SeededRandom(seed);
     const listeners = [watched.listen()];
     let writesLeft = 16;
-    watched.mostInATurn(2_000, () => {
+    watched.mostInAnIteration(2_000, () => {
       if (writesLeft === 0 || watched.isWriting || random.fraction() < 0.5) return;
       writesLeft--;
       const film = `film-${String(random.below(FILMS)).padStart(4, '0')}`;
@@ -150,7 +150,7 @@ it('[E11] a film that comes while the row is read, and goes while it is sent, do
     { isTime: () => watched.handled > 0, write: () => watched.writer.add('film-1999-again') },
     { isTime: () => known.size > 0, write: () => watched.writer.remove('film-1999-again') },
   ];
-  watched.mostInATurn(2_000, () => {
+  watched.mostInAnIteration(2_000, () => {
     if (writes[0]?.isTime()) watched.write([writes.shift()!.write()]);
   });
   expect(writes).toEqual([]);

@@ -1,5 +1,5 @@
 /**
- * A consistent snapshot of a row, for listeners that need all of it. A long row is read one slice per event loop turn, because
+ * A consistent snapshot of a row, for listeners that need all of it. A long row is read one slice per event loop iteration, because
  * reading 10,000 items at once blocks the node long enough for its peers to consider it silent.
  */
 import type { Item, RowKey } from '@app/contracts';

@@ -53,7 +53,7 @@ describe('a checkpoint', () => {
   }
   function write(pieceBytes = 200, reserveBytes = 0): Outcome {
     const outcome: Outcome = { done: false };
-    const atTurnEnd = (task: () => void) => void clock.after(0, task);
+    const atIterationEnd = (task: () => void) => void clock.after(0, task);
     const onDamage = (keys: readonly Uint8Array[]) => void damagedKeys.push(...keys.map((key) => Buffer.from(key).toString()));
     new CheckpointWriter(
       {
@@ -67,7 +67,7 @@ describe('a checkpoint', () => {
         whenSynced: (synced) => synced(),
         onDamage,
         wallMs: () => clock.wallMs(),
-        atTurnEnd,
+        atIterationEnd,
         scheduler: () => new BackgroundScheduler(clock),
       },
       (error, groupBytes) => Object.assign(outcome, { error, done: true, groupBytes }),

@@ -63,7 +63,7 @@ export interface CheckpointSource {
   /** Called between pieces with the keys of any damaged records. */
   readonly onDamage: (keys: readonly Uint8Array[]) => void;
   readonly wallMs: () => number;
-  readonly atTurnEnd: (task: () => void) => void;
+  readonly atIterationEnd: (task: () => void) => void;
   readonly scheduler: () => Scheduler;
 }
 
@@ -151,7 +151,7 @@ export class CheckpointWriter {
   #verify(reading: ReturnType<typeof readCheckpoint>): void {
     if (this.#isStopped) return;
     try {
-      if (!reading.next().done) this.source.atTurnEnd(() => this.#inSlice(() => this.#verify(reading)));
+      if (!reading.next().done) this.source.atIterationEnd(() => this.#inSlice(() => this.#verify(reading)));
       else this.done(undefined, this.#groupBytes);
     } catch (error) {
       rethrowViolation(error);

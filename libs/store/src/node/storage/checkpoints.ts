@@ -212,7 +212,7 @@ export class Checkpoints {
     const readOn = (): void => {
       if (isStopped) return;
       try {
-        if (!reading.next().done) return this.source.atTurnEnd(readOn);
+        if (!reading.next().done) return this.source.atIterationEnd(readOn);
       } catch (error) {
         rethrowViolation(error);
         this.#stopRunning = null; // the newest checkpoint is damaged, so keep the older one
@@ -228,7 +228,7 @@ export class Checkpoints {
       if (older === undefined) removed();
       else this.source.disk.remove(older.name, removed);
     };
-    if (this.taken > 0) return this.source.atTurnEnd(readOn);
+    if (this.taken > 0) return this.source.atIterationEnd(readOn);
     // An earlier run wrote the file, and may have been killed before syncing it.
     this.source.disk.sync(newest.name, (error) => (error === undefined ? readOn() : this.log.fail(error)));
   }

@@ -23,7 +23,7 @@ describe('the commit log', () => {
       periodicSyncMs: 10_000,
       after: (delayMs, task) => clock.after(delayMs, task),
       wallMs: () => clock.wallMs(),
-      atTurnEnd: (task) => void clock.after(0, task),
+      atIterationEnd: (task) => void clock.after(0, task),
       onDurable: (mutations) => events.push(`durable ${mutations.map(({ key }) => Buffer.from(key).toString()).join()}`),
       onFailure: ({ code }) => events.push(`failed ${code}`),
     });

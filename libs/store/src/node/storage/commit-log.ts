@@ -45,7 +45,7 @@ export interface CommitLogOptions {
   readonly after: Clock['after'];
   readonly groupBytes: number;
   readonly wallMs: () => number;
-  readonly atTurnEnd: (task: () => void) => void;
+  readonly atIterationEnd: (task: () => void) => void;
   /** Called with each durable group before its batches are settled. If it throws ENOSPC, it is called again later. Any other error fails the log. */
   readonly onDurable: (mutations: readonly Mutation[], byteLength: number) => void;
   readonly onFailure: (error: TriptychError) => void;
@@ -142,7 +142,7 @@ export class CommitLog {
    */
   append(batch: WriteBatch, settled: Settled, durability: Durability = 'commit', applied?: () => void): void {
     const failure = this.#failure;
-    if (failure !== null) return this.options.atTurnEnd(() => settled(failure));
+    if (failure !== null) return this.options.atIterationEnd(() => settled(failure));
     const group = this.#groupWithRoom();
     group.writer.add(batch);
     group.settled.push(settled);
@@ -224,7 +224,7 @@ export class CommitLog {
     const [first, second] = this.#queued;
     if (this.#cancelFlushDelay !== null && !first!.needsSync && second === undefined) return;
     this.#isFlushScheduled = true;
-    this.options.atTurnEnd(() => {
+    this.options.atIterationEnd(() => {
       this.#isFlushScheduled = false;
       this.#flush();
     });

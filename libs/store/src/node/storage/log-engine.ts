@@ -60,7 +60,7 @@ export interface EngineOptions extends DirectoryOwner {
   readonly tables: TableFiles;
   readonly compressor: Compressor;
   readonly clock: Clock;
-  readonly atTurnEnd: (task: () => void) => void;
+  readonly atIterationEnd: (task: () => void) => void;
   readonly settings?: Partial<EngineSettings>;
 }
 
@@ -135,7 +135,7 @@ class LogEngine implements StorageEngine {
     private readonly trust: TableTrust,
     private stopNote: Uint8Array | null,
   ) {
-    const { disk, compressor, clock, atTurnEnd } = options;
+    const { disk, compressor, clock, atIterationEnd } = options;
     const settings = { ...DEFAULT_SETTINGS, ...options.settings };
 
     this.#table = found.table;
@@ -151,7 +151,7 @@ class LogEngine implements StorageEngine {
       periodicSyncMs: settings.periodicSyncMs,
       after: (delayMs, task) => clock.after(delayMs, task),
       wallMs: () => clock.wallMs(),
-      atTurnEnd,
+      atIterationEnd,
       onDurable: (mutations, byteLength) => {
         this.#applyToTable(mutations);
         this.#checkpoints.logGrew(byteLength);
@@ -173,7 +173,7 @@ class LogEngine implements StorageEngine {
         this.#onDamage(keys);
       },
       wallMs: () => clock.wallMs(),
-      atTurnEnd,
+      atIterationEnd,
       scheduler: () => this.#scheduler,
     };
     this.#checkpoints = new Checkpoints(
@@ -238,7 +238,7 @@ class LogEngine implements StorageEngine {
         });
       }
     }
-    if (this.state === 'closed') this.options.atTurnEnd(() => settled(closedError()));
+    if (this.state === 'closed') this.options.atIterationEnd(() => settled(closedError()));
     else this.#log.append(batch, settled, durability, shown);
   }
 
@@ -316,7 +316,7 @@ class LogEngine implements StorageEngine {
 
   close(settled: Settled): void {
     const outcome = this.#closeOutcome;
-    if (outcome !== null) return this.options.atTurnEnd(() => settled(outcome.error));
+    if (outcome !== null) return this.options.atIterationEnd(() => settled(outcome.error));
     this.#onClosed.push(settled);
     if (this.state === 'closed') return;
     this.state = 'closed';
@@ -375,7 +375,7 @@ class LogEngine implements StorageEngine {
     }
   }
 
-  /** The timer fires after this event loop turn has sent its acknowledgements. */
+  /** The timer fires after this event loop iteration has sent its acknowledgements. */
   #flushSoon(): void {
     this.#isFlushScheduled = true;
     this.options.clock.after(FLUSH_AFTER_MS, () => {

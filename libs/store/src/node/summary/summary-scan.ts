@@ -67,7 +67,7 @@ export class SummaryScan {
 
   /**
    * Spends the budget of a cursor that starts at `position`. Returns true once all rows have been read; the caller must then adopt the
-   * result in the same event loop turn. Must not be called inside an engine callback.
+   * result in the same event loop iteration. Must not be called inside an engine callback.
    * @throws STORE_RECORD_CORRUPT if the table cannot be read
    */
   step(cursor: KeyCursor): boolean {

@@ -1,20 +1,20 @@
-/** Runs the ListStore contract suite on any implementation of Cells, and lists the guarantees that Cassandra cannot give. */
+/** Runs the ListStore contract suite on any implementation of Partitions, and lists the guarantees that Cassandra cannot give. */
 import { STORED_TABLES } from '@app/contracts';
 import type { ListStoreHarness } from '@app/list-store/testing';
 import { listStoreContract } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { CassandraListStore } from '../cassandra-list-store.js';
-import type { Cells } from '../cells.js';
-import { LosingCells } from './losing-cells.js';
+import type { Partitions } from '../partitions.js';
+import { LosingPartitions } from './losing-partitions.js';
 
-/** @param open returns empty cells */
-export function contractOverCells(name: string, open: (clock: SimClock) => Cells): void {
+/** @param open returns empty partitions */
+export function contractOverPartitions(name: string, open: (clock: SimClock) => Partitions): void {
   const harnessOf = ({ maxItems }: { readonly maxItems: number }): ListStoreHarness => {
     const clock = new SimClock();
-    const cells = new LosingCells(open(clock));
+    const partitions = new LosingPartitions(open(clock));
     const tables = STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: maxItems }));
-    const store = new CassandraListStore({ cells, clock, random: new SeededRandom(1), tables });
-    return { store, clock, loseNextReply: (applied) => void cells.lost.push(applied), forgetSteps: () => {} };
+    const store = new CassandraListStore({ partitions, clock, random: new SeededRandom(1), tables });
+    return { store, clock, loseNextReply: (applied) => void partitions.lost.push(applied), forgetSteps: () => {} };
   };
   listStoreContract(name, harnessOf, {
     levelsRefused: { LINEARIZABLE: 'ordinary writes take no part in Cassandra’s consensus' },

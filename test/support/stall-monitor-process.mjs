@@ -1,5 +1,5 @@
 /**
- * The process of stall-witness.ts, for Linux. On each tick, it sends its parent a `Report`. Its only argument is a directory on the
+ * The process of stall-monitor.ts, for Linux. On each tick, it sends its parent a `Report`. Its only argument is a directory on the
  * disk to watch.
  */
 import { randomBytes } from 'node:crypto';
@@ -139,7 +139,7 @@ async function keepProbing({ cause, everyMs, slowMs }, operation) {
   }
 }
 
-const scratchFile = (use) => path.join(process.argv[2], `triptych-witness-${process.pid}-${use}`);
+const scratchFile = (use) => path.join(process.argv[2], `triptych-monitor-${process.pid}-${use}`);
 
 async function watchSyncs() {
   const name = scratchFile('syncs');

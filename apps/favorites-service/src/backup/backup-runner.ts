@@ -40,7 +40,7 @@ export function candidatesIn(members: readonly RingMember[], isUp: (node: NodeId
 }
 
 /**
- * Returns the node whose turn it is. A node keeps the turn until it is lost or its run fails.
+ * Returns the runner. A node stays the runner until it is lost or its run fails.
  * @param up the names of the store nodes that respond
  */
 export function runnerOf(up: readonly string[], last: BackupRun | null): string | undefined {

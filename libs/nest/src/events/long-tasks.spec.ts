@@ -1,22 +1,22 @@
 import { SimClock } from '@app/time';
 import { expect, it } from 'vitest';
-import { Turns } from './turns.js';
+import { LongTasks } from './long-tasks.js';
 
 it('gives each subscriber a turn of its own, in the order of their arrival, and none to those who left', () => {
   const clock = new SimClock();
-  const turns = new Turns(clock);
+  const turns = new LongTasks(clock);
   const done: string[] = [];
   const wait = (name: string) =>
     turns.next$().subscribe({ next: () => done.push(name), complete: () => done.push(`${name} ends`) });
   const [, b] = ['a', 'b', 'c'].map(wait);
   expect(done).toEqual([]);
   b!.unsubscribe();
-  const atEachTurn: string[][] = [];
+  const atEachIteration: string[][] = [];
   while (clock.step(clock.monotonicMs() + 10)) {
-    atEachTurn.push(done.splice(0));
-    if (atEachTurn.length === 2) wait('d');
+    atEachIteration.push(done.splice(0));
+    if (atEachIteration.length === 2) wait('d');
   }
-  expect(atEachTurn).toEqual([
+  expect(atEachIteration).toEqual([
     ['a', 'a ends'],
     ['c', 'c ends'],
     ['d', 'd ends'],
@@ -25,7 +25,7 @@ it('gives each subscriber a turn of its own, in the order of their arrival, and 
 
 it('gives a turn to work that asks for one while it runs', () => {
   const clock = new SimClock();
-  const turns = new Turns(clock);
+  const turns = new LongTasks(clock);
   const done: string[] = [];
   turns.next$().subscribe(() => {
     turns.next$().subscribe(() => done.push('second'));

@@ -1,6 +1,6 @@
 /**
  * Stores the result of a call to the source without overwriting a later write (Nishtala et al., "Scaling Memcache at Facebook",
- * NSDI 2013, 3.2.1). A lease is the CAS number of an item, taken before the source is called. If the item is missing, memcached
+ * NSDI 2013, 3.2.1). A ticket (the paper's lease) is the CAS number of an item, taken before the source is called. If the item is missing, memcached
  * creates an empty placeholder. Any set or delete changes the number, and the fill is then ignored.
  */
 import { concatMap, defaultIfEmpty, defer, finalize, forkJoin, Observable, take, tap } from 'rxjs';
@@ -10,8 +10,8 @@ import { type Entry, setCommand } from './entries.js';
 import type { Reply } from './reply-parser.js';
 import type { Copy } from './topology.js';
 
-interface Lease {
-  /** A lease is valid only on this connection. */
+interface Ticket {
+  /** A ticket is valid only on this connection. */
   readonly copy: Copy;
   readonly cas: string;
   /** Whether this caller created the placeholder. Other callers wait until it is filled or removed. */
@@ -21,7 +21,7 @@ interface Lease {
 export interface Fill<T> {
   readonly key: string;
   readonly ttlSeconds: number;
-  readonly leaseSeconds: number;
+  readonly ticketSeconds: number;
   /** Returns null if the value must not be stored. */
   readonly entryOf: (value: T) => Entry | null;
 }
@@ -41,24 +41,24 @@ export function ask({ connection }: Copy, line: string, value?: Uint8Array, onUn
   });
 }
 
-/** The leases of one call to the source. Every placeholder that they create is either filled or removed. */
-export class Leases<T> {
-  /** Null for a zone that was queried but granted no lease. */
-  readonly #held = new Map<CacheZone, Lease | null>();
+/** The tickets of one call to the source. Every placeholder that they create is either filled or removed. */
+export class Tickets<T> {
+  /** Null for a zone that was queried but granted no ticket. */
+  readonly #held = new Map<CacheZone, Ticket | null>();
 
   constructor(private readonly options: Fill<T>) {}
 
   /** @param flags additional flags for `mg`, each preceded by a space */
   take(copy: Copy, flags = ''): Observable<Reply | null> {
-    const { key, leaseSeconds } = this.options;
-    const leaseOf = (reply: Reply | null): Lease | null =>
+    const { key, ticketSeconds } = this.options;
+    const ticketOf = (reply: Reply | null): Ticket | null =>
       reply === null || reply.cas === '' ? null : { copy, cas: reply.cas, ownsPlaceholder: reply.hasWon && reply.flags === 0 };
-    return ask(copy, `mg ${key} N${leaseSeconds} c f${flags}`, undefined, (reply) => this.#release(leaseOf(reply))).pipe(
-      tap((reply) => this.#held.set(copy.zone, leaseOf(reply))),
+    return ask(copy, `mg ${key} N${ticketSeconds} c f${flags}`, undefined, (reply) => this.#release(ticketOf(reply))).pipe(
+      tap((reply) => this.#held.set(copy.zone, ticketOf(reply))),
     );
   }
 
-  /** Takes a lease in each zone that has not been queried, calls `fill`, and releases the leases that remain. */
+  /** Takes a ticket in each zone that has not been queried, calls `fill`, and releases the tickets that remain. */
   takeAllAndFill(copies: readonly Copy[], source$: Observable<T>): Observable<T> {
     return forkJoin(copies.filter(({ zone }) => !this.#held.has(zone)).map((copy) => this.take(copy))).pipe(
       defaultIfEmpty(null),
@@ -67,7 +67,7 @@ export class Leases<T> {
     );
   }
 
-  /** Calls the source, and stores its first value under the leases that were held before the call. Does not wait for the writes. */
+  /** Calls the source, and stores its first value under the tickets that were held before the call. Does not wait for the writes. */
   fill(source$: Observable<T>): Observable<T> {
     return defer(() => {
       const earlier = [...this.#held.values()];
@@ -79,24 +79,24 @@ export class Leases<T> {
   }
 
   release(): void {
-    for (const lease of this.#held.values()) this.#release(lease);
+    for (const ticket of this.#held.values()) this.#release(ticket);
     this.#held.clear();
   }
 
-  #store(value: T, leases: readonly (Lease | null)[]): void {
+  #store(value: T, tickets: readonly (Ticket | null)[]): void {
     const { key, ttlSeconds, entryOf } = this.options;
     const entry = entryOf(value);
     if (entry === null) return;
-    for (const lease of leases.filter((each) => each !== null)) {
-      const { copy, cas } = lease;
-      if (this.#held.get(copy.zone) === lease) this.#held.set(copy.zone, null);
-      const done: OnReply = (reply) => void (reply === null && this.#release(lease));
+    for (const ticket of tickets.filter((each) => each !== null)) {
+      const { copy, cas } = ticket;
+      if (this.#held.get(copy.zone) === ticket) this.#held.set(copy.zone, null);
+      const done: OnReply = (reply) => void (reply === null && this.#release(ticket));
       copy.connection.send(`${setCommand(key, entry, ttlSeconds)} C${cas}`, done, entry.bytes);
     }
   }
 
-  #release(lease: Lease | null): void {
-    if (lease?.ownsPlaceholder) lease.copy.connection.send(`md ${this.options.key} C${lease.cas}`, ignore);
+  #release(ticket: Ticket | null): void {
+    if (ticket?.ownsPlaceholder) ticket.copy.connection.send(`md ${this.options.key} C${ticket.cas}`, ignore);
   }
 }
 

@@ -1,36 +1,36 @@
-/** In-memory cells with Cassandra's conflict rule: the higher stamp wins, and a removal or else the greater entry wins a tie. */
+/** In-memory partitions with Cassandra's conflict rule: the higher stamp wins, and a removal or else the greater entry wins a tie. */
 import { hash } from 'node:crypto';
 import type { CountRequest, RowKey } from '@app/contracts';
 import { defer, type Observable, of } from 'rxjs';
 import type {
   Coordinated,
-  CellCall,
-  Cells,
+  PartitionCall,
+  Partitions,
   Mutation,
-  RowCells,
+  RowRead,
   RowHead,
   RowPlaces,
   StoredItem,
   TableRow,
   TokenRange,
-} from '../cells.js';
-import { entriesOf, storedItem } from '../item-cells.js';
+} from '../partitions.js';
+import { entriesOf, storedItem } from '../item-columns.js';
 
-interface Cell<T> {
+interface Stamped<T> {
   readonly stamp: number;
   readonly value: T;
 }
 
 interface ItemRow {
-  position?: Cell<string | null>;
-  value?: Cell<{ readonly bytes: Uint8Array; readonly writtenAtMs: number }>;
-  readonly fields: Map<string, Cell<string>>;
-  /** The stamp of the tombstone, which hides all cells up to and including this stamp. */
+  position?: Stamped<string | null>;
+  value?: Stamped<{ readonly bytes: Uint8Array; readonly writtenAtMs: number }>;
+  readonly fields: Map<string, Stamped<string>>;
+  /** The stamp of the tombstone, which hides all columns up to and including this stamp. */
   removed: number;
 }
 
 interface Partition {
-  head: Cell<number>;
+  head: Stamped<number>;
   /** The stamp of the range tombstone, which applies to every item. */
   cleared: number;
   readonly items: Map<string, ItemRow>;
@@ -38,27 +38,27 @@ interface Partition {
 
 const tokenOf = (row: string): bigint => BigInt.asIntN(64, BigInt(`0x${hash('md5', row).slice(0, 16)}`));
 
-export class MemoryCells implements Cells {
+export class MemoryPartitions implements Partitions {
   readonly #partitions = new Map<string, Partition>();
 
-  readItems(key: RowKey, items: readonly string[], _call?: CellCall): Observable<RowCells> {
+  readItems(key: RowKey, items: readonly string[], _call?: PartitionCall): Observable<RowRead> {
     return defer(() =>
       of({ head: this.#head(key), items: this.#items(key).filter(({ item }) => items.includes(item)), hasFields: true }),
     );
   }
 
-  readRow(key: RowKey, limit: number, _call?: CellCall): Observable<RowCells & { isWhole: boolean }> {
+  readRow(key: RowKey, limit: number, _call?: PartitionCall): Observable<RowRead & { isWhole: boolean }> {
     return defer(() => {
       const items = this.#items(key).sort((a, b) => (a.item < b.item ? -1 : 1));
       return of({ head: this.#head(key), items: items.slice(0, limit), isWhole: items.length <= limit });
     });
   }
 
-  readPlaces(key: RowKey, _call?: CellCall): Observable<RowPlaces> {
+  readPlaces(key: RowKey, _call?: PartitionCall): Observable<RowPlaces> {
     return defer(() => of({ head: this.#head(key), places: this.#items(key).map(({ item, position }) => ({ item, position })) }));
   }
 
-  write(key: RowKey, { stamp, head, changes }: Mutation, _call?: CellCall): Observable<Coordinated> {
+  write(key: RowKey, { stamp, head, changes }: Mutation, _call?: PartitionCall): Observable<Coordinated> {
     return defer(() => {
       const partition = this.#partition(key);
       if (head.stamp > partition.head.stamp)
@@ -94,7 +94,7 @@ export class MemoryCells implements Cells {
     });
   }
 
-  readTable({ table, after, to, limit, findsEmpty }: TokenRange, _call?: CellCall): Observable<readonly TableRow[]> {
+  readTable({ table, after, to, limit, findsEmpty }: TokenRange, _call?: PartitionCall): Observable<readonly TableRow[]> {
     return defer(() => {
       const rows = [...this.#partitions].map(([key, { head }]) => ({
         key: JSON.parse(key) as [string, string],
@@ -114,7 +114,7 @@ export class MemoryCells implements Cells {
     });
   }
 
-  count({ table, item }: CountRequest, _call?: CellCall): Observable<number> {
+  count({ table, item }: CountRequest, _call?: PartitionCall): Observable<number> {
     return defer(() => {
       const keys = [...this.#partitions.keys()]
         .map((text) => JSON.parse(text) as [string, string])
@@ -132,15 +132,15 @@ export class MemoryCells implements Cells {
     const { items, cleared } = this.#partition(key);
     return [...items].flatMap(([item, { position, value, fields, removed: own }]) => {
       const removed = Math.max(own, cleared);
-      const isLive = <T>(cell: Cell<T> | undefined): cell is Cell<T> => cell !== undefined && cell.stamp > removed;
-      const entries = [...fields].filter(([, cell]) => isLive(cell) && cell.stamp >= (value?.stamp ?? 0));
-      const cells = {
+      const isLive = <T>(column: Stamped<T> | undefined): column is Stamped<T> => column !== undefined && column.stamp > removed;
+      const entries = [...fields].filter(([, column]) => isLive(column) && column.stamp >= (value?.stamp ?? 0));
+      const columns = {
         value: isLive(value) ? { value: value.value.bytes, writtenAtMs: value.value.writtenAtMs, stamp: value.stamp } : null,
         position: isLive(position) ? position.value : null,
         positionStamp: position?.stamp,
-        fields: entries.length === 0 ? null : Object.fromEntries(entries.map(([entry, cell]) => [entry, cell.value])),
+        fields: entries.length === 0 ? null : Object.fromEntries(entries.map(([entry, column]) => [entry, column.value])),
       };
-      return storedItem(item, cells) ?? [];
+      return storedItem(item, columns) ?? [];
     });
   }
 

@@ -1,6 +1,6 @@
 /**
- * Combines the cells of one Cassandra row into an item. Updates never write the column `value`. They write entries of the map
- * column `fields`, each of which is a cell of its own:
+ * Combines the columns of one Cassandra row into an item. Updates never write the column `value`. They write entries of the map
+ * column `fields`, each of which has its own stamp:
  *
  *     u:NAME            a field that an update wrote
  *     c:NAME            a field that the creation of the item wrote
@@ -12,7 +12,7 @@
  * A creation has keys of its own, because its generation may exceed that of a later update.
  */
 import { type FieldChange, fieldsOfValue, withFields } from '@app/contracts';
-import type { ItemCells, Merge, StoredItem } from './cells.js';
+import type { ItemColumns, Merge, StoredItem } from './partitions.js';
 import { lastPosition } from './position.js';
 
 interface Entry {
@@ -59,9 +59,9 @@ export function positionOf(position: string | null, valueStamp: number | null, f
 }
 
 /** Returns null if the row is not an item. */
-export function storedItem(item: string, cells: ItemCells): StoredItem | null {
-  const { value, fields, positionStamp } = cells;
-  const position = positionOf(cells.position, value?.stamp ?? null, fields?.[FALLBACK_POSITION] ?? null);
+export function storedItem(item: string, columns: ItemColumns): StoredItem | null {
+  const { value, fields, positionStamp } = columns;
+  const position = positionOf(columns.position, value?.stamp ?? null, fields?.[FALLBACK_POSITION] ?? null);
   if (position === null) return null;
   if (fields === null) return value && { item, position, positionStamp, ...value };
   // A set leaves the older entries in place if its gateway does not know the column.
@@ -86,15 +86,15 @@ export function storedItem(item: string, cells: ItemCells): StoredItem | null {
     value: changes.length === 0 ? base : withFields(base, changes),
     writtenAtMs: highest('writtenAtMs', value?.writtenAtMs),
     stamp: fallback?.generation ?? value!.stamp,
-    updated: { cells, generation: highest('generation', value?.stamp), stamp: highest('stamp', value?.stamp) },
+    updated: { columns, generation: highest('generation', value?.stamp), stamp: highest('stamp', value?.stamp) },
   };
 }
 
 /** Returns the fields of an item that somebody has written. The others are the defaults of a creation. */
 export function writtenFields({ value, updated }: StoredItem): FieldChange[] {
   const shown = fieldsOfValue(value);
-  if (updated === undefined || updated.cells.value !== null) return shown;
-  const keys = Object.keys(updated.cells.fields ?? {}).filter((key) => key[1] === ':' || key[1] === '=');
+  if (updated === undefined || updated.columns.value !== null) return shown;
+  const keys = Object.keys(updated.columns.fields ?? {}).filter((key) => key[1] === ':' || key[1] === '=');
   return [...new Set(keys.map((key) => key.slice(2)))].map(
     (name) => shown.find((field) => field.name === name) ?? { name, json: null },
   );

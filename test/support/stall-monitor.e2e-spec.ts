@@ -1,4 +1,4 @@
-/** Shows with real processes what the witness blames on whom, and that the judge of failed requests cannot be fooled by the product. */
+/** Shows with real processes what the monitor blames on whom, and that the judge of failed requests cannot be fooled by the product. */
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, constants, setPriority, tmpdir } from 'node:os';
@@ -12,9 +12,9 @@ import { whyNoNamespaces } from './hosts/host-network.js';
 import { UNSHARE } from './hosts/host.js';
 import { PlainClient } from './load/plain-client.js';
 import { eventually, localCluster, type LocalCluster } from './local-cluster.js';
-import { StallWitness, type Stall } from './stall-witness.js';
+import { StallMonitor, type Stall } from './stall-monitor.js';
 
-const isNotLinux = lacks('linux', process.platform === 'linux' ? null : 'the witness reads /proc');
+const isNotLinux = lacks('linux', process.platform === 'linux' ? null : 'the monitor reads /proc');
 const POLL = { timeout: 30_000 };
 const CORES = availableParallelism();
 /** Uses a core for at most a minute. */
@@ -28,59 +28,59 @@ function start(script: string, ...prefix: string[]): number {
   return child.pid!;
 }
 
-/** Starts processes whose parent exits at once. They are foreign to a witness that starts later. */
+/** Starts processes whose parent exits at once. They are foreign to a monitor that starts later. */
 function spinAsOrphans(count: number): void {
   const script = `for _ in $(seq ${count}); do env -i bash -c '${SPIN}' >/dev/null 2>&1 & echo $!; done`;
   const pids = execFileSync('bash', ['-c', script], { encoding: 'utf8' }).trim().split('\n');
   onTestFinished(() => pids.forEach((pid) => process.kill(Number(pid), 'SIGKILL')));
 }
 
-async function startWitness(): Promise<StallWitness> {
-  const witness = await StallWitness.start();
-  onTestFinished(() => witness.stop());
-  return witness;
+async function startMonitor(): Promise<StallMonitor> {
+  const monitor = await StallMonitor.start();
+  onTestFinished(() => monitor.stop());
+  return monitor;
 }
 
-async function witnessWithSlowReads(skip: TestContext['skip']): Promise<StallWitness> {
+async function monitorWithSlowReads(skip: TestContext['skip']): Promise<StallMonitor> {
   let group: ControlGroup;
   try {
-    group = ControlGroup.withReads('witness', tmpdir(), 1);
+    group = ControlGroup.withReads('monitor', tmpdir(), 1);
   } catch (error) {
     skip(lacks('cgroups', (error as Error).message));
     throw error;
   }
-  const witness = await startWitness();
-  // This runs before the witness is stopped, because a process that is exiting cannot be moved out of its group.
+  const monitor = await startMonitor();
+  // This runs before the monitor is stopped, because a process that is exiting cannot be moved out of its group.
   onTestFinished(() => group.remove());
-  group.add(witness.pid);
-  return witness;
+  group.add(monitor.pid);
+  return monitor;
 }
 
-/** Pauses the witness, as a pause of the machine would. */
-async function whilePaused(witness: StallWitness, work: () => Promise<unknown>): Promise<void> {
-  // A signal that arrived between two of the witness's timers would delay neither of them.
-  await witness.stallsIn({ fromMs: 0, toMs: Date.now() });
+/** Pauses the monitor, as a pause of the machine would. */
+async function whilePaused(monitor: StallMonitor, work: () => Promise<unknown>): Promise<void> {
+  // A signal that arrived between two of the monitor's timers would delay neither of them.
+  await monitor.stallsIn({ fromMs: 0, toMs: Date.now() });
   await delay(30);
-  process.kill(witness.pid, 'SIGSTOP');
-  await work().finally(() => process.kill(witness.pid, 'SIGCONT'));
+  process.kill(monitor.pid, 'SIGSTOP');
+  await work().finally(() => process.kill(monitor.pid, 'SIGCONT'));
 }
 
-const since = (witness: StallWitness, fromMs = 0) => witness.reportedIn({ fromMs, toMs: Infinity });
+const since = (monitor: StallMonitor, fromMs = 0) => monitor.reportedIn({ fromMs, toMs: Infinity });
 const causesOf = (stalls: readonly Stall[]): string[] => stalls.map(({ cause }) => cause);
 
-describe.skipIf(isNotLinux)('the witness', () => {
+describe.skipIf(isNotLinux)('the monitor', () => {
   it('sees a stall when it is paused', async () => {
-    const witness = await startWitness();
+    const monitor = await startMonitor();
     const pause = async (): Promise<string[]> => {
-      await whilePaused(witness, () => delay(400));
-      return causesOf(await witness.stallsIn({ fromMs: 0, toMs: Date.now() }));
+      await whilePaused(monitor, () => delay(400));
+      return causesOf(await monitor.stallsIn({ fromMs: 0, toMs: Date.now() }));
     };
     await expect.poll(pause, POLL).toContain('pause');
   });
 
   it('sees a stall when the disk delays reads', async ({ skip }) => {
-    const witness = await witnessWithSlowReads(skip);
-    await expect.poll(() => causesOf(since(witness).stalls), POLL).toContain('read');
+    const monitor = await monitorWithSlowReads(skip);
+    await expect.poll(() => causesOf(since(monitor).stalls), POLL).toContain('read');
   });
 
   it('sees a stall when neighbors take the cores from a process, unless it is frozen or has lowered its priority', async () => {
@@ -88,8 +88,8 @@ describe.skipIf(isNotLinux)('the witness', () => {
     const [frozen, yielding, busy] = [start(SPIN), start(SPIN), start(SPIN)];
     process.kill(frozen, 'SIGSTOP');
     setPriority(yielding, constants.priority.PRIORITY_LOW);
-    const witness = await startWitness();
-    const starved = (): number[] => since(witness).stalls.flatMap((stall) => (stall.cause === 'cpu' ? stall.starved! : []));
+    const monitor = await startMonitor();
+    const starved = (): number[] => since(monitor).stalls.flatMap((stall) => (stall.cause === 'cpu' ? stall.starved! : []));
     await expect.poll(starved, POLL).toContain(busy);
     expect(starved().filter((pid) => pid === frozen || pid === yielding)).toEqual([]);
   });
@@ -97,12 +97,12 @@ describe.skipIf(isNotLinux)('the witness', () => {
   /** During the storm, only steal time may count as a stall. */
   async function expectOwnStorm(storm: (count: number) => void): Promise<void> {
     spinAsOrphans(2 * CORES);
-    const witness = await startWitness();
-    await witness.stallsIn({ fromMs: 0, toMs: Date.now() + 500 });
+    const monitor = await startMonitor();
+    await monitor.stallsIn({ fromMs: 0, toMs: Date.now() + 500 });
     storm(6 * CORES);
     const fromMs = Date.now() + 700;
-    await expect.poll(() => since(witness, fromMs).ownSlowdowns.length, POLL).toBeGreaterThan(4);
-    expect(causesOf(since(witness, fromMs).stalls).filter((cause) => cause !== 'steal')).toEqual([]);
+    await expect.poll(() => since(monitor, fromMs).ownSlowdowns.length, POLL).toBeGreaterThan(4);
+    expect(causesOf(since(monitor, fromMs).stalls).filter((cause) => cause !== 'steal')).toEqual([]);
   }
 
   const inParallel = (count: number, script: string): string => `for _ in $(seq ${count}); do ${script} & done; wait`;
@@ -124,11 +124,11 @@ describe.skipIf(isNotLinux)('the witness', () => {
   it('blames the test for a slow disk to which a child has written, although the child has exited', async ({ skip }) => {
     const directory = mkdtempSync(path.join(tmpdir(), 'triptych-writes-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));
-    const witness = await witnessWithSlowReads(skip);
+    const monitor = await monitorWithSlowReads(skip);
     const write = async (): Promise<string> => {
       execFileSync('dd', ['if=/dev/zero', `of=${directory}/file`, 'bs=1M', 'count=32', 'conv=fsync', 'status=none']);
-      await witness.stallsIn({ fromMs: 0, toMs: Date.now() });
-      return since(witness)
+      await monitor.stallsIn({ fromMs: 0, toMs: Date.now() });
+      return since(monitor)
         .ownSlowdowns.map(({ cause, reason }) => `${cause}: ${reason}`)
         .join('\n');
     };
@@ -167,8 +167,8 @@ describe.skipIf(isNotLinux)('an availability test', () => {
   }
 
   /** If the real machine stalls throughout, this test is as inconclusive as the one that it judges. */
-  async function expectRealFailure(witness: StallWitness, failures: readonly FailedRequest[], reason: RegExp): Promise<void> {
-    const judge = new RequestJudge(witness);
+  async function expectRealFailure(monitor: StallMonitor, failures: readonly FailedRequest[], reason: RegExp): Promise<void> {
+    const judge = new RequestJudge(monitor);
     await expect(judge.judge(failures).then(() => judge.conclude())).rejects.toSatisfy((error: Error) => {
       if (error.name === 'Inconclusive') throw error;
       expect(error.message).toMatch(reason);
@@ -178,30 +178,30 @@ describe.skipIf(isNotLinux)('an availability test', () => {
 
   it('passes on a healthy cluster, although neighbors are busy', async () => {
     spinAsOrphans(CORES);
-    // The neighbors are foreign only to a new witness.
-    current.judge = new RequestJudge(await startWitness());
+    // The neighbors are foreign only to a new monitor.
+    current.judge = new RequestJudge(await startMonitor());
     await expectNoFailures(await during(() => delay(2_000)));
   });
 
   it('fails on a retry storm, although neighbors are busy', async () => {
     spinAsOrphans(CORES);
-    const witness = await startWitness();
+    const monitor = await startMonitor();
     let failures: readonly FailedRequest[] = [];
     // A fast machine may serve every request through one storm.
     await eventually(async () => (failures = await during(storm)).length > 0, 60_000, 'the storm fails a request');
-    await expectRealFailure(witness, failures, /slowdown, but the test used [\d.]+ cores/);
+    await expectRealFailure(monitor, failures, /slowdown, but the test used [\d.]+ cores/);
   });
 
   it('fails on an outage of three seconds, although it begins with a stall', async () => {
-    const witness = await startWitness();
-    const failures = await during(() => Promise.all([outage(), whilePaused(witness, () => delay(400))]));
-    await expectRealFailure(witness, failures, /^no stall of the machine explains/);
+    const monitor = await startMonitor();
+    const failures = await during(() => Promise.all([outage(), whilePaused(monitor, () => delay(400))]));
+    await expectRealFailure(monitor, failures, /^no stall of the machine explains/);
   });
 
   it('does not pass on an outage of three seconds, although a stall covers all of it', async () => {
-    const witness = await startWitness();
-    const judge = new RequestJudge(witness);
-    const failures = await during(() => whilePaused(witness, outage));
+    const monitor = await startMonitor();
+    const judge = new RequestJudge(monitor);
+    const failures = await during(() => whilePaused(monitor, outage));
     await expect(judge.judge(failures).then(() => judge.conclude())).rejects.toThrow(/^inconclusive|^no stall/);
   });
 });

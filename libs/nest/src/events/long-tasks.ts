@@ -1,18 +1,18 @@
 /**
- * Runs long tasks one per turn of the event loop, so that other requests are served in between. This matters after a gateway
+ * Runs long tasks one per iteration of the event loop, so that other requests are served in between. This matters after a gateway
  * restarts, when hundreds of clients may open streams on long lists at once.
  */
 import { Observable } from 'rxjs';
 import { detached } from '@app/caller-context';
 import type { Clock } from '@app/time';
 
-export class Turns {
+export class LongTasks {
   readonly #waiting = new Set<() => void>();
   #isScheduled = false;
 
   constructor(private readonly clock: Pick<Clock, 'after'>) {}
 
-  /** Emits once, when it is this subscriber's turn. Cold; unsubscribing gives up the turn. */
+  /** Emits once, when this subscriber is next. Cold; unsubscribing leaves the queue. */
   next$(): Observable<void> {
     return new Observable<void>((subscriber) => {
       const begin = (): void => {

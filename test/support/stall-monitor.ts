@@ -54,7 +54,7 @@ interface Report {
   readonly slowdowns: readonly Stall[];
 }
 
-/** The witness reports a stall at most this long after it began, unless the witness is stalled too. */
+/** The monitor reports a stall at most this long after it began, unless the monitor is stalled too. */
 const NOTICED_WITHIN_MS = 500;
 /** CPU time is counted in steps of 10 ms, so a shorter window would measure noise. */
 const WINDOW_MS = 500;
@@ -104,7 +104,7 @@ export function ownPartIn({ cause, fromMs }: Stall, history: readonly Usage[]): 
 const overlapping = <One extends Period>(periods: readonly One[], { fromMs, toMs }: Period): One[] =>
   periods.filter((one) => one.fromMs <= toMs && one.toMs >= fromMs);
 
-export class StallWitness {
+export class StallMonitor {
   readonly #stalls: Stall[] = [];
   readonly #ownSlowdowns: OwnSlowdown[] = [];
   readonly #history: Usage[] = [];
@@ -114,15 +114,15 @@ export class StallWitness {
     child?.setMaxListeners(0).on('message', (report: Report) => this.#record(report));
   }
 
-  /** Starts a witness, which exits with this process. */
-  static async start(): Promise<StallWitness> {
-    if (process.platform !== 'linux') return new StallWitness(null);
-    const child = fork(new URL('stall-witness-process.mjs', import.meta.url), [tmpdir()], { execArgv: [] });
-    const witness = new StallWitness(child);
+  /** Starts a monitor, which exits with this process. */
+  static async start(): Promise<StallMonitor> {
+    if (process.platform !== 'linux') return new StallMonitor(null);
+    const child = fork(new URL('stall-monitor-process.mjs', import.meta.url), [tmpdir()], { execArgv: [] });
+    const monitor = new StallMonitor(child);
     await nextReport(child);
     child.unref();
     child.channel!.unref();
-    return witness;
+    return monitor;
   }
 
   /** @throws TypeError unless the system is Linux */
@@ -135,15 +135,15 @@ export class StallWitness {
   }
 
   /**
-   * Returns the stalls that overlap a period, which may overlap each other. Waits until the witness has reported on all of it.
-   * @throws Error if the witness has exited
+   * Returns the stalls that overlap a period, which may overlap each other. Waits until the monitor has reported on all of it.
+   * @throws Error if the monitor has exited
    */
   async stallsIn(period: Period): Promise<Stall[]> {
     while (this.child !== null && this.#history.at(-1)!.atMs < period.toMs + NOTICED_WITHIN_MS) await nextReport(this.child);
     return this.reportedIn(period).stalls;
   }
 
-  /** Returns what the witness has reported about a period so far. */
+  /** Returns what the monitor has reported about a period so far. */
   reportedIn(period: Period): { stalls: Stall[]; ownSlowdowns: OwnSlowdown[] } {
     return { stalls: overlapping(this.#stalls, period), ownSlowdowns: overlapping(this.#ownSlowdowns, period) };
   }
@@ -161,6 +161,6 @@ export class StallWitness {
 
 async function nextReport(child: ChildProcess): Promise<void> {
   await once(child, 'message', { signal: AbortSignal.timeout(120_000) }).catch((cause: unknown) => {
-    throw new Error('the stall witness has stopped reporting', { cause });
+    throw new Error('the stall monitor has stopped reporting', { cause });
   });
 }

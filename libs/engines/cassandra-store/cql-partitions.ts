@@ -1,4 +1,4 @@
-/** Implements Cells with CQL statements. Each list is a partition whose first row is the head. */
+/** Implements Partitions with CQL statements. Each list is a partition whose first row is the head. */
 import { type CountRequest, ID_PATTERN, nodeId, type RowKey, zoneId, type TriptychError } from '@app/contracts';
 import {
   bufferCount,
@@ -18,29 +18,29 @@ import {
 } from 'rxjs';
 import type {
   Coordinated,
-  CellCall,
-  Cells,
+  PartitionCall,
+  Partitions,
   Change,
-  ItemCells,
+  ItemColumns,
   Mutation,
   Place,
-  RowCells,
+  RowRead,
   RowHead,
   RowPlaces,
   StoredItem,
   TableRow,
   TokenRange,
-} from './cells.js';
+} from './partitions.js';
 import type { CqlOptions, CqlRows, CqlStatement } from './cql-session.js';
 import { translateError } from './driver-errors.js';
-import { entriesOf, FALLBACK_POSITION, positionOf, storedItem } from './item-cells.js';
+import { entriesOf, FALLBACK_POSITION, positionOf, storedItem } from './item-columns.js';
 import { HEAD, tableIn } from './schema.js';
 
 type Row = CqlRows['rows'][number];
 
 /**
- * The columns to select from a table without and with the column `fields`. A read repair copies only the selected cells, so every
- * selection names all cells of a row, if only by their write times. It would otherwise leave a replica with part of an item.
+ * The columns to select from a table without and with the column `fields`. A read repair copies only the selected columns, so every
+ * selection names all columns of a row, if only by their write times. It would otherwise leave a replica with part of an item.
  */
 type Selection = readonly [plain: string, withFields: string];
 
@@ -64,7 +64,7 @@ export interface CqlCalls {
 }
 
 /** Counters since start-up, in the same shape as those of the built-in engine. */
-export interface CellCounts {
+export interface CallCounts {
   readonly requests: number;
   readonly attempts: number;
   /** Always 0, because the driver does not report failovers. */
@@ -75,9 +75,9 @@ export interface CellCounts {
   readonly begunAnew: number;
 }
 
-export const NO_CALLS: CellCounts = { requests: 0, attempts: 0, failovers: 0, hedges: 0, overtaken: 0, begunAnew: 0 };
+export const NO_CALLS: CallCounts = { requests: 0, attempts: 0, failovers: 0, hedges: 0, overtaken: 0, begunAnew: 0 };
 
-export class CqlCells implements Cells {
+export class CqlPartitions implements Partitions {
   #requests = 0;
   #hedges = 0;
 
@@ -92,23 +92,23 @@ export class CqlCells implements Cells {
     private readonly withFields: Set<string> = new Set(),
   ) {}
 
-  readItems(key: RowKey, items: readonly string[], call: CellCall): Observable<RowCells> {
+  readItems(key: RowKey, items: readonly string[], call: PartitionCall): Observable<RowRead> {
     return this.#select(ITEM, key, [HEAD, ...items], call, 1 + items.length).pipe(
-      map((read) => ({ ...cellsOf(read), hasFields: this.withFields.has(key.table) })),
+      map((read) => ({ ...rowReadOf(read), hasFields: this.withFields.has(key.table) })),
     );
   }
 
-  readRow(key: RowKey, limit: number, call: CellCall): Observable<RowCells & { readonly isWhole: boolean }> {
-    return this.#select(ITEM, key, null, call, 1 + limit).pipe(map((read) => ({ ...cellsOf(read), isWhole: !read.hasMore })));
+  readRow(key: RowKey, limit: number, call: PartitionCall): Observable<RowRead & { readonly isWhole: boolean }> {
+    return this.#select(ITEM, key, null, call, 1 + limit).pipe(map((read) => ({ ...rowReadOf(read), isWhole: !read.hasMore })));
   }
 
-  readPlaces(key: RowKey, call: CellCall): Observable<RowPlaces> {
+  readPlaces(key: RowKey, call: PartitionCall): Observable<RowPlaces> {
     return this.#select(PLACE, key, null, call, WHOLE_LIST).pipe(
       map((read) => ({ ...answered(read), head: headIn(read.rows), places: read.rows.flatMap((row) => placeOf(row) ?? []) })),
     );
   }
 
-  write(key: RowKey, { stamp, head, changes }: Mutation, { consistency, timeoutMs }: CellCall): Observable<Coordinated> {
+  write(key: RowKey, { stamp, head, changes }: Mutation, { consistency, timeoutMs }: PartitionCall): Observable<Coordinated> {
     const table = this.#table(key);
     const statements = [
       headStatement(
@@ -122,8 +122,8 @@ export class CqlCells implements Cells {
     return this.#ask('write', () => this.session.batch(statements, { consistency, timeoutMs })).pipe(map(answered));
   }
 
-  readTable({ table, after, to, limit, findsEmpty }: TokenRange, call: CellCall): Observable<readonly TableRow[]> {
-    // The head is the first row of each partition. All its cells are selected for the sake of read repair.
+  readTable({ table, after, to, limit, findsEmpty }: TokenRange, call: PartitionCall): Observable<readonly TableRow[]> {
+    // The head is the first row of each partition. All its columns are selected for the sake of read repair.
     const query = `SELECT list, TOKEN(list) AS place, stamp, item_count, position FROM ${tableIn(this.keyspace, table)} WHERE TOKEN(list) > ? AND TOKEN(list) <= ? PER PARTITION LIMIT 1`;
     return this.#read({ query, parameters: [after, to] }, call, limit).pipe(
       concatMap(({ rows }) =>
@@ -146,7 +146,7 @@ export class CqlCells implements Cells {
     );
   }
 
-  count({ table, item }: CountRequest, call: CellCall): Observable<number> {
+  count({ table, item }: CountRequest, call: PartitionCall): Observable<number> {
     const query = `SELECT COUNT(value) AS lists FROM ${tableIn(this.keyspace, table)} WHERE item = ?`;
     return this.#read({ query, parameters: [item] }, call, COUNTED_AT_ONCE).pipe(
       map(({ rows }) => Number(rows[0]?.['lists'] ?? 0)),
@@ -157,7 +157,7 @@ export class CqlCells implements Cells {
    * Emits the lists that have no items. A head's count can be wrong, so it only selects the lists to read. A read can fail, as when
    * its lists have too many tombstones together. Those lists then count as having items.
    */
-  #emptyAmong(table: string, heads: readonly Row[], call: CellCall): Observable<ReadonlySet<unknown>> {
+  #emptyAmong(table: string, heads: readonly Row[], call: PartitionCall): Observable<ReadonlySet<unknown>> {
     if (heads.some(({ position }) => position === HAS_FIELDS)) this.withFields.add(table);
     const columns = PLACE[this.withFields.has(table) ? 1 : 0];
     const query = `SELECT list, ${columns} FROM ${tableIn(this.keyspace, table)} WHERE list IN ? AND item > ? PER PARTITION LIMIT 1`;
@@ -183,7 +183,7 @@ export class CqlCells implements Cells {
     columns: Selection,
     key: RowKey,
     items: readonly string[] | null,
-    call: CellCall,
+    call: PartitionCall,
     rowsMax: number,
   ): Observable<CqlRows> {
     const hasFields = this.withFields.has(key.table);
@@ -197,7 +197,7 @@ export class CqlCells implements Cells {
     );
   }
 
-  #read(statement: CqlStatement, { consistency, timeoutMs }: CellCall, rowsMax: number): Observable<CqlRows> {
+  #read(statement: CqlStatement, { consistency, timeoutMs }: PartitionCall, rowsMax: number): Observable<CqlRows> {
     const options: CqlOptions = { consistency, timeoutMs, rowsMax };
     return this.#ask('read', () => this.session.execute(statement, options));
   }
@@ -212,7 +212,7 @@ export class CqlCells implements Cells {
     );
   }
 
-  get counts(): CellCounts {
+  get counts(): CallCounts {
     return { ...NO_CALLS, requests: this.#requests, attempts: this.#requests + this.#hedges, hedges: this.#hedges };
   }
 
@@ -259,7 +259,7 @@ function headIn(rows: CqlRows['rows']): RowHead {
   return { stamp: Number(head?.['stamp'] ?? 0), itemCount: Number(head?.['item_count'] ?? 0) };
 }
 
-const cellsOf = (read: CqlRows): RowCells => ({
+const rowReadOf = (read: CqlRows): RowRead => ({
   ...answered(read),
   head: headIn(read.rows),
   items: read.rows.flatMap((row) => itemOf(row) ?? []),
@@ -273,7 +273,7 @@ function itemOf({ item, position, placed, value, written_at: writtenAt, written,
     value: written === null ? null : { value: value as Uint8Array, writtenAtMs, stamp },
     position: position as string | null,
     positionStamp: Number(placed),
-    fields: fields as ItemCells['fields'],
+    fields: fields as ItemColumns['fields'],
   });
 }
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { BackupRun, BackupSchedule } from '@app/admin-api';
 import { nodeId, type RingMember } from '@app/contracts';
-import { candidatesIn, isDue, runAfter, runnerOf, scheduleProblem } from './backup-turn.js';
+import { candidatesIn, isDue, runAfter, runnerOf, scheduleProblem } from './backup-runner.js';
 
 const MINUTE = 60_000;
 const schedule: BackupSchedule = { to: '/backup', everyMs: 15 * MINUTE, keepMs: null, bytesPerSecond: 1, key: null, sinceMs: 0 };

@@ -1,8 +1,8 @@
 /**
- * The operations that the store needs from Cassandra, independent of CQL. cql-cells.ts implements them with CQL, and
- * testing/memory-cells.ts in memory.
+ * The operations that the store needs from Cassandra, independent of CQL. cql-partitions.ts implements them with CQL, and
+ * testing/memory-partitions.ts in memory.
  *
- * A list is a partition with one Cassandra row per item, plus a head row. Each cell has a stamp (its write timestamp in
+ * A list is a partition with one Cassandra row per item, plus a head row. Each column has a stamp (its write timestamp in
  * microseconds), and the value with the higher stamp wins. Every mutation also updates the head, so the head has the highest
  * stamp ever used for the list. The next write uses a higher stamp, regardless of its own clock. Clocks therefore order only
  * concurrent writes.
@@ -16,7 +16,7 @@ import type { Observable } from 'rxjs';
 /** The Cassandra consistency levels that the store uses. */
 export type CqlLevel = 'LOCAL_ONE' | 'TWO' | 'LOCAL_QUORUM' | 'EACH_QUORUM' | 'ALL';
 
-export interface CellCall {
+export interface PartitionCall {
   readonly consistency: CqlLevel;
   /** How long the caller waits; greater than 0. */
   readonly timeoutMs: number;
@@ -41,18 +41,18 @@ export interface StoredItem extends Item {
   readonly stamp: number;
   readonly positionStamp?: number | undefined;
   /** Set if the item has entries in the column `fields`. It has their highest generation and stamp. */
-  readonly updated?: { readonly cells: ItemCells; readonly generation: number; readonly stamp: number };
+  readonly updated?: { readonly columns: ItemColumns; readonly generation: number; readonly stamp: number };
 }
 
-/** The live cells of an item's Cassandra row (item-cells.ts). */
-export interface ItemCells {
+/** The live columns of an item's Cassandra row (item-columns.ts). */
+export interface ItemColumns {
   readonly value: Pick<StoredItem, 'value' | 'writtenAtMs' | 'stamp'> | null;
   readonly position: string | null;
   readonly positionStamp?: number | undefined;
   readonly fields: Readonly<Record<string, string>> | null;
 }
 
-export interface RowCells extends Coordinated {
+export interface RowRead extends Coordinated {
   readonly head: RowHead;
   /** The requested items that exist, in any order. */
   readonly items: readonly StoredItem[];
@@ -71,7 +71,7 @@ export type Place = Pick<Item, 'item' | 'position'>;
 /** Writes entries of the column `fields`. */
 export interface Merge {
   readonly kind: 'merge';
-  /** `keep` and `create` also write the item as its fallback, so that it exists without the cells of earlier generations. */
+  /** `keep` and `create` also write the item as its fallback, so that it exists without the columns of earlier generations. */
   readonly role: 'update' | 'keep' | 'create';
   /** The item after the change. */
   readonly item: Item;
@@ -135,18 +135,18 @@ export interface TableRow {
  * Errors: STORE_QUORUM_UNAVAILABLE if too few replicas were up and nothing was done (details: needed, alive); STORE_READ_TIMEOUT;
  * STORE_WRITE_TIMEOUT if a write may have been applied; STORE_FAILED.
  */
-export interface Cells {
+export interface Partitions {
   /** Reads the row's head and the named items. Pass no items to read only the head. */
-  readItems(key: RowKey, items: readonly string[], call: CellCall): Observable<RowCells>;
+  readItems(key: RowKey, items: readonly string[], call: PartitionCall): Observable<RowRead>;
   /** Reads up to `limit` items in name order. `isWhole` is true if the row has no further items. */
-  readRow(key: RowKey, limit: number, call: CellCall): Observable<RowCells & { readonly isWhole: boolean }>;
-  readPlaces(key: RowKey, call: CellCall): Observable<RowPlaces>;
-  write(key: RowKey, mutation: Mutation, call: CellCall): Observable<Coordinated>;
+  readRow(key: RowKey, limit: number, call: PartitionCall): Observable<RowRead & { readonly isWhole: boolean }>;
+  readPlaces(key: RowKey, call: PartitionCall): Observable<RowPlaces>;
+  write(key: RowKey, mutation: Mutation, call: PartitionCall): Observable<Coordinated>;
   /** Reads up to `limit` rows of a table in token order, from `after` (exclusive) to `to` (inclusive). */
-  readTable(range: TokenRange, call: CellCall): Observable<readonly TableRow[]>;
+  readTable(range: TokenRange, call: PartitionCall): Observable<readonly TableRow[]>;
   /** Counts the rows of a table that contain an item. */
-  count(request: CountRequest, call: CellCall): Observable<number>;
+  count(request: CountRequest, call: PartitionCall): Observable<number>;
 }
 
 /** The row reads that a cached list can also serve. */
-export type RowReader = Pick<Cells, 'readRow' | 'readPlaces' | 'readItems'>;
+export type RowReader = Pick<Partitions, 'readRow' | 'readPlaces' | 'readItems'>;
