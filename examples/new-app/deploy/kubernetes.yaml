@@ -22,8 +22,8 @@ items:
             securityContext:
               runAsNonRoot: true
               seccompProfile: { type: RuntimeDefault }
-            # TRIPTYCH_DRAIN_MS, plus 15 seconds for the last requests.
-            terminationGracePeriodSeconds: 30
+            # TRIPTYCH_DRAIN_MS, plus 15 seconds for the last requests, and 20 for the calls of any followers.
+            terminationGracePeriodSeconds: 50
             containers:
               - name: gateway
                 image: registry.example/new-app:0.0.1

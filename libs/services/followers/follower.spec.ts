@@ -402,6 +402,24 @@ it('[F47] does so too if the restored cluster has the same id, even after a cras
   expect(scene.mirror.get('later')).toBe('');
 });
 
+it('[F46] [F47] a successor repeats the known owners of a holder that died while it delivered them', () => {
+  const scene = new Scene();
+  scene.mirror.set('later', 'a');
+  const first = scene.follow((owner) => (owner === 'later' ? NEVER : of(null)));
+  scene.after(3_000);
+  first.clock.kill();
+  let isDown = false;
+  const second = scene.follow((owner) => (isDown && owner === 'later' ? throwError(() => 'down') : of(null)));
+  scene.after(25_000);
+  scene.mirror.set('later', 'overwritten late');
+  isDown = true;
+  expect(scene.after(60_000)).toContain('later');
+  second.follower.stop().subscribe();
+  scene.follow();
+  scene.after(3_000);
+  expect(scene.mirror.get('later')).toBe('');
+});
+
 it('[F48] corrects the late delivery of a dead process within a day, however often its successors restart', () => {
   const { scene, first } = following();
   scene.mirror.set('user-7', 'outdated');
@@ -412,6 +430,19 @@ it('[F48] corrects the late delivery of a dead process within a day, however oft
   scene.laterMs += 3_600_000;
   expect(scene.after(50_000)).toEqual(OWNERS.toSorted());
   expect(scene.mirror.get('user-7')).toBe('a');
+});
+
+it.each(['user-7', 'without-a-row'])('[F48] a successor repeats a resync that has not delivered %s', (stale) => {
+  const { scene, first } = following();
+  first.follower.stop().subscribe();
+  scene.mirror.set(stale, 'outdated');
+  scene.laterMs = 24 * 3_600_000;
+  const second = scene.follow((owner) => (owner === stale ? throwError(() => 'down') : of(null)));
+  expect(scene.after(8_000)).toContain(stale);
+  second.follower.stop().subscribe();
+  scene.follow();
+  expect(scene.after(8_000).length).toBeLessThan(OWNERS.length / 2);
+  expect(scene.mirror.get(stale)).not.toBe('outdated');
 });
 
 it('[F48] delivers every owner a minute after it has taken over from 0.4.0', () => {
@@ -592,7 +623,11 @@ describe.each(['journals', 'Cassandra'])('[F49] on %s', (engine) => {
     vi.spyOn(scene.source.feed, 'read').mockReturnValue(NEVER);
     scene.after(3_000);
     first.clock.stop();
-    vi.mocked(scene.source.feed).read.mockRestore();
+    const { feed } = scene.source;
+    vi.mocked(feed).read.mockRestore();
+    const read = feed.read.bind(feed);
+    // The recall of all known owners (F47) must not be what finds her.
+    feed.read = (...args) => read(...args).pipe(map((pages) => pages.map((page) => ({ ...page, startsOver: false }))));
     scene.follow();
     scene.after(25_000);
     scene.mirror.set('ann', 'late');

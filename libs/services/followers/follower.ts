@@ -239,10 +239,14 @@ export class Follower<State> {
   }
 
   #poll(): Observable<unknown> {
-    const { clock, knownOwners } = this.ports;
+    const { clock } = this.ports;
     const held = this.#term?.parts.filter(({ isOpen }) => isOpen) ?? [];
     this.#isCatchingUp = false;
-    for (const part of held) part.repeatIfDue((owners, batch) => this.#deliverScanned(part, owners, batch));
+    for (const part of held)
+      part.repeatIfDue(
+        (owners, batch) => this.#deliverScanned(part, owners, batch),
+        () => this.#recall(part),
+      );
     if (held.length === 0 || !this.#deliveries.wantsChanges) return EMPTY;
     const nowMs = clock.monotonicMs();
     const parts = held.map(({ part, read, delivered: { currentAtMs } }) => ({
@@ -255,7 +259,7 @@ export class Follower<State> {
       tap((pages) => {
         for (const [at, page] of pages.entries()) {
           const part = held[at]!;
-          if (page.startsOver && part.part === 0) this.#loops.add(recall(part, knownOwners, this.#passes).subscribe());
+          if (page.startsOver && part.part === 0) this.#recall(part);
           const batch = part.advance(page);
           this.#deliveries.add(page.changed, batch, true);
           this.#deliverScanned(part, page, batch);
@@ -263,6 +267,10 @@ export class Follower<State> {
         this.#isCatchingUp = mayScan && pages.some(({ more }) => more);
       }),
     );
+  }
+
+  #recall(part: HeldPart): void {
+    this.#loops.add(recall(part, this.ports.knownOwners, this.#passes).subscribe());
   }
 
   #deliverScanned(part: HeldPart, owners: Parameters<typeof deliverScanned>[0], batch: Batch): void {

@@ -50,11 +50,15 @@ export class HeldPart implements SourcePart {
   #drainedByMs: number | null = null;
   /** After an unclean handover, the owners whose deliveries the former holder may overwrite. `owners` is null once they are queued. */
   readonly #repeat: (Batch & { readonly before: Mark; owners: Set<string> | null; readonly empty: string[] }) | null;
+  /** Whether the former holder may have been delivering the handler's own owners. */
+  #repeatsRecall = false;
   #unreadableWith: string | undefined;
   /** See `Progress.currentAtMs`. */
   #dateMs: number | undefined;
   /** The last resync of this process, until all its owners are delivered. */
-  #resync: { readonly batch: Batch; hasUnreadable: boolean } | null = null;
+  #resync: { readonly batches: Batch[]; hasUnreadable: boolean } | null = null;
+  /** Follows `resyncedAtMs` once that resync has delivered all its owners, so that a successor would repeat it until then. */
+  #savedResyncAtMs: number | undefined;
   /** In the order of their marks. */
   #batches: (Batch & { readonly before: Mark })[] = [];
   /** Precedes the failing owners that only the next resync will find. */
@@ -74,6 +78,7 @@ export class HeldPart implements SourcePart {
     this.read = { position };
     // The handovers between processes of 0.4.0 may have left any owner stale.
     this.resyncedAtMs = saved !== undefined && saved.mayHaveCalls === undefined ? 0 : resyncedAtMs;
+    this.#savedResyncAtMs = this.resyncedAtMs;
     this.takenAtMs = this.knownSinceMs = clock.monotonicMs();
     this.#unreadableWith = unreadableWith;
     this.#dateMs = currentAtMs ?? lease.savedAtMs(`part.${part}`);
@@ -126,15 +131,16 @@ export class HeldPart implements SourcePart {
     const { lease, agreedMs, isResumable, schema } = this.ports;
     this.resyncedAtMs ??= agreedMs();
     this.#advanceDate();
-    if (this.#resync?.batch.pending === 0 && this.#beforeDropped === null) {
+    if (this.#resync?.batches.every(({ pending }) => pending === 0) && this.#beforeDropped === null) {
       this.#unreadableWith = this.#resync.hasUnreadable ? schema : undefined;
       this.#resync = null;
     }
+    if (this.#resync === null) this.#savedResyncAtMs = this.resyncedAtMs;
     const isClean = this.#drainedByMs !== null && this.calls === 0 && !this.#repeat?.pending;
     const progress: Progress = {
       ...(isResumable && {
         position: this.#safe.position,
-        resyncedAtMs: this.resyncedAtMs,
+        resyncedAtMs: this.#savedResyncAtMs,
         currentAtMs: this.#dateMs,
         unreadableWith: this.#unreadableWith,
       }),
@@ -154,20 +160,26 @@ export class HeldPart implements SourcePart {
     return batch;
   }
 
-  /** Once it is time, passes on the owners that the feed has reported since an unclean handover, and those that it has skipped. */
-  repeatIfDue(add: (owners: Pick<FeedPage<unknown>, 'scanned' | 'empty'>, batch: Batch) => void): void {
+  /**
+   * Once it is time, passes on the owners that the feed has reported since an unclean handover, and those that it has skipped.
+   * @param recall runs then too, if a recall has begun since the handover
+   */
+  repeatIfDue(add: (owners: Pick<FeedPage<unknown>, 'scanned' | 'empty'>, batch: Batch) => void, recall: () => void): void {
     const repeat = this.#repeat;
     if (!repeat?.owners || this.ports.clock.monotonicMs() < this.takenAtMs + FOLLOWER_REPEAT_MS) return;
     this.knownSinceMs = this.ports.clock.monotonicMs();
     add({ scanned: [...repeat.owners], empty: repeat.empty.splice(0) }, repeat);
+    if (this.#repeatsRecall) recall();
     repeat.owners = null;
     repeat.pending--;
   }
 
   /** In the returned batch, the listing of the owners counts as pending. */
   beginRecall(): Batch {
-    const batch = { pending: 1, source: this.#recalls, before: this.read };
-    this.#batches.push(batch);
+    const repeat = this.#repeat?.owners ? this.#repeat : null;
+    const batch = { pending: 1, source: this.#recalls, before: repeat?.before ?? this.read };
+    this.#batches = repeat === null ? [...this.#batches, batch] : [batch, ...this.#batches];
+    this.#repeatsRecall = repeat !== null;
     return batch;
   }
 
@@ -178,7 +190,14 @@ export class HeldPart implements SourcePart {
     const batch = urgent ?? { pending: 1, source: this.#dailyResyncs };
     if (urgent !== null) this.#batches.unshift(urgent);
     this.#beforeDropped = null;
-    this.#resync = { batch, hasUnreadable: false };
+    this.#resync = { batches: [batch], hasUnreadable: false };
+    return batch;
+  }
+
+  /** Returns the batch for the last owners of a resync, which the feed has not reported, and which another part may hold. */
+  beginRest(): Batch {
+    const batch = { pending: 0, source: { part: this, isExclusive: false } };
+    this.#resync!.batches.push(batch);
     return batch;
   }
 

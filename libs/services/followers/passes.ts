@@ -87,7 +87,7 @@ export function resync(
   const end$ = defer(() => known.all(sinceMs)).pipe(
     tap((owners) => {
       const rest = [...owners].filter((owner) => !delivered.has(owner) && isInPart(owner));
-      deliveries.add(rest, { pending: 0, source: { part, isExclusive: false } }, false);
+      deliveries.add(rest, part.beginRest(), false);
       batch.pending--;
       part.resyncedAtMs = beganAtMs ?? part.resyncedAtMs;
     }),

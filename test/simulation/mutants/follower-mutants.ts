@@ -96,6 +96,15 @@ export const FOLLOWER_MUTANTS: readonly Mutant[] = [
     test: '[F48]',
   },
   {
+    name: 'follower-saves-unfinished-resync',
+    breaks: 'F48: the time of a resync is saved only after its owners are delivered',
+    file: 'libs/services/followers/held-part.ts',
+    find: 'resyncedAtMs: this.#savedResyncAtMs',
+    replace: 'resyncedAtMs: this.resyncedAtMs',
+    foundBy: SPEC,
+    test: 'repeats a resync',
+  },
+  {
     name: 'follower-forgets-dropped-owners',
     breaks: 'F48: a resync finds the dropped owners',
     file: 'libs/services/followers/deliveries.ts',
