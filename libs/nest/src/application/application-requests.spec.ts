@@ -20,7 +20,7 @@ import request from 'supertest';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { serviceContext } from '@app/contracts';
 import { KEY_IDS_ROW } from '@app/migration';
-import { systemClock } from '@app/time';
+import { type Clock, systemClock } from '@app/time';
 import { Readiness } from '../health/readiness.js';
 import { LateArrivals } from '../http/late-arrivals.js';
 import { StoreConnection } from '../store/store-connection.js';
@@ -35,6 +35,7 @@ import {
   TriptychModule,
 } from '../../../../apps/gateway/src/nest.js';
 import { FakeServices, withMemoryStore } from '../../../../apps/gateway/src/testing/nest.js';
+import { CLOCK } from '../tokens.js';
 
 class Wishes extends clientOf(defineList('wishes', { kind: 'set' })) {}
 
@@ -172,6 +173,19 @@ describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name
       .put('/ann/emma')
       .set('Write-Expires', String(Number(headers['gateway-time']) + 60_000))
       .expect(200);
+  });
+
+  it('a write that a stall has kept past its deadline gets a status that plain clients retry', async () => {
+    const { app, http } = await application(new Adapter());
+    const clock = app.get<Clock>(CLOCK);
+    const nowMs = clock.monotonicMs.bind(clock);
+    vi.spyOn(app.get(LateArrivals), 'hold').mockImplementationOnce(() => {
+      const stall = vi.spyOn(clock, 'monotonicMs').mockImplementation(() => nowMs() + 60_000);
+      onTestFinished(() => stall.mockRestore());
+      return false;
+    });
+    expect((await http.put('/ann/emma').expect(504)).body.code).toBe('DEADLINE_EXCEEDED');
+    expect(handled).not.toHaveBeenCalled();
   });
 
   it('a write that arrives together with its hang-up is dropped, unless its route has no context', async () => {

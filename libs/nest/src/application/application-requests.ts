@@ -118,7 +118,7 @@ export class ApplicationRequests implements RequestHost {
       );
     context.scope.checkWrite();
     if (this.clock.monotonicMs() >= context.deadlineMs)
-      throw new TriptychError('WRITE_EXPIRED', 'the deadline of the request has passed');
+      throw new TriptychError('DEADLINE_EXCEEDED', 'the deadline of the request passed before the write began');
     return context;
   }
 
