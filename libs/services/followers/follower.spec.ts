@@ -279,6 +279,27 @@ it.each(['stops', 'dies'])('[F46] a successor corrects the late call of a holder
   expect([scene.after(32_000), scene.mirror.get('ann')]).toEqual([['ann'], 'ab']);
 });
 
+it('[F46] a successor that never saw the claim corrects the first call of a holder that died', () => {
+  const { scene, cluster, first } = following();
+  first.follower.stop().subscribe();
+  scene.after(500);
+  scene.add('ann', 'a');
+  const second = scene.follow(() => NEVER);
+  cluster.clock.runUntil(() => scene.calls.includes('ann'), 5_000);
+  second.clock.kill();
+  expect(scene.after(20_000)).toEqual(['ann']);
+  // As a process does that has seen the claim expire, but is assigned other parts.
+  const { store } = scene.source;
+  const row = progressRow('wishes', null);
+  const claims = cluster.run(readList(store, row, () => cluster.context())).filter(({ item }) => item.includes('.member.'));
+  for (const { item } of claims) cluster.run(store.write({ ...row, item, operation: { kind: 'remove' } }, cluster.context()));
+  scene.follow();
+  expect(scene.after(3_000)).toEqual(['ann']);
+  scene.mirror.set('ann', 'overwritten late');
+  scene.after(60_000);
+  expect(scene.mirror.get('ann')).toBe('a');
+});
+
 it('[F44] [F46] a successor that stops before its repeat leaves the repeat to the next', () => {
   const scene = new Scene();
   const first = scene.follow((owner) => (owner === 'ann' ? NEVER : of(null)));

@@ -11,6 +11,7 @@ import {
   map,
   merge,
   mergeAll,
+  mergeMap,
   type Observable,
   of,
   repeat,
@@ -204,7 +205,7 @@ export class Follower<State> {
       term.parts = term.parts.filter(({ isGivenUp }) => !isGivenUp);
       return term.lease.renew();
     });
-    return concat(this.#save(term), renewal$.pipe(tap(() => this.#takeParts(term))));
+    return concat(this.#save(term), renewal$.pipe(mergeMap(() => this.#takeParts(term))));
   }
 
   #newTerm(source: FollowerSource, storeId: string): Term {
@@ -229,13 +230,15 @@ export class Follower<State> {
     return lease.isValid ? merge(...parts.map((part) => part.save())) : EMPTY;
   }
 
-  #takeParts(term: Term): void {
+  /** Saves the progress of the new parts, which opens them. */
+  #takeParts(term: Term): Observable<never> {
     const { lease, parts, feed } = term;
     const { clock, schema = '' } = this.ports;
     const ports = { lease, clock, schema, agreedMs: this.#agreedMs, isResumable: feed.isResumable };
     for (const held of parts) held.isGivenUp = !lease.held.includes(held.part);
     term.parts = lease.held.map((part) => parts.find((held) => held.part === part) ?? new HeldPart(part, ports));
     for (const held of term.parts) if (!lease.wanted.includes(held.part)) held.drain();
+    return merge(...term.parts.filter(({ isFlagged }) => !isFlagged).map((held) => held.save()));
   }
 
   #poll(): Observable<unknown> {

@@ -1,4 +1,5 @@
 /** One process's progress in one part of the ring. */
+import { ignoreElements, type Observable, tap } from 'rxjs';
 import { FOLLOWER_DRAIN_MS, FOLLOWER_REPEAT_MS } from '@app/contracts';
 import type { FeedPage } from '@app/list-store';
 import type { Clock } from '@app/time';
@@ -47,6 +48,8 @@ export class HeldPart implements SourcePart {
   readonly takenAtMs: number;
   /** A listing of the handler's owners from before this monotonic time may lack what another holder has delivered (F49). */
   knownSinceMs: number;
+  /** Whether the stored progress says that the part may have calls. No call starts before that (F46). */
+  isFlagged: boolean;
   #drainedByMs: number | null = null;
   /** After an unclean handover, the owners whose deliveries the former holder may overwrite. `owners` is null once they are queued. */
   readonly #repeat: (Batch & { readonly before: Mark; owners: Set<string> | null; readonly empty: string[] }) | null;
@@ -82,6 +85,7 @@ export class HeldPart implements SourcePart {
     this.takenAtMs = this.knownSinceMs = clock.monotonicMs();
     this.#unreadableWith = unreadableWith;
     this.#dateMs = currentAtMs ?? lease.savedAtMs(`part.${part}`);
+    this.isFlagged = mayHaveCalls;
     const isUnclean = lease.takeUnclean(part) || mayHaveCalls;
     this.#repeat = isUnclean ? { pending: 1, source: this.#source(), before: this.read, owners: new Set(), empty: [] } : null;
   }
@@ -91,7 +95,7 @@ export class HeldPart implements SourcePart {
   }
 
   get isOpen(): boolean {
-    return this.isHeld && this.#drainedByMs === null;
+    return this.isHeld && this.isFlagged && this.#drainedByMs === null;
   }
 
   get isDrained(): boolean {
@@ -127,7 +131,7 @@ export class HeldPart implements SourcePart {
     if (this.#resync !== null) this.#resync.hasUnreadable = true;
   }
 
-  save(): ReturnType<Lease['save']> {
+  save(): Observable<never> {
     const { lease, agreedMs, isResumable, schema } = this.ports;
     this.resyncedAtMs ??= agreedMs();
     this.#advanceDate();
@@ -146,7 +150,10 @@ export class HeldPart implements SourcePart {
       }),
       mayHaveCalls: !isClean,
     };
-    return lease.save(`part.${this.part}`, progress);
+    return lease.save(`part.${this.part}`, progress).pipe(
+      tap(() => (this.isFlagged = true)),
+      ignoreElements(),
+    );
   }
 
   /** Returns the batch to which the caller must add the page's owners at once. */

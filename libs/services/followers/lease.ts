@@ -133,10 +133,15 @@ export class Lease {
     return this.#items.get(this.ports.prefix + name)?.writtenAtMs;
   }
 
-  /** Only reports a failure, because older progress just repeats deliveries. */
-  save(name: string, progress: unknown): Observable<never> {
+  /**
+   * Emits once the progress is stored, or if the row is full, which must not stop the deliveries. Only reports a failure, because
+   * older progress just repeats deliveries.
+   */
+  save(name: string, progress: unknown): Observable<unknown> {
     const [value, stored] = [encodeProgress(progress), this.#items.get(this.ports.prefix + name)?.value];
-    return stored !== undefined && value.equals(stored) ? EMPTY : this.#attempt(this.ports.prefix + name, { kind: 'add', value });
+    return stored !== undefined && value.equals(stored)
+      ? of(null)
+      : this.#attempt(this.ports.prefix + name, { kind: 'add', value });
   }
 
   end(): void {
@@ -247,15 +252,14 @@ export class Lease {
   }
 
   #remove(items: readonly string[]): Observable<never> {
-    return merge(...items.map((item) => this.#attempt(item, { kind: 'remove' })));
+    return merge(...items.map((item) => this.#attempt(item, { kind: 'remove' }))).pipe(ignoreElements());
   }
 
-  #attempt(item: string, operation: Operation): Observable<never> {
+  #attempt(item: string, operation: Operation): Observable<unknown> {
     return this.#write(item, operation).pipe(
-      ignoreElements(),
-      catchError((error: unknown) => {
+      catchError((error: TriptychError) => {
         this.ports.onFailure(error);
-        return EMPTY;
+        return error.code === 'LIST_FULL' ? of(null) : EMPTY;
       }),
     );
   }

@@ -168,6 +168,15 @@ export const FOLLOWER_MUTANTS: readonly Mutant[] = [
     test: 'a holder that stops keeps',
   },
   {
+    name: 'follower-calls-before-flag',
+    breaks: 'F46: the progress says that a part may have calls before the first one starts',
+    file: 'libs/services/followers/held-part.ts',
+    find: 'this.isFlagged = mayHaveCalls;',
+    replace: 'this.isFlagged = true;',
+    foundBy: SPEC,
+    test: 'never saw the claim',
+  },
+  {
     name: 'follower-competes-with-former-release',
     breaks: 'F45: a process does not join beside 0.4.0',
     file: 'libs/services/followers/lease.ts',

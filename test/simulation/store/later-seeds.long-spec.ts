@@ -28,6 +28,8 @@ it.each([
   // An add between a read and its confirmation is not counted (F36).
   { from: 20_291_209, count: 1, flags: [] },
   { from: 1, count: 3, flags: ['--followers'] },
+  // A holder dies before its first save (F46).
+  { from: 20_330_021, count: 1, flags: ['--followers'] },
   { from: 1, count: 10, flags: ['--aged'] },
   { from: 1, count: 2, flags: ['--aged', '--regions'] },
   { from: 1_001, count: 60, flags: [] },
