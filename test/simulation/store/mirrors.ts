@@ -9,7 +9,7 @@ import { map, Observable, of, throwError } from 'rxjs';
 import { type ConsistencyLevel, FOLLOWER_NEWCOMER_MS, FOLLOWER_TAKEOVER_MS, type RowKey } from '@app/contracts';
 import { Follower } from '@app/followers';
 import { readList } from '@app/list-store';
-import { ProcessClock } from '@app/store/testing';
+import { JOURNALS_BYTES, knob, ProcessClock } from '@app/store/testing';
 import { between } from './fault.js';
 import type { Gateway } from './gateway.js';
 import type { LeaverScene } from './leavers.js';
@@ -132,6 +132,8 @@ export class Mirrors {
     this.#owners.push(owner);
     const check = (): void => {
       if (this.#mirrors.get(region)!.get(owner) === 'a') return region.count('followers: change in time');
+      // A shrunk journal overflows during a takeover. The successor must then scan, which no time bounds.
+      if (knob(JOURNALS_BYTES) < JOURNALS_BYTES) return region.count('followers: change behind a scan');
       region.report('no-progress', `the change of ${owner} has not reached the mirror within 20 s`);
     };
     region.cluster.begin(this.#add(region, owner, 'a').pipe(map(() => region.after(FOLLOWER_TAKEOVER_MS, check))));

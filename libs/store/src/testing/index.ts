@@ -12,4 +12,5 @@ export { NOTHING_KNOWN } from '../core/row/causal-map.js';
 export { ProcessClock } from './process-clock.js';
 export { encoded, extremeOf } from './extremes.js';
 export { SHORT_CONTEXT_ACTORS } from '../core/causality/abridged-context.js';
-export { withKnobs } from '../core/knob.js';
+export { knob, withKnobs } from '../core/knob.js';
+export { JOURNALS_BYTES } from '../node/rows/change-journals.js';

@@ -21,7 +21,7 @@ import { tokenOf } from '../../core/ring/token.js';
 import type { Listing, RowListings } from '../walk/row-listings.js';
 
 /** For all journals together, because every zone would run out of memory at the same time. */
-const MEMORY_BYTES = 16 * 2 ** 20;
+export const JOURNALS_BYTES = 16 * 2 ** 20;
 /** What an entry takes in addition to the row's name. */
 const ENTRY_BYTES = 32;
 const PAGE_ENTRIES = 500;
@@ -79,7 +79,7 @@ export class ChangeJournals {
     part.rows.push(row);
     part.bytes += ENTRY_BYTES + row.length;
     this.#bytes += ENTRY_BYTES + row.length;
-    while (this.#bytes > knob(MEMORY_BYTES, 1_024)) this.#trimLargest();
+    while (this.#bytes > knob(JOURNALS_BYTES, 1_024)) this.#trimLargest();
     if (this.#isAbandoned(journal)) this.#dropAbandoned();
   }
 
