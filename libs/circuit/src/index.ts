@@ -37,6 +37,7 @@ export { LastAnswers } from './operators/last-answers.js';
 export { pause } from './operators/pause.js';
 export type { CallTerms, Protection } from './operators/protect.js';
 export { protect } from './operators/protect.js';
+export { HEAL_EVERY_MS, type HintedRead, hintsOf, readOnHints } from './operators/read-on-hints.js';
 export type { RequestCachePolicy } from './operators/request-cache.js';
 export { RequestCache, perRequest } from './operators/request-cache.js';
 export type { Fallback, Served } from './operators/with-fallback.js';

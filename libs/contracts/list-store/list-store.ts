@@ -249,6 +249,12 @@ export interface ListStore {
   /** @internal Absent if the engine does not support lists with limits. */
   readonly retention?: Retention | undefined;
   /**
+   * @internal Emits whenever the rows should be read again at QUORUM. The value tells whether their next change will be hinted too.
+   * Until the first `true`, and after a `false`, the caller must poll, as it must if this method is absent. Never fails. Use it
+   * through `readOnHints` in libs/circuit.
+   */
+  readonly hints?: ((rows: readonly RowKey[]) => Observable<boolean>) | undefined;
+  /**
    * Adds, moves, updates or removes one item. Fails with ITEM_NOT_FOUND (a move or an update), NEIGHBOUR_NOT_FOUND, LIST_FULL,
    * POSITION_EXHAUSTED, STORE_VALUE_TOO_LARGE or STORE_QUORUM_UNAVAILABLE (details: `needed`, `alive`). If the outcome is
    * unknown, fails with STORE_WRITE_UNCERTAIN or DEADLINE_EXCEEDED, as a WriteFailure with `pending`.
@@ -296,7 +302,7 @@ export interface ListStore {
   watch(request: WatchRequest, context: CallContext): Observable<RowEvent>;
 }
 
-type Method = Exclude<keyof ListStore, 'retention'>;
+type Method = Exclude<keyof ListStore, 'retention' | 'hints'>;
 
 const METHODS: Readonly<Record<Method, null>> = {
   write: null,

@@ -9,6 +9,7 @@ import {
   type CountRequest,
   type GetRequest,
   type ListRequest,
+  type RowKey,
   TriptychError,
   type WatchRequest,
 } from '@app/contracts';
@@ -29,7 +30,22 @@ import type {
   WriteRequest,
 } from '@app/list-store';
 import type { Clock } from '@app/time';
-import { concatMap, defer, distinctUntilChanged, filter, finalize, map, merge, Observable, of, switchMap, take, tap } from 'rxjs';
+import {
+  concatMap,
+  defer,
+  distinctUntilChanged,
+  EMPTY,
+  filter,
+  finalize,
+  map,
+  merge,
+  Observable,
+  of,
+  startWith,
+  switchMap,
+  take,
+  tap,
+} from 'rxjs';
 import { CallsByPlan } from './calls-by-plan.js';
 import { withLastWrites } from './last-writes.js';
 import { listAcrossCutover } from './list-across-cutover.js';
@@ -77,6 +93,14 @@ export class TwoStores implements ListStore {
           : evictInOne(sides[serving], request, context);
       }),
   };
+
+  /** Switches stores at a cutover, which is itself a reason to read again. */
+  readonly hints = (rows: readonly RowKey[]): Observable<boolean> =>
+    this.ports.plan.pipe(
+      map(({ serving }) => this.ports.sides[serving]),
+      distinctUntilChanged(),
+      switchMap(({ store }) => (store.hints?.(rows) ?? EMPTY).pipe(startWith(false))),
+    );
 
   /** True if no write is in flight under an earlier plan. */
   get isSettled(): boolean {

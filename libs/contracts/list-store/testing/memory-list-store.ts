@@ -11,6 +11,7 @@ import {
   type GetRequest,
   type ListRequest,
   nodeId,
+  type RowKey,
   TriptychError,
   type WatchRequest,
   zoneId,
@@ -54,6 +55,15 @@ export class MemoryListStore implements ListStore, TableScan {
         return { achieved: achieved(level), seen: this.#rows.seenAfter(request) };
       }),
   };
+  /** @internal Hints are emitted synchronously by the write. */
+  readonly hints = (rows: readonly RowKey[]): Observable<boolean> =>
+    new Observable<boolean>((subscriber) => {
+      for (const row of rows) subscriber.add(this.#rows.onChange(row, () => subscriber.next(true)));
+      this.#hintedRows += rows.length;
+      subscriber.next(true);
+      return () => void (this.#hintedRows -= rows.length);
+    });
+  #hintedRows = 0;
   readonly #rows: MemoryRows;
   readonly #failures: TriptychError[] = [];
   readonly #lostReplies: boolean[] = [];
@@ -230,7 +240,7 @@ export class MemoryListStore implements ListStore, TableScan {
 
   /** Number of active watches. */
   get watchers(): number {
-    return this.#rows.listenerCount;
+    return this.#rows.listenerCount - this.#hintedRows;
   }
 
   /** Discards the change history, so that a resuming watcher receives the whole list. */
