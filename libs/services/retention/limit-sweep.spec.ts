@@ -12,13 +12,13 @@ import type { ListLimits } from './limits.js';
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const table = 'user-sets';
+const operation = { kind: 'add', value: new Uint8Array(0) } as const;
 const context = () => serviceContext('test', Infinity);
 
 /** Three gateways sweep the lists, each of which has a row for each owner. */
 function sweeping(lists: Readonly<Record<string, ListLimits>>, owners: number, engine?: () => TableScan) {
   const clock = new SimClock();
   const store = new MemoryListStore(clock);
-  const operation = { kind: 'add', value: new Uint8Array(0) } as const;
   for (const [name, limits] of Object.entries(lists)) {
     recordLimits(store, `${table}.${name}.user`, [limits], context).subscribe();
     for (let owner = 0; owner < owners; owner++)
@@ -42,7 +42,14 @@ describe('the sweep of limited lists', () => {
     const { clock, store } = sweeping(lists, 1);
     clock.advance(MINUTE_MS);
     const list = vi.spyOn(store, 'list');
-    clock.advance(15 * MINUTE_MS);
+    // The sweep skips a row once all its items have expired.
+    for (let step = 0; step < 30; step++) {
+      for (const name of Object.keys(lists))
+        store
+          .write({ table, row: `0:${name}`, item: `tea-${step % 4}`, operation, writtenAtMs: clock.wallMs() }, context())
+          .subscribe();
+      clock.advance(MINUTE_MS / 2);
+    }
     const visitsOf = (name: string): number => list.mock.calls.filter(([{ row }]) => row === `0:${name}`).length;
     expect(Object.keys(lists).map(visitsOf)).toEqual([15, 3, 0]);
   });
