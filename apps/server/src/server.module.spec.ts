@@ -8,6 +8,7 @@ import { storeConfiguration } from '@app/environment';
 import { finishStoreNode } from '@app/favorites-service';
 import { rolesOfVariables } from '@app/host';
 import { freePortBlock } from '@app/local-cluster';
+import { LiveSettings } from '@app/settings';
 import { RUNNING_NODE } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
 import { createServerApplication } from './server.module.js';
@@ -68,6 +69,17 @@ async function startHost({ hasAgent = false } = {}) {
 it('a new host with remote operation starts, although its gateway can ask no other store node about access control', async () => {
   const { app, url } = await startHost({ hasAgent: true });
   expect((await fetch(`${url}/v1/users/ann/favorites`)).status).toBe(200);
+  await app.close();
+  await finishStoreNode(app);
+});
+
+it('a store node takes the settings from the gateway of its process, without waiting for a poll', async () => {
+  const { app } = await startHost({ hasAgent: true });
+  const setRate = vi.spyOn(app.get<RunningNode>(RUNNING_NODE).node, 'setRebuildRate');
+  const change = { version: 1, after: 0, atMs: 0, by: 'ann', set: { 'rebuild-rate': '2MB/s' } };
+  const item = { item: '000000001-00000000', value: Buffer.from(JSON.stringify(change)), position: 'a', writtenAtMs: 0 };
+  app.get(LiveSettings).take({ kind: 'full', items: [item], seen: new Uint8Array(0) });
+  expect(setRate).toHaveBeenLastCalledWith(2_000_000);
   await app.close();
   await finishStoreNode(app);
 });

@@ -51,7 +51,7 @@ export async function withConnection<T>(options: ConnectOptions, use: (connectio
   const ports = { network: cluster.network(), ...(release !== null && { release }), warn: () => {} };
   const engine: ConfiguredEngine = configuredEngine(configuration, { ...ports, sharesErasureReads: true }, settings, reportsAs);
   engine.begin();
-  const following = followSettings(settings, { store: engine.store, clock }).subscribe();
+  const following = followSettings(settings, { store: engine.store, clock, isMigrating: engine.migration !== null }).subscribe();
   const record: Connection['record'] = (change) =>
     recordEngines(directory, configuration.clusterId, { ...settings.current.migration, ...change });
   try {

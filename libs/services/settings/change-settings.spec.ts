@@ -2,7 +2,7 @@ import { type CallContext, TriptychError } from '@app/contracts';
 import type { ListStore, WriteRequest } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SeededRandom, SimClock, SkewedClock } from '@app/time';
-import { firstValueFrom, lastValueFrom, throwError } from 'rxjs';
+import { firstValueFrom, lastValueFrom, of, throwError } from 'rxjs';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { changeSettings } from './change-settings.js';
 import type { SettingTexts } from './check-settings.js';
@@ -41,25 +41,37 @@ it('rejects a drain if all regions share the settings, but allows its undo', asy
 });
 
 describe('a process that follows the settings', () => {
-  it('reads them every two seconds while the replicas have too many listeners, and then watches again', async () => {
-    const watch = vi.spyOn(store, 'watch');
-    watch.mockReturnValue(throwError(() => new TriptychError('WATCH_LIMIT', 'too many listeners')));
-    await change({ 'user-limit': '7' });
+  it('reads them every 30 seconds and after a change, and holds no watch', async () => {
+    const list = vi.spyOn(store, 'list');
     follow();
+    clock.advance(300_000);
+    expect([list.mock.calls.length, store.watchers]).toEqual([1 + 10, 0]);
+    await change({ 'user-limit': '7' });
     expect(settings.current.userLimit).toBe(7);
-    await change({ 'user-limit': '8' });
-    clock.advance(2_250);
-    expect([settings.current.userLimit, watch.mock.calls.length]).toEqual([8, 2]);
-    watch.mockRestore();
-    clock.advance(2_250);
-    await change({ 'user-limit': '9' });
-    expect(settings.current.userLimit).toBe(9);
   });
 
-  it('reads them if a watch fails for another reason, as when one replica is down and the others are full', async () => {
+  it('reads them every second while the store cannot give hints', async () => {
+    vi.spyOn(store, 'hints').mockReturnValue(of(false));
+    follow();
+    await change({ 'user-limit': '7' });
+    clock.advance(1_000);
+    expect(settings.current.userLimit).toBe(7);
+  });
+
+  it('takes them from one replica if there is no quorum, and then reads until there is one', async () => {
+    await change({ 'user-limit': '7' });
+    const list = vi.spyOn(store, 'list');
+    store.failNext(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few'));
+    follow();
+    expect(settings.current.userLimit).toBe(7);
+    clock.advance(10_000);
+    expect(list).toHaveBeenCalledTimes(2);
+  });
+
+  it('reads them during a migration if its watch fails', async () => {
     vi.spyOn(store, 'watch').mockReturnValue(throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no replica')));
     await change({ 'user-limit': '7' });
-    follow();
+    followSettings(settings, { store, clock, isMigrating: true }).subscribe();
     expect(settings.current.userLimit).toBe(7);
   });
 
@@ -95,10 +107,12 @@ describe('a process that follows the settings', () => {
   it('keeps them while the store cannot be reached, and follows again after that', async () => {
     await change({ 'user-limit': '7' });
     const down = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few');
-    store.failNext(down, down, down, down);
+    const list = vi.spyOn(store, 'list').mockReturnValue(throwError(() => down));
     const following = follow();
-    expect(settings.version).toBeNull();
     clock.advance(1_000);
+    expect(settings.version).toBeNull();
+    list.mockRestore();
+    clock.advance(250);
     expect(settings.current.userLimit).toBe(7);
     following.unsubscribe();
   });

@@ -111,13 +111,17 @@ it('all gateways end up with what was acknowledged last, and follow a healthy cl
   expect(counts.faults).toBeGreaterThan(5 * SEEDS);
 });
 
-it('an idle gateway holds no watch, sees a change within a round, and watches again once it has work', () => {
+it('an idle gateway that needs a watch holds none, sees a change within a round, and watches again once it has work', () => {
   const cluster = new TestCluster({ seed: 1 });
   const { store } = clientOf(cluster);
   const activity = new Activity(cluster.clock);
   activity.start();
   const settings = new LiveSettings();
-  followSettings(settings, { store, clock: Object.assign(new SkewedClock(cluster.clock), { activity }) }).subscribe();
+  followSettings(settings, {
+    store,
+    clock: Object.assign(new SkewedClock(cluster.clock), { activity }),
+    isMigrating: true,
+  }).subscribe();
   const watchesAfter = (durationMs: number): number => {
     cluster.advance(durationMs);
     return cluster.nodes.reduce((sum, name) => sum + cluster.node(name).stats().watches.watches, 0);

@@ -1,13 +1,15 @@
 import type { StoreAgent } from '@app/cluster-agent';
 import type { StoreConfiguration } from '@app/environment';
+import { MemoryListStore } from '@app/list-store/testing';
 import { createLogger } from '@app/logging';
+import { changeSettings, followSettings, LiveSettings } from '@app/settings';
 import type { StoreNode } from '@app/store';
 import type { CreatedNode } from '@app/store/server';
-import { SimClock } from '@app/time';
+import { SeededRandom, SimClock } from '@app/time';
 import { expect, it } from 'vitest';
 import { RuntimeSettings } from './runtime-settings.js';
 
-function polling(gateways: readonly string[]) {
+function polling(gateways: readonly string[], local?: LiveSettings) {
   const clock = new SimClock();
   const responses: Record<string, object> = {};
   const agent = {
@@ -23,11 +25,12 @@ function polling(gateways: readonly string[]) {
   const purges = { setLimit: (withinMs: number) => void limits.push(withinMs) } as CreatedNode['purges'];
   const applications: unknown[] = [];
   const tenants = { setLimits: (all) => void applications.push(Object.fromEntries(all)) } as CreatedNode['tenants'];
-  new RuntimeSettings({ configuration: { logLevel: 'warn' } as StoreConfiguration, log }, agent, {
-    node,
-    purges,
-    tenants,
-  }).onModuleInit();
+  new RuntimeSettings(
+    { configuration: { logLevel: 'warn' } as StoreConfiguration, log },
+    agent,
+    { node, purges, tenants },
+    local,
+  ).onModuleInit();
   const askAll = async (): Promise<void> => {
     for (const _ of gateways) {
       clock.advance(5_000);
@@ -60,6 +63,20 @@ it('a store node follows rebuild-rate', async () => {
     await askAll();
   }
   expect(rates).toEqual([2_500_000, Infinity]);
+});
+
+it('a store node follows the gateway in its process at once, and asks no other', async () => {
+  const local = new LiveSettings();
+  const { responses, rates, askAll } = polling(['other'], local);
+  responses['other'] = { version: 9, settings: [{ name: 'rebuild-rate', value: '1MB', from: 'changed' }] };
+  await askAll();
+  expect(rates).toEqual([]);
+  const clock = new SimClock();
+  const ports = { store: new MemoryListStore(clock), clock, random: new SeededRandom(1), copies: 3 };
+  followSettings(local, ports).subscribe();
+  changeSettings({ set: { 'rebuild-rate': '2MB/s' }, by: 'ann' }, ports).subscribe();
+  clock.advance(1);
+  expect(rates.at(-1)).toBe(2_000_000);
 });
 
 it('a store node follows purge-within', async () => {

@@ -1,6 +1,6 @@
 /**
- * Applies the runtime settings `log-level`, `rebuild-rate`, `purge-within` and `application.*` to a store node, which polls a
- * gateway for them.
+ * Applies the runtime settings `log-level`, `rebuild-rate`, `purge-within` and `application.*` to a store node. The node takes
+ * them from the gateway in its process. Without one, it polls other gateways.
  *
  * The node does not read the settings row itself, for two reasons: every node would need a store client, and after a migration
  * the current settings are stored in the other engine. Gateways already have a store client, and read the settings from the
@@ -8,11 +8,13 @@
  */
 import { ADMIN_API, callTo } from '@app/admin-api';
 import { CLUSTER_AGENT, neighborsOf, type StoreAgent } from '@app/cluster-agent';
-import { applicationLimitsOf, byteRate, type DescribedSetting, purgeLimit } from '@app/settings';
+import { readOnHints } from '@app/circuit';
+import { applicationLimitsOf, byteRate, type DescribedSetting, describeSettings, LiveSettings, purgeLimit } from '@app/settings';
 import { RUNNING_NODE } from '@app/store/module';
 import type { CreatedNode } from '@app/store/server';
 import { type Cancel, pollTimers, repeat } from '@app/time';
-import { Inject, Injectable, type OnModuleDestroy, type OnModuleInit } from '@nestjs/common';
+import { Inject, Injectable, type OnModuleDestroy, type OnModuleInit, Optional } from '@nestjs/common';
+import { EMPTY, map, startWith } from 'rxjs';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 
 const ASK_EVERY_MS = 5_000;
@@ -32,11 +34,13 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
     @Inject(STORE_NODE_OPTIONS) private readonly options: Pick<StoreNodeOptions, 'configuration' | 'log'>,
     @Inject(CLUSTER_AGENT.store) private readonly agent: StoreAgent | null,
     @Inject(RUNNING_NODE) private readonly running: Pick<CreatedNode, 'node' | 'purges' | 'tenants'>,
+    @Optional() @Inject(LiveSettings) private readonly local?: LiveSettings,
   ) {}
 
   onModuleInit(): void {
-    const { agent } = this;
+    const { agent, local } = this;
     if (agent === null) return;
+    if (local !== undefined) return this.#follow(local, agent);
     // All nodes ask the same gateways, so a response that this release cannot use must not stop a node.
     const ask = (): void => void this.#ask(agent).catch(() => this.#failures++);
     this.#cancel = repeat(pollTimers(agent.clock, IDLE_ASK_EVERY_MS), () => ASK_EVERY_MS, ask);
@@ -44,6 +48,19 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
 
   onModuleDestroy(): void {
     this.#cancel();
+  }
+
+  /** The periodic read finds a change that was concurrent with another, and so did not raise the version. */
+  #follow(local: LiveSettings, { clock }: StoreAgent): void {
+    const hints$ = local.versions$.pipe(
+      map(() => true),
+      startWith(true),
+    );
+    const following = readOnHints({ hints$, clock, pollMs: ASK_EVERY_MS }, () => {
+      if (local.version !== null) this.#apply(describeSettings(local.changes, local.own, new Set()));
+      return EMPTY;
+    }).subscribe();
+    this.#cancel = () => following.unsubscribe();
   }
 
   /**
@@ -60,10 +77,14 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
     const { name } = asked[this.#rotation++ % asked.length]!;
     const response = await agent.call(name, SETTINGS);
     if (response.version == null || response.version < this.#version) return;
-    this.#applyLogLevel(response.settings);
-    this.#applyLimits(response.settings);
-    this.running.tenants.setLimits(applicationLimitsOf(response.settings));
+    this.#apply(response.settings);
     this.#version = response.version;
+  }
+
+  #apply(settings: readonly DescribedSetting[]): void {
+    this.#applyLogLevel(settings);
+    this.#applyLimits(settings);
+    this.running.tenants.setLimits(applicationLimitsOf(settings));
   }
 
   #applyLimits(settings: readonly DescribedSetting[]): void {

@@ -22,7 +22,7 @@ export interface SettingsChange {
 }
 
 const RESPONSE_TIMEOUT_MS = 8_000;
-/** Gateways apply a change within milliseconds. One that takes longer than this is reported as lagging. */
+/** Gateways apply a change within a second. One that takes longer than this is reported as lagging. */
 const APPLY_TIMEOUT_MS = 3_000;
 const POLL_MS = 50;
 

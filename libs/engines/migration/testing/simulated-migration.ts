@@ -72,7 +72,7 @@ export class SimulatedMigration {
       isReporting,
       release,
     });
-    const following = followSettings(settings, { store: migrating.store, clock }).subscribe();
+    const following = followSettings(settings, { store: migrating.store, clock, isMigrating: true }).subscribe();
     const kill = (): void => {
       following.unsubscribe();
       migrating.stop();

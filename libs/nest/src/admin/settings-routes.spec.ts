@@ -67,6 +67,8 @@ describe('a changed setting', () => {
     gateway.store.delayMs = 1_000;
     expect((await askOverTime(gateway, LIST)).status).toBe(200);
     await overTime(change({ 'request-timeout': '900ms' }));
+    // The gateway reads the change from the slow store.
+    gateway.clock.advance(2_000);
     expect((await askOverTime(gateway, LIST)).status).toBe(504);
 
     gateway.store.delayMs = 100;
@@ -76,6 +78,7 @@ describe('a changed setting', () => {
     gateway.store.delayMs = 200;
     expect((await similar('ran-1985')).status).toBe(504);
     await overTime(change({ 'page-time': '500%' }));
+    gateway.clock.advance(400);
     expect((await similar('jaws-1975')).status).toBe(404);
   });
 });

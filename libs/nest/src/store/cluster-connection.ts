@@ -134,7 +134,9 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     };
     configureCache();
     this.#following.add(settings.versions$.subscribe(applied));
-    this.#following.add(followSettings(settings, { store, clock: systemClock }).subscribe());
+    this.#following.add(
+      followSettings(settings, { store, clock: systemClock, isMigrating: engine.migration !== null }).subscribe(),
+    );
     engine.begin();
   }
 
