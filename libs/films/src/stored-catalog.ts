@@ -4,13 +4,30 @@
  *
  * - An editor can crash between a write and the stamp that follows it. It has stamped the row before the write too, so every changed
  *   row is read once more after that write's deadline has passed.
- * - A restore, and the loader of an earlier release, write rows without regard to stamps. Each second, one row is therefore probed
- *   for items that have not been read. If a probe finds any, the next refresh probes all rows.
- * - A failed write can take effect at any later time, and a probe misses a film that was replaced. Every tenth probe is therefore a
- *   read of a whole row.
+ * - A restore, and the loader of an earlier release, write rows without regard to stamps. A failed write can take effect at any
+ *   later time. A row is therefore also read again after a hint of its own, at a rate of one row per refresh.
+ * - Hints can be lost or unavailable. So a refresh probes one row for items that have not been read, at most once a second, and all
+ *   rows after it has found any. A probe misses a film that was replaced, so every tenth probe is a read of a whole row.
  */
 import { crc32 } from 'node:zlib';
-import { catchError, concatMap, defer, EMPTY, expand, from, last, map, mergeMap, type Observable, of, reduce, tap } from 'rxjs';
+import {
+  catchError,
+  concatMap,
+  defer,
+  EMPTY,
+  expand,
+  filter,
+  from,
+  last,
+  map,
+  mergeMap,
+  type Observable,
+  of,
+  pairwise,
+  reduce,
+  tap,
+} from 'rxjs';
+import { hintsOf } from '@app/circuit';
 import { type CallContext, type Item, type ListRequest, type RowKey, serviceContext, TriptychError } from '@app/contracts';
 import type { ListReply, ListStore, ListStoreRequest } from '@app/list-store';
 import { type Clock, systemClock } from '@app/time';
@@ -53,6 +70,8 @@ class FilmRow {
   itemCount = 0;
   lastItem: ListRequest['after'];
   readAgainAtMs = Infinity;
+  /** Whether a change has been hinted since the last read began. */
+  isHinted = false;
   /** The level that was achieved, if there was no quorum. */
   fellBackTo: Achieved | undefined;
 
@@ -70,9 +89,10 @@ export class StoredCatalog extends FollowedCatalog {
   #rereads = 0;
   #probedAtMs = -Infinity;
   #probesAll = false;
+  #haveStampsQuorum = true;
 
   constructor(
-    private readonly store: Pick<ListStore, 'list'>,
+    private readonly store: Pick<ListStore, 'list' | 'hints'>,
     { clock = systemClock, context, fallsBack = true }: StoredCatalogOptions = {},
   ) {
     super(clock);
@@ -102,11 +122,36 @@ export class StoredCatalog extends FollowedCatalog {
     return (this.#shards.get(row) ?? this.#legacy).entries;
   }
 
+  protected override hints(): Observable<boolean> {
+    return hintsOf(this.store, [FILM_STAMPS]);
+  }
+
+  protected override doubts(): Observable<unknown> {
+    return from(this.#rows).pipe(
+      mergeMap((row) =>
+        hintsOf(this.store, [row.key]).pipe(
+          // The other hints only tell that waiting has begun or ended, which must not cost a read of the whole catalog.
+          pairwise(),
+          filter(([was, is]) => was && is),
+          tap(() => (row.isHinted = true)),
+        ),
+      ),
+    );
+  }
+
+  protected override get isSettled(): boolean {
+    const isDue = (row: FilmRow): boolean => row.isHinted || row.readAgainAtMs < Infinity || row.fellBackTo !== undefined;
+    return this.#haveStampsQuorum && !this.#probesAll && !this.#rows.some(isDue);
+  }
+
   protected readChanges(): Observable<FilmCollection> {
     return this.#probe().pipe(
       concatMap(() => this.#readStamps(this.#levels, this.#context())),
       concatMap(({ achieved, stamps }) => {
         const nowMs = this.clock.monotonicMs();
+        const hinted = this.#rows.find((row) => row.isHinted && row.readAgainAtMs === Infinity);
+        if (hinted !== undefined) hinted.readAgainAtMs = nowMs;
+        this.#haveStampsQuorum = !achieved.fallback;
         const isDue = (row: FilmRow): boolean => isBehind(row, stamps, achieved) || nowMs >= row.readAgainAtMs;
         return from(this.#rows.filter(isDue)).pipe(mergeMap((row) => this.#read(row, stamps.get(row.key.row)), ROWS_AT_ONCE));
       }),
@@ -122,6 +167,8 @@ export class StoredCatalog extends FollowedCatalog {
 
   #read(row: FilmRow, stampItem: Item | undefined): Observable<void> {
     const startedAtMs = this.clock.monotonicMs();
+    const wasHinted = row.isHinted;
+    row.isHinted = false;
     const entries = new Map<string, CatalogEntry>();
     let itemCount = 0;
     let fellBackTo: Achieved | undefined;
@@ -142,6 +189,7 @@ export class StoredCatalog extends FollowedCatalog {
     return page().pipe(
       expand(({ more }) => (more ? page() : EMPTY)),
       last(),
+      tap({ error: () => (row.isHinted ||= wasHinted) }),
       map(() => {
         const stamp = stampOf(stampItem);
         const isRecent = stampItem !== undefined && stampItem.writtenAtMs > this.clock.wallMs() - RECENT_MS;

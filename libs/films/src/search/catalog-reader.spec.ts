@@ -2,9 +2,11 @@ import { type Film, readFilms } from '../index.js';
 import { catalogOf, type FilmsPage, type FilmsService, storedFilms } from '@app/films/services';
 import { aFilm, loadFilms, memoryServices, type MemoryServices } from '@app/films/testing';
 import { SimClock } from '@app/time';
-import { map, type Subscription, throwError } from 'rxjs';
+import { BehaviorSubject, map, of, type Subscription, throwError } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { TriptychError } from '@app/contracts';
+import { serviceContext, TriptychError } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
+import { encodeFilm, FILM_STAMPS, shardOf } from '../catalog-rows.js';
 import { CATALOG_AGE_MAX_MS, CatalogReader } from './catalog-reader.js';
 
 const FILMS = readFilms().slice(0, 1_200);
@@ -108,6 +110,77 @@ describe('the reader of the catalog', () => {
     followHosted(({ version }) => ({ version }));
     following.unsubscribe();
     expect(clock.pending).toBe(0);
+  });
+});
+
+describe('the reader of a stored catalog', () => {
+  /** Returns the rows that are read from a minute after the start. */
+  function followStored(hints: ListStore['hints'] = services.store.hints): string[] {
+    const { store } = services;
+    const reads: string[] = [];
+    const list: ListStore['list'] = (request, context) => (reads.push(request.row), store.list(request, context));
+    follow(storedFilms({ list, get: store.get.bind(store), hints }, clock));
+    clock.advance(61_000);
+    reads.length = 0;
+    return reads;
+  }
+  const writeUnstamped = (film: Film): void => {
+    const add = [{ item: film.id, value: encodeFilm(film, 1) }];
+    services.store.writeAll({ ...shardOf(film.id), add }, serviceContext('test', Infinity)).subscribe();
+  };
+
+  it('reads the stamps and probes one row every 30 seconds, however often the catalog is used', () => {
+    const reads = followStored();
+    for (let second = 0; second < 300; second++) {
+      reader.source.current(serviceContext('test', Infinity)).subscribe();
+      clock.advance(1_000);
+      expect(reader.fresh).not.toBeNull();
+    }
+    expect([reads.length, reads.filter((row) => row === FILM_STAMPS.row).length]).toEqual([20, 10]);
+  });
+
+  it('indexes an edit within a second, and then becomes quiet again', () => {
+    const reads = followStored();
+    loadFilms(services.store, [NEW]);
+    clock.advance(1_020);
+    expect(reader.index.search('something new', 5)[0]).toBe('new');
+    clock.advance(20_000);
+    reads.length = 0;
+    clock.advance(60_000);
+    expect(reads).toHaveLength(4);
+  });
+
+  it('notices a film that was replaced without a stamp, as by a late write', () => {
+    followStored();
+    writeUnstamped({ ...FILMS[0]!, title: 'Late' });
+    clock.advance(1_000);
+    expect(reader.fresh!.film(FILMS[0]!.id)!.title).toBe('Late');
+  });
+
+  it('notices within seconds the rows that a restore adds without stamps', () => {
+    followStored();
+    for (let at = 0; at < 400; at++) writeUnstamped(aFilm(`restored-${at}`));
+    clock.advance(4_000);
+    expect(reader.fresh!.size).toBe(1_600);
+  });
+
+  it.each([
+    ['are lost', true, 30_000],
+    ['are unavailable', false, 1_000],
+  ])('notices an edit if hints %s', (_, isWaiting, withinMs) => {
+    followStored(() => of(isWaiting));
+    loadFilms(services.store, [NEW]);
+    clock.advance(withinMs);
+    expect(reader.fresh!.film('new')).toEqual(NEW);
+  });
+
+  it('does not read the films again because hints have been interrupted', () => {
+    const hints$ = new BehaviorSubject(true);
+    const reads = followStored(() => hints$);
+    for (const isWaiting of [false, true]) hints$.next(isWaiting);
+    clock.advance(10_000);
+    // Only the probes read a row of films.
+    expect(reads.filter((row) => row !== FILM_STAMPS.row).length).toBeLessThanOrEqual(2);
   });
 });
 

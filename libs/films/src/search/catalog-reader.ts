@@ -1,33 +1,16 @@
 /**
- * Keeps the gateway's copy of the catalog and its search index current, whether the films service is built in or hosted. It
- * checks for changes every second, or every five in an idle process. Titles are indexed in short slices, so that
- * requests are not delayed.
+ * Keeps the gateway's copy of the catalog and its search index current, whether the films service is built in or hosted.
+ * Titles are indexed in short slices, so that requests are not delayed.
  */
-import {
-  catchError,
-  concatMap,
-  defer,
-  EMPTY,
-  exhaustMap,
-  expand,
-  ignoreElements,
-  last,
-  map,
-  type Observable,
-  of,
-  ReplaySubject,
-  take,
-  tap,
-} from 'rxjs';
+import { concatMap, defer, EMPTY, expand, ignoreElements, last, map, type Observable, of, ReplaySubject, take, tap } from 'rxjs';
 import { inCallerContext } from '@app/caller-context';
 import { pause, withDeadline } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
 import { type FilmCollection, type FollowedCatalog, genreKey, genreSlug, type KnownGenre } from '../index.js';
-import { type Clock, pollTimers } from '@app/time';
+import type { Clock } from '@app/time';
 import { FilmIndex } from './film-index.js';
 import { genreMeant } from './genre-names.js';
 
-export const CHECK_INTERVAL_MS = 1_000;
 /** Catalog data is used without a call, and without being flagged as degraded, until it is this old. */
 export const CATALOG_AGE_MAX_MS = 60_000;
 /** The work in one slice. Indexing or removing a title costs as much as comparing about 50 unchanged films. */
@@ -49,9 +32,11 @@ export class CatalogReader {
   ) {}
 
   /** Follows the catalog until unsubscribed, and never completes or fails. Subscribe once, when the process starts. */
-  readonly following$: Observable<never> = defer(() => this.#check()).pipe(
-    expand(() => pause(pollTimers(this.clock), CHECK_INTERVAL_MS).pipe(concatMap(() => this.#check()))),
-    exhaustMap((films) => (films === null || films.version === this.#indexedVersion ? EMPTY : this.#index(films))),
+  readonly following$: Observable<never> = defer(() => this.source.follow(() => this.#check())).pipe(
+    concatMap(() => {
+      const films = this.source.latest!;
+      return films.version === this.#indexedVersion ? EMPTY : this.#index(films);
+    }),
     ignoreElements(),
   );
 
@@ -103,16 +88,12 @@ export class CatalogReader {
     return this.#indexed$.pipe(inCallerContext, take(1), withDeadline(this.clock, deadlineMs));
   }
 
-  /** Emits null if the check fails. */
-  #check(): Observable<FilmCollection | null> {
+  #check(): Observable<void> {
     return this.source.refresh().pipe(
-      tap((films) => {
+      tap({ error: () => (this.#hasFailed = true) }),
+      map((films) => {
         this.#checkedAtMs = this.clock.monotonicMs();
         this.#read$.next(films);
-      }),
-      catchError(() => {
-        this.#hasFailed = true;
-        return of(null);
       }),
     );
   }

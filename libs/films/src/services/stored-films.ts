@@ -41,7 +41,7 @@ const catalogs = new WeakMap<object, StoredCatalog>();
 export const storedCatalogOf = (films: object): StoredCatalog | undefined => catalogs.get(films);
 
 /** @param clock the store's clock. Default: the system clock. */
-export function storedFilms(listStore: Pick<ListStore, 'list' | 'get'>, clock?: Clock): FilmsService {
+export function storedFilms(listStore: Pick<ListStore, 'list' | 'get' | 'hints'>, clock?: Clock): FilmsService {
   const catalog = new StoredCatalog(listStore, { clock });
 
   const read = <T>(
