@@ -159,9 +159,9 @@ assert(
 
 /** A process deletes items only under limits that it has read at a quorum within this time. */
 export const LIMITS_VALID_MS = MINUTE_MS;
-/** How often an idle process reads the limits. */
+/** How often an idle process reads the limits without a hint. An active one reads them more often. */
 export const LIMITS_IDLE_REFRESH_MS = 45_000;
-/** How often a process renews a limit that is overruled, and the limits that it publishes for 0.4.0. */
+/** How often a process renews a limit that is overruled, and checks the limits that it publishes for 0.4.0. */
 export const LIMIT_RENEW_MS = 5 * MINUTE_MS;
 /** An overruled limit is withdrawn once its process has not renewed it for this long. */
 export const LIMIT_WITHDRAWN_AFTER_MS = HOUR_MS;

@@ -50,7 +50,7 @@ const rowsNamed = (name: string, count: number): readonly RowKey[] =>
 export const RECORD_ROWS = rowsNamed('erasures', 256);
 const USERS_OPEN_ROWS = 16;
 /**
- * Every gateway polls these rows, so there are few of them. The last is for groups and single lists. Releases before 0.4.0 do not
+ * Every gateway reads these rows, so there are few of them. The last is for groups and single lists. Releases before 0.4.0 do not
  * read it, and would otherwise close such an erasure without sweeping its rows.
  */
 export const OPEN_ROWS = rowsNamed('open-erasures', USERS_OPEN_ROWS + 1);

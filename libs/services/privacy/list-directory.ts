@@ -38,7 +38,7 @@ export const declarationItem = ({ table, name, isShared, declaredAs }: NamedList
   [table, name, isShared ? 'group' : 'user', declaredAs].join('.');
 
 /**
- * Emits once a quorum has the declaration. Fails with the errors of a write.
+ * Emits the stored value once a quorum has it. Fails with the errors of a write.
  * @param notice see limit-notices.ts in libs/services/retention
  */
 export function publishList(
@@ -46,12 +46,14 @@ export function publishList(
   list: Required<NamedList>,
   context: NextContext,
   notice?: object,
-): Observable<unknown> {
+): Observable<Uint8Array> {
   const whole = JSON.stringify({ schema: list.schema, lease: notice });
   const json = Buffer.byteLength(whole) <= SCHEMA_MAX_BYTES ? whole : JSON.stringify({ lease: notice });
   const operation = { kind: 'add', value: Buffer.from(`\u0001${json}`) } as const;
   const item = declarationItem(list);
-  return defer(() => store.write({ ...LIST_DECLARATIONS, item, operation, level: 'QUORUM' }, context()));
+  return defer(() => store.write({ ...LIST_DECLARATIONS, item, operation, level: 'QUORUM' }, context())).pipe(
+    map(() => operation.value),
+  );
 }
 
 /** Decodes the items of `LIST_DECLARATIONS`, most recently published first. */

@@ -18,20 +18,22 @@ import {
   type Observable,
   of,
   reduce,
+  throttle,
   throwError,
 } from 'rxjs';
-import { pause } from '@app/circuit';
+import { hintsOf, pause, readOnHints } from '@app/circuit';
 import { type CallContext, ERASURE_SWEEP_EVERY_MS, type RowKey, serviceContext } from '@app/contracts';
 import { readList } from '@app/list-store';
-import { type Clock, pollTimers } from '@app/time';
+import type { Clock } from '@app/time';
 import { sweepEngine, sweepErasure } from './dated-sweep.js';
 import { closeErasure, openErasures, recordErasure, recordSweep } from './erasure-records.js';
-import type { OpenErasure } from './erasure-rows.js';
+import { OPEN_ROWS, type OpenErasure } from './erasure-rows.js';
 import { rowsOfUser } from './list-registry.js';
 import { inEveryRegion, type NextContext } from './read-row.js';
 import { enginesOf, type UserStores } from './user-stores.js';
 
-const IDLE_SWEEP_EVERY_MS = 120_000;
+/** A look reads every row of open erasures, so an idle process looks less often than it reads other rows. */
+const IDLE_LOOK_EVERY_MS = 120_000;
 const CALL_TIMEOUT_MS = 5_000;
 const CALLS_AT_ONCE = 8;
 
@@ -116,7 +118,7 @@ export interface SweepPorts extends UserStores {
 
 /**
  * Sweeps open erasures in rounds until unsubscribed, and never fails. An erasure is first swept one round after it was found.
- * Several processes may sweep at the same time.
+ * While none is open, a hint starts the next round. Several processes may sweep at the same time.
  */
 export function sweepContinuously(ports: SweepPorts): Observable<never> {
   const { store, clock, onFailure } = ports;
@@ -141,14 +143,17 @@ export function sweepContinuously(ports: SweepPorts): Observable<never> {
           }),
         );
       }),
-      // The gateway's readiness already reports that the store is unreachable.
-      catchError(() => of(known)),
     );
-  return defer(() => of<ReadonlySet<string>>(new Set())).pipe(
-    expand((known) =>
-      pause(known.size > 0 ? clock : pollTimers(clock, IDLE_SWEEP_EVERY_MS), ERASURE_SWEEP_EVERY_MS).pipe(
-        concatMap(() => round(known)),
-      ),
+  const pause$ = pause(clock, ERASURE_SWEEP_EVERY_MS);
+  // The gateway's readiness already reports that the store is unreachable.
+  const nextRound = (known: ReadonlySet<string>): Observable<ReadonlySet<string>> =>
+    pause$.pipe(concatMap(() => round(known).pipe(catchError(() => of(known)))));
+  const untilNoneIsOpen = (): Observable<unknown> =>
+    round(new Set()).pipe(expand((known) => (known.size > 0 ? nextRound(known) : EMPTY)));
+  const hints$ = hintsOf(store, OPEN_ROWS).pipe(throttle(() => pause$, { leading: true, trailing: true }));
+  return pause$.pipe(
+    concatMap(() =>
+      readOnHints({ hints$, clock, pollMs: ERASURE_SWEEP_EVERY_MS, idlePollMs: IDLE_LOOK_EVERY_MS }, untilNoneIsOpen),
     ),
     ignoreElements(),
   );

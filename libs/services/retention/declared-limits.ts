@@ -12,12 +12,12 @@ import {
   type Observable,
   of,
   race,
-  repeat,
   ReplaySubject,
   share,
+  shareReplay,
   tap,
 } from 'rxjs';
-import { pause } from '@app/circuit';
+import { HEAL_EVERY_MS, hintsOf, pause, readOnHints } from '@app/circuit';
 import {
   type CallContext,
   type Item,
@@ -32,9 +32,18 @@ import {
   TriptychError,
 } from '@app/contracts';
 import { readRow } from '@app/list-store';
-import { type Clock, pollTimers } from '@app/time';
-import { type Notice, noticedLimits, noticeOf } from './limit-notices.js';
-import { distinct, type LimitsByList, listIdOf, missingIn, recordedIn, recordLimits, type RecordStore } from './limit-record.js';
+import type { Clock } from '@app/time';
+import { isSameDeclaration, type Notice, noticedLimits, noticeOf, withNotice } from './limit-notices.js';
+import {
+  distinct,
+  isRenewedIn,
+  type LimitsByList,
+  listIdOf,
+  missingIn,
+  recordedIn,
+  recordLimits,
+  type RecordStore,
+} from './limit-record.js';
 import type { KnownLimits, LimitSource } from './limit-source.js';
 import { covers, isLimited, isOverruled, type ListLimits, sameLimits, widest } from './limits.js';
 import { isBelowQuorum, recordIsCurrent } from './trim.js';
@@ -44,19 +53,20 @@ export interface Declaration {
   readonly key: RowKey;
   readonly name: string;
   readonly limits: ListLimits;
-  /** Publishes the declaration with a notice. Absent if the process only reads the list, and so records nothing. */
-  readonly publish?: (notice: Notice, context: () => CallContext) => Observable<unknown>;
+  /** Publishes the declaration with a notice, and emits its stored value. Absent if the process only reads the list, and so records nothing. */
+  readonly publish?: (notice: Notice, context: () => CallContext) => Observable<Uint8Array>;
 }
 
 /** One read of the record. */
 interface RecordCopy {
   /** Null if the store denies the read. */
   readonly lists: LimitsByList | null;
+  readonly items: readonly Item[];
   readonly isOnQuorum: boolean;
   readonly isCurrent: () => boolean;
 }
 
-const REFRESH_MS = 10_000;
+const POLL_MS = 10_000;
 const RETRY_MS = 500;
 const TIMEOUT_MS = 2_000;
 const NEVER_DELETE = (): boolean => false;
@@ -76,7 +86,11 @@ const unlessDenied = <T>(call$: Observable<T>): Observable<T | null> =>
 export class DeclaredLimits {
   readonly #lists: DeclaredList[] = [];
   #latest: { readonly copy: RecordCopy; readonly atMs: number } | null = null;
-  readonly #reading$: Observable<RecordCopy> = defer(() => this.read()).pipe(share());
+  #reading$ = this.#sharedRead();
+  readonly hints$: Observable<boolean> = defer(() => hintsOf(this.store, [LIST_LIMITS])).pipe(
+    tap(() => this.forget()),
+    shareReplay({ bufferSize: 1, refCount: true }),
+  );
 
   constructor(
     readonly store: RecordStore,
@@ -103,29 +117,35 @@ export class DeclaredLimits {
 
   readonly context = (): CallContext => serviceContext('limits', this.clock.monotonicMs() + TIMEOUT_MS, 'read');
 
-  /** Emits a copy that was read in the last half of the refresh interval. */
+  /** Emits a copy that was read in the last few seconds, and since the last hint. */
   recent(): Observable<RecordCopy> {
     const latest = this.#latest;
-    const isRecent =
-      latest?.copy.isOnQuorum && latest.copy.isCurrent() && this.clock.monotonicMs() - latest.atMs < REFRESH_MS / 2;
+    const isRecent = latest?.copy.isOnQuorum && latest.copy.isCurrent() && this.clock.monotonicMs() - latest.atMs < POLL_MS / 2;
     return isRecent ? of(latest.copy) : this.#reading$;
   }
 
   read(): Observable<RecordCopy> {
-    const [isCurrent, atMs] = [recordIsCurrent(this.clock), this.clock.monotonicMs()];
+    const [isCurrent, atMs, reading$] = [recordIsCurrent(this.clock), this.clock.monotonicMs(), this.#reading$];
     return unlessDenied(readRow(this.store, { ...LIST_LIMITS, level: 'QUORUM', fallback: 'ONE' }, this.context)).pipe(
       map((row) => ({
         lists: row && recordedIn(row.items),
+        items: row?.items ?? [],
         isOnQuorum: row === null || !row.replies.some(({ achieved }) => isBelowQuorum(achieved.level)),
         isCurrent,
       })),
-      tap((copy) => (this.#latest = { copy, atMs })),
+      tap((copy) => {
+        if (reading$ === this.#reading$) this.#latest = { copy, atMs };
+      }),
     );
   }
 
-  /** Call this after a write to the record. */
+  /** Call this when the record may have changed. A read that is in flight is then no longer shared. */
   forget(): void {
-    this.#latest = null;
+    [this.#latest, this.#reading$] = [null, this.#sharedRead()];
+  }
+
+  #sharedRead(): Observable<RecordCopy> {
+    return defer(() => this.read()).pipe(share());
   }
 }
 
@@ -141,7 +161,7 @@ export class DeclaredList implements LimitSource {
   #hasFailed = false;
   #syncedAtMs = -Infinity;
   #renewedAtMs = -Infinity;
-  #published: ListLimits | null = null;
+  #published: { readonly limits: ListLimits; readonly value: Uint8Array } | null = null;
   #syncing$: Observable<unknown> | null = null;
 
   constructor(
@@ -158,12 +178,9 @@ export class DeclaredList implements LimitSource {
 
   /** Keeps the copy and the record up to date, and emits after each success. The list may be registered from then on. */
   keep(onFailure: (error: unknown) => void): Observable<unknown> {
-    const { clock } = this.process;
-    return defer(() => this.#sync()).pipe(
-      catchError((error: unknown) => (onFailure(error), [])),
-      repeat({
-        delay: () => (this.#hasFailed ? pause(clock, RETRY_MS) : pause(pollTimers(clock, LIMITS_IDLE_REFRESH_MS), REFRESH_MS)),
-      }),
+    const { clock, hints$ } = this.process;
+    return readOnHints({ hints$, clock, pollMs: POLL_MS, idlePollMs: LIMITS_IDLE_REFRESH_MS, retryMs: RETRY_MS }, () =>
+      this.#sync().pipe(tap({ error: onFailure })),
     );
   }
 
@@ -172,7 +189,7 @@ export class DeclaredList implements LimitSource {
     // The first write would register the list, and a registered list without a record has no limit.
     if (isWrite && !this.#isSettled && isLimited(limits)) return this.#sync().pipe(map(() => this.#known!));
     const ageMs = clock.monotonicMs() - this.#syncedAtMs;
-    if (known !== null && ageMs < 2 * REFRESH_MS) return known;
+    if (known !== null && ageMs < HEAL_EVERY_MS + POLL_MS) return known;
     const synced$ = this.#sync().pipe(catchError(() => of(null)));
     if (known !== null && (this.#hasFailed || known.mayDelete() || !known.all.every(isLimited))) return known;
     const own = { all: [limits], mayDelete: NEVER_DELETE, isGuess: true } as const;
@@ -207,7 +224,7 @@ export class DeclaredList implements LimitSource {
     const isRenewed = this.process.clock.monotonicMs() - this.#renewedAtMs < LIMIT_RENEW_MS;
     // A notice must be read again to delete by it.
     if (recorded.length === 0) return copy.lists === null && isRenewed && !isLimited(limits) ? of(null) : this.#renew();
-    const isPublished = missingIn(recorded, [limits]).length === 0 && sameLimits(this.#published ?? {}, widest(recorded));
+    const isPublished = missingIn(recorded, [limits]).length === 0 && sameLimits(this.#published?.limits ?? {}, widest(recorded));
     return this.isReadOnly || (isRenewed && isPublished) ? of(null) : this.#renew();
   }
 
@@ -242,7 +259,7 @@ export class DeclaredList implements LimitSource {
             const recorded = copy.lists === null ? this.#recorded : (copy.lists.get(this.#id) ?? []);
             const isNew = recorded.length + registered.length + declarations.length === 0;
             const noticed = isNew ? [] : noticedLimits(declarations, copy.lists === null ? [] : recorded, process.clock.wallMs());
-            return this.#record(copy, recorded, [...recorded, ...noticed]).pipe(
+            return this.#record(copy, recorded, [...recorded, ...noticed], declarations[0]).pipe(
               tap(() => this.#adopt([...recorded, ...noticed], { ...copy, isCurrent })),
             );
           }),
@@ -251,24 +268,29 @@ export class DeclaredList implements LimitSource {
     );
   }
 
-  #record(copy: RecordCopy, recorded: readonly ListLimits[], earlier: readonly ListLimits[]): Observable<unknown> {
+  /** @param stored the list's declaration in the store */
+  #record(copy: RecordCopy, recorded: readonly ListLimits[], earlier: readonly ListLimits[], stored?: Item): Observable<unknown> {
     const { store, clock, context } = this.process;
     const { limits, publish } = this.declaration;
     if (this.isReadOnly) return of(null);
     const all = [...earlier, limits];
-    const written =
-      copy.lists === null ? [] : distinct([...missingIn(recorded, all), ...(isOverruled(limits, all) ? [limits] : [])]);
+    const isDue = isOverruled(limits, all) && !isRenewedIn(copy.items, this.#id, limits, clock.wallMs());
+    const written = copy.lists === null ? [] : distinct([...missingIn(recorded, all), ...(isDue ? [limits] : [])]);
     const recorded$ = unlessDenied(recordLimits(store, this.#id, written, context)).pipe(
       tap(() => written.length > 0 && this.process.forget()),
-      // Without `isInForce`, others add the notice to the record.
-      concatMap((reply) =>
-        publish!({ ...noticeOf(all, clock.wallMs()), isInForce: copy.lists !== null && reply !== null }, context),
-      ),
+      concatMap((reply) => {
+        // Without `isInForce`, others add the notice to the record.
+        const notice = { ...noticeOf(all, clock.wallMs()), isInForce: copy.lists !== null && reply !== null };
+        // 0.4.0 applies the latest notice. While it may disagree, under a name that this process cannot read, ours must be renewed.
+        const isUndisputed = notice.isInForce && distinct(all).length === 1;
+        const value = this.#published && withNotice(this.#published, notice);
+        return isUndisputed && stored && value && isSameDeclaration(stored.value, value) ? of(value) : publish!(notice, context);
+      }),
     );
     return unlessDenied(recorded$).pipe(
-      tap((reply) => {
-        [this.#isSettled, this.isReadOnly] = [true, reply === null];
-        [this.#renewedAtMs, this.#published] = [clock.monotonicMs(), widest(all)];
+      tap((value) => {
+        [this.#isSettled, this.isReadOnly] = [true, value === null];
+        [this.#renewedAtMs, this.#published] = [clock.monotonicMs(), value && { limits: widest(all), value }];
       }),
     );
   }

@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { LIST_DECLARATIONS, LIST_LIMITS, type RowKey, serviceContext, TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
-import { guardedStore, publishList, readerWithinLimits, registryOf, storedValue } from '@app/privacy';
+import { declarationsIn, guardedStore, publishList, readerWithinLimits, registryOf, storedValue } from '@app/privacy';
 import { SeededRandom, SimClock } from '@app/time';
 import { ListStoreDriver } from '../../contracts/list-store/testing/list-store-driver.js';
 import { DeclaredLimits } from './declared-limits.js';
@@ -25,6 +25,7 @@ const DOWN = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'down');
 const context = () => serviceContext('test', Infinity);
 
 type Fault = (method: string, request: RowKey) => TriptychError | false;
+type Hints = 'prompt' | 'lost' | 'none';
 
 function cluster() {
   const clock = new SimClock();
@@ -36,14 +37,20 @@ function cluster() {
     clock,
     memory,
     stored,
-    start: (limits: ListLimits, { name = 'cart', fault = (() => false) as Fault } = {}) => {
+    start: (limits: ListLimits, { name = 'cart', fault = (() => false) as Fault, hints = 'prompt' as Hints } = {}) => {
       const call =
         (method: 'list' | 'get' | 'write') =>
         (request: RowKey): Observable<never> => {
           const error = fault(method, request);
           return error ? throwError(() => error) : (memory[method](request as never, context()) as Observable<never>);
         };
-      const faulty = { retention: memory.retention, list: call('list'), get: call('get'), write: call('write') };
+      const faulty = {
+        retention: memory.retention,
+        hints: hints === 'none' ? undefined : hints === 'lost' ? () => of(true) : memory.hints,
+        list: call('list'),
+        get: call('get'),
+        write: call('write'),
+      };
       const store = guardedStore({ store: faulty as unknown as ListStore }, clock);
       const declared = new DeclaredLimits(store, clock);
       const source = declared.declare({
@@ -222,6 +229,87 @@ describe('[F41] the limits of a list', () => {
     const app = cluster().start({}, { fault: (_, { row }) => row === LIST_LIMITS.row && DOWN });
     app.added('a');
     expect(app.items()).toEqual(['a']);
+  });
+});
+
+describe('[F41] a process with hints', () => {
+  /** Starts a process, and counts its calls by method and row. */
+  function counted(start: ReturnType<typeof cluster>['start'], limits: ListLimits, hints: Hints = 'prompt') {
+    const calls: string[] = [];
+    const app = start(limits, { hints, fault: (method, { row }) => (calls.push(`${method} ${row}`), false) });
+    return { app, calls, count: (call: string) => calls.filter((one) => one === call).length };
+  }
+
+  it('reads the record every 30 seconds, keeps evicting, and does not rewrite an unchanged declaration', () => {
+    const { start, clock, stored } = cluster();
+    const [{ app, calls, count }, replica] = [counted(start, { keepNewest: 1 }), counted(start, { keepNewest: 1 })];
+    clock.advance(1_000);
+    calls.length = replica.calls.length = 0;
+    clock.advance(4 * MINUTE_MS);
+    expect(calls).toEqual(Array.from({ length: 8 }, () => 'list list-limits'));
+    clock.advance(HOUR_MS);
+    expect([count('write list-declarations'), replica.count('write list-declarations'), count('write list-limits')]).toEqual([
+      0, 0, 0,
+    ]);
+    app.added('a', 'b');
+    expect([app.items(), stored.items()]).toEqual([['b'], ['b']]);
+  });
+
+  it.each<[Hints, number]>([
+    ['prompt', 1],
+    ['lost', 30_000],
+    ['none', 10_000],
+  ])('follows a looser limit with %s hints within %i ms', (hints, withinMs) => {
+    const { start, clock } = cluster();
+    const { app } = counted(start, { keepNewest: 1 }, hints);
+    clock.advance(1);
+    start({ keepNewest: 2 });
+    clock.advance(withinMs);
+    expect(app.isWaiting()).toBe(true);
+  });
+
+  it('renews an overruled limit for all processes that declare it', () => {
+    const { start, clock, sweep } = cluster();
+    start(DAY);
+    sweep();
+    const canaries = [1, 2, 3, 4].map(() => (clock.advance(MINUTE_MS), counted(start, HOUR)));
+    clock.advance(2 * HOUR_MS);
+    const writes = canaries.reduce((sum, { count }) => sum + count('write list-limits'), 0);
+    expect(writes).toBeGreaterThanOrEqual(12);
+    expect(writes).toBeLessThanOrEqual(25);
+  });
+
+  it('restores its declaration after a process of 0.4.0 has replaced it, although no sweep has noticed', () => {
+    const { start, clock, publishAsBefore, notice } = cluster();
+    counted(start, DAY);
+    clock.advance(HOUR_MS);
+    publishAsBefore(SECOND);
+    clock.advance(6 * MINUTE_MS);
+    expect(notice()).toEqual(DAY);
+  });
+
+  it('has the latest notice after a stricter process of 0.4.0 has stopped, even if that gave the list another name', () => {
+    const { start, clock, publishAsBefore, sweep, stored, memory } = cluster();
+    counted(start, DAY);
+    sweep();
+    clock.advance(HOUR_MS);
+    publishAsBefore(SECOND, 'basket');
+    clock.advance(7 * MINUTE_MS);
+    const { items } = stored.answer(memory.list({ ...LIST_DECLARATIONS, limit: 9 }, context()));
+    expect(declarationsIn(items).map(({ declaredAs }) => declaredAs)).toEqual(['cart', 'basket']);
+  });
+
+  it('keeps renewing its notice while store nodes of 0.4.0 deny it the record', () => {
+    const { start, clock } = cluster();
+    let writes = 0;
+    start(DAY, {
+      fault: (method, { row }) => {
+        if (method === 'write' && row === LIST_DECLARATIONS.row) writes++;
+        return row === LIST_LIMITS.row && DENIED;
+      },
+    });
+    clock.advance(HOUR_MS);
+    expect(writes).toBeGreaterThanOrEqual(12);
   });
 });
 

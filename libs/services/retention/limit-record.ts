@@ -7,6 +7,7 @@ import {
   type CallContext,
   declaredListOf,
   type Item,
+  LIMIT_RENEW_MS,
   LIMIT_WITHDRAWN_AFTER_MS,
   LIST_DECLARATIONS,
   LIST_LIMITS,
@@ -19,7 +20,7 @@ import { isLimited, isOverruled, limitsProblem, type ListLimits, sameLimits } fr
 
 /** The limits of each list, by the list's id. */
 export type LimitsByList = ReadonlyMap<string, readonly ListLimits[]>;
-export type RecordStore = Pick<ListStore, 'list' | 'get' | 'write'>;
+export type RecordStore = Pick<ListStore, 'list' | 'get' | 'write' | 'hints'>;
 type NextContext = () => CallContext;
 
 /** Returns `TABLE.LIST.OWNER`, or null unless the row belongs to a declared list. */
@@ -43,6 +44,10 @@ function limitsOfItem({ item }: Item): ListLimits {
 
 export const recordedIn = (record: readonly Item[]): LimitsByList =>
   new Map(Array.from(Map.groupBy(record, listOfItem), ([list, items]) => [list, items.map(limitsOfItem)]));
+
+/** Whether any process has renewed a limit recently. One renewal serves all, and each write makes every process read the record. */
+export const isRenewedIn = (record: readonly Item[], list: string, limits: ListLimits, nowMs: number): boolean =>
+  record.some(({ item, writtenAtMs }) => item === itemOf(list, limits) && Math.abs(nowMs - writtenAtMs) < LIMIT_RENEW_MS);
 
 export const distinct = (all: readonly ListLimits[]): ListLimits[] =>
   all.filter((limits, at) => all.findIndex((other) => sameLimits(other, limits)) === at);
