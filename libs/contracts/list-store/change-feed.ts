@@ -39,4 +39,9 @@ export interface ChangeFeed<Position = unknown> {
   partOf?(key: RowKey): number;
   /** Emits a page for each part. Each write is eventually followed by a page after which a QUORUM read of its row shows it. */
   read(request: FeedRequest<Position>, context: CallContext): Observable<readonly FeedPage<Position>[]>;
+  /**
+   * Emits once, when a read from these positions may report something, or as soon as the feed cannot tell. The caller must have
+   * handled everything before the positions. Never fails. Absent if the feed can only be polled.
+   */
+  wait?(request: Omit<FeedRequest<Position>, 'mayScan'>): Observable<void>;
 }

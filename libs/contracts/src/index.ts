@@ -19,4 +19,5 @@ export * from './timings.js';
 export type * from './tracing.js';
 export * from './service-context.js';
 export * from './user-rows.js';
+export * from './wait-messages.js';
 export { checkUpdate, fieldsOfValue, isJsonField, LIST_VALUE_MAX_BYTES, withFields } from './value-fields.js';

@@ -413,6 +413,7 @@ export const PATTERNS = {
   scan: 'store.scan',
   journal: 'store.journal',
   watch: 'store.watch',
+  wait: 'store.wait',
   peer: 'store.peer',
   region: 'store.region',
   backup: 'store.backup',

@@ -8,7 +8,7 @@ import { MemoryListStore } from '@app/list-store/testing';
 import { ProcessClock, testCluster } from '@app/store/testing';
 import { clientOf } from '@app/store-client/testing';
 import { SeededRandom, SimClock } from '@app/time';
-import { pause } from '@app/circuit';
+import { pause, withDeadline } from '@app/circuit';
 import { CassandraListStore, MemoryPartitions } from '@app/cassandra-store/testing';
 import { context as background, SimulatedMigration } from '../../engines/migration/testing/simulated-migration.js';
 import { Follower, type FollowerSource } from './follower.js';
@@ -124,6 +124,67 @@ it('delivers every owner once, and then only the changes of its list, also witho
   scene.after(3_000);
   expect(scene.mirror.get('ann')).toBe('');
   expect(scene.lagMs).toBeLessThan(1_000);
+});
+
+describe('a quiet follower', () => {
+  function quiet(gate?: Parameters<Scene['follow']>[0]) {
+    const { scene, first } = following(gate);
+    const { store, transport } = scene.client;
+    store.start();
+    scene.after(5_000);
+    /** Returns the number of reads of a node's journal. */
+    const readsIn = (durationMs: number): number => {
+      transport.log.length = 0;
+      scene.after(durationMs);
+      return transport.log.filter((call) => call === `a1 ${PATTERNS.journal}`).length;
+    };
+    return { scene, first, transport, readsIn };
+  }
+
+  it('rarely reads the journals, has no lag, and delivers a change sooner than a poll would', () => {
+    const { scene, readsIn } = quiet();
+    expect(readsIn(60_000)).toBeLessThanOrEqual(6);
+    for (let step = 0; step < 120; step++) {
+      scene.after(100);
+      expect(scene.lagMs).toBeLessThan(300);
+    }
+    scene.after(4_000);
+    scene.add('ann', 'a');
+    expect(scene.after(50)).toEqual(['ann']);
+    expect(scene.lagMs).toBeLessThan(300);
+  });
+
+  it('has a lag from the change that it cannot deliver', () => {
+    const { scene } = quiet((owner) => (owner === 'ann' ? NEVER : of(null)));
+    scene.add('ann', 'a');
+    scene.after(8_000);
+    expect(scene.lagMs).toBeGreaterThan(7_900);
+    expect(scene.lagMs).toBeLessThan(8_300);
+  });
+
+  it('has a lag from the time when it stops', () => {
+    const { scene, first } = quiet();
+    first.follower.stop().subscribe();
+    scene.after(8_000);
+    expect(scene.lagMs).toBeGreaterThan(7_500);
+  });
+
+  it('delivers promptly while a node is frozen, and polls while one is down', () => {
+    const { scene, transport, readsIn } = quiet();
+    const call = transport.call.bind(transport);
+    transport.call = (to, pattern, payload, context) =>
+      withDeadline(scene.cluster.clock, context.deadlineMs)(call(to, pattern, payload, context));
+    transport.stop('c1');
+    scene.add('ann', 'a');
+    // A read waits for the frozen node, with or without hints.
+    expect(scene.after(2_300)).toEqual(['ann']);
+    transport.crash('c1');
+    scene.after(3_000);
+    expect(readsIn(2_000)).toBeGreaterThanOrEqual(9);
+    transport.start('c1');
+    scene.after(20_000);
+    expect(readsIn(10_000)).toBeLessThanOrEqual(1);
+  });
 });
 
 it('[F43] a rolling restart repeats no unchanged owner', () => {

@@ -5,7 +5,9 @@ import {
   concatMap,
   defer,
   EMPTY,
+  filter,
   finalize,
+  forkJoin,
   from,
   ignoreElements,
   map,
@@ -16,6 +18,7 @@ import {
   of,
   repeat,
   ReplaySubject,
+  Subject,
   Subscription,
   take,
   takeUntil,
@@ -71,8 +74,15 @@ interface Term extends FollowerSource {
 
 const POLL_MS = 200;
 const CATCH_UP_POLL_MS = 20;
+/** A list that has not changed for this long is no longer polled. Until then, polls are cheaper than a waiting call for each change. */
+const QUIET_AFTER_MS = 1_000;
+/** Reads of a quiet list make up for a lost hint, and advance the date of the saved progress. */
+const QUIET_POLL_MS = 10_000;
 const RESYNC_CHECK_MS = 2_000;
 const TIME_CHECK_MS = 10_000;
+
+const isQuiet = ({ changed, scanned, more, currentAtMs }: FeedPage<unknown>): boolean =>
+  changed.length + scanned.length === 0 && !more && currentAtMs !== undefined;
 
 export class Follower<State> {
   readonly #deliveries: Deliveries<State>;
@@ -81,7 +91,13 @@ export class Follower<State> {
   readonly #stopping$ = new ReplaySubject<null>();
   /** Completes after the renewal that is in progress at the stop, whose writes could otherwise overtake the last ones. */
   readonly #renewals$ = new ReplaySubject<never>();
+  /** Emits after each attempt to renew the lease, which may have changed the parts. */
+  readonly #renewed$ = new Subject<void>();
   #term: Term | null = null;
+  /** When a poll last found that the follower had work. */
+  #busyAtMs = 0;
+  /** The parts of the last poll, if the feed was current and had nothing to report. */
+  #quietParts: readonly HeldPart[] | null = null;
   #isCatchingUp = false;
   #isStopping = false;
   #startedAtMs = 0;
@@ -98,14 +114,11 @@ export class Follower<State> {
     const time = new AgreedTime({ clocks: (context) => source().store.retention?.clocks(context) ?? [] }, clock);
     this.#startedAtMs = clock.monotonicMs();
     const renewals$ = this.#repeated(
-      () => this.#renew(),
+      () => this.#renew().pipe(finalize(() => this.#renewed$.next())),
       () => (this.#term?.lease.isSettled ? LEASE_RENEW_MS : LEASE_UNSETTLED_RENEW_MS),
     );
     const others$ = merge(
-      this.#repeated(
-        () => this.#poll(),
-        () => (this.#isCatchingUp ? CATCH_UP_POLL_MS : POLL_MS),
-      ),
+      this.#attempt(() => this.#poll()).pipe(repeat({ delay: () => this.#untilNextPoll() })),
       this.#repeated(
         () => this.#resync(),
         () => RESYNC_CHECK_MS,
@@ -243,8 +256,9 @@ export class Follower<State> {
 
   #poll(): Observable<unknown> {
     const { clock } = this.ports;
-    const held = this.#term?.parts.filter(({ isOpen }) => isOpen) ?? [];
+    const held = this.#openParts;
     this.#isCatchingUp = false;
+    this.#quietParts = null;
     for (const part of held)
       part.repeatIfDue(
         (owners, batch) => this.#deliverScanned(part, owners, batch),
@@ -268,8 +282,33 @@ export class Follower<State> {
           this.#deliverScanned(part, page, batch);
         }
         this.#isCatchingUp = mayScan && pages.some(({ more }) => more);
+        if (pages.every(isQuiet)) this.#quietParts = held;
       }),
     );
+  }
+
+  get #openParts(): HeldPart[] {
+    return this.#term?.parts.filter(({ isOpen }) => isOpen) ?? [];
+  }
+
+  /** Emits when it is time to read the feed again. */
+  #untilNextPoll(): Observable<unknown> {
+    const { name, list, clock } = this.ports;
+    const [held, feed] = [this.#quietParts ?? [], this.#term?.feed];
+    const mayWait = (): boolean => {
+      const open = this.#openParts;
+      return open.length === held.length && open.every((part, at) => part === held[at] && part.isCaughtUp);
+    };
+    const pause$ = pause(clock, this.#isCatchingUp ? CATCH_UP_POLL_MS : POLL_MS);
+    if (!mayWait()) this.#busyAtMs = clock.monotonicMs();
+    if (feed?.wait === undefined || clock.monotonicMs() - this.#busyAtMs < QUIET_AFTER_MS) return pause$;
+    const parts = held.map(({ part, read }) => ({ part, position: read.position, lagMs: undefined }));
+    const woken$ = merge(
+      held.length === 0 ? EMPTY : feed.wait({ ...list, follower: name, parts }),
+      this.#renewed$.pipe(filter(() => !mayWait())),
+      pause(clock, QUIET_POLL_MS),
+    );
+    return forkJoin([pause$, woken$.pipe(take(1))]);
   }
 
   #recall(part: HeldPart): void {

@@ -111,6 +111,11 @@ export class HeldPart implements SourcePart {
     return this.#beforeDropped ?? this.#batches.find(({ pending }) => pending > 0)?.before ?? this.read;
   }
 
+  /** Whether every owner that the feed has reported is delivered, and none awaits its repeat. */
+  get isCaughtUp(): boolean {
+    return this.#safe === this.read;
+  }
+
   get needsResync(): boolean {
     const nowMs = this.ports.agreedMs();
     const ageMs = nowMs === undefined ? 0 : Math.abs(nowMs - (this.resyncedAtMs ?? nowMs));

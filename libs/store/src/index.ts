@@ -77,6 +77,7 @@ export type { RegionChange } from './core/regions/region-change.js';
 export type { RegionLinkStatus, RegionsStatus } from './node/regions/region-parts.js';
 export type { Survival } from './core/ring/check-layout.js';
 export { LIST_LIMIT_MAX } from './node/input/client-requests.js';
+export { isRowKey } from './node/input/fields.js';
 export type { StoreNodeOptions } from './node/store-node-options.js';
 export type { StoreNodeStats } from './node/store-node-stats.js';
 export { IDENTITY_FILE } from './node/storage/data-directory.js';

@@ -18,6 +18,7 @@ import {
 import type { ChangeFeed, FeedPage, FeedRequest } from '@app/list-store';
 import { namesOf } from '@app/store';
 import type { Clock } from '@app/time';
+import type { ChangeHints } from './change-hints.js';
 import { emptyOnQuorum } from './empty-rows.js';
 import type { PlacedRing } from './placed-ring.js';
 import type { StoreTransport } from './store-transport.js';
@@ -49,6 +50,7 @@ export class JournalFeed implements ChangeFeed<Position> {
     private readonly ring: () => PlacedRing | null,
     private readonly transport: StoreTransport,
     private readonly clock: Clock,
+    private readonly hints: Pick<ChangeHints, 'ofJournals'>,
   ) {}
 
   storeId(): string | null {
@@ -93,6 +95,14 @@ export class JournalFeed implements ChangeFeed<Position> {
         }),
       );
     });
+  }
+
+  wait({ parts, ...list }: Omit<FeedRequest<Position>, 'mayScan'>): Observable<void> {
+    return this.hints.ofJournals(({ node }) =>
+      this.#silent.has(node) || parts.some(({ position }) => position?.[node]?.scannedTo !== PART_LEAVES)
+        ? null
+        : { ...list, parts: parts.map(({ part, position }) => ({ part, cursor: position![node]!.cursor })) },
+    );
   }
 
   #call(

@@ -20,6 +20,8 @@ function harnessOf({ maxItems }: ListStoreHarnessOptions): ListStoreHarness {
   const tables = STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: maxItems }));
   const cluster = new TestCluster({ seed: 5, settings: { tables } });
   const { store, transport, clock } = clientOf(cluster);
+  // Only a running store waits for changes.
+  store.start();
   const lost: boolean[] = [];
   const losing = new Map<string, number>();
   transport.lose = (pattern, payload) => {

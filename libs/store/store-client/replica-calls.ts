@@ -36,6 +36,7 @@ import {
   type AttemptSurroundings,
   runAttempts,
 } from './attempt-run.js';
+import { ChangeHints } from './change-hints.js';
 import { coordinatorOrder, nearestFirst } from './coordinator-order.js';
 import type { ListStorePolicy } from './list-store-policy.js';
 import { NodeHealth, type StoreDependency } from './node-health.js';
@@ -115,6 +116,7 @@ function phasesOf({ clock, policy }: ReplicatedListStoreOptions) {
 export class ReplicaCalls {
   readonly ring: RingView;
   readonly health: NodeHealth;
+  readonly hints: ChangeHints;
   readonly phases: ReturnType<typeof phasesOf>;
   readonly stats: { -readonly [Count in keyof AttemptStats]: number } = {
     requests: 0,
@@ -139,14 +141,19 @@ export class ReplicaCalls {
       lateForMs: policy.lateForMs,
       rebuildingForMs: policy.rebuildingForMs ?? policy.lateForMs,
     });
-    this.ring = new RingView({
-      ...options,
-      policy: policy.ring,
-      onRing: (ring) => {
-        this.health.retain(ring.reply.members.map(({ node }) => node));
-        options.onRing?.(ring);
+    this.hints = new ChangeHints(options, (member) => this.ring.refresh(member));
+    this.ring = new RingView(
+      {
+        ...options,
+        policy: policy.ring,
+        onRing: (ring) => {
+          this.health.retain(ring.reply.members.map(({ node }) => node));
+          this.hints.setRing(ring);
+          options.onRing?.(ring);
+        },
       },
-    });
+      () => this.hints.coversRing,
+    );
     this.phases = phasesOf(options);
     const listener: AttemptListener = {
       begun: () => void this.stats.requests++,
@@ -171,6 +178,7 @@ export class ReplicaCalls {
 
   stop(): void {
     this.ring.stop();
+    this.hints.setRing(null);
     const { list, commit, commitMany } = this.phases;
     for (const { firstLooks } of [list, commit, commitMany]) firstLooks.close();
   }

@@ -20,6 +20,7 @@ import {
   type PrepareReply,
   type PrepareRequest,
   type RingMember,
+  type RowKey,
   type RowReply,
   type ScanReply,
   type ScanRequest,
@@ -75,6 +76,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
   };
   /** @internal */
   readonly changes: ChangeFeed;
+  /** @internal */
+  readonly hints = (rows: readonly RowKey[]): Observable<boolean> => this.#calls.hints.ofRows(rows);
   readonly #calls: ReplicaCalls;
   readonly #batchCalls: BatchCalls;
   readonly #watchBudget = new MemoryBudget(WATCH_BUDGET_BYTES);
@@ -83,7 +86,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
     const calls = (this.#calls = new ReplicaCalls(options));
     this.ring = calls.ring;
     this.health = calls.health;
-    this.changes = new JournalFeed(() => this.ring.ring, options.transport, options.clock);
+    this.changes = new JournalFeed(() => this.ring.ring, options.transport, options.clock, calls.hints);
     this.#batchCalls = {
       list: (request, context) => this.list(request, context),
       get: (request, context) => this.get(request, context),

@@ -1,6 +1,7 @@
 /**
  * Keeps the client's copy of the ring up to date. The ring is first fetched from the seeds. It is then refreshed from the members
- * every few seconds, and immediately when a node reports that it does not hold a row. The highest epoch wins. The last good ring
+ * when a node hints at a later epoch or reports that it does not hold a row. It is also polled: every 30 seconds while hints arrive,
+ * and every few seconds while they do not, or while a member is down and may have moved. The highest epoch wins. The last good ring
  * remains in use indefinitely, because a client that forgot its nodes would need a restart (cassandra-gocql-driver#915).
  *
  * Epochs decrease only if the cluster is restored from a backup or bootstrapped again. A single node that reports a lower epoch
@@ -14,6 +15,7 @@
  * to another address if the current one is unreachable, or if the member itself reports the other address. A node with outdated
  * addresses therefore cannot disrupt a working connection.
  */
+import { HEAL_EVERY_MS } from '@app/circuit';
 import { type CallContext, PATTERNS, type RingReply, serviceContext } from '@app/contracts';
 import { backoffMs, type Cancel, type Clock, pollTimers, type Random } from '@app/time';
 import { Subscription } from 'rxjs';
@@ -58,8 +60,14 @@ export class RingView {
   #cancelTimer: Cancel = () => {};
   #asking: Subscription | null = null;
   #running = false;
+  /** The member to ask first in the next round. */
+  #ahead: NodeAddress | undefined;
 
-  constructor(private readonly options: RingViewOptions) {}
+  /** @param isHinted whether a later epoch would cause a call of `refresh` */
+  constructor(
+    private readonly options: RingViewOptions,
+    private readonly isHinted: () => boolean = () => false,
+  ) {}
 
   get ring(): PlacedRing | null {
     return this.#ring;
@@ -83,7 +91,9 @@ export class RingView {
     this.#asking = null;
   }
 
-  refresh(): void {
+  /** @param ahead a member that is known to have a later ring */
+  refresh(ahead?: NodeAddress): void {
+    this.#ahead = ahead ?? this.#ahead;
     if (!this.#running || this.#asking !== null) return;
     const { clock, policy } = this.options;
     const waitMs = this.#lastRoundAtMs + policy.refreshAtMostEveryMs - clock.monotonicMs();
@@ -94,12 +104,26 @@ export class RingView {
   #round(): void {
     this.#cancelTimer();
     this.#lastRoundAtMs = this.options.clock.monotonicMs();
-    this.#ask(this.#sources(), 0);
+    const first = this.#ahead === undefined ? [] : [this.#ahead];
+    this.#ahead = undefined;
+    this.#ask([...first, ...this.#sources()], 0);
   }
 
-  #roundIn(delayMs: number, timers: Pick<Clock, 'after'> = this.options.clock): void {
+  /** No event tells that a member is down, so the timer keeps its interval, and only the message is saved. */
+  #pollLater(): void {
+    const { clock, policy, transport } = this.options;
     this.#cancelTimer();
-    this.#cancelTimer = timers.after(delayMs, () => this.#round());
+    this.#cancelTimer = pollTimers(clock, IDLE_REFRESH_MS).after(policy.refreshMs, () => {
+      const isInDoubt = this.#dissenters.size > 0 || this.#ring!.reply.members.some((member) => transport.isDown(member));
+      const isRecent = clock.monotonicMs() - this.#lastRoundAtMs < HEAL_EVERY_MS - policy.refreshMs / 2;
+      if (isRecent && !isInDoubt && this.isHinted()) this.#pollLater();
+      else this.#round();
+    });
+  }
+
+  #roundIn(delayMs: number): void {
+    this.#cancelTimer();
+    this.#cancelTimer = this.options.clock.after(delayMs, () => this.#round());
   }
 
   #ask(sources: readonly NodeAddress[], at: number): void {
@@ -140,7 +164,8 @@ export class RingView {
     }
     this.#lastFailure = null;
     this.#failedRounds = 0;
-    this.#roundIn(this.options.policy.refreshMs, pollTimers(this.options.clock, IDLE_REFRESH_MS));
+    if (this.#ahead === undefined) this.#pollLater();
+    else this.refresh();
   }
 
   /** @throws Error if the ring is unusable or belongs to another cluster. The current ring is then kept. */

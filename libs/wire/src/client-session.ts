@@ -26,7 +26,7 @@ import {
 } from './handshake.js';
 import { isHandshakeFailure } from './handshake-failure.js';
 import { stampOf } from './transit-delay.js';
-import { inFlight, type CallEnd, type CallInFlight } from './wire-calls.js';
+import { inFlight, onlyWaits, type CallEnd, type CallInFlight } from './wire-calls.js';
 import { decodeError } from './wire-error.js';
 
 /** Receives the outcome of a call. An RxJS Subscriber satisfies this interface. */
@@ -75,6 +75,7 @@ export class ClientSession implements LinkOwner {
   #refusedWith: TriptychError | null = null;
   #lastId = 0;
   readonly #calls = new InFlightMap<number, ClientCall>();
+  #waitingCount = 0;
   readonly #cancelConnectTimeout: Cancel;
   #cancelGrace: Cancel = () => {};
 
@@ -98,7 +99,7 @@ export class ClientSession implements LinkOwner {
   }
 
   get callsInFlight(): number {
-    return this.#calls.size;
+    return this.#calls.size - this.#waitingCount;
   }
 
   /** Oldest first. */
@@ -126,6 +127,7 @@ export class ClientSession implements LinkOwner {
     const offset = this.link.sendRequest(id, pattern, payload, context, nowMs, credit);
     const call = new ClientCall(this, id, pattern, context, offset, sink, credit, window);
     this.#calls.set(id, call);
+    if (onlyWaits(pattern)) this.#waitingCount++;
     this.link.wake();
     this.ports.counts.begun++;
     this.ports.deadlines.add(call, nowMs);
@@ -135,17 +137,18 @@ export class ClientSession implements LinkOwner {
   /** Called by ClientCall when the call has ended locally. Sends CANCEL if `cancel` is true. */
   settled(call: ClientCall, end: CallEnd, cancel: boolean): void {
     this.#calls.delete(call.id);
+    if (onlyWaits(call.pattern)) this.#waitingCount--;
     this.ports.counts[end]++;
     this.ports.deadlines.remove(call);
     if (this.#phase === 'dead') return;
     if (cancel) this.link.sendSignal(FrameKind.cancel, call.id, call.pattern);
-    if (this.#phase === 'draining' && this.#calls.size === 0) this.link.end();
+    if (this.#phase === 'draining' && this.callsInFlight === 0) this.link.end();
   }
 
   /** Closes the connection once its calls in flight have ended. Called when another connection has replaced this one. */
   retire(): void {
     this.#phase = 'draining';
-    if (this.#calls.size === 0) return this.link.end();
+    if (this.callsInFlight === 0) return this.link.end();
     const replaced = new TriptychError('WIRE_CONNECTION_LOST', 'The connection was replaced.', { peer: this.link.peer });
     this.#cancelGrace = this.ports.clock.after(RETIRE_GRACE_MS, () => this.link.close(replaced));
   }
@@ -240,7 +243,7 @@ export class ClientSession implements LinkOwner {
     }
     this.#phase = 'draining';
     this.owner.drains(this);
-    if (this.#calls.size === 0) this.link.end();
+    if (this.callsInFlight === 0) this.link.end();
   }
 
   #nextId(): number {

@@ -6,7 +6,7 @@ import type { CallSink } from './client-session.js';
 import { DirectCall, type DirectCaller } from './direct-call.js';
 import type { LinkPorts } from './frame-link.js';
 import type { Peer } from './handshake.js';
-import { type CallInFlight, inFlight } from './wire-calls.js';
+import { type CallInFlight, inFlight, onlyWaits } from './wire-calls.js';
 import type { HandlerEntry, WireReport } from './wire-handler.js';
 
 interface DirectServer {
@@ -32,7 +32,7 @@ export class DirectClient implements DirectCaller {
   }
 
   get callsInFlight(): number {
-    return this.#calls.size;
+    return this.#calls.values().filter(({ pattern }) => !onlyWaits(pattern)).length;
   }
 
   /**

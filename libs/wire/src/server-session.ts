@@ -24,7 +24,7 @@ import { explained, isHandshakeFailure } from './handshake-failure.js';
 import { readRequestHead } from './request-head.js';
 import { ServerCall, type CallSession } from './server-call.js';
 import { LATE_MS, STAMP_BYTES, stampOf, type TransitDelay, type TransitDelays } from './transit-delay.js';
-import { inFlight, type CallInFlight } from './wire-calls.js';
+import { inFlight, onlyWaits, type CallInFlight } from './wire-calls.js';
 import { decodeError } from './wire-error.js';
 import type { HandlerEntry, WireReport } from './wire-handler.js';
 
@@ -51,6 +51,7 @@ export class ServerSession implements LinkOwner, CallSession {
   /** Null if the client sends no stamps. */
   #transit: TransitDelay | null = null;
   readonly #calls = new InFlightMap<number, ServerCall>();
+  #waitingCount = 0;
   readonly #cancelHelloTimeout: Cancel;
   #cancelExpiry: Cancel = () => {};
   #cancelRoundTrip: Cancel | null = null;
@@ -70,7 +71,7 @@ export class ServerSession implements LinkOwner, CallSession {
   }
 
   get callsInFlight(): number {
-    return this.#calls.size;
+    return this.#calls.size - this.#waitingCount;
   }
 
   /** Whether the handshake is complete. */
@@ -92,6 +93,7 @@ export class ServerSession implements LinkOwner, CallSession {
 
   settled(call: ServerCall): void {
     this.#calls.delete(call.id);
+    if (onlyWaits(call.pattern)) this.#waitingCount--;
     this.ports.deadlines.remove(call);
   }
 
@@ -261,8 +263,9 @@ export class ServerSession implements LinkOwner, CallSession {
       return;
     }
     this.#calls.set(id, call);
+    if (onlyWaits(pattern)) this.#waitingCount++;
     // An idle server leaves the heartbeats of a poll to its client, and saves a timer.
-    if (clock.activity?.isIdle !== true) this.link.wake();
+    else if (clock.activity?.isIdle !== true) this.link.wake();
     this.ports.counts.begun++;
     call.run(answering, payload);
   }

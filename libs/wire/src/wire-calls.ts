@@ -1,5 +1,5 @@
 /** Call statistics for the admin port. They let an operator verify that cancelling a request stops all of its work. */
-import type { CallContext, ErrorCode, TriptychError } from '@app/contracts';
+import { type CallContext, type ErrorCode, PATTERNS, type TriptychError } from '@app/contracts';
 import { LatencyHistogram } from '@app/time';
 
 /** Counters since startup. A call that has begun but has no outcome yet is in flight. */
@@ -15,6 +15,12 @@ export interface CallCounts {
   cancelsHeard: number;
 }
 
+/**
+ * Whether a call only waits for a change. Such a call does not count as in flight: its link may go idle, a connection that is closing
+ * does not wait for it, and its duration is not a latency.
+ */
+export const onlyWaits = (pattern: string): boolean => pattern === PATTERNS.wait;
+
 export type CallEnd = 'answered' | 'failed' | 'expired' | 'cancelled';
 
 /** A server's statistics for the finished calls of one pattern. */
@@ -28,13 +34,15 @@ export class PatternCalls implements Readonly<Record<CallEnd, number>> {
   /** Failed and expired calls by error code, with the most recent message. */
   readonly errors = new Map<ErrorCode, { readonly count: number; readonly message: string }>();
 
+  constructor(private readonly isTimed = true) {}
+
   failedWith({ code, message }: TriptychError): void {
     this.errors.set(code, { count: (this.errors.get(code)?.count ?? 0) + 1, message });
   }
 
   ended(end: CallEnd, tookMs: number): void {
     this[end]++;
-    if (end === 'answered') this.latencies.record(tookMs);
+    if (end === 'answered' && this.isTimed) this.latencies.record(tookMs);
   }
 }
 
@@ -71,7 +79,7 @@ export function oldestOf(ends: Iterable<{ inFlight(): Iterable<CallInFlight> }>)
   for (const end of ends) {
     for (const call of end.inFlight()) {
       if (shown.length === CALLS_SHOWN) return shown;
-      shown.push(call);
+      if (!onlyWaits(call.pattern)) shown.push(call);
     }
   }
   return shown;

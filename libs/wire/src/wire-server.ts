@@ -16,7 +16,7 @@ import { asPayload } from './server-call.js';
 import { ServerSession, type ServerSessionOwner } from './server-session.js';
 import { TransitDelays } from './transit-delay.js';
 import type { HandlerEntry, WireHandler, WireReport } from './wire-handler.js';
-import { zeroCounts, oldestOf, PatternCalls, type CallAccount } from './wire-calls.js';
+import { zeroCounts, oldestOf, onlyWaits, PatternCalls, type CallAccount } from './wire-calls.js';
 import { connectionLimits, DEFAULT_WIRE_LIMITS, type WireLimits } from './wire-limits.js';
 
 /** The identity that a `WireServer` presents, its network and limits, and where it reports failures. */
@@ -73,7 +73,11 @@ export class WireServer implements ServerSessionOwner {
     encode: (value: Value, version: number) => unknown = asPayload,
   ): this {
     assert(!this.#handlers.has(pattern), `two handlers for ${pattern}`);
-    this.#handlers.set(pattern, { handler, encode: encode as HandlerEntry['encode'], calls: new PatternCalls() });
+    this.#handlers.set(pattern, {
+      handler,
+      encode: encode as HandlerEntry['encode'],
+      calls: new PatternCalls(!onlyWaits(pattern)),
+    });
     return this;
   }
 

@@ -29,6 +29,7 @@ import { STREAM_MUTANTS } from './stream-mutants.js';
 import { SUMMARY_MUTANTS } from './summary-mutants.js';
 import { SYNC_MUTANTS } from './sync-mutants.js';
 import { TOKEN_MUTANTS } from './token-mutants.js';
+import { WAIT_MUTANTS } from './wait-mutants.js';
 import { WALK_MUTANTS } from './walk-mutants.js';
 import { WATCH_MUTANTS } from './watch-mutants.js';
 import { WORKER_MUTANTS } from './worker-mutants.js';
@@ -67,6 +68,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONTROL_PLANE_MUTANTS,
   ...FIELD_MUTANTS,
   ...FOLLOWER_MUTANTS,
+  ...WAIT_MUTANTS,
   ...WALK_MUTANTS,
   ...CONTAINMENT_MUTANTS,
 ];

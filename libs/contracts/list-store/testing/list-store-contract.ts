@@ -14,6 +14,7 @@ import type { Clause, OptionalPromise } from './contract-clause.js';
 import { declaredListsContract } from './declared-lists-contract.js';
 import { getContract } from './get-contract.js';
 import { ListStoreDriver, type ListStoreHarness } from './list-store-driver.js';
+import { hintsContract } from './hints-contract.js';
 import { retentionContract } from './retention-contract.js';
 import { setContract } from './set-contract.js';
 import { updateContract } from './update-contract.js';
@@ -436,6 +437,7 @@ export function listStoreContract(
     addAllContract(clause);
     setContract((title, test, promise) => (promise === 'continues batches' ? batchClause : clause)(title, test, promise));
     watchContract(clause);
+    hintsContract(clause);
     // An eviction is a batch.
     retentionContract(batchClause);
     declaredListsContract(clause);

@@ -1,5 +1,5 @@
 /** Drives a ListStore as a single user, advancing virtual time until each call completes. */
-import type { Observable, Subscription } from 'rxjs';
+import { EMPTY, type Observable, type Subscription } from 'rxjs';
 import {
   assert,
   type CallContext,
@@ -186,6 +186,11 @@ export class ListStoreDriver {
   /** Returns undefined if the store does not support lists with limits. */
   clocks(): number[] | undefined {
     return this.#harness.store.retention?.clocks(this.#context()).map(({ wallMs$ }) => this.#settle(wallMs$).value!);
+  }
+
+  /** @internal */
+  hints(): Observable<boolean> {
+    return this.#harness.store.hints?.([{ table: this.table, row: this.row }]) ?? EMPTY;
   }
 
   /** Starts a watch and waits for its first events. `until` is its deadline, in ms from now. */

@@ -15,6 +15,8 @@ import {
   type RingReply,
   type ScanReply,
   type ScanRequest,
+  type WaitReply,
+  type WaitRequest,
   type WatchEvent,
   type WatchRequest,
 } from '@app/contracts';
@@ -71,6 +73,11 @@ export class StoreController {
   @MessagePattern(PATTERNS.ring)
   ring(): Observable<RingReply> {
     return this.messages.ring();
+  }
+
+  @MessagePattern(PATTERNS.wait)
+  wait(@Payload() request: WaitRequest, @Ctx() { call, peer }: WireContext): Observable<WaitReply> {
+    return this.messages.wait(request, call, peer);
   }
 
   @MessagePattern(PATTERNS.scan)

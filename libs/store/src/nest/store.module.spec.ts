@@ -1,7 +1,7 @@
 import 'reflect-metadata';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { BACKUP_ROLE, PATTERNS, STORED_TABLES, type TriptychError } from '@app/contracts';
+import { BACKUP_ROLE, PATTERNS, PLATFORM_SYSTEM_ROWS, STORED_TABLES, type TriptychError } from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
 import { type Peer, tcpNetwork, WireClient, type WireReport } from '@app/wire';
 import type { WireContext } from '@app/wire/nest';
@@ -115,6 +115,7 @@ describe('every message', () => {
     commit: { ...KEY, delta: value },
     commitAll: { ...KEY, deltas: [value] },
     ring: {},
+    wait: { waitMs: 0, epoch: 0, rows: [], journals: [] },
     scan: { table: KEY.table, fromSlot: 0, toSlot: 1, limit: 1 },
     restore: {},
     backup: {},
@@ -136,7 +137,9 @@ describe('every message', () => {
     const guard: CanActivate = {
       canActivate: (context) => !!throughNest.add(context.switchToRpc().getContext<WireContext>().getPattern()),
     };
-    const running = await inNest({ zone: 'zone-a', directory, tables: STORED_TABLES }, [{ provide: APP_GUARD, useValue: guard }]);
+    const running = await inNest({ zone: 'zone-a', directory, tables: STORED_TABLES, systemRows: PLATFORM_SYSTEM_ROWS }, [
+      { provide: APP_GUARD, useValue: guard },
+    ]);
     onTestFinished(() => running.stop(0).then(() => rmSync(directory, { recursive: true })));
     const send = (name: keyof typeof PATTERNS, peer: Peer, timeoutMs?: number): Observable<unknown> => {
       const { handler } = running.server.handlerFor(PATTERNS[name])!;
@@ -162,20 +165,44 @@ describe('every message', () => {
     expect(NAMES.filter((name) => !throughNest.has(PATTERNS[name])).sort()).toEqual(['commit', 'list', 'peer', 'prepare']);
   });
 
-  it('is denied to an application without rights, except for the ring', async () => {
+  it('is denied to an application without rights, except for the ring and the waiting call', async () => {
     const { outcomesFor } = await served();
-    expect(await outcomesFor(application('cart'))).toEqual({ ...all('ACCESS_DENIED'), ring: 'served' });
+    expect(await outcomesFor(application('cart'))).toEqual({ ...all('ACCESS_DENIED'), ...all('served', ['ring', 'wait']) });
   });
 
-  it("that an application may send counts toward the application's quota, except for the ring", async () => {
+  it("that an application may send counts toward the application's quota, except for those two", async () => {
     const { running, send, outcomesFor } = await served();
     running.tenants.setLimits(new Map([['shop', { callsPerSecond: 0.001 }]]));
     await firstValueFrom(send('count', application(KEY.table)));
     expect(await outcomesFor(application(KEY.table))).toEqual({
       ...all('TOO_MANY_REQUESTS'),
       ...all('ACCESS_DENIED', ['scan', 'restore', 'backup', 'peer', 'region']),
-      ring: 'served',
+      ...all('served', ['ring', 'wait']),
     });
+  });
+
+  it('that waits tells an application only about the system rows and the journals that it may read', async () => {
+    const { running } = await served();
+    const rows = [
+      'settings',
+      'erasures.1',
+      'list-declarations',
+      'followers.favorites.shop',
+      'gateways',
+      'followers.favorites.other',
+    ];
+    const journal = { table: KEY.table, suffix: '', follower: 'sql', parts: [] };
+    await firstValueFrom(running.node.journal(journal));
+    const keys = [...rows.map((row) => ({ table: 'catalog', row })), KEY];
+    const request = { waitMs: 0, epoch: 0, rows: keys.map((key) => ({ ...key, digest: null })), journals: [journal] };
+    const toldTo = async (peer: Peer) => {
+      const { digests, areQuiet } = await firstValueFrom(running.messages.wait(request, running.context(), peer));
+      return [keys.filter((_, at) => digests[at] !== null).map(({ row }) => row), areQuiet];
+    };
+    const gateway = { name: 'gateway', role: 'gateway', remote: '' };
+    await vi.waitFor(async () => expect(await toldTo({ ...gateway })).toEqual([[...rows, KEY.row], [true]]), { timeout: 30_000 });
+    expect(await toldTo(application(KEY.table))).toEqual([rows.slice(0, 4), [true]]);
+    expect(await toldTo(application('cart'))).toEqual([rows.slice(0, 3), [false]]);
   });
 
   it('leaves no watch in the quota if its caller cancels before Nest has dispatched it', async () => {

@@ -12,6 +12,7 @@ import { isEmpty } from './rows/row-store.js';
 import type { StoreNodeOptions } from './store-node-options.js';
 import type { StoreNodeStats } from './store-node-stats.js';
 import { ChangeJournals } from './rows/change-journals.js';
+import { WaitingCalls } from './rows/waiting-calls.js';
 import {
   baseLayer,
   healthLayer,
@@ -30,6 +31,7 @@ import {
 export interface NodeParts extends OutboundLayer {
   /** Null until `journalsOf` is called for the first follower, so that other clusters pay nothing. */
   journals: ChangeJournals | null;
+  readonly waits: WaitingCalls;
 }
 
 /** Creates the components, which start their background work. */
@@ -60,11 +62,13 @@ export function startParts(options: StoreNodeOptions, list: ListRows): NodeParts
       parts.operations.epochChanged();
       parts.summary.ringChanged();
       parts.watches.recheckAll();
+      parts.waits.epochChanged();
     },
     onRowChanged(key, before, after, gains, growth) {
       parts.minter.rowDurable(key, after.context);
       parts.summary.changed(key, before, after, gains, growth);
       parts.watches.rowChanged(key);
+      parts.waits.rowChanged(key);
       // Only a row that has moved to other nodes loses its context.
       if (parts.journals !== null && !isEmpty(after)) parts.journals.changed(key);
       if (after.itemCount < before.itemCount) parts.room.removals++;
@@ -88,7 +92,14 @@ export function startParts(options: StoreNodeOptions, list: ListRows): NodeParts
   const recovery = recoveryLayer(sync);
   const repair = repairLayer(recovery);
   const requests = requestLayer(repair);
-  const parts: NodeParts = { ...outboundLayer(requests, list), journals: null };
+  const waits = new WaitingCalls({
+    clock: options.clock,
+    epoch: () => options.view.epoch,
+    digestOf: (key) => (rows.hasTable(key.table) && options.view.placementOf(key) !== null ? rows.rows.digest(key) : null),
+    journals: () => parts.journals,
+    contain: rows.containment.contain,
+  });
+  const parts: NodeParts = { ...outboundLayer(requests, list), journals: null, waits };
   activateStoredFeatures(parts);
   return parts;
 }
@@ -139,6 +150,7 @@ export function stopParts(parts: NodeParts): void {
   parts.room.stop();
   parts.regions.stop();
   parts.watches.stop();
+  parts.waits.stop();
   parts.members.stop();
   parts.release.stop();
   parts.witness.stop();

@@ -30,6 +30,8 @@ import type {
   RowKey,
   ScanReply,
   ScanRequest,
+  WaitReply,
+  WaitRequest,
   WatchEvent,
   WatchRequest,
 } from '@app/contracts';
@@ -53,6 +55,7 @@ import type { ReplicaRoom } from './admission/replica-room.js';
 import type { WriteAdmission } from './admission/write-admission.js';
 import type { RowStore } from './rows/row-store.js';
 import { UNLIMITED_DEMAND, type Demand } from './rows/row-watch.js';
+import { trustedCaller, type WaitingCaller } from './rows/waiting-calls.js';
 import type { RowSummary } from './summary/row-summary.js';
 import type { DirectoryStatus } from './membership/witness.js';
 import type { Scheduler, WorkKind } from '../ports/scheduler.js';
@@ -70,6 +73,7 @@ import {
   checkPrepareBatch,
   checkRowRequest,
   checkScan,
+  checkWait,
 } from './input/client-requests.js';
 import { checkRowKey } from './input/fields.js';
 import { checkPeerRequest, checkRegionRequest } from './input/node-requests.js';
@@ -189,9 +193,11 @@ export class StoreNode {
   /** Responds to a request of a restore into the running cluster (answer-restore.ts). */
   restore = (request: unknown): Observable<NodeRestoreState | null> => answerRestore(this.#parts, this.ring, request);
 
-  /** Ends all watch streams before a clean stop, so that subscribers resume on other replicas. */
+  /** Ends all watch streams and waiting calls before a clean stop, so that subscribers resume on other replicas. */
   endWatches(): void {
-    this.#parts.watches.end(new TriptychError('STORE_DRAINING', `${this.id} is about to stop`, { node: this.id }));
+    const draining = new TriptychError('STORE_DRAINING', `${this.id} is about to stop`, { node: this.id });
+    this.#parts.watches.end(draining);
+    this.#parts.waits.end(draining);
   }
 
   peer = (request: PeerRequest, context: CallContext): Observable<PeerReply> => {
@@ -230,6 +236,10 @@ export class StoreNode {
   journal = (request: JournalRequest, application: string | null = null): Observable<JournalPartReply[]> =>
     invalid(request, checkJournal) ??
     defer(() => this.#parts.containment.attempt(() => journalsOf(this.#parts).read(request, application)));
+
+  /** Emits once a row, a journal or the epoch differs from the request, or its time is over (waiting-calls.ts). @internal */
+  wait = (request: WaitRequest, caller: WaitingCaller = trustedCaller()): Observable<WaitReply> =>
+    invalid(request, checkWait) ?? this.#parts.waits.wait(request, caller);
 
   /** Returns this replica's durable copy of a row, for diagnostics. A long row is truncated to its first items. */
   heldRow(key: RowKey): HeldRow {

@@ -23,6 +23,8 @@ import {
 } from '@app/contracts';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
 import type { SystemRowOf } from '../core/row/system-rows.js';
+import type { WaitingCaller } from '../node/rows/waiting-calls.js';
+import { rethrowViolation } from '../node/store-error.js';
 import { checkItem, checkRowKey } from '../node/input/fields.js';
 import { checkJournal } from '../node/input/client-requests.js';
 
@@ -37,6 +39,9 @@ interface Caller {
 export function checkRights(pattern: string, payload: unknown, caller: Caller): void {
   switch (pattern) {
     case PATTERNS.ring:
+      return;
+    // See `waitingRights`.
+    case PATTERNS.wait:
       return;
     case PATTERNS.count:
       return checkRow(caller, 'read', { ...(payload as RowKey), row: '*' });
@@ -71,6 +76,27 @@ export function checkRights(pattern: string, payload: unknown, caller: Caller): 
     default:
       throw denied('Applications may not send this message.');
   }
+}
+
+/**
+ * An application may wait for the system rows of which it may read any part, and for the journals that it may read. One call serves
+ * a whole process, so a denied row does not fail the call. The node only withholds that row's changes.
+ */
+export function waitingRights(caller: Caller): Omit<WaitingCaller, 'connection'> {
+  const readRights: readonly SystemRight[] = ['read', 'look-up', 'look-up-declaration'];
+  return {
+    application: applicationOfReplica(caller.replica),
+    mayWaitForRow: (key) => readRights.some((right) => hasSystemRight(caller, right, key)) || isOwnProgress(caller, key),
+    mayWaitForJournal(request) {
+      try {
+        checkRights(PATTERNS.journal, request, caller);
+        return true;
+      } catch (error) {
+        rethrowViolation(error);
+        return false;
+      }
+    },
+  };
 }
 
 function hasSystemRight({ systemRowOf }: Caller, right: SystemRight, key: RowKey): boolean {

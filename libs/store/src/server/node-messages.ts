@@ -29,6 +29,8 @@ import {
   type RowRequest,
   type ScanReply,
   type ScanRequest,
+  type WaitReply,
+  type WaitRequest,
   type WatchEvent,
   type WatchRequest,
 } from '@app/contracts';
@@ -41,8 +43,10 @@ import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
 import { checkJournal } from '../node/input/client-requests.js';
 import { tableUnknown } from '../node/rows/row-records.js';
 import type { Demand } from '../node/rows/row-watch.js';
+import { trustedCaller } from '../node/rows/waiting-calls.js';
 import type { StoreNode } from '../node/store-node.js';
 import type { PeerReply } from '../ports/transport.js';
+import { waitingRights } from './check-rights.js';
 import { checkRole } from './check-role.js';
 import { PeerMessageCounts } from './peer-message-counts.js';
 import { registerList } from './register-list.js';
@@ -140,6 +144,13 @@ export class NodeMessages {
   /** Has no quota, because clients also use it to check that the node is alive. */
   ring(): Observable<RingReply> {
     return of(this.node.ring());
+  }
+
+  /** Takes no place in the fair queue, which it would hold for a minute. waiting-calls.ts has its limits. */
+  wait(request: WaitRequest, _context: CallContext, peer: Peer): Observable<WaitReply> {
+    const { rights, name: replica } = peer;
+    const limited = rights && waitingRights({ rights, replica, systemRowOf: this.node.systemRowOf });
+    return this.node.wait(request, { ...trustedCaller(peer), ...limited });
   }
 
   // --- Applications may not send the remaining messages, so no quota applies. ---

@@ -19,6 +19,7 @@ import {
   type RowKey,
   type ScanRequest,
   TriptychError,
+  type WaitRequest,
   type WatchRequest,
 } from '@app/contracts';
 import type { StoreNode } from '../node/store-node.js';
@@ -90,6 +91,8 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
       return node.journal(payload as JournalRequest);
     case PATTERNS.watch:
       return node.watch(payload as WatchRequest, context);
+    case PATTERNS.wait:
+      return node.wait(payload as WaitRequest);
     default:
       throw new InvariantViolation(`no handler for ${pattern}`);
   }

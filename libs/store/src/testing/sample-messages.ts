@@ -180,6 +180,21 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
         parts: [{ part: 1, lagMs: 5, ...maybe({ cursor: { journal: 'abc', offset: 0 } }), ...maybe({ scanFrom: 0 }) }],
       },
     ],
+    [PATTERNS.wait]: [
+      {
+        waitMs: 0,
+        epoch: follows.epoch,
+        rows: [{ ...key, digest: 'abc' }],
+        journals: [
+          {
+            table: 'user-sets',
+            suffix: ':wishes',
+            follower: 'mirror',
+            parts: [{ part: 1, cursor: { journal: 'abc', offset: 0 } }],
+          },
+        ],
+      },
+    ],
     [PATTERNS.ring]: [{}],
     [PATTERNS.peer]: withKinds(peer, { hlc, epoch: node.members.mark }),
     [PATTERNS.region]: withKinds(region, maybe({ epoch: follows.epoch })),

@@ -26,17 +26,22 @@ import {
   type RowRequest,
   type ScanRequest,
   USER_TABLES,
+  WAIT_JOURNALS_MAX,
+  WAIT_MAX_MS,
+  WAIT_ROWS_MAX,
+  type WaitRequest,
 } from '@app/contracts';
 import { MAX_PHYSICAL_MS } from '../../core/causality/hybrid-logical-clock.js';
 import { SLOT_COUNT } from '../../core/ring/token-allocator.js';
 import { VALUE_MAX_BYTES } from '../../core/row/table-schema.js';
 import { checkValueSize, valueTooLarge } from './client-state.js';
-import { check, checkItem, checkRowKey, isId, isInteger, isList, isText } from './fields.js';
+import { check, checkItem, checkRowKey, isId, isInteger, isList, isRowKey, isText } from './fields.js';
 
 export const LIST_LIMIT_MAX = 500;
 const SCAN_LIMIT_MAX = 1_000;
 const WHERE_MAX_CONDITIONS = 4;
 const NAME_MAX_LENGTH = 128;
+const DIGEST_MAX_LENGTH = 24;
 
 /** The wire builds a valid context, but a process that embeds a node passes its own. */
 export const checkContext = (context: CallContext): void =>
@@ -170,6 +175,21 @@ export function checkJournal(request: JournalRequest): void {
   check(isName(follower), 'a request must name a follower');
   check(isList(parts, FOLLOWER_PARTS, isPart), `a request must name up to ${FOLLOWER_PARTS} valid parts`);
   check(parts.filter(({ scanFrom }) => scanFrom !== undefined).length <= 1, 'a request may scan only one part');
+}
+
+export function checkWait(request: WaitRequest): void {
+  check(isInteger(request?.waitMs, 0, WAIT_MAX_MS), `waitMs must be between 0 and ${WAIT_MAX_MS}`);
+  const { epoch, rows, journals } = request;
+  check(isInteger(epoch), 'a request must name an epoch');
+  check(
+    isList(rows, WAIT_ROWS_MAX, (row) => isRowKey(row) && (row.digest === null || isText(row.digest, DIGEST_MAX_LENGTH))),
+    `a request must name up to ${WAIT_ROWS_MAX} valid rows`,
+  );
+  check(
+    Array.isArray(journals) && journals.length <= WAIT_JOURNALS_MAX,
+    `a request must name up to ${WAIT_JOURNALS_MAX} journals`,
+  );
+  for (const journal of journals) checkJournal(journal);
 }
 
 function checkNewItem({ value, writtenAtMs }: NewItem): void {

@@ -14,7 +14,7 @@ import {
   type RowKey,
   TriptychError,
 } from '@app/contracts';
-import type { Clock, Random } from '@app/time';
+import type { Cancel, Clock, Random } from '@app/time';
 import { knob } from '../../core/knob.js';
 import { leafOf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
@@ -41,6 +41,8 @@ interface Reader extends Omit<FollowerLag, 'lagMs'> {
   /** For each part, the monotonic time up to which the follower has handled all changes. */
   readonly currentAtMs: number[];
   readonly unknownParts: Set<number>;
+  /** For each part, when the follower last waited at the end of the journal. It had then handled every change on this node. */
+  readonly waitedAtMs: number[];
   askedAtMs: number;
 }
 
@@ -49,6 +51,12 @@ interface Part {
   /** The number of entries that have been dropped. */
   start: number;
   bytes: number;
+  readonly waiters: Set<Waiter>;
+}
+
+interface Waiter {
+  readonly reader: Reader | undefined;
+  readonly wake: () => void;
 }
 
 interface Journal {
@@ -77,6 +85,7 @@ export class ChangeJournals {
     if (journal === undefined) return;
     const part = journal.parts[Math.floor(leafOf(tokenOf(table, row)) / PART_LEAVES)]!;
     part.rows.push(row);
+    for (const { wake } of part.waiters) wake();
     part.bytes += ENTRY_BYTES + row.length;
     this.#bytes += ENTRY_BYTES + row.length;
     while (this.#bytes > knob(JOURNALS_BYTES, 1_024)) this.#trimLargest();
@@ -95,18 +104,51 @@ export class ChangeJournals {
     return this.#readWithScan(journal, request, scanned);
   }
 
+  isAtEnd({ table, suffix, parts }: JournalRequest): boolean {
+    const journal = this.#journals.get(table + suffix);
+    const isEnd = ({ part, cursor }: JournalPartRequest): boolean => {
+      const { start, rows } = journal!.parts[part]!;
+      return cursor?.journal === journal!.id && cursor.offset === start + rows.length;
+    };
+    return journal !== undefined && parts.every(isEnd);
+  }
+
+  /** Calls `onChange` at the next entry of any part. Until then, the follower has no lag in these parts. Requires `isAtEnd`. */
+  waitAtEnd({ table, suffix, follower, parts }: JournalRequest, application: string | null, onChange: () => void): Cancel {
+    const journal = this.#journals.get(table + suffix)!;
+    const reader = journal.readers.get(readerId(follower, application));
+    const leave = (): void => {
+      for (const { part } of parts)
+        if (journal.parts[part]!.waiters.delete(waiter) && reader !== undefined)
+          reader.waitedAtMs[part] = this.clock.monotonicMs();
+    };
+    const waiter: Waiter = {
+      reader,
+      wake: () => {
+        leave();
+        onChange();
+      },
+    };
+    for (const { part } of parts) {
+      journal.parts[part]!.waiters.add(waiter);
+      reader?.unknownParts.delete(part);
+    }
+    return leave;
+  }
+
   /** The lag of a follower that has stopped keeps growing. */
   lags(): ReportedLag[] {
     this.#dropAbandoned();
-    return [...this.#journals.values()]
-      .flatMap(({ readers }) => [...readers.values()])
-      .map(({ list, follower, application, currentAtMs, unknownParts }) => ({
-        list,
-        follower,
-        application,
-        unknownParts: [...unknownParts],
-        lagMs: Math.round(this.clock.monotonicMs() - Math.min(...currentAtMs)),
-      }));
+    const nowMs = this.clock.monotonicMs();
+    return [...this.#journals.values()].flatMap(({ readers, parts }) =>
+      [...readers.values()].map((reader) => {
+        const { list, follower, application, currentAtMs, waitedAtMs, unknownParts } = reader;
+        const timesMs = parts.map(({ waiters }, at) =>
+          [...waiters].some((waiter) => waiter.reader === reader) ? nowMs : Math.max(currentAtMs[at]!, waitedAtMs[at]!),
+        );
+        return { list, follower, application, unknownParts: [...unknownParts], lagMs: Math.round(nowMs - Math.min(...timesMs)) };
+      }),
+    );
   }
 
   #journalOf({ table, suffix }: JournalRequest, application: string | null): Journal {
@@ -118,7 +160,7 @@ export class ChangeJournals {
     const journal: Journal = {
       id: Buffer.from(this.random.bytes(6)).toString('hex'),
       application,
-      parts: Array.from({ length: FOLLOWER_PARTS }, () => ({ rows: [], start: 0, bytes: 0 })),
+      parts: Array.from({ length: FOLLOWER_PARTS }, () => ({ rows: [], start: 0, bytes: 0, waiters: new Set<Waiter>() })),
       readers: new Map(),
       askedAtMs: 0,
     };
@@ -128,12 +170,13 @@ export class ChangeJournals {
 
   #noteLag(journal: Journal, { follower, parts, ...list }: JournalRequest, application: string | null): void {
     const nowMs = (journal.askedAtMs = this.clock.monotonicMs());
-    const id = `${follower}/${application ?? ''}`;
+    const id = readerId(follower, application);
     if (!journal.readers.has(id)) {
       if (countOf(journal.readers, application) >= FOLLOWERS_PER_LIST_MAX) return;
       const currentAtMs = journal.parts.map(() => nowMs);
       const unknownParts = new Set(journal.parts.keys());
-      journal.readers.set(id, { list: followedName(list), follower, application, currentAtMs, unknownParts, askedAtMs: nowMs });
+      const times = { currentAtMs, waitedAtMs: journal.parts.map(() => -Infinity), askedAtMs: nowMs };
+      journal.readers.set(id, { list: followedName(list), follower, application, unknownParts, ...times });
     }
     const reader = journal.readers.get(id)!;
     reader.askedAtMs = nowMs;
@@ -191,6 +234,8 @@ export class ChangeJournals {
     }
   }
 }
+
+const readerId = (follower: string, application: string | null): string => `${follower}/${application ?? ''}`;
 
 const countOf = (all: ReadonlyMap<string, Journal | Reader>, application: string | null): number =>
   [...all.values()].filter((one) => one.application === application).length;
