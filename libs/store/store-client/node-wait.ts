@@ -132,8 +132,9 @@ export class NodeWait {
     for (const [at, id] of ids.entries()) {
       const digest = digests[at] ?? null;
       if (!this.#rows.has(id) || this.#digests.get(id) === digest) continue;
+      // A first digest is no change. The readers that lacked this node are told that they are covered now.
+      if (digest !== null && typeof this.#digests.get(id) === 'string') changed.push(id);
       this.#digests.set(id, digest);
-      if (digest !== null) changed.push(id);
     }
     this.epoch = epoch;
     this.#failures = 0;

@@ -272,7 +272,6 @@ describe('the events of a list', () => {
     expect(patient.comments).toBeGreaterThanOrEqual(1);
     expect(patient.ending).toBeNull();
     patient.disconnect();
-    // Each gateway follows the settings of the cluster.
-    await eventually(async () => (await watches()) === ZONES.length, 10_000, 'no watch of a device at any node');
+    await eventually(async () => (await watches()) === 0, 10_000, 'no watch at any node');
   });
 });
