@@ -3,9 +3,18 @@
  * they began. The queue is a linked list with a timer for its head, and a call that ends in time does not touch the timer.
  *
  * A timer per call would cost up to 0.7 us to set and clear, which is more than all the other work that a circuit does per call.
- * The drawback of a shared timer is that it can outlive the last call by up to one timeout.
+ * The drawback of a shared timer is that it can outlive the last call by up to one timeout. While calls are rare, that wake-up would
+ * cost more than the sharing saves, so the last call cancels the timer.
  */
-import { afterReading, type AsyncContext, type Cancel, captureAsyncContext, type Clock, outsideCallers } from '@app/time';
+import {
+  afterReading,
+  type AsyncContext,
+  type Cancel,
+  captureAsyncContext,
+  type Clock,
+  outsideCallers,
+  RARE_TIMER_MS,
+} from '@app/time';
 
 /** A running or waiting call. Only the queue may change the links and the context. */
 export interface TimedCall {
@@ -24,6 +33,8 @@ export class TimeoutQueue {
   youngest: TimedCall | null = null;
   #cancelTimer: Cancel | null = null;
   #closing = false;
+  #startedAtMs = -Infinity;
+  #isRare = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -45,12 +56,14 @@ export class TimeoutQueue {
     if (call.younger === null) this.youngest = call.older;
     else call.younger.older = call.older;
     call.older = call.younger = null;
-    if (this.#closing && this.oldest === null) this.#stopTimer();
+    if ((this.#closing || this.#isRare) && this.oldest === null) this.#stopTimer();
   }
 
   startTimer(): void {
     if (this.oldest === null || this.#cancelTimer !== null) return;
     const nowMs = this.#clock.monotonicMs();
+    this.#isRare = nowMs - this.#startedAtMs >= RARE_TIMER_MS;
+    this.#startedAtMs = nowMs;
     // `afterReading` lets pending input be read first, so that a stall of this process is not blamed on the dependency.
     const delayMs = Math.max(0, this.oldest.dueMs - nowMs);
     this.#cancelTimer = outsideCallers.runInAsyncScope(afterReading, null, this.#clock, nowMs, delayMs, () => this.#run());

@@ -32,6 +32,23 @@ it('polls keep their intervals for as long as there is work', () => {
   expect(times).toHaveLength(580);
 });
 
+it('polls that began at different times run together, and a short interval stays exact', () => {
+  const { sim, clock, polled } = scene();
+  const times = new Set<number>();
+  for (const everyMs of [500, 1_000, 930, 5_000]) {
+    sim.advance(137);
+    repeat(
+      pollTimers(clock),
+      () => everyMs,
+      () => times.add(sim.monotonicMs()),
+    );
+  }
+  const short = polled(100);
+  sim.advance(10_000);
+  expect([...times]).toEqual(Array.from({ length: 21 }, (_, tick) => 500 * (tick + 1)));
+  expect(short.slice(0, 2)).toEqual([100, 200]);
+});
+
 it('an idle process runs all its polls in rounds, on one timer', () => {
   const { sim, activity, polled } = scene();
   sim.advance(40_000);

@@ -1,14 +1,18 @@
 /**
- * Lets a process without work sleep. Waking up and sending a message cost far more than most of the checks that a process repeats,
- * so an idle process runs all its polls together, in one round every few seconds. Any work restores the usual intervals.
+ * Lets a process sleep between its polls. Waking up and sending a message cost far more than most of the checks that a process
+ * repeats, so its polls run together: on a tick every half second, or, in an idle process, in one round every few seconds. Any work
+ * ends the idleness.
  *
- * Only polls may wait for a round. A poll is a timer that can run late without breaking a guarantee. Deadlines, leases and witness
- * reports use the clock directly.
+ * A poll is a timer that can run early or late without breaking a guarantee. Deadlines, leases and witness reports use the clock
+ * directly.
  */
 import { outsideCallers } from './async-context.js';
 import type { Cancel, Clock, ProcessActivity } from './clock.js';
 import { afterNoticing } from './stalls.js';
 
+export const TICK_MS = 500;
+/** A timer that is set at most this often is cheaper to cancel than to let fire for nothing. */
+export const RARE_TIMER_MS = 100;
 const IDLE_ROUND_MS = 5_000;
 /** A process is idle after this many rounds without work: 30 s. */
 const QUIET_ROUNDS = 6;
@@ -20,10 +24,11 @@ interface Poll {
   cancelTimer: Cancel | null;
 }
 
-/** Tracks whether a process is idle. A process that has not called `start` is never idle. */
+/** A process that has not called `start` has no ticks, and is never idle. */
 export class Activity implements ProcessActivity {
   isIdle = false;
   #quietRounds = 0;
+  #firstTickMs: number | null = null;
   readonly #postponed = new Set<Poll>();
   readonly #onIdle = new Set<() => void>();
 
@@ -31,8 +36,9 @@ export class Activity implements ProcessActivity {
 
   start(): Cancel {
     let cancel: Cancel;
+    this.#firstTickMs = this.clock.monotonicMs();
     const wait = (): void => {
-      cancel = afterNoticing(this.clock, IDLE_ROUND_MS, (stoodStillMs) => {
+      cancel = afterNoticing(this.clock, this.toTick(IDLE_ROUND_MS), (stoodStillMs) => {
         wait();
         this.#round(stoodStillMs);
       });
@@ -40,6 +46,7 @@ export class Activity implements ProcessActivity {
     wait();
     return () => {
       cancel();
+      this.#firstTickMs = null;
       this.note();
     };
   }
@@ -60,6 +67,12 @@ export class Activity implements ProcessActivity {
     return () => void this.#onIdle.delete(task);
   }
 
+  toTick(delayMs: number): number {
+    if (this.#firstTickMs === null || delayMs < TICK_MS) return delayMs;
+    const elapsedMs = this.clock.monotonicMs() - this.#firstTickMs;
+    return Math.round((elapsedMs + delayMs) / TICK_MS) * TICK_MS - elapsedMs;
+  }
+
   poll(delayMs: number, idleDelayMs: number, task: (stoodStillMs: number) => void): Cancel {
     const nowMs = this.clock.monotonicMs();
     const poll: Poll = { dueMs: nowMs + delayMs, idleDueMs: nowMs + idleDelayMs - IDLE_ROUND_MS / 2, task, cancelTimer: null };
@@ -72,7 +85,7 @@ export class Activity implements ProcessActivity {
   }
 
   #setTimer(poll: Poll, delayMs: number): void {
-    poll.cancelTimer = afterNoticing(this.clock, delayMs, poll.task);
+    poll.cancelTimer = afterNoticing(this.clock, this.toTick(delayMs), poll.task);
   }
 
   #round(stoodStillMs: number): void {
@@ -89,7 +102,7 @@ export class Activity implements ProcessActivity {
 }
 
 /**
- * Returns the timers for a poll. They behave like the timers of `clock`, except that they wait for a round while the process is idle.
+ * Returns the timers for a poll. They fire on the nearest tick, or wait for a round while the process is idle.
  * @param idleDelayMs the interval of an idle process. Default: every round.
  */
 export function pollTimers(clock: Pick<Clock, 'after' | 'activity'>, idleDelayMs = 0): Pick<Clock, 'after'> {

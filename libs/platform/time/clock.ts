@@ -32,7 +32,9 @@ export interface ProcessActivity {
   note(): void;
   /** Calls `task` each time that the process becomes idle. */
   onIdle(task: () => void): Cancel;
-  /** Like `afterNoticing`, but while the process is idle, the task waits for the round that is nearest to `idleDelayMs`. */
+  /** Moves a delay to the nearest tick, on which the process wakes anyway. A delay that is shorter than a tick stays as it is. */
+  toTick(delayMs: number): number;
+  /** Like `afterNoticing` with `toTick`. While the process is idle, the task waits for the round that is nearest to `idleDelayMs`. */
   poll(delayMs: number, idleDelayMs: number, task: (stoodStillMs: number) => void): Cancel;
 }
 

@@ -1,4 +1,4 @@
-export { Activity, pollTimers } from './activity.js';
+export { Activity, pollTimers, RARE_TIMER_MS, TICK_MS } from './activity.js';
 export { type AsyncContext, captureAsyncContext, emptyAsyncContext, outsideCallers } from './async-context.js';
 export { backoffMs } from './backoff.js';
 export { BoundedCache, type CacheBounds } from './bounded-cache.js';

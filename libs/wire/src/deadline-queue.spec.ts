@@ -23,14 +23,16 @@ describe('the deadline queue', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('keeps a single timer, which outlives the last call only until the queue is closed', () => {
+  it('keeps a single timer, which outlives the last call only while calls are frequent and the queue is open', () => {
     const clock = new SimClock();
     const queue = new DeadlineQueue(clock);
     const entries = Array.from({ length: 100 }, (_, i) => ({ deadlineMs: 50 + 3 * i, expire: () => expect.unreachable() }));
-    for (const entry of entries) queue.add(entry, 0);
-    expect(clock.pending).toBe(1);
-    for (const entry of entries) queue.remove(entry);
-    expect(clock.pending).toBe(1);
+    for (const outliving of [0, 1]) {
+      for (const entry of entries) queue.add(entry, 0);
+      expect(clock.pending).toBe(1);
+      for (const entry of entries) queue.remove(entry);
+      expect(clock.pending).toBe(outliving);
+    }
     queue.close();
     expect(clock.pending).toBe(0);
     queue.remove(entries[0]!);

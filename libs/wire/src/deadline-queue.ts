@@ -1,10 +1,10 @@
 /**
  * Tracks the deadlines of many calls with a single timer, set for the earliest deadline. Removing a deadline leaves the timer
- * set, even if the queue is now empty. If the timer fires and nothing is due, it is set again for the earliest remaining
+ * set, unless calls are rare and the queue is now empty. If the timer fires and nothing is due, it is set again for the earliest remaining
  * deadline. A separate timer per call would cost five times as much. The drawback of the shared timer is that a deadline can
  * expire up to DEADLINE_TICK_MS late, although never early.
  */
-import { afterReading, type Cancel, type Clock, type InFlightEntry, InFlightList } from '@app/time';
+import { afterReading, type Cancel, type Clock, type InFlightEntry, InFlightList, RARE_TIMER_MS } from '@app/time';
 
 export const DEADLINE_TICK_MS = 2;
 /** The maximum timer delay (2^31 ms, 24 days). A deadline further away is treated as no deadline. */
@@ -26,6 +26,8 @@ export class DeadlineQueue {
   #firesAtMs = NO_TIMER;
   #cancelTimer: Cancel = () => {};
   #isClosing = false;
+  #setAtMs = -Infinity;
+  #isRare = false;
 
   constructor(private readonly clock: Clock) {}
 
@@ -37,7 +39,8 @@ export class DeadlineQueue {
   }
 
   remove(entry: Expiring): void {
-    if (entry.queued !== undefined && this.#entries.remove(entry.queued) && this.#isClosing) this.#stopIfEmpty();
+    if (entry.queued !== undefined && this.#entries.remove(entry.queued) && (this.#isClosing || this.#isRare))
+      this.#stopIfEmpty();
   }
 
   /** Makes the queue cancel its timer as soon as it is empty. */
@@ -54,6 +57,8 @@ export class DeadlineQueue {
 
   #setTimer(deadlineMs: number, nowMs: number): void {
     this.#cancelTimer();
+    this.#isRare = nowMs - this.#setAtMs >= RARE_TIMER_MS;
+    this.#setAtMs = nowMs;
     this.#firesAtMs = Math.ceil(deadlineMs / DEADLINE_TICK_MS) * DEADLINE_TICK_MS;
     this.#cancelTimer = afterReading(this.clock, nowMs, Math.max(0, this.#firesAtMs - nowMs), this.#fire);
   }

@@ -8,7 +8,7 @@
  *   each node in a 72-node cluster would handle 580 per second. In an idle process, it pings once a minute.
  */
 import { TriptychError, type CallContext, type Tracing } from '@app/contracts';
-import { afterNoticing, afterReading, type Cancel, type Clock, pollTimers } from '@app/time';
+import { afterNoticing, afterReading, type Cancel, type Clock, pollTimers, TICK_MS } from '@app/time';
 import type { ByteChannel, ChannelEvents, PeerCertificate } from './byte-channel.js';
 import type { DeadlineQueue } from './deadline-queue.js';
 import { FRAME_HEADER_BYTES, FrameDecoder, FrameKind, HANDSHAKE_MAX_FRAME_BYTES, readUint32, writeUint32 } from './frame.js';
@@ -328,11 +328,26 @@ export class FrameLink implements ChannelEvents {
     else this.sendSignal(FrameKind.pong, id);
   }
 
+  /** A link that has done its work checks early, on the process's tick, and saves a wake-up. Any other waits the whole interval. */
   #scheduleHeartbeat(): void {
-    this.#cancelHeartbeat = afterNoticing(this.#clock, this.#limits.heartbeatIntervalMs, (stoodStillMs) => {
-      this.#excuseSilence(stoodStillMs);
-      this.#heartbeat();
+    const { heartbeatIntervalMs } = this.#limits;
+    const tickMs = this.#clock.activity?.toTick(heartbeatIntervalMs) ?? heartbeatIntervalMs;
+    const earlyMs = tickMs > heartbeatIntervalMs ? tickMs - TICK_MS : tickMs;
+    this.#checkIn(earlyMs, () => {
+      if (earlyMs === heartbeatIntervalMs || (this.#isUnused && this.#receivedBytes > 0)) this.#heartbeat();
+      else this.#checkIn(heartbeatIntervalMs - earlyMs, () => this.#heartbeat());
     });
+  }
+
+  #checkIn(delayMs: number, check: () => void): void {
+    this.#cancelHeartbeat = afterNoticing(this.#clock, delayMs, (stoodStillMs) => {
+      this.#excuseSilence(stoodStillMs);
+      check();
+    });
+  }
+
+  get #isUnused(): boolean {
+    return this.#decoder.missingBytes === 0 && this.owner.callsInFlight === 0;
   }
 
   #heartbeat(): void {
@@ -349,10 +364,9 @@ export class FrameLink implements ChannelEvents {
       const details = { peer: this.peer, silentMs: Math.round(silentMs) };
       return this.#close(new TriptychError('WIRE_CONNECTION_LOST', 'The peer stopped responding.', details), 'reset');
     }
-    const isIdle = this.#decoder.missingBytes === 0 && this.owner.callsInFlight === 0;
     const hasKeepalive = keepaliveMs > heartbeatIntervalMs || this.#clock.activity?.isIdle === true;
     const needsStamp = this.stampsRequests && this.#clock.monotonicMs() - this.#stampedAtMs >= STAMP_AGE_MAX_MS;
-    const mayGoIdle = hasKeepalive && this.#receivedBytes > 0 && isIdle && !needsStamp;
+    const mayGoIdle = hasKeepalive && this.#receivedBytes > 0 && this.#isUnused && !needsStamp;
     // Ping even while receiving, because the peer's PING may be queued behind its data. The exception is when the current frame's
     // length appears to be corrupt, which makes all input look like one endless frame. In that case, stay silent so that the peer
     // closes the connection.

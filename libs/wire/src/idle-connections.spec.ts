@@ -1,4 +1,4 @@
-import { Activity, type Clock, type SimClock } from '@app/time';
+import { Activity, type Clock, type SimClock, TICK_MS } from '@app/time';
 import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { SimWire } from './testing/sim-wire.js';
@@ -28,6 +28,46 @@ function scene(mayServerIdle: boolean) {
   };
   return { wire, client, sendsIn, activity: clock.activity, serverActivity: serverClock?.activity };
 }
+
+describe('a connection of an active process', () => {
+  function activeScene(keepaliveMs: number) {
+    const wire = new SimWire({ handlers: { echo: (payload) => of(payload) } });
+    const base = idling(wire.clock);
+    const firedAtMs: number[] = [];
+    const after: Clock['after'] = (delayMs, task) =>
+      base.after(delayMs, () => {
+        firedAtMs.push(Math.round(wire.clock.monotonicMs()));
+        task();
+      });
+    const client = wire.clientOf({ clock: { ...base, after }, limits: { keepaliveMs } });
+    client.connect();
+    wire.clock.advance(2_000);
+    return { wire, client, firedAtMs };
+  }
+
+  it.each([0, 10_000])('wakes the process only on its ticks while calls are rare (keepalive: %i ms)', (keepaliveMs) => {
+    const { wire, client, firedAtMs } = activeScene(keepaliveMs);
+    firedAtMs.length = 0;
+    for (let call = 0; call < 10; call++) {
+      wire.clock.advance(730);
+      wire.see(client.call('echo', 1, wire.context()));
+    }
+    expect(firedAtMs.length).toBeGreaterThan(5);
+    expect(firedAtMs.filter((atMs) => atMs % TICK_MS !== 0)).toEqual([]);
+  });
+
+  it.each([1, 249, 251, 499])('is reset within 2 s of a call into a partition, %i ms after a tick', (offsetMs) => {
+    const { wire, client } = activeScene(10_000);
+    wire.see(client.call('echo', 1, wire.context()));
+    wire.clock.advance(1_000 + offsetMs);
+    wire.network.frozen = true;
+    wire.see(client.call('echo', 1, { ...wire.context(), deadlineMs: Infinity }));
+    wire.clock.advance(1_499);
+    expect(client.isConnected).toBe(true);
+    wire.clock.advance(502);
+    expect(client.isConnected).toBe(false);
+  });
+});
 
 describe('a connection of an idle process', () => {
   it('carries at most four frames a minute, and its heartbeats resume with the first work', () => {

@@ -7,7 +7,7 @@
  */
 import { type Ballast, BALLAST_BYTES } from '@app/files';
 import type { StorageEngine } from '@app/store';
-import { type Clock, pollTimers, repeat } from '@app/time';
+import { type Clock, pollTimers, repeat, TICK_MS } from '@app/time';
 import type { Logger } from 'pino';
 
 export interface StorageWatchPorts {
@@ -22,8 +22,8 @@ export interface StorageWatchPorts {
 
 export type StorageState = StorageEngine['state'] | 'full';
 
-/** Polling interval for the engine's state. Writes fail immediately, regardless of this interval. */
-const CHECK_MS = 100;
+/** Polling interval for the engine's state while space is short. Writes fail immediately, regardless of this interval. */
+const SHORT_OF_SPACE_CHECK_MS = 100;
 /** Gives the log time to use what was released. */
 const RELEASE_EVERY_MS = 1_000;
 const FILL_EVERY_MS = 10_000;
@@ -52,7 +52,7 @@ export function watchStorage({ engine, ballast, headroomBytes, clock, log, die }
   };
   const stopWatching = repeat(
     pollTimers(clock),
-    () => CHECK_MS,
+    () => (engine.isFull === true || headroomBytes() < 2 * BALLAST_BYTES ? SHORT_OF_SPACE_CHECK_MS : TICK_MS),
     () => {
       if (engine.state !== 'failed') return tendBallast(clock.monotonicMs());
       stopWatching();

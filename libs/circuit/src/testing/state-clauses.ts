@@ -351,6 +351,8 @@ export function stateClauses(scene: CircuitScene): void {
 
     it('cancels a timer that outlived its last call when stopped', () => {
       const circuit = scene.circuit();
+      // A single call would cancel its timer.
+      answerOne(circuit);
       answerOne(circuit);
       circuit.stop();
       expect(scene.pendingTimers).toBe(0);

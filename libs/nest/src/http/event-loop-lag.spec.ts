@@ -24,6 +24,7 @@ it('lag counts once it has lasted half a second, and ends with the first timer o
   pass(1_000);
   expect([lateness.hasExceeded(100), lateness.lagMs]).toEqual([false, 0]);
   clock.lateMs = 150;
+  for (let arrival = 0; arrival < 9; arrival++) lateness.sheds(100);
   pass(400);
   expect([lateness.hasExceeded(100), lateness.lagMs >= 100]).toEqual([false, true]);
   pass(600);
@@ -31,6 +32,15 @@ it('lag counts once it has lasted half a second, and ends with the first timer o
   clock.lateMs = 0;
   pass(250);
   expect(lateness.hasExceeded(100)).toBe(false);
+});
+
+it('a burst after a quiet time is shed as soon as its lag has lasted half a second', () => {
+  const { clock, lateness, pass } = scene();
+  pass(1_001);
+  clock.lateMs = 150;
+  let elapsedMs = 0;
+  for (; !lateness.sheds(100); elapsedMs++) pass(1);
+  expect(elapsedMs).toBeLessThanOrEqual(9 + 20 + 150 + 500);
 });
 
 it('sheds only the requests beyond the first few of each turn', () => {
@@ -51,11 +61,11 @@ it('sheds only the requests beyond the first few of each turn', () => {
 
 it('a single pause does not count, however long', () => {
   const { clock, lateness, pass } = scene();
-  pass(100);
+  pass(499);
   clock.lateMs = 10_000;
   pass(20);
   clock.lateMs = 0;
-  for (let i = 0; i < 10_300; i++) {
+  for (let i = 0; i < 11_300; i++) {
     pass(1);
     expect(lateness.hasExceeded(100)).toBe(false);
   }
@@ -75,5 +85,5 @@ it('the timer runs often only while many requests arrive', () => {
     for (let ms = 0; ms < 1_000; ms++, pass(1)) if (ms % (1 / perMs) === 0) lateness.sheds(100);
     return after.mock.calls.length;
   };
-  expect([timersWith(1 / 20), timersWith(1)]).toEqual([10, 46]);
+  expect([timersWith(1 / 200), timersWith(1)]).toEqual([2, 50]);
 });

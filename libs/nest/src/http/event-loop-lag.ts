@@ -5,15 +5,13 @@
  * requests. `perf_hooks.monitorEventLoopDelay` is not used, because its histogram does not show when the lag occurred, and it
  * cannot run in virtual time.
  */
-import { type Cancel, type Clock, pollTimers } from '@app/time';
+import { type Cancel, type Clock, outsideCallers, pollTimers, TICK_MS } from '@app/time';
 
 /**
- * The timer's interval while there is lag, or enough requests to cause it. Fifty runs per second cost half a percent of a core, so
- * the timer stops while the process is idle.
+ * The timer's interval while there is lag, or enough requests to cause it. Otherwise the timer runs with the process's other polls,
+ * and causes no wake-up of its own.
  */
 const PERIOD_MS = 20;
-/** The interval otherwise, because at a low rate the timer would wake the process more often than the requests do. */
-const QUIET_PERIOD_MS = 100;
 /**
  * So few requests per run of the timer do not cause lag. It then comes from elsewhere, such as a starting process that takes the
  * cores, and rejecting them would not relieve it.
@@ -24,6 +22,7 @@ export class EventLoopLag {
   #dueMs = 0;
   #lastMs = 0;
   #arrivalCount = 0;
+  #isQuiet = false;
   /** For each threshold in use, the time since which the lag has continuously exceeded it. */
   readonly #sinceMs = new Map<number, number>();
   #cancel: Cancel | null = null;
@@ -44,6 +43,7 @@ export class EventLoopLag {
   stop(): void {
     this.#cancel?.();
     this.#cancel = null;
+    this.#isQuiet = false;
   }
 
   /** The current lag. This is how late the timer last fired, or how overdue it is now, whichever is greater. */
@@ -55,7 +55,9 @@ export class EventLoopLag {
   /** Counts the arrival of a request that tolerates `boundMs` of lag, and returns whether to reject it. */
   sheds(boundMs: number): boolean {
     const isLagging = this.hasExceeded(boundMs);
-    return ++this.#arrivalCount > ALWAYS_ADMITTED && isLagging;
+    if (++this.#arrivalCount <= ALWAYS_ADMITTED) return false;
+    if (this.#isQuiet) this.#hurry();
+    return isLagging;
   }
 
   hasExceeded(boundMs: number): boolean {
@@ -74,9 +76,25 @@ export class EventLoopLag {
       if (this.#lastMs <= boundMs) this.#sinceMs.set(boundMs, Infinity);
       else if (sinceMs === Infinity) this.#sinceMs.set(boundMs, nowMs);
     }
-    const periodMs = this.#lastMs >= PERIOD_MS || this.#arrivalCount > ALWAYS_ADMITTED ? PERIOD_MS : QUIET_PERIOD_MS;
+    this.#isQuiet = this.#lastMs < PERIOD_MS && this.#arrivalCount <= ALWAYS_ADMITTED;
     this.#arrivalCount = 0;
-    this.#dueMs = this.clock.activity?.isIdle ? Infinity : nowMs + periodMs;
-    this.#cancel = this.#timers.after(periodMs, () => this.#run());
+    this.#runIn(this.#isQuiet ? TICK_MS : PERIOD_MS, nowMs);
+  }
+
+  /** Ends a long interval early, because a burst of requests may have begun. */
+  #hurry(): void {
+    const nowMs = this.clock.monotonicMs();
+    this.#isQuiet = false;
+    if (this.#dueMs <= nowMs + PERIOD_MS) return;
+    this.#cancel!();
+    this.#arrivalCount = 0;
+    // The timer repeats forever, and does not belong to this request.
+    outsideCallers.runInAsyncScope(() => this.#runIn(PERIOD_MS, nowMs));
+  }
+
+  #runIn(delayMs: number, nowMs: number): void {
+    const { activity } = this.clock;
+    this.#dueMs = activity?.isIdle ? Infinity : nowMs + (activity?.toTick(delayMs) ?? delayMs);
+    this.#cancel = this.#timers.after(delayMs, () => this.#run());
   }
 }
