@@ -15,9 +15,9 @@ function scene() {
     running.get(gateway)?.checking.unsubscribe();
     running.delete(gateway);
   };
-  const start = (gateway: string, ...keyIds: string[]): void => {
+  const start = (gateway: string, ...keys: (string | string[])[]): void => {
     kill(gateway);
-    const check = new SecretCheck({ gateway, keyIds: () => keyIds, store: () => store, clock, random });
+    const check = new SecretCheck({ gateway, keyIds: () => keys.flat(), store: () => store, clock, random });
     running.set(gateway, { check, checking: check.run().subscribe() });
   };
   /** Advances the clock by `seconds`, and returns every problem that any gateway reported during that time. */
@@ -93,6 +93,30 @@ describe('the secret check', () => {
     start('a', 'k1');
     expect(reportedWithin(60)).toEqual([]);
     expect(writes).not.toHaveBeenCalled();
+  });
+
+  it('reads a settled row twice a minute, and writes once a second while the keys differ', () => {
+    const { store, start, reportedWithin, writes } = scene();
+    start('a', 'k1');
+    start('b', 'k1');
+    reportedWithin(10);
+    const reads = vi.spyOn(store, 'list');
+    reportedWithin(60);
+    expect(reads).toHaveBeenCalledTimes(2 * 2);
+    start('b', 'k2');
+    writes.mockClear();
+    reportedWithin(10);
+    expect(writes).toHaveBeenCalledTimes(2 * 10);
+  });
+
+  it('records a change of its own keys within five seconds', () => {
+    const { start, reportedWithin } = scene();
+    const keyIds = ['k1'];
+    start('a', 'k1');
+    start('b', keyIds);
+    reportedWithin(10);
+    keyIds[0] = 'k2';
+    expect(reportedWithin(7)).toHaveLength(2);
   });
 
   it('continues after failures of the store', () => {

@@ -2,7 +2,7 @@
  * Detects gateways whose secret file is incompatible with this gateway's. If two files are incompatible, one gateway rejects the
  * other's tokens and cursors.
  *
- * Each gateway records its key ids in one row of the store, and reads that row every few seconds. Key ids are not secret: every
+ * Each gateway records its key ids in one row of the store, and reads that row whenever it changes. Key ids are not secret: every
  * token carries one. Two files are compatible if each contains the other's first key. This condition holds at every step of a key
  * rotation.
  *
@@ -18,12 +18,25 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ProcessProblem } from '@app/metrics';
-import { pause } from '@app/circuit';
+import { hintsOf, pause, readOnHints } from '@app/circuit';
 import type { Item, Operation } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { KEY_IDS_ROW } from '@app/migration';
 import { type Clock, pollTimers, type Random } from '@app/time';
-import { catchError, concat, concatMap, defer, EMPTY, ignoreElements, type Observable, repeat } from 'rxjs';
+import {
+  catchError,
+  concat,
+  concatMap,
+  defer,
+  distinctUntilChanged,
+  EMPTY,
+  ignoreElements,
+  map,
+  type Observable,
+  repeat,
+  startWith,
+  switchMap,
+} from 'rxjs';
 import {
   type KeyRecord,
   readGatewayRecords,
@@ -38,7 +51,7 @@ export interface SecretCheckPorts {
   /** Returns the ids of the current keys. The first id is that of the signing key. */
   readonly keyIds: () => readonly string[];
   /** Called for each store access, because a migration changes the store. */
-  readonly store: () => Pick<ListStore, 'list' | 'write'>;
+  readonly store: () => Pick<ListStore, 'list' | 'write' | 'hints'>;
   readonly clock: Clock;
   readonly random: Random;
   readonly requiresTokens?: boolean;
@@ -48,6 +61,7 @@ export interface SecretCheckPorts {
   readonly onFirstRead?: (records: readonly Item[]) => void;
 }
 
+/** How often this gateway looks at its own keys, and at the row while the store gives no hints. */
 const CHECK_EVERY_MS = 5_000;
 /** Must be less than SILENT_MS, or idle gateways would take each other for stopped. */
 const IDLE_CHECK_EVERY_MS = 10_000;
@@ -77,18 +91,26 @@ export class SecretCheck {
 
   /** Runs the check until unsubscribed. It never fails; while the store is unreachable, the last result remains in effect. */
   run(): Observable<never> {
-    return defer(() => {
-      this.#isSettled = false;
-      return readGatewayRecords(this.ports.store, this.ports.clock);
-    }).pipe(
+    const { store, keyIds, regionAccess, clock } = this.ports;
+    const polling = { clock, pollMs: CHECK_EVERY_MS, idlePollMs: IDLE_CHECK_EVERY_MS };
+    return pause(pollTimers(clock, IDLE_CHECK_EVERY_MS), CHECK_EVERY_MS).pipe(
+      repeat(),
+      startWith(null),
+      map(() => ({ source: store(), own: JSON.stringify([keyIds(), regionAccess?.()]) })),
+      distinctUntilChanged((before, now) => before.source === now.source && before.own === now.own),
+      switchMap(({ source }) => readOnHints({ ...polling, hints$: hintsOf(source, [KEY_IDS_ROW]) }, () => this.#settle())),
+    );
+  }
+
+  /** Repeats the check until the row has settled. Hints do not shorten the pauses, because each write causes a hint. */
+  #settle(): Observable<never> {
+    return readGatewayRecords(this.ports.store, this.ports.clock).pipe(
       concatMap((items) => concat(this.#compare(items), this.#publishAccess(items))),
-      catchError(() => EMPTY),
-      repeat({
-        delay: () =>
-          this.#isSettled
-            ? pause(pollTimers(this.ports.clock, IDLE_CHECK_EVERY_MS), CHECK_EVERY_MS)
-            : pause(this.ports.clock, RECHECK_EVERY_MS),
+      catchError(() => {
+        this.#isSettled = false;
+        return EMPTY;
       }),
+      repeat({ delay: () => (this.#isSettled ? EMPTY : pause(this.ports.clock, RECHECK_EVERY_MS)) }),
       ignoreElements(),
     );
   }
@@ -149,7 +171,9 @@ export class SecretCheck {
     const name = `access~${region}`.slice(0, 128);
     const stored = items.find(({ item }) => item === name);
     if (isDeepStrictEqual(stored ? regionAccessIn(stored) : { requiredBy: null, isOff: false }, access)) return EMPTY;
-    return this.#write(name, { kind: 'add', value: Buffer.from(JSON.stringify(access)) });
+    // Gateways whose agents disagree would otherwise overwrite each other as fast as the hints arrive.
+    const rest$ = this.#isSettled ? pause(this.ports.clock, CHECK_EVERY_MS) : EMPTY;
+    return concat(this.#write(name, { kind: 'add', value: Buffer.from(JSON.stringify(access)) }), rest$);
   }
 
   #write(item: string, operation: Operation): Observable<unknown> {
