@@ -1,3 +1,4 @@
+import { CLUSTER_AGENT, type ClusterAgent, GatewayAgent, type StoreAgent } from '@app/cluster-agent';
 import type { Environment } from '@app/environment';
 import { StoreNodeModule, type StoreNodeOptions } from '@app/favorites-service';
 import { createGateway, EndpointFilesModule, GatewayModule, LOCAL_NODE, ProcessModule } from '@app/gateway';
@@ -24,5 +25,8 @@ export async function createServerApplication(store: StoreNodeOptions, gateway: 
   const endpoints = await EndpointFilesModule.load(gateway);
   const app = await createGateway(ProcessModule.around(ServerModule.forRoot(store, gateway), ...endpoints));
   app.connectMicroservice({ strategy: app.get(StoreTransport) });
+  const gatewayAgent = app.get<ClusterAgent | null>(CLUSTER_AGENT.gateway);
+  const storeAgent = app.get<StoreAgent | null>(CLUSTER_AGENT.store);
+  if (gatewayAgent instanceof GatewayAgent && storeAgent !== null) gatewayAgent.follow(storeAgent);
   return app;
 }

@@ -1,16 +1,19 @@
 import { X509Certificate } from 'node:crypto';
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { secretOf } from '@app/admin-api';
 import { newAuthority, newCredential } from '@app/certificates';
 import { errorWith } from '../../contracts/src/testing/error-with.js';
 import { AdminClient } from './admin-client.js';
 import { enroll } from './enrollment.js';
+import type { GatewayAgent } from './gateway-agent.js';
 import { readJoinToken } from './join-token.js';
 import { callerWith, commandNames, revocationOf, revokedNames } from './principals.js';
 import { redeemInvitation } from './provision.js';
 import { change } from './state-keys.js';
+import { StoreCalls } from './sync/store-calls.js';
+import type { SyncContext } from './sync/sync-context.js';
 import { agentCluster, freePort, type TestProcess } from './testing/agent-cluster.js';
 
 const DAY_MS = 86_400_000;
@@ -46,6 +49,60 @@ it('a gateway that was away while every store node moved learns the new addresse
   await cluster.start(store, { address: { host: '127.0.0.1', port: 2, adminPort: await freePort() } });
   const { agent } = await cluster.start(gateway, { address: first.agent.options.address });
   await cluster.eventually(() => expect(agent.storeAddresses()).toEqual([{ node: 'a1', host: '127.0.0.1', port: 2 }]));
+});
+
+describe('a gateway beside a store node', () => {
+  async function scene() {
+    const pulls = vi.spyOn(StoreCalls.prototype, 'pull');
+    onTestFinished(() => pulls.mockRestore());
+    const cluster = agentCluster();
+    const hosts = await cluster.threeHosts();
+    const gateway = (await cluster.start(cluster.directoriesOf('c').gateway)).agent as unknown as GatewayAgent;
+    gateway.follow(hosts.c.agent);
+    await cluster.eventually(() => {
+      expect(gateway.awaitsCertificate).toBe(false);
+      expect(hosts.c.agent.state.get('process/gateway-c1')?.address).toEqual(gateway.options.address);
+    });
+    const untilPulled = async (): Promise<void> => {
+      await Promise.allSettled(pulls.mock.results.map(({ value }) => value as Promise<void>));
+      await new Promise(setImmediate);
+    };
+    const pullsIn = async (seconds: number): Promise<number> => {
+      await untilPulled();
+      pulls.mockClear();
+      for (let second = 0; second < seconds; second++) {
+        cluster.clock.advance(1_000);
+        await untilPulled();
+      }
+      return pulls.mock.contexts.filter((one) => (one as unknown as { context: SyncContext }).context.options.role === 'gateway')
+        .length;
+    };
+    await pullsIn(5);
+    return { ...hosts, gateway, pullsIn };
+  }
+
+  it('receives a change together with that node, and rarely pulls', async () => {
+    const { c, gateway, pullsIn } = await scene();
+    await c.agent.write(change('token-secrets', ['ab'.repeat(32)]));
+    expect(gateway.tokenSecrets()).toEqual(['ab'.repeat(32)]);
+    expect(JSON.stringify(gateway.state.entriesFor('store'))).not.toMatch(/PRIVATE KEY|invitation/);
+    expect(await pullsIn(21)).toBe(3);
+  });
+
+  it('delivers an audit entry within a second', async () => {
+    const { a, b, c, gateway, pullsIn } = await scene();
+    for (const call of ['POST /first', 'POST /second']) {
+      gateway.record({ at: '', by: 'ann', via: '', call, outcome: 'done' });
+      await pullsIn(1);
+      expect(JSON.stringify([a, b, c].map(({ agent }) => agent.state.list('enrollment')))).toContain(call);
+    }
+  });
+
+  it.each(['isCutOff', 'isRemoved'] as const)('pulls every second if that node %s', async (state) => {
+    const { c, pullsIn } = await scene();
+    vi.spyOn(c.agent, state, 'get').mockReturnValue(true);
+    expect(await pullsIn(7)).toBe(7);
+  });
 });
 
 describe('joining with a token', () => {

@@ -8,14 +8,18 @@ import { applicationText } from './applications/replica-list.js';
 import { ReplicaReports } from './applications/replica-reports.js';
 import { CertificateRenewal } from './certificate-renewal.js';
 import { ClusterAgent } from './cluster-agent.js';
+import type { StoreAgent } from './store-agent.js';
 import { StatePulls } from './sync/state-pulls.js';
-import type { SyncContext } from './sync/sync-context.js';
+import { patienceIn, type SyncContext } from './sync/sync-context.js';
 
 const IDLE_INTERVAL_MS = 10_000;
+/** The interval beside a store node. An idle gateway's pulls are further apart, so it skips none of them. */
+const BESIDE_STORE_INTERVAL_MS = 7_000;
 const RENEWAL = callTo(ADMIN_API.renewCertificate, { timeoutMs: 3_000 });
 
 export class GatewayAgent extends ClusterAgent {
   readonly #pulls = new StatePulls(this.context);
+  #localStore: StoreAgent | null = null;
   protected readonly certificates: CertificateRenewal = new CertificateRenewal(this.context, {
     request: () => this.#pulls.callStore(RENEWAL),
   });
@@ -35,6 +39,13 @@ export class GatewayAgent extends ClusterAgent {
     await this.keepCurrent(IDLE_INTERVAL_MS);
   }
 
+  /** Takes each change directly from the store node in this process, which replaces most pulls. */
+  follow(store: StoreAgent): void {
+    if (store.options.clusterId !== this.options.clusterId) return;
+    this.#localStore = store;
+    this.running.add(store.state.changes$.subscribe(() => this.#copyFrom(store)));
+  }
+
   get hasSynced(): boolean {
     return this.#pulls.hasSynced;
   }
@@ -45,7 +56,8 @@ export class GatewayAgent extends ClusterAgent {
   }
 
   override guardedGateways(): string[] {
-    return [...super.guardedGateways(), ...this.#pulls.calls.guardedApplications.map(applicationText)];
+    const applications = [...this.#pulls.calls.guardedApplications, ...(this.#localStore?.replicas.guardedApplications() ?? [])];
+    return [...super.guardedGateways(), ...new Set(applications.map(applicationText))];
   }
 
   override hasRunOpen(): boolean {
@@ -63,12 +75,29 @@ export class GatewayAgent extends ClusterAgent {
     this.#pulls.calls.report(entry);
   }
 
-  protected sync(): Promise<void> {
-    return this.#pulls.pullFromNext();
+  protected sync(): Promise<void> | void {
+    if (this.#needsPull()) return this.#pulls.pullFromNext();
   }
 
   protected leave(): Promise<void> {
     return this.#pulls.leave();
+  }
+
+  /** Returns false while the local store node learns of changes as soon as this gateway's pulls would, and nothing else needs one. */
+  #needsPull(): boolean {
+    const store = this.#localStore;
+    // In a large cluster, a store node pulls less often than a gateway.
+    if (store === null || !store.hasSynced || store.isRemoved || store.isCutOff || patienceIn(this.context) >= 2) return true;
+    return (
+      this.clock.monotonicMs() - this.#pulls.pulledAtMs >= BESIDE_STORE_INTERVAL_MS ||
+      this.state.digestFor('gateway') !== store.state.digestFor('gateway') ||
+      this.#pulls.calls.hasReports ||
+      this.certificates.needsUpdate
+    );
+  }
+
+  #copyFrom(store: StoreAgent): void {
+    if (this.hasSynced && !this.isRemoved && !store.isRemoved) this.state.merge(store.state.entriesFor('gateway'));
   }
 }
 

@@ -16,6 +16,7 @@ export {
   SHORTEST_BACKUP_INTERVAL_MS,
 } from './backup-state.js';
 export { CLUSTER_AGENT, type ClusterAgent } from './cluster-agent.js';
+export { GatewayAgent } from './gateway-agent.js';
 export { openAgent } from './open-agent.js';
 export { StoreAgent } from './store-agent.js';
 export { ClusterState } from './cluster-state.js';

@@ -14,6 +14,8 @@ const FIRST_PULL_WAIT_MS = 15_000;
 export class StatePulls {
   /** Whether this node seems to reach no majority of the store nodes. Between refreshes, its neighbors stand for all of them. */
   isCutOff = false;
+  /** When the last successful pull ended, in monotonic time. */
+  pulledAtMs = -Infinity;
   readonly calls: StoreCalls;
   readonly #schedule: PullSchedule;
   readonly #warned = new Set<string>();
@@ -94,6 +96,7 @@ export class StatePulls {
     try {
       await this.calls.pull(source);
       this.#lastReached = source;
+      this.pulledAtMs = this.context.clock.monotonicMs();
       this.#warned.delete(place);
       this.#schedule.end(source, 'done');
     } catch (error) {

@@ -32,6 +32,11 @@ export class StoreCalls {
     return this.context.clock.monotonicMs() < this.#guarded.untilMs ? this.#guarded.names : [];
   }
 
+  /** Whether audit entries are waiting for the next exchange. */
+  get hasReports(): boolean {
+    return this.#audit.length > 0;
+  }
+
   /** Sends the call only if a known store node responds at the address. */
   call<T>(source: Address, call: AdminCall<T>): Promise<T> {
     const { client, state } = this.context;

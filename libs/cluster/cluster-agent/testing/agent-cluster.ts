@@ -116,5 +116,18 @@ export function agentCluster(routes: (agent: StoreAgent) => AdminRoute[] = () =>
   }
 
   const skipAhead = (ms: number): void => void (skewMs += ms);
-  return { root, warnings, directoriesOf, start, init, invite, join, threeHosts, eventually, whileTimePasses, skipAhead };
+  return {
+    root,
+    clock: simulated,
+    warnings,
+    directoriesOf,
+    start,
+    init,
+    invite,
+    join,
+    threeHosts,
+    eventually,
+    whileTimePasses,
+    skipAhead,
+  };
 }
