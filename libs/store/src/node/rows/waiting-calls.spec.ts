@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { WAIT_MAX_MS, WAIT_ROWS_MAX, type WaitRequest } from '@app/contracts';
 import { addOf, favorites } from '../../testing/operations.js';
 import { testCluster } from '../../testing/test-cluster.js';
@@ -60,6 +60,34 @@ it('limits the calls of a connection, the size of a call, and the size of all ca
   expect(Array.from({ length: 200 }, () => wait()).at(-1)!.error?.code).toBe('WATCH_LIMIT');
   calls[0]!.cancel();
   expect(wait().state).toBe('waiting');
+});
+
+describe('an application with many connections', () => {
+  const crowded = () => scene(Array.from({ length: WAIT_ROWS_MAX }, (_, at) => `user-${at}`));
+  const connectionOf = (application: string): WaitingCaller => ({ ...trustedCaller(), application });
+
+  it('takes no room from gateways or other applications', () => {
+    const { cluster, wait } = crowded();
+    const calls = Array.from({ length: 200 }, () => {
+      cluster.advance(100);
+      return wait(connectionOf('shop'));
+    });
+    expect(calls.at(-1)!.error?.code).toBe('WATCH_LIMIT');
+    expect([wait().state, wait(connectionOf('cart')).state]).toEqual(['waiting', 'waiting']);
+    calls[0]!.cancel();
+    expect(wait(connectionOf('shop')).state).toBe('waiting');
+  });
+
+  it('cannot make the node read more rows by opening more of them', () => {
+    const { cluster, wait } = crowded();
+    let reads = 0;
+    for (let atMs = 0; atMs < 2_000; atMs += 10) {
+      wait({ ...connectionOf('shop'), mayWaitForRow: () => ++reads < 0 }, { waitMs: 0 });
+      cluster.advance(10);
+    }
+    expect(reads).toBeGreaterThan(60_000);
+    expect(reads).toBeLessThan(70_000);
+  });
 });
 
 it('tells nothing about a row for which the caller may not wait, not even when it changes', () => {

@@ -13,15 +13,18 @@ import {
   type WaitReply,
   type WaitRequest,
 } from '@app/contracts';
-import type { Cancel, Clock } from '@app/time';
+import { type Cancel, type Clock, RateLimit } from '@app/time';
 import { knob } from '../../core/knob.js';
 import type { ChangeJournals } from './change-journals.js';
 import { rowId } from './row-records.js';
 
 /** A process makes one call at a time. The others allow for calls whose cancellation is still on its way. */
 const CALLS_PER_CONNECTION_MAX = 4;
-/** For all calls together. Each call, row and journal counts as one. */
-const SIZE_MAX = 200_000;
+/** For the calls of all gateways and commands together. Each call, row and journal counts as one. */
+const PLATFORM_LIMITS = { sizeMax: 200_000, sizePerSecond: Infinity };
+/** For each application, however many connections it opens, so that it can neither lock out nor slow down another. */
+const APPLICATION_LIMITS = { sizeMax: 25_000, sizePerSecond: 20_000 };
+const BURST_MS = 1_250;
 /** Requests are served between groups of this many returns. */
 const RETURNS_AT_ONCE = 32;
 
@@ -50,6 +53,12 @@ export interface WaitingCallPorts {
   readonly contain: (error: unknown) => TriptychError;
 }
 
+/** What the calls of one application, or those of the platform, have taken. */
+interface Share {
+  room: number;
+  readonly rate: RateLimit;
+}
+
 interface Connection {
   calls: number;
   /** Before this time, the node neither reads rows for the connection nor returns a call. */
@@ -68,9 +77,9 @@ export class WaitingCalls {
   readonly #calls = new Set<Call>();
   readonly #byRow = new Map<string, Set<Call>>();
   readonly #connections = new WeakMap<object, Connection>();
+  readonly #shares = new Map<string | null, Share>();
   readonly #due = new Set<Call>();
   #cancelReturns: Cancel | null = null;
-  #size = 0;
   #ended: TriptychError | null = null;
 
   constructor(private readonly ports: WaitingCallPorts) {}
@@ -81,18 +90,20 @@ export class WaitingCalls {
       if (this.#ended !== null) throw this.#ended;
       const connection = this.#connections.get(caller.connection) ?? { calls: 0, servedFromMs: -Infinity };
       const size = 1 + request.rows.length + request.journals.length;
-      if (connection.calls >= CALLS_PER_CONNECTION_MAX || this.#size + size > SIZE_MAX)
+      const [share, nowMs] = [this.#shareOf(caller), this.ports.clock.monotonicMs()];
+      if (connection.calls >= CALLS_PER_CONNECTION_MAX || size > share.room || share.rate.waitMs(nowMs) > 0)
         throw new TriptychError('WATCH_LIMIT', 'too many waiting calls', { atNode: this.#calls.size });
       const call: Call = { request, caller, connection, subscriber, cancelTimer: () => {} };
       this.#connections.set(caller.connection, connection);
       this.#calls.add(call);
-      this.#size += size;
+      share.room -= size;
+      share.rate.spend(size, nowMs);
       connection.calls++;
       subscriber.add(() => {
         call.cancelTimer();
         this.#calls.delete(call);
         this.#due.delete(call);
-        this.#size -= size;
+        share.room += size;
         connection.calls--;
       });
       this.#inTurn(call, () => this.#begin(call));
@@ -117,6 +128,13 @@ export class WaitingCalls {
   stop(): void {
     this.#cancelReturns?.();
     for (const { cancelTimer } of this.#calls) cancelTimer();
+  }
+
+  #shareOf({ application }: WaitingCaller): Share {
+    const { sizeMax, sizePerSecond } = application === null ? PLATFORM_LIMITS : APPLICATION_LIMITS;
+    const share = this.#shares.get(application) ?? { room: sizeMax, rate: new RateLimit(sizePerSecond, BURST_MS) };
+    this.#shares.set(application, share);
+    return share;
   }
 
   #inTurn(call: Call, task: () => void): void {
