@@ -1,6 +1,6 @@
 /** Followers on simulated nodes of the built-in engine. The rules are those of libs/services/followers/README.md. */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { map, NEVER, type Observable, of, Subject, tap, throwError } from 'rxjs';
+import { map, NEVER, Observable, of, Subject, tap, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { STORED_TABLES, PATTERNS, progressRow, TriptychError } from '@app/contracts';
 import { type ListStore, readList, type TableScan } from '@app/list-store';
@@ -167,6 +167,26 @@ describe('a quiet follower', () => {
     first.follower.stop().subscribe();
     scene.after(8_000);
     expect(scene.lagMs).toBeGreaterThan(7_500);
+  });
+
+  it('has a lag soon after it freezes, although its calls stay open', () => {
+    const { scene, transport } = quiet();
+    const call = transport.call.bind(transport);
+    let isFrozen = false;
+    transport.call = (...request) =>
+      new Observable((caller) => {
+        if (isFrozen) return;
+        const subscription = call(...request).subscribe({
+          next: (reply) => caller.next(reply),
+          error: (error: unknown) => caller.error(error),
+          complete: () => caller.complete(),
+        });
+        return () => void (isFrozen || subscription.unsubscribe());
+      });
+    scene.after(12_000);
+    isFrozen = true;
+    scene.after(30_000);
+    expect(scene.lagMs).toBeGreaterThanOrEqual(15_000);
   });
 
   it('delivers promptly while a node is frozen, and polls while one is down', () => {

@@ -1,5 +1,5 @@
 /** Processes that wait for changes on simulated nodes. */
-import { NEVER, type Observable, tap, throwError } from 'rxjs';
+import { defer, EMPTY, NEVER, type Observable, of, tap, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { CircuitRegistry, hintsOf, ownCircuit, readOnHints, storeRead, storeWrite } from '@app/circuit';
 import { PATTERNS, TriptychError, WAIT_ROWS_MAX, zoneId } from '@app/contracts';
@@ -19,6 +19,8 @@ class Process {
   readonly readsAtMs: number[] = [];
   /** The nodes that respond to a waiting call as 0.4.0 does. */
   old: readonly string[] = [];
+  /** Replaces the network's outcome of a waiting call. */
+  divert = (_node: string, outcome$: Observable<unknown>): Observable<unknown> => outcome$;
   items = '';
 
   constructor(
@@ -35,9 +37,11 @@ class Process {
       transport: {
         call: (to, pattern, payload, context): Observable<unknown> => {
           this.calls.push(`${to.node} ${pattern}`);
-          return pattern === PATTERNS.wait && this.old.includes(to.node!)
+          const outcome$ = defer(() => network.call(name, to.node!, pattern, payload, context));
+          if (pattern !== PATTERNS.wait) return outcome$;
+          return this.old.includes(to.node!)
             ? throwError(() => new TriptychError('ROUTE_UNKNOWN', 'This process has no handler for the pattern.'))
-            : network.call(name, to.node!, pattern, payload, context);
+            : this.divert(to.node!, outcome$);
         },
         isDown: (to) => !network.isUp(to.node!),
       },
@@ -153,6 +157,40 @@ describe('a row', () => {
     cluster.heal();
     cluster.advance(300);
     expect(process.items).toBe('a');
+  });
+
+  it('is read again if only the first digest of a replica shows a change', () => {
+    const cluster = testCluster();
+    const process = new Process(cluster);
+    let mayConnect = false;
+    process.divert = (node, outcome$) =>
+      node !== 'c1' || mayConnect ? outcome$ : throwError(() => new TriptychError('WIRE_UNREACHABLE', 'not yet'));
+    process.follow();
+    cluster.advance(5_000);
+    // The write reaches b1, whose hint is lost, and c1.
+    cluster.network.stall('b1', process.name);
+    for (const other of ['b1', 'c1']) cluster.network.stall(other, 'a1');
+    cluster.add(ROW.row, 'a', { level: 'QUORUM', via: 'c1' });
+    process.readsAtMs.length = 0;
+    mayConnect = true;
+    cluster.advance(6_000);
+    expect(process.readsAtMs).not.toEqual([]);
+  });
+
+  it.each<[string, Observable<unknown>]>([
+    ['nothing', EMPTY],
+    ['null', of(null)],
+    ['no digests', of({ epoch: 1, areQuiet: [], woken: 1 })],
+    ['no epoch', of({ digests: ['abc'], areQuiet: [], woken: 1 })],
+    ['no count', of({ epoch: 1, digests: ['abc'], areQuiet: [] })],
+  ])('is polled while its replicas respond with %s', (_, outcome$) => {
+    const { cluster, process } = following();
+    process.divert = () => outcome$;
+    process.timeToLearn('a');
+    cluster.advance(10_000);
+    const { list, wait } = process.callsIn(20_000);
+    expect(list).toBeGreaterThanOrEqual(20_000 / POLL_MS - 1);
+    expect(wait).toBeLessThan(40);
   });
 
   it('is polled while its replicas drain, and hinted again when they are back', () => {

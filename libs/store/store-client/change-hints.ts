@@ -142,12 +142,18 @@ export class ChangeHints {
   #waitOn(member: RingMember): NodeWait {
     const known = this.#waits.get(member.node);
     if (known !== undefined) return known;
-    const wait: NodeWait = new NodeWait(member, this.ports, (changed, woken) => {
+    const wait: NodeWait = new NodeWait(member, this.ports, (digests, woken) => {
       if (this.#isAhead(wait)) this.#ringHint.request(woken);
+      // A first digest is no change if the other replicas have reported the same. Otherwise, every start would cause more reads.
+      const changed = digests.flatMap(({ id, isFirst }) => (isFirst && this.#areAgreed(id) ? [] : id));
       this.#hintReaders(changed, woken);
     });
     this.#waits.set(member.node, wait);
     return wait;
+  }
+
+  #areAgreed(id: string): boolean {
+    return new Set([...this.#waits.values()].flatMap((wait) => wait.digestOf(id) ?? [])).size === 1;
   }
 
   #isAhead({ epoch }: NodeWait): boolean {

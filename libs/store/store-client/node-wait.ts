@@ -8,18 +8,20 @@ import {
   type RingMember,
   type RowKey,
   serviceContext,
-  type TriptychError,
+  TriptychError,
   WAIT_MAX_MS,
   WAIT_SPACING_MS,
   type WaitReply,
   type WaitRequest,
 } from '@app/contracts';
 import { backoffMs, type Cancel, type Clock, outsideCallers, pollTimers, type Random } from '@app/time';
-import { Subscription } from 'rxjs';
+import { last, map, Subscription } from 'rxjs';
 import type { StoreTransport } from './store-transport.js';
 
 /** How long a reply may take after the node has stopped waiting. */
 const REPLY_TIMEOUT_MS = 2_000;
+/** A node reports no lag while it holds the call, even if the follower is frozen. A live follower replaces its call sooner. */
+const JOURNAL_WAIT_MAX_MS = 15_000;
 const RETRY_MAX_MS = 5_000;
 /** For a node of 0.4.0. */
 const UNSUPPORTED_RETRY_MS = 30_000;
@@ -38,6 +40,19 @@ export interface JournalWait {
   readonly wake: () => void;
 }
 
+export interface NewDigest {
+  /** The id of the row. */
+  readonly id: string;
+  /** Whether the node has reported no digest of the row before. */
+  readonly isFirst: boolean;
+}
+
+function checkedReply(payload: unknown): WaitReply {
+  const { epoch, digests, areQuiet, woken } = (payload ?? {}) as Partial<WaitReply>;
+  if ([epoch, woken].every(Number.isSafeInteger) && [digests, areQuiet].every(Array.isArray)) return payload as WaitReply;
+  throw new TriptychError('WIRE_PROTOCOL', 'The response to a waiting call is malformed.');
+}
+
 export class NodeWait {
   /** The node's epoch. Null unless the last call has succeeded. */
   epoch: number | null = null;
@@ -52,11 +67,11 @@ export class NodeWait {
   #notBeforeMs = -Infinity;
   #failures = 0;
 
-  /** @param onOutcome called after each reply or failure, with the ids of the rows whose digests are new */
+  /** @param onOutcome called after each reply or failure */
   constructor(
     readonly member: RingMember,
     private readonly ports: NodeWaitPorts,
-    private readonly onOutcome: (changed: readonly string[], woken: number) => void,
+    private readonly onOutcome: (digests: readonly NewDigest[], woken: number) => void,
   ) {}
 
   /** Whether a call would fail, or must not be made yet after a failure. */
@@ -67,7 +82,12 @@ export class NodeWait {
 
   /** Whether the node will report the next change of the row. */
   covers(id: string): boolean {
-    return this.epoch !== null && typeof this.#digests.get(id) === 'string';
+    return this.epoch !== null && this.digestOf(id) !== null;
+  }
+
+  /** Returns the digest that the node has last reported for the row, if any. */
+  digestOf(id: string): string | null {
+    return this.#digests.get(id) ?? null;
   }
 
   setRows(rows: ReadonlyMap<string, RowKey>): void {
@@ -108,10 +128,11 @@ export class NodeWait {
     if (this.#rows.size + this.journals.size === 0) return void (this.epoch = null);
     const [rows, journals] = [[...this.#rows], [...this.journals]];
     const isKnown = this.epoch !== null && rows.every(([id]) => this.#digests.has(id));
+    const waitMaxMs = journals.length > 0 ? JOURNAL_WAIT_MAX_MS : WAIT_MAX_MS;
     const request: WaitRequest = {
-      waitMs: isKnown ? WAIT_MAX_MS : 0,
+      waitMs: isKnown ? waitMaxMs : 0,
       epoch: this.epoch ?? 0,
-      rows: rows.map(([id, { table, row }]) => ({ table, row, digest: this.#digests.get(id) ?? null })),
+      rows: rows.map(([id, { table, row }]) => ({ table, row, digest: this.digestOf(id) })),
       journals: journals.map((journal) => journal.request),
     };
     const context = serviceContext(nodeName, clock.monotonicMs() + request.waitMs + REPLY_TIMEOUT_MS);
@@ -120,20 +141,20 @@ export class NodeWait {
     call.add(
       transport
         .call(this.member, PATTERNS.wait, request, context)
+        .pipe(last(), map(checkedReply))
         .subscribe({
-          next: (reply) => this.#replied(reply as WaitReply, ids, journals),
+          next: (reply) => this.#replied(reply, ids, journals),
           error: (error: TriptychError) => this.#failed(error),
         }),
     );
   }
 
   #replied({ epoch, digests, areQuiet, woken }: WaitReply, ids: readonly string[], journals: readonly JournalWait[]): void {
-    const changed: string[] = [];
+    const changed: NewDigest[] = [];
     for (const [at, id] of ids.entries()) {
       const digest = digests[at] ?? null;
       if (!this.#rows.has(id) || this.#digests.get(id) === digest) continue;
-      // A first digest is no change. The readers that lacked this node are told that they are covered now.
-      if (digest !== null && typeof this.#digests.get(id) === 'string') changed.push(id);
+      if (digest !== null) changed.push({ id, isFirst: this.digestOf(id) === null });
       this.#digests.set(id, digest);
     }
     this.epoch = epoch;
