@@ -161,7 +161,7 @@ assert(
 export const LIMITS_VALID_MS = MINUTE_MS;
 /** How often an idle process reads the limits without a hint. An active one reads them more often. */
 export const LIMITS_IDLE_REFRESH_MS = 45_000;
-/** How often a process renews a limit that is overruled, and checks the limits that it publishes for 0.4.0. */
+/** How often a process renews the limits that it publishes for 0.4.0, and an overruled limit unless another has just done so. */
 export const LIMIT_RENEW_MS = 5 * MINUTE_MS;
 /** An overruled limit is withdrawn once its process has not renewed it for this long. */
 export const LIMIT_WITHDRAWN_AFTER_MS = HOUR_MS;
@@ -170,8 +170,12 @@ export const PUBLISHED_LIMITS_VALID_MS = 15 * MINUTE_MS;
 
 assert(LIMITS_IDLE_REFRESH_MS < LIMITS_VALID_MS, 'an idle process must still be able to evict');
 assert(
-  2 * LIMIT_RENEW_MS + CLOCK_SKEW_MAX_MS < Math.min(PUBLISHED_LIMITS_VALID_MS, LIMIT_WITHDRAWN_AFTER_MS),
-  'the limits of a running process must survive a failed renewal',
+  2 * (LIMIT_RENEW_MS + LIMITS_IDLE_REFRESH_MS) + CLOCK_SKEW_MAX_MS < PUBLISHED_LIMITS_VALID_MS,
+  'the notice of a running process must survive a failed renewal',
+);
+assert(
+  3 * (LIMIT_RENEW_MS + LIMITS_IDLE_REFRESH_MS) + CLOCK_SKEW_MAX_MS < LIMIT_WITHDRAWN_AFTER_MS,
+  'an overruled limit must survive a skipped renewal and a failed one',
 );
 
 // ---- Migrations

@@ -38,7 +38,7 @@ export const declarationItem = ({ table, name, isShared, declaredAs }: NamedList
   [table, name, isShared ? 'group' : 'user', declaredAs].join('.');
 
 /**
- * Emits the stored value once a quorum has it. Fails with the errors of a write.
+ * Emits once a quorum has the declaration. Fails with the errors of a write.
  * @param notice see limit-notices.ts in libs/services/retention
  */
 export function publishList(
@@ -46,14 +46,12 @@ export function publishList(
   list: Required<NamedList>,
   context: NextContext,
   notice?: object,
-): Observable<Uint8Array> {
+): Observable<unknown> {
   const whole = JSON.stringify({ schema: list.schema, lease: notice });
   const json = Buffer.byteLength(whole) <= SCHEMA_MAX_BYTES ? whole : JSON.stringify({ lease: notice });
   const operation = { kind: 'add', value: Buffer.from(`\u0001${json}`) } as const;
   const item = declarationItem(list);
-  return defer(() => store.write({ ...LIST_DECLARATIONS, item, operation, level: 'QUORUM' }, context())).pipe(
-    map(() => operation.value),
-  );
+  return defer(() => store.write({ ...LIST_DECLARATIONS, item, operation, level: 'QUORUM' }, context()));
 }
 
 /** Decodes the items of `LIST_DECLARATIONS`, most recently published first. */

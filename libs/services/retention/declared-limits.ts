@@ -33,7 +33,7 @@ import {
 } from '@app/contracts';
 import { readRow } from '@app/list-store';
 import type { Clock } from '@app/time';
-import { isSameDeclaration, type Notice, noticedLimits, noticeOf, withNotice } from './limit-notices.js';
+import { type Notice, noticedLimits, noticeOf } from './limit-notices.js';
 import {
   distinct,
   isRenewedIn,
@@ -53,8 +53,8 @@ export interface Declaration {
   readonly key: RowKey;
   readonly name: string;
   readonly limits: ListLimits;
-  /** Publishes the declaration with a notice, and emits its stored value. Absent if the process only reads the list, and so records nothing. */
-  readonly publish?: (notice: Notice, context: () => CallContext) => Observable<Uint8Array>;
+  /** Publishes the declaration with a notice. Absent if the process only reads the list, and so records nothing. */
+  readonly publish?: (notice: Notice, context: () => CallContext) => Observable<unknown>;
 }
 
 /** One read of the record. */
@@ -161,7 +161,7 @@ export class DeclaredList implements LimitSource {
   #hasFailed = false;
   #syncedAtMs = -Infinity;
   #renewedAtMs = -Infinity;
-  #published: { readonly limits: ListLimits; readonly value: Uint8Array } | null = null;
+  #published: ListLimits | null = null;
   #syncing$: Observable<unknown> | null = null;
 
   constructor(
@@ -224,7 +224,7 @@ export class DeclaredList implements LimitSource {
     const isRenewed = this.process.clock.monotonicMs() - this.#renewedAtMs < LIMIT_RENEW_MS;
     // A notice must be read again to delete by it.
     if (recorded.length === 0) return copy.lists === null && isRenewed && !isLimited(limits) ? of(null) : this.#renew();
-    const isPublished = missingIn(recorded, [limits]).length === 0 && sameLimits(this.#published?.limits ?? {}, widest(recorded));
+    const isPublished = missingIn(recorded, [limits]).length === 0 && sameLimits(this.#published ?? {}, widest(recorded));
     return this.isReadOnly || (isRenewed && isPublished) ? of(null) : this.#renew();
   }
 
@@ -259,7 +259,7 @@ export class DeclaredList implements LimitSource {
             const recorded = copy.lists === null ? this.#recorded : (copy.lists.get(this.#id) ?? []);
             const isNew = recorded.length + registered.length + declarations.length === 0;
             const noticed = isNew ? [] : noticedLimits(declarations, copy.lists === null ? [] : recorded, process.clock.wallMs());
-            return this.#record(copy, recorded, [...recorded, ...noticed], declarations[0]).pipe(
+            return this.#record(copy, recorded, [...recorded, ...noticed]).pipe(
               tap(() => this.#adopt([...recorded, ...noticed], { ...copy, isCurrent })),
             );
           }),
@@ -268,8 +268,7 @@ export class DeclaredList implements LimitSource {
     );
   }
 
-  /** @param stored the list's declaration in the store */
-  #record(copy: RecordCopy, recorded: readonly ListLimits[], earlier: readonly ListLimits[], stored?: Item): Observable<unknown> {
+  #record(copy: RecordCopy, recorded: readonly ListLimits[], earlier: readonly ListLimits[]): Observable<unknown> {
     const { store, clock, context } = this.process;
     const { limits, publish } = this.declaration;
     if (this.isReadOnly) return of(null);
@@ -278,19 +277,16 @@ export class DeclaredList implements LimitSource {
     const written = copy.lists === null ? [] : distinct([...missingIn(recorded, all), ...(isDue ? [limits] : [])]);
     const recorded$ = unlessDenied(recordLimits(store, this.#id, written, context)).pipe(
       tap(() => written.length > 0 && this.process.forget()),
-      concatMap((reply) => {
-        // Without `isInForce`, others add the notice to the record.
-        const notice = { ...noticeOf(all, clock.wallMs()), isInForce: copy.lists !== null && reply !== null };
-        // 0.4.0 applies the latest notice. While it may disagree, under a name that this process cannot read, ours must be renewed.
-        const isUndisputed = notice.isInForce && distinct(all).length === 1;
-        const value = this.#published && withNotice(this.#published, notice);
-        return isUndisputed && stored && value && isSameDeclaration(stored.value, value) ? of(value) : publish!(notice, context);
-      }),
+      // Even an unchanged notice is written: 0.4.0 applies the latest one under any name, and this process can read only its own.
+      // Without `isInForce`, others add the notice to the record.
+      concatMap((reply) =>
+        publish!({ ...noticeOf(all, clock.wallMs()), isInForce: copy.lists !== null && reply !== null }, context),
+      ),
     );
     return unlessDenied(recorded$).pipe(
-      tap((value) => {
-        [this.#isSettled, this.isReadOnly] = [true, value === null];
-        [this.#renewedAtMs, this.#published] = [clock.monotonicMs(), value && { limits: widest(all), value }];
+      tap((reply) => {
+        [this.#isSettled, this.isReadOnly] = [true, reply === null];
+        [this.#renewedAtMs, this.#published] = [clock.monotonicMs(), widest(all)];
       }),
     );
   }

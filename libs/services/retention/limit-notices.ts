@@ -35,14 +35,8 @@ function contentOf({ value }: Pick<Item, 'value'>): { readonly lease?: Notice } 
   }
 }
 
-export const withNotice = (declaration: Pick<Item, 'value'>, notice: Notice): Uint8Array =>
+export const withNotice = (declaration: Item, notice: Notice): Uint8Array =>
   Buffer.from(`\u0001${JSON.stringify({ ...contentOf(declaration), lease: notice })}`);
-
-/** Whether two values of a declaration differ at most in the time of their renewal. */
-export function isSameDeclaration(a: Uint8Array, b: Uint8Array): boolean {
-  const undated = (value: Uint8Array): Uint8Array => withNotice({ value }, { ...contentOf({ value }).lease, renewedAtMs: 0 });
-  return Buffer.compare(undated(a), undated(b)) === 0;
-}
 
 const noticeIn = (declaration: Item): Notice => Object(contentOf(declaration).lease ?? { followsOlder: true });
 

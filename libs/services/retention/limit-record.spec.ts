@@ -1,7 +1,14 @@
 /** Processes with different declarations, and the sweep, over one store in memory. */
 import { defer, NEVER, type Observable, of, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { LIST_DECLARATIONS, LIST_LIMITS, type RowKey, serviceContext, TriptychError } from '@app/contracts';
+import {
+  LIST_DECLARATIONS,
+  LIST_LIMITS,
+  PUBLISHED_LIMITS_VALID_MS,
+  type RowKey,
+  serviceContext,
+  TriptychError,
+} from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { declarationsIn, guardedStore, publishList, readerWithinLimits, registryOf, storedValue } from '@app/privacy';
@@ -240,7 +247,7 @@ describe('[F41] a process with hints', () => {
     return { app, calls, count: (call: string) => calls.filter((one) => one === call).length };
   }
 
-  it('reads the record every 30 seconds, keeps evicting, and does not rewrite an unchanged declaration', () => {
+  it('reads the record every 30 seconds, keeps evicting, and does not rewrite the record', () => {
     const { start, clock, stored } = cluster();
     const [{ app, calls, count }, replica] = [counted(start, { keepNewest: 1 }), counted(start, { keepNewest: 1 })];
     clock.advance(1_000);
@@ -248,9 +255,7 @@ describe('[F41] a process with hints', () => {
     clock.advance(4 * MINUTE_MS);
     expect(calls).toEqual(Array.from({ length: 8 }, () => 'list list-limits'));
     clock.advance(HOUR_MS);
-    expect([count('write list-declarations'), replica.count('write list-declarations'), count('write list-limits')]).toEqual([
-      0, 0, 0,
-    ]);
+    expect([count('write list-limits'), replica.count('write list-limits')]).toEqual([0, 0]);
     app.added('a', 'b');
     expect([app.items(), stored.items()]).toEqual([['b'], ['b']]);
   });
@@ -288,10 +293,9 @@ describe('[F41] a process with hints', () => {
     expect(notice()).toEqual(DAY);
   });
 
-  it('has the latest notice after a stricter process of 0.4.0 has stopped, even if that gave the list another name', () => {
-    const { start, clock, publishAsBefore, sweep, stored, memory } = cluster();
+  it('has the latest notice after a stricter process of 0.4.0 has stopped, under another name and unseen by any sweep', () => {
+    const { start, clock, publishAsBefore, stored, memory } = cluster();
     counted(start, DAY);
-    sweep();
     clock.advance(HOUR_MS);
     publishAsBefore(SECOND, 'basket');
     clock.advance(7 * MINUTE_MS);
@@ -299,17 +303,15 @@ describe('[F41] a process with hints', () => {
     expect(declarationsIn(items).map(({ declaredAs }) => declaredAs)).toEqual(['cart', 'basket']);
   });
 
-  it('keeps renewing its notice while store nodes of 0.4.0 deny it the record', () => {
-    const { start, clock } = cluster();
-    let writes = 0;
-    start(DAY, {
-      fault: (method, { row }) => {
-        if (method === 'write' && row === LIST_DECLARATIONS.row) writes++;
-        return row === LIST_LIMITS.row && DENIED;
-      },
-    });
-    clock.advance(HOUR_MS);
-    expect(writes).toBeGreaterThanOrEqual(12);
+  it.each([false, true])('renews its notice before 0.4.0 lets it lapse (record denied: %s)', (isDenied) => {
+    const { start, clock, stored, memory } = cluster();
+    start(DAY, { fault: (_, { row }) => isDenied && row === LIST_LIMITS.row && DENIED });
+    for (let minute = 0; minute < 60; minute++) {
+      clock.advance(MINUTE_MS);
+      const { items } = stored.answer(memory.list({ ...LIST_DECLARATIONS, limit: 1 }, context()));
+      const { lease } = storedValue(items[0]!.value) as { lease: { renewedAtMs: number } };
+      expect(clock.wallMs() - lease.renewedAtMs).toBeLessThan(PUBLISHED_LIMITS_VALID_MS);
+    }
   });
 });
 
