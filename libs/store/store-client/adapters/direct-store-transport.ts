@@ -5,7 +5,7 @@
  */
 import { type CallContext, PATTERNS } from '@app/contracts';
 import { encodeClientRequest } from '@app/store';
-import { type DirectClient, type WireIdentity, type WireServer, type WireState } from '@app/wire';
+import { DEFAULT_WIRE_LIMITS, type DirectClient, type WireIdentity, type WireServer, type WireState } from '@app/wire';
 import { Observable } from 'rxjs';
 import type { NodeAddress } from '../store-transport.js';
 import { Decoding, WireStoreTransport, type WireStoreTransportOptions } from './wire-store-transport.js';
@@ -49,6 +49,11 @@ export class DirectStoreTransport extends WireStoreTransport {
 
   override stateOf(node: NodeAddress): WireState['kind'] {
     return this.#isDirect(node) ? 'up' : super.stateOf(node);
+  }
+
+  /** The node in this process cannot fail unnoticed, so its unused connection needs only keepalives. */
+  protected override keepaliveMsTo(to: NodeAddress): number {
+    return to.node === this.#name ? DEFAULT_WIRE_LIMITS.keepaliveMs : super.keepaliveMsTo(to);
   }
 
   #isDirect({ node }: NodeAddress): boolean {

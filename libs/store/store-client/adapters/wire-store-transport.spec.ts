@@ -5,6 +5,7 @@ import { SeededRandom, SimClock } from '@app/time';
 import { type Demand, type WireIdentity, type WireLimits, WireServer } from '@app/wire';
 import { SimWireNetwork } from '../../../wire/src/testing/sim-wire-network.js';
 import type { NodeAddress } from '../store-transport.js';
+import { DirectStoreTransport } from './direct-store-transport.js';
 import { WireStoreTransport } from './wire-store-transport.js';
 
 const identityOf = (name: string): WireIdentity => ({ clusterId: 'test', name, role: 'store', schemaHash: 'schemas' });
@@ -82,6 +83,20 @@ describe('the wire as a store transport', () => {
       return sends;
     });
     expect(large).toBeLessThanOrEqual(small!);
+  });
+
+  it('rarely pings the node in its own process', () => {
+    const bench = new Bench();
+    const { network, clock, random } = bench;
+    const local = bench.node('a1');
+    const transport = new DirectStoreTransport({ identity: identityOf('gateway-a'), network, clock, random }, local.server);
+    transport.call(local, PATTERNS.watch, {}, bench.context()).subscribe({ error: () => {} });
+    clock.advance(1_000);
+    let sends = 0;
+    network.tap = () => void sends++;
+    clock.advance(60_000);
+    expect(network.connections).toBe(1);
+    expect(sends).toBeLessThanOrEqual(24);
   });
 
   it('grants a watch four parts of its first row at a time, and then credit only once in 16 beats', () => {

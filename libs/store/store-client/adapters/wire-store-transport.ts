@@ -109,6 +109,10 @@ export class WireStoreTransport implements StoreTransport {
     for (const { client } of this.#connections.values()) client.close();
   }
 
+  protected keepaliveMsTo(_node: NodeAddress): number {
+    return keepaliveMsFor(this.#nodeCount);
+  }
+
   #connectionTo(node: NodeAddress): Connection {
     const key = keyOf(node);
     const known = this.#connections.get(key);
@@ -118,7 +122,7 @@ export class WireStoreTransport implements StoreTransport {
       ...this.options,
       address,
       isRoutine,
-      limits: { ...connectionLimits(this.#nodeCount - 1), keepaliveMs: keepaliveMsFor(this.#nodeCount) },
+      limits: { ...connectionLimits(this.#nodeCount - 1), keepaliveMs: this.keepaliveMsTo(node) },
       ...(node.node !== undefined && { peer: node.node }),
     });
     const connection: Connection = { client, state: 'idle' };
