@@ -52,12 +52,13 @@ it('a gateway that was away while every store node moved learns the new addresse
 });
 
 describe('a gateway beside a store node', () => {
-  async function scene() {
+  async function scene(requiresTokens = false) {
     const pulls = vi.spyOn(StoreCalls.prototype, 'pull');
     onTestFinished(() => pulls.mockRestore());
     const cluster = agentCluster();
     const hosts = await cluster.threeHosts();
-    const gateway = (await cluster.start(cluster.directoriesOf('c').gateway)).agent as unknown as GatewayAgent;
+    const gateway = (await cluster.start(cluster.directoriesOf('c').gateway, { requiresTokens }))
+      .agent as unknown as GatewayAgent;
     gateway.follow(hosts.c.agent);
     await cluster.eventually(() => {
       expect(gateway.awaitsCertificate).toBe(false);
@@ -87,6 +88,14 @@ describe('a gateway beside a store node', () => {
     expect(gateway.tokenSecrets()).toEqual(['ab'.repeat(32)]);
     expect(JSON.stringify(gateway.state.entriesFor('store'))).not.toMatch(/PRIVATE KEY|invitation/);
     expect(await pullsIn(21)).toBe(3);
+  });
+
+  it('pulls until the cluster knows that it requires tokens', async () => {
+    const { c, pullsIn } = await scene(true);
+    while ((await pullsIn(1)) === 0);
+    const entry = c.agent.state.get('process/gateway-c1')!;
+    await c.agent.write(change('process/gateway-c1', { ...entry, requiresTokens: undefined }));
+    expect(await pullsIn(1)).toBe(1);
   });
 
   it('delivers an audit entry within a second', async () => {

@@ -91,6 +91,7 @@ export class GatewayAgent extends ClusterAgent {
     return (
       this.clock.monotonicMs() - this.#pulls.pulledAtMs >= BESIDE_STORE_INTERVAL_MS ||
       this.state.digestFor('gateway') !== store.state.digestFor('gateway') ||
+      Boolean(this.state.get(`process/${this.options.name}`)?.requiresTokens) !== Boolean(this.options.requiresTokens) ||
       this.#pulls.calls.hasReports ||
       this.certificates.needsUpdate
     );
