@@ -333,9 +333,11 @@ export class FrameLink implements ChannelEvents {
     const { heartbeatIntervalMs } = this.#limits;
     const tickMs = this.#clock.activity?.toTick(heartbeatIntervalMs) ?? heartbeatIntervalMs;
     const earlyMs = tickMs > heartbeatIntervalMs ? tickMs - TICK_MS : tickMs;
+    const dueMs = this.#clock.monotonicMs() + heartbeatIntervalMs;
     this.#checkIn(earlyMs, () => {
-      if (earlyMs === heartbeatIntervalMs || (this.#isUnused && this.#receivedBytes > 0)) this.#heartbeat();
-      else this.#checkIn(heartbeatIntervalMs - earlyMs, () => this.#heartbeat());
+      const leftMs = earlyMs === heartbeatIntervalMs ? 0 : dueMs - this.#clock.monotonicMs();
+      if (leftMs <= 0 || (this.#isUnused && this.#receivedBytes > 0)) this.#heartbeat();
+      else this.#checkIn(leftMs, () => this.#heartbeat());
     });
   }
 

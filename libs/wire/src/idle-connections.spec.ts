@@ -30,12 +30,12 @@ function scene(mayServerIdle: boolean) {
 }
 
 describe('a connection of an active process', () => {
-  function activeScene(keepaliveMs: number) {
+  function activeScene(keepaliveMs: number, lateMs = 0) {
     const wire = new SimWire({ handlers: { echo: (payload) => of(payload) } });
     const base = idling(wire.clock);
     const firedAtMs: number[] = [];
     const after: Clock['after'] = (delayMs, task) =>
-      base.after(delayMs, () => {
+      base.after(delayMs + lateMs, () => {
         firedAtMs.push(Math.round(wire.clock.monotonicMs()));
         task();
       });
@@ -65,6 +65,16 @@ describe('a connection of an active process', () => {
     wire.clock.advance(1_499);
     expect(client.isConnected).toBe(true);
     wire.clock.advance(502);
+    expect(client.isConnected).toBe(false);
+  });
+
+  it('excuses the lag of its process once per heartbeat', () => {
+    const { wire, client } = activeScene(10_000, 100);
+    wire.see(client.call('echo', 1, wire.context()));
+    wire.clock.advance(1_200);
+    wire.network.frozen = true;
+    wire.see(client.call('echo', 1, { ...wire.context(), deadlineMs: Infinity }));
+    wire.clock.advance(4 * (500 + 100) + 1);
     expect(client.isConnected).toBe(false);
   });
 });

@@ -1,4 +1,4 @@
-import { type Cancel, type Clock, SimClock } from '@app/time';
+import { Activity, type Cancel, type Clock, SimClock } from '@app/time';
 import { expect, it, vi } from 'vitest';
 import { EventLoopLag } from './event-loop-lag.js';
 
@@ -57,6 +57,26 @@ it('sheds only the requests beyond the first few of each turn', () => {
     expect(shedOf(arrivals)).toBe(shed);
     pass(320);
   }
+});
+
+it('a timer that is set halfway between two ticks reports no lag', () => {
+  const sim = new SimClock();
+  let readings = 0;
+  const clock = { wallMs: () => 0, monotonicMs: () => sim.monotonicMs() + readings++ / 1_000, after: sim.after.bind(sim) };
+  const lagsMs = Array.from({ length: 10 }, (_, step) => {
+    const activity = new Activity(clock);
+    const stop = activity.start();
+    const lateness = new EventLoopLag({ ...clock, activity }, 500);
+    sim.advance(249);
+    readings += 990 + step;
+    lateness.start();
+    sim.advance(700);
+    const { lagMs } = lateness;
+    lateness.stop();
+    stop();
+    return lagMs;
+  });
+  expect(Math.max(...lagsMs)).toBeLessThan(1);
 });
 
 it('a single pause does not count, however long', () => {

@@ -94,7 +94,9 @@ export class EventLoopLag {
 
   #runIn(delayMs: number, nowMs: number): void {
     const { activity } = this.clock;
-    this.#dueMs = activity?.isIdle ? Infinity : nowMs + (activity?.toTick(delayMs) ?? delayMs);
-    this.#cancel = this.#timers.after(delayMs, () => this.#run());
+    // The timer gets the rounded delay, because a second rounding could select another tick.
+    const toTickMs = activity?.toTick(delayMs) ?? delayMs;
+    this.#dueMs = activity?.isIdle ? Infinity : nowMs + toTickMs;
+    this.#cancel = this.#timers.after(toTickMs, () => this.#run());
   }
 }

@@ -3,7 +3,7 @@
  */
 import { Subscription } from 'rxjs';
 import { nodeId, type NodeId } from '@app/contracts';
-import { SeededRandom, SimClock } from '@app/time';
+import { Activity, SeededRandom, SimClock } from '@app/time';
 import { describe, expect, it } from 'vitest';
 import { codeOf } from '../../testing/code-of.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
@@ -25,14 +25,17 @@ class Scene {
   #stalledUntilMs = -Infinity;
   readonly detector: FailureDetector;
 
-  constructor(peers: readonly NodeId[] = [B1, C1]) {
+  constructor(peers: readonly NodeId[] = [B1, C1], { hasTicks = false } = {}) {
     const { clock } = this;
+    const own = {
+      wallMs: () => clock.wallMs(),
+      monotonicMs: () => clock.monotonicMs(),
+      after: (delayMs: number, task: () => void) => clock.after(delayMs, () => this.#awake(task)),
+    };
+    const activity = new Activity(own);
+    if (hasTicks) activity.start();
     this.detector = new FailureDetector({
-      clock: {
-        wallMs: () => clock.wallMs(),
-        monotonicMs: () => clock.monotonicMs(),
-        after: (delayMs, task) => clock.after(delayMs, () => this.#awake(task)),
-      },
+      clock: hasTicks ? { ...own, activity } : own,
       random: new SeededRandom(3),
       peers: () => peers,
       isUnconnected: (node) => this.unconnected.has(node),
@@ -100,6 +103,18 @@ describe('[D6] a peer is down when it does not answer', () => {
     scene.clock.advance(60_000);
     scene.behaviour.set(B1, 'answers');
     expect(scene.until('b1 up, c1 up', 5_000)).toBeLessThanOrEqual(SETTINGS.retryMaxMs + 2);
+  });
+
+  it('is down on the third tick after its heartbeat, although the heartbeat was a little late', () => {
+    const scene = new Scene([B1], { hasTicks: true });
+    scene.clock.advance(5_100);
+    scene.behaviour.set(B1, 'silent');
+    const lateAtMs = scene.pings.at(-1)!.atMs + SETTINGS.heartbeatMs + 5;
+    scene.clock.advance(lateAtMs - 10 - scene.clock.monotonicMs());
+    scene.stall(10);
+    scene.clock.advance(10);
+    expect(scene.pings.at(-1)!.atMs).toBe(lateAtMs);
+    expect(scene.until('b1 silent', 5_000)).toBe(SETTINGS.downAfterMs - 5);
   });
 
   it('is sent heartbeats only without other traffic, and any answer counts', () => {

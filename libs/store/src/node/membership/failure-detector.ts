@@ -30,7 +30,7 @@
  */
 import type { Subscription } from 'rxjs';
 import type { CallContext, NodeId } from '@app/contracts';
-import { afterNoticing, backoffMs, type Cancel, type Clock, type Random } from '@app/time';
+import { afterNoticing, backoffMs, type Cancel, type Clock, type Random, STOOD_STILL_MS } from '@app/time';
 import { Silence } from '../../core/snitch/silence.js';
 import { backgroundCall } from '../ask-peer.js';
 
@@ -246,8 +246,10 @@ export class FailureDetector {
     const openMs = ({ silence: { openSinceMs } }: Peer): number => (openSinceMs === null ? 0 : nowMs - openSinceMs);
     const isQuiet = (peer: Peer): boolean => openMs(peer) === 0 && nowMs - peer.silence.heardAtMs >= heartbeatMs - beatMs / 2;
     const due = this.#nextHeartbeats(up.filter(isQuiet));
+    // Ticks keep their phase, so a beat can come a little less than a whole number of beats after a late one.
+    const slackMs = clock.activity === undefined ? 0 : STOOD_STILL_MS;
     for (const peer of up) {
-      if (openMs(peer) >= downAfterMs) this.#markDown(peer, 'silent');
+      if (openMs(peer) + slackMs >= downAfterMs) this.#markDown(peer, 'silent');
       else if (openMs(peer) > 0 || due.has(peer)) this.#ping(peer);
     }
     for (const { node, cancelRetry } of [...this.#peers.values()]) {
