@@ -41,9 +41,11 @@ it('writes the files that ship the project, under its name', () => {
   expect(read('deploy/shop.service')).toMatch(/^DynamicUser=yes$/m);
   expect(read('deploy/shop.service')).not.toMatch(/^(User|StateDirectory|CacheDirectory)=|--data/m);
   expect(read('deploy/kubernetes.yaml').match(/secret(Name|Ref|KeyRef): \S+|claimName|hostPath/g)).toEqual(['secretName: shop']);
-  // The unit is as hardened as Triptych's own, and stops in the same way.
+  // The unit is as hardened as Triptych's own, and stops in the same way, with 20 more seconds for its followers.
   const supervision = (unit: string): string => unit.slice(unit.indexOf('Restart=always')).replaceAll(/^#.*/gm, '');
-  expect(supervision(read('deploy/shop.service'))).toBe(supervision(readFileSync('deploy/systemd/triptych.service', 'utf8')));
+  const own = readFileSync('deploy/systemd/triptych.service', 'utf8');
+  const withFollowers = own.replace(/(?<=^TimeoutStopSec=)\d+/m, (seconds) => `${Number(seconds) + 20}`);
+  expect(supervision(read('deploy/shop.service'))).toBe(supervision(withFollowers));
 });
 
 it('writes nothing if the name is invalid or taken, or if a step fails', () => {
