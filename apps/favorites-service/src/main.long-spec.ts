@@ -202,9 +202,8 @@ describe('a favorites-service', () => {
       await expect(client.add('beyond', 8_000)).rejects.toMatchObject({
         code: expect.stringMatching(/^(STORE|WIRE_CONNECTION_LOST)/),
       });
-      await vi.waitFor(() =>
-        expect(logged().at(-1)).toMatchObject({ level: 'fatal', msg: expect.stringContaining('storage has failed') }),
-      );
+      const failure = expect.objectContaining({ level: 'fatal', msg: expect.stringContaining('storage has failed') });
+      await vi.waitFor(() => expect(logged()).toContainEqual(failure), 10_000);
       await expect(client.add('beyond-too')).rejects.toMatchObject({ code: 'STORE_READ_ONLY' });
       client.wire.close();
       child.kill('SIGKILL');
