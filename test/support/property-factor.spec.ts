@@ -1,17 +1,18 @@
-import fc, { assert as namedAssert } from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-it('a property makes its number of runs times the factor of the suite', () => {
+it('a property makes its number of runs times the factor of the suite', async () => {
   const factor = Number(process.env['TRIPTYCH_PROPERTY_FACTOR'] ?? 1);
-  const runsOf = (assert: typeof fc.assert, parameters?: { numRuns: number }) => {
+  const runsOf = async (parameters?: { numRuns: number }): Promise<number> => {
     let count = 0;
-    assert(
-      fc.property(fc.integer(), () => void count++),
+    await fc.assert(
+      fc.property(fc.integer(), () => {
+        count++;
+      }),
       parameters,
     );
     return count;
   };
-  expect(runsOf(fc.assert)).toBe(100 * factor);
-  expect(runsOf(fc.assert, { numRuns: 7 })).toBe(7 * factor);
-  expect(runsOf(namedAssert, { numRuns: 7 })).toBe(7 * factor);
+  expect(await runsOf()).toBe(100 * factor);
+  expect(await runsOf({ numRuns: 7 })).toBe(7 * factor);
 });

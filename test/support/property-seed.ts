@@ -1,5 +1,5 @@
 /** Seeds every property, so that a commit always gives the same result. The long suite explores other cases on each commit. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const isLong = Boolean(process.env['TRIPTYCH_PROPERTY_FACTOR']);
 fc.configureGlobal({ seed: isLong ? (await import('./commit-under-test.js')).COMMIT.seed : 1 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ProtocolError, ReplyParser } from './reply-parser.js';
 
 /** Returns the replies, followed by 'invalid' if the parser rejected the rest. */
@@ -50,16 +50,16 @@ const encode = (all: typeof replies extends fc.Arbitrary<infer T> ? T : never): 
   all.map((r) => `VA ${r.value.length} f${r.flags} c${r.cas} O${r.opaque}${r.hasWon ? ' W' : ''}\r\n${r.value}\r\n`).join('');
 const cuts = fc.array(fc.nat());
 
-it('parses replies however they are split', () => {
-  fc.assert(
+it('parses replies however they are split', async () => {
+  await fc.assert(
     fc.property(replies, cuts, (all, at) => {
       expect(parse(Buffer.from(encode(all), 'latin1'), at)).toEqual(all);
     }),
   );
 });
 
-it('rejects damaged input only with a ProtocolError, and with the same result however it is split', () => {
-  fc.assert(
+it('rejects damaged input only with a ProtocolError, and with the same result however it is split', async () => {
+  await fc.assert(
     fc.property(replies, noise, fc.nat(), fc.nat(3), cuts, (all, inserted, place, removed, at) => {
       const text = encode(all);
       const start = place % (text.length + 1);

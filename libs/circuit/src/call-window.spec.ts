@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { callWindow, isTripped, type WindowReading } from './call-window.js';
 import { storeRead, type CallWindowPolicy } from './circuit-policy.js';
@@ -43,8 +43,8 @@ const entries = fc.array(
 );
 
 describe('a window', () => {
-  it('always matches a count of the calls themselves', () => {
-    fc.assert(
+  it('always matches a count of the calls themselves', async () => {
+    await fc.assert(
       fc.property(policies, entries, fc.nat({ max: 1_000 }), (policy, sequence, beganMs) => {
         const window = callWindow(policy, beganMs);
         let calls: Call[] = [];

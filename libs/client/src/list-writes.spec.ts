@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClientError } from './client-error.js';
 import type { HttpRequest } from './core/index.js';
@@ -218,7 +218,7 @@ it('writes made at once have the results that they have one after another, whate
   const steps = fc.array(fc.record({ type, film, position, waitMs: fc.constantFrom(0, 0, 0, 120) }), { maxLength: 25 });
   const faults = fc.array(fc.constantFrom<Reply | 'uncertain' | undefined>(undefined, 'uncertain', lost), { maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(steps, faults, async (script, failures) => {
+    fc.property(steps, faults, async (script, failures) => {
       const run = async (isAtOnce: boolean) => {
         const left = isAtOnce ? [...failures] : [];
         const { cluster, gateways, favorites } = setUp(() => left.shift());

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { gatewayOrder } from './core/index.js';
 import type { ClientOptions } from './interfaces.js';
@@ -89,9 +89,9 @@ describe('a client with gateways in several regions', () => {
     expect(() => new ScriptedGateways(() => 'never', options)).toThrow(message);
   });
 
-  it('tries every gateway once, and healthy ones first', () => {
+  it('tries every gateway once, and healthy ones first', async () => {
     const regions = fc.array(fc.array(fc.boolean(), { minLength: 1, maxLength: 6 }), { minLength: 1, maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(regions, fc.nat(100), (avoided, first) => {
         const records = avoided.flat().map((isAvoided) => ({ failures: 0, avoidedUntilMs: isAvoided ? 1 : -1 }));
         let next = 0;

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkPath } from './check.js';
 import type { ClientError } from './client-error.js';
@@ -143,10 +143,10 @@ describe('a path', () => {
     expect(gateways.sent).toEqual([]);
   });
 
-  it('that is accepted stays as it is in a URL parser', () => {
+  it('that is accepted stays as it is in a URL parser', async () => {
     const parts = fc.constantFrom('/', '/', '/a', '/a', 'b', '.', '..', '%2e', '%2F', '\\', '\t', '#', '@', ':', '~', ';');
     let accepted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(parts, { maxLength: 6 }), (pieces) => {
         const path = pieces.join('');
         try {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClientStorage } from './index.js';
 import { openSession } from './session.js';
@@ -112,7 +112,7 @@ describe('writes at the same moment', () => {
       { maxLength: 20 },
     );
     await fc.assert(
-      fc.asyncProperty(steps, async (script) => {
+      fc.property(steps, async (script) => {
         const { gateways, client } = tokensThatNameWrites();
         const acknowledged: Record<string, string[]> = { favorites: [], bookmarks: [] };
         const reads: Promise<void>[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { AUDIT_ENTRIES_MAX, ClusterState } from './cluster-state.js';
 import { change, type StateChanges } from './state-keys.js';
@@ -8,11 +8,11 @@ const at = (nowMs: number) => ({ wallMs: () => nowMs });
 const copyAt = (nowMs: number) => new ClusterState({}, at(nowMs));
 const pull = (to: ClusterState, from: ClusterState) => to.merge(from.entriesFor('store'));
 
-it('copies converge after any writes, merges and clock skews, and a write supersedes what its writer has seen', () => {
+it('copies converge after any writes, merges and clock skews, and a write supersedes what its writer has seen', async () => {
   const copy = fc.nat(2);
   const step = fc.record({ kind: fc.constantFrom('set', 'delete', 'default', 'pull'), on: copy, from: copy, value: fc.nat(9) });
   const skews = fc.array(fc.constantFrom(0, 1, 5 * DAY_MS), { minLength: 3, maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(skews, fc.array(step, { maxLength: 30 }), (skewsMs, steps) => {
       const copies = skewsMs.map((skewMs) => copyAt(1_000 + skewMs));
       for (const { kind, on, from, value } of steps) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { UsageError } from '@app/terminal';
 import { type JoinToken, readJoinToken, textOfToken } from './join-token.js';
@@ -15,9 +15,9 @@ it.each([`${TEXT}\r\n`, `\uFEFF ${TEXT}`, `“${TEXT}”`, `${TEXT.slice(0, 40)}
   expect(readJoinToken(text)).toEqual(TOKEN);
 });
 
-it('reads any altered text as a token, or rejects it without repeating the secret', () => {
+it('reads any altered text as a token, or rejects it without repeating the secret', async () => {
   const position = fc.nat(TEXT.length);
-  fc.assert(
+  await fc.assert(
     fc.property(position, position, fc.string({ unit: 'binary', maxLength: 4 }), (from, to, inserted) => {
       let result: unknown;
       try {

@@ -5,7 +5,7 @@ import http from 'node:http';
 import net, { type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '@app/time';
 import { readDnsFile } from './dns-file.js';
@@ -94,9 +94,9 @@ describe('the file', () => {
   });
 });
 
-it('a damaged ownership record is rejected, or read exactly as it is', () => {
+it('a damaged ownership record is rejected, or read exactly as it is', async () => {
   const text = encodeRouting(routing(7, US, target('eu', '2001:db8::1', { isDrained: true }))).join('|');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 9, max: text.length }), fc.nat(2), fc.string({ maxLength: 2 }), (at, cut, added) => {
       const strings = (text.slice(0, at) + added + text.slice(at + cut)).split('|');
       let again: string[];
@@ -111,10 +111,10 @@ it('a damaged ownership record is rejected, or read exactly as it is', () => {
   );
 });
 
-it('no damaged or reflected message passes as a signed response', () => {
+it('no damaged or reflected message passes as a signed response', async () => {
   const request = signRequest(encodeRequest({ id: 1, opcode: 0, name: 'a.test', type: TYPE.TXT }), key, 0);
   const edits = fc.array(fc.tuple(fc.nat(request.bytes.length - 1), fc.nat(255)), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(edits, fc.nat(3), (changes, cut) => {
       const bytes = Buffer.from(request.bytes.subarray(0, request.bytes.length - cut));
       bytes[2] = 0x80;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '@app/time';
 import { pendingBatch } from './batch.js';
@@ -13,8 +13,8 @@ const INVALID = expect.objectContaining({ code: 'RETRY_TOKEN_INVALID' });
 describe('a batch token', () => {
   const token = sealBatchToken(pendingOf(Uint8Array.of(1, 2, 3)), 'ann', [OLD])!;
 
-  it('returns any state unchanged, also after a key rotation', () => {
-    fc.assert(
+  it('returns any state unchanged, also after a key rotation', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2_000 }), (state) => {
         expect(openBatchToken(sealBatchToken(pendingOf(state), 'ann', [OLD])!, 'ann', [NEW, OLD])).toEqual(pendingOf(state));
       }),

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Item, type Operation, type Placement, type TriptychError } from '@app/contracts';
 import type { PendingWrite } from './list-store.js';
@@ -54,8 +54,8 @@ function refusalOf(text: string, principalName = 'ann', secrets = [NEW, OLD]): s
 const REFUSAL = 'RETRY_TOKEN_INVALID: the retry token is invalid or belongs to another principal';
 
 describe('retry token', () => {
-  it('gives back, to its principal, exactly the write that was sealed', () => {
-    fc.assert(
+  it('gives back, to its principal, exactly the write that was sealed', async () => {
+    await fc.assert(
       fc.property(pendingWrite, name, (pending, principalName) => {
         const token = sealRetryToken(pending, principalName, [NEW])!;
         expect(token).toMatch(/^[A-Za-z0-9_-]+$/);
@@ -88,11 +88,11 @@ describe('retry token', () => {
     expect(forged.filter((text) => refusalOf(text) !== REFUSAL)).toEqual([]);
   });
 
-  it('refuses any other text', () => {
+  it('refuses any other text', async () => {
     expect(refusalOf('')).toBe(REFUSAL);
     const token = sealRetryToken(ADD, 'ann', [NEW])!;
-    fc.assert(fc.property(fc.string({ maxLength: 200 }), (text) => refusalOf(text) === REFUSAL));
-    fc.assert(fc.property(fc.string({ minLength: 1, maxLength: 4 }), (tail) => refusalOf(token + tail) === REFUSAL));
+    await fc.assert(fc.property(fc.string({ maxLength: 200 }), (text) => refusalOf(text) === REFUSAL));
+    await fc.assert(fc.property(fc.string({ minLength: 1, maxLength: 4 }), (tail) => refusalOf(token + tail) === REFUSAL));
   });
 
   it('serves no other principal', () => {

@@ -1,11 +1,11 @@
 import { createHmac } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { seal, unseal } from './seal.js';
 
-it('is HMAC-SHA256 as node:crypto has it, whatever was sealed before under whichever key', () => {
+it('is HMAC-SHA256 as node:crypto has it, whatever was sealed before under whichever key', async () => {
   const bytes = (minLength: number) => fc.uint8Array({ minLength, maxLength: 300 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(bytes(16), { minLength: 1, maxLength: 3 }),
       fc.array(fc.tuple(fc.nat(2), fc.string(), bytes(0))),

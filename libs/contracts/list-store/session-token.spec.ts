@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvariantViolation, type TriptychError } from '@app/contracts';
 import type { SealSecret } from './seal.js';
@@ -22,9 +22,9 @@ const isRefused = (...[text, principal, secrets]: Parameters<typeof open>): bool
 };
 
 describe('a session token', () => {
-  it('returns what was seen of each row last, as the engine wrote it, and nothing of other rows', () => {
+  it('returns what was seen of each row last, as the engine wrote it, and nothing of other rows', async () => {
     const bytes = fc.uint8Array({ maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.constantFrom('ann', 'bob', 'cy'), bytes), { maxLength: 8 }), (replies) => {
         let token = EMPTY;
         for (const [user, seen] of replies) token = token.after(row(user), seen);
@@ -75,13 +75,13 @@ describe('a session token', () => {
     ]);
   });
 
-  it('refuses a text with any one character changed, cut short, too long, or made by others', () => {
+  it('refuses a text with any one character changed, cut short, too long, or made by others', async () => {
     const text = EMPTY.after(row('ann'), Buffer.alloc(40, 'seen')).seal('ann', [NEW]);
     const forged = text
       .split('')
       .flatMap((character, at) => [text.slice(0, at), text.slice(0, at) + (character === 'A' ? 'B' : 'A') + text.slice(at + 1)]);
     expect(forged.filter((each) => !isRefused(each, 'ann', [NEW]))).toEqual([]);
     expect(isRefused('A'.repeat(SESSION_TOKEN_MAX_LENGTH + 4), 'ann', [NEW])).toBe(true);
-    fc.assert(fc.property(fc.string({ maxLength: 100 }), (any) => isRefused(any, 'ann', [NEW])));
+    await fc.assert(fc.property(fc.string({ maxLength: 100 }), (any) => isRefused(any, 'ann', [NEW])));
   });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { fractionBetween } from './fraction-between.js';
 
@@ -16,8 +16,8 @@ const neighbours = (shared: number): fc.Arbitrary<string[]> =>
     .map(([length, endings]) => endings.map((each) => `${'T'.repeat(length)}${each}`).sort());
 
 describe('a position between two others', () => {
-  it('is valid and in order, whatever the neighbours record and however long they are', () => {
-    fc.assert(
+  it('is valid and in order, whatever the neighbours record and however long they are', async () => {
+    await fc.assert(
       fc.property(neighbours(233), fc.stringMatching(/^[0-9A-Za-z]{0,16}$/), ([low, high], writer) => {
         const position = fractionBetween(low!, high!, writer)!;
         expect(VALID.test(position) && low! < position && position < high!).toBe(true);
@@ -26,9 +26,9 @@ describe('a position between two others', () => {
     );
   });
 
-  it('differs from that of a concurrent writer, and leaves room between the two', () => {
+  it('differs from that of a concurrent writer, and leaves room between the two', async () => {
     const writers = fc.uniqueArray(fc.stringMatching(/^[0-9A-Za-z]{8}$/), { minLength: 2, maxLength: 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(neighbours(20), writers, ([low, high], both) => {
         const [first, second] = both.map((writer) => fractionBetween(low!, high!, writer)!).sort() as [string, string];
         const third = fractionBetween(first, second, 'third')!;
@@ -44,9 +44,9 @@ describe('a position between two others', () => {
     expect(new Set(positions).size).toBe(100);
   });
 
-  it('runs out only after a thousand inserts that each go on a random side of the previous one', () => {
-    fc.assert(
-      fc.property(fc.infiniteStream(fc.noBias(fc.boolean())), (sides) => {
+  it('runs out only after a thousand inserts that each go on a random side of the previous one', async () => {
+    await fc.assert(
+      fc.property(fc.iterator(fc.noBias(fc.boolean()), { minLength: Infinity }), (sides) => {
         let [low, high, count] = ['T1', 'T2', 0];
         for (const isAbove of sides) {
           const position = fractionBetween(low, high, 'Jk0abcde2');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jsonErrorPosition, parseJson } from './json-text.js';
 
@@ -31,8 +31,8 @@ describe('JSON as people save it', () => {
     expect(refusal(bytes)).toEqual(message);
   });
 
-  it('names the right place of a comment before any value', () => {
-    fc.assert(
+  it('names the right place of a comment before any value', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.jsonValue(), { minLength: 1, maxLength: 5 }), fc.nat(4), (values, place) => {
         const at = place % values.length;
         const lines = values.map((value, index) => `${index === at ? '# here ' : ''}${JSON.stringify(value)}`);

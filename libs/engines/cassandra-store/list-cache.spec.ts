@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Observable, of } from 'rxjs';
 import { simCaches } from '@app/cache/testing';
 import type { CallContext, ConsistencyLevel } from '@app/contracts';
@@ -161,9 +161,9 @@ describe('races', () => {
     expect([tv.list(), tv.session.cache]).toEqual([['heat'], 'miss']);
   });
 
-  it('no device sees an older list, whichever invalidations are lost', () => {
+  it('no device sees an older list, whichever invalidations are lost', async () => {
     const step = fc.tuple(fc.nat(2), fc.constantFrom('a', 'b', 'lossy'), fc.constantFrom('list', 'list', 'has', 'add'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 30, maxLength: 60 }), (steps) => {
         const { device } = scene();
         const devices = [0, 1, 2].map(() => ({ ...device(), known: 0 }));

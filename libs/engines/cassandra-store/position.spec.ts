@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '@app/time';
 import type { Place } from './partitions.js';
@@ -19,8 +19,8 @@ describe('positions', () => {
     expect(new Set(positions).size).toBe(4);
   });
 
-  it('keep any series of placements in order', () => {
-    fc.assert(
+  it('keep any series of placements in order', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(), fc.constantFrom('before', 'after'))), (steps) => {
         const list: Place[] = [{ item: '0', position: lastPosition(NOW, mark) }];
         steps.forEach(([near, side], step) => {

@@ -1,5 +1,5 @@
 import { checkHistory } from '@app/history';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Side } from './migration-plan.js';
 import { MigratingDevices } from './testing/migrating-devices.js';
@@ -29,8 +29,8 @@ function changeStore(devices: MigratingDevices, serving: Side, without?: Step): 
 }
 
 describe('a migration, while devices add, remove and read through two gateways that follow its steps one after the other', () => {
-  it('loses no acknowledged add, and brings no removed film back, there and back again', () => {
-    fc.assert(
+  it('loses no acknowledged add, and brings no removed film back, there and back again', async () => {
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const devices = new MigratingDevices(seed);
         migrate(devices);

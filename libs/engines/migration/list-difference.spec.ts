@@ -1,5 +1,5 @@
 import type { Item } from '@app/contracts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { listDifference, type ListStep } from './list-difference.js';
 
@@ -36,13 +36,13 @@ describe('the difference of two lists', () => {
     expect(listDifference(items('abcdefg'), items('bcdefga')).steps).toEqual([{ kind: 'move', item: 'a', after: null }]);
   });
 
-  it('makes any list equal to any other', () => {
+  it('makes any list equal to any other', async () => {
     const list = fc
       .uniqueArray(fc.tuple(fc.constantFrom(...'abcdefghijkl'.split('')), fc.integer({ min: 0, max: 1 })), {
         selector: ([name]) => name,
       })
       .map((all) => all.map(([name, value]) => item(name, value)));
-    fc.assert(
+    await fc.assert(
       fc.property(list, list, (wanted, present) => {
         const { steps } = listDifference(wanted, present);
         expect(applied(present, steps)).toEqual(wanted);

@@ -2,7 +2,7 @@ import type { CallContext, Item, Operation, Placement } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { concatMap, defer, firstValueFrom, lastValueFrom } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type ListCopyPorts, repairList } from './repair-list.js';
@@ -84,7 +84,7 @@ describe('repairing a list', () => {
 
   it('ends with equal lists while a user changes both, whatever the order of events', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.integer(), async (seed) => {
+      fc.property(fc.integer(), async (seed) => {
         const random = new SeededRandom(seed);
         [source, target] = [new MemoryListStore(clock), new MemoryListStore(clock)];
         await add(source, 'abcdef');

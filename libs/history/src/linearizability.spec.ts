@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Operation, ReadOperation, WriteOperation } from './history.js';
 import { findNonLinearizable, HistoryTooLarge, MAX_FILMS, MAX_OPEN } from './linearizability.js';
@@ -105,10 +105,10 @@ describe('against every order of the operations', () => {
     .array(fc.oneof(anyWrite, anyRead), { maxLength: 6 })
     .map((operations) => operations.map((operation, i) => ({ ...operation, id: `${i}` })));
 
-  it('agrees on every small history', () => {
+  it('agrees on every small history', async () => {
     let good = 0;
     let bad = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(history, (operations) => {
         const expected = hasSomeOrder(operations);
         if (expected) good++;

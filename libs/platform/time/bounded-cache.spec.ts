@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BoundedCache } from './bounded-cache.js';
 import { heapBytesOf } from './heap-bytes.js';
 
-it('holds the most recently used entries that fit its bytes and its count', () => {
+it('holds the most recently used entries that fit its bytes and its count', async () => {
   const empty = new BoundedCache<number, null>({ maxBytes: Infinity });
   empty.set(0, null, 0);
   const [ownBytes, maxBytes, maxEntries] = [empty.bytes, 3_000, 5];
@@ -27,7 +27,7 @@ it('holds the most recently used entries that fit its bytes and its count', () =
       return cache.bytes === total() && cache.size === model.length && model.every((one) => cache.peek(one.key) === one.bytes);
     });
   });
-  expect(() => fc.assert(property)).not.toThrow();
+  await fc.assert(property);
 });
 
 it('admits a new key into a full cache only when it returns soon', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ID_PATTERN } from '@app/contracts';
 import { erasureView, parseErasures, parseUserIds } from './saved-files.js';
@@ -26,7 +26,7 @@ it('names a line that is not a user id', () => {
   expect(() => parseUserIds('ann\n\nbob,2026-12-24')).toThrow('line 3 is "bob,2026-12-24"');
 });
 
-it('returns only valid ids, or names the fault, whatever the input', () => {
+it('returns only valid ids, or names the fault, whatever the input', async () => {
   const input = fc.oneof(
     fc.string({ unit: 'binary' }),
     fc.string(),
@@ -41,5 +41,5 @@ it('returns only valid ids, or names the fault, whatever the input', () => {
       return /^(the file|line \d+|\w+ of record \d+)/.test((error as Error).message);
     }
   };
-  fc.assert(fc.property(input, fc.constantFrom(...parsers), holds), { seed: 1, numRuns: 500 });
+  await fc.assert(fc.property(input, fc.constantFrom(...parsers), holds), { seed: 1, numRuns: 500 });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { AsyncSubject, map, NEVER, Observable, Subscription } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { CassandraListStore } from '@app/cassandra-store';
@@ -56,7 +56,7 @@ describe('[F40] a list with limits', () => {
     { keepNewest: 2, expireAfterMs: 10_000 },
   );
 
-  it.each(['in memory', 'on Cassandra'])('behaves like a list that removes its excess at once, %s', (engine) => {
+  it.each(['in memory', 'on Cassandra'])('behaves like a list that removes its excess at once, %s', async (engine) => {
     const property = fc.property(
       anyLimits,
       fc.boolean(),
@@ -106,7 +106,7 @@ describe('[F40] a list with limits', () => {
         expect(list.items()).toEqual(order);
       },
     );
-    fc.assert(property, { numRuns: 60 });
+    await fc.assert(property, { numRuns: 60 });
   });
 
   it('does not show an evicted item again when a newer one is removed', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assert, type ErrorCode, ERRORS, nodeId, TriptychError } from '@app/contracts';
 import { type Attempt, type AttemptPlan, firstLookAfterMs, mayBeApplied, nextStep } from './attempt-plan.js';
@@ -208,10 +208,10 @@ describe('the plan of attempts', () => {
     expect(stepOf(attempts, { uncertain: true, nowMs })).toBe(step);
   });
 
-  it('never has two attempts at one replica, never more attempts than allowed, and always ends', () => {
+  it('never has two attempts at one replica, never more attempts than allowed, and always ends', async () => {
     const codes = Object.keys(ERRORS) as ErrorCode[];
     const move = fc.record({ code: fc.constantFrom(...codes), which: fc.nat(), passMs: fc.integer({ min: 1, max: 300 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(move, { maxLength: 60 }),
         fc.boolean(),
@@ -252,7 +252,7 @@ describe('the plan of attempts', () => {
     );
   });
 
-  it('leaves the first attempt alone for a time that does not depend on anything else', () => {
+  it('leaves the first attempt alone for a time that does not depend on anything else', async () => {
     const span = fc.integer({ min: 1, max: 200 });
     const plan = fc.record({
       candidates: fc.subarray([A, B, C]),
@@ -267,7 +267,7 @@ describe('the plan of attempts', () => {
         retryPauseMs: fc.nat(100),
       }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(plan, fc.nat(199), (any, passedMs) => {
         const untilMs = firstLookAfterMs(any.policy);
         fc.pre(passedMs < untilMs);

@@ -1,7 +1,7 @@
 import { type SealSecret, SESSION_TOKEN_MAX_LENGTH, SessionToken } from '@app/list-store';
 import { actorIdFrom, CausalContext, decodeSeen, encodeSeen, isFingerprint, NOTHING_SEEN, type SeenRow } from '@app/store';
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { causalSessionMemory } from './causal-session-memory.js';
 
@@ -44,7 +44,7 @@ describe('the session token of the replicated store', () => {
     expect(plain(kept.seenOf(row('mia')))).toEqual(plain(seen(8)));
   });
 
-  it('has at most 1 KiB whatever was seen, and marks what it forgets', () => {
+  it('has at most 1 KiB whatever was seen, and marks what it forgets', async () => {
     const what = fc.record({
       user: fc.integer({ min: 0, max: 40 }).map((n) => `user-${n}`),
       actors: fc.oneof(fc.integer({ min: 1, max: 4 }), fc.integer({ min: 1, max: 90 })),
@@ -57,7 +57,7 @@ describe('the session token of the replicated store', () => {
         { maxLength: 9 },
       ),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(what, { maxLength: 60 }), (replies) => {
         const truth = new Map<string, boolean>();
         let token = EMPTY;

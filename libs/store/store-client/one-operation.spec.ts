@@ -2,7 +2,7 @@
  * Tests the rule "one operation, many attempts" (docs/internals/row-model.md) from the client's side. Every call follows a random
  * script, and callers unsubscribe at random. The test then checks what was sent and what took effect.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { assert, type CommitRequest, type ErrorCode, ERRORS, type Operation, TriptychError } from '@app/contracts';
 import { SeededRandom } from '@app/time';
@@ -125,9 +125,9 @@ function runOne(seed: number, outcomes: Outcomes): void {
 it(
   'one operation has one delta, however it is tried; a plain failure means nothing happened; nothing is left behind',
   { timeout: 600_000 },
-  () => {
+  async () => {
     const outcomes: Outcomes = { success: 0, plain: 0, uncertain: 0, left: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), (seed) => runOne(seed, outcomes)),
       { numRuns: 1_000 },
     );

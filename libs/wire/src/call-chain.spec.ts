@@ -1,7 +1,7 @@
 /** Tests cancellation and deadlines along a chain of three processes: gateway, coordinator and replica. */
 import type { CallContext } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { identityOf } from './testing/sim-wire.js';
@@ -95,8 +95,8 @@ describe('a deadline', () => {
     expect(counts()[0]).toMatchObject({ begun: 1, cancelled: 0 });
   });
 
-  it('is passed on as the time left, with trace id, priority and principal: never more than the caller has', () => {
-    fc.assert(
+  it('is passed on as the time left, with trace id, priority and principal: never more than the caller has', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 1_000 }), fc.double({ min: 20, max: 5_000, noNaN: true }), (seed, timeoutMs) => {
         const { clock, ask, given, oldest } = chain([0, 4], seed);
         const { context } = ask(timeoutMs);
@@ -115,8 +115,8 @@ describe('a deadline', () => {
     );
   });
 
-  it('is never later at the replica than at the device, even if messages take no time', () => {
-    fc.assert(
+  it('is never later at the replica than at the device, even if messages take no time', async () => {
+    await fc.assert(
       fc.property(fc.double({ min: 1, max: 5_000, noNaN: true }), (timeoutMs) => {
         const { clock, ask, given } = chain([0, 0]);
         const { context } = ask(timeoutMs);

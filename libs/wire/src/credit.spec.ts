@@ -1,5 +1,5 @@
 import { concat, NEVER, Observable, of, range, throwError } from 'rxjs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CreditWindow, drawnBy } from './credit.js';
 import { FrameKind } from './frame.js';
@@ -28,8 +28,8 @@ describe('credit', () => {
     expect(seen).toMatchObject({ values: Array.from({ length: 40 }, (_, i) => i), completed: true });
   });
 
-  it('is never exceeded, for any window and any pace', () => {
-    fc.assert(
+  it('is never exceeded, for any window and any pace', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 20 }),
         fc.integer({ min: 0, max: 100 }),

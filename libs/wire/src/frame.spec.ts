@@ -1,5 +1,5 @@
 import { TriptychError } from '@app/contracts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FRAME_HEADER_BYTES, FrameDecoder, FrameKind, readUint32, writeFrameHeader, writeUint32 } from './frame.js';
 import { Outbox } from './outbox.js';
@@ -27,8 +27,8 @@ const anyFrame = fc.record({
 });
 
 describe('frames', () => {
-  it('are decoded wherever the bytes are split', () => {
-    fc.assert(
+  it('are decoded wherever the bytes are split', async () => {
+    await fc.assert(
       fc.property(fc.array(anyFrame, { maxLength: 12 }), fc.array(fc.nat(600), { maxLength: 30 }), (frames, cutsAt) => {
         const bytes = bytesOf(frames);
         const cuts = [...new Set(cutsAt.map((at) => at % (bytes.length + 1)))].sort((a, b) => a - b);
@@ -121,8 +121,8 @@ describe('frames', () => {
 });
 
 describe('the outbox', () => {
-  it('sends exactly what was written, across blocks, and never overwrites sent bytes', () => {
-    fc.assert(
+  it('sends exactly what was written, across blocks, and never overwrites sent bytes', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(anyFrame, fc.boolean()), { maxLength: 60 }), (steps) => {
         const outbox = new Outbox(64);
         const taken: Buffer[] = [];

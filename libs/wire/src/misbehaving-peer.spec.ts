@@ -1,5 +1,5 @@
 /** A protocol violation closes the offending peer's connection, and affects no other peer. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NEVER, Observable, of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { CreditWindow } from './credit.js';
@@ -122,8 +122,8 @@ describe('a client that breaks the protocol is told WIRE_PROTOCOL and loses its 
     expect(answeredBytes).toBeLessThan(6500);
   });
 
-  it('with random bytes, without an unexpected exception', () => {
-    fc.assert(
+  it('with random bytes, without an unexpected exception', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.integer({ min: 0, max: 15 }), fc.integer({ min: 0, max: 3 }), fc.uint8Array({ maxLength: 40 })), {
           maxLength: 20,

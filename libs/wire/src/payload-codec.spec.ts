@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeSelfContained, PayloadDecoder, PayloadEncoder, PayloadFormat, type EncodedPayload } from './payload-codec.js';
 
@@ -28,8 +28,8 @@ const { value: anyValue } = fc.letrec((tie) => ({
 }));
 
 describe('payloads', () => {
-  it('are decoded to the same value, whatever was sent before on the connection', () => {
-    fc.assert(
+  it('are decoded to the same value, whatever was sent before on the connection', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(anyValue, fc.integer({ min: 0, max: 9 })), { maxLength: 120 }), (values) => {
         const encoder = new PayloadEncoder();
         const decoder = new PayloadDecoder();
@@ -88,7 +88,7 @@ describe('payloads', () => {
     expect(through(encoder, decoder, { d: { e: 2 }, f: 3 })).toEqual({ d: { e: 2 }, f: 3 });
   });
 
-  it('that cannot be decoded give WIRE_PROTOCOL, never a crash or a polluted prototype', () => {
+  it('that cannot be decoded give WIRE_PROTOCOL, never a crash or a polluted prototype', async () => {
     const decoder = new PayloadDecoder();
     const bad =
       (...bytes: number[]) =>
@@ -105,7 +105,7 @@ describe('payloads', () => {
     ]) {
       expect(decode).toThrow(expect.objectContaining({ code: 'WIRE_PROTOCOL' }) as Error);
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), fc.integer({ min: 0, max: 5 }), (noise, format) => {
         try {
           new PayloadDecoder().decode(Buffer.from([format, ...noise]), 0, noise.length + 1);

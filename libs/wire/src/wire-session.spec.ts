@@ -1,6 +1,6 @@
 import { TriptychError, type CallContext } from '@app/contracts';
 import { SeededRandom, type Clock } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { concat, NEVER, Observable, of, range, take, throwError } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FrameKind } from './frame.js';
@@ -104,8 +104,8 @@ describe('a call', () => {
     expect(heard).toEqual(patterns.map((pattern) => `${pattern} ${pattern}`));
   });
 
-  it('does not wait for a slower one, and gets its own answer, however the bytes are split', () => {
-    fc.assert(
+  it('does not wait for a slower one, and gets its own answer, however the bytes are split', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 1e6 }), fc.integer({ min: 1, max: 200 }), (seed, maxPieceBytes) => {
         const delays = new SeededRandom(seed);
         const wire: SimWire = new SimWire({

@@ -1,4 +1,4 @@
 /** Setup file for runs with a planted bug. Any counterexample finds the bug, and shrinking one can take longer than all other tests. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 fc.configureGlobal({ endOnFailure: true });

@@ -3,7 +3,7 @@
  * conflict, but when writes have been allowed in two partitions to the same column, the highest timestamp will win" (Jonathan
  * Ellis for Cassandra, five NoSQL questions, 2010); "last write wins" as the store's simple policy (Dynamo, 4.4).
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { testCluster, MemoryRow, type TestCluster } from '@app/store/testing';
 import { actorIdFrom } from '../../../libs/store/src/core/causality/dot.js';
@@ -63,14 +63,14 @@ describe('reconciliation by column (five NoSQL questions, question 2)', () => {
     });
   }
 
-  it('every replica shows the same winner, whatever the order and grouping of merges, and even if they are repeated', () => {
+  it('every replica shows the same winner, whatever the order and grouping of merges, and even if they are repeated', async () => {
     const rows = (): MemoryRow[] => [0, 1, 2, 3].map((number) => new MemoryRow(actorIdFrom(new Uint8Array(8).fill(number))));
     const dated = fc.array(
       fc.record({ at: fc.nat(3), hlc: fc.integer({ min: 1, max: 4 }), kind: fc.constantFrom('add', 'add', 'remove') }),
       { minLength: 2, maxLength: 8 },
     );
     const merges = fc.array(fc.tuple(fc.nat(3), fc.nat(3)), { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(dated, merges, fc.shuffledSubarray([0, 1, 2, 3], { minLength: 4 }), (writes, early, order) => {
         const replicas = rows();
         const merge = (into: number, from: number): void =>

@@ -2,7 +2,7 @@
  * "An 'add to cart' operation is never lost. However, deleted items can resurface" (Dynamo, SOSP 2007, 4.4). A simple cart that merges by
  * union reproduces this. In the store, the same schedules do not bring items back.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { testCluster } from '@app/store/testing';
 import { areEqual, cut } from './schedule.js';
@@ -86,14 +86,14 @@ describe('"deleted items can resurface" (Dynamo, 4.4)', () => {
     }
   });
 
-  it('over random schedules with a partition, the store shows a film exactly if no remove had seen some add of it; the union brings some back', () => {
+  it('over random schedules with a partition, the store shows a film exactly if no remove had seen some add of it; the union brings some back', async () => {
     const step = fc.record({
       via: fc.constantFrom(...REPLICAS),
       film: fc.constantFrom('x', 'y'),
       kind: fc.constantFrom('add', 'remove'),
     });
     let broughtBack = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 3 }), fc.array(step, { minLength: 3, maxLength: 6 }), (before, during) => {
         const [union, ours] = [plainUnion(), store()];
         // The live adds on each side. A remove ends those that its own side has.

@@ -3,7 +3,7 @@
  * and Sz. Here the clock is the causal context of the row, and its numbers match the paper. There are two differences: to overwrite a
  * version, a client sends back its delta instead of a clock; and two concurrent versions are shown as one film.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { favorites, MemoryRow, testCluster, type TestCluster } from '@app/store/testing';
 import { actorIdFrom, dotText, type ActorId } from '../../../libs/store/src/core/causality/dot.js';
@@ -120,12 +120,12 @@ describe('vector clocks (Dynamo, 4.4)', () => {
     for (const node of all) expect(example.versionsAt(node)).toEqual([]);
   });
 
-  it(`"if the counters on the first object's clock are less-than-or-equal to all of the nodes in the second clock, then the first is an ancestor of the second and can be forgotten", whatever the order of arrival`, () => {
+  it(`"if the counters on the first object's clock are less-than-or-equal to all of the nodes in the second clock, then the first is an ancestor of the second and can be forgotten", whatever the order of arrival`, async () => {
     const { example, d3 } = upToD4();
     example.replicate();
     example.put('a1', 'D5', d3);
     const orders = fc.shuffledSubarray([...example.deltas, ...example.deltas], { minLength: 10, maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(orders, fc.nat(10), (order, upTo) => {
         const row = new MemoryRow(actorIdFrom(new Uint8Array(8)));
         for (const delta of order.slice(0, upTo)) row.apply(delta);

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { chownSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { NOBODY, programOf, whyNoPostgres } from '../../../bench/comparison/postgres-group.js';
@@ -35,12 +35,13 @@ const COLUMNS: Record<string, readonly [type: string, schema: z.ZodType, values:
 };
 
 /** Narrow tables fit the most dialects, so they test the detection. */
-const TABLES = [['note'], ['note', 'remark'], Object.keys(COLUMNS)].flatMap((names) => {
+const samples = [['note'], ['note', 'remark'], Object.keys(COLUMNS)].map(async (names) => {
   const row = fc.record(Object.fromEntries(names.map((name) => [name, fc.option(COLUMNS[name]![2])])));
   const schema = z.object(Object.fromEntries(names.map((name) => [name, COLUMNS[name]![1].nullable()])));
   const tables = fc.array(row, { minLength: 1, maxLength: 4 });
-  return fc.sample(tables, { numRuns: 15, seed: COMMIT.seed }).map((rows) => ({ names, schema, rows }));
+  return (await fc.sample(tables, { numRuns: 15, seed: COMMIT.seed })).map((rows) => ({ names, schema, rows }));
 });
+const TABLES = (await Promise.all(samples)).flat();
 type Table = (typeof TABLES)[number];
 
 function queryOf({ names, rows }: Table): string {

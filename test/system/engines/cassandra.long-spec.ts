@@ -193,7 +193,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
   });
 
   it.skipIf(lacks('python', NO_PYTHON))('a table that cqlsh exports is imported as it was written', async () => {
-    for (const { header, lines, schema, values } of exportedByCqlsh(cassandra!.contactPoints[0]!, session!)) {
+    for (const { header, lines, schema, values } of await exportedByCqlsh(cassandra!.contactPoints[0]!, session!)) {
       await expectRoundTrip(header + lines.join(''), schema, 'cqlsh', values, '--order rows');
       // A single row fits the most dialects, so it tests the detection.
       for (const [at, line] of lines.entries()) await expectRoundTrip(header + line, schema, 'cqlsh', [values[at]]);

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { z } from 'zod';
 import { awkwardText } from '../../../libs/data-tools/import/testing/round-trip.js';
 import type { BlockingSession } from '../../support/blocking-session.js';
@@ -49,14 +49,14 @@ const COLUMNS: Record<string, readonly [type: string, schema: z.ZodType, values:
 const NAMES = Object.keys(COLUMNS);
 
 /** Returns an export of all columns, and narrow ones. */
-export function exportedByCqlsh(
+export async function exportedByCqlsh(
   { host, port }: { readonly host: string; readonly port: number },
   session: BlockingSession,
-): CqlshExport[] {
+): Promise<CqlshExport[]> {
   const ask = (query: string, ...parameters: unknown[]): unknown =>
     session.execute({ query, parameters }, { consistency: 'LOCAL_QUORUM', timeoutMs: 30_000 });
   const generated = fc.record(Object.fromEntries(NAMES.map((name) => [name, COLUMNS[name]![2]])));
-  const rows = fc.sample(generated, { numRuns: 40, seed: COMMIT.seed });
+  const rows = await fc.sample(generated, { numRuns: 40, seed: COMMIT.seed });
   Object.assign(rows[0]!, { note: 'one\ntwo, C:\\new', tags: ['gift', 'red, large'] });
   ask(`CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}`);
   ask('CREATE TYPE shop.box (label text, open boolean, serial bigint)');

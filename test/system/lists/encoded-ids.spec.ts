@@ -1,5 +1,5 @@
 import { encodeId } from '@triptych-queue/triptych/nest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { encodeId as encodeOnDevice } from '@app/client';
 import { ID_PATTERN } from '@app/contracts';
@@ -10,11 +10,11 @@ function expectSameId(text: string): void {
   expect([encodeId(text), encodeOnDevice(text)]).toEqual([mappedUserId(text), mappedUserId(text)]);
 }
 
-it('applications and devices encode an id as a gateway maps a subject', () => {
+it('applications and devices encode an id as a gateway maps a subject', async () => {
   expect(encodeId('tea-1')).toBe('tea-1');
   ['tea-1', 'auth0|123', 'https://shop.example/a?b=%20', '..', 'me', 'anonymous', 'sha256~a'].forEach(expectSameId);
   for (let length = 1; length < 200; length++) expectSameId('/'.repeat(length));
-  fc.assert(fc.property(fc.string({ unit: 'binary', minLength: 1, size: 'medium' }), expectSameId));
+  await fc.assert(fc.property(fc.string({ unit: 'binary', minLength: 1, size: 'medium' }), expectSameId));
 });
 
 it.each(['', '\ud800', undefined, 7])('%j has no id', (text) => {

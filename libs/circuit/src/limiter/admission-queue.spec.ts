@@ -1,5 +1,5 @@
 import { SeededRandom, SimClock } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { AdmissionModel } from '../testing/admission-model.js';
 import { Flood, FloodedServer, percentile } from '../testing/flooded-server.js';
@@ -237,8 +237,8 @@ describe('whatever the order of requests, waits and ends', () => {
     { minLength: 30, maxLength: 120, size: 'max' },
   );
 
-  it('every answer matches a simple model', () => {
-    fc.assert(
+  it('every answer matches a simple model', async () => {
+    await fc.assert(
       fc.property(steps, (sequence) => {
         const clock = new SimClock();
         const queue = new AdmissionQueue(SMALL, clock);

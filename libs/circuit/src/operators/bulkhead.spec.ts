@@ -1,5 +1,5 @@
 import { SimClock } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Observable, defer, of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { times } from '../testing/circuit-scene.js';
@@ -150,7 +150,7 @@ describe('a bulkhead', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('matches a simple model, for any sequence of calls, ends and waits', () => {
+  it('matches a simple model, for any sequence of calls, ends and waits', async () => {
     const steps = fc.array(
       fc.oneof(
         { weight: 5, arbitrary: fc.constant({ kind: 'call' as const, which: 0 }) },
@@ -167,7 +167,7 @@ describe('a bulkhead', () => {
       queueLength: fc.integer({ min: 0, max: 3 }),
       queueWaitMs: fc.integer({ min: 1, max: 12 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(policies, steps, (policy, sequence) => {
         const { clock, bulkhead, begin } = scene(policy);
         const model: { state: 'waiting' | 'inside' | 'refused' | 'gone'; dueMs: number }[] = [];

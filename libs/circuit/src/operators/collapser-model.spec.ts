@@ -1,6 +1,6 @@
 /** Compares the collapser with a reference model, on random sequences of lookups, cancellations, responses and delays. */
 import { SimClock } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { callContext } from '../testing/call-context.js';
 import { CollapserModel } from '../testing/collapser-model.js';
@@ -26,9 +26,9 @@ const step = fc.oneof(
 const policies = fc.record({ windowMs: fc.integer({ min: 1, max: 6 }), keysMax: fc.integer({ min: 1, max: 4 }) });
 
 describe('any sequence of callers, unsubscriptions, answers and waits', () => {
-  it('gives the batches and answers of the reference model', () => {
+  it('gives the batches and answers of the reference model', async () => {
     const visited = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(policies, fc.array(step, { minLength: 10, maxLength: 60, size: 'max' }), (policy, sequence) => {
         const clock = new SimClock();
         const batches = new ScriptedBatches();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NEVER } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { times } from '../testing/circuit-scene.js';
@@ -33,9 +33,9 @@ describe('the extra-load budget', () => {
     expect(retries).toBe(100_000 + tenPercentMore.burst - 1);
   });
 
-  it('keeps its bound between any two moments, and allows an attempt whenever it has a whole token', () => {
+  it('keeps its bound between any two moments, and allows an attempt whenever it has a whole token', async () => {
     const policies = fc.record({ perCall: fc.constantFrom(0.05, 0.1, 0.3, 1 / 3, 1), burst: fc.integer({ min: 1, max: 5 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(policies, fc.array(fc.boolean(), { minLength: 50, maxLength: 300 }), (policy, steps) => {
         const budget = new ExtraLoadBudget(policy);
         let model = policy.burst;

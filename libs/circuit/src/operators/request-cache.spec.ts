@@ -1,5 +1,5 @@
 import { InvariantViolation } from '@app/contracts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NEVER, Observable, defer, firstValueFrom, of, retry, take, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { Diary, FakeCall } from '../testing/fake-call.js';
@@ -198,12 +198,12 @@ describe('a request cache', () => {
     expect(() => new RequestCache({ entriesMax: 1, valuesMax: 0 })).toThrow(InvariantViolation);
   });
 
-  it('matches a simple table of answers, for any sequence of lookups, unsubscriptions and ends', () => {
+  it('matches a simple table of answers, for any sequence of lookups, unsubscriptions and ends', async () => {
     const steps = fc.array(
       fc.record({ kind: fc.constantFrom('ask', 'leave', 'answer', 'fail'), key: fc.nat({ max: 2 }), which: fc.nat({ max: 3 }) }),
       { maxLength: 60 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (sequence) => {
         const cache = new RequestCache<number>();
         const model = [0, 1, 2].map(() => ({

@@ -1,6 +1,6 @@
 import { TriptychError } from '@app/contracts';
 import { SimClock } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Observable, concat, of, take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { Diary, FakeCall } from '../testing/fake-call.js';
@@ -178,10 +178,10 @@ describe('a hedge', () => {
 });
 
 describe('hedges of a dependency that is slow for all callers', () => {
-  it('add at most what the budget allows, and every call has one outcome: the better of its attempts', () => {
+  it('add at most what the budget allows, and every call has one outcome: the better of its attempts', async () => {
     const attempt = fc.record({ takesMs: fc.integer({ min: 1, max: 12 }), ends: fc.constantFrom('value', 'error') });
     const calls = fc.array(fc.tuple(attempt, attempt), { minLength: 1, maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(calls, fc.integer({ min: 1, max: 3 }), (made, burst) => {
         const clock = new SimClock();
         const budget = new ExtraLoadBudget({ perCall: 0.1, burst });

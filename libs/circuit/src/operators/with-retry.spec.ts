@@ -1,6 +1,6 @@
 import { TriptychError, type ErrorCode } from '@app/contracts';
 import { SeededRandom, SimClock, type Random } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Observable, concat, defer, of, take, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { Diary } from '../testing/fake-call.js';
@@ -158,7 +158,7 @@ describe('a retry', () => {
 });
 
 describe('any number of callers of a dependency that fails now and then', () => {
-  it('add only the load that their budget allows, never after a deadline, and never repeat what must not be repeated', () => {
+  it('add only the load that their budget allows, never after a deadline, and never repeat what must not be repeated', async () => {
     const calls = fc.array(
       fc.record({
         errors: fc.array(fc.constantFrom(UNREACHABLE, LOST, ofCode('REQUEST_INVALID'), new Error('from a library')), {
@@ -172,7 +172,7 @@ describe('any number of callers of a dependency that fails now and then', () => 
       { minLength: 1, maxLength: 60 },
     );
     const budgets = fc.record({ perCall: fc.constantFrom(0.1, 0.25), burst: fc.integer({ min: 1, max: 4 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(calls, budgets, fc.integer(), (made, budgetPolicy, seed) => {
         const clock = new SimClock();
         const random = new SeededRandom(seed);

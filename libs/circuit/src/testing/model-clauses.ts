@@ -1,5 +1,5 @@
 /** Compares a circuit with the reference model, on random sequences of calls, outcomes and delays. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CallOutcome } from '../call-outcome.js';
 import type { CircuitPolicy } from '../circuit-policy.js';
@@ -48,9 +48,9 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
 
 export function modelClauses(scene: CircuitScene): void {
   describe('any sequence of calls, ends and waits', () => {
-    it('leaves the circuit with the state and counts of the reference model', () => {
+    it('leaves the circuit with the state and counts of the reference model', async () => {
       const visited = new Set<string>();
-      fc.assert(
+      await fc.assert(
         fc.property(policies, steps, (policy, sequence) => {
           scene.begin();
           try {

@@ -1,8 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { eventParser } from './event-parser.js';
 
-it('parses the same events however the text is split', () => {
+it('parses the same events however the text is split', async () => {
   const text =
     'retry: 1000\n\nevent: state\ndata: {"a":1}\n\n: a comment\n\nevent: changed\ndata: {"b":"x: y"}\n\ndata: bare\n\n';
   const expected = [
@@ -10,7 +10,7 @@ it('parses the same events however the text is split', () => {
     { event: 'changed', data: '{"b":"x: y"}' },
     { event: 'message', data: 'bare' },
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(text.length), { maxLength: 8 }), (cuts) => {
       const places = [0, ...cuts.sort((a, b) => a - b), text.length];
       const parse = eventParser();

@@ -1,5 +1,5 @@
 import { SimClock } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Call, gatewayOrder, type HttpResult, newGateway, runCall } from './index.js';
 
@@ -40,8 +40,8 @@ const scripts = fc.array(
   { minLength: 1, maxLength: 8 },
 );
 
-it('whatever the gateways do, a call ends once and in time, repeats no write too early, and leaves nothing behind', () => {
-  fc.assert(
+it('whatever the gateways do, a call ends once and in time, repeats no write too early, and leaves nothing behind', async () => {
+  await fc.assert(
     fc.property(
       scripts,
       fc.boolean(),

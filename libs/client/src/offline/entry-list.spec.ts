@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { idOf, writeOf } from '../core/followed-list.js';
 import type { AnyChange } from './change.js';
@@ -30,8 +30,8 @@ it('keeps its order through any number of insertions into one gap', () => {
   expect(films.map((film) => idOf(list.get(film)!))).toEqual(films);
 });
 
-it('applies changes as a plain list does, and has the hash that 0.4.0 stored with its changes', () => {
-  fc.assert(
+it('applies changes as a plain list does, and has the hash that 0.4.0 stored with its changes', async () => {
+  await fc.assert(
     fc.property(fc.array(change, { minLength: 10, maxLength: 30 }), (changes) => {
       const list = new EntryList();
       let films = '';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Listed } from '../core/followed-list.js';
 import { StoredCopy } from './stored-copy.js';
@@ -33,7 +33,7 @@ it('a copy is read as it was saved, and after a crash in a save, has only entrie
   });
   const step = fc.record({ edit, crashAt: fc.option(fc.nat(5), { freq: 2 }) });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 10 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 10 }), async (steps) => {
       const { stored, state, open } = storageOf();
       const items = itemsOf(70);
       const seen = new Set(items.map(({ itemId }) => itemId));

@@ -1,5 +1,5 @@
 /** Two devices change the same films while they lose their networks, lose responses and crash, also between two writes to the storage. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Device, type Fault, World } from '../testing/offline-devices.js';
 import type { QueuedChange } from './interfaces.js';
@@ -29,7 +29,7 @@ const keyOf = ({ list, filmId }: { readonly list: string; readonly filmId: strin
 it('no queued change undoes a later change by the other device without telling its application', async () => {
   const counts = { held: 0, noticed: 0, raced: 0 };
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 15, maxLength: 40 }), async (script) => {
+    fc.property(fc.array(step, { minLength: 15, maxLength: 40 }), async (script) => {
       const world = new World();
       const { cluster, clock } = world;
       world.other('PUT', 'favorites/a');

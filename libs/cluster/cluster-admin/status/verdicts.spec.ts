@@ -1,7 +1,7 @@
 import type { AdminCall, GatewayReport, StoreReport } from '@app/admin-api';
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { ringOf, type Survival, type Token } from '@app/store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
@@ -312,7 +312,7 @@ describe('an application', () => {
   });
 });
 
-it('both verdicts agree with a model that tries every gateway and coordinator for every slot', () => {
+it('both verdicts agree with a model that tries every gateway and coordinator for every slot', async () => {
   const layouts = [
     { members: THREE, next: null, replicationFactor: 3 },
     { members: ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'], next: null, replicationFactor: 3 },
@@ -368,7 +368,7 @@ it('both verdicts agree with a model that tries every gateway and coordinator fo
     expect(stopVerdict(survey, stopped).ok).toBe(mayStop);
     seen.add(`${survives} ${mayStop}`);
   });
-  fc.assert(property, { numRuns: 250 });
+  await fc.assert(property, { numRuns: 250 });
   expect(seen.size).toBe(4);
 });
 

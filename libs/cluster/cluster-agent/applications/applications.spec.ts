@@ -1,6 +1,6 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { type AdminCall, type CreatedCredential, newSecret, secretOf } from '@app/admin-api';
 import { newCredential } from '@app/certificates';
@@ -56,7 +56,7 @@ async function scene(options = {}) {
   return { ...cluster, startGateway, host, store, call, invite, start, callAs };
 }
 
-it('a credential is read as people save it, and no error repeats it', () => {
+it('a credential is read as people save it, and no error repeats it', async () => {
   const credential = {
     addresses: [
       { host: '::1', port: 1 },
@@ -68,7 +68,7 @@ it('a credential is read as people save it, and no error repeats it', () => {
   const text = textOfCredential(credential);
   for (const saved of [`\uFEFF${text}\r\n`, `"${text}"`, text.replaceAll(/.{40}/g, '$&\n ')])
     expect(readCredential(saved, 'F')).toEqual(credential);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(text.length), fc.nat(3), fc.string(), (at, cut, inserted) => {
       try {
         return readCredential(text.slice(0, at) + inserted + text.slice(at + cut), 'F').secret.length === 64;

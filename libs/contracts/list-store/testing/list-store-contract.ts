@@ -3,7 +3,7 @@
  * completes. An engine declares the guarantees that it cannot provide in `ContractLimits`. Those tests are skipped and reported
  * with the reason.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Observable, Subscription } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { ConsistencyLevel, Item, Operation, Placement } from '@app/contracts';
@@ -342,8 +342,8 @@ export function listStoreContract(
       expect(list.answer(list.page({ limit: 2, after: last! })).items.map(({ item }) => item)).toEqual(['c']);
     });
 
-    it('shows an item that is neither removed nor moved exactly once over all pages, whatever happens to other items', () => {
-      fc.assert(
+    it('shows an item that is neither removed nor moved exactly once over all pages, whatever happens to other items', async () => {
+      await fc.assert(
         fc.property(fc.integer(), fc.integer({ min: 1, max: 4 }), (seed, limit) =>
           expectKept((list) => {
             const random = new SeededRandom(seed);

@@ -6,7 +6,7 @@ import { TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { callContext } from '@app/migration-control';
 import { parse } from 'csv-parse/sync';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defer, lastValueFrom, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { SourceError } from '../sources/source-error.js';
@@ -248,7 +248,7 @@ describe('a catalog file', () => {
       '[{"title":"A","custom":{"a":1},"external_ids":{"imdb_id":"tt1"},"genres":[{"name":"X"}]}]',
     );
     const junk = fc.constantFrom('', '"', ',', '\t', '\n', '{', '}', '[', ']', 'null', '\\', "'", '1e999', '\0', '__proto__');
-    const runs = fc.asyncProperty(samples, fc.nat(400), fc.nat(12), junk, async (text, at, length, inserted) => {
+    const runs = fc.property(samples, fc.nat(400), fc.nat(12), junk, async (text, at, length, inserted) => {
       const damaged = text.slice(0, at % text.length) + inserted + text.slice((at % text.length) + length);
       await bench.importCatalog(damaged, '--dry-run').catch((error: unknown) => expect(error).toBeInstanceOf(SourceError));
     });
@@ -499,19 +499,19 @@ describe('an export', () => {
     ['JSON', jsonLines],
   ])('as %s is read back exactly', async (_, linesOf) => {
     const bench = new FilmBench();
-    const runs = fc.asyncProperty(catalogs, async (films) => {
+    const runs = fc.property(catalogs, async (films) => {
       const { rows } = await readCatalogFile(bench.file([...linesOf(films)].join('\r\n')), {});
       expect(rows.map((row) => row.film)).toEqual(films);
     });
     await fc.assert(runs, { seed: 33, numRuns });
   });
 
-  it('has no cell that a spreadsheet runs as a formula', () => {
+  it('has no cell that a spreadsheet runs as a formula', async () => {
     const runs = fc.property(catalogs, (films) => {
       const cells = parse([...csvLines(films)].join('\r\n'), { record_delimiter: '\r\n' }).flat();
       expect(cells.filter((cell) => /^[=+\-@\t\r]/.test(cell))).toEqual([]);
     });
-    fc.assert(runs, { seed: 34, numRuns });
+    await fc.assert(runs, { seed: 34, numRuns });
   });
 
   it('marks the text that a spreadsheet would convert', () => {

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { SourceError } from '../sources/source-error.js';
@@ -102,7 +102,7 @@ it("reads an owner's export that is larger than any other record may be", async 
   await expect(imported(text.replace('exportedAt', 'at'), z.string())).rejects.toThrow('larger than 1 MiB');
 });
 
-it('reads any array that PostgreSQL prints, and rejects other text with a SourceError', () => {
+it('reads any array that PostgreSQL prints, and rejects other text with a SourceError', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'NULL', ' ', ',', '"', '\\', '{', '}', '\n', '\u00a0') });
   const printed = (one: string | null): string =>
     one === null ? 'NULL' : /^(NULL)?$|[ \n,"\\{}]/.test(one) ? `"${one.replaceAll(/["\\]/g, '\\$&')}"` : one;
@@ -113,7 +113,7 @@ it('reads any array that PostgreSQL prints, and rejects other text with a Source
       return error;
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.option(text)), text, (elements, any) => {
       expect(postgresArray(`{${elements.map(printed).join()}}`)).toEqual(elements);
       expect(outcomeOf(`{${any}`)).toSatisfy((outcome) => Array.isArray(outcome) || outcome instanceof SourceError);

@@ -4,7 +4,7 @@ import { callContext } from '@app/migration-control';
 import { eraseUser } from '@app/privacy';
 import { encodeAddedFrom } from '@app/films/services';
 import { SeededRandom } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { SourceError } from '../sources/source-error.js';
@@ -256,7 +256,7 @@ describe('an export is read as it is', () => {
       JSON.stringify([trakt('movie', 'Ran', 1985, {}, { rank: 1 })]),
     );
     const junk = fc.constantFrom('', '"', ',', '\n', '{', '[', ']', 'null', '\\', '-1', '(', '1e999', '\0');
-    const runs = fc.asyncProperty(samples, fc.nat(400), fc.nat(12), junk, async (text, at, length, inserted) => {
+    const runs = fc.property(samples, fc.nat(400), fc.nat(12), junk, async (text, at, length, inserted) => {
       const damaged = text.slice(0, at % text.length) + inserted + text.slice((at % text.length) + length);
       await bench.importList(damaged, '--dry-run').catch((error: unknown) => expect(error).toBeInstanceOf(SourceError));
     });

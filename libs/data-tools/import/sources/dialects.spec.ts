@@ -1,5 +1,5 @@
 /** Writes tables by the rules of each program. import-postgres.long-spec.ts and cassandra.long-spec.ts use the real ones. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { importedValues } from '../testing/declared-file.js';
@@ -38,7 +38,7 @@ it.each<[dialect: string, separator: string, end: string, none: string, write: (
   const text = fc.oneof({ arbitrary: awkwardText, weight: 20 }, { arbitrary: fc.constant('\0'), weight: 1 });
   const cell = fc.option(text.filter((one) => !unwritable?.test(one)));
   return fc.assert(
-    fc.asyncProperty(fc.array(fc.record({ a: cell, b: cell }), { minLength: 1, maxLength: 3 }), async (generated) => {
+    fc.property(fc.array(fc.record({ a: cell, b: cell }), { minLength: 1, maxLength: 3 }), async (generated) => {
       // Without a NULL, such a file is plain CSV.
       const values = dialect === 'csv-null' ? [...generated, { a: null, b: null }] : generated;
       const rows = [['group', 'a', 'item', 'b'], ...values.map(({ a, b }, at) => ['s', a, `i${at}`, b])];
@@ -166,7 +166,7 @@ it('JSON lines that COPY has written keep texts that look like JSON', async () =
     maxLength: 2,
   });
   await fc.assert(
-    fc.asyncProperty(texts, async (values) => {
+    fc.property(texts, async (values) => {
       await expectRoundTrip(jsonLines(values).replaceAll('\\', '\\\\'), Note, 'postgres-text', values);
     }),
     { numRuns: 30 },

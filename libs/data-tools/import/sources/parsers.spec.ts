@@ -4,7 +4,7 @@
  */
 import { Readable } from 'node:stream';
 import { parse } from 'csv-parse/sync';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { importedFile } from '../testing/imported.js';
 import { CsvScanner } from './csv-records.js';
@@ -57,26 +57,20 @@ describe('CSV', () => {
 
   it.each(['csv', 'cqlsh-single'] as const)('in the dialect "%s" is read as it was written, wherever chunks end', (dialect) =>
     fc.assert(
-      fc.asyncProperty(
-        tables,
-        separators,
-        fc.constantFrom('\n', '\r\n', '\r'),
-        chunkLengths,
-        async (rows, separator, end, size) => {
-          const text = rows.map((cells) => cells.map((cell) => WRITERS[dialect](cell, separator)).join(separator)).join(end);
-          const read = await all(csvRecords(inChunks(text, size), separator, dialect));
-          expect(read instanceof Error ? read : read.map(({ cells }) => cells.map((cell) => cell ?? ''))).toEqual(rows);
-          if (dialect === 'csv')
-            expect(parse(text, { delimiter: separator, record_delimiter: end, relax_column_count: true })).toEqual(rows);
-        },
-      ),
+      fc.property(tables, separators, fc.constantFrom('\n', '\r\n', '\r'), chunkLengths, async (rows, separator, end, size) => {
+        const text = rows.map((cells) => cells.map((cell) => WRITERS[dialect](cell, separator)).join(separator)).join(end);
+        const read = await all(csvRecords(inChunks(text, size), separator, dialect));
+        expect(read instanceof Error ? read : read.map(({ cells }) => cells.map((cell) => cell ?? ''))).toEqual(rows);
+        if (dialect === 'csv')
+          expect(parse(text, { delimiter: separator, record_delimiter: end, relax_column_count: true })).toEqual(rows);
+      }),
       RUNS,
     ),
   );
 
   it('gives the same records and lines for any text, wherever chunks end', () =>
     fc.assert(
-      fc.asyncProperty(fc.array(awkward), fc.constantFrom(...DIALECT_NAMES), chunkLengths, async (parts, dialect, size) => {
+      fc.property(fc.array(awkward), fc.constantFrom(...DIALECT_NAMES), chunkLengths, async (parts, dialect, size) => {
         const read = async (length: number) => {
           const records = await all(csvRecords(inChunks(parts.join(''), length), ',', dialect));
           return records instanceof Error ? records.message.split(':')[0] : records;
@@ -88,7 +82,7 @@ describe('CSV', () => {
 
   it('of either writer keeps its devices without an option, or asks for one', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(awkward, { minLength: 1, maxLength: 3 }),
         fc.constantFrom('csv', 'cqlsh-single'),
         async (texts, dialect) => {
@@ -115,7 +109,7 @@ describe('JSON', () => {
 
   it('is read as JSON.parse reads it, in any layout and wherever chunks end', () =>
     fc.assert(
-      fc.asyncProperty(objects, layouts, chunkLengths, async (values, layout, size) => {
+      fc.property(objects, layouts, chunkLengths, async (values, layout, size) => {
         const read = await all(jsonRecords(inChunks(layout(values), size)));
         expect(read instanceof Error ? read : JSON.stringify(read.map(({ object }) => object))).toEqual(JSON.stringify(values));
       }),
@@ -124,7 +118,7 @@ describe('JSON', () => {
 
   it('is rejected if an array is cut off anywhere', () =>
     fc.assert(
-      fc.asyncProperty(objects, fc.nat(), chunkLengths, async (values, cut, size) => {
+      fc.property(objects, fc.nat(), chunkLengths, async (values, cut, size) => {
         const text = JSON.stringify(values);
         expect(await all(jsonRecords(inChunks(text.slice(0, 1 + (cut % (text.length - 1))), size)))).toBeInstanceOf(SourceError);
       }),
@@ -138,7 +132,7 @@ it('a damaged file is read or rejected, and never causes another error', () => {
     '[{"user":"u","film":1.5e3,"at":{"$date":"2023-02-07"}},\n{"row":"v","item":"b","writtenAt":null,"value":{"device":"x"}}]',
   );
   return fc.assert(
-    fc.asyncProperty(files, fc.nat(130), fc.nat(8), awkward, async (file, at, removed, inserted) => {
+    fc.property(files, fc.nat(130), fc.nat(8), awkward, async (file, at, removed, inserted) => {
       const damaged = file.slice(0, at) + inserted + file.slice(at + removed);
       await importedFile(damaged, '--exact-ids').catch((error: unknown) => expect(error).toBeInstanceOf(SourceError));
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { TermDictionary } from './term-dictionary.js';
 
@@ -12,11 +12,11 @@ function levenshtein(a: string, b: string): number {
   return row[b.length]!;
 }
 
-it('finds the same terms as a comparison with every term, also after removals', () => {
+it('finds the same terms as a comparison with every term, also after removals', async () => {
   const words = (minLength: number, maxLength: number) =>
     fc.string({ unit: fc.constantFrom('a', 'b', 'c', 'д', '侍'), minLength, maxLength });
   const word = fc.oneof(words(2, 6), words(30, 32));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(word, { minLength: 30 }), word, fc.constantFrom(1, 2, 3, 20), (all, typed, distanceMax) => {
       const dictionary = new TermDictionary();
       const terms = all.map((text, film) => dictionary.add(text, film));

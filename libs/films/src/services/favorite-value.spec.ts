@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeAddedFrom, encodeAddedFrom, favoriteOf } from './favorite-value.js';
 
@@ -38,13 +38,13 @@ describe('the stored value of a favorite', () => {
 });
 
 describe('the view of a favorite', () => {
-  it("has the store's date as ISO 8601 in UTC, even from a wrong clock", () => {
+  it("has the store's date as ISO 8601 in UTC, even from a wrong clock", async () => {
     const at = (writtenAtMs: number): string =>
       favoriteOf({ ...item, writtenAtMs, value: encodeAddedFrom({ zone: 'a', device: null }) }).addedAt;
     expect(at(1_700_000_000_123)).toBe('2023-11-14T22:13:20.123Z');
     expect(at(-1)).toBe('1970-01-01T00:00:00.000Z');
     expect(at(Number.MAX_VALUE)).toBe('9999-12-31T23:59:59.999Z');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 253_402_300_799_999 }), (ms) => {
         expect(at(ms)).toBe(new Date(ms).toISOString());
       }),

@@ -2,7 +2,7 @@
  * Combines every route of the OpenAPI document with every kind of token, token holder and user. Each access decision is compared
  * with a three-line reference rule. New routes are tested automatically.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SignJWT, UnsecuredJWT } from 'jose';
 import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { systemClock as clock } from '@app/time';
@@ -115,5 +115,5 @@ it('lets in exactly those who may, in 2,000 combinations', async () => {
     const { status } = await gateway.ask(asked, url, { headers: authorization === undefined ? {} : { authorization } });
     expect(status === 401 || status === 403 ? status : 'in').toBe(expected);
   };
-  await fc.assert(fc.asyncProperty(combination, isRightlyAnswered), { numRuns: 2_000, seed: 1 });
+  await fc.assert(fc.property(combination, isRightlyAnswered), { numRuns: 2_000, seed: 1 });
 }, 60_000);

@@ -1,5 +1,5 @@
 /** Conditional requests and `Cache-Control`. test/system/engines/list-reads.spec.ts tests a 304 against a stale replica. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { of, throwError } from 'rxjs';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
@@ -81,7 +81,7 @@ it('compares lists of tags weakly', async () => {
   for (const value of ['*', tag.slice(2), `"a,b" , ,${tag}`]) expect([value, await statusOf(value)]).toEqual([value, 304]);
   for (const value of ['', '"*"', '"a,*,b"', tag.slice(3, -1), `${tag}x`])
     expect([value, await statusOf(value)]).toEqual([value, 200]);
-  fc.assert(fc.property(fc.string(), (text) => isTagListed(text, entityTagOf('body')) === (text.trim() === '*')));
+  await fc.assert(fc.property(fc.string(), (text) => isTagListed(text, entityTagOf('body')) === (text.trim() === '*')));
 });
 
 it('has one tag for all gateways, encodings and methods, which changes with the list', async () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { nodeId, zoneId } from '@app/contracts';
 import { consistencyAchieved, servedBy } from './consistency-header.js';
@@ -19,7 +19,7 @@ it('the headers of an answer leave out what the store cannot know of it', () => 
   expect(consistencyAchieved(more)).toBe('quorum; replicas=1/3; zones=zone-a; versions=0; repaired=no; fallback=yes');
 });
 
-it('an answer gets its own header, however little it differs from those before', () => {
+it('an answer gets its own header, however little it differs from those before', async () => {
   const usual = {
     level: 'QUORUM',
     replicas: [nodeId('a1')],
@@ -50,7 +50,7 @@ it('an answer gets its own header, however little it differs from those before',
   const headerOf = (change: object) => consistencyAchieved({ ...usual, ...change });
   const headers = changes.map(headerOf);
   expect(new Set(headers).size).toBe(changes.length);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(changes.length - 1), (at) => headerOf(changes[at]!) === headers[at]),
     { seed: 21, numRuns: 500 },
   );

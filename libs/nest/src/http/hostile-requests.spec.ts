@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ERRORS } from '@app/contracts';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type Reply, testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
@@ -306,7 +306,7 @@ describe('a random request', () => {
   it('is answered or refused with a problem, never with a 500 or a stack', async () => {
     const statuses = new Map<number, number>();
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom('GET', 'PUT', 'PATCH', 'DELETE', 'POST', 'HEAD'),
         path,
         headers,

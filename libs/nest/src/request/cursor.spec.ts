@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TriptychError } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
 import { TITLE_KEY_LENGTH } from '../paging/list-order.js';
@@ -59,12 +59,14 @@ describe('a cursor', () => {
     expect(openCursor(golden('cursor-v1.txt'), row, 'ada', SECRETS)).toEqual(end);
   });
 
-  it('is refused if any character is changed or the text is made up', () => {
+  it('is refused if any character is changed or the text is made up', async () => {
     const cursor = sealCursor(end, row, 'anonymous', SECRETS);
     for (let at = 0; at < cursor.length; at++) {
       const changed = cursor.slice(0, at) + (cursor[at] === 'A' ? 'B' : 'A') + cursor.slice(at + 1);
       expect(code(() => openCursor(changed, row, 'anonymous', SECRETS))).toBe('CURSOR_INVALID');
     }
-    fc.assert(fc.property(fc.string(), (text) => code(() => openCursor(text, row, 'anonymous', SECRETS)) === 'CURSOR_INVALID'));
+    await fc.assert(
+      fc.property(fc.string(), (text) => code(() => openCursor(text, row, 'anonymous', SECRETS)) === 'CURSOR_INVALID'),
+    );
   });
 });

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { isoOf } from './written-at.js';
 
-it('isoOf formats like Date.toISOString, whatever was formatted before', () => {
-  fc.assert(
+it('isoOf formats like Date.toISOString, whatever was formatted before', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 253_402_300_799_999 }),
       fc.integer({ min: -7_200_000, max: 7_200_000 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type HttpRoute, requestMapper } from './http-mapping.js';
 
@@ -9,10 +9,10 @@ const anyText = fc.oneof(
 );
 
 describe('a route', () => {
-  it('delivers any text unchanged, and no text changes the route', () => {
+  it('delivers any text unchanged, and no text changes the route', async () => {
     const map = mapperOf('GET /films/{film}/similar');
     const segment = anyText.filter((text) => !['', '.', '..'].includes(text));
-    fc.assert(
+    await fc.assert(
       fc.property(segment, anyText, fc.array(anyText), (film, q, tags) => {
         const { path } = map({ film, q, tags });
         expect(path).toMatch(/^[!-~]+$/);
@@ -23,9 +23,9 @@ describe('a route', () => {
     );
   });
 
-  it('sends exactly the remaining fields as the body', () => {
+  it('sends exactly the remaining fields as the body', async () => {
     const map = mapperOf('PUT /films/{film}');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(fc.stringMatching(/^x\w*$/), fc.jsonValue()), (fields) => {
         expect(map({ film: 7, ...fields })).toEqual({ method: 'PUT', path: '/films/7', body: JSON.stringify(fields) });
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '@app/contracts';
 import type { AllFields } from '../core/codec/optional-fields.js';
@@ -37,22 +37,22 @@ const encoded = <Message>(encode: (message: Message) => unknown, messages: fc.Ar
   messages.map((message) => encode(message) as Uint8Array);
 
 describe('a frequent message between replicas', () => {
-  it('decodes to what was encoded, request and reply', () => {
-    fc.assert(
+  it('decodes to what was encoded, request and reply', async () => {
+    await fc.assert(
       fc.property(requests, (request) => {
         expect(decodePeerRequest(encodePeerRequest(request))).toEqual(request);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(replies, (reply) => {
         expect(decodePeerReply(encodePeerReply(reply))).toEqual(reply);
       }),
     );
   });
 
-  it('carries the tracking of a write', () => {
+  it('carries the tracking of a write', async () => {
     const tracking = fc.record({ serial: fc.maxSafeNat(), confirmed: fc.array(fc.maxSafeNat()) }, { noNullPrototype: true });
-    fc.assert(
+    await fc.assert(
       fc.property(requests, tracking, (request, drawn) => {
         fc.pre(request.kind === 'apply');
         const tracked = { ...request, tracking: drawn };
@@ -61,8 +61,8 @@ describe('a frequent message between replicas', () => {
     );
   });
 
-  it('may end in optional fields of a newer release, which are skipped', () => {
-    fc.assert(
+  it('may end in optional fields of a newer release, which are skipped', async () => {
+    await fc.assert(
       fc.property(requests, replies, unknownFields, (request, reply, fields) => {
         expect(decodePeerRequest(Buffer.concat([encodePeerRequest(request) as Uint8Array, fields]))).toEqual(request);
         expect(decodePeerReply(Buffer.concat([encodePeerReply(reply) as Uint8Array, fields]))).toEqual(reply);
@@ -70,12 +70,12 @@ describe('a frequent message between replicas', () => {
     );
   });
 
-  it('is refused if it is truncated or too long', () => {
+  it('is refused if it is truncated or too long', async () => {
     for (const [decode, messages, code] of [
       [decodePeerRequest, encoded(encodePeerRequest, requests), 'REQUEST_INVALID'],
       [decodePeerReply, encoded(encodePeerReply, replies), 'WIRE_PROTOCOL'],
     ] as const) {
-      fc.assert(
+      await fc.assert(
         fc.property(messages, fc.nat(), (whole, at) => {
           expect(codeOf(() => decode(whole.subarray(0, at % whole.length)))).toBe(code);
           expect(codeOf(() => decode(Buffer.concat([whole, Uint8Array.of(0)])))).toBe(code);
@@ -84,7 +84,7 @@ describe('a frequent message between replicas', () => {
     }
   });
 
-  it('is refused with a known code, or decoded as another message, whatever the bytes', () => {
+  it('is refused with a known code, or decoded as another message, whatever the bytes', async () => {
     const any = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
       fc
@@ -95,7 +95,7 @@ describe('a frequent message between replicas', () => {
         )
         .map(([whole, at, byte]) => whole.map((old, index) => (index === at % whole.length ? byte : old))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(any, (hostile) => {
         expect(['none', 'REQUEST_INVALID']).toContain(codeOf(() => decodePeerRequest(hostile)));
         expect(['none', 'WIRE_PROTOCOL']).toContain(codeOf(() => decodePeerReply(hostile)));

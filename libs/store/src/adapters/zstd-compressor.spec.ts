@@ -1,5 +1,5 @@
 import { zstdCompressSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { zstdCompressor } from './zstd-compressor.js';
 
@@ -7,8 +7,8 @@ const compress = (bytes: Uint8Array) => zstdCompressor.compress(bytes);
 const expand = (bytes: Uint8Array, byteCount: number) => zstdCompressor.expand(bytes, byteCount);
 
 describe('the compressor', () => {
-  it('restores what it compressed, up to the largest group', () => {
-    fc.assert(
+  it('restores what it compressed, up to the largest group', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 5_000 }), (bytes) => {
         expect(Buffer.from(expand(compress(bytes), bytes.length)!)).toEqual(Buffer.from(bytes));
       }),
@@ -17,10 +17,10 @@ describe('the compressor', () => {
     expect(Buffer.compare(expand(compress(large), large.length)!, large)).toBe(0);
   });
 
-  it('returns null for any other bytes, and never throws', () => {
+  it('returns null for any other bytes, and never throws', async () => {
     const good = compress(Buffer.from('a record and a record and a record'));
     for (let length = 0; length < good.length; length++) expect(expand(good.subarray(0, length), 34)).toBeNull();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.integer({ min: 0, max: 1_000 }), (bytes, byteCount) => {
         const expanded = expand(bytes, byteCount);
         expect(expanded === null || expanded.length === byteCount).toBe(true);

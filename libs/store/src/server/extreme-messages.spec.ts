@@ -6,7 +6,7 @@ import { inspect } from 'node:util';
 import { BACKUP_ROLE, PATTERNS, REGION_ROLE, type RowKey, TriptychError } from '@app/contracts';
 import { SeededRandom } from '@app/time';
 import type { Peer, WireServer } from '@app/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { config, defer, map, type Observable, take } from 'rxjs';
 import { LmdbTables } from '../adapters/lmdb-table.js';
 import { BackupMemory } from '../adapters/backup-memory.js';
@@ -154,7 +154,7 @@ async function onRealTables<T>(run: (directory: string) => T): Promise<T> {
 
 it('fails an extreme message alone, and keeps serving', { timeout: 0 }, async () => {
   const succeeded = new Set<string>();
-  const property = fc.asyncProperty(fc.noBias(fc.nat()), async (seed) => {
+  const property = fc.property(fc.noBias(fc.nat()), async (seed) => {
     const log: string[] = [];
     try {
       for (const pattern of await onRealTables((directory) => exercise(seed, directory, log))) succeeded.add(pattern);

@@ -2,7 +2,7 @@
  * The contract tests for storage engines, run against both the memory engine on a simulated disk and LMDB on a real one. This
  * file covers reads and writes; engine-recovery-contract.ts covers restarts. [S..] ids refer to SPEC.md.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { WriteBatch } from '../ports/storage-engine.js';
 import { describeEngineRecovery } from './engine-recovery-contract.js';
@@ -103,27 +103,22 @@ export function describeStorageEngine(name: string, makeBench: () => EngineBench
       const mutation = fc.record({ key, value: fc.option(fc.uint8Array({ maxLength: 40 }), { freq: 3 }) });
       const model = new Map<string, string>();
       await fc.assert(
-        fc.asyncProperty(
-          fc.array(fc.array(mutation, { maxLength: 30 }), { maxLength: 4 }),
-          bound,
-          bound,
-          async (batches, a, b) => {
-            const writes = batches.map((batch: WriteBatch) => use.begin(...batch));
-            await use.bench.until(() => writes.every(({ settled }) => settled));
-            for (const { key: name, value } of batches.flat()) {
-              if (value === null) model.delete(textOf(name)!);
-              else model.set(textOf(name)!, textOf(value)!);
-            }
-            const [start, end] = [textOf(a)!, textOf(b)!];
-            const expected = [...model]
-              .filter(([name]) => start <= name && name < end)
-              .sort(([x], [y]) => (x < y ? -1 : 1))
-              .map(([name, value]) => `${name}=${value}`);
-            expect(use.scan(a, b)).toEqual(expected);
-            expect(use.scan(a, b, true)).toEqual(expected.toReversed());
-            for (const { key: name } of batches.flat()) expect(textOf(use.engine.get(name))).toBe(model.get(textOf(name)!));
-          },
-        ),
+        fc.property(fc.array(fc.array(mutation, { maxLength: 30 }), { maxLength: 4 }), bound, bound, async (batches, a, b) => {
+          const writes = batches.map((batch: WriteBatch) => use.begin(...batch));
+          await use.bench.until(() => writes.every(({ settled }) => settled));
+          for (const { key: name, value } of batches.flat()) {
+            if (value === null) model.delete(textOf(name)!);
+            else model.set(textOf(name)!, textOf(value)!);
+          }
+          const [start, end] = [textOf(a)!, textOf(b)!];
+          const expected = [...model]
+            .filter(([name]) => start <= name && name < end)
+            .sort(([x], [y]) => (x < y ? -1 : 1))
+            .map(([name, value]) => `${name}=${value}`);
+          expect(use.scan(a, b)).toEqual(expected);
+          expect(use.scan(a, b, true)).toEqual(expected.toReversed());
+          for (const { key: name } of batches.flat()) expect(textOf(use.engine.get(name))).toBe(model.get(textOf(name)!));
+        }),
         { numRuns: 50 },
       );
     });

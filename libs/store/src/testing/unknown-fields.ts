@@ -1,5 +1,5 @@
 /** Encodes optional fields as a future release would append them to a binary message. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteWriter } from '../core/codec/byte-writer.js';
 
 export function fieldBytes(fields: readonly (readonly [tag: number, content: Uint8Array])[]): Uint8Array {

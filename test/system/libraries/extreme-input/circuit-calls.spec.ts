@@ -2,7 +2,7 @@
  * Calls every export of the circuit library with extreme arguments. All requests of a process share a circuit, a bulkhead and a
  * collapser, so a bad call must keep no slot, fail no other call of its batch, and throw nothing from a timer.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isObservable, Observable, of, Subscription } from 'rxjs';
 import { extremeOf } from '@app/store/testing';
 import { SeededRandom, SimClock } from '@app/time';
@@ -86,7 +86,7 @@ function sharedParts(random: SeededRandom) {
   return { clock, circuit, bulkhead, call$, targets, ordinaryCall };
 }
 
-it('fails a call with extreme arguments alone, and keeps no slot for it', { timeout: 0 }, () => {
+it('fails a call with extreme arguments alone, and keeps no slot for it', { timeout: 0 }, async () => {
   const property = fc.property(fc.noBias(fc.nat()), (seed) => {
     const random = new SeededRandom(seed);
     const { clock, circuit, bulkhead, call$, targets, ordinaryCall } = sharedParts(random);
@@ -114,5 +114,5 @@ it('fails a call with extreme arguments alone, and keeps no slot for it', { time
       }
     circuit.stop();
   });
-  fc.assert(property, { numRuns: 100, endOnFailure: true });
+  await fc.assert(property, { numRuns: 100, endOnFailure: true });
 });

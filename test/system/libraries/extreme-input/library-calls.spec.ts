@@ -8,7 +8,7 @@ import { inspect } from 'node:util';
 import { type DynamicModule, type INestApplication, StandardSchemaValidationPipe } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import * as nest from '@triptych-queue/triptych/nest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { firstValueFrom, from, isObservable, throwError, timeout } from 'rxjs';
 import { z } from 'zod';
 import { type Client, createClient } from '@app/client';
@@ -267,7 +267,7 @@ function codesOf(error: any): string[] {
 it('fails a call with extreme arguments alone, and keeps serving', { timeout: 0 }, async () => {
   const succeeded = new Set<string>();
   let names: string[] = [];
-  const property = fc.asyncProperty(fc.noBias(fc.nat()), async (seed) => {
+  const property = fc.property(fc.noBias(fc.nat()), async (seed) => {
     const random = new SeededRandom(seed);
     const targets = await targetsOf(`user-${seed}`, random);
     names = targets.map(({ name }) => name);
@@ -327,7 +327,7 @@ it('an extreme declaration fails only the application that has it', { timeout: 0
   }
   const options = { kind: 'map', value, storedAs: 'kept', shared: false, updatable: true, keepNewest: 5, expireAfterMs: 60_000 };
   await useList('declared', options, 'first');
-  const property = fc.asyncProperty(fc.noBias(fc.nat()), async (seed) => {
+  const property = fc.property(fc.noBias(fc.nat()), async (seed) => {
     const [name, changed] = extremeOf(['declared', options], 1, new SeededRandom(seed)) as unknown[];
     const [text, user] = [inspect([name, changed], { depth: 1, maxStringLength: 50 }), `declaring-${seed}`];
     // A declaration that is accepted must work, so an error of the store is never the right outcome.

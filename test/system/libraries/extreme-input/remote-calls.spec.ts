@@ -1,5 +1,5 @@
 /** Calls a team's own service with extreme arguments. All calls of a process share its connection, so a bad call must not break it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { firstValueFrom, map, of, Subject } from 'rxjs';
 import { extremeOf } from '@app/store/testing';
 import { SeededRandom, systemRandom } from '@app/time';
@@ -34,7 +34,7 @@ it('fails a call with extreme arguments alone, and keeps the connection', { time
   const service = library.remoteService(declaration, client);
   const request = { text: 'a', count: 1, bytes: Uint8Array.of(1), list: [{ a: 'a' }] };
 
-  const property = fc.asyncProperty(fc.noBias(fc.nat()), async (seed) => {
+  const property = fc.property(fc.noBias(fc.nat()), async (seed) => {
     const random = new SeededRandom(seed);
     const waiting = firstValueFrom(client.call('wait', null, contextNow())).catch((error) => error);
     const [call, sample] = random.pick<[any, unknown[]]>([

@@ -1,7 +1,7 @@
 /** Calls existing HTTP services and Nest microservices with extreme requests, while another call waits on the same transport. */
 import type { AddressInfo, Server } from 'node:net';
 import { ClientTCP, ServerTCP } from '@nestjs/microservices';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { firstValueFrom, type Observable, of, ReplaySubject } from 'rxjs';
 import { extremeOf } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
@@ -46,7 +46,7 @@ it.each(Object.keys(TRANSPORTS))('%s fails a call with extreme arguments alone',
   const request = { text: 'a', count: 1, list: ['a'] };
   const context = () => contextFor(60_000);
 
-  const property = fc.asyncProperty(fc.noBias(fc.nat()), async (seed) => {
+  const property = fc.property(fc.noBias(fc.nat()), async (seed) => {
     const random = new SeededRandom(seed);
     released = new ReplaySubject();
     const waiting = firstValueFrom(wait({}, context())).catch((error) => error);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TriptychError } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
@@ -25,8 +25,8 @@ function encoded(context: CausalContext): Uint8Array {
 }
 
 describe('[C1] a context is a set of dots', () => {
-  it('equals a plain set after any additions, removals, unions and differences', () => {
-    fc.assert(
+  it('equals a plain set after any additions, removals, unions and differences', async () => {
+    await fc.assert(
       fc.property(dots, dots, dots, (first, second, removed) => {
         const gone = new Set(removed.map(dotText));
         let grown = CausalContext.EMPTY;
@@ -57,8 +57,8 @@ describe('[C1] a context is a set of dots', () => {
     );
   });
 
-  it('has one encoding, whatever the order of additions, and decodes to the same set', () => {
-    fc.assert(
+  it('has one encoding, whatever the order of additions, and decodes to the same set', async () => {
+    await fc.assert(
       fc.property(dots, (some) => {
         const context = CausalContext.of(some);
         expect(encoded(CausalContext.of([...some].reverse()))).toEqual(encoded(context));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HybridLogicalClock, MAX_PHYSICAL_MS, physicalMs } from './hybrid-logical-clock.js';
 
@@ -6,8 +6,8 @@ const NOW_MS = 1_700_000_000_000;
 const jumpingWallMs = fc.integer({ min: NOW_MS - 500, max: NOW_MS + 500 });
 
 describe('a hybrid logical clock', () => {
-  it('never repeats a reading or goes back, and follows the wall clock whenever that is ahead', () => {
-    fc.assert(
+  it('never repeats a reading or goes back, and follows the wall clock whenever that is ahead', async () => {
+    await fc.assert(
       fc.property(fc.array(jumpingWallMs, { maxLength: 50 }), (walls) => {
         const clock = new HybridLogicalClock();
         let last = 0;
@@ -21,9 +21,9 @@ describe('a hybrid logical clock', () => {
     );
   });
 
-  it('dates an operation after all that its replica had heard of, whatever the machines’ clocks say', () => {
+  it('dates an operation after all that its replica had heard of, whatever the machines’ clocks say', async () => {
     const step = fc.record({ at: fc.nat(2), skewMs: fc.integer({ min: -30_000, max: 30_000 }), hears: fc.option(fc.nat(99)) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 100 }), (steps) => {
         const clocks = [0, 1, 2].map(() => new HybridLogicalClock());
         const readings: number[] = [];

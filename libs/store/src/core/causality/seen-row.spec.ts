@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { codeOf } from '../../testing/code-of.js';
 import type { Delta } from '../row/delta.js';
@@ -30,7 +30,7 @@ const row = (applied: readonly Dot[], voided: readonly Dot[] = []) => ({
 });
 
 describe('what a session has seen of a row', () => {
-  it('survives encoding, and equal values have equal bytes', () => {
+  it('survives encoding, and equal values have equal bytes', async () => {
     const dots = fc
       .record({ n: fc.integer({ min: 0, max: 5 }), counter: fc.integer({ min: 1, max: 9 }) })
       .map(({ n, counter }) => dot(n, counter));
@@ -41,7 +41,7 @@ describe('what a session has seen of a row', () => {
       pending: fc.array(fc.record({ item: fc.string({ unit: 'grapheme', maxLength: 12 }), dot: dots }), { maxLength: 4 }),
       forgotten: fc.constantFrom('nothing', 'on-quorum', 'anywhere'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(seenRow, (seen) => {
         const bytes = encodeSeen(seen);
         const back = decodeSeen(bytes);
@@ -63,10 +63,10 @@ describe('what a session has seen of a row', () => {
     }
   });
 
-  it('rejects arbitrary bytes of format 2 as corrupt, unless they are a valid encoding', () => {
+  it('rejects arbitrary bytes of format 2 as corrupt, unless they are a valid encoding', async () => {
     const outcomes = new Set<string>();
     const tail = fc.array(fc.nat(4), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(tail, (bytes) => void outcomes.add(codeOf(() => decodeSeen(Uint8Array.of(2, 1, 0, 0, 0, ...bytes))))),
       { seed: 1, numRuns: 2_000 },
     );

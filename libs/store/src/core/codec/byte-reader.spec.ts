@@ -1,5 +1,5 @@
 import { TriptychError } from '@app/contracts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
@@ -55,7 +55,7 @@ describe('a reader of damaged bytes', () => {
     expect(refusedAt([0x80], varint)).toBe(1);
   });
 
-  it('reads a name like a string, whatever names are cached', () => {
+  it('reads a name like a string, whatever names are cached', async () => {
     const names = fc.array(
       fc.oneof(
         fc.constantFrom('a1', 'b1', 'c1', 'zone-a', 'zone-b', ''),
@@ -64,7 +64,7 @@ describe('a reader of damaged bytes', () => {
       ),
       { maxLength: 40 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(names, (written) => {
         const writer = new ByteWriter();
         for (const name of written) writer.string(name);
@@ -89,10 +89,10 @@ describe('a reader of damaged bytes', () => {
     expect(refusedAt([0x61, 0x62], (reader) => reader.ordered())).toBe(0);
   });
 
-  it('throws only STORE_RECORD_CORRUPT on any bytes, stays inside them, and accepts only what encodes to the same bytes again', () => {
+  it('throws only STORE_RECORD_CORRUPT on any bytes, stays inside them, and accepts only what encodes to the same bytes again', async () => {
     const kinds = ['u8', 'u32', 'u64', 'varint', 'bytes', 'string', 'ordered'] as const;
     const bytes = fc.array(fc.oneof(fc.nat(255), fc.constantFrom(0, 1, 2, 0x80)), { maxLength: 24 });
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, fc.array(fc.constantFrom(...kinds), { maxLength: 8 }), (input, fields) => {
         // The bytes are inside a larger array, so the test would detect a read beyond either end.
         const around = new Uint8Array(input.length + 16).fill(0x61);

@@ -1,5 +1,5 @@
 import { TriptychError } from '@app/contracts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
@@ -32,8 +32,8 @@ const anyFields = fc.array(
 );
 
 describe('what a writer writes', () => {
-  it('is read back field by field, with nothing left over', () => {
-    fc.assert(
+  it('is read back field by field, with nothing left over', async () => {
+    await fc.assert(
       fc.property(anyFields, (values) => {
         const bytes = written((writer) => {
           for (const { field, value } of values) (writer[field] as (value: unknown) => void)(value);
@@ -95,7 +95,7 @@ describe('what a writer writes', () => {
     expect(refusal((writer) => writer.string('\ufeff😀'))).toBe('written');
   });
 
-  it('sorts as bytes like the tuples of strings', () => {
+  it('sorts as bytes like the tuples of strings', async () => {
     const tuple = fc.tuple(asciiKey, asciiKey);
     const key = ([table, row]: readonly [string, string]): Uint8Array =>
       written((writer) => {
@@ -103,7 +103,7 @@ describe('what a writer writes', () => {
         writer.ordered(row);
       });
     const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
-    fc.assert(
+    await fc.assert(
       fc.property(tuple, tuple, (a, b) => {
         expect(Math.sign(Buffer.compare(key(a), key(b)))).toBe(compare(a[0], b[0]) || compare(a[1], b[1]));
       }),

@@ -1,5 +1,5 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32 } from './checksum.js';
 
@@ -8,8 +8,8 @@ describe('crc32', () => {
     expect(crc32(Buffer.from('123456789'))).toBe(0xcbf43926);
   });
 
-  it("equals zlib's for any bytes, any range of them and any seed", () => {
-    fc.assert(
+  it("equals zlib's for any bytes, any range of them and any seed", async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 600, size: 'max' }),
         fc.nat(600),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   CONSISTENCY_LEVELS,
@@ -139,22 +139,24 @@ const harmed = (message: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> =>
       return whole.map((byte, index) => (index === at % whole.length ? byte ^ by : byte));
     });
 
+const sampleOf = async <T>(arbitrary: fc.Arbitrary<T>): Promise<T> => (await fc.sample(arbitrary, { numRuns: 1 }))[0]!;
+
 describe.each(Object.entries(cases))('%s between a client and a coordinator', (name, { codec, request, reply }) => {
-  it('decodes to what was encoded, request and reply, with every field', () => {
-    fc.assert(
+  it('decodes to what was encoded, request and reply, with every field', async () => {
+    await fc.assert(
       fc.property(request, (message) => {
         expect(codec.decodeRequest(codec.encodeRequest(message))).toEqual(message);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(reply, (message) => {
         expect(codec.decodeReply(codec.encodeReply(message))).toEqual(message);
       }),
     );
   });
 
-  it('may end in optional fields of a newer release, which are skipped', () => {
-    fc.assert(
+  it('may end in optional fields of a newer release, which are skipped', async () => {
+    await fc.assert(
       fc.property(request, reply, unknownFields, (asked, answered, fields) => {
         expect(codec.decodeRequest(Buffer.concat([codec.encodeRequest(asked), fields]))).toEqual(asked);
         expect(codec.decodeReply(Buffer.concat([codec.encodeReply(answered), fields]))).toEqual(answered);
@@ -162,45 +164,45 @@ describe.each(Object.entries(cases))('%s between a client and a coordinator', (n
     );
   });
 
-  it('is refused with an error code, or decodes to something else, if its bytes were changed', () => {
+  it('is refused with an error code, or decodes to something else, if its bytes were changed', async () => {
     const requests = harmed(withOrWithoutFields(request.map((message) => codec.encodeRequest(message))));
-    fc.assert(
+    await fc.assert(
       fc.property(requests, (bytes) => {
         expect(['none', 'REQUEST_INVALID']).toContain(codeOf(() => codec.decodeRequest(bytes)));
       }),
     );
     const replies = harmed(withOrWithoutFields(reply.map((message) => codec.encodeReply(message))));
-    fc.assert(
+    await fc.assert(
       fc.property(replies, (bytes) => {
         expect(['none', 'WIRE_PROTOCOL']).toContain(codeOf(() => codec.decodeReply(bytes)));
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         expect(['none', 'REQUEST_INVALID']).toContain(codeOf(() => codec.decodeRequest(bytes)));
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         expect(['none', 'WIRE_PROTOCOL']).toContain(codeOf(() => codec.decodeReply(bytes)));
       }),
     );
   });
 
-  it('is refused if it is truncated anywhere, or is not bytes', () => {
+  it('is refused if it is truncated anywhere, or is not bytes', async () => {
     for (const [decode, bytes, code] of [
-      [codec.decodeRequest, codec.encodeRequest(fc.sample(request, 1)[0]), 'REQUEST_INVALID'],
-      [codec.decodeReply, codec.encodeReply(fc.sample(reply, 1)[0]), 'WIRE_PROTOCOL'],
+      [codec.decodeRequest, codec.encodeRequest(await sampleOf(request)), 'REQUEST_INVALID'],
+      [codec.decodeReply, codec.encodeReply(await sampleOf(reply)), 'WIRE_PROTOCOL'],
     ] as const) {
       for (let end = 0; end < bytes.length; end++) expect(codeOf(() => decode(bytes.subarray(0, end)))).toBe(code);
       for (const other of [undefined, null, 7, 'text', { table: 'favorites' }]) expect(codeOf(() => decode(other))).toBe(code);
     }
   });
 
-  it('is found by its pattern', () => {
+  it('is found by its pattern', async () => {
     const pattern = PATTERNS[name as keyof typeof cases];
-    const [asked] = fc.sample(request, 1);
-    const [answered] = fc.sample(reply, 1);
+    const asked = await sampleOf(request);
+    const answered = await sampleOf(reply);
     expect(encodeClientRequest(pattern, asked)).toEqual(codec.encodeRequest(asked));
     expect(decodeClientReply(pattern, codec.encodeReply(answered))).toEqual(answered);
   });
@@ -227,9 +229,9 @@ it('LIST carries `fromEnd` and `everyRegion`', () => {
   expect(LIST.decodeRequest(LIST.encodeRequest(request))).toMatchObject(request);
 });
 
-it('LIST carries the hidden items of a map', () => {
+it('LIST carries the hidden items of a map', async () => {
   const request = { table: 'user-maps', row: 'ann:cart', limit: 1, withHidden: true } as const;
   expect(LIST.decodeRequest(LIST.encodeRequest(request))).toMatchObject(request);
-  const reply = { ...fc.sample(list.reply, { seed: 1, numRuns: 1 })[0]!, hidden: ['rice', 'a.b~c'] };
+  const reply = { ...(await sampleOf(list.reply)), hidden: ['rice', 'a.b~c'] };
   expect(LIST.decodeReply(LIST.encodeReply(reply)).hidden).toEqual(reply.hidden);
 });

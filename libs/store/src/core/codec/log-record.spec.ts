@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   decodeGroup,
@@ -44,8 +44,8 @@ describe('the header of a file', () => {
 });
 
 describe('a group', () => {
-  it('decodes to what was written, with sealed values', () => {
-    fc.assert(
+  it('decodes to what was written, with sealed values', async () => {
+    await fc.assert(
       fc.property(batches, fc.nat(), (written, firstLsn) => {
         const bytes = groupOf(written, firstLsn);
         const group = decodeGroup(Buffer.concat([Buffer.alloc(3), bytes, Buffer.alloc(3)]), 3);
@@ -77,9 +77,9 @@ describe('a group', () => {
     for (let length = 0; length < bytes.length; length++) expect(decodeGroup(bytes.subarray(0, length), 0)).toBeNull();
   });
 
-  it('is found after any other bytes', () => {
+  it('is found after any other bytes', async () => {
     const bytes = groupOf([[{ key: Buffer.from('key'), value: Buffer.from('value') }]]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (before) => {
         const damagedTwin = bytes.slice();
         damagedTwin[20]! ^= 1;
@@ -94,8 +94,8 @@ describe('a sealed value', () => {
   const sealOf = (key: Uint8Array, value: Uint8Array) =>
     new Uint8Array(decodeGroup(groupOf([[{ key, value }]]), 0)!.mutations[0]!.value!);
 
-  it('can be unsealed only with its own key, and not if a bit of key or value is flipped', () => {
-    fc.assert(
+  it('can be unsealed only with its own key, and not if a bit of key or value is flipped', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 1, maxLength: 20 }),
         fc.uint8Array({ maxLength: 40 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { codeOf } from '../../testing/code-of.js';
 import { fieldBytes } from '../../testing/unknown-fields.js';
@@ -42,13 +42,13 @@ function written(fields: OptionalFields<Message>, message: Message): Uint8Array 
 const read = (fields: OptionalFields<Message>, bytes: Uint8Array): Message =>
   ByteReader.decode(bytes, (reader) => fields.read(reader, { row: reader.string(), note: undefined, count: undefined }));
 
-it('a field that both releases know arrives, and a reader skips one that it does not know', () => {
+it('a field that both releases know arrives, and a reader skips one that it does not know', async () => {
   const messages = fc.record({
     row: fc.string(),
     note: fc.option(fc.string(), { nil: undefined }),
     count: fc.option(fc.maxSafeNat(), { nil: undefined }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, (message) => {
       expect(read(newer, written(newer, message))).toEqual(message);
       expect(read(older, written(newer, message))).toEqual({ ...message, count: undefined });

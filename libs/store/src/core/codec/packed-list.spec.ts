@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { packItems, unpackItems } from './packed-list.js';
 
@@ -10,8 +10,8 @@ const value = fc.oneof(
 const item = fc.record({ item: ascii, position: ascii, value, writtenAtMs: fc.oneof(fc.maxSafeNat(), fc.constant(0)) });
 
 describe('a packed list', () => {
-  it('unpacks to the items it was made of', () => {
-    fc.assert(
+  it('unpacks to the items it was made of', async () => {
+    await fc.assert(
       fc.property(fc.array(item, { maxLength: 30 }), (items) => {
         expect(unpackItems(packItems(items))).toEqual(items.map((each) => ({ ...each, value: Buffer.from(each.value) })));
       }),

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sipHash128, sipHash64, sipHashWords } from './sip-hash.js';
 
@@ -60,16 +60,16 @@ describe('SipHash-2-4-128', () => {
     }
   });
 
-  it('equals the paper in 64-bit arithmetic on any key and input', () => {
-    fc.assert(
+  it('equals the paper in 64-bit arithmetic on any key and input', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), fc.uint8Array({ maxLength: 300 }), (key, input) => {
         expect(hex(sipHash128(key, input))).toBe(hex(plainSipHash(key, input)));
       }),
     );
   });
 
-  it('gives the same hash as words, as bytes at an offset, as a number, and for a part of an array', () => {
-    fc.assert(
+  it('gives the same hash as words, as bytes at an offset, as a number, and for a part of an array', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), fc.nat(9), (input, margin) => {
         const bytes = Buffer.from(sipHash128(PUBLISHED_KEY, input));
         const words = new Uint32Array(4);

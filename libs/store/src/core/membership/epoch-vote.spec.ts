@@ -1,5 +1,5 @@
 import { nodeId, type NodeId } from '@app/contracts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '@app/time';
 import { accept, decodeVote, encodeVote, isAbove, NO_VOTE, promise, Proposal, type Ballot, type Vote } from './epoch-vote.js';
@@ -43,10 +43,10 @@ describe('a vote', () => {
     expect([lost.refused(nodeId('a')), lost.refused(nodeId('f'))]).toEqual(['waiting', 'lost']);
   });
 
-  it('[M9] at most one value is decided, whoever proposes or dies, and whatever messages are lost, repeated or reordered', () => {
+  it('[M9] at most one value is decided, whoever proposes or dies, and whatever messages are lost, repeated or reordered', async () => {
     const schedule = fc.record({ seed: fc.nat(), voters: fc.integer({ min: 1, max: 5 }), isJoint: fc.boolean() });
     let decisions = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(schedule, ({ seed, voters, isJoint }) => {
         const decided = play(seed, voters, isJoint);
         decisions += decided.size;

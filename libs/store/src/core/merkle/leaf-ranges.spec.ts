@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { slotMap } from '../sync/unsynced-slots.js';
 import { decodeRanges, differingRanges, encodeLeafHashes, encodeRanges } from './leaf-ranges.js';
@@ -8,9 +8,9 @@ import { MerkleTree, slotOfLeaf } from './merkle-tree.js';
 const SLOTS = 6;
 const LEAVES = SLOTS * 16;
 
-it('[W14] ranges cover every leaf in which the source differs, no equal leaf, and no other slot', () => {
+it('[W14] ranges cover every leaf in which the source differs, no equal leaf, and no other slot', async () => {
   const versions = fc.array(fc.constantFrom(0, 0, 1, 2), { minLength: LEAVES, maxLength: LEAVES });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray([...Array(SLOTS).keys()]), versions, versions, (slots, theirs, ours) => {
       const mask = slotMap(slots);
       const treeOf = (leaves: readonly number[]): SharedTree => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '@app/time';
 import { SLOT_COUNT } from '../ring/token-allocator.js';
@@ -50,8 +50,8 @@ describe('[A3] the comparison of two trees', () => {
     expect(compare(over(ours), over(theirs))).toEqual({ leaves: [], questions: 1, bytes: 17 });
   });
 
-  it('finds exactly the leaves that differ, in messages that follow d times the height', () => {
-    fc.assert(
+  it('finds exactly the leaves that differ, in messages that follow d times the height', async () => {
+    await fc.assert(
       fc.property(fc.integer(), fc.constantFrom(0, 1, 7, 100, 900), (seed, d) => {
         const { ours, theirs, changed } = trees(seed, 2_000, d);
         const { leaves, questions } = compare(over(ours), over(theirs));

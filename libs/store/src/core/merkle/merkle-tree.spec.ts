@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { slotOf, SLOT_COUNT } from '../ring/token-allocator.js';
 import { tokenOf } from '../ring/token.js';
@@ -22,9 +22,9 @@ describe('[A2] the Merkle tree', () => {
     expect(firstTokenOf(LEAF_COUNT)).toBe(1n << 64n);
   });
 
-  it('equals one built from scratch at every level, after any changes, over any slots', () => {
+  it('equals one built from scratch at every level, after any changes, over any slots', async () => {
     const change = fc.record({ row: fc.integer({ min: 0, max: 40 }), version: fc.integer({ min: 0, max: 3 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 60 }), fc.integer({ min: 1, max: 5 }), (changes, everyNth) => {
         const tree = new MerkleTree();
         const rows = new Map<number, Uint8Array>();

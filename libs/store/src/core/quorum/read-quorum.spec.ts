@@ -1,5 +1,5 @@
 import { nodeId, type NodeId } from '@app/contracts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ReadQuorum, type ReadAnswer } from './read-quorum.js';
 
@@ -99,14 +99,14 @@ describe('a read at a quorum', () => {
     expect(() => quorum.answer(D1, 'value')).toThrow('not a replica');
   });
 
-  it('[Q4] agrees at every step with a count over the whole history of requests and answers', () => {
+  it('[Q4] agrees at every step with a count over the whole history of requests and answers', async () => {
     const answer = fc.constantFrom<ReadAnswer>('value', 'value', 'no-vote', 'failed');
     const script = fc.record({
       required: fc.integer({ min: 1, max: 5 }),
       down: fc.subarray([A1, B1, C1, D1, E1]),
       events: fc.array(fc.oneof(fc.constant('hedge' as const), fc.record({ which: fc.nat(4), answer })), { maxLength: 14 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(script, ({ required, down, events }) => {
         const replicas = [A1, B1, C1, D1, E1];
         const quorum = new ReadQuorum(replicas, required, new Set(down));

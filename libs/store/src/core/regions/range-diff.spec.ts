@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { TriptychError } from '@app/contracts';
 import { LEAF_COUNT, MerkleTree, rowHash, slotOfLeaf } from '../merkle/merkle-tree.js';
@@ -14,7 +14,7 @@ function hashesOf(leaves: readonly number[]) {
   return rangeHashes({ hash: (level, index) => tree.hash(level, index, SLOTS) }, []);
 }
 
-it('finds exactly the leaves of the given slots that only the source has', () => {
+it('finds exactly the leaves of the given slots that only the source has', async () => {
   const leaves = fc.uniqueArray(fc.nat(LEAF_COUNT - 1), { maxLength: 60 });
   const property = fc.property(leaves, (all) => {
     const [ours, theirs] = [hashesOf(all.filter((_, i) => i % 3 !== 0)), hashesOf(all.filter((_, i) => i % 3 !== 1))];
@@ -26,10 +26,10 @@ it('finds exactly the leaves of the given slots that only the source has', () =>
     }
     expect(ranges.indexes).toEqual(all.filter((leaf, i) => i % 3 === 0 && SLOTS[slotOfLeaf(leaf)] === 1).sort((a, b) => a - b));
   });
-  fc.assert(property, { seed: 1, numRuns: 30 });
+  await fc.assert(property, { seed: 1, numRuns: 30 });
 });
 
-it('rejects a malformed question or answer as corrupt, and in no other way', () => {
+it('rejects a malformed question or answer as corrupt, and in no other way', async () => {
   const hashOf = hashesOf([]);
   const valid = encodeQuestion(hashOf, firstRanges(SLOTS));
   const property = fc.property(fc.nat(valid.length - 1), fc.nat(255), fc.nat(valid.length), (place, byte, cut) => {
@@ -44,7 +44,7 @@ it('rejects a malformed question or answer as corrupt, and in no other way', () 
       expect(error).toBeInstanceOf(TriptychError);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
   expect(() => answerQuestion(hashOf, Uint8Array.of(9, 0))).toThrow('cannot compare 0 ranges at depth 9');
   expect(() => readAnswer([1, 2], new Uint8Array(0))).toThrow(TriptychError);
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { codeOf } from '../../testing/code-of.js';
 import type { ActorId } from '../causality/dot.js';
@@ -29,16 +29,16 @@ const writes = fc.array(fc.record({ key: fc.record({ table: name, row: name }), 
 const shipmentOf = (all: readonly ShippedWrite[]): Uint8Array => encodeShipment(all.map(encodeWrite));
 const exactly = ({ key, deltas }: ShippedWrite) => [key.table, key.row, ...deltas.map((each) => [...encodeDelta(each)])];
 
-it('a shipment delivers exactly the deltas that were committed', () => {
-  fc.assert(
+it('a shipment delivers exactly the deltas that were committed', async () => {
+  await fc.assert(
     fc.property(writes, (all) => {
       expect(decodeShipment(shipmentOf(all)).map(exactly)).toEqual(all.map(exactly));
     }),
   );
 });
 
-it('a damaged shipment decodes, or fails with STORE_RECORD_CORRUPT', () => {
-  fc.assert(
+it('a damaged shipment decodes, or fails with STORE_RECORD_CORRUPT', async () => {
+  await fc.assert(
     fc.property(writes, fc.nat(), fc.nat(255), fc.nat(), (all, at, byte, cut) => {
       const bytes = shipmentOf(all);
       bytes[at % bytes.length] = byte;

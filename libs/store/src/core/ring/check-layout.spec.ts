@@ -1,5 +1,5 @@
 import { nodeId, zoneId, type RingMember } from '@app/contracts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { replicasRequired } from '../quorum/consistency-level.js';
 import { checkLayout, type LayoutVerdict } from './check-layout.js';
@@ -47,9 +47,9 @@ describe('a layout', () => {
     expect(reason(checkLayout(members('a1'), 0.5, 'nothing'))).toBe('replication factor 0.5 must be a positive integer');
   });
 
-  it('[P10] is judged as if each zone and node were removed from every row of its ring', () => {
+  it('[P10] is judged as if each zone and node were removed from every row of its ring', async () => {
     const layout = fc.uniqueArray(fc.stringMatching(/^[a-d][1-9]$/), { minLength: 1, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(layout, fc.integer({ min: 1, max: 5 }), (nodes, replicationFactor) => {
         fc.pre(nodes.length >= replicationFactor);
         const ring = new TokenRing(members(...nodes), replicationFactor);

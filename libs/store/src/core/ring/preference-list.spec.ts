@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { preferenceList } from './preference-list.js';
 
@@ -22,8 +22,8 @@ describe('a preference list', () => {
     expect(preferenceList(['a1', 'a2', 'b1', 'a3', 'c1', 'b2'], zoneOf)).toEqual(['a1', 'b1', 'c1', 'a2', 'b2', 'a3']);
   });
 
-  it('[P3] names every node once, like a simple round-by-round version', () => {
-    fc.assert(
+  it('[P3] names every node once, like a simple round-by-round version', async () => {
+    await fc.assert(
       fc.property(nodes, (nearestFirst) => {
         const list = preferenceList(nearestFirst, zoneOf);
         expect(list.toSorted()).toEqual(nearestFirst.toSorted());

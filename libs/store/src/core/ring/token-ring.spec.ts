@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { nodeId, zoneId, type RingMember } from '@app/contracts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SLOT_COUNT } from './token-allocator.js';
 import { TokenRing } from './token-ring.js';
@@ -78,7 +78,7 @@ function furthestFromWeight(layout: Layout): number {
 }
 
 describe('a ring', () => {
-  it('[P2] depends only on the members, not on their order', () => {
+  it('[P2] depends only on the members, not on their order', async () => {
     const orders = layouts([1, 2, 4]).chain(({ members: all, replicationFactor }) =>
       fc.record({
         all: fc.constant(all),
@@ -90,7 +90,7 @@ describe('a ring', () => {
       const ring = new TokenRing(all, replicationFactor);
       return TOKENS.map((token) => nodesOf(ring.preferenceList(token)));
     };
-    fc.assert(
+    await fc.assert(
       fc.property(orders, ({ all, shuffled, replicationFactor }) => {
         expect(lists(shuffled, replicationFactor)).toEqual(lists(all, replicationFactor));
       }),
@@ -123,8 +123,8 @@ describe('a ring', () => {
     }
   });
 
-  it('[P3] [P4] puts copies on distinct nodes, spread evenly over all zones, and lists every member once', () => {
-    fc.assert(
+  it('[P3] [P4] puts copies on distinct nodes, spread evenly over all zones, and lists every member once', async () => {
+    await fc.assert(
       fc.property(layouts([1, 2, 4]), (layout) => {
         const ring = new TokenRing(layout.members, layout.replicationFactor);
         const copies = Math.min(layout.replicationFactor, layout.members.length);
@@ -153,8 +153,8 @@ describe('a ring', () => {
     }
   });
 
-  it('[P6] gives each node of a zone what its weight calls for, within 5%', () => {
-    fc.assert(
+  it('[P6] gives each node of a zone what its weight calls for, within 5%', async () => {
+    await fc.assert(
       fc.property(layouts([1, 2, 4]), (layout) => {
         expect(furthestFromWeight(layout)).toBeLessThanOrEqual(0.05);
       }),
@@ -202,9 +202,9 @@ describe('a ring', () => {
     }
   });
 
-  it('[P7] moves at most the copies of the node that joins or leaves plus 5% of all, whatever the layout', () => {
+  it('[P7] moves at most the copies of the node that joins or leaves plus 5% of all, whatever the layout', async () => {
     const changes = layouts([1, 2, 3, 4]).filter(({ members: all }) => all.length > 1);
-    fc.assert(
+    await fc.assert(
       fc.property(changes, fc.nat(), ({ members: all, replicationFactor }, which) => {
         const one = all[which % all.length]!;
         const rest = all.filter((other) => other !== one);

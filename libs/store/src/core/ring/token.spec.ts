@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { tokenOf } from './token.js';
 
@@ -13,9 +13,9 @@ describe('a token', () => {
     for (const { table, row, token } of golden) expect(tokenOf(table, row).toString(16).padStart(16, '0')).toBe(token);
   });
 
-  it('[P1] differs for keys whose names concatenate to the same text, and fits in 64 bits', () => {
+  it('[P1] differs for keys whose names concatenate to the same text, and fits in 64 bits', async () => {
     const text = fc.stringMatching(/^[ab]{0,4}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, text, text, (table, row, otherTable, otherRow) => {
         const token = tokenOf(table, row);
         expect(token >= 0n && token < 1n << 64n).toBe(true);

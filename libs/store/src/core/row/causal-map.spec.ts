@@ -2,7 +2,7 @@
  * Tests the rules of the row model. Each rule is first tested with a sequence of operations that would corrupt a row without that
  * rule. Then random sequences are compared with a reference model that keeps every operation.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MemoryRow } from '../../testing/memory-row.js';
 import { RowModel } from '../../testing/row-model.js';
@@ -165,8 +165,8 @@ describe('[C3] compared to a model that keeps every operation', () => {
     },
   );
 
-  it('has the same operations, live versions and void dots, in any order of deliveries, duplicates and merges', () => {
-    fc.assert(
+  it('has the same operations, live versions and void dots, in any order of deliveries, duplicates and merges', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const rows = [replica(0), replica(1), replica(2)];
         const models = rows.map(() => new RowModel());
@@ -213,9 +213,9 @@ describe('[C3] compared to a model that keeps every operation', () => {
     );
   });
 
-  it('applies and merges idempotently, and in any order to one state', () => {
-    fc.assert(
-      fc.property(fc.array(step, { maxLength: 30 }), fc.infiniteStream(fc.nat()), (steps, draws) => {
+  it('applies and merges idempotently, and in any order to one state', async () => {
+    await fc.assert(
+      fc.property(fc.array(step, { maxLength: 30 }), fc.iterator(fc.nat(), { minLength: Infinity }), (steps, draws) => {
         const rows = [replica(0), replica(1), replica(2)];
         const deltas: Delta[] = [];
         for (const each of steps) {
@@ -229,7 +229,7 @@ describe('[C3] compared to a model that keeps every operation', () => {
         for (const delta of deltas) inOrder.apply(delta);
         const shuffled = replica(8);
         const left = [...deltas, ...deltas];
-        while (left.length > 0) shuffled.apply(left.splice(draws.next().value % left.length, 1)[0]!);
+        while (left.length > 0) shuffled.apply(left.splice(draws.next().value! % left.length, 1)[0]!);
         expect([shuffled.context(), shuffled.live(), shuffled.voided()]).toEqual([
           inOrder.context(),
           inOrder.live(),

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { STORED_TABLES } from '@app/contracts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CausalContext } from '../causality/causal-context.js';
 import type { ActorId, Dot } from '../causality/dot.js';
@@ -169,8 +169,8 @@ describe('[T4] formats', () => {
     }
   });
 
-  it('decode any bytes as a delta or refuse them with one error', () => {
-    fc.assert(
+  it('decode any bytes as a delta or refuse them with one error', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
           decodeDelta(Buffer.concat([Buffer.from([1]), bytes]));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ActorId } from '../causality/dot.js';
 import type { LiveDelta } from './delta.js';
@@ -27,14 +27,14 @@ const place = (item: string, counter: number): LiveDelta => ({
 const only = (versions: readonly LiveDelta[]): RowItems => new Map([[versions[0]!.item, versions]]);
 
 describe('[T2] the items of a small row', () => {
-  it('match a plain map through any changes', () => {
+  it('match a plain map through any changes', async () => {
     const names = ['film-1', 'film-2', 'film-12', 'm', 'film-3'];
     const change = fc.record({
       item: fc.constantFrom(...names),
       texts: fc.array(fc.constantFrom('', 'tv', 'phone', 'tablet'), { maxLength: 2 }),
       isMoved: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(change, { minLength: 1, maxLength: 3 }), { maxLength: 12 }), (rounds) => {
         const model = new Map<string, readonly LiveDelta[]>();
         let inline = InlineItems.NONE;
@@ -92,7 +92,7 @@ describe('[T2] the items of a small row', () => {
     expect(InlineItems.NONE.with(only([cell('a', 1, 'v'.repeat(2_000))]), 1_900)).toBeNull();
   });
 
-  it('are refused with one error, or decode to other items, if damage got past the checksum', () => {
+  it('are refused with one error, or decode to other items, if damage got past the checksum', async () => {
     const whole = InlineItems.NONE.with(
       new Map([
         ['a', [cell('a', 1, 'tv'), cell('a', 2, 'phone')]],
@@ -100,7 +100,7 @@ describe('[T2] the items of a small row', () => {
       ]),
       1_000,
     )!;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(whole.bytes.length - 1), fc.nat(255), fc.boolean(), (at, byte, isCut) => {
         const bytes = isCut ? whole.bytes.slice(0, at) : Uint8Array.from(whole.bytes);
         if (!isCut) bytes[at] = byte;

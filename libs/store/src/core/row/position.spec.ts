@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ActorId, Dot } from '../causality/dot.js';
 import { dotDigits, firstPosition, isLastPosition, lastPosition, positionBetween } from './position.js';
@@ -14,7 +14,7 @@ const anyDot = fc.record({
 });
 
 describe('positions', () => {
-  it('at the end of a list are the clock and the dot in base 62, for numbers of any size', () => {
+  it('at the end of a list are the clock and the dot in base 62, for numbers of any size', async () => {
     const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
     const spell = (value: bigint): string => (value < 62n ? '' : spell(value / 62n)) + DIGITS[Number(value % 62n)]!;
     const nearPower = fc
@@ -25,7 +25,7 @@ describe('positions', () => {
       nearPower,
       fc.nat(200).map((below) => Number.MAX_SAFE_INTEGER - below),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(anyNumber, anyNumber, anyDot, (hlc, counter, { actor }) => {
         const count = spell(BigInt(counter));
         const expected = `T${spell(BigInt(hlc)).padStart(9, '0')}${count}${spell(BigInt(`0x${actor.slice(0, 8)}`)).padStart(6, '0')}${count.length}`;
@@ -37,10 +37,10 @@ describe('positions', () => {
     );
   });
 
-  it('are always in place and never equal, over random and partly concurrent insertions', () => {
+  it('are always in place and never equal, over random and partly concurrent insertions', async () => {
     let inserted = 0;
     let longest = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.record({ at: fc.nat(), writers: fc.constantFrom(1, 1, 2, 3) }), { minLength: 100, maxLength: 200 }),
         (steps) => {
@@ -126,7 +126,7 @@ describe('positions', () => {
     expect(() => positionBetween('b', 'a', NOW, dot(2))).toThrow('out of order');
   });
 
-  it('end in digits from which the dot can be read back, and never in 0', () => {
+  it('end in digits from which the dot can be read back, and never in 0', async () => {
     const read = (position: string): { actor: number; counter: number } => {
       const value = (digits: string): number =>
         digits
@@ -135,7 +135,7 @@ describe('positions', () => {
       const counterDigits = value(position.at(-1)!);
       return { actor: value(position.slice(-7, -1)), counter: value(position.slice(-7 - counterDigits, -7)) };
     };
-    fc.assert(
+    await fc.assert(
       fc.property(anyDot, fc.stringMatching(/^[0-9A-Za-z]{0,20}$/), (one, before) => {
         const digits = dotDigits(one);
         expect(digits.at(-1)).not.toBe('0');
@@ -144,11 +144,11 @@ describe('positions', () => {
     );
   });
 
-  it('fit between any two others, however close', () => {
+  it('fit between any two others, however close', async () => {
     const anyPosition = fc
       .tuple(fc.stringMatching(/^[0-9A-Za-z]{0,4}$/), fc.stringMatching(/^(0|z){0,6}$/), anyDot)
       .map(([start, middle, one]) => start + middle + dotDigits(one));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(anyPosition, { minLength: 2, maxLength: 2 }), anyDot, (pair, one) => {
         const [a, b] = pair.toSorted(ascending) as [string, string];
         const position = positionBetween(a, b, NOW, one)!;

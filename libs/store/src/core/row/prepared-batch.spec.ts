@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { TriptychError } from '@app/contracts';
 import { actorIdFrom } from '../causality/dot.js';
@@ -34,16 +34,16 @@ const decoded = (bytes: Uint8Array, { length }: readonly unknown[]): PreparedIte
 const plain = (items: readonly PreparedItem[]): unknown =>
   JSON.parse(JSON.stringify(items, (key, field) => (key === 'value' ? Object.values(field.data ?? field) : field)));
 
-it('a prepared batch survives its encoding', () => {
-  fc.assert(
+it('a prepared batch survives its encoding', async () => {
+  await fc.assert(
     fc.property(batch, (items) => {
       expect(plain(decoded(encodeBatch(items), items))).toEqual(plain(items));
     }),
   );
 });
 
-it('a damaged batch either decodes or fails as a corrupt record', () => {
-  fc.assert(
+it('a damaged batch either decodes or fails as a corrupt record', async () => {
+  await fc.assert(
     fc.property(batch, fc.nat(), fc.nat(255), fc.boolean(), (items, at, byte, isCut) => {
       const bytes = Uint8Array.from(encodeBatch(items));
       bytes[at % bytes.length] = byte;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ItemChange } from '@app/contracts';
 import { CausalContext } from '../causality/causal-context.js';
@@ -103,8 +103,8 @@ const step = fc.oneof(
 ) as fc.Arbitrary<Step | { from: number; to: number }>;
 
 describe('the changes of a row', () => {
-  it('are exactly the visible difference of two states, after any operations in any order, without knowing the first state', () => {
-    fc.assert(
+  it('are exactly the visible difference of two states, after any operations in any order, without knowing the first state', async () => {
+    await fc.assert(
       fc.property(
         fc.array(step, { maxLength: 24, size: 'max' }),
         fc.array(fc.nat(99)),
@@ -132,8 +132,8 @@ describe('the changes of a row', () => {
     );
   });
 
-  it('still lead to the later state if old versions are forgotten, and name no item that was not touched', () => {
-    fc.assert(
+  it('still lead to the later state if old versions are forgotten, and name no item that was not touched', async () => {
+    await fc.assert(
       fc.property(
         fc.array(step, { maxLength: 24, size: 'max' }),
         fc.array(fc.nat(99)),

@@ -1,5 +1,5 @@
 import { nodeId, type NodeId } from '@app/contracts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { rankByLatency } from './replica-order.js';
 
@@ -28,9 +28,9 @@ describe('[D1] replicas are asked nearest first, but after those that answer muc
     expect(order(latencies)).toBe(expected);
   });
 
-  it('names each replica once, and none before one that is nearer and no slower', () => {
+  it('names each replica once, and none before one that is nearer and no slower', async () => {
     const latency = fc.oneof(fc.constant(null), fc.constant(Infinity), fc.double({ min: 0, max: 1_000, noNaN: true }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(latency, { minLength: 1, maxLength: 4 }), (latencies) => {
         const replicas = NAMES.slice(0, latencies.length);
         const at = (replica: NodeId): number | null => latencies[replicas.indexOf(replica)]!;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { STORED_TABLES } from '@app/contracts';
 import { SeededRandom } from '@app/time';
@@ -135,7 +135,7 @@ describe('[W15] with unequal disks', () => {
     }
   });
 
-  it('some replica serves every read while levels change and a node joins', () => {
+  it('some replica serves every read while levels change and a node joins', async () => {
     const property = fc.property(fc.nat(), (seed) => {
       const [cluster, random] = [testCluster({ seed }), new SeededRandom(seed)];
       const succeeds = (request: (via: string) => unknown) =>
@@ -155,7 +155,7 @@ describe('[W15] with unequal disks', () => {
         ).toBe(true);
       }
     });
-    fc.assert(property, { numRuns: 3, endOnFailure: true });
+    await fc.assert(property, { numRuns: 3, endOnFailure: true });
   });
 
   it('a rebuild does not count until its rows fit', () => {

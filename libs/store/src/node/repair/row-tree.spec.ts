@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { RowKey } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
@@ -90,13 +90,13 @@ function expectSame(tree: RowTree, other: RowTree, rows: readonly RowKey[]): voi
 }
 
 describe('[A4] the tree over the rows of a node', () => {
-  it('equals one built from the records, after any mix of writes, duplicates and merges', () => {
+  it('equals one built from the records, after any mix of writes, duplicates and merges', async () => {
     const step = fc.record({
       row: fc.integer({ min: 0, max: 3 }),
       item: fc.constantFrom('x', 'y'),
       act: fc.constantFrom('add', 'remove', 'again', 'old', 'merge', 'wait'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const held = new Held();
         const other = new Held();

@@ -2,7 +2,7 @@
  * Tests that corruption in every kind of record is found even if nobody reads the record: first in a single store, and then in
  * clusters that repair it. Time is virtual, and the scrubber is set to run fast.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LONGEST_WRITE_MS, nodeId, type NodeId, type RowKey } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
@@ -324,8 +324,8 @@ describe('[V1] the scrubber reads everything that a node stores', () => {
     expect(store.found).toEqual(['nobody', 'user-1']);
   });
 
-  it('notices any flipped bit in any record or key, and leaves nothing wrong that is not marked', () => {
-    fc.assert(
+  it('notices any flipped bit in any record or key, and leaves nothing wrong that is not marked', async () => {
+    await fc.assert(
       fc.property(
         fc.nat(),
         fc.nat(),

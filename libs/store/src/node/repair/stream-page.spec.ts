@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { zstdCompressor } from '../../adapters/zstd-compressor.js';
 import { encodeFrame, GroupWriter } from '../../core/codec/log-record.js';
@@ -63,7 +63,7 @@ describe('[W14] a page of a stream', () => {
     expect(() => decodePage(encodeFrame(2 ** 30, Uint8Array.of(1)), compressor)).toThrow('damaged frame');
   });
 
-  it('fails only as corruption, whatever its records contain under correct checksums', () => {
+  it('fails only as corruption, whatever its records contain under correct checksums', async () => {
     const edit = fc.record({
       index: fc.nat(RECORDS.length - 1),
       part: fc.constantFrom('key', 'value', 'value'),
@@ -71,7 +71,7 @@ describe('[W14] a page of a stream', () => {
       removed: fc.nat(3),
       inserted: fc.uint8Array({ maxLength: 3 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(edit, { minLength: 1, maxLength: 3 }), (edits) => {
         const records = [...RECORDS];
         for (const { index, part, at, removed, inserted } of edits) {
@@ -86,8 +86,8 @@ describe('[W14] a page of a stream', () => {
     );
   });
 
-  it('fails only as corruption on arbitrary bytes, and so do leaf hashes and leaf ranges', () => {
-    fc.assert(
+  it('fails only as corruption on arbitrary bytes, and so do leaf hashes and leaf ranges', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         expect(isRejected(bytes)).toBe(true);
         expect(isRejected(encodeFrame(bytes.length, zstdCompressor.compress(bytes)))).toBe(true);

@@ -2,7 +2,7 @@
  * A list filtered by attribute must equal the result of reading the whole list and then filtering it. The tests use clusters of
  * production nodes.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ConsistencyLevel, ListReply } from '@app/contracts';
 import { actorIdFrom } from '../../core/causality/dot.js';
@@ -51,8 +51,8 @@ function pages(cluster: TestCluster, user: string, where: Where, limit: number):
 }
 
 describe('[T6] a list by attribute', () => {
-  it('has every matching item in list order, in full pages until the last', () => {
-    fc.assert(
+  it('has every matching item in list order, in full pages until the last', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(40), fc.nat(2), fc.nat(9), fc.boolean()), { minLength: 1, maxLength: 60 }),
         fc.integer({ min: 1, max: 7 }),

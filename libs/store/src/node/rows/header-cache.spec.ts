@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { EMPTY_HEADER, type RowHeader } from '../../core/row/row-header.js';
 import { HeaderCache } from './header-cache.js';
@@ -17,12 +17,12 @@ function fullCache() {
   return { cache, passTime, held: (...ids: string[]) => ids.filter((id) => cache.get(id) !== undefined) };
 }
 
-it('returns the latest header of a row or none, and always the one that was just set', () => {
+it('returns the latest header of a row or none, and always the one that was just set', async () => {
   const steps = fc.array(fc.record({ row: fc.nat(11), isDamaged: fc.nat(7).map((n) => n === 0) }), {
     maxLength: 200,
     size: 'max',
   });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (changes) => {
       const cache = new HeaderCache(LIMITS);
       const latest = new Map<string, RowHeader>();

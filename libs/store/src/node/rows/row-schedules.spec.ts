@@ -3,7 +3,7 @@
  * indexes, dropped rows, and small rows that outgrow their single record. In the end the row must claim exactly what its records
  * hold, and after repair by the other replicas it must equal the result of all operations.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { TriptychError, type RowKey } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
@@ -122,14 +122,14 @@ class Scheduled {
 
 const EVENTS = ['again', 'time', 'quiet', 'read', 'page', 'rot', 'gone', 'indexes', 'merge', 'drop', 'power'] as const;
 
-it('[T2] [F8] a row claims what its records hold, and equals the result of all operations once it is repaired', () => {
+it('[T2] [F8] a row claims what its records hold, and equals the result of all operations once it is repaired', async () => {
   const event = (kinds: readonly string[]) =>
     fc.record({ kind: fc.constantFrom(...kinds), item: fc.constantFrom(...ITEMS), number: fc.nat(60) });
   const step = fc.oneof(
     { weight: 2, arbitrary: event(['add', 'add', 'remove', 'move']) },
     { weight: 1, arbitrary: event(EVENTS) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.nat(), fc.constantFrom(...FORMS), (steps, seed, inlineRowBytes) => {
       const at = new Scheduled(seed, inlineRowBytes);
       for (const { kind, item, number } of steps) {

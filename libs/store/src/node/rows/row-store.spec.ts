@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { RowKey, TriptychError } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
@@ -147,13 +147,13 @@ describe('[T1] readers see durable state only', () => {
 });
 
 describe('[T2] a small row is one record, and a larger one is split', () => {
-  it('equals the same row in memory after any operations, in items, context and counts', () => {
+  it('equals the same row in memory after any operations, in items, context and counts', async () => {
     const step = fc.record({
       kind: fc.constantFrom('add', 'remove', 'move', 'deliver'),
       item: fc.constantFrom('x', 'y', 'z'),
       which: fc.nat(20),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(step, { maxLength: 25 }),
         fc.nat(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Mutation } from '../../core/codec/log-record.js';
 import type { Disk } from '../../ports/disk.js';
@@ -52,9 +52,9 @@ const anyStep = fc.record({
   limit: fc.integer({ min: 1, max: 8 }),
 });
 
-it('a buffered table shows exactly what was applied, also while the table refuses to take it', () => {
+it('a buffered table shows exactly what was applied, also while the table refuses to take it', async () => {
   let refusals = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 16 }),
       fc.integer({ min: 0, max: 200 }),

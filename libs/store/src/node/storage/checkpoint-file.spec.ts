@@ -1,5 +1,5 @@
 import { SeededRandom, SimClock } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { zstdCompressor } from '../../adapters/zstd-compressor.js';
 import {
@@ -177,12 +177,12 @@ describe('a checkpoint', () => {
     expect(steps).toBeGreaterThan(16);
   });
 
-  it('[S14] is refused wherever a frame is damaged, always with STORE_RECORD_CORRUPT', () => {
+  it('[S14] is refused wherever a frame is damaged, always with STORE_RECORD_CORRUPT', async () => {
     apply(likeFavorites(500));
     write(20_000);
     clock.advance(1000);
     const bytes = disk.read(NAME);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), (offset, mask) => {
         const rotten = new Uint8Array(bytes);
         rotten[offset]! ^= mask;
@@ -190,7 +190,7 @@ describe('a checkpoint', () => {
         expect(read).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }));
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(bytes.length - 1), (length) => {
         disk.replace(NAME, bytes.subarray(0, length));
         expect(read).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }));

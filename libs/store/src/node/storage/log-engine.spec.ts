@@ -3,7 +3,7 @@
  * `simulate(seed)` replays one.
  */
 import { SeededRandom, SimClock } from '@app/time';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Mutation, WriteBatch } from '../../ports/storage-engine.js';
 import { openMemoryEngine } from '../../testing/memory-engine.js';
@@ -135,9 +135,9 @@ function newCoverage(): Coverage {
 }
 
 describe('a storage engine under power cuts', () => {
-  it('[S8] keeps every acknowledged batch, and a prefix of the others, each complete or not at all', () => {
+  it('[S8] keeps every acknowledged batch, and a prefix of the others, each complete or not at all', async () => {
     const coverage = newCoverage();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), (seed) => simulate(seed, coverage)),
       { numRuns: 25 },
     );

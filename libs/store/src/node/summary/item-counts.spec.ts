@@ -1,5 +1,5 @@
 /** Counts that are updated on every change must equal counts that are rebuilt from the records. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nodeId, zoneId, type NodeId, type RingMember, type RowKey } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
@@ -103,8 +103,8 @@ class Counted {
 const isHeld = (ring: TokenRing, self: NodeId, { table, row }: RowKey): boolean => ring.isReplica(self, tokenOf(table, row));
 
 describe('[N1] the counts of a node', () => {
-  it('equal those made from the records after any adds, removes, moves, merges, damage and restarts, at any point of a rebuild', () => {
-    fc.assert(
+  it('equal those made from the records after any adds, removes, moves, merges, damage and restarts, at any point of a rebuild', async () => {
+    await fc.assert(
       fc.property(
         fc.array(
           fc.tuple(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '@app/contracts';
 import { LEAF_COUNT, MerkleTree } from '../../core/merkle/merkle-tree.js';
@@ -37,12 +37,12 @@ const anySummary = fc.array(anyRow, { minLength: 1, maxLength: 8 }).map((rows) =
   }
   return summary;
 });
-const [SAMPLE] = fc.sample(anySummary, { numRuns: 1, seed: 1 }) as [StoredSummary];
+const [SAMPLE] = (await fc.sample(anySummary, { numRuns: 1, seed: 1 })) as [StoredSummary];
 const ALL = new Uint8Array(SLOT_COUNT).fill(1);
 
 describe('[A7] a stored summary', () => {
-  it('is decoded as it was encoded', () => {
-    fc.assert(
+  it('is decoded as it was encoded', async () => {
+    await fc.assert(
       fc.property(anySummary, (summary) => {
         const { leaves, counts, sizes } = decodeSummary(encodeSummary(summary, KEY), KEY, SCOPE)!;
         expect(sizes).toEqual(summary.sizes);
@@ -83,10 +83,10 @@ describe('[A7] a stored summary', () => {
     expect(decodeSummary(Buffer.concat([bytes, Buffer.of(0)]), KEY, SCOPE)).toBeNull();
   });
 
-  it('is either ignored or usable, whatever bytes replace a part of it', () => {
+  it('is either ignored or usable, whatever bytes replace a part of it', async () => {
     const bytes = encodeSummary(SAMPLE, KEY);
     const noise = fc.oneof(fc.uint8Array({ maxLength: 9 }), fc.constant(Uint8Array.of(255, 255, 255, 255, 255, 255, 15)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 17, max: bytes.length }), fc.nat(4), noise, (at, dropped, inserted) => {
         const summary = decodeSummary(Buffer.concat([bytes.subarray(0, at), inserted, bytes.subarray(at + dropped)]), KEY, SCOPE);
         if (summary === null) return;
