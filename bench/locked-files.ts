@@ -4,17 +4,16 @@
  */
 import { closeSync, fstatSync, openSync } from 'node:fs';
 
-const PROT_READ = 1n;
-const MAP_SHARED_POPULATED = 0x8001n;
+const PROT_READ = 1;
+const MAP_SHARED_POPULATED = 0x8001;
 const MAP_FAILED = -1n;
 
-type Libc = Record<'mmap' | 'mlock' | 'munmap', (...args: bigint[]) => bigint>;
-
-/** @types/node does not have `node:ffi` yet. */
-function openLibc(): Libc {
-  const ffi = process.getBuiltinModule('node:ffi') as { dlopen(name: string, functions: object): { functions: Libc } };
-  const taking = (count: number): object => ({ arguments: new Array<string>(count).fill('int64'), return: 'int64' });
-  return ffi.dlopen('libc.so.6', { mmap: taking(6), mlock: taking(2), munmap: taking(2) }).functions;
+function openLibc() {
+  // A static import would warn that `node:ffi` is experimental in every benchmark.
+  const { dlopen } = process.getBuiltinModule('node:ffi');
+  const range = { arguments: ['int64', 'int64'], return: 'int32' } as const;
+  const mmap = { arguments: ['int64', 'int64', 'int32', 'int32', 'int32', 'int64'], return: 'int64' } as const;
+  return dlopen('libc.so.6', { mmap, mlock: range, munmap: range }).functions;
 }
 
 export class LockedFiles {
@@ -27,11 +26,11 @@ export class LockedFiles {
     for (const file of files) {
       const descriptor = openSync(file, 'r');
       const { size } = fstatSync(descriptor, { bigint: true });
-      const address = this.#libc.mmap(0n, size, PROT_READ, MAP_SHARED_POPULATED, BigInt(descriptor), 0n);
+      const address = this.#libc.mmap(0n, size, PROT_READ, MAP_SHARED_POPULATED, descriptor, 0n);
       closeSync(descriptor);
       if (address === MAP_FAILED) throw new Error(`could not map ${file}`);
       this.#maps.push([address, size]);
-      if (BigInt.asIntN(32, this.#libc.mlock(address, size)) !== 0n) console.error(`could not lock ${file} in memory`);
+      if (this.#libc.mlock(address, size) !== 0) console.error(`could not lock ${file} in memory`);
     }
   }
 }

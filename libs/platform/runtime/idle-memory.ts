@@ -29,8 +29,6 @@ const IDLE_LOOKS = 54;
 const STAGGER_LOOKS = 6;
 /** The longest delay, 24 days, which begins again with each full collection. A running process cannot turn the reducer off. */
 const POSTPONED_REDUCER = `--memory-reducer-delay-ms=${2 ** 31 - 1}`;
-/** Before Node 26, V8 lacks that flag, and would print an error. */
-const CAN_POSTPONE_REDUCER = Number.parseInt(process.versions.node, 10) >= 26;
 /** Trimming is repeated because V8 frees buffers gradually. Each call takes a few milliseconds. */
 const TRIM_EVERY_LOOKS = { quiet: 3, busy: 12 };
 
@@ -46,7 +44,7 @@ export function saveMemoryWhenIdle(activity: { readonly isIdle: boolean }, lookE
   let looks = randomInt(TRIM_EVERY_LOOKS.busy);
   let trim: (() => void) | null = null;
   // Changing a flag during startup would slow it down (v8-tuning.ts).
-  if (CAN_POSTPONE_REDUCER) setTimeout(setFlagsFromString, lookEveryMs, POSTPONED_REDUCER).unref();
+  setTimeout(setFlagsFromString, lookEveryMs, POSTPONED_REDUCER).unref();
   setInterval(() => {
     quietLooks = performance.eventLoopUtilization(last).utilization <= QUIET_SHARE ? quietLooks + 1 : 0;
     if (quietLooks === 0 || !activity.isIdle) {
@@ -65,22 +63,14 @@ function compactHeap(): void {
   runInNewContext("gc({ type: 'major', flavor: 'last-resort' })");
 }
 
-/** The part of `node:ffi` that is used here; @types/node does not have it yet. */
-interface Ffi {
-  dlopen(
-    library: string,
-    functions: Record<string, { arguments: string[]; return: string }>,
-  ): { functions: Record<string, (padding: bigint) => number> };
-}
-
 /** Returns a function that calls `malloc_trim`, or does nothing without glibc or `node:ffi`. */
 function mallocTrim(): () => void {
   const emitWarning = process.emitWarning.bind(process);
   process.emitWarning = () => {}; // suppress the warning that node:ffi is experimental
   try {
-    const ffi = process.getBuiltinModule('node:ffi') as unknown as Ffi | undefined;
-    const trim = ffi?.dlopen('libc.so.6', { malloc_trim: { arguments: ['uint64'], return: 'int32' } }).functions.malloc_trim;
-    return () => void trim?.(0n);
+    const { dlopen } = process.getBuiltinModule('node:ffi');
+    const { functions } = dlopen('libc.so.6', { malloc_trim: { arguments: ['uint64'], return: 'int32' } });
+    return () => void functions.malloc_trim(0n);
   } catch {
     return () => {};
   } finally {

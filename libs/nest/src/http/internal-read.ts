@@ -1,6 +1,6 @@
 /** Sends a GET to this process's own routes over a connection in memory, so that all middleware and guards apply to it. */
 import { createServer, get, type IncomingHttpHeaders, type IncomingMessage, type RequestListener } from 'node:http';
-import { Duplex, PassThrough } from 'node:stream';
+import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import { HEADERS_MAX_BYTES } from './limits.js';
@@ -17,17 +17,12 @@ export async function readInternally(
   original: IncomingMessage,
   headers: IncomingHttpHeaders,
 ): Promise<InternalResponse> {
-  const [up, down] = [new PassThrough(), new PassThrough()];
-  const client = Duplex.from({ readable: down, writable: up });
+  const [client, peer] = duplexPair();
   const { remoteAddress, remotePort, encrypted } = original.socket as TLSSocket;
-  const peer = Object.assign(Duplex.from({ readable: up, writable: down }), {
-    remoteAddress,
-    remotePort,
-    encrypted,
-    setTimeout() {},
-  });
+  Object.assign(peer, { remoteAddress, remotePort, encrypted, setTimeout() {} });
   // Closing either end aborts both.
-  for (const end of [up, down, client, peer]) end.on('error', () => {});
+  client.on('error', () => {}).once('close', () => peer.destroy());
+  peer.on('error', () => {}).once('close', () => client.destroy());
   const limits = { maxHeaderSize: 2 * HEADERS_MAX_BYTES };
   createServer(limits, dispatch).emit('connection', peer);
   const close = (): void => void client.destroy();

@@ -230,7 +230,7 @@ function addRoute({ prototype }: Type, { name, http, inputs, options }: Route, r
   const decorators = inputDecorators(routes, operation);
   for (let at = inputs.length - 1; at >= 0; at--) decorators[inputs[at]!]?.(prototype, name, at);
   const described = Operation({ tag: routes.service.declaration.name, direct: true, ...options, ...operation });
-  applyDecorators(described, http)(prototype, name, Object.getOwnPropertyDescriptor(prototype, name));
+  applyDecorators(described, http)(prototype, name, Object.getOwnPropertyDescriptor(prototype, name)!);
 }
 
 /**
