@@ -44,7 +44,7 @@ function homeDirectory(): string {
 export async function fetchJars(environment: Environment, output: Output, version: string = CASSANDRA_VERSION): Promise<string> {
   const directory = jarsDirectory(environment, version);
   if (existsSync(directory)) return directory;
-  if (!hasMaven()) throw new CommandError('Maven is needed to download Cassandra, but mvn cannot be run: install Maven 3');
+  if (!hasMaven()) throw new CommandError('Maven is needed to download Cassandra, but mvn cannot be run: install Maven 3.10');
   mkdirSync(path.dirname(directory), { recursive: true });
   const work = mkdtempSync(`${directory}.`);
   const jars = path.join(work, 'jars');
