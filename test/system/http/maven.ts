@@ -5,10 +5,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
+export const OKHTTP = 'com.squareup.okhttp3:okhttp-jvm:5.5.1';
+
 /** Why Java programs cannot be built here, or null. */
-export const NO_JAVA: string | null = ['javac', 'mvn'].every((tool) => spawnSync(tool, ['-version']).status === 0)
-  ? null
-  : 'it needs a JDK and Maven';
+export const NO_JAVA: string | null =
+  spawnSync('javac', ['--release', '25', '-version']).status === 0 && spawnSync('mvn', ['-version']).status === 0
+    ? null
+    : 'it needs JDK 25 and Maven';
 
 /** Downloads libraries, each given as `group:artifact:version`, with their dependencies. */
 export async function classpathOf(libraries: readonly string[]): Promise<string> {

@@ -14,7 +14,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { type Reply, testGateway, type TestGateway } from '../../../apps/gateway/src/testing/test-gateway.js';
 import { lacks } from '../../support/capability.js';
 import { NO_PYTHON, PYTHON } from '../../support/python.js';
-import { classpathOf, NO_JAVA } from './maven.js';
+import { classpathOf, NO_JAVA, OKHTTP } from './maven.js';
 
 const PAGE = readFileSync('docs/use/other-languages.md', 'utf8');
 const LIST = '/v1/users/ann/favorites';
@@ -36,7 +36,7 @@ const RECIPES: [name: string, isSkipped: boolean, prepare: () => Promise<[string
     'Java',
     lacks('java', NO_JAVA),
     async () => {
-      const jars = await classpathOf(['com.squareup.okhttp3:okhttp-jvm:5.3.2']);
+      const jars = await classpathOf([OKHTTP]);
       await run('javac', '-cp', jars, extract('java', 'Triptych.java'));
       return ['java', '-cp', `${jars}${path.delimiter}.`, 'Triptych'];
     },

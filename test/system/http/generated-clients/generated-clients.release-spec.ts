@@ -15,9 +15,9 @@ import { ListsModule } from '@app/nest/lists/lists.module';
 import { testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
 import { lacks } from '../../../support/capability.js';
 import { generatePythonClient, NO_PYTHON, PYTHON } from '../../../support/python.js';
-import { classpathOf, NO_JAVA } from '../maven.js';
+import { classpathOf, NO_JAVA, OKHTTP } from '../maven.js';
 
-const KOTLIN = '2.4.0';
+const KOTLIN = '2.4.21';
 const FILM = { year: 1979, genre: 'Action', director: null, runtimeMinutes: null, mpaaRating: null, distributor: null };
 const RATINGS = { imdbRating: 8.5, imdbVotes: 1_000, rottenTomatoes: null };
 
@@ -79,7 +79,7 @@ it.skipIf(lacks('java', NO_JAVA))('every operation works from the Kotlin client 
     `org.jetbrains.kotlin:kotlin-reflect:${KOTLIN}`,
     'com.squareup.moshi:moshi-kotlin:1.15.2',
     'com.squareup.moshi:moshi-adapters:1.15.2',
-    'com.squareup.okhttp3:okhttp-jvm:5.3.2',
+    OKHTTP,
   ]);
   const sources = ['triptych-client/src/main', path.join(import.meta.dirname, 'Calls.kt')];
   const flags = ['-no-stdlib', '-no-reflect', '-nowarn', '-cp', jars, '-d', 'classes'];
