@@ -12,7 +12,7 @@ export const PYTHON = path.join(VENV, 'bin/python');
 export const NO_PYTHON: string | null =
   spawnSync(PYTHON, ['-c', 'import cqlshlib, openapi_python_client, requests']).status === 0
     ? null
-    : `run python3 -m venv ${VENV} && ${VENV}/bin/pip install -r test/support/python-requirements.txt`;
+    : `run python3 -m venv --clear ${VENV} && ${VENV}/bin/pip install -r test/support/python-requirements.txt`;
 
 /** Generates the package `triptych_api` in `directory`, from an OpenAPI document. */
 export async function generatePythonClient(document: string, directory: string): Promise<void> {
