@@ -93,7 +93,9 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 describe.for(RECIPES)('the recipe for %s', ([, isSkipped, prepare]) => {
   let command: [string, ...string[]];
-  beforeAll(async () => void (isSkipped || (command = await prepare())));
+  beforeAll(async () => {
+    if (!isSkipped) command = await prepare();
+  });
 
   it.skipIf(isSkipped)('times out, fails over, returns both tokens, and lets an abandoned write expire', async () => {
     // The device's own clock would give an expiry that is too late for the first gateway, and too early for the last.
