@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createSecureServer } from 'node:http2';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { firstValueFrom } from 'rxjs';
@@ -123,10 +124,13 @@ describe('a request over HTTP', () => {
 
 describe('a request over HTTPS', () => {
   const certificates = new TestCertificates();
+  const credentials = () => {
+    const [key, cert] = ['key', 'crt'].map((type) => readFileSync(`${certificates.of(GATEWAY)}/tls.${type}`));
+    return { key, cert };
+  };
 
   it('needs a trusted certificate, and resets its connection if the caller leaves', async () => {
-    const [key, cert] = ['key', 'crt'].map((type) => readFileSync(`${certificates.of(GATEWAY)}/tls.${type}`));
-    const secure = createServer({ key, cert }, (request, response) => request.method === 'GET' && response.end('{}'));
+    const secure = createServer(credentials(), (request, response) => request.method === 'GET' && response.end('{}'));
     await once(secure.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => void (secure.close(), vi.unstubAllEnvs()));
     const { similar, report } = connect(`https://127.0.0.1:${(secure.address() as AddressInfo).port}`).service;
@@ -138,6 +142,17 @@ describe('a request over HTTPS', () => {
     leaving.unsubscribe();
     await new Promise((resolve) => socket.once('close', resolve));
     expect(socket.errored).toMatchObject({ code: 'ECONNRESET' });
+  });
+
+  it('uses HTTP/1.1 even if the server prefers HTTP/2, whose shared connection could not be reset', async () => {
+    const secure = createSecureServer({ ...credentials(), allowHTTP1: true }, ({ httpVersion }, response) =>
+      response.end(JSON.stringify({ httpVersion })),
+    );
+    await once(secure.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void (secure.close(), vi.unstubAllEnvs()));
+    vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
+    const { similar } = connect(`https://127.0.0.1:${(secure.address() as AddressInfo).port}`).service;
+    expect(await outcomeOf(similar)).toEqual({ httpVersion: '1.1' });
   });
 });
 

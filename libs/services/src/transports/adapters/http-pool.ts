@@ -58,10 +58,14 @@ export class HttpPool {
     private readonly responseMaxBytes: number,
   ) {
     // The caller's deadline limits the time of a response, and the service's bulkhead limits the number of connections.
-    const options = { headersTimeout: 0, bodyTimeout: 0 };
+    // HTTP/2 is off, because an abandoned request could not reset a connection that it shares with others.
+    const options = { headersTimeout: 0, bodyTimeout: 0, allowH2: false };
     this.#pool = import('undici').then(
       ({ Pool, buildConnector }) =>
-        new Pool(origin, { ...options, connect: shared(resetting(buildConnector({ timeout: CONNECT_TIMEOUT_MS }))) }),
+        new Pool(origin, {
+          ...options,
+          connect: shared(resetting(buildConnector({ timeout: CONNECT_TIMEOUT_MS, allowH2: false }))),
+        }),
     );
   }
 
