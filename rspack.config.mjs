@@ -110,7 +110,7 @@ export function configurationOf(entry, outputPath = path.join(root, 'dist')) {
         {
           test: /\.[cm]?js$/,
           loader: 'builtin:swc-loader',
-          options: { isModule: 'unknown', jsc: { ...LEAN, target: 'es2024', parser: { syntax: 'ecmascript' } } },
+          options: { isModule: 'unknown', jsc: { ...LEAN, target: 'esnext', parser: { syntax: 'ecmascript' } } },
         },
         {
           test: /\.ts$/,
@@ -119,7 +119,7 @@ export function configurationOf(entry, outputPath = path.join(root, 'dist')) {
           options: {
             jsc: {
               ...LEAN,
-              target: 'es2023',
+              target: 'esnext',
               keepClassNames: true,
               parser: { syntax: 'typescript', decorators: true },
               transform: { legacyDecorator: true, decoratorMetadata: true },

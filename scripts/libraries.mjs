@@ -9,7 +9,7 @@ import { root } from './setup.mjs';
 
 const folder = path.join(root, 'dist/libraries');
 const readJson = (file) => JSON.parse(readFileSync(path.join(root, file), 'utf8'));
-const { dependencies, peerDependencies, peerDependenciesMeta } = readJson('package.json');
+const { dependencies, engines, peerDependencies, peerDependenciesMeta } = readJson('package.json');
 const ALWAYS_INSTALLED = Object.keys({ ...dependencies, ...peerDependencies }).filter((name) => !peerDependenciesMeta[name]);
 const isClient = (name) => name.split('/')[0] === 'client';
 const importPath = (from, to) => path.relative(path.dirname(from), to).replace(/^(?!\.)/, './');
@@ -19,20 +19,32 @@ function write(file, text) {
   writeFileSync(file, text);
 }
 
-/** Writes the bundle. Each library's two entry files only re-export its chunk. */
+const OLDEST_NODE_MAJOR = Number(engines.node.replace('>=', ''));
+/** Runs before a server library is loaded, which on an older Node would fail with an obscure error, or only when it is used. */
+const NODE_CHECK = `if (parseInt(process.versions.node, 10) < ${OLDEST_NODE_MAJOR})
+  throw new Error(
+    'Triptych needs Node ${OLDEST_NODE_MAJOR} or newer, and this is Node ' + process.versions.node +
+      '. Upgrade Node, or run your program with: npx triptych node FILE',
+  );
+`;
+
+/** Writes the bundle. Each library's two entry files only check the version of Node, and re-export its chunk. */
 async function writeCode() {
   const output = await bundleLibraries();
   for (const { fileName, code } of output) write(path.join(folder, 'bundle', fileName), code);
+  const checkFile = path.join(folder, 'check-node.cjs');
+  write(checkFile, NODE_CHECK);
   for (const name of Object.keys(LIBRARY_SOURCES)) {
     const { chunks, externals } = loadedWith(name, output);
     const at = path.join(folder, name);
     const code = importPath(at, path.join(folder, 'bundle', chunks[0].fileName));
-    write(`${at}.cjs`, `module.exports = require('${code}');\n`);
+    const check = importPath(at, checkFile);
+    write(`${at}.cjs`, `${isClient(name) ? '' : `require('${check}');\n`}module.exports = require('${code}');\n`);
     // Browsers need a real ES module, so the client has a separate build in dist/client.
     if (isClient(name)) continue;
     const nest = new Set(externals.map(packageOf).filter((external) => external.startsWith('@nestjs/')));
     const load = nest.size === 0 ? `import library from '${code}';` : loadAfter(nest, code);
-    write(`${at}.js`, `${load}\nexport const { ${chunks[0].exports.join(', ')} } = library;\n`);
+    write(`${at}.js`, `import '${check}';\n${load}\nexport const { ${chunks[0].exports.join(', ')} } = library;\n`);
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Bundles the code of the package's libraries once, as CommonJS. A process therefore has one copy of every class and injection
- * token, however it loads the libraries. Unlike an ES module, CommonJS also loads under Jest, and loads even if an older Node or
- * Nest lacks an export that only one feature needs.
+ * token, however it loads the libraries. Unlike an ES module, CommonJS also loads under Jest, and loads even if an older Nest
+ * lacks an export that only one feature needs.
  */
 import path from 'node:path';
 import { rolldown } from 'rolldown';
@@ -61,7 +61,6 @@ export async function bundleLibraries() {
     makeAbsoluteExternalsRelative: false,
     // A module is loaded only if one of its exports is used. Otherwise, every index.ts would load Nest or Fastify.
     treeshake: { moduleSideEffects: (id) => id === 'reflect-metadata' },
-    transform: { inject: { 'Map.groupBy': [path.join(root, 'libs/published/src/group-by.ts'), 'groupBy'] } },
     plugins: [bundlesOfPrograms, fastifyOfNest],
     // Swagger looks for optional packages, which are not installed.
     onLog: (level, log, show) => void (log.code === 'UNRESOLVED_IMPORT' || log.code === 'EVAL' || show(level, log)),

@@ -3,8 +3,7 @@
  * keeps its own Node. npm downloads the package from the configured registry, and rejects it unless its hash matches the one
  * below.
  *
- * Node 26 needs libatomic, which slim images lack. Node 26 is pinned anyway, because a request costs about a fifth more CPU on
- * Node 24.
+ * Like the other launcher scripts, this file must run on Node 20, so that a fresh clone works with the Node of an older system.
  */
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -14,7 +13,9 @@ import { withLock } from './with-lock.mjs';
 import { networkFailureIn, requireSystemLibrary, SetupError } from './setup-error.mjs';
 import { runNpm } from './run-npm.mjs';
 
-/** To get the hashes, run `npm view NAME@VERSION dist.integrity`. */
+/**
+ * The latest version that npm offers for all four platforms below. To get the hashes, run `npm view NAME@VERSION dist.integrity`.
+ */
 export const NODE_VERSION = '26.10.0';
 export const NODE_PACKAGES = {
   'linux-x64': {

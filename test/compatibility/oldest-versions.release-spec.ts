@@ -12,7 +12,7 @@ import { NODE_PACKAGES } from '../../scripts/pinned-node.mjs';
 import { type InstalledPackage, installProject, packedTarball } from '../support/installed-package.js';
 import { eventually, type LocalCluster, localCluster } from '../support/local-cluster.js';
 
-const NODE = { command: '20.0.0', libraries: '20.19.0', gateway: '24.0.0' };
+const NODE = { command: '20.0.0', libraries: '26.0.0' };
 /** There is no @nestjs/microservices 12.0.0. */
 const NEST = { 11: '11.0.0', 12: '12.0.1', gateway: '12.5.0' };
 const OTHER_PEERS = ['rxjs@7.8.1', 'reflect-metadata@0.1.12'];
@@ -110,11 +110,11 @@ afterAll(async () => {
 
 it('uses the versions that package.json and the docs name', () => {
   const { engines, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
-  expect([engines.node, peerDependencies['@nestjs/core']]).toEqual(['>=20', '^11 || ^12']);
+  expect([engines.node, peerDependencies['@nestjs/core']]).toEqual(['>=26', '^11 || ^12']);
   for (const [name, version] of OTHER_PEERS.map((peer) => peer.split('@')))
     expect(peerDependencies[name!].split(' ')[0]).toBe(`^${version}`);
   const docs = readFileSync('docs/extend/libraries.md', 'utf8');
-  for (const text of ['run on Node 20.19 or later', 'need Node 24,', 'needs version 12.5']) expect(docs).toContain(text);
+  for (const text of ['need Node 26 or later', 'needs version 12.5']) expect(docs).toContain(text);
 });
 
 it(`runs the command and the device client on Node ${NODE.command}`, async () => {
@@ -131,6 +131,11 @@ it(`runs the command and the device client on Node ${NODE.command}`, async () =>
   expect(await project.run(nodeAt(NODE.command), 'device.js', cluster.gateway('a'))).toBe('true\n');
 });
 
+it(`names Node 26 if Node ${NODE.command} loads a server library`, async () => {
+  const loading = projects.get(NEST[12])!.run(nodeAt(NODE.command), '-e', `import('${NAME}/nest')`);
+  await expect(loading).rejects.toThrow(`Triptych needs Node 26 or newer, and this is Node ${NODE.command}.`);
+});
+
 it.each([NEST[11], NEST[12]])(
   `calls a cluster and hosts a service over TLS, with Nest %s on Node ${NODE.libraries}`,
   async (nest) => {
@@ -143,13 +148,13 @@ it.each([NEST[11], NEST[12]])(
   },
 );
 
-it(`runs a store node on Node ${NODE.gateway}`, async () => {
+it(`runs a store node on Node ${NODE.libraries}`, async () => {
   const project = projects.get(NEST.gateway)!;
   project.write('store.ts', /^## Store\n[^]*?```ts\n([^]*?)```/m.exec(readFileSync('docs/extend/libraries.md', 'utf8'))![1]!);
-  expect(await project.run(nodeAt(NODE.gateway), '--no-warnings', 'store.ts')).toBe('milk: two litres\n');
+  expect(await project.run(nodeAt(NODE.libraries), '--no-warnings', 'store.ts')).toBe('milk: two litres\n');
 });
 
-it(`runs a gateway with Nest ${NEST.gateway} on Node ${NODE.gateway}`, async () => {
+it(`runs a gateway with Nest ${NEST.gateway} on Node ${NODE.libraries}`, async () => {
   const project = projects.get(NEST.gateway)!;
   project.write(
     'main.js',
@@ -167,7 +172,7 @@ it(`runs a gateway with Nest ${NEST.gateway} on Node ${NODE.gateway}`, async () 
     ...{ PORT_HTTP: port, PORT_ADMIN: port + 1, WARM_UP: 'off' },
   };
   const environment = Object.fromEntries(Object.entries(variables).map(([name, value]) => [`TRIPTYCH_${name}`, `${value}`]));
-  const gateway = project.start(environment, nodeAt(NODE.gateway), 'main.js');
+  const gateway = project.start(environment, nodeAt(NODE.libraries), 'main.js');
   const exited = once(gateway, 'exit');
   onTestFinished(async () => void (gateway.kill('SIGKILL'), await exited));
   gateway.stdout!.resume();

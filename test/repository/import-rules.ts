@@ -504,4 +504,4 @@ function taken(
 const nameOf = (element: ts.ImportSpecifier | ts.ExportSpecifier) => (element.propertyName ?? element.name).text;
 
 export const parse = ({ path: at, text }: SourceFile): ts.SourceFile =>
-  ts.createSourceFile(at, text, ts.ScriptTarget.ES2023, true, ts.ScriptKind.TS);
+  ts.createSourceFile(at, text, ts.ScriptTarget.Latest, true, ts.ScriptKind.TS);

@@ -42,13 +42,6 @@ it('the package exports every library', () =>
     [...Object.keys(LIBRARY_SOURCES), 'internal/*', 'package.json'].map((name) => `./${name}`),
   ));
 
-it('the libraries use nothing that Node 20 lacks', () => {
-  const newer =
-    /\.valid(?:To|From)Date\b|\b(?:Map|Object)\.groupBy\(|Promise\.(?:withResolvers|try)\(|Array\.fromAsync\(|\bTemporal\.[A-Z]/g;
-  const chunks: { readonly code: string }[] = Object.keys(LIBRARY_SOURCES).flatMap((name) => loadedWith(name, output).chunks);
-  expect([...new Set(chunks.flatMap(({ code }) => code.match(newer) ?? []))]).toEqual([]);
-});
-
 it('an application that connects to a cluster survives the abort of Node 26.10', () => {
   const directory = mkdtempSync(path.join(import.meta.dirname, '../../node_modules/.libraries-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));

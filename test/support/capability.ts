@@ -31,8 +31,7 @@ export type Capability =
   | 'kubelets'
   | 'schemathesis'
   | 'python'
-  | 'java'
-  | 'node20';
+  | 'java';
 
 /**
  * Returns whether a capability is missing, for `describe.skipIf(lacks('loop', reason))`.

@@ -45,7 +45,6 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
   ],
   [
     'libs/local-cluster/src/restarts/kept-builds.e2e-spec.ts',
-    'test/compatibility/oldest-node.long-spec.ts',
     'test/system/browser/console-hosts.long-spec.ts',
     'test/system/deploy/drill-recipes.long-spec.ts',
     'test/system/applications/install.long-spec.ts',

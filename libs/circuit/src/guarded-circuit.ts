@@ -8,7 +8,7 @@
  */
 import { ContextObservable } from '@app/caller-context';
 import { TriptychError } from '@app/contracts';
-import { type Clock, emptyAsyncContext } from '@app/time';
+import { type Clock, outsideCallers } from '@app/time';
 import { Observable, Subject, type Observer, type Subscriber } from 'rxjs';
 import { evidenceOf, judgeByErrorTable, type CallOutcome } from './call-outcome.js';
 import { REFUSED, type CircuitMachine, type TransitionListener } from './circuit-machine.js';
@@ -46,7 +46,7 @@ export class GuardedCircuit implements Circuit {
       this.#isClosed = to === 'closed';
       if (to === 'open') this.#openUntilMs = clock.monotonicMs() + policy.openMs;
       // The listeners do not act for the caller that happened to cause the transition.
-      emptyAsyncContext().runInAsyncScope(() => this.#transitions.next({ circuit: name, from, to, atMs: clock.wallMs() }));
+      outsideCallers.runInAsyncScope(() => this.#transitions.next({ circuit: name, from, to, atMs: clock.wallMs() }));
     });
   }
 

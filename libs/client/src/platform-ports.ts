@@ -1,4 +1,4 @@
-/** Implements the client's ports for browsers and TVs (Chromium 68 or later) and for Node 20 or later. */
+/** Implements the client's ports for browsers and TVs (Chromium 68 or later) and for Node. */
 import { mistake } from './client-error.js';
 import { fetchHttp } from './fetch-http.js';
 import type { ClientOptions } from './interfaces.js';

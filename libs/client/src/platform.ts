@@ -66,5 +66,5 @@ export interface FetchResponse {
 
 declare const self: unknown;
 
-/** Chromium 68 has no `globalThis`, and Node 20 has no `self`. */
+/** Chromium 68 has no `globalThis`, and Node has no `self`. */
 export const platform = (typeof self === 'undefined' ? globalThis : self) as unknown as Platform;

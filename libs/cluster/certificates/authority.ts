@@ -83,7 +83,7 @@ export function certify(
       key: publicKey,
       uris: [names].flat().map((name) => (typeof name === 'string' ? name : certificateUri(name))),
     },
-    ...{ nowMs, untilMs: Math.min(nowMs + days * DAY_MS, Date.parse(issuer.validTo)), isAuthority: false },
+    ...{ nowMs, untilMs: Math.min(nowMs + days * DAY_MS, issuer.validToDate.getTime()), isAuthority: false },
   });
   return { certificate, key: pemOf(privateKey) };
 }

@@ -70,7 +70,7 @@ export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] 
       writeIfOther(path.join(own, 'tls.key'), key);
       writeIfOther(path.join(own, 'tls.crt'), certificate);
     }
-    const validUntil = new Date(certificateIn(own)!.validTo);
+    const validUntil = certificateIn(own)!.validToDate;
     const change = isKept ? 'kept' : existing === null ? 'made' : 'renewed';
     made.push({ process: `${process.role}/${process.name}`, directory: own, validUntil, change });
   }
@@ -129,7 +129,7 @@ function certificateIn(directory: string): X509Certificate | null {
 const isFromFuture = ({ validFrom }: X509Certificate, nowMs: number): boolean => Date.parse(validFrom) > nowMs;
 
 function isDue(certificate: X509Certificate, nowMs: number): boolean {
-  const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
+  const [fromMs, toMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
   return isFromFuture(certificate, nowMs) || toMs - nowMs <= (toMs - fromMs) / 3;
 }
 

@@ -91,12 +91,12 @@ export class ManagedCertificates {
  * certificate is valid.
  */
 const isPlaceholder = (certificate: X509Certificate, state: ClusterState): boolean =>
-  Date.parse(certificate.validTo) - Date.parse(certificate.validFrom) <= PLACEHOLDER_LIFETIME_MS &&
+  certificate.validToDate.getTime() - certificate.validFromDate.getTime() <= PLACEHOLDER_LIFETIME_MS &&
   !state.get('authorities')?.some((authority) => certificate.checkIssued(new X509Certificate(authority.certificate)));
 
 /** Whether a certificate is due for renewal, or is not valid yet. */
 export function isNearExpiry(certificate: X509Certificate, nowMs: number): boolean {
-  const [fromMs, untilMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
+  const [fromMs, untilMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
   // A certificate never outlives its CA, so its whole lifetime can be shorter than RENEWAL_MS. A short-lived certificate is
   // renewed after a third of its lifetime.
   return nowMs < fromMs || untilMs - nowMs < Math.min(RENEWAL_MS, (2 * (untilMs - fromMs)) / 3);

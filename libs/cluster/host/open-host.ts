@@ -61,8 +61,8 @@ export async function openHost(
 
 /**
  * Returns the gateway's variables, for an existing application that takes that role. Unlike `openHost`, it does not wait, because
- * the application must start even if the cluster is down. It takes no lock, which would need Node 22; the admin port keeps a
- * second process from starting.
+ * the application must start even if the cluster is down. It takes no lock, because the admin port keeps a second process
+ * from starting.
  * @throws UsageError if the directory is not that of a host, or the host was removed
  */
 export function applicationVariables(directory: string, environment: Environment): Environment {

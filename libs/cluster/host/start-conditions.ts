@@ -35,5 +35,5 @@ function isCertified(directory: string, state: ClusterState): boolean {
   if (!existsSync(file)) return false;
   const own = new X509Certificate(readFileSync(file));
   const isTrusted = state.get('authorities')!.some(({ certificate }) => own.checkIssued(new X509Certificate(certificate)));
-  return isTrusted && Date.parse(own.validTo) > systemClock.wallMs();
+  return isTrusted && own.validToDate.getTime() > systemClock.wallMs();
 }

@@ -1,9 +1,9 @@
 /**
  * A private temporary directory for a process's keys. If the process is killed, the next one removes the directory.
  *
- * The owner shows that it is alive by listening on a Unix socket. A process id means nothing in another container, and file-lock.ts
- * needs a newer Node than an application may have. The socket is named after the machine, because it refuses the connections of other
- * machines that share the file system.
+ * The owner shows that it is alive by listening on a Unix socket. A process id means nothing in another container, and a lock file
+ * would miss the directories of 0.4.0. The socket is named after the machine, because it refuses the connections of other machines
+ * that share the file system.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs';

@@ -2,7 +2,7 @@ export { concurrently } from './concurrently.js';
 export { descriptorLimit } from './descriptor-limit.js';
 export { saveMemoryWhenIdle } from './idle-memory.js';
 export { LocalSockets } from './local-sockets.js';
-export { nodeVersionProblem, requireRecentNode } from './node-version.js';
+export { nodeVersionProblem } from './node-version.js';
 export { releaseIn } from './release.js';
 export { rememberedLookup } from './remembered-lookup.js';
 export { freeSentBuffers } from './sent-buffers.js';

@@ -17,6 +17,3 @@ export const captureAsyncContext = (): AsyncContext => new AsyncResource('Tripty
  * retain no caller.
  */
 export const outsideCallers: AsyncContext = captureAsyncContext();
-
-/** Returns the context of no caller, for an application's code. It is new, because `enterWith` modifies a context on Node 20. */
-export const emptyAsyncContext = (): AsyncContext => outsideCallers.runInAsyncScope(captureAsyncContext);

@@ -1,5 +1,5 @@
 export { Activity, pollTimers, RARE_TIMER_MS, TICK_MS } from './activity.js';
-export { type AsyncContext, captureAsyncContext, emptyAsyncContext, outsideCallers } from './async-context.js';
+export { type AsyncContext, captureAsyncContext, outsideCallers } from './async-context.js';
 export { backoffMs } from './backoff.js';
 export { BoundedCache, type CacheBounds } from './bounded-cache.js';
 export type { Cancel, Clock } from './clock.js';

@@ -1,7 +1,6 @@
 /** `@triptych-queue/triptych/store`: embed a store node in your process, or connect to store nodes to read and write rows. */
 import { detachMethods } from '@app/caller-context';
 import { LIST_STORE_METHODS, type ListStore as WholeListStore } from '@app/list-store';
-import { requireRecentNode } from '@app/runtime';
 import { type RunningNode, startNode as startUnchecked, type StartNodeOptions } from '@app/store/server';
 import { connectListStore as connect, type ListStoreConnectionOptions } from '@app/store-client';
 import { outsideCallers } from '@app/time';
@@ -27,10 +26,9 @@ export type ListStore = Omit<WholeListStore, BatchMethod> & Partial<Pick<WholeLi
  * Starts a store node in this process, and resolves once the node is listening.
  * @throws TriptychError REQUEST_INVALID if a name is malformed, the layout is invalid, or `replicationFactor` has changed
  * @throws TriptychError STORE_FAILED if the data uses a table that is missing from `tables`
- * @throws Error if Node is older than 24, the data cannot be opened, or the node cannot listen
+ * @throws Error if the data cannot be opened, or the node cannot listen
  */
 export async function startNode(options: StartNodeOptions): Promise<RunningNode> {
-  requireRecentNode('A store node');
   const running = await outsideCallers.runInAsyncScope(startUnchecked, null, options);
   detachMethods(running.node, ['list', 'get', 'prepare', 'prepareBatch', 'prepareAll', 'commit', 'commitAll', 'watch']);
   return running;

@@ -23,7 +23,6 @@ import {
   packedTarball,
 } from '../../support/installed-package.js';
 import { untilServed } from '../../support/patient-requests.js';
-import { lacksNode20, NODE_20 } from '../../support/node-20.js';
 
 const ZONES = ['a', 'b', 'c'] as const;
 type Zone = (typeof ZONES)[number];
@@ -242,8 +241,12 @@ describe('the book shop', { timeout: 400_000 }, () => {
         SHOP_AUDIENCE: AUDIENCE,
         SHOP_KEYS: provider.keySet,
       };
-      const node = lacksNode20() ? process.execPath : NODE_20;
-      start(`shop-${zone}`, { ...variables, PORT: String(portOf('shop', zone)) }, node, path.join(stock.project, 'main.js'));
+      start(
+        `shop-${zone}`,
+        { ...variables, PORT: String(portOf('shop', zone)) },
+        process.execPath,
+        path.join(stock.project, 'main.js'),
+      );
     }
     const expected = ZONES.flatMap((zone) => [
       [`gateway-${zone}1`, 'book-shop@0.0.1'],

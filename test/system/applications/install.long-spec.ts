@@ -5,7 +5,6 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ClusterRecord } from '../../../libs/cluster/cluster-admin/cluster-file.js';
-import { lacksNode20, NODE_20 } from '../../support/node-20.js';
 import { compileAsUser, installFromGit, installPackage, type InstalledPackage } from '../../support/installed-package.js';
 import { freePortBlock } from '../../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../../support/local-cluster.js';
@@ -81,9 +80,12 @@ it.each([
   expect(await installed.run(process.execPath, `${library}.js`)).toBe(printed);
 });
 
-it.skipIf(lacksNode20())('runs the circuit library on Node 20, and says that a store node needs a newer version', async () => {
-  expect(await installed.run(NODE_20, 'Circuit.js')).toBe('films: closed > open\n');
-  await expect(installed.run(NODE_20, 'Store.js')).rejects.toThrow(/needs Node 24 or newer, and this is Node 20/);
+it.each(['require', 'import'])('names Node 26 if an older Node loads a server library with %s', async (load) => {
+  const older = "Object.defineProperty(process.versions, 'node', { value: '25.9.0' })";
+  const run = (library: string) => installed.run(process.execPath, '-e', `${older}; ${load}('${NAME}/${library}')`);
+  for (const library of ['circuit', 'gateway/testing'])
+    await expect(run(library)).rejects.toThrow('Triptych needs Node 26 or newer, and this is Node 25.9.0.');
+  expect(await run('client')).toBe('');
 });
 
 it('has libraries that need no Nest, with the same objects in CommonJS and ESM', async () => {

@@ -12,7 +12,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterRecord } from '../../../libs/cluster/cluster-admin/cluster-file.js';
 import { compileAsUser, type InstalledPackage, installProject, packedTarball } from '../../support/installed-package.js';
 import { eventually, type LocalCluster, localCluster } from '../../support/local-cluster.js';
-import { lacksNode20, NODE_20 } from '../../support/node-20.js';
 
 const START_MS = 60_000;
 const APPLICATIONS = [
@@ -175,37 +174,34 @@ describe.each(APPLICATIONS)('$title', (application) => {
     );
   });
 
-  it.each([process.execPath, ...(lacksNode20() ? [] : [NODE_20])])(
-    'serves requests with %s, and exits when closed',
-    async (node) => {
-      const server = project().start(environment, node, 'main.js');
-      const exited = once(server, 'exit');
-      let output = '';
-      server.stdout!.on('data', (chunk: Buffer) => (output += String(chunk)));
-      try {
-        await eventually(() => output !== '' || server.exitCode !== null, START_MS, 'the application listens');
-        const http = supertest(output.trim());
-        const user = `user-${server.pid}`;
-        await http.put(`/watchlists/${user}/inception-2010`).expect(200).expect('Session-Token', /.{20}/);
-        await http.get(`/watchlists/${user}`).expect(200, ['inception-2010']);
-        expect(await cluster.films('b', user)).toEqual(['inception-2010']);
-        expect((await http.put(`/watchlists/${user}/not%20an%20id`).expect(400)).body.code).toBe('REQUEST_INVALID');
+  it('serves requests, and exits when closed', async () => {
+    const server = project().start(environment, process.execPath, 'main.js');
+    const exited = once(server, 'exit');
+    let output = '';
+    server.stdout!.on('data', (chunk: Buffer) => (output += String(chunk)));
+    try {
+      await eventually(() => output !== '' || server.exitCode !== null, START_MS, 'the application listens');
+      const http = supertest(output.trim());
+      const user = `user-${server.pid}`;
+      await http.put(`/watchlists/${user}/inception-2010`).expect(200).expect('Session-Token', /.{20}/);
+      await http.get(`/watchlists/${user}`).expect(200, ['inception-2010']);
+      expect(await cluster.films('b', user)).toEqual(['inception-2010']);
+      expect((await http.put(`/watchlists/${user}/not%20an%20id`).expect(400)).body.code).toBe('REQUEST_INVALID');
 
-        for (let call = 0; call < 45; call++) await http.get('/invoices/unknown').expect(404);
-        await http.get('/invoices/paid').expect(200, { total: 7 });
-        // Each request makes three attempts, and the circuit opens at the tenth counted call.
-        await http.get('/invoices/slow').expect(504);
-        for (let call = 0; call < 2; call++) await http.get('/invoices/broken').expect(500);
-        await http
-          .get('/invoices/paid')
-          .expect(503)
-          .expect('Retry-After', /^[1-5]$/);
-        server.kill();
-        await eventually(() => server.exitCode === 0, START_MS, 'the application exits');
-      } finally {
-        server.kill('SIGKILL');
-        await exited;
-      }
-    },
-  );
+      for (let call = 0; call < 45; call++) await http.get('/invoices/unknown').expect(404);
+      await http.get('/invoices/paid').expect(200, { total: 7 });
+      // Each request makes three attempts, and the circuit opens at the tenth counted call.
+      await http.get('/invoices/slow').expect(504);
+      for (let call = 0; call < 2; call++) await http.get('/invoices/broken').expect(500);
+      await http
+        .get('/invoices/paid')
+        .expect(503)
+        .expect('Retry-After', /^[1-5]$/);
+      server.kill();
+      await eventually(() => server.exitCode === 0, START_MS, 'the application exits');
+    } finally {
+      server.kill('SIGKILL');
+      await exited;
+    }
+  });
 });

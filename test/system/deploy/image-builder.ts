@@ -43,7 +43,7 @@ export class ImageBuilder {
       cpSync(authorities, root + AUTHORITIES, { dereference: true });
       await this.buildah('config', '--env', `NODE_EXTRA_CA_CERTS=${AUTHORITIES}`, container);
     }
-    await this.buildah('commit', '--rm', container, 'docker.io/library/node:24-bookworm-slim');
+    await this.buildah('commit', '--rm', container, 'docker.io/library/node:26-bookworm-slim');
   }
 
   /** Returns the standard output. Rejects with all output if the exit code is not 0. */

@@ -8,7 +8,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { errorWithStatus, expectNoFailures, statusOf, type FailedRequest } from '../../support/failed-requests.js';
 import { type InstalledPackage, installPackage } from '../../support/installed-package.js';
-import { lacksNode20, NODE_20 } from '../../support/node-20.js';
 import { patientFetch } from '../../support/patient-requests.js';
 import { unitOf } from '../../support/systemd-unit.js';
 import { LoopbackHosts, POLL, type Started, untilReady, ZONES } from '../../support/hosts/loopback-hosts.js';
@@ -125,7 +124,7 @@ describe('stateless replicas of the book shop', { timeout: 900_000 }, () => {
   it('share their credential with a job, which ends by itself', async () => {
     shop.write('job.mjs', JOB);
     const variables = { TRIPTYCH_CREDENTIAL: readFileSync(credentialFile(), 'utf8'), TRIPTYCH_ZONE: 'a' };
-    const job = hosts.start(variables, lacksNode20() ? process.execPath : NODE_20, path.join(shop.project, 'job.mjs'));
+    const job = hosts.start(variables, process.execPath, path.join(shop.project, 'job.mjs'));
     expect(await job.ended, job.output()).toBe(0);
     expect(job.output().match(/^\w+$/gm)).toEqual(['ACCESS_DENIED', 'added']);
     expect(job.output()).toContain('cannot use a declared list');

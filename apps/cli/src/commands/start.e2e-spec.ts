@@ -245,10 +245,10 @@ describe('triptych start', () => {
 
   it.each([
     [
-      '20.20.2',
-      'a cluster needs Node 24 or newer, but this is Node 20.20.2: use npx triptych start, which installs a suitable version',
+      '25.9.0',
+      'a cluster needs Node 26 or newer, but this is Node 25.9.0: use npx triptych start, which installs a suitable version',
     ],
-    ['24.0.0', null],
+    ['26.0.0', null],
     ['26.10.0', null],
   ])('under Node %s: %s', (version, problem) => {
     expect(nodeVersionProblem(version)).toBe(problem);

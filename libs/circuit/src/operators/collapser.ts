@@ -16,7 +16,7 @@
  */
 import { inCallerContext } from '@app/caller-context';
 import { TriptychError, assert, type CallContext, type Priority } from '@app/contracts';
-import { type Cancel, type Clock, emptyAsyncContext, InFlightMap } from '@app/time';
+import { type Cancel, type Clock, InFlightMap, outsideCallers } from '@app/time';
 import { defer, map, Observable, type Subscriber, Subscription } from 'rxjs';
 import { assertCounts, isDuration } from '../circuit-policy.js';
 import { Attempt, type AttemptListener } from './attempt.js';
@@ -201,7 +201,7 @@ class Batch<K, V> implements AttemptListener<Entries<K, V>> {
     const keys = [...this.#keys.keys()];
     const context = contextOf(this.#lookups().map((lookup) => lookup.context));
     const entries$ = defer(() => this.batchCall(keys, context));
-    emptyAsyncContext().runInAsyncScope(() => new Attempt(this).begin(entries$, this.#call));
+    outsideCallers.runInAsyncScope(() => new Attempt(this).begin(entries$, this.#call));
   }
 
   onValue(entry: Entries<K, V>): void {

@@ -6,15 +6,7 @@ import type { Logger } from 'pino';
 import { lastValueFrom } from 'rxjs';
 import { CLUSTER_AGENT, exitWhenExpelled } from '@app/cluster-agent';
 import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
-import {
-  ignoreHangUps,
-  disablePretenuring,
-  requireRecentNode,
-  saveMemoryWhenIdle,
-  tuneV8,
-  waitUntil,
-  workerChannel,
-} from '@app/runtime';
+import { ignoreHangUps, disablePretenuring, saveMemoryWhenIdle, tuneV8, waitUntil, workerChannel } from '@app/runtime';
 import { answerHelp, usageOfProcess } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
@@ -41,7 +33,6 @@ export async function runGateway(
 ): Promise<NestFastifyApplication> {
   answerHelp(usageOfProcess('Serves the REST API of one zone.', PROCESS_VARIABLES.gateway));
   try {
-    requireRecentNode('A gateway');
     saveMemoryWhenIdle(systemClock.activity);
     ignoreHangUps();
     const app = await createGateway(ProcessModule.around(module, ...(await loadMore())));

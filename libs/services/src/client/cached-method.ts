@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { defer, map, type Observable } from 'rxjs';
 import { z } from 'zod';
-import { emptyAsyncContext } from '@app/time';
+import { outsideCallers } from '@app/time';
 import { runningIn } from '@app/caller-context';
 import { type CacheApp, structuredCodec, type ZonedCache } from '@app/cache';
 import { withDeadline } from '@app/circuit';
@@ -44,7 +44,7 @@ export class CachedMethod {
     const { clock } = this.environment;
     const reply$ = defer(() => next(request, this.#sharedContext(context, clock.monotonicMs() + timeoutMs)));
     // A public reply is served to every caller, so it must not depend on the async context of one.
-    const load = (): Observable<unknown> => (this.method.public ? runningIn(emptyAsyncContext(), reply$) : reply$);
+    const load = (): Observable<unknown> => (this.method.public ? runningIn(outsideCallers, reply$) : reply$);
     // If a node is slow, or the ticket holder has crashed, half of the time remains for calling the service directly.
     const waitMs = Math.min(timeoutMs, (context.deadlineMs - clock.monotonicMs()) / 2);
     return this.#app.fetch(this.#keyOf(request, context), load, { timeoutMs, waitMs, when: this.method.cache!.when }).pipe(

@@ -36,8 +36,7 @@ export class TlsChannel extends TcpChannel {
 }
 
 export function peerCertificateOf(shown: X509Certificate | undefined, own: X509Certificate): PeerCertificate {
-  // Node 20 lacks `validToDate`.
-  const validUntilMs = shown === undefined ? 0 : Math.min(Date.parse(shown.validTo), Date.parse(own.validTo));
+  const validUntilMs = shown === undefined ? 0 : Math.min(shown.validToDate.getTime(), own.validToDate.getTime());
   return { uris: urisOf(shown), validUntilMs };
 }
 

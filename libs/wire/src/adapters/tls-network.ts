@@ -177,8 +177,8 @@ class TlsSockets implements TlsNetwork {
     return {
       mode: this.options.mode,
       names: urisOf(certificate),
-      validFrom: new Date(certificate.validFrom).toISOString(),
-      validUntil: new Date(certificate.validTo).toISOString(),
+      validFrom: certificate.validFromDate.toISOString(),
+      validUntil: certificate.validToDate.toISOString(),
       failure: this.#files.failure,
       unprotectedConnections: this.#unprotected.size,
       issuer: authorityName(certificate.issuer),

@@ -10,7 +10,7 @@ import { experiments } from '@rspack/core';
 const root = new URL('../../../../', import.meta.url);
 const { paths } = JSON.parse(readFileSync(new URL('tsconfig.json', root), 'utf8')).compilerOptions;
 const jsc = {
-  target: 'es2023',
+  target: 'esnext',
   parser: { syntax: 'typescript', decorators: true },
   transform: { legacyDecorator: true, decoratorMetadata: true },
 };

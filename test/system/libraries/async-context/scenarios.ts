@@ -1,7 +1,4 @@
-/**
- * Several tenants use each shared mechanism at once, and the code of each notes the tenant that its async context names. This
- * file does not use Vitest, so that it also runs on Node 20, where AsyncLocalStorage has another implementation.
- */
+/** Several tenants use each shared mechanism at once, and the code of each notes the tenant that its async context names. */
 import 'reflect-metadata';
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import { Injectable } from '@nestjs/common';
