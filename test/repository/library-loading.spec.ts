@@ -1,6 +1,7 @@
 /** Loading a library must not load a package that the application may lack, or a large one that only one feature needs. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import path from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ABORTING_FLAGS, ABORTING_PROGRAM } from '../../libs/platform/runtime/testing/fast-api-abort.js';
@@ -34,7 +35,7 @@ function packagesOf(library: string): string[] {
   const { chunks, externals } = loadedWith(library, output);
   const modules: string[] = chunks.flatMap(({ moduleIds }) => moduleIds);
   const bundled = modules.filter((id) => id.includes('/node_modules/')).map((id) => id.split('/node_modules/').at(-1)!);
-  return [...new Set([...bundled, ...externals].filter((specifier) => !specifier.startsWith('node:')).map(packageOf))];
+  return [...new Set([...bundled, ...externals].filter((specifier) => !isBuiltin(specifier)).map(packageOf))];
 }
 
 it('the package exports every library', () =>
