@@ -524,12 +524,9 @@ describe('[V4] in a cluster that nobody reads', () => {
     cluster.advance(5_000);
     const ofItself = (isIntact: boolean): string[] => {
       const found: string[] = [];
-      cluster
-        .engine('a1')
-        .scan(
-          { start: new Uint8Array(0), end: ROWS_START },
-          (key, value) => void ((value !== null) === isIntact && found.push(Buffer.from(key).toString('latin1'))),
-        );
+      cluster.engine('a1').scan({ start: new Uint8Array(0), end: ROWS_START }, (key, value) => {
+        if ((value !== null) === isIntact) found.push(Buffer.from(key).toString('latin1'));
+      });
       return found.filter((key) => !key.includes('t\0favorites'));
     };
     const before = ofItself(true);
