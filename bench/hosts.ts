@@ -75,7 +75,9 @@ export async function startHosts(
     triptych: (...args) => launcher.triptych(...args, '--data', plans[0]!.data),
     urls,
     pids: () => ({ hosts: children.map(({ pid }) => pid!) }),
-    stop: async () => void (await Promise.all(children.map((child) => ended(child, () => child.kill())))),
+    stop: async () => {
+      await Promise.all(children.map((child) => ended(child, () => child.kill())));
+    },
   };
   try {
     await server.grow();

@@ -71,7 +71,9 @@ export async function startTriptych({
     cluster,
     urls: cluster.processes.filter(({ role }) => role === 'gateway').map(({ host, port }) => `http://${host}:${port}`),
     pids: () => ({ gateways: pidsOf('gateway'), stores: pidsOf('store') }),
-    stop: async () => void (await cluster.stop()),
+    stop: async () => {
+      await cluster.stop();
+    },
   };
 }
 

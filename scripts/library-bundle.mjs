@@ -63,7 +63,9 @@ export async function bundleLibraries() {
     treeshake: { moduleSideEffects: (id) => id === 'reflect-metadata' },
     plugins: [bundlesOfPrograms, fastifyOfNest],
     // Swagger looks for optional packages, which are not installed.
-    onLog: (level, log, show) => void (log.code === 'UNRESOLVED_IMPORT' || log.code === 'EVAL' || show(level, log)),
+    onLog: (level, log, show) => {
+      if (log.code !== 'UNRESOLVED_IMPORT' && log.code !== 'EVAL') show(level, log);
+    },
   });
   // All chunks are three levels below the root, like the programs, so paths relative to `import.meta` work in both.
   const { output } = await bundle.generate({

@@ -52,7 +52,9 @@ export const postgresVersion = (): string => /\d+/.exec(execFileSync(programOf('
 export async function startPostgresGroup(moreSettings = ''): Promise<PostgresGroup> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-postgres-'));
   process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
-  const own = (file: string): void => void (OWNER && chownSync(file, OWNER.uid, OWNER.gid));
+  const own = (file: string): void => {
+    if (OWNER) chownSync(file, OWNER.uid, OWNER.gid);
+  };
   const writeSecret = (name: string, text: string): void => {
     writeFileSync(path.join(directory, name), text, { mode: 0o600 });
     own(path.join(directory, name));

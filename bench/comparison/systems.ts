@@ -74,7 +74,9 @@ export async function startPostgres(
       primary: group.pids.slice(0, 1),
       standbys: group.pids.slice(1),
     }),
-    grow: async () => void (await Promise.all([1, 2, 3].map(startApplication))),
+    grow: async () => {
+      await Promise.all([1, 2, 3].map(startApplication));
+    },
     async stop() {
       await Promise.all(children.map(endProgram));
       await group.stop();

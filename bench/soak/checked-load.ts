@@ -74,7 +74,14 @@ export class CheckedLoad {
   }
 
   #remove(path: string): CheckedRequest {
-    return { method: 'DELETE', path, settle: (failure) => void (failure === null ? this.removed++ : this.#found.push(path)) };
+    return {
+      method: 'DELETE',
+      path,
+      settle: (failure) => {
+        if (failure === null) this.removed++;
+        else this.#found.push(path);
+      },
+    };
   }
 }
 

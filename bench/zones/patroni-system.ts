@@ -163,7 +163,9 @@ export const PATRONI: System = {
         await sql(MARK_TABLES);
         await sql('VACUUM ANALYZE favorites');
       },
-      checkpoint: async () => void (await sql('CHECKPOINT')),
+      checkpoint: async () => {
+        await sql('CHECKPOINT');
+      },
     };
   },
 };

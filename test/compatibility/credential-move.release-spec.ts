@@ -71,7 +71,9 @@ it.skipIf(isSkipped)('a joined application of the former release moves to a cred
     added.push(`item-${index}`);
     session = response.session;
   });
-  onTestFinished(async () => void (await stop()));
+  onTestFinished(async () => {
+    await stop();
+  });
 
   const credential = await hosts.operate('invite --application shop --write wishes --keep-sessions');
   for (const [at, zone] of ZONES.entries()) {

@@ -174,7 +174,10 @@ it(`runs a gateway with Nest ${NEST.gateway} on Node ${NODE.libraries}`, async (
   const environment = Object.fromEntries(Object.entries(variables).map(([name, value]) => [`TRIPTYCH_${name}`, `${value}`]));
   const gateway = project.start(environment, nodeAt(NODE.libraries), 'main.js');
   const exited = once(gateway, 'exit');
-  onTestFinished(async () => void (gateway.kill('SIGKILL'), await exited));
+  onTestFinished(async () => {
+    gateway.kill('SIGKILL');
+    await exited;
+  });
   gateway.stdout!.resume();
   const send = (route: string, method = 'GET') => fetch(`http://127.0.0.1:${port}${route}`, { method });
   const isAdded = () =>

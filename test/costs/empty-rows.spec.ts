@@ -51,9 +51,9 @@ async function callsOfPasses(deadCount: number): Promise<Record<string, number>>
 
   const engine = { store, sides: { old: { store } } } as never;
   const ports = { clock, pace: { workers: 8 }, signal: new AbortController().signal } as never;
-  const exported = vi.fn<(key: RowKey) => Promise<void>>(
-    async (key) => void (await lastValueFrom(readList(store, key, () => cluster.context()))),
-  );
+  const exported = vi.fn<(key: RowKey) => Promise<void>>(async (key) => {
+    await lastValueFrom(readList(store, key, () => cluster.context()));
+  });
   let isExporting = true;
   const exporting = visitLiveRows(engine, LIST.table, ports, exported).finally(() => (isExporting = false));
   for (; isExporting; await setImmediate()) cluster.advance(10);

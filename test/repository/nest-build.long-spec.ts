@@ -40,7 +40,9 @@ function watch(app: string, ports: Record<string, number>) {
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (output += String(chunk)));
   const closed = once(child, 'close');
   const stop = (): Promise<unknown> => (child.kill(), closed);
-  onTestFinished(async () => void (await stop()));
+  onTestFinished(async () => {
+    await stop();
+  });
   return { stop, output: () => output };
 }
 

@@ -73,9 +73,13 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('in a browser', () => {
 
   async function open(url: string, width: number, colorScheme: 'light' | 'dark' = 'light'): Promise<Page> {
     const page = await browser.newPage({ viewport: { width, height: 844 }, colorScheme, reducedMotion: 'reduce' });
-    page.on('console', (message) => void (message.type() === 'error' && problems.push(`${page.url()}: ${message.text()}`)));
+    page.on('console', (message) => {
+      if (message.type() === 'error') problems.push(`${page.url()}: ${message.text()}`);
+    });
     page.on('pageerror', (error) => problems.push(`${page.url()}: ${error.message}`));
-    page.on('request', (request) => void (/^(data:|http:\/\/127\.0\.0\.1:)/.test(request.url()) || problems.push(request.url())));
+    page.on('request', (request) => {
+      if (!/^(data:|http:\/\/127\.0\.0\.1:)/.test(request.url())) problems.push(request.url());
+    });
     await page.goto(`${origin}${BASE}${url}`);
     await page.waitForFunction(`document.querySelector('#app').__vue_app__ !== undefined`);
     return page;

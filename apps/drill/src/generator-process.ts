@@ -38,10 +38,16 @@ export function startGenerator(build: string, access: Access): GeneratorProcess 
     },
     peak: async (options) => ({ perSecond: sumOf(await all('peak', () => options), 'perSecond') }),
     run: async (startMs = machineClock.monotonicMs()) => joinRuns(await all('run', () => startMs)),
-    stop: async () => void (await all('stop')),
-    omitZones: async (zones) => void (await all('omitZones', () => zones)),
+    stop: async () => {
+      await all('stop');
+    },
+    omitZones: async (zones) => {
+      await all('omitZones', () => zones);
+    },
     readLists: async (level) => (await all('readLists', () => level)).flat(),
-    sweep: async (gateway) => void (await all('sweep', () => gateway)),
+    sweep: async (gateway) => {
+      await all('sweep', () => gateway);
+    },
     history: async () => (await all('history')).flat(),
     checks: async () => {
       const parts = await all('checks');

@@ -13,7 +13,9 @@ const server = createServer((request, response) => {
     response.writeHead(request.url!.startsWith('/full') ? 507 : 200).end('no room');
   });
 });
-beforeAll(async () => void (await once(server.listen(0, '127.0.0.1'), 'listening')));
+beforeAll(async () => {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+});
 afterAll(() => void server.close());
 const gateway = () => `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 

@@ -261,7 +261,9 @@ export class CacheApp<T> {
       valueOf: (reply: Reply | null) => valueOf(key, reply, this.#codec),
     };
     const flight = new ReadThrough(this.topology, readOptions, source$);
-    const land = (): void => void (this.#flights.get(key) === flight && this.#flights.delete(key));
+    const land = (): void => {
+      if (this.#flights.get(key) === flight) this.#flights.delete(key);
+    };
     // This subscription comes first, so that an immediate retry starts a new fetch.
     flight.outcome$.subscribe({ next: land, error: land });
     this.#flights.set(key, flight);

@@ -72,7 +72,9 @@ export class ReadThrough<T> {
       take(1),
       concatMap(() => this.#loaded(this.#tickets.fill(this.#call$))),
     );
-    const release = (): void => void (this.#isRefreshing || this.#tickets.release());
+    const release = (): void => {
+      if (!this.#isRefreshing) this.#tickets.release();
+    };
     race(direct$, this.#read(copy, second))
       .pipe(tap({ next: release, error: release }))
       .subscribe(this.outcome$);

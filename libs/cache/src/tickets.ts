@@ -90,7 +90,9 @@ export class Tickets<T> {
     for (const ticket of tickets.filter((each) => each !== null)) {
       const { copy, cas } = ticket;
       if (this.#held.get(copy.zone) === ticket) this.#held.set(copy.zone, null);
-      const done: OnReply = (reply) => void (reply === null && this.#release(ticket));
+      const done: OnReply = (reply) => {
+        if (reply === null) this.#release(ticket);
+      };
       copy.connection.send(`${setCommand(key, entry, ttlSeconds)} C${cas}`, done, entry.bytes);
     }
   }

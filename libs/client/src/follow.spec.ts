@@ -181,7 +181,12 @@ describe('a followed list', () => {
     await gateways.settle(client.favorites.remove('x'));
     await gateways.advance(10_000);
     expect(gateways.streams).toHaveLength(1);
-    for (const write of [async () => void (await client.favorites.add('d')), () => client.favorites.remove('a')]) {
+    for (const write of [
+      async () => {
+        await client.favorites.add('d');
+      },
+      () => client.favorites.remove('a'),
+    ]) {
       const { gateway } = stream();
       await gateways.settle(write());
       await gateways.advance(2_990);

@@ -121,7 +121,9 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
     add: (item, options) => put(item, options && options.value, options),
     set: (item, value, options) => put(item, value, options, shape.setQuery),
     update: async (item, fields, options) => write('PATCH', item, options, checkUpdate(fields, options)),
-    remove: async (item, options) => void (await write('DELETE', item, options)),
+    remove: async (item, options) => {
+      await write('DELETE', item, options);
+    },
     move: async (item, position, options) => write('PATCH', item, options, { position: checkPosition(position, noun) }),
     batch: async ({ add = [], remove = [] }, options) =>
       (await writeAll<BatchResponse>(batchOf(path, shape.batchBody(add.map(newItem), remove.map(checked), device)), options))

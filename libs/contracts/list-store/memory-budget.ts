@@ -85,7 +85,9 @@ export class MemoryBudget {
           claim.hold(0);
           this.#queueOf(bytes).add(waiter);
           this.#grant();
-          return () => void (this.#queueOf(bytes).delete(waiter) && this.#grant());
+          return () => {
+            if (this.#queueOf(bytes).delete(waiter)) this.#grant();
+          };
         }),
     };
     return claim;

@@ -21,7 +21,10 @@ test.for(CASES)('a backup keeps $feature, and every restore keeps older releases
   const [old, fresh] = await Promise.all([WireCluster.startOne(), WireCluster.start({ clusterId: 'fresh', zones: ['a'] })]);
   const identity = processIdentity({ clusterId: 'fresh', name: 'operator', role: 'gateway' });
   const target = new TargetCluster({ seeds: fresh.members, identity, network: tcpNetwork() }, fresh.output);
-  t.onTestFinished(async () => void (target.close(), await Promise.all([old.end(), fresh.end()])));
+  t.onTestFinished(async () => {
+    target.close();
+    await Promise.all([old.end(), fresh.end()]);
+  });
   const formatOf = (file: string): unknown => JSON.parse(fs.readFileSync(file, 'utf8')).format;
   await vi.waitFor(() => old.write('rice', setOf({ count: 1, unit: 'kg' }), CART), PATIENT);
   const beforeMs = await old.backUp();

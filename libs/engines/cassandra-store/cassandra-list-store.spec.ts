@@ -316,7 +316,11 @@ describe('adds at the same time', () => {
             .pipe(catchError((error: WriteFailure) => (refusals.push(error.code), EMPTY)));
         range(0, 600 / gateways)
           .pipe(mergeMap(add, atOnce))
-          .subscribe({ complete: () => void left-- });
+          .subscribe({
+            complete: () => {
+              left--;
+            },
+          });
       }
       expect(clock.runUntil(() => left === 0, 60_000)).toBe(true);
       const count = new Gateway(memory, clock).list({ limit: 500 }).length;

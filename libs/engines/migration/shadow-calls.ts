@@ -105,8 +105,12 @@ export class ShadowCalls {
       // A write may not have reached both stores yet, so compare again later.
       this.ports.clock.after(SETTLED_MS, () =>
         forkJoin([page(old.store), page(next.store)]).subscribe({
-          next: ([one, other]) => void (isSameList(one, other) || this.reads.different++),
-          error: () => void this.reads.failed++,
+          next: ([one, other]) => {
+            if (!isSameList(one, other)) this.reads.different++;
+          },
+          error: () => {
+            this.reads.failed++;
+          },
         }),
       );
     });

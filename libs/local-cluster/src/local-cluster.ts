@@ -119,6 +119,8 @@ function handleOf(
     pause: (target) => act('pause', target),
     resume: (target) => act('resume', target),
     stop: (target) => (target === undefined ? lifecycle.stop().then(() => []) : act('stop', target)),
-    stopAtOnce: async () => void (await Promise.all([lifecycle.stop(), ...supervisor.children.map((child) => child.kill())])),
+    stopAtOnce: async () => {
+      await Promise.all([lifecycle.stop(), ...supervisor.children.map((child) => child.kill())]);
+    },
   };
 }

@@ -61,13 +61,19 @@ export async function runCluster(
   });
   try {
     const cluster = await opening;
-    if (stopping.signal.aborted) return void (await stopped);
+    if (stopping.signal.aborted) {
+      await stopped;
+      return;
+    }
     await cluster.launch();
     await whenReady(cluster.regions[0]!, stopping.signal).catch((error: unknown) => {
       if (!stopping.signal.aborted) throw error;
     });
   } catch (error) {
-    if (stopping.signal.aborted) return void (await stopped);
+    if (stopping.signal.aborted) {
+      await stopped;
+      return;
+    }
     await whenOpen((cluster) => cluster.stop());
     throw error;
   }

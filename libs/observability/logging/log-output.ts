@@ -23,7 +23,10 @@ class LogOutput implements DestinationStream {
   #flushesAtExit = false;
 
   write(line: string): void {
-    if (this.#waitingBytes > WAITING_MAX_BYTES) return void this.droppedCount++;
+    if (this.#waitingBytes > WAITING_MAX_BYTES) {
+      this.droppedCount++;
+      return;
+    }
     const bytes = Buffer.from(line);
     this.#waiting.push(bytes);
     this.#waitingBytes += bytes.length;

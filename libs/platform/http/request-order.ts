@@ -42,6 +42,8 @@ export function keepRequestOrder(server: Server, arrived?: RequestListener): voi
     const before = isWrite ? latest?.any : latest?.write;
     if (before === undefined || before.writableFinished) return start(request, response);
     const context = captureAsyncContext();
-    before.once('close', () => void (socket.destroyed || context.runInAsyncScope(start, null, request, response)));
+    before.once('close', () => {
+      if (!socket.destroyed) context.runInAsyncScope(start, null, request, response);
+    });
   });
 }

@@ -64,7 +64,9 @@ export function workerChannel(): WorkerChannel | null {
     ...(JSON.parse(parameters) as WorkerParameters),
     send: (message) => void process.send!(message, () => {}),
     on(type, listener) {
-      const filtered = (message: WorkerMessage): void => void (message.type === type && listener(message as never));
+      const filtered = (message: WorkerMessage): void => {
+        if (message.type === type) listener(message as never);
+      };
       if (listeners.size === 0) process.on('message', dispatch);
       listeners.add(filtered);
       return () => {

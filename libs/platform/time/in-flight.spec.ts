@@ -28,7 +28,10 @@ it('an InFlightMap holds what a Map holds, in the same order', () => {
   for (let value = 0; value < 5_000; value++) {
     const key = Math.floor(random.fraction() * 20);
     const isSet = random.fraction() < 0.5;
-    for (const each of [map, expected]) void (isSet ? each.set(key, value) : each.delete(key));
+    for (const each of [map, expected]) {
+      if (isSet) each.set(key, value);
+      else each.delete(key);
+    }
     expect([map.size, map.has(key), map.get(key), map.values()]).toEqual([
       expected.size,
       expected.has(key),

@@ -181,7 +181,9 @@ describe('a quiet follower', () => {
           error: (error: unknown) => caller.error(error),
           complete: () => caller.complete(),
         });
-        return () => void (isFrozen || subscription.unsubscribe());
+        return () => {
+          if (!isFrozen) subscription.unsubscribe();
+        };
       });
     scene.after(12_000);
     isFrozen = true;

@@ -91,7 +91,9 @@ describe('a batch', () => {
     cluster.advance(100);
     const batchesAt = (): number[] => cluster.nodes.map((node) => cluster.node(node).stats().engine.batches);
     const [before, messages] = [batchesAt(), [] as string[]];
-    cluster.network.onDelivery = ({ kind, isReply }) => void (isReply || messages.push(kind));
+    cluster.network.onDelivery = ({ kind, isReply }) => {
+      if (!isReply) messages.push(kind);
+    };
     client.transport.log.length = 0;
     scene.writeAll({ ...adding(films(100)), remove: films(50, 'old') });
     cluster.advance(20);

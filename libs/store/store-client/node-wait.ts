@@ -102,7 +102,9 @@ export class NodeWait {
     this.journals.add(journal);
     this.#callIn(0);
     // The follower may be back in a moment, and one call then replaces two.
-    return () => void (this.journals.delete(journal) && this.#callIn(WAIT_SPACING_MS));
+    return () => {
+      if (this.journals.delete(journal)) this.#callIn(WAIT_SPACING_MS);
+    };
   }
 
   stop(): void {

@@ -156,7 +156,9 @@ export class ReplicaCalls {
     );
     this.phases = phasesOf(options);
     const listener: AttemptListener = {
-      begun: () => void this.stats.requests++,
+      begun: () => {
+        this.stats.requests++;
+      },
       started: (node, why, nowMs) => {
         this.health.asked(node, nowMs);
         this.stats.attempts++;

@@ -93,7 +93,9 @@ export class ReplicatedListStore implements ListStore, TableScan {
       prepareBatch: (request, context) => calls.ask(calls.phases.prepareBatch, request, context, asItIs<PrepareBatchReply>),
       commitAll: (...call) => calls.commitAll(calls.phases.commitBatch, ...call),
       atLevels: (...call) => calls.atLevels(...call),
-      count: (what) => void calls.stats[what]++,
+      count: (what) => {
+        calls.stats[what]++;
+      },
     };
   }
 

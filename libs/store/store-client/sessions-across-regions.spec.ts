@@ -29,7 +29,9 @@ function regions(options: TestRegionsOptions = {}) {
   const world = testRegions({ regions: ['a', 'b'], ...options });
   world.wan.hold = ({ kind, isReply }) => !isReply && !['ping', 'ring', 'fetch'].includes(kind);
   const fetches: string[] = [];
-  world.wan.onDelivery = ({ kind, to }) => void (kind === 'fetch' && fetches.push(to));
+  world.wan.onDelivery = ({ kind, to }) => {
+    if (kind === 'fetch') fetches.push(to);
+  };
   const [a, b, c] = world.clusters.map(regionOf) as [Region, Region, Region];
   /** Lets everything cross, and waits until it has. */
   const converge = (): void => {

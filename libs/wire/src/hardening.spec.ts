@@ -179,7 +179,9 @@ describe('a client', () => {
     ] as const) {
       const wire = new SimWire();
       let heard = 0;
-      wire.client.state$.subscribe(({ kind }) => void (kind === 'connecting' && heard++ === 0 && act(wire)));
+      wire.client.state$.subscribe(({ kind }) => {
+        if (kind === 'connecting' && heard++ === 0) act(wire);
+      });
       wire.client.connect();
       wire.clock.advance(100);
       expect(wire.network.connections).toBe(connections);

@@ -22,7 +22,9 @@ function scene(mayServerIdle: boolean) {
   wire.clock.advance(60_000);
   const sendsIn = (durationMs: number): number => {
     let sends = 0;
-    wire.network.tap = () => void sends++;
+    wire.network.tap = () => {
+      sends++;
+    };
     wire.clock.advance(durationMs);
     return sends;
   };

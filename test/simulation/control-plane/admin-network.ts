@@ -104,7 +104,9 @@ export class AdminNetwork {
         kind = 'lost';
         cancelTimeout();
         cancelTimeout = timeOutAfter(timeoutMs);
-        const finish = (settle: () => void): void => void (listener.resets.delete(reset) && reply(settle));
+        const finish = (settle: () => void): void => {
+          if (listener.resets.delete(reset)) reply(settle);
+        };
         const reset = (): void => finish(() => reject(failure('ECONNRESET')));
         listener.resets.add(reset);
         const handled = handle(listener, key, machine, call, copyOf(bodyFor(listener.agent.key)), headers[FORWARDED_FOR]);

@@ -76,7 +76,9 @@ describe('availability zones (five NoSQL questions, question 1)', () => {
         expect(gateway.add(user, `by-${zone}`).achieved.node).toBe(own);
         cluster.advance(20);
         const carried: string[] = [];
-        cluster.network.onDelivery = ({ from, to, kind, isReply }) => void (isReply || carried.push(`${from} ${to} ${kind}`));
+        cluster.network.onDelivery = ({ from, to, kind, isReply }) => {
+          if (!isReply) carried.push(`${from} ${to} ${kind}`);
+        };
         expect(gateway.list(user).servedBy).toBe(own);
         expect(carried.filter((message) => message.includes('store.list'))).toEqual([`gateway-${zone} ${own} store.list`]);
         expect(carried.filter((message) => message.startsWith(own)).map((message) => message.split(' ')[2])).toEqual(['digest']);
@@ -106,7 +108,9 @@ describe('availability zones (five NoSQL questions, question 1)', () => {
       expect(read.achieved.zones).toHaveLength(replicas);
       const { delta } = preparedAdd(cluster, 'ann', 'x', { via: 'a1' });
       const replied: string[] = [];
-      cluster.network.onDelivery = ({ kind }) => void (kind === 'applied' && replied.push(kind));
+      cluster.network.onDelivery = ({ kind }) => {
+        if (kind === 'applied') replied.push(kind);
+      };
       const commit = cluster.commit('ann', delta, { via: 'a1', level });
       cluster.clock.runUntil(() => commit.state !== 'waiting', 1_000);
       expect(replied.length).toBeGreaterThanOrEqual(replicas - 1);

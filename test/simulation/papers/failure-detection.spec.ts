@@ -17,8 +17,9 @@ function steadyReads(
 ): { asked: Record<string, number>; failed: number; slowestMs: number } {
   const asked: Record<string, number> = {};
   let [failed, slowestMs] = [0, 0];
-  cluster.network.onDelivery = ({ from, to, kind, isReply }) =>
-    void (from === via && kind === 'digest' && !isReply && (asked[to] = (asked[to] ?? 0) + 1));
+  cluster.network.onDelivery = ({ from, to, kind, isReply }) => {
+    if (from === via && kind === 'digest' && !isReply) asked[to] = (asked[to] ?? 0) + 1;
+  };
   const rows = users(30);
   for (let i = 0; i * 5 < durationMs; i++) {
     const beganMs = cluster.clock.monotonicMs();

@@ -59,8 +59,9 @@ describe('ring membership (Dynamo, 4.8.1)', () => {
     cluster.advance(2_000);
     const peers = new Map<string, Set<string>>();
     const gossiped = (): number => cluster.nodes.reduce((sum, name) => sum + cluster.node(name).stats().asked.gossip, 0);
-    cluster.network.onDelivery = ({ from, to, kind, isReply }) =>
-      void (kind === 'gossip' && !isReply && peers.set(from, (peers.get(from) ?? new Set()).add(to)));
+    cluster.network.onDelivery = ({ from, to, kind, isReply }) => {
+      if (kind === 'gossip' && !isReply) peers.set(from, (peers.get(from) ?? new Set()).add(to));
+    };
     const before = gossiped();
     cluster.advance(60_000);
     cluster.network.onDelivery = null;

@@ -139,8 +139,9 @@ describe('replication (Dynamo, 4.3)', () => {
     for (const user of users(12)) {
       const replicas = cluster.replicasOf(user);
       const hops: [from: string, to: string][] = [];
-      cluster.network.onDelivery = ({ from, to, isReply, kind }) =>
-        void (isReply || ['store.ring', 'tree', 'gossip'].includes(kind) || hops.push([from, to]));
+      cluster.network.onDelivery = ({ from, to, isReply, kind }) => {
+        if (!isReply && !['store.ring', 'tree', 'gossip'].includes(kind)) hops.push([from, to]);
+      };
       gateway.add(user, 'x');
       gateway.list(user);
       cluster.network.onDelivery = null;

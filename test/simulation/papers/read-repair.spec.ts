@@ -24,7 +24,9 @@ describe('read repair (five NoSQL questions, question 4; Dynamo, 5)', () => {
     const cluster = oneBehind();
     expect(cluster.locally('c1', 'ann')).toHaveLength(10);
     const messages: string[] = [];
-    cluster.network.onDelivery = ({ kind, isReply }) => void (isReply || messages.push(kind));
+    cluster.network.onDelivery = ({ kind, isReply }) => {
+      if (!isReply) messages.push(kind);
+    };
     const { items, achieved } = cluster.page('ann', { via: 'c1' });
     cluster.network.onDelivery = null;
     expect(items.map(({ item }) => item)).toEqual(Array.from({ length: 19 }, (_, i) => `film-${i + 1}`));

@@ -350,12 +350,13 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
   it('takes no connection while it is hidden, and shows what it has missed when it is shown', async () => {
     await eventually(async () => (await text('zone')) !== '', CALL_MS, 'the page follows the list');
     const streams: string[] = [];
-    page.on(
-      'request',
-      (request) => void (/\/events$/.test(request.url()) && streams.push(request.headers()['last-event-id'] ?? 'none')),
-    );
+    page.on('request', (request) => {
+      if (/\/events$/.test(request.url())) streams.push(request.headers()['last-event-id'] ?? 'none');
+    });
     let ended = 0;
-    page.on('requestfailed', (request) => void (/\/events$/.test(request.url()) && ended++));
+    page.on('requestfailed', (request) => {
+      if (/\/events$/.test(request.url())) ended++;
+    });
     await page.keyboard.press('F8');
     await eventually(() => ended > 0, CALL_MS, 'the stream has ended');
     expect(await text('zone')).toBe('');

@@ -38,7 +38,9 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     browser = await launchBrowser();
     page = await browser.newPage({ viewport: { width: 1280, height: 900 }, colorScheme: 'light' });
     page.setDefaultTimeout(SHOWN_WITHIN_MS);
-    page.on('console', (message) => void (message.type() === 'error' && browserErrors.push(message.text())));
+    page.on('console', (message) => {
+      if (message.type() === 'error') browserErrors.push(message.text());
+    });
     page.on('pageerror', (error) => void browserErrors.push(error.message));
     // It is fine if the page itself closes a stream.
     page.on('requestfailed', (request) => {

@@ -88,7 +88,9 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
   it('draws its first picture with one request, in the JavaScript of Chromium 68, even if no gateway answers', async () => {
     const page = await newTv({ width: 1280, height: 720 });
     const requests: string[] = [];
-    page.on('request', (request) => void (request.url().startsWith('data:') || requests.push(request.url())));
+    page.on('request', (request) => {
+      if (!request.url().startsWith('data:')) requests.push(request.url());
+    });
     for (const gateway of gateways) await page.route(`${gateway}/**`, (route) => route.abort());
     // As somebody opens it who does not have the token.
     const address = url.replace(/#.*/, '');

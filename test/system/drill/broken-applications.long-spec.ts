@@ -134,7 +134,9 @@ const BROKEN: readonly [what: string, command: keyof typeof COMMANDS, figure: st
     'stores 1 instead of the given 3',
     'a map with a given value',
     'promises.wrongValues',
-    ({ route, request }) => void (isWrite(route, 'packs') && (request.body.value.quantity = 1)),
+    ({ route, request }) => {
+      if (isWrite(route, 'packs')) request.body.value.quantity = 1;
+    },
   ],
   ['serves replaced values from a cache', 'a map with a given value', 'promises.wrongValues', staleCache()],
   ["serves another user's values", 'a set with values', 'promises.wrongValues', cacheWithoutUser()],
@@ -142,20 +144,25 @@ const BROKEN: readonly [what: string, command: keyof typeof COMMANDS, figure: st
     'corrupts values only during the fault',
     'an updatable map',
     'promises.wrongValues',
-    ({ route, request, isFaultActive }) => void (isFaultActive && isWrite(route, 'cart') && (request.body.value.sku += '?')),
+    ({ route, request, isFaultActive }) => {
+      if (isFaultActive && isWrite(route, 'cart')) request.body.value.sku += '?';
+    },
   ],
   [
     'stores another number than an update asks for',
     'an updatable map',
     'promises.fromNowhere',
-    ({ route, request }) =>
-      void (route.startsWith('PATCH cart/') && request.body.fields?.quantity && (request.body.fields.quantity = 99)),
+    ({ route, request }) => {
+      if (route.startsWith('PATCH cart/') && request.body.fields?.quantity) request.body.fields.quantity = 99;
+    },
   ],
   [
     'records a wrong device with a favorite',
     'favorites',
     'promises.wrongValues',
-    ({ route, request }) => void (isWrite(route, 'favorites') && (request.body.device = 'tv')),
+    ({ route, request }) => {
+      if (isWrite(route, 'favorites')) request.body.device = 'tv';
+    },
   ],
   [
     'acknowledges removals that do nothing',

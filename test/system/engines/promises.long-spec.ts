@@ -13,7 +13,9 @@ async function triptych(): Promise<Engine> {
   const names = { last: ['c1'], others: ['a1', 'b1'], all: ['store'] };
   return {
     store: connection.store,
-    kill: async (which) => void (await cluster.kill(names[which][0]!)),
+    kill: async (which) => {
+      await cluster.kill(names[which][0]!);
+    },
     start: async (which) => {
       await Promise.all(names[which].map((name) => cluster.start(name)));
       await untilReadable(connection.store, which);

@@ -80,11 +80,9 @@ export function testPromises(open: () => Promise<Engine>, isCassandra: boolean):
     await Promise.all(kills);
     await engine.start('others');
     const lost: string[] = [];
-    await concurrently(
-      acknowledged,
-      8,
-      async (film) => void ((await patiently(() => films(engine.store, `user-${film}`))).length === 0 && lost.push(film)),
-    );
+    await concurrently(acknowledged, 8, async (film) => {
+      if ((await patiently(() => films(engine.store, `user-${film}`))).length === 0) lost.push(film);
+    });
     console.log(
       `${isCassandra ? 'Cassandra' : 'the own engine'}: ${lost.length} of ${acknowledged.length} acknowledged adds lost`,
     );

@@ -30,7 +30,9 @@ beforeAll(async () => {
   patientSinceMs = performance.now();
 });
 // A fault must not begin before every gateway and store node has recovered from the previous one.
-beforeEach(async () => void (await sharedCluster()));
+beforeEach(async () => {
+  await sharedCluster();
+});
 afterEach(() => {
   for (const listener of listeners.splice(0)) listener.disconnect();
 });

@@ -25,7 +25,10 @@ function run({ response = 'never', applies, plan: more }: Fault = {}) {
   clock.advance(START_MS);
   const stored = new Set<string>();
   const http = new ScriptedHttp(clock, (gateway, { method, path }, atMs) => {
-    const apply = (): void => void (method === 'PUT' ? stored.add(path) : stored.delete(path));
+    const apply = (): void => {
+      if (method === 'PUT') stored.add(path);
+      else stored.delete(path);
+    };
     const leftMs = START_MS + FAULT.toMs - atMs;
     if (gateway !== 1 || atMs < START_MS + FAULT.fromMs || leftMs <= 0) {
       apply();

@@ -16,7 +16,9 @@ const OWN_SECRET = 'cd'.repeat(32);
 
 async function backupAndCluster({ onTestFinished }: TestContext, awaitsRestore: boolean) {
   const [old, fresh] = await Promise.all([WireCluster.startOne(), WireCluster.start({ clusterId: 'fresh', zones: ['a'] })]);
-  onTestFinished(async () => void (await Promise.all([old.end(), fresh.end()])));
+  onTestFinished(async () => {
+    await Promise.all([old.end(), fresh.end()]);
+  });
   await old.add('heat');
   const firstMs = await old.backUp();
   const state = new ClusterState({}, systemClock);

@@ -95,7 +95,9 @@ describe('a device that hangs up', () => {
       new Observable((subscriber) => {
         waiting.now++;
         waiting.ever++;
-        subscriber.add(() => void waiting.now--);
+        subscriber.add(() => {
+          waiting.now--;
+        });
         return NEVER.subscribe(subscriber);
       }),
   });

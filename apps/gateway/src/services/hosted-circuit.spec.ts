@@ -52,7 +52,7 @@ const circuitOf = (name: string): string | undefined =>
 
 it.each(['GET', 'PUT'])('fail at once after %s requests have hung, and recover with the service', async (method) => {
   // Devices give up after a second.
-  void (await send(method, 990));
+  void Promise.all(await send(method, 990));
   expect(circuitOf('favorites.direct')).toBe('open');
   for (const other of ['GET', 'PUT']) {
     const { status, body, headers } = await gateway.ask(other, FILM);

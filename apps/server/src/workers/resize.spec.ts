@@ -84,7 +84,9 @@ class Host {
       registrations: { store },
       startWorkers: () => later(() => this.#start()),
       stopWorker: (number) => later(() => this.running.delete(number)),
-      onCancelled: () => void this.cancellations++,
+      onCancelled: () => {
+        this.cancellations++;
+      },
       log: { info: () => {}, warn: (details: unknown) => void this.warnings.push(details) },
       signal: killed.signal,
       clock,

@@ -52,7 +52,9 @@ export class SimMemcached {
 
   accept(events: ChannelEvents): ByteChannel {
     const { clock } = this;
-    const close = (error?: Error): void => void (this.#connections.delete(close) && clock.after(0, () => events.closed(error)));
+    const close = (error?: Error): void => {
+      if (this.#connections.delete(close)) clock.after(0, () => events.closed(error));
+    };
     let lastMs = 0;
     const later = (task: () => void): void => {
       if (this.delayMs === Infinity) return;

@@ -153,8 +153,10 @@ export class KnownLists {
       items = [...byFilm.values()];
     }
     // A read has no version and no positions, so it must not replace an equal list that has them.
-    if (before && (items === before.items || isSameList(before.items.map(withoutFilm), items.map(withoutFilm))))
-      return void (this.isStored || this.saveSoon());
+    if (before && (items === before.items || isSameList(before.items.map(withoutFilm), items.map(withoutFilm)))) {
+      if (!this.isStored) this.saveSoon();
+      return;
+    }
     if (!isStreamed) return this.sawList(items);
     this.ahead = new EntryList(items);
     this.changed();
@@ -212,7 +214,10 @@ export class KnownLists {
 
   /** Stores any unsaved state now. A failure loses only the ability to read the lists offline after a restart. */
   async save(): Promise<void> {
-    if (!this.cancelSave) return void (await this.pending);
+    if (!this.cancelSave) {
+      await this.pending;
+      return;
+    }
     this.cancelSave();
     this.cancelSave = null;
     this.isStored = true;
@@ -225,7 +230,9 @@ export class KnownLists {
   /** Runs storage operations in order. If none is pending, `access` starts synchronously, because the page may be closing. */
   private inOrder(access: () => Promise<unknown>): Promise<unknown> {
     const result = this.pending ? this.pending.then(access) : access();
-    const end = (): void => void (this.pending === pending && (this.pending = null));
+    const end = (): void => {
+      if (this.pending === pending) this.pending = null;
+    };
     const pending: Promise<void> = (this.pending = result.then(end, end));
     return result;
   }

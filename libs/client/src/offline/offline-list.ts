@@ -162,7 +162,9 @@ function queuedWrites(list: DeviceList): Pick<ListMethods, AnyChange['type']> {
     move: (item, position, given) => write('move', item, { position }, given),
     set: (item, value, given) => write('set', item, { value, position: given && given.position }, given),
     update: async (item, fields, given) => write('update', item, checkUpdate(fields, given), given),
-    remove: async (item, given) => void (await write('remove', item, {}, given)),
+    remove: async (item, given) => {
+      await write('remove', item, {}, given);
+    },
   };
 }
 

@@ -77,7 +77,9 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   let count = 0;
 
   const newId = (): string => `${window}.${++count}`;
-  const tell = (call: () => void): void => void (signal.aborted || callSafely(clock, call));
+  const tell = (call: () => void): void => {
+    if (!signal.aborted) callSafely(clock, call);
+  };
   const notify = (): void => [...listeners].forEach((listener) => listeners.has(listener) && tell(listener));
   const report = (error: ClientError): void => tell(() => onError && onError(error));
   const send = (): void => void (store.state.changes.length > 0 && sender.send().catch(() => {}));

@@ -55,7 +55,9 @@ export function platformOfflinePorts(ports: ClientPorts, { queueStorage }: Offli
     },
     isLocked: (name) => !!locks && request(name, true, (held) => !held),
     onStored(key, listener) {
-      const filter: StorageListener = (event) => void (event.key === key && listener());
+      const filter: StorageListener = (event) => {
+        if (event.key === key) listener();
+      };
       if (windows.addEventListener) windows.addEventListener('storage', filter);
       return () => windows.removeEventListener && windows.removeEventListener('storage', filter);
     },

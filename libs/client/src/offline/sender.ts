@@ -115,7 +115,9 @@ export function makeSender(environment: SenderEnvironment): Sender {
   };
   const send = (): Promise<void> =>
     signal.aborted ? Promise.reject(stopped()) : paused ? paused.then(send) : (current = current || sendAll());
-  const idle: Sender['idle'] = async () => void (current && (await current.catch(() => {})));
+  const idle: Sender['idle'] = async () => {
+    if (current) await current.catch(() => {});
+  };
 
   return {
     get isDelayed() {

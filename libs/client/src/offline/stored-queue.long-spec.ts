@@ -90,7 +90,9 @@ describe.each([false, true])('a long queue (locks: %s)', (hasLocks) => {
     while (hasCrashed) {
       const { world, tv } = await start(hasLocks);
       let left = crashAt++;
-      tv.onStore = () => void (left-- === 0 && tv.crash());
+      tv.onStore = () => {
+        if (left-- === 0) tv.crash();
+      };
       const reported: string[] = [];
       for (const step of scriptOf(34)) {
         if (left >= 0) await make(tv, step);
@@ -123,7 +125,9 @@ describe.each([false, true])('a long queue (locks: %s)', (hasLocks) => {
       expect(reported.length).toBeGreaterThan(60);
       // The check now changes every entry, and there is no room for a second version of them.
       world.cluster.hasVersions = false;
-      tv.onWrite = () => void (tv.writes.length === crashAt && tv.crash());
+      tv.onWrite = () => {
+        if (tv.writes.length === crashAt) tv.crash();
+      };
       tv.setOnline(true);
       await world.advance(3_000);
       tv.onWrite = () => {};

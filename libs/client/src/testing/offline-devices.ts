@@ -25,7 +25,9 @@ export class World {
 
   readonly lock: NonNullable<OfflinePorts['lock']> = (name, task) => {
     const result = (this.#locks.get(name) ?? Promise.resolve()).then(task);
-    const release = (): void => void (this.#locks.get(name) === released && this.#locks.delete(name));
+    const release = (): void => {
+      if (this.#locks.get(name) === released) this.#locks.delete(name);
+    };
     const released: Promise<void> = result.then(release, release);
     this.#locks.set(name, released);
     return result;

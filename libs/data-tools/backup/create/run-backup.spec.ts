@@ -82,7 +82,9 @@ describe('a backup over the network', () => {
       // The run reports progress when copying begins, and again after the first file.
       const interruption = new AbortController();
       let updates = 0;
-      const update = (): void => void (++updates === 2 && interruption.abort());
+      const update = (): void => {
+        if (++updates === 2) interruption.abort();
+      };
       const output = { ...cluster.output, progress: () => ({ update, end: () => {} }) };
       await expect(cluster.backUp({ output, signal: interruption.signal })).rejects.toThrow('aborted');
       expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment'))).toEqual([]);

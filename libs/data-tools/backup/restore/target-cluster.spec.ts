@@ -21,7 +21,9 @@ async function clusters({ onTestFinished }: TestContext, zones: readonly string[
     onTestFinished(() => cluster.close());
     return cluster;
   };
-  onTestFinished(async () => void (await Promise.all([old.end(), fresh.end()])));
+  onTestFinished(async () => {
+    await Promise.all([old.end(), fresh.end()]);
+  });
   const withRows = async <T>(use: (rows: RestoredRows) => Promise<T>): Promise<T> => {
     await old.backUp();
     const opened = await openBackup({ backup: old.in('backup'), atMs: null }, old.output.warn);
@@ -61,7 +63,10 @@ describe.concurrent('a restore into a running cluster', () => {
     ]);
     const identity = processIdentity({ clusterId: 'eu', name: 'operator', role: 'gateway' });
     const target = new TargetCluster({ seeds: region.members, identity, network: tcpNetwork() }, region.output);
-    t.onTestFinished(async () => void (target.close(), await Promise.all([old.end(), region.end()])));
+    t.onTestFinished(async () => {
+      target.close();
+      await Promise.all([old.end(), region.end()]);
+    });
     await old.add('alien');
     await old.backUp();
     const opened = await openBackup({ backup: old.in('backup'), atMs: null }, old.output.warn);

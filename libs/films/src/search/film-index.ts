@@ -224,7 +224,9 @@ export class FilmIndex {
 
   #matchesOf(word: string, pass: Pass, among: readonly Term[] | undefined): Match[] {
     const matches: Match[] = [];
-    const add = (term: Term | undefined, weight: number): void => void (term && matches.push({ term, weight }));
+    const add = (term: Term | undefined, weight: number): void => {
+      if (term) matches.push({ term, weight });
+    };
     add(this.#dictionary.get(word), 1);
     if (/^\d+$/.test(word)) return matches;
     const isPrefix = pass === 'careful' && word.length > 1;

@@ -67,7 +67,10 @@ export class Lifecycle {
     if (this.#phase === 'stopping') return this.#stopped;
     this.#phase = 'stopping';
     this.#interrupt.abort(new CommandError('stopped before it was ready'));
-    for (const cleanup of this.#cleanups) this.#stopped = this.#stopped.then(async () => void (await cleanup()));
+    for (const cleanup of this.#cleanups)
+      this.#stopped = this.#stopped.then(async () => {
+        await cleanup();
+      });
     return this.#stopped;
   }
 }

@@ -46,7 +46,9 @@ async function clientOn(ownZone: HttpHandler, timeoutMs: number, declaration = r
     log: { error: () => {} },
     tracing: null,
   });
-  onTestFinished(async () => void (await Promise.all([...registry.close(), a.close(), b.close()])));
+  onTestFinished(async () => {
+    await Promise.all([...registry.close(), a.close(), b.close()]);
+  });
   await import('undici');
   const transport = overHttp({ a: `${a.url}/v2`, b: `${b.url}/v2` });
   return registry.register({ ...declaration, policy: { timeoutMs, hedge: true } }, transport);

@@ -81,7 +81,10 @@ it.each(['none', 'checkpoint'])(
           { length: 200 },
           () => [(++turn * 7_919) % 6_000, turn % 3 === 0 ? null : `v${turn}`] as const,
         );
-        for (const [at, value] of changed) void (value === null ? expected.delete(at) : expected.set(at, value));
+        for (const [at, value] of changed) {
+          if (value === null) expected.delete(at);
+          else expected.set(at, value);
+        }
         await write(
           engine,
           changed.map(([at, value]) => ({ key: keyOf(at), value: value === null ? null : Buffer.from(value) })),

@@ -34,7 +34,9 @@ describe('a failed assertion', () => {
     const cluster = testCluster();
     cluster.network.onDelivery = ({ to, kind }) => to !== 'a1' || kind !== 'apply';
     cluster.add('ann', 'x', { via: 'b1' });
-    cluster.network.onDelivery = ({ to, kind }) => void (to === 'a1' && kind === 'pulled' && breakAt(cluster, 'a1', 'page'));
+    cluster.network.onDelivery = ({ to, kind }) => {
+      if (to === 'a1' && kind === 'pulled') breakAt(cluster, 'a1', 'page');
+    };
     expect(() => cluster.list('ann', { via: 'a1' })).toThrow(InvariantViolation);
   });
 

@@ -206,7 +206,8 @@ export class TestCluster extends TestMachines {
     if (delta === null) return result;
     const committed = this.commit(user, delta, options);
     this.clock.runUntil(() => committed.state !== 'waiting', 60_000);
-    void committed.result;
+    if (committed.error !== null) throw committed.error;
+    assert(committed.state === 'done', 'the commit has not completed');
     return result;
   }
 

@@ -77,7 +77,9 @@ describe('the wire as a store transport', () => {
       bench.transport.retain(nodes);
       for (const node of nodes) bench.call(node);
       let sends = 0;
-      bench.network.tap = () => void sends++;
+      bench.network.tap = () => {
+        sends++;
+      };
       bench.clock.advance(60_000);
       expect(bench.network.connections).toBe(length);
       return sends;
@@ -93,7 +95,9 @@ describe('the wire as a store transport', () => {
     transport.call(local, PATTERNS.watch, {}, bench.context()).subscribe({ error: () => {} });
     clock.advance(1_000);
     let sends = 0;
-    network.tap = () => void sends++;
+    network.tap = () => {
+      sends++;
+    };
     clock.advance(60_000);
     expect(network.connections).toBe(1);
     expect(sends).toBeLessThanOrEqual(24);

@@ -32,10 +32,14 @@ it.each(['plain', 'required', 'optional'] as const)('both ends reset a %s connec
       [near, far],
       [far, near],
     ] as const) {
-      from.on('data', (bytes) => void (isCut || to.write(bytes)));
+      from.on('data', (bytes) => {
+        if (!isCut) to.write(bytes);
+      });
       // A reset that follows unread data looks like a normal end, until the next write fails.
       from.on('end', () => from.write('x', (error) => endings.push(error ? 'reset' : 'closed')));
-      from.on('error', () => void (from.readableEnded || endings.push('reset')));
+      from.on('error', () => {
+        if (!from.readableEnded) endings.push('reset');
+      });
       from.allowHalfOpen = true;
       onTestFinished(() => void from.destroy());
     }

@@ -39,7 +39,7 @@ export function withLocalSockets(network: WireNetwork, sockets: LocalSockets | u
           if (peer === null) return void socket.destroy();
           sendCertificate(socket, own);
           let events!: ChannelEvents;
-          void new LocalChannel(socket, (channel) => (events = accept(channel, 'this host')), peer);
+          new LocalChannel(socket, (channel) => (events = accept(channel, 'this host')), peer);
           peer.watch(socket, events);
         });
       };

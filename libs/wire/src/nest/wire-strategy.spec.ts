@@ -54,7 +54,9 @@ class TestController {
   @MessagePattern('slow-promise')
   async slowPromise(): Promise<Observable<string>> {
     await new Promise<void>((resolve) => (releaseSlowPromise = resolve));
-    return new Observable(() => void heard.subscribed++);
+    return new Observable(() => {
+      heard.subscribed++;
+    });
   }
 
   @MessagePattern('slow-value')

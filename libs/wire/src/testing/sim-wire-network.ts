@@ -51,7 +51,11 @@ export class SimWireNetwork implements WireNetwork {
     const taken = this.#listeners.has(port);
     if (!taken) this.#listeners.set(port, accept);
     this.clock.after(0, () => (taken ? settled(new Error('EADDRINUSE'), 0) : settled(undefined, port)));
-    return { close: () => void (taken || this.#listeners.delete(port)) };
+    return {
+      close: () => {
+        if (!taken) this.#listeners.delete(port);
+      },
+    };
   }
 
   defer(task: () => void): void {

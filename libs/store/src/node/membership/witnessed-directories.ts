@@ -45,7 +45,9 @@ export class WitnessedDirectories {
    */
   records(): Mutation[] {
     const damaged: NodeId[] = [];
-    this.engine.scan(ALL, (key, value) => void (value === null && damaged.push(peerOf(key))));
+    this.engine.scan(ALL, (key, value) => {
+      if (value === null) damaged.push(peerOf(key));
+    });
     const lost = damaged.filter((peer) => !this.#writing.has(peer)).map((peer) => ({ key: keyOf(peer), value: null }));
     return [
       ...lost,

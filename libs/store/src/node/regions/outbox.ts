@@ -80,7 +80,10 @@ export class Outbox {
    */
   add(key: RowKey, bytes: Uint8Array, lane: number): void {
     const counts = this.#counts;
-    if (counts.outboxBytes + sizeOf(bytes) > knob(OUTBOX_BYTES, 1_024)) return void counts.droppedWrites++;
+    if (counts.outboxBytes + sizeOf(bytes) > knob(OUTBOX_BYTES, 1_024)) {
+      counts.droppedWrites++;
+      return;
+    }
     counts.outboxWrites++;
     counts.outboxBytes += sizeOf(bytes);
     const queuedCount = this.#queue.push({ key, bytes, lane, queuedAtMs: this.clock.monotonicMs(), failures: 0 });
@@ -123,7 +126,9 @@ export class Outbox {
     let unsettled = messages.size;
     this.#batchesInFlight++;
     assert(unsettled > 0 && this.#batchesInFlight <= BATCHES_IN_FLIGHT, 'a batch has a message, and waits for room');
-    const settled = (): void => void (--unsettled === 0 && this.#batchesInFlight--);
+    const settled = (): void => {
+      if (--unsettled === 0) this.#batchesInFlight--;
+    };
     for (const [node, entries] of messages) {
       if (node !== undefined) this.#send(node, entries, settled);
       else {

@@ -132,7 +132,9 @@ describe('many adds at once', () => {
   ])('are refused before any request is sent: %s', (_, items, code) => {
     const cluster = testCluster();
     let messages = 0;
-    cluster.network.onDelivery = () => void messages++;
+    cluster.network.onDelivery = () => {
+      messages++;
+    };
     expect(codeOf(() => prepare(cluster, items))).toBe(code);
     expect(messages).toBe(0);
   });

@@ -65,7 +65,9 @@ describe('[L9] items of a row read by name', () => {
   ])('are refused before any request is sent: %s', (_, items) => {
     const cluster = testCluster();
     let messages = 0;
-    cluster.network.onDelivery = () => void messages++;
+    cluster.network.onDelivery = () => {
+      messages++;
+    };
     expect(codeOf(() => ended(cluster, get(cluster, items, 'a1')))).toBe('REQUEST_INVALID');
     expect(messages).toBe(0);
   });

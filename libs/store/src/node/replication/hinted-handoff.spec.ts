@@ -411,7 +411,9 @@ describe('[H5] hints are bounded in bytes', () => {
     tables.live!.apply([{ key, value: new Uint8Array(8) }]);
     let scans = 0;
     const scan = engine.scan.bind(engine);
-    engine.scan = (...args) => void (++scans < 100 && scan(...args));
+    engine.scan = (...args) => {
+      if (++scans < 100) scan(...args);
+    };
     expect(new HintQueue(engine, HINT_SETTINGS).uncountedTargets()).toEqual([]);
   });
 
