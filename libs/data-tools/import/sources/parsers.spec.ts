@@ -107,13 +107,20 @@ describe('JSON', () => {
     (values) => JSON.stringify(values, null, 2),
   );
 
-  it('is read as JSON.parse reads it, in any layout and wherever chunks end', () =>
+  it('is read as JSON.parse reads it, in any layout and wherever chunks end, or asks for an option', () =>
     fc.assert(
       fc.property(objects, layouts, chunkLengths, async (values, layout, size) => {
-        const read = await all(jsonRecords(inChunks(layout(values), size)));
+        const file = inChunks(layout(values), size);
+        let read = await all(jsonRecords(file));
+        if (read instanceof Error) {
+          // A text with doubled backslashes can look like the output of PostgreSQL's COPY.
+          expect(read.message).toContain('add --escapes none');
+          expect(layout(values)).toContain('\\\\');
+          read = await all(jsonRecords(file, { escapes: 'none' }));
+        }
         expect(read instanceof Error ? read : JSON.stringify(read.map(({ object }) => object))).toEqual(JSON.stringify(values));
       }),
-      RUNS,
+      { ...RUNS, examples: [[[{ '\\n': '' }], JSON.stringify, 1]] },
     ));
 
   it('is rejected if an array is cut off anywhere', () =>
