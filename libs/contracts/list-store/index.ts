@@ -10,6 +10,7 @@ export type {
   GetReply,
   ItemCount,
   ItemResult,
+  HintingStore,
   ListReply,
   ListStore,
   ListStoreRequest,

@@ -315,3 +315,6 @@ const METHODS: Readonly<Record<Method, null>> = {
   watch: null,
 };
 export const LIST_STORE_METHODS = Object.keys(METHODS) as readonly Method[];
+
+/** Some operations of a store, and its `hints`. The published types omit that member, so a `Pick` that names it would not compile. */
+export type HintingStore<Method extends keyof ListStore> = Pick<ListStore, Method | (keyof ListStore & 'hints')>;

@@ -29,7 +29,7 @@ import {
 } from 'rxjs';
 import { hintsOf } from '@app/circuit';
 import { type CallContext, type Item, type ListRequest, type RowKey, serviceContext, TriptychError } from '@app/contracts';
-import type { ListReply, ListStore, ListStoreRequest } from '@app/list-store';
+import type { HintingStore, ListReply, ListStoreRequest } from '@app/list-store';
 import { type Clock, systemClock } from '@app/time';
 import { ALL_FILMS, decodeFilm, FILM_STAMPS, shardOf, SHARDS } from './catalog-rows.js';
 import { type CatalogEntry, FilmCollection } from './film-collection.js';
@@ -92,7 +92,7 @@ export class StoredCatalog extends FollowedCatalog {
   #haveStampsQuorum = true;
 
   constructor(
-    private readonly store: Pick<ListStore, 'list' | 'hints'>,
+    private readonly store: HintingStore<'list'>,
     { clock = systemClock, context, fallsBack = true }: StoredCatalogOptions = {},
   ) {
     super(clock);

@@ -14,13 +14,13 @@ import {
   type RowKey,
   sharedListOf,
 } from '@app/contracts';
-import { type ListStore, readList } from '@app/list-store';
+import { type HintingStore, type ListStore, readList } from '@app/list-store';
 import { noticedLimits, noticeOf, withNotice } from './limit-notices.js';
 import { isLimited, isOverruled, limitsProblem, type ListLimits, sameLimits } from './limits.js';
 
 /** The limits of each list, by the list's id. */
 export type LimitsByList = ReadonlyMap<string, readonly ListLimits[]>;
-export type RecordStore = Pick<ListStore, 'list' | 'get' | 'write' | 'hints'>;
+export type RecordStore = HintingStore<'list' | 'get' | 'write'>;
 type NextContext = () => CallContext;
 
 /** Returns `TABLE.LIST.OWNER`, or null unless the row belongs to a declared list. */

@@ -23,14 +23,14 @@ import {
 } from 'rxjs';
 import { hintsOf, pause, readOnHints } from '@app/circuit';
 import { type CallContext, type Item, type RowKey, serviceContext, TriptychError } from '@app/contracts';
-import type { ListReply, ListStore, ListStoreRequest } from '@app/list-store';
+import type { HintingStore, ListReply, ListStore, ListStoreRequest } from '@app/list-store';
 import { type Clock, pollTimers } from '@app/time';
 import type { LiveSettings } from './live-settings.js';
 
 export const SETTINGS_ROW: RowKey = { table: 'catalog', row: 'settings' };
 
 export interface FollowSettingsPorts {
-  readonly store: Pick<ListStore, 'list' | 'watch' | 'hints'>;
+  readonly store: HintingStore<'list' | 'watch'>;
   readonly clock: Clock;
   /** Whether the store consists of the two sides of a migration. */
   readonly isMigrating?: boolean;

@@ -18,7 +18,7 @@ import {
   shardOf,
   StoredCatalog,
 } from '../index.js';
-import type { ListStore } from '@app/list-store';
+import type { HintingStore, ListStore } from '@app/list-store';
 import type { Clock } from '@app/time';
 import type { FilmsLookup, FilmsPageRequest, FilmsService } from './films-service.js';
 import {
@@ -41,7 +41,7 @@ const catalogs = new WeakMap<object, StoredCatalog>();
 export const storedCatalogOf = (films: object): StoredCatalog | undefined => catalogs.get(films);
 
 /** @param clock the store's clock. Default: the system clock. */
-export function storedFilms(listStore: Pick<ListStore, 'list' | 'get' | 'hints'>, clock?: Clock): FilmsService {
+export function storedFilms(listStore: HintingStore<'list' | 'get'>, clock?: Clock): FilmsService {
   const catalog = new StoredCatalog(listStore, { clock });
 
   const read = <T>(

@@ -46,6 +46,7 @@ export interface Demand {
 export const UNLIMITED_DEMAND: Demand = { credit: Infinity, whenCredit: () => {} };
 
 export interface RowWatchPorts {
+  /** @internal */
   readonly rows: Pick<RowStore, 'header' | 'page' | 'changesSince' | 'recentDeltas'>;
   readonly clock: Clock;
   readonly contain: (error: unknown) => TriptychError;

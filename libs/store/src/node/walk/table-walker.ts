@@ -15,6 +15,7 @@ import { KeyCursor, positionAfter } from './key-cursor.js';
 import { indexKeysOf, type RingSpan, tokenCursor } from './token-cursor.js';
 
 export interface TableWalkerPorts {
+  /** @internal */
   readonly engine: Pick<StorageEngine, 'scan' | 'prefetcher'>;
   readonly scheduler: Scheduler;
   readonly clock: Pick<Clock, 'monotonicMs'>;
