@@ -8,7 +8,7 @@
 import type { ServerResponse } from 'node:http';
 import type { CallHandler, ExecutionContext, NestInterceptor, Type } from '@nestjs/common';
 import { type ApplicationConfig, MetadataScanner, type ModulesContainer } from '@nestjs/core';
-import { concatMap, defer, mergeAll, type Observable, of, tap } from 'rxjs';
+import { concatMap, defer, from, isObservable, mergeAll, type Observable, of, tap } from 'rxjs';
 import { HttpErrors } from '@app/circuit/nest';
 import { isSafeMethod } from '@app/http';
 import { servesRows } from '../access/route-access.js';
@@ -100,8 +100,11 @@ function withRouteOutcome(
     handle: () =>
       next.handle().pipe(tap({ next: succeeded, complete: succeeded, error: (error: Error) => (outcome = { error }) })),
   };
-  return defer(async () => intercept(execution, observed)).pipe(
-    mergeAll(),
+  // A body that is ready at once must be judged at once. Otherwise a refresh in the background could finish first, and vouch for it.
+  return defer(() => {
+    const result = intercept(execution, observed);
+    return isObservable(result) ? result : from(Promise.resolve(result)).pipe(mergeAll());
+  }).pipe(
     concatMap((body) => {
       if (response.statusCode >= 300) return of(body);
       if (outcome === undefined) return isSafeMethod(method) ? next.handle() : of(body);
