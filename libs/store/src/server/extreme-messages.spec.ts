@@ -80,6 +80,7 @@ function exercise(seed: number, directory: string, log: string[]): Set<string> {
   fill(cluster);
   const handlers = new Map(cluster.nodes.map((name) => [name, handlersOf(cluster, name, directory)]));
   const succeeded = new Set<string>();
+  const epochMarks = (): string => cluster.nodes.map((name) => cluster.node(name).members.mark).join();
 
   for (let count = 0; count < MESSAGES_PER_SEED; count++) {
     const [name, key] = [random.pick(cluster.nodes), random.pick(ROWS)];
@@ -103,7 +104,7 @@ function exercise(seed: number, directory: string, log: string[]): Set<string> {
       role: ROLES[pattern] ?? 'gateway',
       ...(random.below(5) === 0 && { name: 'shop-1', rights: RIGHTS }),
     };
-    const epochMark = cluster.node(name).members.mark;
+    const marksBefore = epochMarks();
     try {
       const reply = cluster.run(handlers.get(name)!.get(pattern)!(payload, peer));
       succeeded.add(pattern);
@@ -112,11 +113,13 @@ function exercise(seed: number, directory: string, log: string[]): Set<string> {
     } catch (error) {
       // An error that counts against the node would open its circuit for the requests of other users.
       const isOwn = error instanceof TriptychError && (error.breaker === 'ignores' || error.reasonCode === 'backup-run-lost');
-      if (!isOwn) throw error;
+      const meetsLaterEpoch = error instanceof TriptychError && error.code === 'STORE_NOT_SYNCED' && epochMarks() !== marksBefore;
+      if (!isOwn && !meetsLaterEpoch) throw error;
     }
     for (const each of cluster.nodes) expect(cluster.engine(each).failure).toBeNull();
     // A much later epoch is valid. It tells the nodes that they have missed changes, so they sync before they vote again.
-    if (cluster.node(name).members.mark !== epochMark) world.clock.advance(30_000);
+    // A node can adopt it after the reply, and so during a later message to another node.
+    if (epochMarks() !== marksBefore) world.clock.advance(30_000);
   }
 
   // Hints, repair and the scrubber now meet what was stored.
@@ -162,6 +165,6 @@ it('fails an extreme message alone, and keeps serving', { timeout: 0 }, async ()
       throw new Error(`the last messages were:\n${log.slice(-3).join('\n')}`, { cause });
     }
   });
-  await fc.assert(property, { numRuns: 5, endOnFailure: true, examples: [[0], [1], [1303548875]] });
+  await fc.assert(property, { numRuns: 6, endOnFailure: true, examples: [[0], [1], [1303548875], [947804161]] });
   expect([...succeeded].sort()).toEqual(Object.values(PATTERNS).sort());
 });
