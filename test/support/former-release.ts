@@ -1,6 +1,6 @@
 /** Builds an earlier release from the git history, to run beside the current programs. */
 import { execFile, execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
@@ -49,6 +49,9 @@ export async function buildRelease(commit: string, directory: string): Promise<s
 export async function buildAgainstRelease(commit: string, directory: string, source: string): Promise<string> {
   await extract(commit, directory);
   cpSync(source, path.join(directory, source));
+  // The test kits of 0.4.0 import the default export that fast-check 5 lacks. The programs run none of their properties.
+  for (const file of globSync(path.join(directory, 'libs/**/testing/*.ts')))
+    writeFileSync(file, readFileSync(file, 'utf8').replace("import fc from 'fast-check'", "import * as fc from 'fast-check'"));
   await bundle(directory, [source]);
   return path.join(directory, 'dist', source.replace(/\.ts$/, '.js'));
 }
