@@ -73,6 +73,8 @@ it('`nest generate` registers what it writes, and the files pass the type check 
   const generate = (words: string): Promise<string> => run(NEST, 'generate', ...words.split(' '));
   // A missing package would make Nest run `npm install` in the node_modules that this copy shares with the repository.
   expect(read('package.json')).toContain('"@nestjs/mapped-types"');
+  // For a library, Nest also installs this plugin. Our bundler does not use it, and it would bring all of webpack.
+  edit('package.json', '"devDependencies": {', '"devDependencies": { "fork-ts-checker-webpack-plugin": "^9.1.0",');
   const inApp = async (app: string, transport: string): Promise<void> => {
     for (const schematic of ['module', 'controller', 'service']) await generate(`${schematic} notes --project ${app}`);
     await generate(`resource tags --project ${app} --type ${transport} --crud true`);
