@@ -13,7 +13,8 @@ const SOURCES = path.resolve(import.meta.dirname, './nest-conventions');
 const NEST = ['common', 'core', 'testing', 'platform-fastify', 'microservices', 'swagger', 'terminus', 'config'];
 const PACKAGES = [
   ...NEST.map((name) => `@nestjs/${name}@12`),
-  ...['@nestjs/graphql@14', '@nestjs/apollo@14', '@apollo/server@5', '@as-integrations/fastify@3', 'graphql@16'],
+  // On Fastify, @nestjs/apollo 14.3.0 calls a method that it does not define.
+  ...['@nestjs/graphql@14', '@nestjs/apollo@14.2.2', '@apollo/server@5', '@as-integrations/fastify@3', 'graphql@16'],
   ...['@nestjs/throttler@6', 'class-validator@0.15', 'class-transformer@0.5', 'reflect-metadata', 'rxjs'],
   ...['supertest@7', '@types/supertest@7'],
 ];
