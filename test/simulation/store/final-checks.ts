@@ -12,7 +12,7 @@ import { shownOf } from './device.js';
 import { isPresent } from './fault.js';
 import type { FaultLimits } from './fault-limits.js';
 import type { Gateway } from './gateway.js';
-import { additionalUsers, type SeedProfile } from './seed-profile.js';
+import { additionalUsers, type SeedProfile, SLOW_HINTS } from './seed-profile.js';
 
 export interface CheckedRun {
   readonly cluster: TestCluster;
@@ -120,8 +120,16 @@ export class FinalChecks {
   /** Advances time until the cluster is quiet, for at most MAX_RECOVERY_MS. */
   #waitUntilQuiet(): void {
     const { clock } = this.run.cluster;
-    const untilMs = clock.monotonicMs() + MAX_RECOVERY_MS;
+    const untilMs = clock.monotonicMs() + MAX_RECOVERY_MS + this.#slowReplayMs();
     while (!this.#isQuiet() && clock.monotonicMs() < untilMs) clock.advance(POLL_EVERY_MS);
+  }
+
+  /** Returns how long the profile's own throttle holds back the longest queue of hints. */
+  #slowReplayMs(): number {
+    const { cluster, profile } = this.run;
+    if (profile.repair !== 'slow hints and slow trees') return 0;
+    const queuedBytes = this.#memberNames.map((name) => (cluster.isUp(name) ? cluster.node(name).stats().hints.waitingBytes : 0));
+    return (1_000 * Math.max(...queuedBytes)) / SLOW_HINTS.bytesPerSecond;
   }
 
   #isQuiet(): boolean {

@@ -35,6 +35,8 @@ it.each([
   { from: 1_001, count: 60, flags: [] },
   // These shrink the sizes of pages and caches.
   { from: 10_010, count: 10, flags: [] },
+  // The throttled hints alone take over three minutes.
+  { from: 20_343_679, count: 1, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',
   { timeout: 40 * 60_000 },

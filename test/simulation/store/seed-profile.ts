@@ -84,7 +84,7 @@ export const additionalUsers = ({ plainUsers, placingUsers, editingUsers, househ
 
 type Settings = NonNullable<TestClusterOptions['settings']>;
 
-const SLOW_HINTS = { maxBytes: 1_000_000, maxBytesPerTarget: 1_000_000, maxInFlight: 1, bytesPerSecond: 300 };
+export const SLOW_HINTS = { maxBytes: 1_000_000, maxBytesPerTarget: 1_000_000, maxInFlight: 1, bytesPerSecond: 300 };
 const FEW_HINTS = { maxBytes: 600, maxBytesPerTarget: 300, maxInFlight: 1, bytesPerSecond: 1_000 };
 const NO_HINTS = { maxBytes: 0, maxBytesPerTarget: 0, maxInFlight: 1, bytesPerSecond: 1 };
 const SLOW_TREES = { roundEveryMs: 25_000, lookEveryMs: 5_000, bytesPerSecond: 2_000 };
