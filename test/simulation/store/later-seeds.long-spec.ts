@@ -27,6 +27,8 @@ it.each([
   { from: 20_271_709, count: 1, flags: [] },
   // An add between a read and its confirmation is not counted (F36).
   { from: 20_291_209, count: 1, flags: [] },
+  // A fast coordinator dates a write while a canary has lifted the limits (F39).
+  { from: 20_344_859, count: 1, flags: [] },
   { from: 1, count: 3, flags: ['--followers'] },
   // A holder dies before its first save (F46).
   { from: 20_330_021, count: 1, flags: ['--followers'] },

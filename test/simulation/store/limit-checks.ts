@@ -22,6 +22,8 @@ export interface Write extends Call {
   isAcknowledged: boolean;
   /** The latest date that an attempt gave the item. It is in the future if the process had to choose between two clocks. */
   datedMs: number;
+  /** The coordinator's date for a write that its process did not date, because a canary had lifted the limits. */
+  coordinatorMs?: number | undefined;
   /** An import keeps the date in its file, and so guarantees nothing about its item. */
   readonly isImport?: boolean;
   /** The item after an acknowledged write. */
@@ -50,7 +52,8 @@ export const fieldsOf = ({ value }: Item): Record<string, unknown> => JSON.parse
 const precedes = (write: Write, call: Call): boolean =>
   write.isAcknowledged && write.region === call.region && write.endedMs < call.beganMs;
 const isRemoval = ({ operation }: Write): boolean => operation.kind === 'remove';
-const newestMs = ({ endedMs, datedMs, isImport }: Write): number => (isImport ? datedMs : Math.max(endedMs, datedMs));
+const newestMs = ({ endedMs, datedMs, coordinatorMs = 0, isImport }: Write): number =>
+  isImport ? datedMs : Math.max(endedMs, datedMs, coordinatorMs);
 const oldestMs = ({ beganMs, datedMs }: Write): number => (datedMs < beganMs - CLOSE_MS ? beganMs : Math.min(beganMs, datedMs));
 
 export function checkReads(reads: readonly Read[], writes: readonly Write[], report: LeaverScene['report']): void {

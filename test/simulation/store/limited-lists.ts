@@ -207,6 +207,7 @@ export class LimitedLists {
           next: (reply) => {
             ended();
             Object.assign(write, { isAcknowledged: true, result: reply.item });
+            if (write.datedMs === 0 && this.#loosened.has(list)) write.coordinatorMs = reply.item?.writtenAtMs;
             region.count(`limits: ${operation.kind}`);
             this.#next(list, device);
           },
