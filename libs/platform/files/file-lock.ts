@@ -5,12 +5,13 @@
  * remove the first one's socket. Node has no flock, but its SQLite uses the system's record locks, so an empty exclusive
  * transaction serves as a lock.
  */
-import { DatabaseSync } from 'node:sqlite';
 
 const SQLITE_BUSY = 5;
 
 /** Returns null if the lock is already held, even by this process. Releasing a lock twice is harmless. */
 export function tryLock(file: string): { release(): void } | null {
+  // A static import would fail on an old Node before we could report that it is too old.
+  const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
   const database = new DatabaseSync(file);
   try {
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');
