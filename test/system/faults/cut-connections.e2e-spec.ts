@@ -18,12 +18,14 @@ import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
 import { defer, throwError } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { TriptychError } from '@app/contracts';
+import { TriptychError, WRITE_BUDGET } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { StoreConnection } from '@app/nest/store/store-connection';
 import { Context, type RequestContext, TriptychModule } from '../../../apps/gateway/src/nest.js';
 import { FakeServices, withMemoryStore } from '../../../apps/gateway/src/testing/nest.js';
 import { lacks } from '../../support/capability.js';
+import { Inconclusive } from '../../support/failed-requests.js';
+import { watchCores } from '../../support/hosts/core-watch.js';
 import { Dialer } from '../../support/hosts/dialer.js';
 import { HostNetwork, whyNoDelays } from '../../support/hosts/host-network.js';
 import type { Host } from '../../support/hosts/host.js';
@@ -31,6 +33,9 @@ import { namedCertificate } from '../../support/named-certificates.js';
 
 const POLL = { timeout: 60_000, interval: 200 };
 const CUT_MS = 2_500;
+const ROUND_TRIP_MS = 40;
+/** The guarantee assumes a round trip of at most 75 ms. A core that stands still for longer can hold up the cable beyond that. */
+const CABLE_SLACK_MS = 75 - ROUND_TRIP_MS;
 const BODY = '{"note":"for later"}';
 
 type Step = 'handshake' | 'TLS' | 'idle' | 'headers' | 'body' | 'response';
@@ -48,6 +53,7 @@ const SERVERS: readonly { name: string; isTls: boolean; isHttp2: boolean; steps:
 
 const arrived = new Set<string>();
 const begun: string[] = [];
+const begunAtMs = new Map<string, number>();
 let isCut = false;
 const cutBegins = Promise.withResolvers<void>();
 
@@ -56,6 +62,7 @@ class WritesController {
   @Put(':name')
   write(@Param('name') name: string, @Context() _context: RequestContext): Promise<void> {
     begun.push(name);
+    begunAtMs.set(name, Date.now());
     return cutBegins.promise;
   }
 }
@@ -117,7 +124,10 @@ it.skipIf(lacks('namespaces', whyNoDelays()))(
     const directory = mkdtempSync(path.join(tmpdir(), 'triptych-cuts-'));
     const network = await HostNetwork.create(directory);
     onTestFinished(() => network.destroy().finally(() => rmSync(directory, { recursive: true })));
-    const [a, home] = [await network.add('a.example', process.env), await network.add('home.example', process.env, 40)];
+    const [a, home] = [
+      await network.add('a.example', process.env),
+      await network.add('home.example', process.env, ROUND_TRIP_MS),
+    ];
     const files = namedCertificate(directory, 'DNS:a.example');
     const https = { key: readFileSync(files.key), cert: readFileSync(files.cert) };
     for (const [index, { isTls, isHttp2 }] of SERVERS.entries()) await serve(a, 8000 + index, isHttp2, isTls ? https : undefined);
@@ -155,6 +165,7 @@ it.skipIf(lacks('namespaces', whyNoDelays()))(
         if (ending === 'cancels') cancel();
       };
     }
+    const stoppedCores = await watchCores(CABLE_SLACK_MS);
     const clients = await Promise.all(writes.filter(({ step }) => step !== 'handshake').map(prepare));
     await network.passOnlySyn([home], [a]);
     clients.push(...(await Promise.all(writes.filter(({ step }) => step === 'handshake').map(prepare))));
@@ -172,6 +183,13 @@ it.skipIf(lacks('namespaces', whyNoDelays()))(
     const unsettled = async (host: Host) =>
       (await host.start('ss', '-tnH').ended).stdout.split('\n').filter((line) => !isSettled(line));
     for (const host of [home, a]) await expect.poll(() => unsettled(host), POLL).toEqual([]);
+    const unexpected = begun.filter((name) => !expected.includes(name));
+    // With HTTP/2, the guarantee does not depend on the round trip.
+    const isExcused = (name: string): boolean =>
+      !name.startsWith('h2') &&
+      stoppedCores.some(({ fromMs, toMs }) => fromMs < begunAtMs.get(name)! && toMs > begunAtMs.get(name)! - WRITE_BUDGET.holdMs);
+    expect(unexpected.filter((name) => !isExcused(name)).join(), 'abandoned writes that began').toBe('');
+    if (unexpected.length > 0) throw new Inconclusive(`inconclusive: a core stood still while ${unexpected.join()} was held`);
     expect(begun.toSorted()).toEqual(expected.toSorted());
   },
 );

@@ -23,9 +23,12 @@ import { PartitionWatch } from './partition-watch.js';
 interface Activity {
   lastMs: number;
   heldUntilMs: number;
-  /** With HTTP/2, the PING that is in flight. Its response comes after all the cancellations that the client has sent. */
+  /** With HTTP/2, the latest PING, until its response. That comes after all the cancellations that the client had sent. */
   ping: Promise<void> | null;
 }
+
+/** The most that a pause of the machine can take from a hold. */
+const HOLD_STEP_MS = 25;
 
 const sessionOf = (request: IncomingMessage | Http2ServerRequest): Http2Session | undefined =>
   'stream' in request ? request.stream.session : undefined;
@@ -67,7 +70,7 @@ export class LateArrivals {
     if (session !== undefined) return this.#connections.get(session)?.ping?.then(then) !== undefined;
     // A body can follow late headers much later, and the hang-up follows the body.
     const holdMs = hasLateHeaders ? WRITE_BUDGET.holdMs : leftMs;
-    if (holdMs > 0) this.clock.after(holdMs, then);
+    if (holdMs > 0) this.#afterRunning(holdMs, then);
     return holdMs > 0;
   }
 
@@ -79,10 +82,16 @@ export class LateArrivals {
     const nowMs = this.clock.monotonicMs();
     if (this.#partitions.mayHaveCut(activity.lastMs, nowMs)) {
       if (session === undefined) activity.heldUntilMs = nowMs + WRITE_BUDGET.holdMs;
-      else activity.ping ??= roundTrip(session).then(() => void (activity.ping = null));
+      else pingAgain(session, activity);
     }
     activity.lastMs = nowMs;
     return Math.max(0, activity.heldUntilMs - nowMs);
+  }
+
+  /** Counts only the time in which the machine runs. A paused kernel sends no acknowledgement, so the FIN cannot arrive. */
+  #afterRunning(delayMs: number, then: () => void): void {
+    if (delayMs <= HOLD_STEP_MS) this.clock.after(delayMs, then);
+    else this.clock.after(HOLD_STEP_MS, () => this.#afterRunning(delayMs - HOLD_STEP_MS, then));
   }
 
   #add(connection: Socket | Http2Session): void {
@@ -90,6 +99,15 @@ export class LateArrivals {
     const lastMs = this.#partitions.mayHaveCutHandshake(nowMs) ? -Infinity : nowMs;
     this.#connections.set(connection, { lastMs, heldUntilMs: -Infinity, ping: null });
   }
+}
+
+/** A PING that is still in flight is from before the silence, so the client may have responded to it before it cancelled. */
+function pingAgain(session: Http2Session, activity: Activity): void {
+  const responded = activity.ping?.then(() => roundTrip(session)) ?? roundTrip(session);
+  const ping = responded.then(() => {
+    if (activity.ping === ping) activity.ping = null;
+  });
+  activity.ping = ping;
 }
 
 /** Resolves when the client has responded to a PING, or the session has ended. */
