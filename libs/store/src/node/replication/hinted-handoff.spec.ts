@@ -624,6 +624,14 @@ describe('[H6] replay runs in the background', () => {
     expect(holder.handoff.stats()).toMatchObject({ waitingCount: 0, waitingBytes: 0, dropped: 0 });
   });
 
+  it('[M21] readdresses one page after another, without a rest', () => {
+    const holder = new Holder();
+    for (let counter = 1; counter <= 640; counter++) holder.storeHint(deltaOf(counter), nodeId('gone'));
+    holder.replicas = [nodeId('n')];
+    holder.clock.advance(2_000);
+    expect([holder.appliedHere.length, holder.handoff.stats().waitingCount]).toEqual([640, 0]);
+  });
+
   it('[M21] reaches all of them one after the other when there is no room for all at once', () => {
     const alone = new Holder();
     alone.storeHints(1);

@@ -283,8 +283,13 @@ export class HintedHandoff {
       // A hint that did not fit stays under its old target, because a write may have counted the hint towards its quorum.
       if (readdressed.length === 0) target.isRemoving = false;
       else {
-        this.#queue.remove(target.node, readdressed, () => {
+        this.#queue.remove(target.node, readdressed, (error) => {
           target.isRemoving = false;
+          // The next page does not wait for the poll that is already scheduled.
+          if (error === undefined && this.#queue.waiting(target.node).count > 0) {
+            this.#cancelTimer?.();
+            this.#cancelTimer = null;
+          }
           this.#schedule(0);
         });
       }
