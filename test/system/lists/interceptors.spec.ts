@@ -12,7 +12,7 @@ import {
 } from '@nestjs/common';
 import { APP_INTERCEPTOR } from '@nestjs/core';
 import { Context, Operation, ReadinessChecks, RequestContext } from '@triptych-queue/triptych/nest';
-import { catchError, map, NEVER, of, tap } from 'rxjs';
+import { catchError, from, map, NEVER, of, tap } from 'rxjs';
 import supertest from 'supertest';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { TriptychError } from '@app/contracts';
@@ -23,7 +23,13 @@ const LISTS = ['v1/users', 'own'].flatMap((routes) =>
   ['ann/favorites', 'ann/wishes', 'family-of-ann/shelf'].map((list) => `/${routes}/${list}`),
 );
 
-function cacheByUrl({ refreshes = false } = {}): NestInterceptor {
+/** Takes many steps, but never yields to the event loop. */
+async function lookUp(body: unknown): Promise<unknown> {
+  for (let step = 0; step < 1_000; step++) await Promise.resolve();
+  return body;
+}
+
+function cacheByUrl({ refreshes = false, looksUp = false } = {}): NestInterceptor {
   const bodies = new Map<string, unknown>();
   return {
     intercept(execution: ExecutionContext, next: CallHandler) {
@@ -31,8 +37,9 @@ function cacheByUrl({ refreshes = false } = {}): NestInterceptor {
       if (method !== 'GET') return next.handle();
       const fresh$ = next.handle().pipe(tap((body) => bodies.set(url, body)));
       if (!bodies.has(url)) return fresh$;
+      const cached$ = looksUp ? from(lookUp(bodies.get(url))) : of(bodies.get(url));
       if (refreshes) fresh$.subscribe({ error() {} });
-      return of(bodies.get(url));
+      return cached$;
     },
   };
 }
@@ -50,6 +57,7 @@ const CACHES = {
   'a request-scoped CacheInterceptor': nestCache(Scope.REQUEST),
   'a custom cache': using(cacheByUrl),
   'a cache that refreshes in the background': using(() => cacheByUrl({ refreshes: true })),
+  'a cache that refreshes during its lookup': using(() => cacheByUrl({ refreshes: true, looksUp: true })),
 };
 
 @Controller('cached')

@@ -8,7 +8,7 @@
 import type { ServerResponse } from 'node:http';
 import type { CallHandler, ExecutionContext, NestInterceptor, Type } from '@nestjs/common';
 import { type ApplicationConfig, MetadataScanner, type ModulesContainer } from '@nestjs/core';
-import { concatMap, defer, from, isObservable, mergeAll, type Observable, of, tap } from 'rxjs';
+import { concat, concatMap, defer, mergeAll, Observable, of, tap } from 'rxjs';
 import { HttpErrors } from '@app/circuit/nest';
 import { isSafeMethod } from '@app/http';
 import { servesRows } from '../access/route-access.js';
@@ -22,6 +22,10 @@ type Provided = ReturnType<ApplicationConfig['getGlobalRequestInterceptors']>[nu
 const SSE = '__sse__';
 const INTERCEPTORS = '__interceptors__';
 const confined = new WeakSet<object>();
+/** Completes once no promise can continue. A timer would never fire in an application's test with fake timers. */
+const afterMicrotasks$ = new Observable<never>(
+  (subscriber) => void Promise.resolve().then(() => process.nextTick(() => subscriber.complete())),
+);
 
 /**
  * Call it before the routes are registered, and before adding interceptors that need no confinement.
@@ -96,15 +100,16 @@ function withRouteOutcome(
   const [{ method }, response] = execution.getArgs<[{ readonly method: string }, ServerResponse]>();
   let outcome: { readonly error?: Error & { readonly code?: unknown } } | undefined;
   const succeeded = (): void => void (outcome = {});
+  // A read starts only when the interceptor has nothing left to do but wait. A refresh in the background could otherwise finish
+  // before a cached body arrives, and vouch for it.
   const observed: CallHandler = {
     handle: () =>
-      next.handle().pipe(tap({ next: succeeded, complete: succeeded, error: (error: Error) => (outcome = { error }) })),
+      (isSafeMethod(method) ? concat(afterMicrotasks$, next.handle()) : next.handle()).pipe(
+        tap({ next: succeeded, complete: succeeded, error: (error: Error) => (outcome = { error }) }),
+      ),
   };
-  // A body that is ready at once must be judged at once. Otherwise a refresh in the background could finish first, and vouch for it.
-  return defer(() => {
-    const result = intercept(execution, observed);
-    return isObservable(result) ? result : from(Promise.resolve(result)).pipe(mergeAll());
-  }).pipe(
+  return defer(async () => intercept(execution, observed)).pipe(
+    mergeAll(),
     concatMap((body) => {
       if (response.statusCode >= 300) return of(body);
       if (outcome === undefined) return isSafeMethod(method) ? next.handle() : of(body);
