@@ -1,11 +1,12 @@
 /** Decides whether a process runs a follower: not if it has turned followers off, and not if another application has the name. */
+import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { defer, firstValueFrom, type Observable, of, race, ReplaySubject, retry, Subscription } from 'rxjs';
 import { pause } from '@app/circuit';
 import { FOLLOWER_PRINCIPAL, type FollowedList, followedName, LEASE_CALL_TIMEOUT_MS, serviceContext } from '@app/contracts';
 import { runsFollowers } from '@app/environment';
 import { claimName, type FollowerSource } from '@app/followers';
-import type { Clock } from '@app/time';
+import { type Clock, systemRandom } from '@app/time';
 import { applicationOf } from '../configuration/package-files.js';
 import { startupError } from '../configuration/startup-error.js';
 import { CONNECT_TIMEOUT_MS } from '../store/cluster-connection.js';
@@ -68,11 +69,12 @@ export class FollowerStart {
         log.warn({ list: followedName(list), follower, err }, 'a follower failed; will retry');
       return pause(clock, Math.min(20 * count, RETRY_MAX_MS));
     };
+    const own = { list, follower, application, process: randomBytes(6).toString('hex'), clock, random: systemRandom };
     return defer(() => {
       const { store, feed } = source();
       const storeId = feed.storeId();
       if (storeId === null) throw new Error('no store node has responded yet');
-      return claimName({ store, storeId, list, follower, application }, context);
+      return claimName({ ...own, store, storeId }, context);
     }).pipe(retry({ delay }));
   }
 
