@@ -16,6 +16,7 @@ export const SECTIONS = {
   workers: 'Workers',
   home: 'Home pages',
   housekeeping: 'Background work',
+  'retention-sweep': 'Retention sweep',
   'large-node': 'Large nodes',
   disk: 'Disk space',
   aged: 'Aged lists',

@@ -44,6 +44,7 @@ const PUBLISHED: Readonly<Record<keyof typeof SECTIONS, Part>> = {
   workers,
   home: homePages,
   housekeeping,
+  'retention-sweep': retentionSweep,
   'large-node': largeNode,
   disk: diskPerFavorite,
   aged: agedRows,
@@ -58,7 +59,6 @@ const PARTS: Readonly<Record<string, Part>> = {
   ...PUBLISHED,
   'rebuild-time': rebuildTime,
   'rebuild-latency': rebuildLatency,
-  'retention-sweep': retentionSweep,
   start: startTime,
 };
 const DEFAULT_PARTS = Object.keys(PUBLISHED).filter((name) => name !== 'soak');

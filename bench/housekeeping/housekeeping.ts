@@ -9,7 +9,7 @@ import { LIST_LENGTH, Workload } from '../comparison/workload.js';
 import { lacksControlGroups } from '../control-group.js';
 import { type Finding, type GoalFigure, prose } from '../report.js';
 import { CALM, CHECKPOINT, CHECKPOINT_LENGTHS, COLD_READS_PER_SECOND, KINDS_OF_WORK } from './kinds-of-work.js';
-import { type MeasuredSweep, measureSweep } from './retention-sweep.js';
+import { measureSweep } from './retention-sweep.js';
 import { type Period, SteadyLoad } from './steady-load.js';
 
 const HEADS = ['', 'Requests', 'p50, ms', 'p99, ms', 'Slowest, ms', 'Failed'];
@@ -18,26 +18,22 @@ export async function housekeeping(bench: Bench): Promise<Finding> {
   const { against, size } = bench;
   const periods = await measure(bench, bench.programs, 'housekeeping');
   const others = against === null ? [] : await measure(bench, against, 'housekeeping-other');
-  const swept = lacksControlGroups() ? null : await measureSweep(bench);
-  const own = swept === null ? periods : [...periods, swept.calm, swept.sweep];
   const peer = lacks('postgres', whyNoPostgres()) ? [] : await measurePostgres(bench);
   const checkpoint = periods.find(({ name }) => name === CHECKPOINT)!;
-  const rows = [...own, ...peer].map(rowOf);
+  const rows = [...periods, ...peer].map(rowOf);
   const [calm, ...disturbed] = periods as [Period, ...Period[]];
-  const method = prose`Three hosts hold ${size.comparedUsers} lists of ${LIST_LENGTH}, and serve ${size.housekeepingPerSecond} mixed
+  const summary = prose`Three hosts hold ${size.comparedUsers} lists of ${LIST_LENGTH}, and serve ${size.housekeepingPerSecond} mixed
     requests per second. Each kind of work is measured for at most ${size.housekeepingSeconds} s, and a checkpoint or a backup for
     ${CHECKPOINT_LENGTHS * size.housekeepingSeconds} s. The scrubber runs throughout. During hints and anti-entropy, the requests go to the two hosts that stayed up. The rebuilding
     host has just started, and gets its third of the requests. For cold rows, a host with an empty page cache may read its disk ${COLD_READS_PER_SECOND} times a
     second; other clients use that up, and the measured requests go to cached lists.`;
-  const summary = swept === null ? method : `${method} ${swept.summary}`;
   return {
     name: 'Background work',
     summary,
     how: summary,
-    failures: own.flatMap(({ failures }) => failures),
+    failures: periods.flatMap(({ failures }) => failures),
     goals: [
       ...disturbed.map((period) => goalOf(period, calm, 'calm', 2)),
-      ...(swept === null ? [] : goalsOfSweep(swept)),
       ...peer.map((period) => goalOf(checkpoint, period, 'PostgreSQL', 1)),
     ],
     summaryTable: [HEADS, ...rows],
@@ -45,18 +41,21 @@ export async function housekeeping(bench: Bench): Promise<Finding> {
   };
 }
 
-/** Measures only the retention sweep. */
 export async function retentionSweep(bench: Bench): Promise<Finding | null> {
   if (lacksControlGroups()) return null;
-  const swept = await measureSweep(bench);
-  const periods = [swept.calm, swept.sweep];
+  const { calm, sweep, memoryShare, summary } = await measureSweep(bench);
+  const table = [HEADS, rowOf(calm), rowOf(sweep)];
   return {
     name: 'Retention sweep',
-    summary: swept.summary,
-    how: swept.summary,
-    failures: periods.flatMap(({ failures }) => failures),
-    goals: goalsOfSweep(swept),
-    table: [HEADS, ...periods.map(rowOf)],
+    summary,
+    how: summary,
+    failures: [...calm.failures, ...sweep.failures],
+    goals: [
+      goalOf(sweep, calm, 'calm', 2),
+      { what: `${sweep.name}: memory limit, relative to the table`, value: memoryShare, atMost: 1, unit: '' },
+    ],
+    summaryTable: table,
+    table,
   };
 }
 
@@ -96,11 +95,6 @@ function goalOf(period: Period, base: Period, baseName: string, atMost: number):
   const value = period.requests === 0 ? null : p99(period) / p99(base);
   return { what: `${period.name}: p99 relative to ${baseName}`, value, atMost, unit: '' };
 }
-
-const goalsOfSweep = ({ calm, sweep, memoryShare }: MeasuredSweep): GoalFigure[] => [
-  goalOf(sweep, calm, 'calm', 2),
-  { what: `${sweep.name}: memory limit, relative to the table`, value: memoryShare, atMost: 1, unit: '' },
-];
 
 function rowOf({ name, requests, latencies, failures }: Period): (string | number)[] {
   const ms = [50, 99, 100].map((percentile) =>

@@ -52,8 +52,8 @@ export async function measureSweep(bench: Bench): Promise<MeasuredSweep> {
     }));
     if (trimmedShare === 0) throw new Error('the sweep has trimmed no list');
     if (hosts.some(({ crashes }) => crashes > 0)) throw new Error('a host has crashed during the sweep');
-    const summary = prose`The retention sweep and its calm period have three ${size.soakMemoryMb} MB hosts with a ${tableMb} MB table,
-      and requests for ${size.users} other lists. The sweep trimmed about ${Math.round(100 * trimmedShare)}% of ${owners} lists.`;
+    const summary = prose`Three hosts have ${size.soakMemoryMb} MB of memory and a ${tableMb} MB table each, in which every list is over its
+      limit. They serve ${size.housekeepingPerSecond} mixed requests per second for ${size.users} other lists. The sweep trimmed about ${Math.round(100 * trimmedShare)}% of ${owners} lists.`;
     return { calm: periods[0]!, sweep: periods[1]!, memoryShare: size.soakMemoryMb / tableMb, summary };
   } finally {
     await Promise.all(hosts.map((host) => host.stop('SIGKILL')));
@@ -68,7 +68,7 @@ async function measure(bench: Bench, hosts: readonly LimitedHost[], store: ListS
   // The summary scan reads the whole table, so it would disturb the calm period.
   await until(async () => (await Promise.all(hosts.map((host) => host.state()))).every((state) => state.store.summary.scans > 0));
   await load.sendDuring(delay(1_000 * size.warmSeconds));
-  await period('Calm, table larger than memory');
+  await period('Calm');
   await lastValueFrom(recordLimits(store, listIdOf(keyOf(0))!, [{ keepNewest: FILLED_LIST_LENGTH - 1 }], context));
   await load.sendDuring(until(async () => (await lastValueFrom(readList(store, PROGRESS, context))).length > 0));
   await period('Retention sweep');
