@@ -152,7 +152,7 @@ export interface GatewayState extends CommonState {
   /** The latency histograms, by status class. */
   readonly latencies: Readonly<Record<string, LatencyCounts>>;
   readonly admission: object;
-  /** The followers that scan their store. Store nodes report the others. */
+  /** The followers on Cassandra. Store nodes report the others. */
   readonly followers: readonly FollowerLag[];
   /** Null if the gateway has no cache nodes. */
   readonly cache: CacheState | null;

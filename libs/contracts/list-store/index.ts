@@ -52,3 +52,4 @@ export { type SharedText, TextBudget } from './text-budget.js';
 export { byPlace, readRow, type WholeRow } from './read-row.js';
 export type { ChangeFeed, FeedPage, FeedRequest } from './change-feed.js';
 export { decodeProgress, encodeProgress, progressPrefix, progressPrefixes } from './follower-progress.js';
+export { type ProgressRow, StoredLags } from './stored-lags.js';

@@ -3,7 +3,7 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { map, NEVER, Observable, of, Subject, tap, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { STORED_TABLES, PATTERNS, progressRow, TriptychError } from '@app/contracts';
-import { type ListStore, readList, type TableScan } from '@app/list-store';
+import { encodeProgress, type ListStore, progressPrefix, readList, type TableScan } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { ProcessClock, testCluster } from '@app/store/testing';
 import { clientOf } from '@app/store-client/testing';
@@ -13,6 +13,7 @@ import { CassandraListStore, MemoryPartitions } from '@app/cassandra-store/testi
 import { context as background, SimulatedMigration } from '../../engines/migration/testing/simulated-migration.js';
 import { Follower, type FollowerSource } from './follower.js';
 import { ScanFeed } from './scan-feed.js';
+import { ScannedLags } from './scanned-lags.js';
 
 const OWNERS = Array.from({ length: 40 }, (_, at) => `user-${at}`);
 const keyOf = (owner: string) => ({ table: 'user-sets', row: `${owner}:wishes` });
@@ -30,6 +31,8 @@ class Scene {
   readonly failedOwners = new Set<string | undefined>();
   readonly #random = new SeededRandom(1);
   source: FollowerSource & { readonly store: ListStore } = { store: this.client.store, feed: this.client.store.changes };
+  /** The store of a migration that is not serving. */
+  standby: FollowerSource | undefined;
   /** The nodes whose journals cannot be read. */
   unread: readonly string[] = [];
   /** Added to the time that the nodes tell. */
@@ -64,6 +67,7 @@ class Scene {
       application: null,
       list: { table: 'user-sets', suffix: ':wishes' },
       source: () => this.source,
+      standby: () => this.standby,
       read: (owner, onUnreadable) =>
         readList(this.source.store, keyOf(owner), () => this.cluster.context()).pipe(
           map((items) => {
@@ -654,22 +658,90 @@ it('[F48] no number of failing owners blocks another, and all are delivered once
 });
 
 it('after a cutover to a store without journals, it scans for changes', () => {
-  const { scene, cluster, first } = following();
-  expect(first.follower.unreportedLag()).toBeNull();
+  const { scene, cluster } = following();
   const store = new MemoryListStore(cluster.clock);
   scene.source = { store, feed: new ScanFeed(store, cluster.clock, 1_000) };
   for (const owner of OWNERS.slice(1)) scene.add(owner, 'b');
   scene.after(5_000);
   expect(OWNERS.map((owner) => scene.mirror.get(owner))).toEqual(OWNERS.map((_, at) => (at === 0 ? '' : 'b')));
-  expect(first.follower.unreportedLag()).not.toHaveProperty('hasUnreadableValues');
-  scene.schemas.set('user-7', 'newer');
-  scene.add('user-7', 'c');
-  expect(scene.after(3_000)).toEqual(['user-7']);
-  expect(first.follower.unreportedLag()).toHaveProperty('hasUnreadableValues');
-  expect(first.follower.unreportedLag()!.lagMs).toBeLessThan(2_000);
-  vi.spyOn(store, 'scan').mockReturnValue(throwError(() => new Error('down')));
-  scene.after(5_000);
-  expect(first.follower.unreportedLag()!.lagMs).toBeGreaterThan(5_000);
+});
+
+describe('the lag on Cassandra', () => {
+  /** Cuts over from the store nodes. */
+  function onCassandra() {
+    const { scene, cluster, first } = following();
+    const { clock } = cluster;
+    const store = new CassandraListStore({ partitions: new MemoryPartitions(), clock, random: new SeededRandom(1) });
+    [scene.standby, scene.source] = [scene.source, { store, feed: new ScanFeed(store, clock, 1_000) }];
+    scene.add('ann', 'a');
+    const startGateway = (): ScannedLags => {
+      const lags = new ScannedLags(store, clock);
+      lags.watch().subscribe();
+      return lags;
+    };
+    const lags = startGateway();
+    scene.after(21_000);
+    return { scene, first, store, lags, startGateway };
+  }
+  const behind = (fromMs: number, toMs: number) => [
+    { list: 'wishes', follower: 'mirror', application: null, lagMs: expect.toSatisfy((ms: number) => ms >= fromMs && ms < toMs) },
+  ];
+
+  it('keeps growing after the follower has stopped and the gateways have restarted', () => {
+    const { scene, first, lags, startGateway } = onCassandra();
+    expect(lags.read()).toEqual(behind(0, 6_000));
+    first.follower.stop().subscribe();
+    scene.after(60_000);
+    const restarted = startGateway();
+    scene.after(1_000);
+    expect(restarted.read()).toEqual(behind(61_000, 66_000));
+  });
+
+  it('grows while an owner fails, also in a successor', () => {
+    const { scene, first, lags } = onCassandra();
+    first.follower.stop().subscribe();
+    scene.after(1_000);
+    scene.follow((owner) => (owner === 'ann' ? throwError(() => 'down') : of(null)));
+    scene.after(60_000);
+    expect(lags.read()).toEqual(behind(61_000, 66_000));
+  });
+
+  it('shows an unreadable value until a follower with another schema has taken over', () => {
+    const { scene, first, lags } = onCassandra();
+    scene.schemas.set('ann', 'newer');
+    scene.add('ann', 'b');
+    scene.after(20_000);
+    expect(lags.read()).toMatchObject([{ hasUnreadableValues: true }]);
+    first.follower.stop().subscribe();
+    scene.follow(undefined, { schema: 'newer' });
+    scene.after(20_000);
+    expect(lags.read()).toEqual(behind(0, 6_000));
+  });
+
+  it('is not reported by a gateway that cannot read it, or while 0.4.0 runs the follower', () => {
+    const { scene, first, store, lags } = onCassandra();
+    first.follower.stop().subscribe();
+    const scan = vi.spyOn(store, 'scan').mockReturnValue(throwError(() => new Error('down')));
+    scene.after(10_000);
+    expect(lags.read()).toEqual([]);
+    scan.mockRestore();
+    scene.after(10_000);
+    expect(lags.read()).toHaveLength(1);
+    const item = `${progressPrefix('mirror', { table: 'user-sets', suffix: ':wishes' }, ScanFeed.STORE_ID)}member.former.0`;
+    const operation = { kind: 'add', value: encodeProgress({ beat: 1, claims: [0] }) } as const;
+    scene.cluster.run(store.write({ ...progressRow('wishes', null), item, operation }, scene.cluster.context()));
+    scene.after(10_000);
+    expect(lags.read()).toEqual([]);
+  });
+
+  it('ends with a cutover to the store nodes, which are then no longer behind', () => {
+    const { scene, lags } = onCassandra();
+    scene.standby = scene.source;
+    scene.source = { store: scene.client.store, feed: scene.client.store.changes };
+    scene.after(40_000);
+    expect([lags.read(), scene.mirror.get('ann'), scene.mirror.get('user-7')]).toEqual([[], '', 'a']);
+    expect(scene.lagMs).toBeLessThan(1_000);
+  });
 });
 
 it('scans a part in pages, at a limited rate, while changes go first', () => {

@@ -32,14 +32,13 @@ import {
   FOLLOWER_DRAIN_MS,
   FOLLOWER_NEWCOMER_MS,
   FOLLOWER_PRINCIPAL,
-  type FollowerLag,
   LEASE_CALL_TIMEOUT_MS,
   LEASE_RENEW_MS,
   LEASE_UNSETTLED_RENEW_MS,
   progressRow,
   serviceContext,
 } from '@app/contracts';
-import { type ChangeFeed, type FeedPage, type FeedRequest, type ListStore, progressPrefix } from '@app/list-store';
+import { type ChangeFeed, type FeedPage, type FeedRequest, type ListStore, progressPrefix, readList } from '@app/list-store';
 import { AgreedTime } from '@app/retention';
 import { type Batch, Deliveries, type DeliveryPorts } from './deliveries.js';
 import { HeldPart } from './held-part.js';
@@ -61,6 +60,8 @@ export interface FollowerPorts<State> extends DeliveryPorts<State> {
   readonly schema?: string;
   /** Returns another store after a cutover. */
   readonly source: () => FollowerSource;
+  /** During a migration, returns the store that is not serving. */
+  readonly standby?: (() => FollowerSource | undefined) | undefined;
   /** Emits the owners that the handler has data for, and that the store may never have had (F47) or has no items for (F49). */
   readonly knownOwners: () => Observable<readonly string[]>;
 }
@@ -80,6 +81,7 @@ const QUIET_AFTER_MS = 1_000;
 const QUIET_POLL_MS = 10_000;
 const RESYNC_CHECK_MS = 2_000;
 const TIME_CHECK_MS = 10_000;
+const STANDBY_CHECK_MS = 10_000;
 
 const isQuiet = ({ changed, scanned, more, currentAtMs }: FeedPage<unknown>): boolean =>
   changed.length + scanned.length === 0 && !more && currentAtMs !== undefined;
@@ -127,6 +129,12 @@ export class Follower<State> {
         () => this.#learnTime(time),
         () => (this.#timeOffsetMs === undefined ? LEASE_RENEW_MS : TIME_CHECK_MS),
       ),
+      this.ports.standby === undefined
+        ? EMPTY
+        : this.#repeated(
+            () => this.#leaveStandby(),
+            () => STANDBY_CHECK_MS,
+          ),
     );
     this.#loops.add(renewals$.subscribe(this.#renewals$));
     this.#loops.add(others$.pipe(takeUntil(this.#stopping$)).subscribe());
@@ -162,15 +170,6 @@ export class Follower<State> {
     );
   }
 
-  /** Returns the lag of this process's parts if the store is scanned, because no store node then reports it. */
-  unreportedLag(): FollowerLag | null {
-    const { name: follower, application, list, clock } = this.ports;
-    if (this.#term === null || this.#term.feed.isResumable || this.#term.parts.length === 0) return null;
-    const currentAtMs = Math.min(...this.#term.parts.map(({ delivered, takenAtMs }) => delivered.currentAtMs ?? takenAtMs));
-    const lag = { list: followedName(list), follower, application, lagMs: Math.round(clock.monotonicMs() - currentAtMs) };
-    return this.#term.parts.some(({ hasUnreadable }) => hasUnreadable) ? { ...lag, hasUnreadableValues: true } : lag;
-  }
-
   readonly #context = (): CallContext =>
     serviceContext(FOLLOWER_PRINCIPAL, this.ports.clock.monotonicMs() + LEASE_CALL_TIMEOUT_MS);
 
@@ -199,6 +198,24 @@ export class Follower<State> {
       tap(({ earliestMs, latestMs, isConfirmed }) => {
         if (isConfirmed && earliestMs === latestMs) this.#timeOffsetMs = earliestMs - this.ports.clock.monotonicMs();
       }),
+      catchError(() => EMPTY),
+    );
+  }
+
+  /**
+   * Removes the progress from the store that is not serving, where its lag would grow forever. The claims stay, because this process
+   * may have missed a cutover. Their holders then save their progress again. That store may be down, which is no failure.
+   */
+  #leaveStandby(): Observable<unknown> {
+    const { name, application, list, standby } = this.ports;
+    const { store, feed } = standby?.() ?? {};
+    const storeId = feed?.storeId();
+    if (!store || !storeId || this.#term?.store === store || this.#openParts.length === 0) return EMPTY;
+    const row = progressRow(followedName(list), application);
+    return readList(store, row, this.#context).pipe(
+      mergeAll(),
+      filter(({ item }) => item.startsWith(`${progressPrefix(name, list, storeId)}part.`)),
+      mergeMap(({ item }) => store.write({ ...row, item, operation: { kind: 'remove' }, level: 'QUORUM' }, this.#context())),
       catchError(() => EMPTY),
     );
   }

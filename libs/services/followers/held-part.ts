@@ -8,7 +8,7 @@ import type { Lease } from './lease.js';
 
 const RESYNC_EVERY_MS = 24 * 3_600_000;
 /** The saved date is rounded down, so that the parts of a quiet list are rarely written. */
-const DATE_STEP_MS = { running: 30_000, draining: 1_000 };
+const DATE_STEP_MS = { coarse: 30_000, fine: 1_000 };
 
 interface Mark {
   readonly position: unknown;
@@ -20,7 +20,7 @@ interface Mark {
 interface Progress {
   readonly position?: unknown;
   readonly resyncedAtMs?: number | undefined;
-  /** The agreed time before which every change has been delivered. Store nodes compute the lag from it (follower-lags.ts). */
+  /** The agreed time before which every change has been delivered. The lag is computed from it (stored-lags.ts). */
   readonly currentAtMs?: number | undefined;
   /** False after a clean handover, when no call of any holder can still take effect. 0.4.0 omits it. */
   readonly mayHaveCalls?: boolean;
@@ -83,7 +83,8 @@ export class HeldPart implements SourcePart {
     this.resyncedAtMs = saved !== undefined && saved.mayHaveCalls === undefined ? 0 : resyncedAtMs;
     this.#savedResyncAtMs = this.resyncedAtMs;
     this.takenAtMs = this.knownSinceMs = clock.monotonicMs();
-    this.#unreadableWith = unreadableWith;
+    // Without a position, the first pass finds such values again.
+    this.#unreadableWith = ports.isResumable ? unreadableWith : undefined;
     this.#dateMs = currentAtMs ?? lease.savedAtMs(`part.${part}`);
     this.isFlagged = mayHaveCalls;
     const isUnclean = lease.takeUnclean(part) || mayHaveCalls;
@@ -102,10 +103,6 @@ export class HeldPart implements SourcePart {
     return this.#drainedByMs !== null && (this.calls === 0 || this.ports.clock.monotonicMs() >= this.#drainedByMs);
   }
 
-  get hasUnreadable(): boolean {
-    return this.#unreadableWith !== undefined;
-  }
-
   /** The latest mark before which every owner has been delivered (F44). */
   get delivered(): Mark {
     return this.#beforeDropped ?? this.#batches.find(({ pending }) => pending > 0)?.before ?? this.read;
@@ -121,7 +118,7 @@ export class HeldPart implements SourcePart {
     const ageMs = nowMs === undefined ? 0 : Math.abs(nowMs - (this.resyncedAtMs ?? nowMs));
     // Until the repeat, a former holder may still overwrite what a resync delivers.
     const isDue = ageMs >= RESYNC_EVERY_MS && !this.#repeat?.owners;
-    const hasNewSchema = this.hasUnreadable && this.#unreadableWith !== this.ports.schema && this.#resync === null;
+    const hasNewSchema = (this.#unreadableWith ?? this.ports.schema) !== this.ports.schema && this.#resync === null;
     return this.isOpen && (this.#beforeDropped !== null || isDue || hasNewSchema);
   }
 
@@ -147,12 +144,9 @@ export class HeldPart implements SourcePart {
     if (this.#resync === null) this.#savedResyncAtMs = this.resyncedAtMs;
     const isClean = this.#drainedByMs !== null && this.calls === 0 && !this.#repeat?.pending;
     const progress: Progress = {
-      ...(isResumable && {
-        position: this.#safe.position,
-        resyncedAtMs: this.#savedResyncAtMs,
-        currentAtMs: this.#dateMs,
-        unreadableWith: this.#unreadableWith,
-      }),
+      ...(isResumable && { position: this.#safe.position, resyncedAtMs: this.#savedResyncAtMs }),
+      currentAtMs: this.#dateMs,
+      unreadableWith: this.#unreadableWith,
       mayHaveCalls: !isClean,
     };
     return lease.save(`part.${this.part}`, progress).pipe(
@@ -218,7 +212,8 @@ export class HeldPart implements SourcePart {
     const [nowMs, { currentAtMs }] = [this.ports.agreedMs(), this.delivered];
     this.#dateMs ??= nowMs;
     if (nowMs === undefined || currentAtMs === undefined) return;
-    const stepMs = this.#drainedByMs === null ? DATE_STEP_MS.running : DATE_STEP_MS.draining;
+    // The store nodes learn a more recent lag from the polls of a running follower.
+    const stepMs = this.ports.isResumable && this.#drainedByMs === null ? DATE_STEP_MS.coarse : DATE_STEP_MS.fine;
     this.#dateMs = stepMs * Math.floor((nowMs - (this.ports.clock.monotonicMs() - currentAtMs)) / stepMs);
   }
 

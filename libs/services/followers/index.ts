@@ -2,3 +2,4 @@
 export { Follower, type FollowerPorts, type FollowerSource } from './follower.js';
 export { ScanFeed } from './scan-feed.js';
 export { claimName } from './name-claim.js';
+export { ScannedLags } from './scanned-lags.js';

@@ -56,6 +56,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('declared lists on Apache Cass
   let cluster: LocalCluster;
   let variables: Environment;
   let app: TestingModule;
+  let closeApplication = async (): Promise<void> => {};
   const phases: string[] = [];
   const user = 'ann';
 
@@ -69,7 +70,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('declared lists on Apache Cass
     );
 
   async function startApplication({ migrates }: { migrates: boolean }): Promise<void> {
-    await app?.close();
+    await closeApplication();
     const { seeds, clusterId, zone, cassandra: keyspace, migration } = migrateConfiguration(variables);
     const imports = [
       TriptychModule.forRoot({
@@ -84,6 +85,8 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('declared lists on Apache Cass
       ListsModule.follow(Progress, { name: 'mirror', follower: Mirror }),
     ];
     app = await (await Test.createTestingModule({ imports }).compile()).init();
+    let closed: Promise<void> | undefined;
+    closeApplication = () => (closed ??= app.close());
   }
 
   const read = async (list: typeof Progress | typeof Cart | typeof History) =>
@@ -132,6 +135,14 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('declared lists on Apache Cass
 
   const expectMirrored = (): Promise<void> => vi.waitFor(() => expect(mirror.get(user)).toEqual(expectedValues()), POLL);
 
+  /** Returns the follower's lag in seconds, or null if `status` shows none. */
+  async function lagInStatus(): Promise<number | null> {
+    const output = await triptych(`status --data ${cluster.dataDirectory}`).catch(({ message }: Error) => message);
+    expect(output).toContain('zone-a');
+    const seconds = /follower mirror of list progress: ([\d.]+) s behind/.exec(output)?.[1];
+    return seconds === undefined ? null : Number(seconds);
+  }
+
   beforeAll(async () => {
     cassandra = await runCassandra();
     const { contactPoints } = cassandra;
@@ -146,7 +157,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('declared lists on Apache Cass
   });
 
   afterAll(async () => {
-    await app?.close();
+    await closeApplication();
     await cluster?.end();
     await cassandra?.end();
   });
@@ -178,9 +189,20 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('declared lists on Apache Cass
     await expectMigration('new');
   });
 
-  it('the follower continues on the store nodes', () => expectMirrored());
+  it('the follower continues on the store nodes, and leaves no lag on Cassandra', async () => {
+    await expectMirrored();
+    await expect.poll(lagInStatus, POLL).toSatisfy((seconds) => seconds !== null && seconds < 2);
+  });
 
   it('a migration back keeps them too', () => expectMigration('old'));
 
   it('the follower continues on Cassandra', () => expectMirrored());
+
+  it('its lag on Cassandra keeps growing after it has stopped, until it is retired', async () => {
+    await expect.poll(lagInStatus, POLL).toSatisfy((seconds) => seconds !== null && seconds < 20);
+    await closeApplication();
+    await expect.poll(lagInStatus, POLL).toBeGreaterThan(25);
+    await triptych('lists unfollow progress mirror --yes');
+    await expect.poll(lagInStatus, POLL).toBeNull();
+  });
 });

@@ -2,8 +2,9 @@
 import { defaultIfEmpty, EMPTY, type Observable, of, throwError } from 'rxjs';
 import { expect, it } from 'vitest';
 import { progressRow, STORED_TABLES } from '@app/contracts';
-import { Follower } from '@app/followers';
+import { Follower, type FollowerSource, ScanFeed } from '@app/followers';
 import { encodeProgress, progressPrefix } from '@app/list-store';
+import { MemoryListStore } from '@app/list-store/testing';
 import { ProcessClock, testCluster } from '@app/store/testing';
 import { clientOf } from '@app/store-client/testing';
 import { SeededRandom } from '@app/time';
@@ -27,13 +28,16 @@ function scene() {
       clusterId,
       clock: cluster.clock.at(() => aheadMs),
     });
+  /** The store that serves, and that of a migration that does not. */
+  const sources: FollowerSource[] = [{ store, feed: store.changes }];
   const follow = (aheadMs: number, outcome$: Observable<unknown> = EMPTY, schema = 'fits') => {
     const clock = new ProcessClock(cluster.clock.at(() => aheadMs));
     const follower = new Follower({
       name: 'sql',
       application: null,
       list: LIST,
-      source: () => ({ store, feed: store.changes }),
+      source: () => sources[0]!,
+      standby: () => sources[1],
       schema,
       read: (_, onUnreadable) => of(schema === 'fits' ? null : onUnreadable()),
       handle: () => outcome$,
@@ -54,7 +58,7 @@ function scene() {
   const change = (): unknown => write({ table: LIST.table, row: 'ann:wishes' }, 'tea', new Uint8Array(0));
   const lagMs = (): number => lagsOn('a1').read()[0]!.lagMs;
   change();
-  return { cluster, clusterId, write, change, lagsOn, lagMs, follow, restartAll };
+  return { cluster, clusterId, write, change, lagsOn, lagMs, follow, restartAll, sources };
 }
 
 it.each([25 * HOUR_MS, -25 * HOUR_MS])(
@@ -96,6 +100,22 @@ it("a failing follower stays behind when it and the hosts restart, and a node's 
   follow(0);
   cluster.advance(5_000);
   expect(lagsOn('a1', 25 * HOUR_MS).read()[0]!.lagMs).toBeLessThan(1_000);
+});
+
+it.each(['runs', 'is stopped'])('the old store reports no follower that has moved, if it %s at the cutover', (state) => {
+  const { cluster, lagsOn, lagMs, follow, sources } = scene();
+  const follower = follow(0);
+  cluster.advance(5_000);
+  if (state === 'is stopped') follower.stop();
+  const store = new MemoryListStore(cluster.clock);
+  sources.unshift({ store, feed: new ScanFeed(store, cluster.clock, 10_000) });
+  if (state === 'is stopped') {
+    cluster.advance(20_000);
+    expect(lagMs()).toBeGreaterThan(19_000);
+    follow(0);
+  }
+  cluster.advance(15_000);
+  expect(cluster.nodes.flatMap((name) => lagsOn(name).read())).toEqual([]);
 });
 
 it('an unreadable value shows until a follower with another schema has delivered it', () => {

@@ -4,7 +4,7 @@ import { Command } from '@commander-js/extra-typings';
 import { lastValueFrom } from 'rxjs';
 import { ID_PATTERN, type Item, LEASE_EXPIRY_MS, LEASE_RENEW_MS, progressRow } from '@app/contracts';
 import { ScanFeed } from '@app/followers';
-import { progressPrefixes, readList } from '@app/list-store';
+import { type ListStore, progressPrefixes, readList, type TableScan } from '@app/list-store';
 import { CommandError, UsageError } from '@app/terminal';
 import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
@@ -27,17 +27,19 @@ export const unfollow = (context: Context) =>
       await confirm(context, options, `removes the progress of the ${label}. If it runs again, it starts from every owner`);
       const audit = { action: `remove ${label}`.slice(0, 100) };
       return runJob(context, { ...options, audit, workers: 1 }, async ({ engine }, { output, signal }) => {
-        const { store } = engine.sides[engine.migration?.plan.serving ?? 'old']!;
         const row = progressRow(list, application);
-        const read = async (): Promise<Item[]> => {
+        const readIn = async (store: ListStore & TableScan) => {
           const items = await lastValueFrom(patiently(() => readList(store, row, callContext)));
           const prefixes = progressPrefixes(follower, list, store.changes?.storeId() ?? ScanFeed.STORE_ID);
-          return items.filter(({ item }) => prefixes.some((prefix) => item.startsWith(prefix)));
+          return items.filter(({ item }) => prefixes.some((prefix) => item.startsWith(prefix))).map((one) => ({ ...one, store }));
         };
+        // A follower that stopped before a cutover has its progress in the store that is no longer serving.
+        const stores = Object.values(engine.sides).flatMap((side) => side?.store ?? []);
+        const read = async () => (await Promise.all(stores.map(readIn))).flat();
         const items = await read();
         if (items.length === 0) throw new CommandError(`there is no ${label}; triptych status lists the followers`);
         if (await isRunning(items, read, signal)) throw new CommandError(`the ${label} is still running: stop it first`);
-        for (const { item } of items)
+        for (const { item, store } of items)
           await lastValueFrom(
             patiently(() => store.write({ ...row, item, operation: { kind: 'remove' }, level: 'QUORUM' }, callContext())),
           );

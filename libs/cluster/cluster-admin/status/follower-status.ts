@@ -8,7 +8,7 @@ export function followerStatusOf({ stores, gateways }: Pick<Survey, 'stores' | '
   const lags = new Map<string, FollowerLag>();
   // A node that the follower cannot reach overstates the lag, and one that has just started understates it.
   for (const [label, sorted] of ofNodes) lags.set(label, sorted[Math.floor(sorted.length / 2)]!);
-  // On Cassandra, each process reports its own parts.
+  // On Cassandra, the gateways report the lag. A process of 0.4.0 reports only that of its own parts.
   for (const [label, sorted] of ofScans)
     lags.set(label, { ...sorted.find(({ hasUnreadableValues }) => hasUnreadableValues), ...sorted.at(-1)! });
   return [...lags.keys()].sort().map((label) => lags.get(label)!);

@@ -17,6 +17,7 @@ it("the admin state has the gateway's identity, readiness, requests served and s
     isEmbedded: false,
     connection: { state: () => ({ epoch: 7, circuits: { a1: 'open' } }) as never, tlsState: () => null },
     monitor: { status: () => ({ notReadyReason: 'too few', problems: [], handshakeFailures: [] }) },
+    followers: () => [],
     settings: new LiveSettings(),
     isOpen: true,
     isOpenByChoice: false,

@@ -1,4 +1,5 @@
 import { ADMIN_API, type AdminRoute, adminRoute, type Current, type GatewayState } from '@app/admin-api';
+import type { FollowerLag } from '@app/contracts';
 import type { ProcessMonitor } from '@app/metrics';
 import type { LiveSettings } from '@app/settings';
 import { systemClock } from '@app/time';
@@ -9,7 +10,6 @@ import type { ClusterConnection } from '../store/cluster-connection.js';
 import type { ProcessName } from '../tokens.js';
 import type { RequestCounters } from './request-counters.js';
 import { declaredLimitsOf } from '../lists/list-limits.js';
-import { followerLagsOf } from '../lists/list-follower.js';
 
 export interface GatewayParts {
   readonly process: ProcessName;
@@ -26,6 +26,7 @@ export interface GatewayParts {
   readonly counters: RequestCounters;
   readonly admission: Admission;
   readonly monitor: Pick<ProcessMonitor, 'status'>;
+  readonly followers: () => readonly FollowerLag[];
 }
 
 export function adminState({
@@ -41,6 +42,7 @@ export function adminState({
   counters,
   admission,
   monitor,
+  followers,
 }: GatewayParts): AdminRoute {
   return adminRoute(ADMIN_API.gatewayState, {
     description:
@@ -74,7 +76,7 @@ export function adminState({
       clientRequests: counters.clientRequests,
       latencies: counters.latencies(),
       admission: admission.state(),
-      followers: followerLagsOf(connection),
+      followers: followers(),
       cache: connection.cache?.hasNodes ? connection.cache.state() : null,
       store: connection.state(),
     }),

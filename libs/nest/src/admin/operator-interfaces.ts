@@ -1,8 +1,11 @@
 import { Inject, Injectable, type OnApplicationShutdown, type OnModuleInit, Optional } from '@nestjs/common';
 import type { Logger } from 'pino';
+import { merge } from 'rxjs';
 import { type AdminRoute, faultRoutes, keysRoute, loopDelayRoute, reloadedAdminToken } from '@app/admin-api';
 import { CLUSTER_AGENT, type ClusterAgent, serveAdmin } from '@app/cluster-agent';
+import type { FollowerLag } from '@app/contracts';
 import type { GatewayConfiguration } from '@app/environment';
+import { ScannedLags } from '@app/followers';
 import type { GatewayAccess } from '@app/host';
 import type { SealSecret } from '@app/list-store';
 import { type ProcessMonitor, serveRoleMetrics } from '@app/metrics';
@@ -36,12 +39,12 @@ import { gatewayMetrics } from './gateway-metrics.js';
 import { RequestCounters } from './request-counters.js';
 import { servicesState } from './services-state.js';
 import { settingsRoutes } from './settings-routes.js';
-import { followerLagsOf } from '../lists/list-follower.js';
 
 /** Runs the interfaces for operators: the health monitor, the admin API and the metrics endpoint. */
 @Injectable()
 export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
   #stop = async (): Promise<void> => {};
+  #lags: readonly ScannedLags[] = [];
 
   constructor(
     @Inject(CONFIGURATION) private readonly configuration: GatewayConfiguration,
@@ -103,7 +106,11 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     const stopMetrics =
       configuration.metrics &&
       serveRoleMetrics('gateway', configuration.metrics, { metrics, notReadyReason, podNotReadyReason, log });
+    const scanned = Object.values(connection.engine.sides).flatMap((side) => (side?.engine === 'cassandra' ? side.store : []));
+    this.#lags = scanned.map((store) => new ScannedLags(store, clock));
+    const watching = merge(...this.#lags.map((lags) => lags.watch())).subscribe();
     this.#stop = async () => {
+      watching.unsubscribe();
       monitor.stop();
       stopMetrics?.();
       await admin.close();
@@ -113,6 +120,8 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
   onApplicationShutdown(): Promise<void> {
     return this.#stop();
   }
+
+  readonly #followers = (): FollowerLag[] => this.#lags.flatMap((lags) => lags.read());
 
   get #isOpenByChoice(): boolean {
     return this.chosen?.isOpenByChoice === true;
@@ -130,6 +139,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
         process: this.process,
         application: applicationOf(),
         isEmbedded: this.listener === undefined,
+        followers: this.#followers,
         isOpen: isOpen(this.access),
         isOpenByChoice: this.#isOpenByChoice,
         connection,
@@ -174,7 +184,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       problems: () => monitor.status().problems,
       settings,
       migration: connection.engine.migration,
-      followers: followerLagsOf(connection),
+      followers: this.#followers(),
     });
   }
 }

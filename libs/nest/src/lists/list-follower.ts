@@ -2,14 +2,7 @@
 import type { ModuleMetadata, OnApplicationBootstrap, OnModuleDestroy, OnModuleInit, Provider, Type } from '@nestjs/common';
 import { concatMap, from, isObservable, lastValueFrom, merge, type Observable, of } from 'rxjs';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
-import {
-  applicationOfReplica,
-  assert,
-  FOLLOWER_PRINCIPAL,
-  type FollowerLag,
-  LIST_NAME_PATTERN,
-  serviceContext,
-} from '@app/contracts';
+import { applicationOfReplica, assert, FOLLOWER_PRINCIPAL, LIST_NAME_PATTERN, serviceContext } from '@app/contracts';
 import { Follower, type FollowerSource, ScanFeed } from '@app/followers';
 import { followableList, isListDeclaration, type ListEntry } from '@app/services';
 import { type Clock, systemRandom } from '@app/time';
@@ -48,7 +41,7 @@ const SCAN_REST_MS = 10_000;
 const WARN_EVERY_MS = 10_000;
 
 interface Registration {
-  readonly running: Pick<Follower<unknown>, 'unreportedLag' | 'stop'>;
+  readonly running: Pick<Follower<unknown>, 'stop'>;
   readonly startup: FollowerStart;
 }
 
@@ -66,9 +59,6 @@ function stopFollowers(connection: object): Promise<unknown> {
   }
   return stopped.get(connection)!;
 }
-
-export const followerLagsOf = (connection: object): FollowerLag[] =>
-  [...(registered.get(connection)?.values() ?? [])].flatMap(({ running }) => running.unreportedLag() ?? []);
 
 export function followerProviders(
   declaration: { readonly name: string },
@@ -112,6 +102,7 @@ export function followerProviders(
         application: agent?.replica ? applicationOfReplica(connection.wire.identity.name) : null,
         list: { table, suffix },
         source: () => sourceOf(connection, clock),
+        standby: connection.migration && (() => sourceOf(connection, clock, connection.standbyEngine?.())),
         schema,
         read: (owner, onUnreadable) =>
           read(owner, context, () => {
@@ -152,8 +143,11 @@ export function followerProviders(
   return [...(imports === undefined ? [follower] : []), runner, singletonCheck];
 }
 
-function sourceOf(connection: StoreConnection, clock: Clock): FollowerSource {
-  const store = connection.servingEngine?.() ?? connection.memoryStore;
+function sourceOf(
+  connection: StoreConnection,
+  clock: Clock,
+  store = connection.servingEngine?.() ?? connection.memoryStore,
+): FollowerSource {
   assert(store !== undefined, 'this store does not support followers');
   return { store, feed: store.changes ?? new ScanFeed(store, clock, connection.isInMemory ? 0 : SCAN_REST_MS) };
 }

@@ -97,6 +97,11 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     return this.engine.sides[this.engine.migration?.plan.serving ?? 'old']!.store;
   }
 
+  /** @internal */
+  standbyEngine(): (ListStore & TableScan) | undefined {
+    return this.engine.sides[this.engine.migration?.plan.serving === 'new' ? 'old' : 'new']?.store;
+  }
+
   /** @internal Returns why a migration keeps this process from writing, or null. */
   writeObstacle(): TriptychError | null {
     const { engine, settings } = this;

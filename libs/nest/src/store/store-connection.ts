@@ -22,6 +22,8 @@ export abstract class StoreConnection {
   declare readonly hostList?: (declaration: ListDeclaration, implementation: object) => object;
   /** @internal Absent in tests, whose stores have no data of earlier releases. */
   declare readonly servingEngine?: () => ListStore & TableScan;
+  /** @internal During a migration, returns the store that is not serving. */
+  declare readonly standbyEngine?: () => (ListStore & TableScan) | undefined;
   /** @internal The store of a test, without its wrappers. */
   declare readonly memoryStore?: ListStore & TableScan;
   /** True if Cassandra stores the lists, or is one side of a migration. */
