@@ -39,7 +39,7 @@ export const placeOf = (source: Address): string => textOfAddresses([source]);
 export class PullSchedule {
   #rotation = 0;
   #spareIndex = 0;
-  /** The number of upcoming turns to skip. */
+  /** The number of upcoming rounds to skip. */
   #skipsLeft = 0;
   /** By address, for the sources whose last pull failed. */
   readonly #failures = new Map<string, Failure>();
