@@ -32,9 +32,9 @@ export class TokenBucket {
     return this.#savedMicros >= MICROS;
   }
 
-  /** Call once per request. */
-  earn(): void {
-    this.#savedMicros = Math.min(this.#burstMicros, this.#savedMicros + this.#earnedMicros);
+  /** Call once per request. @param share the part of `perRequest` that this request earns, 0 to 1 */
+  earn(share = 1): void {
+    this.#savedMicros = Math.min(this.#burstMicros, this.#savedMicros + Math.round(share * this.#earnedMicros));
   }
 
   /** Takes a token for one extra attempt. Returns false if none is available. */

@@ -76,6 +76,12 @@ export function runAttempts<T, R>(run: AttemptRun<T, R>, surroundings: AttemptSu
   });
 }
 
+/**
+ * The share of the hedge budget that a late request earns. If most requests are late, the cluster is saturated, and a hedge only adds
+ * load. The rest still lets a client escape from a single slow node.
+ */
+const LATE_EARNING = 0.2;
+
 const isDoubtful = ({ startedAtMs, failure }: Attempt, beforeMs: number): boolean =>
   failure === undefined ? startedAtMs <= beforeMs : failure.error.about === 'quorum';
 
@@ -93,6 +99,7 @@ class AttemptRunner<T, R> implements TimedCall {
   #stepping = false;
   #again = false;
   #over = false;
+  #wasLate = false;
 
   constructor(
     readonly run: AttemptRun<T, R>,
@@ -100,7 +107,6 @@ class AttemptRunner<T, R> implements TimedCall {
     readonly subscriber: Subscriber<R>,
   ) {
     surroundings.listener.begun();
-    surroundings.budget.earn();
   }
 
   /** Starts the first attempt without consulting the plan, because nearly every request succeeds on the first node in time. */
@@ -122,6 +128,7 @@ class AttemptRunner<T, R> implements TimedCall {
 
   /** Called when the first attempt is late. */
   timeOut(): void {
+    this.#wasLate = true;
     this.#look(this.dueMs);
   }
 
@@ -138,6 +145,7 @@ class AttemptRunner<T, R> implements TimedCall {
 
   stop(): void {
     this.#over = true;
+    this.surroundings.budget.earn(this.#wasLate ? LATE_EARNING : 1);
     this.#stopLooking();
     for (const live of this.#live) live.unsubscribe();
   }

@@ -1,5 +1,8 @@
 /** Tests how connections, circuits, lateness and the ring together determine which replica gets a request. */
-import { describe, expect, it } from 'vitest';
+import { concatMap } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import { pause } from '@app/circuit';
+import { PATTERNS } from '@app/contracts';
 import type { WriteRequest } from '@app/list-store';
 import { defaultListStorePolicy } from './list-store-policy.js';
 import { ClientScene, ringOf, rowPlaced } from './testing/client-scene.js';
@@ -136,6 +139,46 @@ describe('a node that hangs', () => {
     expect(hedges).toBeGreaterThan(0);
     expect(hedges).toBeLessThanOrEqual(scene.policy.hedgeBudget.burst + requests * scene.policy.hedgeBudget.perRequest);
     expect(attempts).toBe(requests + hedges);
+  });
+
+  it('sends few hedges and probes to the other replicas of a saturated cluster, in which every response takes 200 ms', () => {
+    const scene = new ClientScene();
+    scene.transport.script = () => ({ afterMs: 200 });
+    const call = scene.transport.call.bind(scene.transport);
+    const calls = vi
+      .spyOn(scene.transport, 'call')
+      .mockImplementation((...sent) =>
+        pause(scene.clock, sent[1] === PATTERNS.ring ? 200 : 0).pipe(concatMap(() => call(...sent))),
+      );
+    const send = (seconds: number) => {
+      calls.mockClear();
+      for (let turn = 0; turn < 20 * seconds; turn++) {
+        scene.hear(scene.store.list(PAGE, scene.context()));
+        scene.clock.advance(50);
+      }
+      const toOthers = (pattern: string) =>
+        calls.mock.calls.filter(([{ node }, sent]) => node !== 'a1' && sent === pattern).length / seconds;
+      return { hedges: toOthers(PATTERNS.list), probes: toOthers(PATTERNS.ring) };
+    };
+    send(20);
+    const perSecond = send(30);
+    expect.soft(perSecond.hedges).toBeLessThanOrEqual(0.5);
+    expect.soft(perSecond.probes).toBeLessThanOrEqual(3);
+  });
+
+  it('is still escaped from after a saturation has used up the budget', () => {
+    const scene = new ClientScene();
+    const send = (count: number): void => {
+      for (let turn = 0; turn < count; turn++) {
+        scene.hear(scene.store.list(PAGE, scene.context()));
+        scene.clock.advance(10);
+      }
+    };
+    scene.transport.script = () => ({ afterMs: 100 });
+    send(500);
+    scene.transport.script = scripted({ a1: { afterMs: 100 } });
+    send(70);
+    expect(scene.store.health.late()).toEqual(['a1']);
   });
 });
 

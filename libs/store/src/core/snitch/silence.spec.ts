@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { SILENCE_CHECK_EVERY_MS, SILENCE_FIRST_CHECK_MS } from '@app/contracts';
 import { Silence } from './silence.js';
 
 /** Records an outstanding request at `atMs`, and a probe 40 ms later. */
@@ -95,5 +96,25 @@ describe('a peer counts as silent', () => {
     expect([silence.isProbeDue(29), silence.isProbeDue(30)]).toEqual([false, true]);
     silence.probed(30);
     expect([silence.isProbeDue(129), silence.isProbeDue(130)]).toEqual([false, true]);
+  });
+});
+
+describe('a peer whose responses usually take long', () => {
+  it.each([0, 80, 100, 300, 500])('is probed later, but counts as silent at the same time (%i ms)', (usualMs) => {
+    const [eager, patient] = [used([usualMs]), used([usualMs])];
+    waiting(eager, 1_000);
+    patient.asked(1_000);
+    let nowMs = 1_000 + SILENCE_FIRST_CHECK_MS;
+    while (!patient.isProbeDue(nowMs)) nowMs += SILENCE_CHECK_EVERY_MS;
+    patient.probed(nowMs);
+    expect(nowMs - 1_000).toBeGreaterThanOrEqual(1.5 * usualMs - 120);
+    expect(patient.fromMs(nowMs)).toBe(eager.fromMs(nowMs));
+  });
+
+  it('is left alone for longer after a response, unless it is asked again', () => {
+    const silence = used([200]);
+    expect([silence.isProbeDue(1_099), silence.isProbeDue(1_100)]).toEqual([false, true]);
+    silence.asked(300);
+    expect([silence.isProbeDue(479), silence.isProbeDue(480)]).toEqual([false, true]);
   });
 });

@@ -7,6 +7,9 @@
  * because they were outages. The timeout is 1.5 times the usual wait, so lossy links and busy machines get more time. A fixed
  * timeout would either be slow to detect an isolated zone, or mistake every pause of a busy machine for a partition.
  *
+ * Probes follow that timeout. On a saturated cluster nearly every request is slow, and probing at a fixed pace would double the
+ * messages that it already cannot handle.
+ *
  * Time during which the local process was stalled does not count as waiting. A stall also extends the timeout, since peers may be
  * stalling too. All times come from one monotonic clock.
  */
@@ -17,6 +20,8 @@ const TIMES_OWN_STALL = 2;
 /** A probe is due only when nothing has been received for HEARD_LATELY_MS, and no probe has been sent for PROBE_GAP_MS. */
 const HEARD_LATELY_MS = 30;
 const PROBE_GAP_MS = 100;
+/** A peer that owes no response is left alone for this many times the extension of its timeout. */
+const TIMES_EXTENSION = 5;
 const WINDOW_MS = 5_000;
 
 export class Silence {
@@ -81,17 +86,25 @@ export class Silence {
     return this.#probedSinceMs !== null;
   }
 
+  /** A request's probe waits for as long as the timeout is extended, which does not delay the verdict. */
   isProbeDue(nowMs: number): boolean {
-    return nowMs - this.#heardAtMs >= HEARD_LATELY_MS && nowMs - this.#probedAtMs >= PROBE_GAP_MS;
+    const quietMs = nowMs - this.#heardAtMs;
+    if (quietMs < HEARD_LATELY_MS || nowMs - this.#probedAtMs < PROBE_GAP_MS) return false;
+    const extensionMs = this.#timeoutMs(nowMs) - SILENT_MIN_MS;
+    if (this.#openSinceMs !== null) return nowMs - this.#openSinceMs >= extensionMs;
+    return quietMs >= TIMES_EXTENSION * extensionMs;
   }
 
   /** Returns the time at which the peer will count as silent unless a message arrives, or Infinity if no probe is outstanding. */
   fromMs(nowMs: number): number {
     if (this.#openSinceMs === null || this.#probedSinceMs === null) return Infinity;
+    return Math.max(this.#openSinceMs + this.#timeoutMs(nowMs), this.#probedSinceMs + PROBE_PATIENCE_MS);
+  }
+
+  #timeoutMs(nowMs: number): number {
     this.#rotate(nowMs);
     const usualMs = Math.max(this.#longestMs, this.#longestBeforeMs);
-    const patienceMs = Math.min(SILENT_MAX_MS, Math.max(SILENT_MIN_MS, TIMES_USUAL * usualMs));
-    return Math.max(this.#openSinceMs + patienceMs, this.#probedSinceMs + PROBE_PATIENCE_MS);
+    return Math.min(SILENT_MAX_MS, Math.max(SILENT_MIN_MS, TIMES_USUAL * usualMs));
   }
 
   #startLater(byMs: number, nowMs: number): void {
