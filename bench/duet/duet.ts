@@ -10,6 +10,8 @@ import { type Costs, inLockstep, mean, type Pace, ratioOf } from './lockstep.js'
 
 const saturatedOf = (inFlight: number): Pace => ({ atOnce: Math.ceil(0.75 * inFlight), stepMs: 0 });
 const LOW_RATE: Pace = { atOnce: 2, stepMs: 20 };
+/** Keeps the hosts from becoming idle, so that their fixed cost shows. */
+const TRICKLE: Pace = { atOnce: 1, stepMs: 1_000 };
 /** With more pages at once, some would be degraded, and therefore cheaper. */
 const PAGES: Pace = { atOnce: 2, stepMs: 0 };
 /** The users whose lists are long enough to be stored item by item. */
@@ -58,6 +60,8 @@ function casesOf({ users, comparedUsers, inFlight }: Bench['size']): Case[] {
       requests: (workload, urls) => () => workload.home(urls, readers!),
     },
     { name: `Home page, ${LONG.length} favorites`, pace: PAGES, requests: (workload, urls) => () => workload.home(urls, LONG) },
+    // This comes last, because V8 discards compiled code that is not used.
+    ...(comparedUsers === 0 ? [] : [{ name: 'Mixed, at 1 per second', pace: TRICKLE, requests: ofMany }]),
   ];
 }
 
@@ -83,7 +87,7 @@ export async function duet(bench: Bench): Promise<Finding | null> {
     );
     for (const result of filled) if (result.status === 'rejected') throw result.reason;
     for (const { server, workload } of systems) await lengthen(server, workload);
-    const warmed = new Set<Pace>([LOW_RATE]);
+    const warmed = new Set<Pace>([LOW_RATE, TRICKLE]);
     for (const { name, pace, requests, spansCheckpoint } of casesOf(size)) {
       for (const { server } of systems) server.keepInMemory?.(true);
       const sides = systems.map(({ server, workload }) => ({ server, next: requests(workload, server.urls) }));
