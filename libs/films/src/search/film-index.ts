@@ -22,6 +22,15 @@ const WEIGHTS = { prefix: 0.375, typo: 0.45, swap: 0.3 };
 /** The score for each step of CLOSENESS. It exceeds any score of words. */
 const CLOSENESS_STEP = 1e6;
 
+/** The offsets of a film's numbers in its record. They are adjacent, because a search of a large catalog mostly waits for memory. */
+const SCORE = 0;
+const TERM_COUNT = 1;
+/** A ranking boost from 1 to about 2, because most searches are for popular films. */
+const POPULARITY = 2;
+/** The `lengthsOf` the spellings. They rule out most matches without following a pointer. */
+const LENGTHS = 3;
+const RECORD_LENGTH = 4;
+
 /**
  * The first pass requires every word, as a prefix or with up to two wrong letters. The lenient pass is the fallback: it accepts a
  * match of any word, and allows more typos in long words.
@@ -39,6 +48,11 @@ interface Match {
   readonly weight: number;
 }
 
+interface Ranked {
+  readonly slot: number;
+  readonly score: number;
+}
+
 export class FilmIndex {
   readonly #dictionary = new TermDictionary();
   /** Each film has a slot, which is its index in the arrays below. */
@@ -47,20 +61,15 @@ export class FilmIndex {
   readonly #films: (Film | null)[] = [];
   readonly #orders: number[] = [];
   readonly #terms: (readonly Term[])[] = [];
-  readonly #spellings: (readonly string[])[] = [];
-  /** The `lengthsOf` the spellings. They rule out most matches without following a pointer. */
-  readonly #spellingLengths: number[] = [];
-  /** The lengths of `#terms`, which scoring reads for every match. */
-  readonly #termCounts: number[] = [];
-  /** A ranking boost from 1 to about 2, because most searches are for popular films. */
-  readonly #popularities: number[] = [];
+  /** Joined by spaces, because an array for each film would take more memory than its text. */
+  readonly #spellings: string[] = [];
+  #records = new Float64Array(0);
+  /** Bit n is set if the film matches the nth typed term. It is not in the record, because most matches of later words need no more. */
+  #matched = new Int32Array(0);
   /** The results of searches that matched many films. There are few such queries, but they are frequent, such as "the". */
   readonly #costlyResults = new BoundedCache<string, readonly string[]>({ maxBytes: COSTLY.maxBytes });
   #scored = 0;
   #termCountSum = 0;
-  #scores = new Float64Array(0);
-  /** Bit n is set if the film matches the nth typed term. */
-  #matched = new Int32Array(0);
 
   /** The number of films that all searches have scored. */
   get scored(): number {
@@ -91,15 +100,25 @@ export class FilmIndex {
       this.#slots.set(film.id, slot);
       const read = titles.map(readTitle);
       const texts = read.length === 1 ? read[0]!.terms : [...new Set(read.flatMap((title) => title.terms))];
-      this.#spellings[slot] = read.length === 1 ? spellingsOf(read[0]!.words) : read.flatMap(({ words }) => spellingsOf(words));
-      this.#spellingLengths[slot] = lengthsOf(this.#spellings[slot]!);
       const terms = (this.#terms[slot] = texts.map((text) => this.#dictionary.add(text, slot!)));
-      this.#termCountSum += this.#termCounts[slot] = terms.length;
+      const spellings = read.length === 1 ? spellingsOf(read[0]!.words) : read.flatMap(({ words }) => spellingsOf(words));
+      const joined = spellings.join(' ');
+      // A short title is one of its own terms, whose text it can share.
+      this.#spellings[slot] = terms.find(({ text }) => text === joined)?.text ?? joined;
+      const record = RECORD_LENGTH * slot;
+      if (record === this.#records.length) {
+        this.#matched = new Int32Array(Math.ceil(1.25 * slot + 1));
+        const larger = new Float64Array(RECORD_LENGTH * this.#matched.length);
+        larger.set(this.#records);
+        this.#records = larger;
+      }
+      this.#records[record + LENGTHS] = lengthsOf(spellings);
+      this.#termCountSum += this.#records[record + TERM_COUNT] = terms.length;
     }
     this.#forgetResults();
     this.#films[slot] = film;
     this.#orders[slot] = order;
-    this.#popularities[slot] = 1 + (Math.log10(1 + Number(textOf(film.imdbVotes))) / 6 || 0);
+    this.#records[RECORD_LENGTH * slot + POPULARITY] = 1 + (Math.log10(1 + Number(textOf(film.imdbVotes))) / 6 || 0);
     return hasNewTitle;
   }
 
@@ -107,9 +126,10 @@ export class FilmIndex {
     const slot = this.#slots.get(film);
     if (slot === undefined) return;
     for (const term of this.#terms[slot]!) this.#dictionary.remove(term, slot);
-    this.#terms[slot] = this.#spellings[slot] = [];
+    this.#termCountSum -= this.#terms[slot]!.length;
+    this.#terms[slot] = [];
+    this.#spellings[slot] = '';
     this.#forgetResults();
-    this.#termCountSum -= this.#termCounts[slot]!;
     this.#films[slot] = null;
     this.#slots.delete(film);
     this.#freeSlots.push(slot);
@@ -117,17 +137,17 @@ export class FilmIndex {
 
   /** Returns the ids of the wanted films, best match first. */
   search(text: string, limit: number, isWanted?: (film: Film) => boolean): readonly string[] {
-    const query = { text: text.trim().toLowerCase(), words: typedWords(text) };
-    if (query.words.length === 0) return [];
-    if (isWanted !== undefined) return this.#search(query, limit, isWanted);
-    const key = `${limit} ${query.text}`;
+    if (isWanted !== undefined) return this.#search(text, limit, isWanted);
+    const key = `${limit} ${text.trim().toLowerCase()}`;
     const scoredBefore = this.#scored;
-    const found = this.#costlyResults.get(key) ?? this.#search(query, limit, () => true);
+    const found = this.#costlyResults.get(key) ?? this.#search(text, limit, () => true);
     if (this.#scored - scoredBefore >= COSTLY.filmsMin) this.#costlyResults.set(key, found, heapBytesOf(found));
     return found;
   }
 
-  #search(query: Query, limit: number, isWanted: (film: Film) => boolean): string[] {
+  #search(text: string, limit: number, isWanted: (film: Film) => boolean): string[] {
+    const query = { text: text.trim().toLowerCase(), words: typedWords(text) };
+    if (query.words.length === 0) return [];
     const found = this.#find(query, 'careful', limit, isWanted);
     if (found.length > 0) return found;
     // In a query such as "Heat 1995", the year is not part of the title, so try it as a filter.
@@ -141,11 +161,7 @@ export class FilmIndex {
   }
 
   #find(query: Query, pass: Pass, limit: number, isWanted: (film: Film) => boolean): string[] {
-    if (this.#scores.length < this.#films.length) {
-      this.#scores = new Float64Array(2 * this.#films.length);
-      this.#matched = new Int32Array(2 * this.#films.length);
-    }
-    const [scores, matched, orders] = [this.#scores, this.#matched, this.#orders];
+    const matched = this.#matched;
     const touched: number[] = [];
     let required = 0;
     // Long words tend to be rare, which leaves few films for the others to score.
@@ -162,42 +178,49 @@ export class FilmIndex {
       if (!hasMatch) break;
     }
     this.#scored += touched.length;
-    const closenessAt = this.#closenessTo(query);
-    const best: { readonly slot: number; readonly score: number }[] = [];
-    for (const slot of touched) {
-      const words = matched[slot]!;
-      const ofWords = scores[slot]! * this.#popularities[slot]! * bitCount(words);
-      scores[slot] = matched[slot] = 0;
-      if ((words & required) !== required) continue;
-      const score = ofWords + CLOSENESS_STEP * closenessAt(slot);
-      if (best.length === limit && score < best[limit - 1]!.score) continue;
-      const place = firstWhere(best, (other) =>
-        score === other.score ? orders[slot]! < orders[other.slot]! : score > other.score,
-      );
-      if (place === limit || !isWanted(this.#films[slot]!)) continue;
-      best.splice(place, 0, { slot, score });
-      if (best.length > limit) best.pop();
-    }
-    return best.map(({ slot }) => this.#films[slot]!.id);
+    return this.#bestOf(touched, required, query, limit, isWanted).map(({ slot }) => this.#films[slot]!.id);
   }
 
-  #closenessTo({ text, words }: Query): (slot: number) => number {
-    const typed = spellingsOf(words);
+  /** Ranks the touched films that have the `required` words, and resets the records of all. */
+  #bestOf(
+    touched: readonly number[],
+    required: number,
+    query: Query,
+    limit: number,
+    isWanted: (film: Film) => boolean,
+  ): Ranked[] {
+    const records = this.#records;
+    const matched = this.#matched;
+    const orders = this.#orders;
+    const typed = spellingsOf(query.words);
     // A single word that titles contain is more likely the start of a title than a typo: "star" does not mean "Stay".
-    const mayHaveTypo = words.length > 1 || this.#dictionary.get(words[0]!) === undefined;
-    const lengths = lengthsOf(typed, -1) | lengthsOf(typed) | lengthsOf(typed, 1);
-    return (slot) => {
-      if ((this.#spellingLengths[slot]! & lengths) === 0) return CLOSENESS.none;
-      const closeness = closenessOf(typed, this.#spellings[slot]!, mayHaveTypo);
-      const isSameText = closeness === CLOSENESS.sameLetters && textOf(this.#films[slot]!.title).toLowerCase() === text;
-      return isSameText ? CLOSENESS.sameText : closeness;
-    };
+    const mayHaveTypo = query.words.length > 1 || this.#dictionary.get(query.words[0]!) === undefined;
+    const lengths = lengthsOf(typed) | (mayHaveTypo ? lengthsOf(typed, -1) | lengthsOf(typed, 1) : 0);
+    const best: Ranked[] = [];
+    for (const slot of touched) {
+      const record = RECORD_LENGTH * slot;
+      const words = matched[slot]!;
+      let score = records[record + SCORE]! * records[record + POPULARITY]! * bitCount(words);
+      records[record + SCORE] = matched[slot] = 0;
+      if ((words & required) !== required) continue;
+      if ((records[record + LENGTHS]! & lengths) !== 0) {
+        const closeness = closenessOf(typed, this.#spellings[slot]!, mayHaveTypo);
+        const isSameText = closeness === CLOSENESS.sameLetters && textOf(this.#films[slot]!.title).toLowerCase() === query.text;
+        score += CLOSENESS_STEP * (isSameText ? CLOSENESS.sameText : closeness);
+      }
+      if (best.length === limit && score < best[limit - 1]!.score) continue;
+      const place = placeIn(best, { slot, score }, orders);
+      if (place === limit || !isWanted(this.#films[slot]!)) continue;
+      for (let at = Math.min(best.length, limit - 1); at > place; at--) best[at] = best[at - 1]!;
+      best[place] = { slot, score };
+    }
+    return best;
   }
 
   /** Adds a match to the score of each of its films that has the `required` words. Returns whether there is such a film. */
   #score({ term: { films }, weight }: Match, word: number, required: number, touched: number[]): boolean {
     const { k, b, delta } = BM25;
-    const scores = this.#scores;
+    const records = this.#records;
     const matched = this.#matched;
     const meanTermCount = this.#termCountSum / this.size;
     const rarity = Math.log(1 + (this.size - films.length + 0.5) / (films.length + 0.5));
@@ -206,7 +229,9 @@ export class FilmIndex {
       if ((matched[slot]! & required) !== required) continue;
       if (matched[slot] === 0) touched.push(slot);
       matched[slot]! |= word;
-      scores[slot]! += weight * rarity * (delta + (k + 1) / (1 + k * (1 - b + (b * this.#termCounts[slot]!) / meanTermCount)));
+      const record = RECORD_LENGTH * slot;
+      records[record + SCORE]! +=
+        weight * rarity * (delta + (k + 1) / (1 + k * (1 - b + (b * records[record + TERM_COUNT]!) / meanTermCount)));
       hasMatch = true;
     }
     return hasMatch;
@@ -242,6 +267,10 @@ export class FilmIndex {
     return matches;
   }
 }
+
+/** This is not in the loop that calls it, where its closure would make every iteration allocate. */
+const placeIn = (best: readonly Ranked[], { slot, score }: Ranked, orders: readonly number[]): number =>
+  firstWhere(best, (other) => (score === other.score ? orders[slot]! < orders[other.slot]! : score > other.score));
 
 /** A hosted films service may return anything in a field, and an error here would stop every gateway. */
 const textOf = (field: unknown): string => (typeof field === 'string' || typeof field === 'number' ? String(field) : '');

@@ -20,6 +20,7 @@ it('finds the same terms as a comparison with every term, also after removals', 
     fc.property(fc.uniqueArray(word, { minLength: 30 }), word, fc.constantFrom(1, 2, 3, 20), (all, typed, distanceMax) => {
       const dictionary = new TermDictionary();
       const terms = all.map((text, film) => dictionary.add(text, film));
+      for (const text of all) dictionary.extending(text);
       terms.slice(0, 10).forEach((term, film) => dictionary.remove(term, film));
       const kept = all.slice(10);
       const near = kept.map((text) => [text, levenshtein(typed, text)] as const).filter(([, d]) => d > 0 && d <= distanceMax);
@@ -29,13 +30,13 @@ it('finds the same terms as a comparison with every term, also after removals', 
       expect(dictionary.near(typed, distanceMax, terms.slice(10)).map(({ term, distance }) => [term.text, distance])).toEqual(
         near,
       );
-      const start = typed.slice(0, 2);
-      expect(
-        dictionary
-          .extending(start)
-          .map(({ text }) => text)
-          .sort(),
-      ).toEqual(kept.filter((text) => text !== start && text.startsWith(start)).sort());
+      for (const start of [typed, ...all].flatMap((text) => [2, 3, 4].map((length) => text.slice(0, length))))
+        expect(
+          dictionary
+            .extending(start)
+            .map(({ text }) => text)
+            .sort(),
+        ).toEqual(kept.filter((text) => text !== start && text.startsWith(start)).sort());
     }),
     { seed: 1, numRuns: 100 },
   );

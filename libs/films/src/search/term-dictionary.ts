@@ -4,12 +4,13 @@
  * A search by distance considers only the terms of a similar length, and rules out nearly all of them by the sets of their letters.
  * That is several times faster than walking a trie, and needs far less memory.
  */
+import { firstWhere } from '../index.js';
 import { LetterSets, lettersOf } from './letter-sets.js';
 
 export interface Term {
   readonly text: string;
   /** The slots of the films, in no particular order. */
-  readonly films: number[];
+  films: number[];
 }
 
 /**
@@ -44,11 +45,15 @@ class SameLength {
 
 /** The bit-parallel distance handles words of up to this length. Longer words must match exactly or as a prefix. */
 const FUZZY_LENGTH_MAX = 32;
+/** Most terms have fewer films than this. Their arrays are copied, because `push` would reserve room for 16 more. */
+const FEW_FILMS = 16;
 
 export class TermDictionary {
   readonly #terms = new Map<string, Term>();
   /** Keyed by the first two characters, and then by the third. Shorter terms extend no prefix, and are left out. */
   readonly #byStart = new Map<string, Map<string, Term[]>>();
+  /** The arrays of `#byStart` that have changed since they were sorted. A search sorts the one that it needs. */
+  readonly #unsorted = new Set<Term[]>();
   readonly #byLength = new Map<number, SameLength>();
 
   get(text: string): Term | undefined {
@@ -58,11 +63,12 @@ export class TermDictionary {
   add(text: string, film: number): Term {
     let term = this.#terms.get(text);
     if (term !== undefined) {
-      term.films.push(film);
+      if (term.films.length < FEW_FILMS) term.films = term.films.concat(film);
+      else term.films.push(film);
       return term;
     }
     this.#terms.set(text, (term = { text, films: [film] }));
-    this.#sameStart(text)?.push(term);
+    this.#changeSameStart(text)?.push(term);
     entryOf(this.#byLength, text.length, () => new SameLength()).add(term);
     return term;
   }
@@ -72,7 +78,7 @@ export class TermDictionary {
     remove(term.films, film);
     if (term.films.length > 0) return;
     this.#terms.delete(term.text);
-    const sameStart = this.#sameStart(term.text);
+    const sameStart = this.#changeSameStart(term.text);
     if (sameStart !== null) remove(sameStart, term);
     this.#byLength.get(term.text.length)!.remove(term);
   }
@@ -82,9 +88,14 @@ export class TermDictionary {
    * @param among the only terms to consider
    */
   extending(prefix: string, among?: readonly Term[]): readonly Term[] {
+    if (among !== undefined) return among.filter(({ text }) => text.length > prefix.length && text.startsWith(prefix));
     const byThird = this.#byStart.get(prefix.slice(0, 2));
-    if (among === undefined && prefix.length === 2) return ([] as Term[]).concat(...(byThird?.values() ?? []));
-    return (among ?? byThird?.get(prefix[2]!) ?? []).filter(({ text }) => text.length > prefix.length && text.startsWith(prefix));
+    if (prefix.length === 2) return ([] as Term[]).concat(...(byThird?.values() ?? []));
+    const terms = byThird?.get(prefix[2]!) ?? [];
+    if (this.#unsorted.delete(terms)) terms.sort((a, b) => (a.text < b.text ? -1 : 1));
+    const first = firstWhere(terms, ({ text }) => text > prefix);
+    const end = firstWhere(terms, ({ text }) => !text.startsWith(prefix), first);
+    return terms.slice(first, end);
   }
 
   /**
@@ -115,13 +126,16 @@ export class TermDictionary {
     return found;
   }
 
-  #sameStart(text: string): Term[] | null {
+  /** Returns the term's array in `#byStart`, for the caller to change. */
+  #changeSameStart(text: string): Term[] | null {
     if (text.length < 3) return null;
-    return entryOf(
+    const terms = entryOf(
       entryOf(this.#byStart, text.slice(0, 2), () => new Map<string, Term[]>()),
       text[2]!,
       () => [],
     );
+    this.#unsorted.add(terms);
+    return terms;
   }
 }
 

@@ -17,8 +17,12 @@ export function spellingsOf(words: readonly string[]): string[] {
 export const lengthsOf = (spellings: readonly string[], extra = 0): number =>
   spellings.reduce((bits, { length }) => bits | (1 << (length + extra)), 0);
 
-/** Both lists start with the full spelling of the main title. */
-export function closenessOf(typed: readonly string[], title: readonly string[], mayHaveTypo: boolean): number {
+/**
+ * Both lists start with the full spelling of the main title.
+ * @param spellings those of a film's titles, joined by spaces
+ */
+export function closenessOf(typed: readonly string[], spellings: string, mayHaveTypo: boolean): number {
+  const title = spellings.includes(' ') ? spellings.split(' ') : [spellings];
   if (typed[0] === title[0]) return CLOSENESS.sameLetters;
   let closeness: number = CLOSENESS.none;
   for (const one of typed)
