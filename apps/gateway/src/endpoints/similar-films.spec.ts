@@ -43,6 +43,32 @@ describe('similar films', () => {
     expect(ask('heat', 2).films).toEqual(['ali', 'collateral']);
   });
 
+  describe.each([70, 700])('in a genre of %i films that the gateway has in memory', (count) => {
+    beforeEach(() => {
+      const custom = { plot: 'x'.repeat(7_000) };
+      fakes.catalog(...Array.from({ length: count }, (_, at) => aFilm(`action-${at}`, { genre: 'Action', year: 1950, custom })));
+      const following = layer.catalog.following$.subscribe();
+      fakes.clock.advance(1_000);
+      ask('heat', 1);
+      return () => following.unsubscribe();
+    });
+
+    it('are found without reading the other films again', () => {
+      let readCount = 0;
+      for (const film of layer.catalog.fresh!.films('action').filter(({ year }) => year === 1950))
+        Object.defineProperty(film, 'title', { get: () => String(++readCount) });
+      expect([ask('heat', 1).films, readCount]).toEqual([['collateral'], 0]);
+    });
+
+    it('are still found for an hour after the catalog went down, marked as degraded', () => {
+      fakes.failing('films');
+      fakes.clock.advance(61_000);
+      expect(ask('heat', 1)).toMatchObject({ films: ['collateral'], degraded: true });
+      fakes.clock.advance(3_600_000);
+      expect(ask('heat', 1).films).toBeUndefined();
+    });
+  });
+
   it('are none for a film without genre or with one that has no id, and 404 for an unknown film', () => {
     for (const film of ['home-video', 'stalker']) expect(ask(film)).toMatchObject({ films: [], degraded: false });
     expect(ask('no-such-film').error).toBe('ITEM_NOT_FOUND');

@@ -118,18 +118,24 @@ export class CatalogFilms {
     inMemory: (catalog: FilmCollection) => readonly Film[],
     page: (request: PageRequest) => Observable<PageReply<Film>>,
   ): Observable<Served<readonly Film[]>> {
-    const key = `${name}/${limit}`;
-    const catalog = this.catalog.fresh;
-    if (catalog !== null) {
+    const listIn = (catalog: FilmCollection): readonly Film[] => {
       const all = inMemory(catalog);
-      return of(remembered(this.#lastLists, key, all.length > limit ? all.slice(0, limit) : all));
-    }
+      return all.length > limit ? all.slice(0, limit) : all;
+    };
+    // The catalog is its own fallback. Remembering its lists would weigh a large genre again for every request.
+    const catalog = this.catalog.fresh;
+    if (catalog !== null) return of(fresh(listIn(catalog)));
+    const key = `${name}/${limit}`;
     const recent = this.#lastLists.recent(key, CATALOG_AGE_MAX_MS);
     // Do not reuse an empty list, which means that the catalog had not been loaded yet.
     if (recent !== null && recent.value.length > 0) return of(fresh(recent.value));
     return readInPages(limit, page).pipe(
       mapReply((films) => remembered(this.#lastLists, key, films)),
-      orEarlier(() => this.#lastLists.last(key)),
+      orEarlier(() => {
+        const { ageMs, source } = this.catalog;
+        if (ageMs > AGE_MAX_MS || source.latest === null) return this.#lastLists.last(key);
+        return this.#lastLists.recent(key, ageMs) ?? { value: listIn(source.latest) };
+      }),
     );
   }
 }

@@ -40,9 +40,14 @@ export class CatalogReader {
     ignoreElements(),
   );
 
+  /** @internal The time since the last successful check, or Infinity. */
+  get ageMs(): number {
+    return this.clock.monotonicMs() - this.#checkedAtMs;
+  }
+
   /** The catalog, or null if no check has succeeded for CATALOG_AGE_MAX_MS. */
   get fresh(): FilmCollection | null {
-    return this.clock.monotonicMs() - this.#checkedAtMs < CATALOG_AGE_MAX_MS ? this.source.latest : null;
+    return this.ageMs < CATALOG_AGE_MAX_MS ? this.source.latest : null;
   }
 
   /** Whether every attempt to read the catalog so far has failed. */
