@@ -160,8 +160,8 @@ async function restartGateway(side: Side): Promise<Start> {
     untilOk(urls[0] + path).then(() => (performance.now() - beganMs) / 1_000);
   const loopDelay = (): Promise<LoopDelay> => ask(cluster, gateway, callTo(ADMIN_API.loopDelay, ADMIN_OPTIONS));
   const measure = async (): Promise<Start> => {
-    await secondsUntilOk('/health/live');
-    await loopDelay();
+    // The first response starts the measurement. The HTTP port opens only after the warm-up, which would be too late.
+    await until(() => loopDelay().then(() => true));
     const readySeconds = await secondsUntilOk('/health/ready');
     const searchSeconds = await secondsUntilOk(search('heat'));
     return { readySeconds, searchSeconds, stallMs: (await loopDelay()).maxMs };
@@ -170,11 +170,10 @@ async function restartGateway(side: Side): Promise<Start> {
   return start;
 }
 
-async function untilOk(url: string, method = 'GET'): Promise<void> {
+const untilOk = (url: string, method = 'GET'): Promise<void> =>
+  until((signal) => fetch(url, { method, signal }).then(async (response) => (await response.arrayBuffer()) && response.ok));
+
+async function until(isOk: (signal: AbortSignal) => Promise<boolean>): Promise<void> {
   const signal = AbortSignal.timeout(START_MAX_MS);
-  const isOk = (): Promise<boolean> =>
-    fetch(url, { method, signal })
-      .then(async (response) => (await response.arrayBuffer()) && response.ok)
-      .catch(() => false);
-  while (!(await isOk())) await delay(LOOK_EVERY_MS, undefined, { signal });
+  while (!(await isOk(signal).catch(() => false))) await delay(LOOK_EVERY_MS, undefined, { signal });
 }
