@@ -14,7 +14,7 @@ async function drain(harm: (tv: Device) => void, write?: (world: World) => void,
   const { cluster } = world;
   cluster.canResume = true;
   for (const film of 'abcdefgh') world.other('PUT', `favorites/${film}`);
-  const tv = new Device(world);
+  const tv = new Device(world, { changesMax: 2_000 });
   await world.advance(500);
   tv.setOnline(false);
   const { queue } = tv.client;
@@ -49,6 +49,26 @@ describe('a long drain', () => {
   it('notices that move through the gateways of 0.4.0, with another download', async () => {
     const rollBack = (tv: Device): void => void (tv.world.cluster.hasQueueFields = false);
     expect(await drain(rollBack, move)).toEqual({ hasA: true, held: 'changed', downloadCount: 1 });
+  });
+
+  it.each([130, 1_300])('downloads the list once from those gateways for %i changes, and notices a late move', async (count) => {
+    const rollBack = (tv: Device): void => {
+      tv.world.cluster.hasQueueFields = false;
+      tv.onWrite = () => void (tv.writes.length === count - 120 && move(tv.world));
+    };
+    const script: Script = ({ favorites }) => [
+      ...Array.from({ length: count }, (_, at) => favorites.add(`f${at}`, { position: 'last' })),
+      favorites.remove('a'),
+    ];
+    expect(await drain(rollBack, undefined, script)).toEqual({ hasA: true, held: 'changed', downloadCount: 1 });
+  });
+
+  it.each([60, 600])('notices a move among %i other changes without a download if the stream lags', async (count) => {
+    const write = (world: World): void => {
+      for (let at = 0; at < count; at++) world.other('PUT', `favorites/other-${at}`);
+      move(world);
+    };
+    expect(await drain((tv) => (tv.streamMs = 1_000), write)).toEqual({ hasA: true, held: 'changed', downloadCount: 0 });
   });
 
   it.each<[string, (tv: Device) => void]>([

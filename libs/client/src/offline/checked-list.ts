@@ -4,7 +4,8 @@
  * their positions: those that are sent next, and those that this run or, according to the stream, another device has changed.
  *
  * The stream only tells which items to read, because it comes from one replica. Even if it shows this run's last write, it may lack an
- * earlier move by another device.
+ * earlier move by another device. If reads have no positions, a new stream supplies them. It starts from a state that is at least as
+ * recent as those reads, and resumes from the previous download if it can.
  */
 import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
@@ -22,7 +23,7 @@ import type { KnownLists } from './known-lists.js';
 const CHECK_MS = 2_000;
 /** A check without a download covers about this many changes. */
 const CHANGES_PER_CHECK = 100;
-/** If more items than this have changed since the last check, the next one takes the whole list again. */
+/** If more items than this have changed since the last check, the next one takes the followed list again, if that is current. */
 const CHANGED_MAX = 500;
 /** How long a download may be silent. */
 const STREAM_MS = 3_000;
@@ -59,6 +60,9 @@ export class CheckedList {
   /** Null until the first check. */
   private stopListening: Cancel | null = null;
   private canStream = true;
+  /** The list of the last download, without the changes sent since. */
+  private downloaded: EntryList | null = null;
+  private hasWrittenSinceDownload = false;
 
   /** @param follow returns the device's copy, and starts to follow the list if necessary */
   constructor(
@@ -103,15 +107,17 @@ export class CheckedList {
     this.resent = null;
     this.entries.version = null;
     const isFirst = !this.stopListening;
-    const needsWhole = isFirst || changed.size > CHANGED_MAX || unassessed.some(({ listBase }) => listBase && listBase.version);
-    if (needsWhole) {
+    const needsWhole = isFirst || unassessed.some(({ listBase }) => listBase && listBase.version);
+    if (needsWhole || changed.size > CHANGED_MAX) {
       // A stream may start from one stale replica, but never from a state older than its session.
       const followed = await this.followedAt(await this.read({ limit: 1 }), unassessed);
-      changed.clear();
-      this.resent = null;
-      if (followed) [this.entries, this.hasOrder] = [followed, true];
-      else if (await this.download(isFirst)) return;
-      else this.hasOrder = false;
+      if (followed || needsWhole) {
+        changed.clear();
+        this.resent = null;
+        if (followed) [this.entries, this.hasOrder] = [followed, true];
+        else if (await this.download(isFirst)) return;
+        else this.hasOrder = false;
+      }
     }
 
     const next = queued.slice(0, Math.ceil(CHANGES_PER_CHECK / batchMax) * batchMax);
@@ -143,6 +149,7 @@ export class CheckedList {
     const { entries } = this;
     const id = idOf(change);
     this.changed.add(id);
+    this.hasWrittenSinceDownload = true;
     entries.apply({ ...change, entry: item || undefined });
     if (entries.get(id)) entries.set(id, item);
   }
@@ -203,22 +210,34 @@ export class CheckedList {
    * @returns whether `entries` has been replaced
    */
   private async download(isRequired?: boolean): Promise<boolean> {
-    const streamed = await this.firstStep();
+    // A resumed stream reports nothing if the list is unchanged, which cannot be told from a stream that is late.
+    const resumed = this.hasWrittenSinceDownload && this.downloaded && (await this.firstStep(this.downloaded));
+    const streamed = (this.downloaded = resumed || (await this.firstStep(null)));
+    this.hasWrittenSinceDownload = false;
     if (!streamed && !isRequired) return false;
     const { methods } = this.parts.listOf(this.name);
-    this.entries = streamed || new EntryList(await methods.all({ ...this.options, consistency: 'quorum' }));
+    this.entries = streamed
+      ? streamed.copy(streamed.version)
+      : new EntryList(await methods.all({ ...this.options, consistency: 'quorum' }));
     [this.hasOrder, this.covered] = [!!streamed, null];
     return true;
   }
 
-  /** Resolves with the first state of a new stream, or with null if the stream is not available. */
-  private firstStep(): Promise<EntryList | null> {
+  /**
+   * Resolves with the first state of a new stream, or with null if the stream is not available.
+   * @param before the state to resume from, which must not be used again
+   */
+  private firstStep(before: EntryList | null): Promise<EntryList | null> {
     const { ports, board, session, running, listOf } = this.parts;
     return new Promise((resolve) => {
       if (!this.canStream || this.options.signal!.aborted) return resolve(null);
-      const list = new FollowedList();
+      const list = before ? before.source! : new FollowedList();
       const { token } = session;
-      const headers = { accept: 'text/event-stream', ...(token && { 'session-token': token }) };
+      const headers = {
+        accept: 'text/event-stream',
+        ...(token && { 'session-token': token }),
+        ...(list.lastEventId && { 'last-event-id': list.lastEventId }),
+      };
       let cancelTimer: Cancel = () => {};
       const end = (): void => {
         running.delete(end);
@@ -233,7 +252,7 @@ export class CheckedList {
       };
       const expectText = (): void => {
         cancelTimer();
-        cancelTimer = ports.clock.after(STREAM_MS, giveUp);
+        cancelTimer = ports.clock.after(STREAM_MS, before ? end : giveUp);
       };
       const close = openEventStream(
         ports,
@@ -244,7 +263,7 @@ export class CheckedList {
           received: expectText,
           events(events) {
             if (!list.take(events)) return;
-            resolve(EntryList.afterStep(null, list, list.update()));
+            resolve(EntryList.afterStep(before, list, list.update()));
             end();
           },
           ended: (why) => (why === 'unreadable' ? giveUp() : end()),
