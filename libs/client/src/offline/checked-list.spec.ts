@@ -54,7 +54,9 @@ describe('a long drain', () => {
   it.each([130, 1_300])('downloads the list once from those gateways for %i changes, and notices a late move', async (count) => {
     const rollBack = (tv: Device): void => {
       tv.world.cluster.hasQueueFields = false;
-      tv.onWrite = () => void (tv.writes.length === count - 120 && move(tv.world));
+      tv.onWrite = () => {
+        if (tv.writes.length === count - 120) move(tv.world);
+      };
     };
     const script: Script = ({ favorites }) => [
       ...Array.from({ length: count }, (_, at) => favorites.add(`f${at}`, { position: 'last' })),
@@ -116,6 +118,16 @@ describe('a long drain', () => {
       expect(cluster.films.slice(0, 3)).toEqual(['a', 'c', 'b']);
     },
   );
+
+  it("bases a change on the device's own write, even if a change between them needed no request", async () => {
+    const script: Script = ({ favorites }) => [
+      favorites.remove('a'),
+      favorites.add('a'),
+      favorites.move('a', 'last'),
+      favorites.remove('a'),
+    ];
+    expect(await drain(() => {}, undefined, script)).toMatchObject({ hasA: false, held: '' });
+  });
 
   it('does not hold a move that another device has made too', async () => {
     const moveFirst = (world: World): void => world.other('PATCH', 'favorites/c', { position: 'first' });

@@ -49,7 +49,7 @@ export const POSSIBLE = 1;
 export const LIKELY = 2;
 
 export interface Entry extends AnyChange {
-  /** The item's entry that the user saw, or null if there was none or it was not known. */
+  /** The item's entry that the user saw, or null if there was none or it was not known. Only the item's first change has it current. */
   readonly base: Stamp | null;
   /** True if the device did not know whether the item had an entry. */
   readonly isBlind?: boolean | undefined;

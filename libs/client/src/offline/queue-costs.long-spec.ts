@@ -188,6 +188,23 @@ describe('a change costs the same', () => {
     },
   );
 
+  it('in a drain of 40 changes to one item, and of 400', async () => {
+    const writtenFor = async (count: number): Promise<number> => {
+      const { world, tv, meter } = await start(2);
+      const { favorites, queue } = tv.client;
+      tv.setOnline(false);
+      await world.settle(
+        Promise.all(Array.from({ length: count }, (_, at) => (at % 2 ? favorites.add('old-0') : favorites.remove('old-0')))),
+      );
+      const costs = meter();
+      tv.setOnline(true);
+      await world.settle(queue.flush());
+      expect([world.cluster.films, queue.status.conflicts]).toEqual([['old-1', 'old-0'], []]);
+      return costs(count).written;
+    };
+    expect(await writtenFor(400)).toBeLessThan(1.5 * (await writtenFor(40)));
+  });
+
   it('online, in a list of 100 items and of 10,000', async () => {
     expectNoGrowth(await (await start(100)).trickle(), await (await start(10_000)).trickle());
   });

@@ -30,7 +30,10 @@ export function withEntry(state: QueueState, entry: Entry, changesMax: number): 
     isSameItem(each, entry) && !isItemwise(each) && /set|update/.test(each.type) && each.later !== null && entry.type !== 'move'
       ? { ...each, later: entry.fields ? { ...each.later, ...entry.fields } : null }
       : each;
-  for (const each of own) changes[changes.indexOf(each)] = noted(each);
+  for (const each of own) {
+    const after = noted(each);
+    if (after !== each) changes[changes.indexOf(each)] = after;
+  }
   // The user saw the earlier queued change, not any later state of the server.
   changes.push(earlier ? { ...entry, base: earlier.base, isBlind: earlier.isBlind, isUnsure: earlier.isUnsure } : entry);
   if (!state.conflicts.some(({ change }) => isSameItem(change, entry))) return { ...state, changes };
@@ -85,17 +88,31 @@ export interface Ending {
   readonly isGuess?: boolean;
 }
 
-/** The changes that end together must not write the same item. */
+/**
+ * The changes that end together must not write the same item. Each passes a base to the next change of its item only, because updating
+ * all of them would store the whole queue again for every change.
+ */
 export function withEndings(state: QueueState, endings: readonly Ending[]): QueueState {
   const byId = new Map(endings.map((ending) => [ending.entry.id, ending]));
   const conflicts = state.conflicts.slice();
   /** The endings that wrote an item, by list and by item. */
   const writes = new Map<string, Map<string, Ending>>();
+  /** The bases that wait for the next change, by list and by item. */
+  const passed = new Map<string, Map<string, Stamp | null>>();
+  const baseById = new Map<string, Stamp | null>();
   let { resumable } = state;
-  const changes = state.changes.filter(({ id, later, onlineMs }) => {
+  const changes = state.changes.filter((each) => {
+    const { id, list, later, onlineMs } = each;
+    const ofList = passed.get(list);
+    const given = ofList && ofList.get(idOf(each));
     const ending = byId.get(id);
-    if (!ending) return true;
+    if (!ending) {
+      if (given !== undefined && ofList!.delete(idOf(each))) baseById.set(id, given);
+      return true;
+    }
     const { entry, conflict, written } = ending;
+    const base = written !== undefined ? written : given !== undefined ? given : each.base;
+    passed.set(list, (ofList || new Map()).set(idOf(each), base));
     if (conflict) conflicts.push({ change: { ...changeOf(entry), later, onlineMs }, ...conflict });
     // Changes to a rejected list are settled out of order, while an earlier request may still need its retry token.
     if (resumable && resumable.ids.includes(id)) resumable = null;
@@ -108,6 +125,8 @@ export function withEndings(state: QueueState, endings: readonly Ending[]): Queu
     const ending = ofList && ofList.get(idOf(next));
     // The write has changed the list's version, so the version can no longer rule out other changes.
     const list = !!ofList && !!next.listBase && !isItemwise(next) && { listBase: null };
-    return ending ? { ...list, base: ending.written as Stamp | null, isUnsure: next.isUnsure || !!ending.isGuess } : list;
+    const base = baseById.get(next.id);
+    const fields = base === undefined ? list : { ...list, base };
+    return ending && ending.isGuess ? { ...fields, isUnsure: true } : fields;
   });
 }

@@ -96,9 +96,16 @@ export class RunChecks {
       if (own.length === 0) continue;
       const now = { items: list.entries.items, version: list.entries.version, erasedAt: list.erasedAt };
       const stamp = listStampOf(now);
+      const firsts = new Map(
+        state()
+          .changes.filter(isOwn)
+          .reverse()
+          .map((entry) => [idOf(entry), entry]),
+      );
       for (const entry of own) {
+        const { base } = firsts.get(idOf(entry)) || entry;
         const doubt = Math.max(entry.doubt, doubtOf(entry, now, stamp)) as Doubt;
-        findings.set(entry.id, list.isLimited && (!entry.base || this.theirs(entry)) ? { doubt, isEvictable: true } : { doubt });
+        findings.set(entry.id, list.isLimited && (!base || this.theirs(entry)) ? { doubt, isEvictable: true } : { doubt });
       }
     }
     for (const [name, error] of denials) {
