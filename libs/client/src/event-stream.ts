@@ -22,6 +22,14 @@ export interface EventStreamHandlers {
   ended(end: StreamEnd, retryMs: number | null): void;
 }
 
+/** The stream resumes after `lastEventId`, with a state that is at least as recent as the session's `token`. */
+export function streamRequest(path: string, token: string | null, lastEventId: string | null): HttpRequest {
+  const headers: Record<string, string> = { accept: 'text/event-stream' };
+  if (lastEventId) headers['last-event-id'] = lastEventId;
+  if (token) headers['session-token'] = token;
+  return { method: 'GET', path, headers };
+}
+
 export function openEventStream(
   ports: ClientPorts,
   gateway: number,

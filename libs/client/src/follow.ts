@@ -11,7 +11,7 @@ import { type ClientError, mistake } from './client-error.js';
 import { type Cancel, verdictOn } from './core/index.js';
 import { FollowedList, idOf, isSameList, type Listed, type ListUpdate, type Update } from './core/followed-list.js';
 import { noteFailure, noteSuccess } from './core/gateways.js';
-import { openEventStream } from './event-stream.js';
+import { openEventStream, streamRequest } from './event-stream.js';
 import { type CallEnvironment, POLICY } from './flight.js';
 import { cloneOf } from './outcome.js';
 import type { AbortSignalLike } from './platform.js';
@@ -165,10 +165,7 @@ export function makeFollow(
     const eventsPath = `${listPath}/events${included ? `?include=${included}` : ''}`;
     const tell = board.begin(`GET ${eventsPath}`);
     const attempt = { gateway, sentMs: clock.monotonicMs() };
-    const headers: Record<string, string> = { accept: 'text/event-stream' };
-    if (list.lastEventId) headers['last-event-id'] = list.lastEventId;
     const { token } = session;
-    if (token) headers['session-token'] = token;
     const isResumed = list.lastEventId !== null;
     /** Whether this stream has brought the list up to date. A resumed stream sends nothing if nothing was missed. */
     let hasState = false;
@@ -184,76 +181,71 @@ export function makeFollow(
       show(update);
     };
 
-    const close = openEventStream(
-      ports,
-      gateway,
-      { method: 'GET', path: eventsPath, headers },
-      {
-        opened(answered) {
-          cancelRead();
-          cancelRead = readMeanwhile(WAITING_MS);
-          streaming = gateway;
-          if (isResumed) noteSuccess(board.gateways[gateway]!);
-          const response = { kind: 'answer', status: 200, headers: answered, body: '' } as const;
-          times.learn(gateway, response);
-          tell('following', failed.length + 1, attempt, response);
-        },
-        received(parsed) {
-          ({ isPartial: isReceiving, isWaiting } = parsed);
-          if (hasState || quietFromMs < Infinity) return;
-          if (isResumed && !isReceiving && !isWaiting) {
-            quietFromMs = clock.monotonicMs();
-            cancelRead();
-            board.following(listPath, 'live');
-            // Replace what was read meanwhile.
-            if (isCurrent() && !list.changes) showStep();
-          } else if (board.followed.get(listPath) === 'live') board.following(listPath, 'connecting');
-        },
-        events(events) {
-          if (!hasState) {
-            hasState = true;
-            cancelRead();
-            noteSuccess(board.gateways[gateway]!);
-            succeeded();
-            board.following(listPath, 'live');
-            if (!isCurrent()) return;
-          }
-          cancelStep();
-          if (list.take(events)) showStep();
-          else cancelStep = clock.after(STEP_MS, showStep);
-        },
-        ended(end, retryMs) {
-          cancelRead();
-          cancelStep();
-          streamLeft();
-          if (end === 'unreadable') {
-            streamsFromMs = Infinity;
-            return poll();
-          }
-          // A gateway opens a stream before it has the list, so the first line alone is no success.
-          const quietMs = isReceiving ? -1 : clock.monotonicMs() - quietFromMs;
-          const isLive = hasState || quietMs >= (end.kind === 'answer' ? SETTLED_MS : 0);
-          if (isLive) succeeded();
-          const verdict = verdictOn(end);
-          if (verdict.next === 'new-session') session.drop(token);
-          if (end.kind !== 'answer') noteFailure(board.gateways[gateway]!, POLICY, clock.monotonicMs());
-          tell('failed', failed.length + 1, attempt, end, verdict);
-          if (isCurrent() && (failedRounds === 0 || board.followed.get(listPath) === 'live'))
-            board.following(listPath, 'connecting');
-          if (!isCurrent()) return;
-          // A stream that was merely disconnected may resume on the same gateway.
-          if (!isLive || end.kind === 'answer') failed.push(gateway);
-          if (end.kind === 'answer' && retryMs! > LONG_RETRY_MS) {
-            streamsFromMs = clock.monotonicMs() + retryMs!;
-            return poll();
-          }
-          // Add jitter, so that devices that lose a gateway together do not reconnect together. A failed attempt moves on at
-          // once.
-          if (isLive) cancel = clock.after(retryMs || RETRY_MS * (0.5 + ports.random()), connect);
-          else connect();
-        },
+    const close = openEventStream(ports, gateway, streamRequest(eventsPath, token, list.lastEventId), {
+      opened(answered) {
+        cancelRead();
+        cancelRead = readMeanwhile(WAITING_MS);
+        streaming = gateway;
+        if (isResumed) noteSuccess(board.gateways[gateway]!);
+        const response = { kind: 'answer', status: 200, headers: answered, body: '' } as const;
+        times.learn(gateway, response);
+        tell('following', failed.length + 1, attempt, response);
       },
-    );
+      received(parsed) {
+        ({ isPartial: isReceiving, isWaiting } = parsed);
+        if (hasState || quietFromMs < Infinity) return;
+        if (isResumed && !isReceiving && !isWaiting) {
+          quietFromMs = clock.monotonicMs();
+          cancelRead();
+          board.following(listPath, 'live');
+          // Replace what was read meanwhile.
+          if (isCurrent() && !list.changes) showStep();
+        } else if (board.followed.get(listPath) === 'live') board.following(listPath, 'connecting');
+      },
+      events(events) {
+        if (!hasState) {
+          hasState = true;
+          cancelRead();
+          noteSuccess(board.gateways[gateway]!);
+          succeeded();
+          board.following(listPath, 'live');
+          if (!isCurrent()) return;
+        }
+        cancelStep();
+        if (list.take(events)) showStep();
+        else cancelStep = clock.after(STEP_MS, showStep);
+      },
+      ended(end, retryMs) {
+        cancelRead();
+        cancelStep();
+        streamLeft();
+        if (end === 'unreadable') {
+          streamsFromMs = Infinity;
+          return poll();
+        }
+        // A gateway opens a stream before it has the list, so the first line alone is no success.
+        const quietMs = isReceiving ? -1 : clock.monotonicMs() - quietFromMs;
+        const isLive = hasState || quietMs >= (end.kind === 'answer' ? SETTLED_MS : 0);
+        if (isLive) succeeded();
+        const verdict = verdictOn(end);
+        if (verdict.next === 'new-session') session.drop(token);
+        if (end.kind !== 'answer') noteFailure(board.gateways[gateway]!, POLICY, clock.monotonicMs());
+        tell('failed', failed.length + 1, attempt, end, verdict);
+        if (isCurrent() && (failedRounds === 0 || board.followed.get(listPath) === 'live'))
+          board.following(listPath, 'connecting');
+        if (!isCurrent()) return;
+        // A stream that was merely disconnected may resume on the same gateway.
+        if (!isLive || end.kind === 'answer') failed.push(gateway);
+        if (end.kind === 'answer' && retryMs! > LONG_RETRY_MS) {
+          streamsFromMs = clock.monotonicMs() + retryMs!;
+          return poll();
+        }
+        // Add jitter, so that devices that lose a gateway together do not reconnect together. A failed attempt moves on at
+        // once.
+        if (isLive) cancel = clock.after(retryMs || RETRY_MS * (0.5 + ports.random()), connect);
+        else connect();
+      },
+    });
     const own = (cancel = () => {
       cancelRead();
       cancelStep();

@@ -11,7 +11,7 @@ import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
 import { FollowedList, idOf } from '../core/followed-list.js';
 import type { Cancel } from '../core/index.js';
-import { openEventStream } from '../event-stream.js';
+import { openEventStream, streamRequest } from '../event-stream.js';
 import { shapeOf } from '../list-shape.js';
 import { IDS_MAX, withQuery } from '../reads.js';
 import { neighbourOf } from './change.js';
@@ -62,7 +62,6 @@ export class CheckedList {
   private canStream = true;
   /** The list of the last download, without the changes sent since. */
   private downloaded: EntryList | null = null;
-  private hasWrittenSinceDownload = false;
 
   /** @param follow returns the device's copy, and starts to follow the list if necessary */
   constructor(
@@ -106,6 +105,8 @@ export class CheckedList {
     }
     this.resent = null;
     this.entries.version = null;
+    // A resumed stream reports nothing if the list is unchanged, which cannot be told from a stream that is late.
+    if (!changed.size) this.downloaded = null;
     const isFirst = !this.stopListening;
     const needsWhole = isFirst || unassessed.some(({ listBase }) => listBase && listBase.version);
     if (needsWhole || changed.size > CHANGED_MAX) {
@@ -149,7 +150,6 @@ export class CheckedList {
     const { entries } = this;
     const id = idOf(change);
     this.changed.add(id);
-    this.hasWrittenSinceDownload = true;
     entries.apply({ ...change, entry: item || undefined });
     if (entries.get(id)) entries.set(id, item);
   }
@@ -210,10 +210,8 @@ export class CheckedList {
    * @returns whether `entries` has been replaced
    */
   private async download(isRequired?: boolean): Promise<boolean> {
-    // A resumed stream reports nothing if the list is unchanged, which cannot be told from a stream that is late.
-    const resumed = this.hasWrittenSinceDownload && this.downloaded && (await this.firstStep(this.downloaded));
+    const resumed = this.downloaded && (await this.firstStep(this.downloaded));
     const streamed = (this.downloaded = resumed || (await this.firstStep(null)));
-    this.hasWrittenSinceDownload = false;
     if (!streamed && !isRequired) return false;
     const { methods } = this.parts.listOf(this.name);
     this.entries = streamed
@@ -232,12 +230,6 @@ export class CheckedList {
     return new Promise((resolve) => {
       if (!this.canStream || this.options.signal!.aborted) return resolve(null);
       const list = before ? before.source! : new FollowedList();
-      const { token } = session;
-      const headers = {
-        accept: 'text/event-stream',
-        ...(token && { 'session-token': token }),
-        ...(list.lastEventId && { 'last-event-id': list.lastEventId }),
-      };
       let cancelTimer: Cancel = () => {};
       const end = (): void => {
         running.delete(end);
@@ -257,7 +249,7 @@ export class CheckedList {
       const close = openEventStream(
         ports,
         board.order()[0]!,
-        { method: 'GET', path: `${listOf(this.name).path}/events`, headers },
+        streamRequest(`${listOf(this.name).path}/events`, session.token, list.lastEventId),
         {
           opened() {},
           received: expectText,

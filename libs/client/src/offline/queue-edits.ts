@@ -15,25 +15,19 @@ const overrides = (later: AnyChange, earlier: AnyChange): boolean =>
 
 /** Appends a change. It replaces an unsent bookmark, rating, value or update, and any held change, that it makes obsolete. */
 export function withEntry(state: QueueState, entry: Entry, changesMax: number): QueueState {
-  const own = state.changes.filter((each) => isSameItem(each, entry));
-  const earlier = own[own.length - 1];
+  const earlier = state.changes.filter((each) => isSameItem(each, entry)).pop();
   const isReplaced =
     !!earlier &&
     (isItemwise(earlier) || /set|update/.test(earlier.type)) &&
     !earlier.wasSent &&
     !earlier.position &&
     overrides(entry, earlier);
-  const changes = state.changes.slice();
-  if (isReplaced) changes.splice(changes.indexOf(own.pop()!), 1);
-  if (changes.length >= changesMax) return state;
   const noted = <Change extends AnyChange>(each: Change): Change =>
     isSameItem(each, entry) && !isItemwise(each) && /set|update/.test(each.type) && each.later !== null && entry.type !== 'move'
       ? { ...each, later: entry.fields ? { ...each.later, ...entry.fields } : null }
       : each;
-  for (const each of own) {
-    const after = noted(each);
-    if (after !== each) changes[changes.indexOf(each)] = after;
-  }
+  const changes = state.changes.filter((each) => !isReplaced || each !== earlier).map(noted);
+  if (changes.length >= changesMax) return state;
   // The user saw the earlier queued change, not any later state of the server.
   changes.push(earlier ? { ...entry, base: earlier.base, isBlind: earlier.isBlind, isUnsure: earlier.isUnsure } : entry);
   if (!state.conflicts.some(({ change }) => isSameItem(change, entry))) return { ...state, changes };
@@ -95,38 +89,34 @@ export interface Ending {
 export function withEndings(state: QueueState, endings: readonly Ending[]): QueueState {
   const byId = new Map(endings.map((ending) => [ending.entry.id, ending]));
   const conflicts = state.conflicts.slice();
-  /** The endings that wrote an item, by list and by item. */
-  const writes = new Map<string, Map<string, Ending>>();
-  /** The bases that wait for the next change, by list and by item. */
-  const passed = new Map<string, Map<string, Stamp | null>>();
-  const baseById = new Map<string, Stamp | null>();
+  const writtenLists = new Set<string>();
+  /** The items whose written entry is a guess, and the bases that wait for an item's next change. */
+  const guessed = new Set<string>();
+  const bases = new Map<string, Stamp | null>();
+  const changes: Entry[] = [];
   let { resumable } = state;
-  const changes = state.changes.filter((each) => {
+  for (let each of state.changes) {
     const { id, list, later, onlineMs } = each;
-    const ofList = passed.get(list);
-    const given = ofList && ofList.get(idOf(each));
+    const item = `${list} ${idOf(each)}`;
     const ending = byId.get(id);
-    if (!ending) {
-      if (given !== undefined && ofList!.delete(idOf(each))) baseById.set(id, given);
-      return true;
+    const base = bases.get(item) as Stamp | null;
+    if (bases.delete(item)) each = { ...each, base };
+    if (ending) {
+      const { entry, conflict, written } = ending;
+      if (conflict) conflicts.push({ change: { ...changeOf(entry), later, onlineMs }, ...conflict });
+      // Changes to a rejected list are settled out of order, while an earlier request may still need its retry token.
+      if (resumable && resumable.ids.includes(id)) resumable = null;
+      bases.set(item, written === undefined ? each.base : written);
+      if (written === undefined) continue;
+      writtenLists.add(list);
+      if (ending.isGuess) guessed.add(item);
+    } else {
+      // The write has changed the list's version, so the version can no longer rule out other changes.
+      if (writtenLists.has(list) && each.listBase && !isItemwise(each)) each = { ...each, listBase: null };
+      if (guessed.has(item) && !each.isUnsure) each = { ...each, isUnsure: true };
+      changes.push(each);
     }
-    const { entry, conflict, written } = ending;
-    const base = written !== undefined ? written : given !== undefined ? given : each.base;
-    passed.set(list, (ofList || new Map()).set(idOf(each), base));
-    if (conflict) conflicts.push({ change: { ...changeOf(entry), later, onlineMs }, ...conflict });
-    // Changes to a rejected list are settled out of order, while an earlier request may still need its retry token.
-    if (resumable && resumable.ids.includes(id)) resumable = null;
-    if (written !== undefined) writes.set(entry.list, (writes.get(entry.list) || new Map()).set(idOf(entry), ending));
-    return false;
-  });
+  }
   if (changes.length === state.changes.length) return state;
-  return withEach({ ...state, changes, conflicts: conflicts.slice(-CONFLICTS_MAX), resumable }, (next) => {
-    const ofList = writes.get(next.list);
-    const ending = ofList && ofList.get(idOf(next));
-    // The write has changed the list's version, so the version can no longer rule out other changes.
-    const list = !!ofList && !!next.listBase && !isItemwise(next) && { listBase: null };
-    const base = baseById.get(next.id);
-    const fields = base === undefined ? list : { ...list, base };
-    return ending && ending.isGuess ? { ...fields, isUnsure: true } : fields;
-  });
+  return { ...state, changes, conflicts: conflicts.slice(-CONFLICTS_MAX), resumable };
 }

@@ -2,7 +2,7 @@
 import type { AskOptions } from '../call-options.js';
 import type { ClientError } from '../client-error.js';
 import { idOf } from '../core/followed-list.js';
-import { isItemwise, neighbourOf } from './change.js';
+import { isItemwise, isSameItem, neighbourOf } from './change.js';
 import { CheckedList } from './checked-list.js';
 import {
   decide,
@@ -96,16 +96,10 @@ export class RunChecks {
       if (own.length === 0) continue;
       const now = { items: list.entries.items, version: list.entries.version, erasedAt: list.erasedAt };
       const stamp = listStampOf(now);
-      const firsts = new Map(
-        state()
-          .changes.filter(isOwn)
-          .reverse()
-          .map((entry) => [idOf(entry), entry]),
-      );
       for (const entry of own) {
-        const { base } = firsts.get(idOf(entry)) || entry;
+        const isEvictable = list.isLimited && (this.theirs(entry) || !changes.find((each) => isSameItem(each, entry))!.base);
         const doubt = Math.max(entry.doubt, doubtOf(entry, now, stamp)) as Doubt;
-        findings.set(entry.id, list.isLimited && (!base || this.theirs(entry)) ? { doubt, isEvictable: true } : { doubt });
+        findings.set(entry.id, isEvictable ? { doubt, isEvictable: true } : { doubt });
       }
     }
     for (const [name, error] of denials) {
