@@ -1,12 +1,11 @@
 /** Runs the offline client of each release that had one, from the git history, on the same storage as today's client. */
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { Device, World } from '../../libs/client/src/testing/offline-devices.js';
 import { lacks } from '../support/capability.js';
-import { FORMER_RELEASE, whyNoRelease } from '../support/former-release.js';
+import { extractClient, FORMER_RELEASE, whyNoRelease } from '../support/former-release.js';
 
 const RELEASES = ['4ea50b27', 'ea14239d', '797764cc', FORMER_RELEASE];
 const KEY = 'triptych.queue.ann';
@@ -15,9 +14,7 @@ const directory = realpathSync(mkdtempSync(path.join(tmpdir(), 'released-queues-
 afterAll(() => rmSync(directory, { recursive: true }));
 
 async function deviceOf(commit: string): Promise<typeof Device> {
-  const input = execFileSync('git', ['archive', `--prefix=${commit}/`, commit, 'libs/client/src'], { maxBuffer: Infinity });
-  execFileSync('tar', ['-x', '-C', directory], { input });
-  const folder = path.join(directory, commit, 'libs/client/src/testing');
+  const folder = path.join(extractClient(commit, directory), 'testing');
   // The device lives in today's `World`, so it does not need the release's clock.
   for (const file of readdirSync(folder).map((name) => path.join(folder, name)))
     writeFileSync(file, readFileSync(file, 'utf8').replace(/^import .* from '@app\/time';/m, ''));
@@ -85,6 +82,41 @@ describe.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))('the offline que
     const former = await open(await deviceOf(FORMER_RELEASE), now);
     await drain(former);
     expect([sent(former), former.errors]).toEqual([filmsOf('new', 20), []]);
+  });
+
+  it("bases every change on the device's own writes after a rollback", async () => {
+    const now = await start(Device);
+    const { favorites } = now.client;
+    await now.world.settle(
+      Promise.all([
+        favorites.remove('old0'),
+        favorites.add('old0', { position: 'last' }),
+        favorites.add('new', { position: 'first' }),
+        favorites.move('old0', 'last'),
+        favorites.remove('old0'),
+      ]),
+    );
+    await now.world.advance(2_000);
+    now.onWrite = () => (now.writes.length === 2 ? 'response-lost' : undefined);
+    await drain(now);
+    await close(now);
+    const former = await open(await deviceOf(FORMER_RELEASE), now);
+    await drain(former);
+    expect([sent(former), former.client.queue.status.conflicts]).toEqual([['old0', 'old0', 'new', 'old0'], []]);
+  });
+
+  it('lets no held update undo a later one after a rollback', async () => {
+    const now = new Device(new World());
+    now.setOnline(false);
+    for (const fields of [{ count: 1 }, { note: 'gift' }, { count: 2 }])
+      await now.world.settle(now.client.list<object>('cart').update('missing', fields));
+    await close(now);
+    const former = await open(await deviceOf(FORMER_RELEASE), now);
+    await drain(former);
+    former.setOnline(false);
+    const { queue } = former.client;
+    for (const held of queue.status.conflicts.toReversed()) await now.world.settle(queue.resolve(held, 'mine'));
+    expect(queue.status.changes).toMatchObject([{ fields: { count: 2 } }, { fields: { note: 'gift' } }]);
   });
 
   it('of more changes waits out a rollback, and repeats none that it had sent', async () => {

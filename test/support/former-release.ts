@@ -56,6 +56,13 @@ export async function buildAgainstRelease(commit: string, directory: string, sou
   return path.join(directory, 'dist', source.replace(/\.ts$/, '.js'));
 }
 
+/** Extracts the sources of a release's device client below `directory`, and returns their folder. */
+export function extractClient(commit: string, directory: string): string {
+  const input = execFileSync('git', ['archive', `--prefix=${commit}/`, commit, 'libs/client/src'], { maxBuffer: Infinity });
+  execFileSync('tar', ['-x', '-C', directory], { input });
+  return path.join(directory, commit, 'libs/client/src');
+}
+
 async function bundle(directory: string, sources: readonly string[]): Promise<void> {
   await run(process.execPath, ['--input-type=module', '--eval', BUILD, ...sources], { cwd: directory });
 }

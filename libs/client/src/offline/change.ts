@@ -6,7 +6,7 @@ import type { ListChange, QueuedChange } from './interfaces.js';
 
 /** `list` is the list's key. A release without groups rejects a group's key, instead of writing to the user's own list. */
 export interface AnyChange extends Omit<ListChange, 'itemId' | 'group'>, WithId {
-  /** For a set or an update, the fields that this device has updated since. Null if it has replaced or removed the value. */
+  /** For a held set or update, the fields that this device has updated since. Null if it has replaced or removed the value. */
   readonly later?: object | null | undefined;
   /** When the device had last been online, in Unix ms by a gateway's clock, or 0. Earlier releases did not store it. */
   readonly onlineMs?: number | undefined;

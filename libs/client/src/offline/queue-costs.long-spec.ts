@@ -205,6 +205,21 @@ describe('a change costs the same', () => {
     expect(await writtenFor(400)).toBeLessThan(1.5 * (await writtenFor(40)));
   });
 
+  it('among 100 alternating updates of one item, and among 1,000', async () => {
+    const costsOf = async (count: number): Promise<Costs> => {
+      const { world, tv, trickle } = await start(0);
+      tv.setOnline(false);
+      const cart = tv.client.list<object>('cart');
+      let step = 0;
+      const update = () => cart.update('emma', ++step % 2 ? { count: step } : { page: step });
+      await world.settle(Promise.all(Array.from({ length: count }, update)));
+      const costs = await trickle(update);
+      expect(tv.client.queue.status.changes).toHaveLength(step);
+      return costs;
+    };
+    expectNoGrowth(await costsOf(100), await costsOf(1_000));
+  });
+
   it('online, in a list of 100 items and of 10,000', async () => {
     expectNoGrowth(await (await start(100)).trickle(), await (await start(10_000)).trickle());
   });

@@ -13,6 +13,19 @@ const overrides = (later: AnyChange, earlier: AnyChange): boolean =>
     ? !!earlier.fields && (later.upsert || !earlier.upsert) && Object.keys(earlier.fields).every((name) => name in later.fields!)
     : !isPartial(later) || !/set|update/.test(earlier.type);
 
+/** Records in `each.later` what a later change does to its value. */
+const withLater = <Change extends AnyChange>(each: Change, entry: AnyChange): Change =>
+  isSameItem(each, entry) && !isItemwise(each) && /set|update/.test(each.type) && each.later !== null && entry.type !== 'move'
+    ? { ...each, later: entry.fields ? { ...each.later, ...entry.fields } : null }
+    : each;
+
+/**
+ * Returns a queued change with its current `base` and `later`. They follow from the item's other changes, and keeping them current in all
+ * of those would store the whole queue again for every change.
+ */
+export const completed = (entry: Entry, at: number, changes: readonly Entry[]): Entry =>
+  changes.slice(at + 1).reduce(withLater, { ...entry, base: changes.find((each) => isSameItem(each, entry))!.base });
+
 /** Appends a change. It replaces an unsent bookmark, rating, value or update, and any held change, that it makes obsolete. */
 export function withEntry(state: QueueState, entry: Entry, changesMax: number): QueueState {
   const earlier = state.changes.filter((each) => isSameItem(each, entry)).pop();
@@ -22,11 +35,7 @@ export function withEntry(state: QueueState, entry: Entry, changesMax: number): 
     !earlier.wasSent &&
     !earlier.position &&
     overrides(entry, earlier);
-  const noted = <Change extends AnyChange>(each: Change): Change =>
-    isSameItem(each, entry) && !isItemwise(each) && /set|update/.test(each.type) && each.later !== null && entry.type !== 'move'
-      ? { ...each, later: entry.fields ? { ...each.later, ...entry.fields } : null }
-      : each;
-  const changes = state.changes.filter((each) => !isReplaced || each !== earlier).map(noted);
+  const changes = state.changes.filter((each) => !isReplaced || each !== earlier);
   if (changes.length >= changesMax) return state;
   // The user saw the earlier queued change, not any later state of the server.
   changes.push(earlier ? { ...entry, base: earlier.base, isBlind: earlier.isBlind, isUnsure: earlier.isUnsure } : entry);
@@ -36,7 +45,9 @@ export function withEntry(state: QueueState, entry: Entry, changesMax: number): 
     changes,
     conflicts: state.conflicts
       .filter(({ change, isApplied }) => isApplied || !isSameItem(change, entry) || !overrides(entry, change))
-      .map((conflict) => (isSameItem(conflict.change, entry) ? { ...conflict, change: noted(conflict.change) } : conflict)),
+      .map((conflict) =>
+        isSameItem(conflict.change, entry) ? { ...conflict, change: withLater(conflict.change, entry) } : conflict,
+      ),
   };
 }
 
@@ -82,10 +93,7 @@ export interface Ending {
   readonly isGuess?: boolean;
 }
 
-/**
- * The changes that end together must not write the same item. Each passes a base to the next change of its item only, because updating
- * all of them would store the whole queue again for every change.
- */
+/** The changes that end together must not write the same item. Each passes a base to the next change of its item only. */
 export function withEndings(state: QueueState, endings: readonly Ending[]): QueueState {
   const byId = new Map(endings.map((ending) => [ending.entry.id, ending]));
   const conflicts = state.conflicts.slice();
@@ -95,19 +103,20 @@ export function withEndings(state: QueueState, endings: readonly Ending[]): Queu
   const bases = new Map<string, Stamp | null>();
   const changes: Entry[] = [];
   let { resumable } = state;
-  for (let each of state.changes) {
-    const { id, list, later, onlineMs } = each;
+  state.changes.forEach((each, at, all) => {
+    const { id, list, onlineMs } = each;
     const item = `${list} ${idOf(each)}`;
     const ending = byId.get(id);
     const base = bases.get(item) as Stamp | null;
     if (bases.delete(item)) each = { ...each, base };
     if (ending) {
       const { entry, conflict, written } = ending;
-      if (conflict) conflicts.push({ change: { ...changeOf(entry), later, onlineMs }, ...conflict });
+      if (conflict)
+        conflicts.push({ change: { ...changeOf(entry), later: completed(each, at, all).later, onlineMs }, ...conflict });
       // Changes to a rejected list are settled out of order, while an earlier request may still need its retry token.
       if (resumable && resumable.ids.includes(id)) resumable = null;
       bases.set(item, written === undefined ? each.base : written);
-      if (written === undefined) continue;
+      if (written === undefined) return;
       writtenLists.add(list);
       if (ending.isGuess) guessed.add(item);
     } else {
@@ -116,7 +125,7 @@ export function withEndings(state: QueueState, endings: readonly Ending[]): Queu
       if (guessed.has(item) && !each.isUnsure) each = { ...each, isUnsure: true };
       changes.push(each);
     }
-  }
+  });
   if (changes.length === state.changes.length) return state;
   return { ...state, changes, conflicts: conflicts.slice(-CONFLICTS_MAX), resumable };
 }

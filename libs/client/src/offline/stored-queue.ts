@@ -16,6 +16,7 @@
 import { parsed } from '../outcome.js';
 import type { Entry } from './conflict-rule.js';
 import type { QueueStorage } from './interfaces.js';
+import { completed } from './queue-edits.js';
 import { type Page, pageKey, pagesIn, pagesOf, type Part, partsOf, spanOf, storedPage } from './queue-pages.js';
 import {
   type AnyConflict,
@@ -171,6 +172,8 @@ export class StoredQueue {
     const paged: Record<string, unknown> = {};
     for (const field of FIELDS) if (pages[field].length > 0) [head[field], paged[field]] = [[], partsOf(pages[field])];
     if (paged['changes']) [head['resumable'], paged['resumable']] = [null, state.resumable];
+    // 0.4.0 requires the current `base` and `later` in every change.
+    else head['changes'] = state.changes.map(completed);
     if (Object.keys(paged).length > 0) paged['holder'] = state.holder;
     if (unused.length > 0) paged['unused'] = partsOf(unused.map(storedPage));
     if (Object.keys(paged).length > 0) head['lists'] = [...state.lists, paged];

@@ -305,6 +305,17 @@ describe('the offline queue', () => {
     expect(client.queue.status.conflicts).toEqual([]);
   });
 
+  it("keeps later updates when the first of a long queue is resolved with 'mine'", async () => {
+    const { theirs, mine, reconnect, values } = await offlineCart('a');
+    await mine.update('a', { count: 2, note: 'mine' });
+    for (let count = 3; count <= 15; count++) for (const fields of [{ done: true }, { count }]) await mine.update('a', fields);
+    await theirs.update('a', { note: 'theirs' });
+    const { queue } = await reconnect();
+    await queue.resolve(queue.status.conflicts[0]!, 'mine');
+    await queue.flush();
+    expect(await values()).toEqual(['a,15,true,mine']);
+  });
+
   it('holds an update of an item that was added again, but not of one that was moved', async () => {
     const { theirs, mine, reconnect, values } = await offlineCart('abc');
     for (const fields of [{ count: 2 }, { done: true }]) for (const item of 'ab') await mine.update(item, fields);
