@@ -129,6 +129,19 @@ describe('a long drain', () => {
     expect(await drain(() => {}, undefined, script)).toMatchObject({ hasA: false, held: '' });
   });
 
+  it.each<[string, (tv: Device) => void, number]>([
+    ['is current', () => {}, 0],
+    ['stalls', stall, 1],
+  ])('holds an add that is made meanwhile and that another device undoes, if the stream %s', async (_, harm, downloadCount) => {
+    const script: Script = ({ favorites, bookmarks }) => [
+      favorites.remove('a'),
+      ...Array.from({ length: 70 }, (_, at) => bookmarks.set(`f${at}`, 60)),
+    ];
+    const add = (tv: Device): void => void (harm(tv), tv.client.favorites.add('a'));
+    const undo = (world: World): void => (['PUT', 'DELETE'] as const).forEach((method) => world.other(method, 'favorites/a'));
+    expect(await drain(add, undo, script)).toEqual({ hasA: false, held: 'unknown', downloadCount });
+  });
+
   it('does not hold a move that another device has made too', async () => {
     const moveFirst = (world: World): void => world.other('PATCH', 'favorites/c', { position: 'first' });
     const script: Script = (client) => [...addsOf(client), client.favorites.move('c', 'first')];
