@@ -5,7 +5,7 @@ import { pause } from '@app/circuit';
 import { PATTERNS } from '@app/contracts';
 import type { WriteRequest } from '@app/list-store';
 import { defaultListStorePolicy } from './list-store-policy.js';
-import { ClientScene, ringOf, rowPlaced } from './testing/client-scene.js';
+import { ClientScene, member, ringOf, rowPlaced } from './testing/client-scene.js';
 import { failing, scripted } from './testing/scripted-transport.js';
 
 const ROW = rowPlaced(['a1', 'b1', 'c1']);
@@ -124,6 +124,21 @@ describe('a node that hangs', () => {
     scene.hear(scene.store.list(PAGE, scene.context()));
     expect(scene.sent).toEqual(['a1 list answered']);
     expect(scene.store.health.late()).toEqual([]);
+  });
+
+  it('counts as silent as soon after a stall, if its last message was the response to another request', () => {
+    const scene = new ClientScene();
+    const { health } = scene.store;
+    const { node } = member('a1');
+    health.heard(node);
+    // This extends the timeout to 300 ms.
+    health.stoodStill(100);
+    scene.transport.script = () => ({ hangs: true });
+    scene.transport.silent.add(node);
+    scene.hear(scene.store.list(PAGE, scene.context()));
+    health.heard(node);
+    scene.clock.advance(360);
+    expect(health.outOfReachFromMs(node)).toBe(360);
   });
 
   it('does not multiply hedges: when all nodes are slow they stay a share of the requests', () => {

@@ -99,22 +99,44 @@ describe('a peer counts as silent', () => {
   });
 });
 
-describe('a peer whose responses usually take long', () => {
-  it.each([0, 80, 100, 300, 500])('is probed later, but counts as silent at the same time (%i ms)', (usualMs) => {
-    const [eager, patient] = [used([usualMs]), used([usualMs])];
-    waiting(eager, 1_000);
-    patient.asked(1_000);
-    let nowMs = 1_000 + SILENCE_FIRST_CHECK_MS;
-    while (!patient.isProbeDue(nowMs)) nowMs += SILENCE_CHECK_EVERY_MS;
-    patient.probed(nowMs);
-    expect(nowMs - 1_000).toBeGreaterThanOrEqual(1.5 * usualMs - 120);
-    expect(patient.fromMs(nowMs)).toBe(eager.fromMs(nowMs));
+describe('the gap between probes', () => {
+  /** Returns a detector whose probes took these times. The last one was sent at 1,000 ms. */
+  function probedFor(...durationsMs: number[]): Silence {
+    const silence = new Silence();
+    durationsMs.forEach((tookMs, index) => {
+      const sentMs = 1_000 * (2 + index - durationsMs.length);
+      silence.probed(sentMs);
+      silence.heard(sentMs + tookMs);
+    });
+    return silence;
+  }
+  const dueAtMs = (silence: Silence, fromMs: number, stepMs = 1): number =>
+    silence.isProbeDue(fromMs) ? fromMs : dueAtMs(silence, fromMs + stepMs, stepMs);
+
+  it.each([
+    ['stays if probes are prompt', [10, 10], 100],
+    ['stays after one slow probe', [2, 60], 100],
+    ['grows after two slow probes', [60, 40], 700],
+    ['grows to a second at most', [500, 500], 1_000],
+    ['shrinks with the first prompt probe', [60, 60, 2], 100],
+  ])('%s', (_, durationsMs, gapMs) => {
+    expect(dueAtMs(probedFor(...durationsMs), 1_000)).toBe(1_000 + gapMs);
   });
 
-  it('is left alone for longer after a response, unless it is asked again', () => {
-    const silence = used([200]);
-    expect([silence.isProbeDue(1_099), silence.isProbeDue(1_100)]).toEqual([false, true]);
-    silence.asked(300);
-    expect([silence.isProbeDue(479), silence.isProbeDue(480)]).toEqual([false, true]);
+  it('stays if only requests are slow, as with a slow disk', () => {
+    const silence = used([300, 300]);
+    silence.probed(2_000);
+    silence.heard(2_002);
+    expect(dueAtMs(silence, 2_002)).toBe(2_100);
+  });
+
+  it.each([60, 100, 300, 500])('does not delay the verdict on a request, after probes of %i ms', (tookMs) => {
+    const [eager, patient] = [probedFor(tookMs, tookMs), probedFor(tookMs, tookMs)];
+    const askedMs = 1_050 + tookMs;
+    waiting(eager, askedMs);
+    patient.asked(askedMs);
+    const nowMs = dueAtMs(patient, askedMs + SILENCE_FIRST_CHECK_MS, SILENCE_CHECK_EVERY_MS);
+    patient.probed(nowMs);
+    expect(patient.fromMs(nowMs)).toBe(eager.fromMs(nowMs));
   });
 });

@@ -7,8 +7,8 @@
  * because they were outages. The timeout is 1.5 times the usual wait, so lossy links and busy machines get more time. A fixed
  * timeout would either be slow to detect an isolated zone, or mistake every pause of a busy machine for a partition.
  *
- * Probes follow that timeout. On a saturated cluster nearly every request is slow, and probing at a fixed pace would double the
- * messages that it already cannot handle.
+ * On a saturated cluster nearly every request is slow, and probing at a fixed pace would double the messages that it already cannot
+ * handle. Probes are therefore spaced out while they themselves keep taking long. A slow disk or a single pause does not cause that.
  *
  * Time during which the local process was stalled does not count as waiting. A stall also extends the timeout, since peers may be
  * stalling too. All times come from one monotonic clock.
@@ -20,8 +20,8 @@ const TIMES_OWN_STALL = 2;
 /** A probe is due only when nothing has been received for HEARD_LATELY_MS, and no probe has been sent for PROBE_GAP_MS. */
 const HEARD_LATELY_MS = 30;
 const PROBE_GAP_MS = 100;
-/** A peer that owes no response is left alone for this many times the extension of its timeout. */
-const TIMES_EXTENSION = 5;
+/** If the last two probes both took longer than `promptMs`, the gap grows by `times` the excess, up to `maxMs`. */
+const SLOW_PROBES = { promptMs: 10, times: 20, maxMs: 1_000 };
 const WINDOW_MS = 5_000;
 
 export class Silence {
@@ -29,6 +29,9 @@ export class Silence {
   #heardAtMs = -Infinity;
   #probedSinceMs: number | null = null;
   #probedAtMs = -Infinity;
+  /** How long the last probe took, and the gap that follows it. */
+  #probeTookMs = 0;
+  #probeGapMs = PROBE_GAP_MS;
   #stoodStillUntilMs = -Infinity;
   /** The longest completed waits in the current and the previous window. */
   #longestMs = 0;
@@ -64,6 +67,7 @@ export class Silence {
       this.#rotate(nowMs);
       this.#usual(nowMs - this.#openSinceMs);
     }
+    if (this.#probedSinceMs !== null) this.#probeTook(nowMs - this.#probedSinceMs);
     this.#heardAtMs = nowMs;
     this.#openSinceMs = null;
     this.#probedSinceMs = null;
@@ -86,13 +90,12 @@ export class Silence {
     return this.#probedSinceMs !== null;
   }
 
-  /** A request's probe waits for as long as the timeout is extended, which does not delay the verdict. */
+  /** A longer gap never holds back the probe that the verdict on an outstanding request needs. */
   isProbeDue(nowMs: number): boolean {
-    const quietMs = nowMs - this.#heardAtMs;
-    if (quietMs < HEARD_LATELY_MS || nowMs - this.#probedAtMs < PROBE_GAP_MS) return false;
-    const extensionMs = this.#timeoutMs(nowMs) - SILENT_MIN_MS;
-    if (this.#openSinceMs !== null) return nowMs - this.#openSinceMs >= extensionMs;
-    return quietMs >= TIMES_EXTENSION * extensionMs;
+    const gapMs = nowMs - this.#probedAtMs;
+    if (nowMs - this.#heardAtMs < HEARD_LATELY_MS || gapMs < PROBE_GAP_MS) return false;
+    if (gapMs >= this.#probeGapMs) return true;
+    return this.#openSinceMs !== null && nowMs - this.#openSinceMs >= this.#timeoutMs(nowMs) - SILENT_MIN_MS;
   }
 
   /** Returns the time at which the peer will count as silent unless a message arrives, or Infinity if no probe is outstanding. */
@@ -105,6 +108,13 @@ export class Silence {
     this.#rotate(nowMs);
     const usualMs = Math.max(this.#longestMs, this.#longestBeforeMs);
     return Math.min(SILENT_MAX_MS, Math.max(SILENT_MIN_MS, TIMES_USUAL * usualMs));
+  }
+
+  #probeTook(tookMs: number): void {
+    const { promptMs, times, maxMs } = SLOW_PROBES;
+    const excessMs = Math.max(0, Math.min(tookMs, this.#probeTookMs) - promptMs);
+    this.#probeGapMs = Math.min(maxMs, PROBE_GAP_MS + times * excessMs);
+    this.#probeTookMs = tookMs;
   }
 
   #startLater(byMs: number, nowMs: number): void {

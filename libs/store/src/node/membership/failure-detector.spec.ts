@@ -383,6 +383,17 @@ describe('[D6] a quiet peer is silent long before it is down', () => {
     expect(scene.detector.isSilent(B1, [B1, C1])).toBe(false);
   });
 
+  it('as soon after a stall, if its last message was the response to another request', () => {
+    const scene = new Scene();
+    scene.clock.advance(6_100);
+    // This extends the timeout to 300 ms.
+    scene.detector.processStalled(100);
+    scene.detector.requestSent(B1);
+    scene.detector.replyReceived(B1);
+    scene.behaviour.set(B1, 'silent');
+    expect(silentAfterMs(scene, B1, 2_000)).toBeLessThanOrEqual(340);
+  });
+
   it('but not before it is down if the other replica was lost earlier: then nobody else has a quorum', () => {
     const scene = new Scene();
     scene.clock.advance(6_100);
