@@ -10,7 +10,14 @@ export const IDLE_STORE: StoreNodeState['store'] = {
   summary: { isTreeReady: true, areCountsReady: true },
   slotSync: { waitingSlots: 0, syncedSlots: 0, rowsCompared: 0, rowsPulled: 0 },
   witness: { standing: 'unknown' },
-  membership: { epoch: 1, phase: 'stable', survive: 'zone', members: [], next: null, features: { active: [], waiting: [] } },
+  membership: {
+    epoch: 1,
+    phase: 'stable',
+    survive: 'zone',
+    members: [],
+    next: null,
+    features: { active: ['data format 9'], waiting: [] },
+  },
   watches: { watches: 0 },
   followers: [],
 };

@@ -48,6 +48,7 @@ export const ADMIN_API = {
   members: endpoint('GET', 'members')<store.MembersState>(),
   changeMembers: endpoint('POST', 'members')<{ epoch: number }, store.MembersRequest>(),
   cancelChange: endpoint('DELETE', 'members/change')<{ epoch: number }>(),
+  finishUpgrade: endpoint('POST', 'upgrade/finish')<{ epoch: number }>(),
   row: endpoint('GET', 'rows/:table/:row')<HeldRow>(),
   acceptRow: endpoint('POST', 'rows/:table/:row/accept')<HeldRow>(),
   dismissPossibleLoss: endpoint('DELETE', 'possible-loss')<{ dismissed: object | null }>(),

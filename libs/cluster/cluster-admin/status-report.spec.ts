@@ -49,6 +49,16 @@ it('status counts hosts, and combines the imbalances of their workers', () => {
   ]);
 });
 
+it('status names the command that finishes an upgrade, until the latest data format is active', () => {
+  const state = { epoch: 1, members: [], next: null, imbalances: [] } as unknown as MembersState;
+  const linesWith = (active: string[]): string => {
+    const stores = new Map([['a1', { store: { membership: { features: { active, waiting: [] } } } }]]);
+    return detailLines({ record: { processes: [] }, stores, gateways: new Map() } as unknown as Survey, state).join();
+  };
+  expect(linesWith(['regions'])).toContain('triptych upgrade --finish');
+  expect(linesWith(['data format 9'])).not.toContain('upgrade');
+});
+
 function openAmong(reports: Record<string, object>): string[] {
   const processes = Object.keys(reports).map((name) => ({ name, role: 'gateway' }));
   const gateways = new Map(Object.entries(reports));

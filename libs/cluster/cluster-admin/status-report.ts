@@ -1,8 +1,8 @@
 /** Formats what `triptych status` and `triptych members history` show. */
 import type { MembersState } from '@app/admin-api';
 import type { FollowerLag } from '@app/contracts';
-import { type HistoryEntry, hostsIn, workersIn } from '@app/store';
-import { counted, tableOf } from '@app/terminal';
+import { FORMAT_9_FEATURE, type HistoryEntry, hostsIn, workersIn } from '@app/store';
+import { commandTo, counted, tableOf } from '@app/terminal';
 import type { BackupReport } from './backup/backups-file.js';
 import type { ClusterRecord } from './cluster-file.js';
 import { featuresOf } from './process-health.js';
@@ -79,11 +79,15 @@ export const problemLines = (problems: readonly ReportedProblem[]): string[] =>
 /** Describes the membership, inactive features, and gateways whose settings are out of date. */
 export function detailLines({ record, stores, gateways }: Survey, members: MembersState | null): string[] {
   const running = record.processes.filter(({ role, state }) => role === 'gateway' && state === 'running');
+  const features = featuresOf([...stores.values()]);
+  const isBootstrapped = members !== null && members.epoch > 0;
+  const isUnfinished = isBootstrapped && features?.active.includes(FORMAT_9_FEATURE) === false;
   return [
-    ...(members === null || members.epoch === 0 ? [] : memberLines(members)),
-    ...(featuresOf([...stores.values()])?.waiting ?? []).map(
-      (one) => `${one.feature} is not active yet: waiting for ${one.for.join(', ')}`,
-    ),
+    ...(isBootstrapped ? memberLines(members) : []),
+    ...(features?.waiting ?? []).map((one) => `${one.feature} is not active yet: waiting for ${one.for.join(', ')}`),
+    ...(isUnfinished
+      ? [`conditional writes are not atomic yet. Once you no longer need a rollback, run: ${commandTo('upgrade', '--finish')}`]
+      : []),
     ...lagLines(running.map((gateway) => versionOf(gateway, gateways.get(gateway.name) ?? null))),
   ];
 }

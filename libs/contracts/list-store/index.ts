@@ -44,6 +44,8 @@ export {
 export { BATCH_TOKEN_MAX_LENGTH, openBatchToken, sealBatchToken } from './batch-token.js';
 export { foreignCursorError, POSITIONS } from './foreign-cursor.js';
 export { type PackedResult, packResult, unpackResult } from './packed-results.js';
+export { conditionalLevels, conditionalWriteLost, conditionFailed, tooManyContenders } from './conditions.js';
+export { KeyedQueue } from './keyed-queue.js';
 export { chunksOf } from './chunks-of.js';
 export { LIST_PAGE_ITEMS, readList } from './read-list.js';
 export { LONG_ROW_BYTES, MemoryBudget, type MemoryClaim, NoRoom } from './memory-budget.js';

@@ -44,6 +44,14 @@ export interface WriteRequest extends ListStoreRequest {
    */
   readonly pending?: PendingWrite;
   /**
+   * Makes the write fail with PRECONDITION_FAILED, and without effect, unless this function accepts the current item. It may be
+   * called several times. Within a region, the conditional writes of an item take effect one after another, at QUORUM or above.
+   * A retry with `pending` does not check again. If the write has not taken effect, the retry may fail with RETRY_TOKEN_INVALID.
+   */
+  readonly condition?: ((current: Item | null) => boolean) | undefined;
+  /** @internal Dates the item that `condition` receives as `ListRequest.forLimits` does. */
+  readonly forLimits?: true;
+  /**
    * Timestamp for a newly added item, as Unix time in ms, for data copied from elsewhere. The current time is used if this is
    * omitted or more than a minute in the future.
    */

@@ -34,9 +34,9 @@ export const ERRORS = {
    */
   SESSION_TOKEN_INVALID: { applied: 'no', breaker: 'ignores', about: 'request' },
   /**
-   * The retry token was modified, belongs to another request, would bring back a removed item, has expired (Cassandra only), or
-   * was issued by the other engine during a migration. Action: Send it unmodified with the original request, or read the list to
-   * check the outcome.
+   * The retry token was modified, belongs to another request, would bring back a removed item, has expired (Cassandra only),
+   * was issued by the other engine during a migration, or is that of a conditional write that did not take effect. Action: Send it
+   * unmodified with the original request, or read the list to check the outcome.
    */
   RETRY_TOKEN_INVALID: { applied: 'no', breaker: 'ignores', about: 'request' },
   /**
@@ -68,7 +68,7 @@ export const ERRORS = {
    */
   REQUEST_CONFLICT: { applied: 'no', breaker: 'ignores', about: 'request' },
   /**
-   * The [condition](docs/use/lists.md#conditional-writes) in `If-Match` or `If-None-Match` is false. Action: Reload, and send a
+   * The [condition](docs/use/lists.md#conditional-writes) in `If-Match`, `If-None-Match` or `expected` is false. Action: Reload, and send a
    * new request.
    */
   PRECONDITION_FAILED: { applied: 'no', breaker: 'ignores', about: 'request' },
@@ -108,7 +108,10 @@ export const ERRORS = {
    * older data.
    */
   STORE_SESSION_AHEAD: { applied: 'no', breaker: 'ignores', about: 'quorum' },
-  /** Continuous writes kept the replicas from agreeing in time. Action: Allow more time, or use `quorum`. */
+  /**
+   * Continuous writes kept the replicas from agreeing in time, or kept a conditional write waiting. Action: Allow more time, or use
+   * `quorum` for a read.
+   */
   STORE_LINEARIZE_TIMEOUT: { applied: 'no', breaker: 'ignores', about: 'node' },
   /** Too few replicas responded in time. Action: Retry. */
   STORE_READ_TIMEOUT: { applied: 'no', breaker: 'counts', about: 'node' },

@@ -119,6 +119,13 @@ export interface PrepareRequest extends RowRequest {
   readonly writtenBeforeMs?: number;
   /** @internal See `WriteRequest.refreshAtMs`. */
   readonly refreshAtMs?: number;
+  /** @internal Asks for `found`. The level must be at least a quorum. */
+  readonly condition?: {
+    /** The dot of an earlier proposal for this row that can never take effect. The new delta reuses it. */
+    readonly spareDot?: { readonly actor: string; readonly counter: number } | undefined;
+    /** See `ListRequest.forLimits`. */
+    readonly forLimits?: true | undefined;
+  };
 }
 
 export interface PrepareReply extends RowReply {
@@ -132,14 +139,24 @@ export interface PrepareReply extends RowReply {
   readonly isLimited?: true;
   /** @internal Confirms that the node applied `refreshAtMs`. Only clients of 0.4.0 check it. */
   readonly knowsLimits?: true;
+  /**
+   * @internal The state on which to check the request's condition. `delta` is then a proposal, whose COMMIT needs `decree`. Absent if
+   * the cluster does not decide conditional writes yet.
+   */
+  readonly found?: { readonly item: Item | null };
 }
 
 /** COMMIT applies a prepared delta. Any replica accepts it, at any later time and any number of times. */
 export interface CommitRequest extends RowRequest {
   readonly delta: Uint8Array;
+  /** @internal Set if `delta` is a proposal. With `close`, the proposal wins its decree only if a replica has already accepted it. */
+  readonly decree?: 'take' | 'close';
 }
 
-export type CommitReply = RowReply;
+export interface CommitReply extends RowReply {
+  /** @internal Another write has taken the proposal's decree, so the proposal can never take effect. */
+  readonly isLost?: true;
+}
 
 /** PREPARE for 1 to BATCH_ITEMS_MAX distinct items of one row, after one read. */
 export interface PrepareBatchRequest extends RowRequest {

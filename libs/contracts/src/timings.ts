@@ -27,6 +27,8 @@ export const WRITE_BUDGET = {
   settleMs: 2_000,
   /** A coordinator begins a COMMIT at most this long after the gateway has sent it. */
   commitMs: 1_250,
+  /** The same for a conditional write, whose acceptors may need two more exchanges to finish it (F54). */
+  conditionalCommitMs: 750,
   /** Assumption: one healthy process can send a write to another, which stores it, in this time. */
   exchangeMs: 250,
   /** How long a replica waits for the coordinator's confirmation before it relays a write. */
@@ -47,6 +49,8 @@ const { settleMs, commitMs, exchangeMs, relayAfterMs, confirmWithinMs, clientPat
   WRITE_BUDGET;
 /** From the moment when a coordinator begins a write until the write is on a quorum. */
 const SPREAD_MS = exchangeMs + relayAfterMs + exchangeMs;
+/** The two phases of Paxos. */
+const BALLOT_MS = 2 * exchangeMs;
 /** TCP doubles its retransmission delay, which starts at about 250 ms. A cut can therefore delay a request by twice its length. */
 const UNNOTICED_DELAY_MS = 2 * partitionMinMs + 250;
 
@@ -54,6 +58,10 @@ assert(commitMs + SPREAD_MS <= settleMs, 'the last COMMIT of an abandoned write 
 assert(
   UNNOTICED_DELAY_MS + exchangeMs <= clientPatienceMs + settleMs,
   'a write that an unnoticed partition delays must be in time',
+);
+assert(
+  WRITE_BUDGET.conditionalCommitMs + SPREAD_MS + BALLOT_MS <= settleMs,
+  'the acceptors must finish an abandoned conditional write in time',
 );
 assert(probePauseMs + exchangeMs <= partitionMinMs, 'a gateway in a healthy zone must not suspect a partition');
 assert(2 * confirmWithinMs <= relayAfterMs, 'a prompt confirmation must prevent the relay');
@@ -67,6 +75,13 @@ export const settleTimeMs = (requestTimeoutMs: number): number => Math.max(settl
  */
 export const writeTimeoutMs = (requestTimeoutMs: number): number =>
   Math.min(requestTimeoutMs, clientPatienceMs + settleTimeMs(requestTimeoutMs) - SPREAD_MS);
+
+/**
+ * Returns the deadline of a conditional write that begins now. It leaves the acceptors time for a ballot, unless the caller's deadline
+ * is short enough already.
+ */
+export const conditionalDeadlineMs = (nowMs: number, deadlineMs: number): number =>
+  Math.max(deadlineMs - BALLOT_MS, Math.min(deadlineMs, nowMs + writeTimeoutMs(settleMs) - BALLOT_MS));
 
 // ---- Requests in a partitioned zone (core/snitch/silence.ts in the store)
 

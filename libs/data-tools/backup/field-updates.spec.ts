@@ -34,10 +34,7 @@ test.for(CASES)('a backup keeps $feature, and every restore keeps older releases
 
   const opened = await openBackup({ backup: old.in('backup'), atMs: null }, old.output.warn);
   await withRows({ ...opened, storeId: 'fresh' }, old.output, (rows) => target.fill(rows));
-  expect([formatOf(fresh.in('a1', 'identity.json')), await fresh.list(CART.table, CART.row)]).toEqual([
-    given.dataFormat,
-    UPDATED,
-  ]);
+  expect([formatOf(fresh.in('a1', 'identity.json')), await fresh.list(CART.table, CART.row)]).toEqual([9, UPDATED]);
 
   await old.stopNode('a1');
   await old.restoreNodes(beforeMs);

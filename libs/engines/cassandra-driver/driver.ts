@@ -90,13 +90,14 @@ export async function openCqlSession(options: CqlSessionOptions): Promise<CqlSes
     if (found === undefined) throw new Error(`the node ${address} has left the cluster`);
     return found;
   };
-  const optionsOf = ({ consistency, timeoutMs, rowsMax, changesSchema = false, node }: CqlOptions) => ({
+  const optionsOf = ({ consistency, timeoutMs, rowsMax, changesSchema = false, isConditional, node }: CqlOptions) => ({
     // Preparing a statement may involve any node.
     prepare: node === undefined,
     isIdempotent: !changesSchema && node === undefined,
     ...(node !== undefined && { host: hostAt(node) }),
     ...(changesSchema && { host: schemaNode() }),
     consistency: CONSISTENCIES[consistency],
+    ...(isConditional && { serialConsistency: types.consistencies.localSerial }),
     readTimeout: Math.ceil(timeoutMs),
     ...(rowsMax !== undefined && { fetchSize: rowsMax }),
   });

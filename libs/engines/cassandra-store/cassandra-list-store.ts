@@ -39,6 +39,8 @@ import { achievedBy } from './achieved.js';
 import { atLevels, levelsOf, readTimeout } from './at-levels.js';
 import type { PartitionCall, RowRead, RowReader } from './partitions.js';
 import { inDatacenter } from './datacenter-sessions.js';
+import { ConditionalWrites } from './conditional-write.js';
+import type { DecreeLog } from './decree-log.js';
 import { evictItems } from './evict-items.js';
 import { itemsByName } from './items-by-name.js';
 import { LateWrites } from './late-writes.js';
@@ -58,6 +60,8 @@ import { WriteSteps, type WriteStepsOptions } from './write-steps.js';
 export interface CassandraListStoreOptions extends WriteStepsOptions {
   /** Default: STORED_TABLES. */
   readonly tables?: readonly ListTable[];
+  /** Without it, conditional writes wait only for those of this store. */
+  readonly decrees?: DecreeLog;
   readonly watchPolicy?: WatchPolicy;
   readonly listCache?: ListCache | undefined;
   /** See `Retention.clocks`. Default: `clock` is the only one. */
@@ -68,6 +72,7 @@ export class CassandraListStore implements ListStore, TableScan {
   readonly #options: CassandraListStoreOptions;
   readonly #tables: ReadonlyMap<string, ListTable>;
   readonly #steps: WriteSteps;
+  readonly #conditional: ConditionalWrites;
   readonly #watches: RowWatches;
   readonly #lateWrites: LateWrites;
 
@@ -88,6 +93,7 @@ export class CassandraListStore implements ListStore, TableScan {
     this.#options = options;
     this.#tables = new Map(tables.map((table) => [table.name, table]));
     this.#steps = new WriteSteps(options);
+    this.#conditional = new ConditionalWrites(this.#steps, options.decrees);
     this.#watches = new RowWatches(partitions, clock, watchPolicy);
     this.#lateWrites = new LateWrites(partitions, clock);
   }
@@ -99,7 +105,11 @@ export class CassandraListStore implements ListStore, TableScan {
 
   write(request: WriteRequest, context: CallContext): Observable<WriteReply> {
     return this.#writing(request, () =>
-      this.#inSession(request, context, (local, table) => writeItem(this.#steps, table, local, context)),
+      this.#inSession(request, context, (local, table) =>
+        local.condition === undefined && local.pending === undefined
+          ? writeItem(this.#steps, table, local, context)
+          : this.#conditional.write(table, local, context),
+      ),
     );
   }
 

@@ -8,6 +8,11 @@ const turns = async (): Promise<void> => {
   for (let at = 0; at < 100; at++) await Promise.resolve();
 };
 
+const FOUND_COLUMNS = [
+  ...Object.entries(COLUMNS).map(([column_name, type]) => ({ table_name: 'favorites', column_name, type })),
+  { table_name: 'decrees', column_name: 'name', type: 'text' },
+];
+
 it('creates no keyspace before it knows as many nodes as there are to be copies', async () => {
   const clock = new SimClock();
   const nodes: CqlNode[] = [{ address: '10.0.0.1', rack: 'zone-a', isUp: true }];
@@ -49,9 +54,8 @@ it('creates no keyspace before it knows as many nodes as there are to be copies'
 });
 
 it('uses a keyspace with too few copies, and says how to add one', async () => {
-  const columns = Object.entries(COLUMNS).map(([column_name, type]) => ({ table_name: 'favorites', column_name, type }));
   const answers: [from: string, row: Record<string, unknown>[]][] = [
-    ['system_schema.columns', columns],
+    ['system_schema.columns', FOUND_COLUMNS],
     ['system_schema.keyspaces', [{ replication: { class: 'NetworkTopologyStrategy', eu: '2', us: '3' } }]],
     ['system_schema.tables', [{ gc_grace_seconds: 864_000 }]],
     ['system_views.settings', [{ value: 'group' }]],
@@ -125,7 +129,7 @@ it.each<[string, Record<string, object | Error>, boolean, RegExp[]]>([
     if (replication instanceof Error) throw replication;
     if (query.includes('.settings')) return [{ value: 'group' }];
     if (query.includes('.columns')) {
-      return Object.entries(COLUMNS).map(([column_name, type]) => ({ table_name: 'favorites', column_name, type }));
+      return FOUND_COLUMNS;
     }
     return query.includes('.keyspaces') && replication !== undefined ? [{ replication }] : [];
   };
@@ -162,8 +166,7 @@ describe('the commit log', () => {
 
   async function connect(syncs: (string | Error)[], durability?: 'periodic') {
     const rowsFor = (query: string, node: number): Record<string, unknown>[] => {
-      if (query.includes('.columns'))
-        return Object.entries(COLUMNS).map(([column_name, type]) => ({ table_name: 'favorites', column_name, type }));
+      if (query.includes('.columns')) return FOUND_COLUMNS;
       if (!query.includes('.settings')) return [{ replication: BY_RACK }];
       if (syncs[node] instanceof Error) throw syncs[node];
       return [{ value: syncs[node] }];

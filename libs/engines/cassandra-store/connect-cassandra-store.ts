@@ -18,7 +18,8 @@ import type { ListTable } from './list-table.js';
 import { nodeClocks } from './node-clocks.js';
 import { createSchema, readColumns, readRemovalsKeptMs, readReplication } from './prepare-keyspace.js';
 import { copiesElsewhere, copiesIn, copiesMissing, loginsAtRisk, racksIgnored } from './replication.js';
-import { absentTables, schemaProblem, tablesWithFields } from './schema.js';
+import { absentTables, schemaProblem, tablesWithFields, decreesMissing } from './schema.js';
+import { CqlDecreeLog } from './decree-log.js';
 
 export interface CassandraConnectionOptions extends CqlSessionOptions {
   readonly open: OpenCqlSession;
@@ -142,6 +143,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
         copiesMissing(keyspace, replication, options.datacenter, replicationFactor),
         racksIgnored(keyspace, replication, options.datacenter),
         loginsAtRisk(logins, options.datacenter, replicationFactor),
+        decreesMissing(keyspace, columns),
       ].filter((text) => text !== null);
       const warning = warnings.join('\n') || null;
       found = {
@@ -173,7 +175,12 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
       connection: isUp ? 'up' : 'down',
       late: false,
     }));
+  const connected = (): CqlSession => {
+    if (partitions === null) throw failure;
+    return session!;
+  };
   const store = new CassandraListStore({
+    decrees: new CqlDecreeLog(connected, keyspace, options.datacenter),
     partitions: whenConnected(
       () => partitions,
       () => failure,

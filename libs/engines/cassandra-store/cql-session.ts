@@ -16,6 +16,8 @@ export interface CqlOptions {
   readonly rowsMax?: number;
   /** Schema changes always go to the same node and are never retried. Other statements are hedged and retried on other nodes. */
   readonly changesSchema?: boolean;
+  /** Whether the statement is a lightweight transaction. It is then serialized within the local data centre. */
+  readonly isConditional?: boolean;
   /** The address of the only node to ask. */
   readonly node?: string;
 }

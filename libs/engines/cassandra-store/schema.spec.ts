@@ -22,6 +22,7 @@ describe('the schema', () => {
       'CREATE TABLE IF NOT EXISTS triptych.favorites',
       'CREATE TABLE IF NOT EXISTS triptych.catalog',
       'CREATE INDEX IF NOT EXISTS favorites_by_item ON triptych.favorites',
+      'CREATE TABLE IF NOT EXISTS triptych.decrees',
     ]);
     expect(statements[0]).toContain("'eu': 3");
   });

@@ -18,6 +18,9 @@ export const COLUMNS = {
 /** The column of an updatable table that holds the updates (item-columns.ts). Only updates fail if an older keyspace lacks it. */
 const FIELDS = { column: 'fields', type: 'map<text, text>' } as const;
 
+/** See decree-log.ts. If an older keyspace lacks this table, conditions are checked as 0.4.0 does. */
+export const DECREES_TABLE = 'decrees';
+
 export interface SchemaPlace {
   /** Lowercase letters, digits and underscores. */
   readonly keyspace: string;
@@ -49,6 +52,7 @@ export function schemaStatements(
         ({ name }) =>
           `CREATE INDEX IF NOT EXISTS ${name.replaceAll('-', '_')}_by_item ON ${tableIn(keyspace, name)} (item) USING 'sai'`,
       ),
+    `CREATE TABLE IF NOT EXISTS ${tableIn(keyspace, DECREES_TABLE)} (name text PRIMARY KEY, history text, mutation text)`,
   ];
 }
 
@@ -66,6 +70,12 @@ export const absentTables = (keyspace: string, tables: readonly ListTable[], fou
         addedLater === true && !found.some(({ table }) => `${keyspace}.${table}` === tableIn(keyspace, name)),
     )
     .map(({ name }) => name);
+
+/** Returns a warning if the keyspace predates conditional writes, and otherwise null. */
+export const decreesMissing = (keyspace: string, found: readonly FoundColumn[]): string | null =>
+  found.some(({ table }) => table === DECREES_TABLE)
+    ? null
+    : `Cassandra: there is no table ${keyspace}.${DECREES_TABLE}, so concurrent conditional writes can all succeed. Start a gateway with TRIPTYCH_CASSANDRA_SCHEMA=create`;
 
 /** Returns the names of the tables that can store updates. */
 export const tablesWithFields = (found: readonly FoundColumn[]): string[] =>

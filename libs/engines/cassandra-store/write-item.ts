@@ -1,8 +1,9 @@
 /** `write` for Cassandra. Call it inside `defer`, because it throws if the request is invalid. */
-import { type CallContext, TriptychError } from '@app/contracts';
+import { type CallContext, type Item, TriptychError } from '@app/contracts';
 import { type PendingWrite, sameOperation, UncertainWrite, type WriteReply, type WriteRequest } from '@app/list-store';
 import { catchError, concatMap, map, type Observable, of, throwError } from 'rxjs';
 import { afterReading, type Levels, levelsOf } from './at-levels.js';
+import { itemsByName } from './items-by-name.js';
 import type { ListTable } from './list-table.js';
 import { needsPlaces, planWrite } from './plan-write.js';
 import { decodeSeen, encodeSeen, type Seen } from './seen.js';
@@ -10,12 +11,21 @@ import { recordedStamp, recordOf, repeatedMutation } from './write-record.js';
 import type { WriteSteps } from './write-steps.js';
 import type { PlannedWrite } from './write-plan.js';
 
-export function writeItem(
+/** The steps that a conditional write adds or replaces. */
+interface ConditionSteps<Lost> {
+  /** Throws if the write must not be planned. */
+  readonly check: (current: Item | null) => void;
+  /** @param stamp unused by any other mutation, and higher than all that were read */
+  readonly commit?: (planned: PlannedWrite, levels: Levels, stamp: number) => Observable<WriteReply | Lost>;
+}
+
+export function writeItem<Lost = never>(
   steps: WriteSteps,
   table: ListTable,
   request: WriteRequest,
   context: CallContext,
-): Observable<WriteReply> {
+  conditional?: ConditionSteps<Lost>,
+): Observable<WriteReply | Lost> {
   const { item, operation, pending } = request;
   if (item === '') throw new TriptychError('REQUEST_INVALID', 'the item name must not be empty');
   const seen = decodeSeen(request.seen);
@@ -31,6 +41,7 @@ export function writeItem(
   const readsMore = isUpdate && levels.level === 'ONE';
   return steps.read(request, [item], readsMore ? levelsOf({ level: 'QUORUM', fallback: 'ONE' }) : levels, context).pipe(
     concatMap(({ value: read, ...achieved }) => {
+      conditional?.check(itemsByName(read.items).get(item) ?? null);
       const overrides = isUpdate && read.head.stamp < seen.stamp ? Math.max(unknown, seen.stamp) : unknown;
       const newCount = operation.kind === 'add' || (isUpdate && operation.defaults !== undefined) ? 1 : 0;
       const isWhole = needsPlaces(table, read, newCount, operation);
@@ -43,6 +54,7 @@ export function writeItem(
               writtenBeforeMs: request.writtenBeforeMs,
               refreshAtMs: request.refreshAtMs,
             });
+            if (conditional?.commit) return conditional.commit(planned, afterReading(achieved, levels), inputs.stamp);
             if (planned.mutation === null) return of({ item: planned.result, ...steps.unchanged(read, achieved, seen) });
             return commit(steps, planned, request, readsMore ? levels : afterReading(achieved, levels), seen, context);
           }),
@@ -83,7 +95,7 @@ function commit(
 }
 
 /** @throws TriptychError REQUEST_INVALID */
-function requireSameItem({ table, row, item }: WriteRequest, pending: PendingWrite): void {
+export function requireSameItem({ table, row, item }: WriteRequest, pending: PendingWrite): void {
   if (pending.table === table && pending.row === row && pending.item === item) return;
   throw new TriptychError('REQUEST_INVALID', 'the pending write is for another item');
 }

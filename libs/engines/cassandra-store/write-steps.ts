@@ -2,7 +2,8 @@
  * The steps that all writes share. A write reads its items and the row's head at quorum, plans the change (plan-write.ts), and
  * applies the change as one mutation. The mutation's timestamp is higher than any timestamp that was read, so the mutation wins
  * regardless of clock skew. A retried mutation keeps its timestamp, so it is idempotent. Lightweight transactions would order
- * concurrent writes, but they need four times the round trips and fail more often during an outage.
+ * concurrent writes, but they need four times the round trips and fail more often during an outage. Only conditional
+ * writes use them (conditional-write.ts).
  */
 import {
   type CallContext,
@@ -13,14 +14,13 @@ import {
   SYSTEM_TABLE,
   TriptychError,
 } from '@app/contracts';
-import type { Achieved, RowReply } from '@app/list-store';
+import { type Achieved, KeyedQueue, type RowReply } from '@app/list-store';
 import type { Random } from '@app/time';
 import { map, type Observable, of, throwError } from 'rxjs';
 import { achievedBy } from './achieved.js';
 import { type AtLevel, atLevels, type Levels, readTimeout } from './at-levels.js';
 import type { Coordinated, Mutation, RowRead } from './partitions.js';
 import type { DatacenterOptions } from './datacenter-sessions.js';
-import { KeyedQueue } from './keyed-queue.js';
 import { cqlLevelOf } from './levels.js';
 import type { ListTable } from './list-table.js';
 import { timeAfter } from './plan-write.js';

@@ -51,7 +51,8 @@ export function dualWrite(
           return makeEqual(first, second, request, context).pipe(concatMap(() => throwError(startedElsewhere)));
         }
         if (isUndone(request, now)) return readReply(first, request, context);
-        const { pending: _, ...anew } = request;
+        // The first attempt has passed the condition, and has made it false.
+        const { pending: _, condition: __, ...anew } = request;
         return dualWrite(sides, plan, { ...anew, ...(now !== null && { writtenAtMs: now.writtenAtMs }) }, context);
       }),
     );

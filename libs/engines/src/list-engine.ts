@@ -34,7 +34,10 @@ export interface ListEngine extends MigrationSide {
  * and positions by their first letter.
  */
 export const MADE_BY: Readonly<Record<'triptych' | 'cassandra', Pick<MigrationSide, 'made' | 'madePosition'>>> = {
-  triptych: { made: ([first]) => first === 1 || first === 2, madePosition: (position) => POSITIONS.triptych.test(position) },
+  triptych: {
+    made: ([first]) => first === 1 || first === 2 || first === 3,
+    madePosition: (position) => POSITIONS.triptych.test(position),
+  },
   cassandra: { made: ([first]) => first === 0 || first === 0xca, madePosition: (position) => POSITIONS.cassandra.test(position) },
 };
 

@@ -30,6 +30,8 @@ export {
 } from './core/causality/seen-batch.js';
 export { ByteReader } from './core/codec/byte-reader.js';
 export { ByteWriter } from './core/codec/byte-writer.js';
+export { decodeProposal, isProposal, laneOf } from './core/conditions/decree.js';
+export { FORMAT_9_FEATURE } from './core/membership/features.js';
 export { followedBy } from './core/row/superseded-dots.js';
 export { decodeDelta, type Delta, encodeDelta, isCell } from './core/row/delta.js';
 export { decodeBatch, deltasOf, encodeBatch, type PreparedItem } from './core/row/prepared-batch.js';

@@ -18,7 +18,7 @@ import { listStoreContract, type ListStoreHarness, type ListStoreHarnessOptions 
 
 function harnessOf({ maxItems }: ListStoreHarnessOptions): ListStoreHarness {
   const tables = STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: maxItems }));
-  const cluster = new TestCluster({ seed: 5, settings: { tables } });
+  const cluster = new TestCluster({ seed: 5, settings: { tables }, hasLatestFormat: true });
   const { store, transport, clock } = clientOf(cluster);
   // Only a running store waits for changes.
   store.start();

@@ -105,6 +105,7 @@ function phasesOf({ clock, policy }: ReplicatedListStoreOptions) {
     watch: { ...read, pattern: PATTERNS.watch },
     prepare: { ...prepare, pattern: PATTERNS.prepare },
     commit: { ...clientCommit, pattern: PATTERNS.commit },
+    commitDecree: { ...commit, attemptMaxMs: WRITE_BUDGET.conditionalCommitMs, pattern: PATTERNS.commit },
     // A batch's PREPARE does as much work as its COMMIT, so both are hedged equally late.
     prepareBatch: { ...prepare, ...asCommit, pattern: PATTERNS.prepareBatch },
     commitBatch: { ...clientCommit, pattern: PATTERNS.commitAll },

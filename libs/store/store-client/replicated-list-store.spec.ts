@@ -40,7 +40,12 @@ for (const afterMs of [0, 15]) {
         forgetSteps: () => scene.transport.rows.forgetSteps(),
       };
     },
-    { notKept: { 'writes batches': 'the client must decode real deltas; see list-store-over-cluster.spec.ts' } },
+    {
+      notKept: {
+        'writes batches': 'the client must decode real deltas; see list-store-over-cluster.spec.ts',
+        'decides conditions': 'these replicas respond as 0.4.0 does',
+      },
+    },
   );
 }
 

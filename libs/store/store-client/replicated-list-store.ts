@@ -52,6 +52,7 @@ import { defer, map, type Observable, throwError } from 'rxjs';
 import { addAll } from './add-all.js';
 import type { BatchCalls } from './batch-run.js';
 import { clearRow } from './clear-row.js';
+import { ConditionalWrites } from './conditional-writes.js';
 import { gatherCount } from './count-gather.js';
 import type { NodeHealth } from './node-health.js';
 import { asItIs, type AttemptStats, type Phase, ReplicaCalls, type ReplicatedListStoreOptions } from './replica-calls.js';
@@ -80,12 +81,14 @@ export class ReplicatedListStore implements ListStore, TableScan {
   readonly hints = (rows: readonly RowKey[]): Observable<boolean> => this.#calls.hints.ofRows(rows);
   readonly #calls: ReplicaCalls;
   readonly #batchCalls: BatchCalls;
+  readonly #conditional: ConditionalWrites;
   readonly #watchBudget = new MemoryBudget(WATCH_BUDGET_BYTES);
 
   constructor(private readonly options: ReplicatedListStoreOptions) {
     const calls = (this.#calls = new ReplicaCalls(options));
     this.ring = calls.ring;
     this.health = calls.health;
+    this.#conditional = new ConditionalWrites(calls, options.clock);
     this.changes = new JournalFeed(() => this.ring.ring, options.transport, options.clock, calls.hints);
     this.#batchCalls = {
       list: (request, context) => this.list(request, context),
@@ -121,7 +124,9 @@ export class ReplicatedListStore implements ListStore, TableScan {
       if (error instanceof UncertainWrite) this.#calls.stats.uncertainWrites++;
       return error;
     };
-    return deferMap(() => writeItem(this.#calls, request, context), asItIs, counted);
+    const isPlain = request.condition === undefined && request.pending === undefined;
+    const write = () => (isPlain ? writeItem(this.#calls, request, context) : this.#conditional.write(request, context));
+    return deferMap(write, asItIs, counted);
   }
 
   /** Sends only PREPARE, which has no effect. To commit the resulting delta, pass it to `write` as `pending`. */

@@ -50,7 +50,7 @@ export interface WriteReply extends RowReply {
   readonly item: Item | null;
 }
 
-interface KnownWrite {
+export interface KnownWrite {
   readonly pending: PendingWrite;
   /** The session's `seen`, which records this write as having an unknown outcome. */
   readonly seen: Uint8Array | undefined;
@@ -67,9 +67,7 @@ interface KnownWrite {
 export function writeItem(calls: ReplicaCalls, request: WriteRequest, context: CallContext): Observable<WriteReply> {
   const { table, row, item, operation, pending, seen, level: asked, fallback } = request;
   const { writtenAtMs, writtenBeforeMs, refreshAtMs } = request;
-  if (pending !== undefined && !(pending.table === table && pending.row === row && pending.item === item)) {
-    throw new TriptychError('REQUEST_INVALID', 'the pending write belongs to another item');
-  }
+  if (pending !== undefined) requireSameItem(request);
   const isResumed = pending !== undefined && sameOperation(pending.operation, operation);
   let known: KnownWrite | null = isResumed ? { pending, seen, effect: 'sent-write' } : null;
   let isChecked = !isResumed || pending.basis === undefined;
@@ -89,17 +87,9 @@ export function writeItem(calls: ReplicaCalls, request: WriteRequest, context: C
         refreshAtMs,
       };
       const prepare = () => calls.ask(calls.phases.prepare, payload, until, (value: PrepareReply, node) => ({ value, node }));
-      return deferThen(prepare, ({ value: { delta, item: result, achieved, seen: seenThen }, node }) => {
-        if (delta === null) return of({ item: result, achieved, seen: seenThen });
-        const prepared: PendingWrite = { table, row, item, operation, delta, result };
-        known = {
-          pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared,
-          seen: seenThen,
-          first: node,
-          level: achieved.level,
-          isTokenAhead: achieved.tokenAhead,
-          effect: 'write',
-        };
+      return deferThen(prepare, ({ value, node }) => {
+        if (value.delta === null) return of({ item: value.item, achieved: value.achieved, seen: value.seen });
+        known = knownWrite(request, value, node);
         return commitDelta(calls, known, rowRequest, until);
       });
     };
@@ -126,6 +116,26 @@ export function writeItem(calls: ReplicaCalls, request: WriteRequest, context: C
       },
     );
   });
+}
+
+/** @throws TriptychError REQUEST_INVALID if `pending` belongs to another item */
+export function requireSameItem({ table, row, item, pending }: WriteRequest): void {
+  if (pending !== undefined && !(pending.table === table && pending.row === row && pending.item === item))
+    throw new TriptychError('REQUEST_INVALID', 'the pending write belongs to another item');
+}
+
+/** @param reply has a delta. A proposal needs no basis, because its retry never commits it anew. */
+export function knownWrite({ table, row, item, operation }: WriteRequest, reply: PrepareReply, node: NodeId): KnownWrite {
+  const { delta, item: result, achieved, seen: seenThen, found } = reply;
+  const prepared: PendingWrite = { table, row, item, operation, delta: delta!, result };
+  return {
+    pending: achieved.versions > 0 && found === undefined ? { ...prepared, basis: seenThen } : prepared,
+    seen: seenThen,
+    first: node,
+    level: achieved.level,
+    isTokenAhead: achieved.tokenAhead,
+    effect: 'write',
+  };
 }
 
 /**
@@ -161,12 +171,14 @@ function rejectIfRemoved(
   );
 }
 
-function commitDelta(
+/** Sends the COMMIT. With `decree`, the reply has `isLost` if the proposal has lost its decree. */
+export function commitDelta(
   calls: ReplicaCalls,
   known: KnownWrite,
   rowRequest: RowRequest,
   context: CallContext,
-): Observable<WriteReply> {
+  decree?: CommitRequest['decree'],
+): Observable<WriteReply & Pick<CommitReply, 'isLost'>> {
   const { pending, seen, first, effect, isTokenAhead = false } = known;
   const payload: CommitRequest = {
     table: rowRequest.table,
@@ -174,11 +186,13 @@ function commitDelta(
     level: rowRequest.level,
     seen: seenForCommit(seen ?? rowRequest.seen, rowRequest.level ?? known.level),
     delta: pending.delta,
+    ...(decree && { decree }),
   };
   const answer = (reply: CommitReply): WriteReply => ({
     item: pending.result,
     achieved: isTokenAhead ? { ...reply.achieved, tokenAhead: true } : reply.achieved,
     seen: reply.seen,
+    ...(reply.isLost && { isLost: true }),
   });
   const failure = (failed: AttemptsFailed): TriptychError => {
     if (!failed.uncertain) return calls.plain(failed, rowRequest);
@@ -186,7 +200,13 @@ function commitDelta(
     const kept = isTokenAhead ? encodeSeen(seenStillAhead(decodeSeen(rowRequest.seen!), decodeSeen(seen!))) : seen;
     return uncertainFailure(failed, first === undefined ? pending : withShortBasis(pending), kept);
   };
-  return calls.run(calls.phases.commit, payload, context, { effect, answer, failure }, first);
+  return calls.run(
+    decree ? calls.phases.commitDecree : calls.phases.commit,
+    payload,
+    context,
+    { effect, answer, failure },
+    first,
+  );
 }
 
 /** Abridges a long context if the write may not reach a quorum, or if no session token could hold it anyway. */

@@ -4,6 +4,7 @@ import { BACKUP_MUTANTS } from './backup-mutants.js';
 import { BATCH_MUTANTS } from './batch-mutants.js';
 import { CASSANDRA_MUTANTS } from './cassandra-mutants.js';
 import { CACHE_MUTANTS } from './cache-mutants.js';
+import { CONDITION_MUTANTS } from './condition-mutants.js';
 import { CONTROL_PLANE_MUTANTS } from './control-plane-mutants.js';
 import { COORDINATION_MUTANTS } from './coordination-mutants.js';
 import { DNS_MUTANTS } from './dns-mutants.js';
@@ -71,4 +72,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...WAIT_MUTANTS,
   ...WALK_MUTANTS,
   ...CONTAINMENT_MUTANTS,
+  ...CONDITION_MUTANTS,
 ];

@@ -12,6 +12,7 @@
  *     --retries    adds pairs of devices that lose and retry their writes, to sets and to maps
  *     --limits     adds devices whose lists keep their newest items, or expire them
  *     --followers  adds a follower, whose mirror must end equal to the store
+ *     --conditions adds devices that contend with conditional writes, whose histories must be linearizable
  *     --aged       starts from lists with hundreds of actors, which session tokens must abridge
  *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed
@@ -28,6 +29,7 @@ import {
   ABANDONED,
   AGED,
   BATCHES,
+  CONDITIONS,
   ERASURES,
   FIELDS,
   FOLLOWERS,
@@ -39,7 +41,7 @@ import {
 } from './simulation.js';
 
 const USAGE =
-  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--retries] [--limits] [--followers] [--aged] [--regions] [--history] [--record]';
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--retries] [--limits] [--followers] [--conditions] [--aged] [--regions] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -53,6 +55,7 @@ interface Options {
   readonly withErasures: boolean;
   readonly withLimits: boolean;
   readonly withFollowers: boolean;
+  readonly withConditions: boolean;
   readonly withAbandoned: boolean;
   readonly withPositions: boolean;
   readonly withFields: boolean;
@@ -78,6 +81,7 @@ function parseOptions(): Options {
         erasures: { type: 'boolean', default: false },
         limits: { type: 'boolean', default: false },
         followers: { type: 'boolean', default: false },
+        conditions: { type: 'boolean', default: false },
         abandoned: { type: 'boolean', default: false },
         positions: { type: 'boolean', default: false },
         fields: { type: 'boolean', default: false },
@@ -103,6 +107,8 @@ function parseOptions(): Options {
       (values.limits || values.backups || values.erasures || values.abandoned || values.fields || values.retries)
     )
       throw new Error('--followers cannot be combined with --limits, --backups, --erasures, --abandoned, --fields or --retries');
+    if (values.conditions && (values.backups || values.erasures || values.retries || values.limits || values.regions))
+      throw new Error('--conditions cannot be combined with --backups, --erasures, --retries, --limits or --regions');
     if (values.abandoned && (values.backups || values.erasures))
       throw new Error('--abandoned cannot be combined with --backups or --erasures');
     if (values.positions && (values.backups || values.erasures))
@@ -119,6 +125,7 @@ function parseOptions(): Options {
       withErasures: values.erasures,
       withLimits: values.limits,
       withFollowers: values.followers,
+      withConditions: values.conditions,
       withAbandoned: values.abandoned,
       withPositions: values.positions,
       withFields: values.fields,
@@ -144,6 +151,7 @@ async function main({
   withErasures,
   withLimits,
   withFollowers,
+  withConditions,
   withAbandoned,
   withPositions,
   withFields,
@@ -158,6 +166,7 @@ async function main({
     ...(withBackups && { hasBackups: true }),
     ...(withBatches && BATCHES),
     ...(withErasures && ERASURES),
+    ...(withConditions && CONDITIONS),
     ...(withLimits && LIMITS),
     ...(withFollowers && FOLLOWERS),
     ...(withAbandoned && ABANDONED),
@@ -173,6 +182,7 @@ async function main({
     (withErasures ? ' --erasures' : '') +
     (withLimits ? ' --limits' : '') +
     (withFollowers ? ' --followers' : '') +
+    (withConditions ? ' --conditions' : '') +
     (withAbandoned ? ' --abandoned' : '') +
     (withPositions ? ' --positions' : '') +
     (withFields ? ' --fields' : '') +

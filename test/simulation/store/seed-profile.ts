@@ -55,6 +55,8 @@ export interface SeedProfile {
   readonly hasLimits?: boolean;
   /** A follower mirrors an additional list (mirrors.ts). */
   readonly hasFollowers?: boolean;
+  /** The cluster has the latest data format, and additional devices contend with conditional writes (contenders.ts). */
+  readonly hasConditions?: boolean;
   /**
    * Only one zone is faulty at a time (zone-faults.ts), and each of these additional users has a device without tokens
    * (plain-device.ts).

@@ -20,7 +20,18 @@ export function tablesIn({ isSloppy, isSet, isPeriodic, editingUsers, households
 }
 
 export function clusterOptions(
-  { copies, nodesPerZone, witnesses, inlineRowBytes, pageBytes, copiesSorted, repair, engine, isPeriodic }: SeedProfile,
+  {
+    copies,
+    nodesPerZone,
+    witnesses,
+    inlineRowBytes,
+    pageBytes,
+    copiesSorted,
+    repair,
+    engine,
+    isPeriodic,
+    hasConditions = false,
+  }: SeedProfile,
   releases: ReleaseChanges,
 ): TestClusterOptions {
   return {
@@ -30,6 +41,7 @@ export function clusterOptions(
     replicationFactor: copies,
     nodesPerZone,
     witnesses,
+    hasLatestFormat: hasConditions,
     settings: {
       scrub: SCRUB,
       summary: SUMMARY,

@@ -9,6 +9,7 @@ import { SeededRandom } from '@app/time';
 import { restoreInto } from '../../../libs/store/src/testing/test-backup.js';
 import { Backups, type RestorePoint } from './backups.js';
 import { ClusterScene } from './cluster-scene.js';
+import { Contenders } from './contenders.js';
 import { Device, type DeviceWorld } from './device.js';
 import { beginEditing, UPSERTING_USER } from './editing-device.js';
 import { IDLE_FILM, REQUEST_TIMEOUT_MS } from './final-checks.js';
@@ -49,6 +50,7 @@ export type SimulationOptions = Partial<
     | 'erases'
     | 'hasLimits'
     | 'hasFollowers'
+    | 'hasConditions'
     | 'olderRelease'
     | 'plainUsers'
     | 'placingUsers'
@@ -110,6 +112,9 @@ export const LIMITS: SimulationOptions = {
 
 /** A follower mirrors an additional list. */
 export const FOLLOWERS: SimulationOptions = { ...LIMITS, hasLimits: false, hasFollowers: true };
+
+/** Additional devices contend for a few items with conditional writes. */
+export const CONDITIONS: SimulationOptions = { ...LIMITS, hasLimits: false, hasConditions: true, deviceCount: 1 };
 
 /** The lists begin with hundreds of actors. An abridged token does not always notice a restore, so there is none. */
 export const AGED: SimulationOptions = { earlierStarts: AGED_STARTS, hasBackups: false, olderRelease: 'none' };
@@ -180,6 +185,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
   readonly #leavers = new Leavers(this);
   #limited: LimitedLists | null = null;
   #mirrors: Mirrors | null = null;
+  #contenders: Contenders | null = null;
 
   /** @param restored null for a new cluster */
   constructor(
@@ -219,6 +225,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
       beginEditing(this.profile.editingUsers, () => this, this.restored === null ? 'editor' : 'later-editor');
       if (this.profile.hasLimits) this.#limited = new LimitedLists([this]);
       if (this.profile.hasFollowers) this.#mirrors = new Mirrors([this]);
+      if (this.profile.hasConditions) this.#contenders = new Contenders(this);
       this.beginFaults();
       if (this.profile.hasBackups) this.#backups.begin();
       record.runFor(cluster.clock, this.restored === null ? SHORTEST_RUN : RESTORED);
@@ -275,6 +282,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
     if (erases(this.profile)) this.#leavers.finish();
     this.#limited?.finish();
     this.#mirrors?.finish();
+    this.#contenders?.finish();
     this.checks.checkAll();
   }
 

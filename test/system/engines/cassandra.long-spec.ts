@@ -3,7 +3,13 @@
  * still while the server works.
  */
 import { DATACENTER } from '../../../libs/local-cluster/src/cassandra/node-settings.js';
-import { contractOverPartitions, CqlPartitions, createSchema, PrefixedPartitions } from '@app/cassandra-store/testing';
+import {
+  contractOverPartitions,
+  CqlPartitions,
+  CqlDecreeLog,
+  createSchema,
+  PrefixedPartitions,
+} from '@app/cassandra-store/testing';
 import { connectCassandraStore, type ListTable } from '@app/cassandra-store';
 import { type CallContext, STORED_TABLES, type Operation, serviceContext } from '@app/contracts';
 import { objectIn, setOf, updateOf, upsertOf } from '@app/list-store/testing';
@@ -295,5 +301,12 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
   });
 
   let tests = 0;
-  contractOverPartitions('CassandraListStore', () => new PrefixedPartitions(partitions, `test-${++tests}`));
+  const blocking = (): ReturnType<ConstructorParameters<typeof CqlDecreeLog>[0]> => ({
+    execute: (...words) => defer(() => of(session!.execute(...words))),
+  });
+  contractOverPartitions(
+    'CassandraListStore',
+    () => new PrefixedPartitions(partitions, `test-${++tests}`),
+    () => new CqlDecreeLog(blocking, KEYSPACE, `test-${++tests}`),
+  );
 });

@@ -4,7 +4,7 @@ import type { TestingModuleBuilder } from '@nestjs/testing';
 import { concatMap, defer, type Observable, of } from 'rxjs';
 import type { FakeServices } from '@triptych-queue/triptych/nest/testing';
 import { stampedSessionMemory } from '@app/cassandra-store';
-import { CassandraListStore, LosingPartitions, PrefixedPartitions } from '@app/cassandra-store/testing';
+import { CassandraListStore, LosingPartitions, MemoryDecreeLog, PrefixedPartitions } from '@app/cassandra-store/testing';
 import { pause } from '@app/circuit';
 import type { CallContext } from '@app/contracts';
 import { LIST_STORE_METHODS } from '@app/list-store';
@@ -21,7 +21,7 @@ export function useCassandra(shared: Partitions, fakes: FakeServices<Clock>, bui
     monotonicMs: () => fakes.clock.monotonicMs(),
     after: (delayMs, task) => systemClock.after(delayMs, task),
   };
-  const store = new CassandraListStore({ partitions, clock, random: systemRandom });
+  const store = new CassandraListStore({ partitions, clock, random: systemRandom, decrees: new MemoryDecreeLog() });
   const delay$: Observable<unknown> = defer(() =>
     fakes.store.delayMs === 0 ? of(null) : pause(fakes.clock, fakes.store.delayMs),
   );

@@ -71,11 +71,16 @@ function environmentOf({ project, environment }: InstalledPackage): NodeJS.Proce
   };
 }
 
-async function setUp(letter: string, command: string, values: Record<string, string> = {}): Promise<void> {
+async function setUp(
+  letter: string,
+  command: string,
+  values: Record<string, string>,
+  installed: InstalledPackage,
+): Promise<void> {
   const host = hosts[letter]!;
-  host.environment = { ...environmentOf(current), TRIPTYCH_WORKERS: '2' };
+  host.environment = { ...environmentOf(installed), TRIPTYCH_WORKERS: '2' };
   await guide.run(host, command, values);
-  host.environment = environmentOf(current);
+  host.environment = environmentOf(installed);
   // As haproxy.cfg says.
   appendFileSync(
     path.join(host.directory, 'data/triptych.env'),
@@ -84,12 +89,13 @@ async function setUp(letter: string, command: string, values: Record<string, str
   running.set(letter, guide.start(host, SERVE));
 }
 
-const join = (letter: string, zone: string, TOKEN: string): Promise<void> =>
-  setUp(letter, `triptych join TOKEN --zone b --advertise b.example ${DATA}`, {
-    TOKEN,
-    b: zone,
-    'b.example': `${letter}.example`,
-  });
+const join = (letter: string, zone: string, TOKEN: string, installed = current): Promise<void> =>
+  setUp(
+    letter,
+    `triptych join TOKEN --zone b --advertise b.example ${DATA}`,
+    { TOKEN, b: zone, 'b.example': `${letter}.example` },
+    installed,
+  );
 
 async function stop(name: string): Promise<void> {
   expect(await running.get(name)!.stop()).toMatchObject({ code: 0 });
@@ -176,11 +182,13 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
     const devices = await RemoteDevices.create(new Dialer(laptop), path.join(directory, 'keys.json'), new SeededRandom(1));
     client = new PlainClient((url, request) => devices.send(`http://balancer.example:8080${url}`, request), REQUESTS_PER_SECOND);
 
-    await setUp('a', `triptych init --zone a --advertise a.example ${DATA} ${AUTH}`);
+    // Only a cluster that the former release has created can roll back to it.
+    await setUp('a', `triptych init --zone a --advertise a.example ${DATA} ${AUTH}`, {}, former);
     const invite = async (command: string): Promise<string> => (await guide.run(hosts['a']!, command)).stdout.trim();
-    for (const zone of 'bc') await join(zone, zone, await invite(`triptych invite ${DATA}`));
+    for (const zone of 'bc') await join(zone, zone, await invite(`triptych invite ${DATA}`), former);
     await hosts['a']!.shell('triptych status --wait 5m --data data');
     await operate('triptych context add films TOKEN', { TOKEN: await invite(`triptych invite --operator ann ${DATA}`) });
+    await restartWith(current);
 
     const shipped = readFileSync(path.join(current.project, 'node_modules/@triptych-queue/triptych/deploy/haproxy.cfg'), 'utf8');
     const withSpares = shipped.replaceAll(/^ +server .*GATEWAY_C.*\n/gm, (line) =>
@@ -222,6 +230,12 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
 
   procedure('an upgrade from the former release', async () => {
     expect(await restartWith(current)).not.toContain(` ${FORMER_VERSION}`);
+  });
+
+  procedure('the end of the upgrade', async () => {
+    expect(await untilHealthy()).toContain('upgrade --finish');
+    await operate('triptych upgrade --finish');
+    await expect.poll(untilHealthy, POLL).not.toContain('upgrade --finish');
   });
 
   for (const count of [3, 2])

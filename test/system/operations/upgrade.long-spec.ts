@@ -76,6 +76,8 @@ it('an upgrade and the way back lose nothing, and fail no request of a device th
   await command('process', 'kill', 'b1');
   await command('process', 'start', 'b1');
   expect(await releases()).toEqual(new Set([NEXT]));
+  // A new cluster already has the latest data format, so this changes nothing.
+  expect((await command('upgrade', '--finish')).at(-1)).toContain('finished');
   await command('upgrade', '--rollback');
   expect(await releases()).toEqual(new Set([first]));
 

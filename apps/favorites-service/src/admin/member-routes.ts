@@ -84,6 +84,13 @@ export function memberRoutes(node: StoreNode, region: string, resize?: ResizeBlo
         'Cancels the current membership change. Returns `{"epoch": 4}`, or fails with `MEMBERSHIP_REFUSED` and the reason.',
       handle: () => epochOf((settle) => node.members.cancelChange(AGREEMENT_TIMEOUT_MS, settle)),
     }),
+    adminRoute(ADMIN_API.finishUpgrade, {
+      description:
+        'Activates the data format of this release, which ends rollback. Returns `{"epoch": 5}`, or fails with ' +
+        '`MEMBERSHIP_REFUSED` and the reason.',
+      handle: (_, __, caller) =>
+        epochOf((settle) => node.members.finishUpgrade(authorOf(caller, 'operator'), AGREEMENT_TIMEOUT_MS, settle)),
+    }),
   ];
 }
 

@@ -20,6 +20,10 @@ export type OptionalPromise =
   | 'updates fields'
   /** An update with `defaults` creates an absent item. */
   | 'upserts'
+  /** `write` checks `condition`. */
+  | 'checks conditions'
+  /** A conditional write whose reply was lost never follows a later one, and its retry reports its outcome. */
+  | 'decides conditions'
   /** A watcher receives changes as they happen. */
   | 'watches'
   /** A watcher that reconnects receives only the changes it missed. */

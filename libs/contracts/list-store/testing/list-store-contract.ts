@@ -10,6 +10,7 @@ import type { ConsistencyLevel, Item, Operation, Placement } from '@app/contract
 import { SeededRandom } from '@app/time';
 import { addAllContract } from './add-all-contract.js';
 import { batchContract } from './batch-contract.js';
+import { conditionContract } from './condition-contract.js';
 import type { Clause, OptionalPromise } from './contract-clause.js';
 import { declaredListsContract } from './declared-lists-contract.js';
 import { getContract } from './get-contract.js';
@@ -52,7 +53,8 @@ export function listStoreContract(
     }
   };
   const clause: Clause = (title, test, promise) => {
-    const why = promise && { upserts: notKept['updates fields'], ...notKept }[promise];
+    const why =
+      promise && { upserts: notKept['updates fields'], 'decides conditions': notKept['continues writes'], ...notKept }[promise];
     it.skipIf(why !== undefined)(`${title}${why === undefined ? '' : ` (NOT SUPPORTED: ${why})`}`, () => expectKept(test));
   };
 
@@ -443,6 +445,9 @@ export function listStoreContract(
     declaredListsContract(clause);
     updateContract(clause);
     upsertContract(clause);
+    conditionContract((title, test, promise) =>
+      clause(title, test, notKept['checks conditions'] ? 'checks conditions' : promise),
+    );
   });
 }
 

@@ -16,7 +16,6 @@ import type {
   ClearReply,
   ItemResult,
   ListStore,
-  ListStoreRequest,
   PendingBatch,
   PendingWrite,
   Retention,
@@ -24,6 +23,7 @@ import type {
   WriteAllReply,
   WriteFailure,
   WriteReply,
+  WriteRequest,
 } from '../list-store.js';
 
 export interface ListStoreHarness {
@@ -98,7 +98,7 @@ export class Watching {
 
 export class ListStoreDriver {
   /** Applied to all subsequent requests. */
-  options: Pick<ListStoreRequest, 'level' | 'fallback' | 'seen'> & { refreshAtMs?: number; forLimits?: true } = {
+  options: Pick<WriteRequest, 'level' | 'fallback' | 'seen' | 'condition'> & { refreshAtMs?: number; forLimits?: true } = {
     level: 'QUORUM',
   };
   table = 'favorites';

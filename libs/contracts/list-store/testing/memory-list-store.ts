@@ -38,6 +38,7 @@ import type {
   WriteRequest,
 } from '../list-store.js';
 import { batchItems, pendingBatch, resumedState, UncertainBatch } from '../batch.js';
+import { conditionalLevels, conditionalWriteLost, conditionFailed } from '../conditions.js';
 import type { TableScan, TableScanReply, TableScanRequest } from '../table-scan.js';
 import { retryAfterRemoval, sameOperation, UncertainWrite } from '../uncertain-write.js';
 import { countingSessionMemory } from './counting-session-memory.js';
@@ -67,6 +68,8 @@ export class MemoryListStore implements ListStore, TableScan {
   readonly #rows: MemoryRows;
   readonly #failures: TriptychError[] = [];
   readonly #lostReplies: boolean[] = [];
+  /** The deltas of the conditional writes that were lost before they took effect. */
+  readonly #unsentConditionals = new Set<string>();
 
   /** @param options.maxItems maximum number of items in a list; defaults to 10,000 */
   constructor(
@@ -87,9 +90,12 @@ export class MemoryListStore implements ListStore, TableScan {
   }
 
   write(request: WriteRequest, context: CallContext): Observable<WriteReply> {
-    return this.#answer(request, context, (level) => {
-      const { table, row, item, operation, pending, seen, writtenAtMs } = request;
+    return this.#answer(request.condition ? conditionalLevels(request) : request, context, (level) => {
+      const { table, row, item, operation, pending, seen, writtenAtMs, condition } = request;
       const resumed = pending !== undefined && sameOperation(pending.operation, operation);
+      if (resumed && this.#unsentConditionals.has(hexOf(pending.delta))) throw conditionalWriteLost(item);
+      if (!resumed && condition?.(this.#rows.get({ table, row, items: [item] })[0] ?? null) === false)
+        throw conditionFailed(item);
       const prepared = resumed
         ? { delta: pending.delta, item: pending.result, seen }
         : this.#rows.prepare({
@@ -108,6 +114,7 @@ export class MemoryListStore implements ListStore, TableScan {
       if (this.#rows.broughtBackBy(request, delta) !== undefined) throw retryAfterRemoval(item);
       const applied = this.#lostReplies.shift();
       if (applied !== false) this.#rows.apply(request, delta);
+      else if (condition !== undefined && !resumed) this.#unsentConditionals.add(hexOf(delta));
       if (applied !== undefined) {
         const left = { table, row, item, operation, delta, result: prepared.item };
         throw new UncertainWrite('STORE_WRITE_UNCERTAIN', 'the reply was lost', {}, left, prepared.seen);
@@ -250,7 +257,7 @@ export class MemoryListStore implements ListStore, TableScan {
 
   /** Runs `act` after the delay, so a call that is cancelled earlier has no effect. */
   #answer<T extends RowReply>(
-    { level = 'QUORUM', fallback }: ListStoreRequest,
+    { level = 'QUORUM', fallback }: Partial<ListStoreRequest>,
     context: CallContext,
     act: (level: ConsistencyLevel) => T,
   ): Observable<T> {
@@ -276,6 +283,8 @@ export class MemoryListStore implements ListStore, TableScan {
     });
   }
 }
+
+const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 const NODE = nodeId('memory');
 const ZONE = zoneId('zone-a');

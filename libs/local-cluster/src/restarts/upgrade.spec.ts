@@ -293,7 +293,8 @@ it('after a new start, the build of the last run is the one before', () => {
     }) as unknown as ClusterRecord;
   const before = (release: string, previous: ClusterRecord | null) => buildsAtStart(release, previous).before;
   expect(before('v1', null)).toBeNull();
-  expect(before('v2', last('v1', 'v0'))).toEqual({ release: 'v1', features: [] });
+  expect(before('v2', last('v1', 'v0'))).toEqual({ release: 'v1', features: ['data format 9'] });
+  expect(buildsAtStart('v2', { ...last('0.4.0-cde52104', null), processes: [] }).before?.features).toEqual([]);
   expect(before('v1', last('v1', 'v0'))).toEqual({ release: 'v0', features: ['old'] });
   expect(before('v0', last('v2', 'v0'))).toBeNull();
   // Only a part of the cluster ran v2.

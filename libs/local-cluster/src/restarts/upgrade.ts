@@ -1,5 +1,6 @@
 /** Rolling upgrade and rollback. After a failure or an interruption, the upgrade can be resumed or rolled back. */
 import { type BuildsRecord, type ClusterRecord, type ProcessRecord, readFeatures, type UpgradeCommand } from '@app/cluster-admin';
+import { FORMAT_9_FEATURE } from '@app/store';
 import { CommandError, commandTo } from '@app/terminal';
 import { inZones, requireRestartable, type RestartContext, restartZone, warnOfDowntime, zonesOf } from './zone-restart.js';
 
@@ -20,8 +21,9 @@ export function buildsAtStart(release: string, previous: ClusterRecord | null): 
   const last = previous?.builds;
   const hasServed = last !== undefined && !last.untried && last.unfinished === null && allRun(previous!.processes, last.release);
   // It is unknown which features were active in the last run. Recording none is the safe choice: any active feature then blocks a
-  // rollback.
-  const before = hasServed && last.release !== release ? { release: last.release, features: [] } : (last?.before ?? null);
+  // rollback. The exception is the one that every release since 0.5.0 knows, and that a new cluster has from the start.
+  const features = /^0\.[0-4]\./.test(last?.release ?? '') ? [] : [FORMAT_9_FEATURE];
+  const before = hasServed && last.release !== release ? { release: last.release, features } : (last?.before ?? null);
   const untried = !hasServed || last.release !== release;
   return { release, before: before?.release === release ? null : before, unfinished: null, ...(untried && { untried }) };
 }

@@ -4,22 +4,27 @@
  *
  * Constructors start timers and draw random numbers, so changing their order changes what every seed of the simulator does.
  */
-import { NEVER, type Observable } from 'rxjs';
+import { map, NEVER, type Observable } from 'rxjs';
 import type { CallContext, ListReply, ListRequest, NodeId, RowKey } from '@app/contracts';
 import { TokenBucket, type TokenBucketPolicy } from '@app/time';
 import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
-import { featuresKnown, featuresOnDemand, isTableInUse, UPDATES_FEATURE } from '../core/membership/features.js';
+import { featuresKnown, featuresOnDemand, FORMAT_9_FEATURE, isTableInUse, UPDATES_FEATURE } from '../core/membership/features.js';
+import { regionTagOf } from '../core/regions/region-tag.js';
 import { RowHasher } from '../core/row/row-header.js';
 import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
 import { type SystemRowOf, systemRowsIn } from '../core/row/system-rows.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { backgroundCall, type RowPeerPorts } from './ask-peer.js';
 import { dropLastBackupIfDamaged } from './backup/last-backup.js';
+import { DecreeVotes } from './conditions/decree-votes.js';
 import { ringOf } from './membership/cluster-view.js';
 import type { RegionTransport } from '../ports/region-transport.js';
 import { ANTI_ENTROPY_SETTINGS, AntiEntropy } from './repair/anti-entropy.js';
 import { ClusterMembers, type ClusterMembersPorts } from './membership/cluster-members.js';
 import { Coordinator } from './replication/coordinator.js';
+import type { CoordinatorPorts } from './replication/coordinator-ports.js';
+import { FORMAT_WITH_VOTES } from './storage/data-directory.js';
+import { failureOf } from './store-error.js';
 import { DynamicSnitch } from './replication/dynamic-snitch.js';
 import { DotMinter } from './rows/dot-minter.js';
 import { EpochOperations } from './membership/epoch-operations.js';
@@ -64,6 +69,7 @@ export interface Upcalls {
   readonly isDown: (node: NodeId) => boolean;
   readonly isSuspect: (node: NodeId) => boolean;
   readonly isDirectoryKnown: () => boolean;
+  readonly mayAcknowledge: () => boolean;
   readonly hasVote: SlotSync['hasVote'];
   readonly hasVoteForAll: SlotSync['hasVoteForAll'];
   readonly isSyncing: () => boolean;
@@ -79,6 +85,7 @@ export interface Upcalls {
   readonly onRowDamaged: (key: RowKey, isNew: boolean) => void;
   readonly onRowQuarantined: (key: RowKey) => void;
   readonly onHintDropped: (target: NodeId) => void;
+  readonly onDecreeOverdue: Coordinator['conditions']['finish'];
 }
 
 /** What every component may use: scheduling, fault containment, the tables, and requests to peers. */
@@ -177,6 +184,7 @@ interface RowLayer extends MembershipLayer {
   readonly room: ReplicaRoom;
   readonly admission: WriteAdmission;
   readonly roundTimes: RoundTimes;
+  readonly votes: DecreeVotes;
   readonly rebuild: RowRebuild;
   readonly summary: RowSummary;
   readonly listings: RowListings;
@@ -209,7 +217,14 @@ export function rowLayer(below: MembershipLayer): RowLayer {
   const walker = new TableWalker({ engine, scheduler, clock, contain: containment.contain });
   const rowPorts = { view, rows, clock, scheduler, walker, ask: calls.ask, hasTable };
   const listings = new RowListings({ ...rowPorts, hasher, hasVoteForAll: upcalls.hasVoteForAll });
-  const rebuild = new RowRebuild(rowPorts);
+  const votes = new DecreeVotes({
+    ...rowPorts,
+    engine,
+    digestKey: options.digestKey,
+    mayVote: (key) => upcalls.hasVote(key) && upcalls.mayAcknowledge() && !admission.isReadOnly,
+    onOverdue: upcalls.onDecreeOverdue,
+  });
+  const rebuild = new RowRebuild({ ...rowPorts, takeVotes: votes.take });
   const summary = new RowSummary(
     {
       engine,
@@ -229,7 +244,21 @@ export function rowLayer(below: MembershipLayer): RowLayer {
     },
     options.summary,
   );
-  return { ...below, rows, hasher, siblingRuleOf, minter, room, admission, roundTimes, rebuild, summary, listings, rowPorts };
+  return {
+    ...below,
+    rows,
+    hasher,
+    siblingRuleOf,
+    minter,
+    room,
+    admission,
+    roundTimes,
+    votes,
+    rebuild,
+    summary,
+    listings,
+    rowPorts,
+  };
 }
 
 /** Which peers are down, and which are slow. */
@@ -274,6 +303,7 @@ export function syncLayer(below: HealthLayer): SyncLayer {
       engine: options.engine,
       compressor: options.compressor,
       askSlots: calls.send,
+      takeVotes: below.votes.take,
       onSortedPage: () => {
         // A node that only gains slots still reports the counts of its others.
         if (slotSync.isAmnesic) summary.postponeCounts();
@@ -329,6 +359,11 @@ export function recoveryLayer(below: SyncLayer): RecoveryLayer {
     witnesses: () => view.witnesses,
     ask: calls.send,
     isAmnesic: () => slotSync.isAmnesic,
+    // A new cluster enters no epoch that would raise the format. A restored directory with updates does, and needs its own until then.
+    onNew() {
+      if (members.membership?.features?.includes(FORMAT_9_FEATURE) && options.recovery?.hasUpdates !== true)
+        failureOf(() => engine.raiseFormat(FORMAT_WITH_VOTES));
+    },
     forgetAll: (reason, record, settled) => {
       members.enterDoubt();
       slotSync.markUnsynced(allSlots(), reason, { beside: [record], settled });
@@ -400,6 +435,7 @@ function createScrubber(below: RecoveryLayer, handoff: HintedHandoff): Scrubber 
         members.rewriteRecords();
         slotSync.rewriteRecord();
         witness.rewriteRecords();
+        below.votes.rewriteRecords();
         if (view.membership?.regions !== undefined) roundTimes.rewriteRecord();
         dropLastBackupIfDamaged(engine);
       },
@@ -419,7 +455,8 @@ interface RequestLayer extends RepairLayer {
 export function requestLayer(below: RepairLayer): RequestLayer {
   const { options, upcalls, containment, tables, hasTable, hlc, latencies, calls, members, requestTable, requestUpdates } = below;
   const { rows, minter, admission, rebuild, rowPorts, detector, snitch, isDown, slotSync, witness, handoff } = below;
-  const { view, clock } = options;
+  const { operations, votes } = below;
+  const { view, clock, random } = options;
   const storeHints: HintedHandoff['storeHints'] = (node, key, deltas) => handoff.storeHints(node, key, deltas);
   const relayPorts = { clock, view, send: calls.send, isDown, storeHints };
   const confirmations = new WriteConfirmations(relayPorts, minter.actor);
@@ -436,9 +473,10 @@ export function requestLayer(below: RepairLayer): RequestLayer {
     relay,
     below.applyHints,
     (key) => rebuild.isBlocked(key),
+    votes,
   );
   const answers = new PeerAnswers(replica, members, hlc, clock, upcalls.pullReports, containment.contain);
-  const coordinator = new Coordinator({
+  const ports: CoordinatorPorts = {
     ...rowPorts,
     self: view.self,
     hlc,
@@ -464,6 +502,17 @@ export function requestLayer(below: RepairLayer): RequestLayer {
     hasRegions: () => view.membership?.regions !== undefined,
     shipping: upcalls.shipping,
     hedgeBudget: new TokenBucket(options.hedgeBudget ?? HEDGE_BUDGET),
+  };
+  const coordinator: Coordinator = new Coordinator(ports, {
+    random,
+    votes,
+    isActive: () => members.membership?.features?.includes(FORMAT_9_FEATURE) === true,
+    regionTag: regionTagOf(view.clusterId),
+    read: ({ table, row }, level, context) =>
+      operations
+        .run<ListReply>((call) => coordinator.list({ table, row, limit: 1, level }, context, call))
+        .pipe(map(({ achieved }) => achieved)),
+    commitChosen: (...write) => operations.run((call) => coordinator.commits.commitChosen(...write, call), true),
   });
   return { ...below, confirmations, relay, answers, coordinator };
 }

@@ -42,6 +42,7 @@ export function startParts(options: StoreNodeOptions, list: ListRows): NodeParts
     isDown: (node) => health.detector.isDown(node),
     isSuspect: (node) => health.detector.isSuspect(node),
     isDirectoryKnown: () => recovery.witness.isKnown,
+    mayAcknowledge: () => recovery.witness.mayAcknowledge,
     hasVote: (key) => sync.slotSync.hasVote(key),
     hasVoteForAll: (slots) => sync.slotSync.hasVoteForAll(slots),
     isSyncing: () => sync.slotSync.waitingSlots > 0,
@@ -69,6 +70,8 @@ export function startParts(options: StoreNodeOptions, list: ListRows): NodeParts
       parts.summary.changed(key, before, after, gains, growth);
       parts.watches.rowChanged(key);
       parts.waits.rowChanged(key);
+      const { agreement } = parts.coordinator.conditions;
+      if (agreement.proposers.size > 0) agreement.rowChanged(key);
       // Only a row that has moved to other nodes loses its context.
       if (parts.journals !== null && !isEmpty(after)) parts.journals.changed(key);
       if (after.itemCount < before.itemCount) parts.room.removals++;
@@ -83,6 +86,7 @@ export function startParts(options: StoreNodeOptions, list: ListRows): NodeParts
     },
     onRowQuarantined: (key) => rows.summary.damaged(key),
     onHintDropped: (target) => repair.antiEntropy.compareSoon(target),
+    onDecreeOverdue: (key, decree) => requests.coordinator.conditions.finish(key, decree),
   };
 
   const membership = membershipLayer(baseLayer(options, upcalls));
@@ -162,5 +166,6 @@ export function stopParts(parts: NodeParts): void {
   parts.handoff.stop();
   parts.confirmations.stop();
   parts.relay.stop();
+  parts.votes.stop();
   parts.rebuild.stop();
 }

@@ -162,7 +162,12 @@ export class StoreNode {
     this.#coordinate(request, context, (call) => this.#parts.coordinator.commits.commitAll(request, context, call), 'commit');
   commit = (request: CommitRequest, context: CallContext): Observable<CommitReply> =>
     invalid(request, checkRowRequest) ??
-    this.#coordinate(request, context, (call) => this.#parts.coordinator.commits.commit(request, context, call), 'commit');
+    this.#coordinate(
+      request,
+      context,
+      (call) => this.#parts.coordinator[request.decree === undefined ? 'commits' : 'conditions'].commit(request, context, call),
+      'commit',
+    );
 
   /**
    * Streams changes to this replica's copy of a row (row-watch.ts), and never completes. Fails with WATCH_LIMIT or

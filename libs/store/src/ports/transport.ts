@@ -2,6 +2,7 @@
 import type { Observable } from 'rxjs';
 import type { CallContext, NodeId, RingMember, RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
+import type { Dot } from '../core/causality/dot.js';
 import type { EpochDigest } from '../core/membership/epoch-digest.js';
 import type { Ballot, EpochName, VoteAnswer } from '../core/membership/epoch-vote.js';
 import type { DirectoryClaim } from '../core/sync/directory-claim.js';
@@ -45,7 +46,20 @@ export type RowRequestBody =
   /** Requests the data that the sender lacks. `knowledge` describes what the sender already has. */
   | { readonly kind: 'pull'; readonly knowledge: Uint8Array }
   /** Merges a difference into the row. The receiver replies once it is durable. */
-  | { readonly kind: 'push'; readonly difference: Uint8Array; readonly tracking?: WriteTracking | undefined };
+  | { readonly kind: 'push'; readonly difference: Uint8Array; readonly tracking?: WriteTracking | undefined }
+  | DecreeRequestBody;
+/** Phase 1 of Paxos for a conditional write, or phase 2 if it has a delta as its `value`. The receiver replies once its vote is durable. */
+export type DecreeRequestBody = {
+  readonly kind: 'decree';
+  readonly decree: Dot;
+  readonly ballot: Ballot;
+  readonly value?: Uint8Array;
+};
+/** The sender's votes in the undecided decrees of the rows that a sync asks for (decree-vote.ts). Absent if there are none. */
+interface WithDecreeVotes {
+  /** @internal */
+  readonly decreeVotes?: readonly Uint8Array[];
+}
 /** Accompanies a client's quorum write (write-relay.ts). */
 export interface WriteTracking {
   readonly serial: number;
@@ -137,6 +151,7 @@ export type PeerReply = Stamped & PeerReplyBody;
 export type PeerReplyBody =
   | { readonly kind: 'applied' }
   | { readonly kind: 'kept' }
+  | { readonly kind: 'voted'; readonly answer: VoteAnswer }
   /** All hints are durable except those whose indexes in the request are listed in `refused`. */
   | { readonly kind: 'taken'; readonly refused: readonly number[] }
   /** `isSyncing` tells a node at its disk reserve that this one lacks a vote for some rows. */
@@ -145,13 +160,13 @@ export type PeerReplyBody =
   /** `vote` is false if the row may lack acknowledged writes. The reply then does not count towards a quorum. */
   | { readonly kind: 'digest'; readonly vote: boolean; readonly digest: Uint8Array }
   /** `isKept` is false if the row is damaged, comes from a lost or old disk, or is still being transferred to this node. */
-  | {
+  | (WithDecreeVotes & {
       readonly kind: 'pulled';
       readonly vote: boolean;
       readonly isKept: boolean;
       readonly knowledge: Uint8Array;
       readonly difference: Uint8Array | null;
-    }
+    })
   | { readonly kind: 'pushed'; readonly vote: boolean; readonly knowledge: Uint8Array }
   /** The response defined in merkle-diff.ts, or null while the tree is still being built after startup. */
   | { readonly kind: 'tree'; readonly answer: Uint8Array | null }
@@ -162,7 +177,7 @@ export type PeerReplyBody =
    * the cause is not a lost, old or damaged disk. `isEmptied` is set if the node has lost its whole disk, and has not
    * synced the slots since.
    */
-  | {
+  | (WithDecreeVotes & {
       readonly kind: 'slots';
       readonly vote: boolean;
       readonly isKept: boolean;
@@ -170,9 +185,9 @@ export type PeerReplyBody =
       readonly isEmptied?: true;
       readonly rows: Uint8Array;
       readonly more: boolean;
-    }
+    })
   /** `leaves` is encoded by leaf-ranges.ts. It is null if the node has no usable tree, so that any leaf may differ. */
-  | {
+  | (WithDecreeVotes & {
       readonly kind: 'hashes';
       readonly vote: boolean;
       readonly isKept: boolean;
@@ -181,7 +196,7 @@ export type PeerReplyBody =
       readonly leaves: Uint8Array | null;
       /** The number of slots that the node holds. @internal */
       readonly slotCount: number;
-    }
+    })
   /**
    * `records` holds whole rows (stream-page.ts). `rows` lists the rows that must be pulled instead (leaf-rows.ts). `last` is the
    * row to resume after, or null if the ranges are complete.

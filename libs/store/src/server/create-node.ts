@@ -37,7 +37,7 @@ import { ServedBackups } from '../adapters/served-backups.js';
 import { WirePeerTransport } from '../adapters/wire-peer-transport.js';
 import { WireRegionTransport } from '../adapters/wire-region-transport.js';
 import { zstdCompressor } from '../adapters/zstd-compressor.js';
-import { allMembers, initialMembership } from '../core/membership/membership.js';
+import { allMembers, initialMembership, inLatestFormat } from '../core/membership/membership.js';
 import { checkLayout, type Survival } from '../core/ring/check-layout.js';
 import { digestKeyOf } from '../core/row/row-header.js';
 import type { TableSchema } from '../core/row/table-schema.js';
@@ -226,7 +226,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
   };
   const nodeOptions: StoreNodeOptions = {
     view,
-    founding: own === undefined ? null : initialMembership(members, replicationFactor, survive),
+    founding: own === undefined ? null : inLatestFormat(initialMembership(members, replicationFactor, survive)),
     seeds: members.map((member) => member.node),
     onMembers: reachPeers,
     engine,

@@ -75,7 +75,12 @@ function fill(cluster: TestCluster): void {
 function exercise(seed: number, directory: string, log: string[]): Set<string> {
   const random = new SeededRandom(seed);
   const scrub = { ...SCRUB_SETTINGS, startAfterMs: 0, passEveryMs: 5_000, hurriedBytesPerSecond: 1e7 };
-  const world = testRegions({ seed, regions: 1 + (seed % 2), roundTripMs: 4, cluster: { settings: { scrub } } });
+  const world = testRegions({
+    seed,
+    regions: 1 + (seed % 2),
+    roundTripMs: 4,
+    cluster: { settings: { scrub }, hasLatestFormat: true },
+  });
   const cluster = world.region('region-1');
   fill(cluster);
   const handlers = new Map(cluster.nodes.map((name) => [name, handlersOf(cluster, name, directory)]));

@@ -121,14 +121,13 @@ it('ships its last writes before a clean stop', async () => {
   expect(eu.node.rows.header(key).itemCount).toBe(1);
 }, 30_000);
 
-it('keeps a directory with a link or a store id from older releases, and rejects another store id', async () => {
+it('keeps the directory of a new cluster from older releases, and rejects another store id', async () => {
   const identityOf = (region: string): unknown => JSON.parse(readFileSync(path.join(root, region, 'identity.json'), 'utf8'));
   const [us, eu] = [await started('us'), await started('eu')];
-  expect(identityOf('us')).toMatchObject({ format: 3 });
+  await vi.waitFor(() => expect(['us', 'eu'].map(identityOf)).toMatchObject([{ format: 9 }, { format: 9 }]), 10_000);
   expect(identityOf('us')).not.toHaveProperty('storeId');
-  expect(identityOf('eu')).toMatchObject({ format: 5, storeId: 'us' });
+  expect(identityOf('eu')).toMatchObject({ storeId: 'us' });
   await link(us, eu);
-  expect(identityOf('us')).toMatchObject({ format: 5 });
   await expect(callAs({ role: 'store', storeId: 'eu' }, eu, PATTERNS.ring)).rejects.toThrow(
     errorWith('WIRE_HANDSHAKE_REFUSED', 'store-id'),
   );

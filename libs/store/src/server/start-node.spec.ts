@@ -82,7 +82,7 @@ it('[A7] has its Merkle tree and item counts at once after a clean stop', async 
 it('refuses data with a table that it lacks, and leaves it as it was', async () => {
   const withTags = [...TABLES, { name: 'tags', siblings: 'latest', maxItemsPerRow: 10, addedLater: true }] as const;
   const first = await started({ tables: withTags });
-  await vi.waitFor(() => expect(first.node.members.status().features.active).toEqual(['table tags']), 10_000);
+  await vi.waitFor(() => expect(first.node.members.status().features.active).toEqual(['data format 9', 'table tags']), 10_000);
   await write(first, 'milk');
   await first.stop();
   await expect(started()).rejects.toThrow(errorWith('STORE_FAILED', 'other-format', '(table tags)'));

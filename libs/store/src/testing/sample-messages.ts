@@ -9,11 +9,13 @@ import { readingAt } from '../core/causality/hybrid-logical-clock.js';
 import { encodeSeen, NOTHING_SEEN } from '../core/causality/seen-row.js';
 import { ByteWriter } from '../core/codec/byte-writer.js';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
+import { decreeActorOf, encodeProposal } from '../core/conditions/decree.js';
 import { encodeHint } from '../core/hints/hint-record.js';
 import { encodeMembership, membershipHash } from '../core/membership/membership-record.js';
 import { encodeRanges } from '../core/merkle/leaf-ranges.js';
 import { encodeLeafRows, encodeLeaves } from '../core/merkle/leaf-rows.js';
 import { encodeQuestion, type Ranges } from '../core/regions/range-diff.js';
+import { regionTagOf } from '../core/regions/region-tag.js';
 import { encodeShipment, encodeWrite } from '../core/regions/shipment.js';
 import { SLOT_COUNT } from '../core/ring/token-allocator.js';
 import { NOTHING_KNOWN } from '../core/row/causal-map.js';
@@ -62,6 +64,8 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
   };
   const fields = { item, dot, hlc, supersedes: [known], version: random.pick([null, versions.cell, ...Object.values(versions)]) };
   const delta = encoded(fields, encodeDelta);
+  const decree = { actor: decreeActorOf(item, regionTagOf(node.ring().clusterId)), counter: 1 + random.below(3) };
+  const proposal = encoded({ decree, delta }, encodeProposal);
   const session = { ...NOTHING_SEEN, context: context([known]), hlc, pending: [{ item, dot }] };
   const seen = encoded({ ...session, ...maybe({ region: 1, recent: [{ item, dot }] }) }, encodeSeen);
   const state = { context: context([dot]), voided: context([{ actor, counter: 5_000 }]) };
@@ -85,6 +89,7 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     ...maybe({ pending: delta }),
     ...maybe({ writtenAtMs: nowMs, writtenBeforeMs: nowMs }),
     ...maybe({ refreshAtMs: nowMs }),
+    ...maybe({ condition: { spareDot: dot, forLimits: true } }),
   };
   const pages = [
     { everyRegion: true },
@@ -111,6 +116,7 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     digest: key,
     pull: { ...key, knowledge },
     push: { ...key, difference, ...tracking },
+    decree: { ...key, decree, ballot, ...maybe({ value: delta }) },
     hints: { hints: [encoded({ key, delta }, encodeHint)] },
     tree: { from, question: encoded([1, 1, 1], varints) },
     leaves: { from, leaves, after, lag: 1 },
@@ -165,7 +171,10 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     [PATTERNS.prepare]: withKinds(operations).map((operation) => binary(PREPARE, { ...write, operation })),
     [PATTERNS.prepareBatch]: [{ ...row, add: newItems, remove: ['four'], ...maybe({ refreshAtMs: nowMs }) }],
     [PATTERNS.prepareAll]: [{ ...row, items: newItems, onlyIfNew: false }],
-    [PATTERNS.commit]: [binary(COMMIT, { ...row, delta })],
+    [PATTERNS.commit]: [
+      binary(COMMIT, { ...row, delta }),
+      binary(COMMIT, { ...row, delta: proposal, decree: random.pick(['take', 'close']) }),
+    ],
     [PATTERNS.commitAll]: [{ ...row, deltas: [delta] }],
     [PATTERNS.watch]: [{ ...key, ...maybe({ seen }), ...maybe({ atLeast: seen }) }],
     [PATTERNS.count]: [{ table: key.table, item }],

@@ -5,7 +5,7 @@
 import { assert, nodeId, zoneId, type RingMember, PLATFORM_SYSTEM_ROWS, STORED_TABLES } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import { zstdCompressor } from '../adapters/zstd-compressor.js';
-import { initialMembership, type Membership } from '../core/membership/membership.js';
+import { initialMembership, inLatestFormat, type Membership } from '../core/membership/membership.js';
 import { digestKeyOf } from '../core/row/row-header.js';
 import { RowKeys } from '../core/row/row-keys.js';
 import type { TableSchema } from '../core/row/table-schema.js';
@@ -46,6 +46,8 @@ export interface TestClusterOptions {
   readonly mayIdle?: boolean;
   /** Whether each machine remembers its directory outside its disk, as a host does. Default: false. */
   readonly remembersDirectories?: boolean;
+  /** Whether the cluster decides conditional writes, as a new one does. Default: false, as after an upgrade. */
+  readonly hasLatestFormat?: boolean;
   /** Makes the cluster one of several regions (test-regions.ts). `seed` is then ignored. */
   readonly site?: Site;
 }
@@ -135,6 +137,7 @@ export class TestMachines {
     engine = {},
     mayIdle = false,
     remembersDirectories = false,
+    hasLatestFormat = false,
     site,
   }: TestClusterOptions = {}) {
     this.#settings = settings;
@@ -160,7 +163,8 @@ export class TestMachines {
         weight: 1,
       })),
     );
-    this.founding = initialMembership(members, replicationFactor, survive);
+    const first = initialMembership(members, replicationFactor, survive);
+    this.founding = hasLatestFormat ? inLatestFormat(first) : first;
     for (const member of members) this.#machines.set(member.node, new Machine(member, this.clock, this.random));
     for (const name of this.#machines.keys()) this.start(name);
     // New nodes start serving once their witnesses have recorded them, which takes a few milliseconds.

@@ -99,6 +99,12 @@ export class CausalContext {
     return index < 0 ? 0 : this.ranges[index]!.at(-1)!;
   }
 
+  /** Returns the counter up to which the actor has no gap, or 0. @internal */
+  contiguous(actor: ActorId): number {
+    const [from, to] = this.intervalsOf(actor);
+    return from === 1 ? to! : 0;
+  }
+
   with({ actor, counter }: Dot): CausalContext {
     const { actors, ranges, packed } = this;
     if (packed !== null) {

@@ -83,6 +83,7 @@ const prepare: Case<PrepareRequest, PrepareReply> = {
     writtenAtMs: fc.constant(undefined),
     writtenBeforeMs: fc.constant(undefined),
     refreshAtMs: fc.constant(undefined),
+    condition: fc.constant(undefined),
   }),
   reply: messageOf<PrepareReply>({
     ...rowReply,
@@ -90,12 +91,13 @@ const prepare: Case<PrepareRequest, PrepareReply> = {
     item: fc.option(item),
     isLimited: fc.constant(undefined),
     knowsLimits: fc.constant(undefined),
+    found: fc.constant(undefined),
   }),
 };
 const commit: Case<CommitRequest, CommitReply> = {
   codec: COMMIT,
-  request: messageOf<CommitRequest>({ ...rowRequest, delta: bytes }),
-  reply: messageOf<CommitReply>(rowReply),
+  request: messageOf<CommitRequest>({ ...rowRequest, delta: bytes, decree: fc.constant(undefined) }),
+  reply: messageOf<CommitReply>({ ...rowReply, isLost: fc.constant(undefined) }),
 };
 const list: Case<ListRequest, ListReply> = {
   codec: LIST,

@@ -29,7 +29,10 @@ import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { OptionalFields, type AllFields } from './optional-fields.js';
 import { packItems, unpackItems } from './packed-list.js';
-import { decodeChanges, encodeChanges } from '../row/delta.js';
+import type { Dot } from '../causality/dot.js';
+import { decodeChanges, decodeDot, encodeChanges, encodeDot } from '../row/delta.js';
+
+const DECREES = ['take', 'close'] as const;
 
 /** Add new fields of these messages here, as described in optional-fields.ts. */
 export const LATER_FIELDS = {
@@ -51,12 +54,24 @@ export const LATER_FIELDS = {
       'refreshAtMs',
       (writer, dateMs) => writer.varint(dateMs),
       (reader) => reader.varint(),
-    ),
+    )
+    .add(5, 'condition', writeCondition, readCondition),
   prepareReply: new OptionalFields<PrepareReply>()
     .add(1, 'isLimited', writeTrue, readTrue)
-    .add(2, 'knowsLimits', writeTrue, readTrue),
-  commitRequest: new OptionalFields<CommitRequest>(),
-  commitReply: new OptionalFields<CommitReply>(),
+    .add(2, 'knowsLimits', writeTrue, readTrue)
+    .add(
+      3,
+      'found',
+      (writer, { item }) => writeItem(writer, item),
+      (reader) => ({ item: readItem(reader) }),
+    ),
+  commitRequest: new OptionalFields<CommitRequest>().add(
+    1,
+    'decree',
+    (writer, decree) => writer.u8(DECREES.indexOf(decree)),
+    (reader) => reader.oneOf(DECREES),
+  ),
+  commitReply: new OptionalFields<CommitReply>().add(1, 'isLost', writeTrue, readTrue),
   listRequest: new OptionalFields<ListRequest>()
     .add(1, 'fromEnd', writeTrue, readTrue)
     .add(2, 'before', writePlace, (reader) => readPlace(reader)!)
@@ -121,6 +136,7 @@ export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
         writtenAtMs: undefined,
         writtenBeforeMs: undefined,
         refreshAtMs: undefined,
+        condition: undefined,
       }),
     ),
   encodeReply: (reply) => {
@@ -139,6 +155,7 @@ export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
         delta: readOptionalBytes(reader) ?? null,
         item: readItem(reader),
         isLimited: undefined,
+        found: undefined,
         knowsLimits: undefined,
       }),
     ),
@@ -160,6 +177,7 @@ export const COMMIT: MessageCodec<CommitRequest, CommitReply> = {
         level: readLevel(reader),
         seen: readOptionalBytes(reader),
         delta: reader.bytes(),
+        decree: undefined,
       }),
     ),
   encodeReply: (reply) => {
@@ -170,7 +188,7 @@ export const COMMIT: MessageCodec<CommitRequest, CommitReply> = {
   },
   decodeReply: (payload) =>
     readMessage(payload, 'WIRE_PROTOCOL', (reader) =>
-      LATER_FIELDS.commitReply.read(reader, { achieved: readAchieved(reader), seen: reader.bytes() }),
+      LATER_FIELDS.commitReply.read(reader, { achieved: readAchieved(reader), seen: reader.bytes(), isLost: undefined }),
     ),
 };
 
@@ -435,6 +453,18 @@ function readItem(reader: ByteReader): Item | null {
     value: reader.bytes(),
     writtenAtMs: reader.varint(),
   } satisfies AllFields<Item>;
+}
+
+type Condition = NonNullable<PrepareRequest['condition']>;
+
+function writeCondition(writer: ByteWriter, { forLimits, spareDot }: Condition): void {
+  writer.u8(forLimits ? 1 : 0);
+  writer.u8(spareDot === undefined ? 0 : 1);
+  if (spareDot !== undefined) encodeDot(spareDot as Dot, writer);
+}
+
+function readCondition(reader: ByteReader): AllFields<Condition> {
+  return { forLimits: isNext(reader) || undefined, spareDot: isNext(reader) ? decodeDot(reader) : undefined };
 }
 
 type Place = NonNullable<ListRequest['after']>;

@@ -20,6 +20,12 @@ export const UPDATES_FEATURE = 'field updates';
 /** Activated only by the first upsert, together with UPDATES_FEATURE. */
 export const UPSERTS_FEATURE = 'upserts';
 
+/**
+ * Data format 9: the votes on conditional writes (node/conditions). A new cluster has it from the start, and an upgraded one gets it
+ * only from its operator. Everything that this release adds to the format belongs to this one feature.
+ */
+export const FORMAT_9_FEATURE = 'data format 9';
+
 /** The features that add a kind of delta. */
 export const DELTA_FEATURES: readonly string[] = [UPDATES_FEATURE, UPSERTS_FEATURE];
 
@@ -28,7 +34,7 @@ export const featureOf = (delta: Delta): string | null =>
   hasFields(delta) ? (isUpdate(delta) ? UPDATES_FEATURE : UPSERTS_FEATURE) : null;
 
 /** Features of the store itself. Once a name has been released, its meaning must never change. */
-export const OWN_FEATURES: readonly string[] = [REGIONS_FEATURE, WORKERS_FEATURE];
+export const OWN_FEATURES: readonly string[] = [REGIONS_FEATURE, WORKERS_FEATURE, FORMAT_9_FEATURE];
 
 interface TableNames {
   readonly name: string;

@@ -11,7 +11,7 @@
  */
 import type { NodeId, ReasonCode, RingMember } from '@app/contracts';
 import { checkLayout, type Survival } from '../ring/check-layout.js';
-import { WORKERS_FEATURE } from './features.js';
+import { FORMAT_9_FEATURE, WORKERS_FEATURE } from './features.js';
 import { hostOf, hostsIn, withWorkers, type Worker, workersIn } from './hosts.js';
 
 /**
@@ -108,6 +108,9 @@ export function initialMembership(
   const entry: HistoryEntry = { epoch: 1, what, by: 'configuration', beganAtMs: atMs, outcome: 'done', endedAtMs: atMs };
   return { epoch: 1, replicationFactor, survive, members: sorted(members), next: null, history: [entry] };
 }
+
+/** Returns the first epoch of a new cluster, which has the latest data format from the start. */
+export const inLatestFormat = (first: Membership): Membership => ({ ...first, features: [FORMAT_9_FEATURE] });
 
 /** @param advertised returns a member with its current address, which may differ from the recorded one */
 export function beginChange(

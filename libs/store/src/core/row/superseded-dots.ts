@@ -12,6 +12,7 @@
 import { distinctDots, dotText, type Dot } from '../causality/dot.js';
 import { isRemovalMarker } from '../causality/seen-batch.js';
 import type { SeenRow } from '../causality/seen-row.js';
+import { isDecree } from '../conditions/decree.js';
 import { hasSeen, type RowKnowledge } from './causal-map.js';
 import { isCell, isCreation, isPlace, isUpdate, type Delta, type LiveDelta } from './delta.js';
 import { basesOf, cellOf, isOnAny } from './field-updates.js';
@@ -104,6 +105,7 @@ function dotsOf(versions: readonly LiveDelta[], others: readonly Dot[], read: Ro
   );
 }
 
-const unseen = (dots: readonly Dot[], read: RowKnowledge): Dot[] => dots.filter((dot) => !hasSeen(read, dot));
+/** Only the delta that was chosen for a decree may name it (F51). */
+const unseen = (dots: readonly Dot[], read: RowKnowledge): Dot[] => dots.filter((dot) => !hasSeen(read, dot) && !isDecree(dot));
 
 const withAll = (dots: Dot[], more: readonly Dot[]): Dot[] => (more.length === 0 ? dots : distinctDots([...dots, ...more]));

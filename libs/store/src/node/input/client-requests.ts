@@ -31,11 +31,13 @@ import {
   WAIT_ROWS_MAX,
   type WaitRequest,
 } from '@app/contracts';
+import type { Dot } from '../../core/causality/dot.js';
 import { MAX_PHYSICAL_MS } from '../../core/causality/hybrid-logical-clock.js';
+import { isDecree } from '../../core/conditions/decree.js';
 import { SLOT_COUNT } from '../../core/ring/token-allocator.js';
 import { VALUE_MAX_BYTES } from '../../core/row/table-schema.js';
 import { checkValueSize, valueTooLarge } from './client-state.js';
-import { check, checkItem, checkRowKey, isId, isInteger, isList, isRowKey, isText } from './fields.js';
+import { check, checkItem, checkRowKey, isId, isInteger, isList, isRowKey, isText, isWellFormedDot } from './fields.js';
 
 export const LIST_LIMIT_MAX = 500;
 const SCAN_LIMIT_MAX = 1_000;
@@ -88,6 +90,7 @@ export function checkPrepare(request: PrepareRequest): void {
   checkItem(item);
   if (writtenBeforeMs !== undefined) check(isInteger(writtenBeforeMs), 'writtenBeforeMs must be a whole number');
   if (request.refreshAtMs !== undefined) checkRefresh(request.refreshAtMs);
+  if (request.condition !== undefined) checkCondition(request.condition);
   switch (operation?.kind) {
     case 'add':
       checkNewItem({ item, value: operation.value, writtenAtMs });
@@ -104,6 +107,12 @@ export function checkPrepare(request: PrepareRequest): void {
     default:
       check(operation?.kind === 'remove', 'an operation must be an add, a remove, a move or an update');
   }
+}
+
+function checkCondition(condition: NonNullable<PrepareRequest['condition']>): void {
+  check(typeof condition === 'object' && condition !== null, 'a condition must be an object');
+  const dot = condition.spareDot as Dot | undefined;
+  check(dot === undefined || (isWellFormedDot(dot) && !isDecree(dot)), 'the spare dot is invalid');
 }
 
 function checkPlacement(placement: Placement): void {

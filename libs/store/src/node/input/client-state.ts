@@ -21,7 +21,7 @@ const POSITION = new RegExp(`^[0-9A-Za-z]{0,${POSITION_LENGTH_MAX - 1}}[1-9A-Za-
 /** The separators in the key of an order index entry (row-keys.ts). */
 const ORDER_KEY_BYTES = 4;
 
-const isDot = ({ counter }: Dot): boolean => counter >= 1 && counter <= COUNTER_MAX;
+export const isDot = ({ counter }: Dot): boolean => counter >= 1 && counter <= COUNTER_MAX;
 const areDots = (dots: readonly Dot[]): boolean => dots.length <= DOTS_MAX && dots.every(isDot);
 /** The counter of a marker is a timestamp. */
 const isPendingDot = ({ item, dot }: PendingDot): boolean => item === ANY_ITEM || isDot(dot);

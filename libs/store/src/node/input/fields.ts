@@ -4,6 +4,7 @@
  * mechanisms rely on these checks: an assertion that input can reach is a bug (server/extreme-messages.spec.ts).
  */
 import { ID_PATTERN, type RowKey, TriptychError } from '@app/contracts';
+import { COUNTER_MAX, type Dot } from '../../core/causality/dot.js';
 import { isRowName } from '../../core/row/row-keys.js';
 import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 
@@ -21,6 +22,10 @@ export const isInteger = (value: unknown, min = 0, max = Number.MAX_SAFE_INTEGER
 export const isText = (value: unknown, maxLength: number): boolean => typeof value === 'string' && value.length <= maxLength;
 
 export const isId = (value: unknown): boolean => typeof value === 'string' && ID_PATTERN.test(value);
+
+export const isHex = (value: unknown): boolean => typeof value === 'string' && /^[0-9a-f]{16}$/.test(value);
+
+export const isWellFormedDot = (dot: Dot): boolean => isHex(dot?.actor) && isInteger(dot.counter, 1, COUNTER_MAX);
 
 export const isBytes = (value: unknown, maxLength = Infinity): boolean =>
   value instanceof Uint8Array && value.length <= maxLength;

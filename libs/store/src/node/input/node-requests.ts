@@ -8,6 +8,7 @@ import { type BackupRequest, PIECE_MAX_BYTES } from '../../core/backup/backup-me
 import { HISTORY_MARKS_MAX_COUNT, LOCATION_MAX_LENGTH } from '../../core/backup/history-record.js';
 import type { Mark } from '../../core/backup/mark.js';
 import { PARTS_MAX_COUNT, type RestoreRequest, type RowPart } from '../../core/backup/restore-messages.js';
+import { PROPOSAL_MAX_BYTES } from '../../core/conditions/decree.js';
 import type { Ballot, EpochName } from '../../core/membership/epoch-vote.js';
 import { decodeMembership } from '../../core/membership/membership-record.js';
 import { decodeRanges } from '../../core/merkle/leaf-ranges.js';
@@ -16,12 +17,13 @@ import { answerDiff } from '../../core/merkle/merkle-diff.js';
 import { EMPTY_HASH, LEAF_COUNT } from '../../core/merkle/merkle-tree.js';
 import { answerQuestion } from '../../core/regions/range-diff.js';
 import { SLOT_COUNT } from '../../core/ring/token-allocator.js';
+import { decodeDelta } from '../../core/row/delta.js';
 import { decodeKnowledge } from '../../core/row/row-difference.js';
 import { decodeSlots } from '../../core/sync/unsynced-slots.js';
 import type { RegionRequest } from '../../ports/region-transport.js';
 import { MAX_VALUE_BYTES } from '../../ports/storage-engine.js';
 import type { PeerRequest, WriteTracking } from '../../ports/transport.js';
-import { check, decoded, isBytes, isId, isInteger, isList, isRowKey, isText } from './fields.js';
+import { check, decoded, isBytes, isHex, isId, isInteger, isList, isRowKey, isText, isWellFormedDot } from './fields.js';
 
 /** A new kind of request does not compile without an entry. */
 type Checks<Request extends { readonly kind: string }> = {
@@ -38,7 +40,6 @@ const HOST_MAX_LENGTH = 255;
 const decodes = (bytes: Uint8Array, decode: (bytes: Uint8Array) => unknown): boolean =>
   decoded('a field of the request', bytes, decode) !== undefined;
 const emptyHash = (): Uint8Array => EMPTY_HASH;
-const isHex = (value: unknown): boolean => typeof value === 'string' && /^[0-9a-f]{16}$/.test(value);
 const isCursor = (after: RowKey | null): boolean => after === null || isRowKey(after);
 const areSerials = (serials: readonly number[]): boolean =>
   Array.isArray(serials) && serials.length <= ELEMENTS_MAX && serials.every(Number.isSafeInteger);
@@ -79,6 +80,12 @@ const PEER: Checks<PeerRequest> = {
   digest: isRowKey,
   pull: isRowKey,
   push: (request) => isRowKey(request) && isTracking(request.tracking),
+  decree: (request) =>
+    isRowKey(request) &&
+    isWellFormedDot(request.decree) &&
+    isBallot(request.ballot) &&
+    request.ballot.round > 0 &&
+    (request.value === undefined || (isBytes(request.value, PROPOSAL_MAX_BYTES) && decodes(request.value, decodeDelta))),
   hints: ({ hints }) => isList(hints, ELEMENTS_MAX, isBytes),
   tree: ({ from, question }) => isId(from) && decodes(question, (bytes) => answerDiff({ hash: emptyHash }, bytes)),
   leaves: ({ from, leaves, after, lag = 0 }) =>

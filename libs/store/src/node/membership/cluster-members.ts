@@ -19,6 +19,7 @@ import { slotsGained, type ClusterView } from './cluster-view.js';
 import { EpochAgreement, type AskMember } from './epoch-agreement.js';
 import { EpochKeeper } from './epoch-keeper.js';
 import { FeatureActivation, type FeatureStatus } from './feature-activation.js';
+import { finishUpgrade } from './finish-upgrade.js';
 import { Gossip, type GossipStats } from './gossip.js';
 import { MemberChanges, type ChangeAnswer } from './member-changes.js';
 
@@ -154,6 +155,10 @@ export class ClusterMembers {
   /** See FeatureActivation. */
   findLacking(feature: string, settle: (lacking: readonly NodeId[]) => void): void {
     this.#activation.findLacking(feature, settle);
+  }
+
+  finishUpgrade(by: string, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
+    finishUpgrade(this, { by, atMs: this.ports.clock.wallMs(), timeoutMs }, settle);
   }
 
   cancelChange(timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {

@@ -23,7 +23,7 @@ import {
   type Vote,
   type VoteAnswer,
 } from '../../core/membership/epoch-vote.js';
-import { UPDATES_FEATURE, UPSERTS_FEATURE, WORKERS_FEATURE } from '../../core/membership/features.js';
+import { FORMAT_9_FEATURE, UPDATES_FEATURE, UPSERTS_FEATURE, WORKERS_FEATURE } from '../../core/membership/features.js';
 import { allMembers, type Membership } from '../../core/membership/membership.js';
 import { decodeMembership, encodeMembership, membershipHash } from '../../core/membership/membership-record.js';
 import { nodeKey } from '../../core/row/row-keys.js';
@@ -34,6 +34,7 @@ import {
   FORMAT_WITH_REGIONS,
   FORMAT_WITH_UPDATES,
   FORMAT_WITH_UPSERTS,
+  FORMAT_WITH_VOTES,
   FORMAT_WITH_WORKERS,
 } from '../storage/data-directory.js';
 import { diskFull, rethrowViolation } from '../store-error.js';
@@ -244,6 +245,7 @@ export class EpochKeeper {
 }
 
 function formatFor({ features, regions }: Membership): number {
+  if (features?.includes(FORMAT_9_FEATURE) === true) return FORMAT_WITH_VOTES;
   if (features?.includes(UPSERTS_FEATURE) === true) return FORMAT_WITH_UPSERTS;
   if (features?.includes(UPDATES_FEATURE) === true) return FORMAT_WITH_UPDATES;
   if (features?.includes(WORKERS_FEATURE) === true) return FORMAT_WITH_WORKERS;

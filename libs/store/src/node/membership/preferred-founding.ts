@@ -4,6 +4,9 @@
  * Nodes in different epochs reject each other's requests, so they must agree on one. All nodes switch to the epoch with the
  * strictest `survive` value, and the lowest hash breaks a tie.
  *
+ * An epoch without features comes first. A node that has lost its disk takes its cluster for a new one, and must not give the latest
+ * data format to a cluster that an earlier release has bootstrapped.
+ *
  * The candidate epochs have the same members and ring positions, so no row changes replicas. When a node switches, it keeps its
  * vote on the next epoch. Each node therefore has a single vote across all candidates, so the cluster cannot decide two different
  * next epochs (row model, F18).
@@ -24,6 +27,7 @@ const STRICTNESS: Readonly<Record<Survival, number>> = { nothing: 0, node: 1, zo
 export function isPreferredFounding(other: Epoch, own: Epoch): boolean {
   const [theirs, ours] = [other.membership, own.membership];
   if (!mayPreferFounding(other, { epoch: ours.epoch, hash: own.hash }) || placementOf(theirs) !== placementOf(ours)) return false;
+  if ((theirs.features === undefined) !== (ours.features === undefined)) return theirs.features === undefined;
   const stricter = STRICTNESS[theirs.survive] - STRICTNESS[ours.survive];
   return stricter > 0 || (stricter === 0 && other.hash < own.hash);
 }

@@ -73,6 +73,8 @@ export interface WitnessPorts {
    * missing record proves nothing.
    */
   readonly isAmnesic: () => boolean;
+  /** Called before a new directory is confirmed. */
+  readonly onNew?: () => void;
   readonly forgetAll: (reason: 'lost-disk' | 'old-disk', record: Mutation, settled: (error?: Error) => void) => void;
 }
 
@@ -272,6 +274,7 @@ export class Witness {
     const isVouchedFor = counted(peers) >= needed && counted(witnesses) >= halfOf(witnesses);
     if (!isVouchedFor && !peers.every((peer) => this.#answers.has(peer))) return;
     this.#isDeciding = true;
+    if (isNew) this.ports.onNew?.();
     // After an accepted loss, the former directory must count as an old disk if it returns.
     const generation = isNew ? (this.ports.memory?.last?.generation ?? 0) + 1 : this.#record.generation;
     this.#write({ ...this.#record, generation, state: 'confirmed' }, () => this.#settleStatus(isNew ? 'new' : 'healthy'));

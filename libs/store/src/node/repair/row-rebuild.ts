@@ -16,7 +16,8 @@ import type { Cancel } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { decodeDifference, encodeKnowledge, type RowDifference } from '../../core/row/row-difference.js';
 import type { ClusterView } from '../membership/cluster-view.js';
-import { backgroundCall, type RowPeerPorts } from '../ask-peer.js';
+import { backgroundCall, type RowPeerPorts, type SettleReply } from '../ask-peer.js';
+import type { DecreeVotes } from '../conditions/decree-votes.js';
 import { rowId } from '../rows/row-records.js';
 import { isContained } from '../containment.js';
 
@@ -25,6 +26,7 @@ const PULL_TIMEOUT_MS = 5_000;
 
 export interface RowRebuildPorts extends RowPeerPorts {
   readonly view: Pick<ClusterView, 'placementOf' | 'replicationFactor'>;
+  readonly takeVotes: DecreeVotes['take'];
 }
 
 export class RowRebuild {
@@ -165,9 +167,9 @@ export class RowRebuild {
     if (needed.votes === 0 || (needed.all && sources.length === 0)) return done();
     const source = sources.shift();
     if (source === undefined) return fail();
-    const { rows, ask, clock } = this.ports;
+    const { rows, ask, clock, takeVotes } = this.ports;
     const context = backgroundCall(clock, 'row-rebuild', PULL_TIMEOUT_MS);
-    ask(source, key, { kind: 'pull', knowledge: encodeKnowledge(rows.header(key)) }, context, (reply, rejection) => {
+    const merge: SettleReply = (reply, rejection) => {
       this.#noteIfBlocked(key, rejection);
       if (reply?.kind !== 'pulled' || !(reply.vote || reply.isKept))
         return this.#pullFrom(key, sources, { ...needed, all: false }, fail, done);
@@ -186,6 +188,9 @@ export class RowRebuild {
         const isWhole = difference.kind === 'snapshot' || !difference.isPartial;
         this.#pullFrom(key, sources, isWhole ? taken : needed, fail, done);
       });
-    });
+    };
+    ask(source, key, { kind: 'pull', knowledge: encodeKnowledge(rows.header(key)) }, context, (reply, rejection) =>
+      takeVotes(reply?.kind === 'pulled' ? reply.decreeVotes : undefined, (error) => merge(error ? null : reply, rejection)),
+    );
   }
 }

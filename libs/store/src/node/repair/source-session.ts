@@ -4,12 +4,14 @@ import type { NodeId, RowKey } from '@app/contracts';
 import type { Cancel, RateLimit } from '@app/time';
 import type { PeerReply, RowRequestBody, SlotsRequestBody, StreamRequestBody } from '../../ports/transport.js';
 import { backgroundCall, type RowPeerPorts, type SendToPeer, type SettleReply } from '../ask-peer.js';
+import type { DecreeVotes } from '../conditions/decree-votes.js';
 import { failureOf } from '../store-error.js';
 import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface SourceSessionPorts extends RowPeerPorts {
   readonly scheduler: Scheduler;
   readonly askSlots: SendToPeer<SlotsRequestBody | StreamRequestBody>;
+  readonly takeVotes: DecreeVotes['take'];
 }
 
 /** Totals since the node started. */
@@ -57,7 +59,9 @@ export class SourceSession {
     const settle: SettleReply = (reply) => {
       if (reply !== null && 'isKept' in reply && !reply.isKept) this.hasKept = false;
       if (reply !== null && 'isEmptied' in reply) this.isEmptied = true;
-      this.#replied(reply, onReply);
+      if (reply === null || !('decreeVotes' in reply)) return this.#replied(reply, onReply);
+      // The reply is handled in a later step, because the tree must not be read inside an engine callback.
+      this.ports.takeVotes(reply.decreeVotes, (error) => this.after(0, () => this.#replied(error ? null : reply, onReply)));
     };
     this.#calls.add(this.ports.askSlots(this.source, body, this.#context(), settle));
   }

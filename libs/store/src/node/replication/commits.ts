@@ -87,6 +87,12 @@ export class Commits {
     this.#replicate(call, namesOf(key), deltas, 'QUORUM', null, context, () => null, 'region');
   }
 
+  /** Commits the delta that has won a decree (conditional-writes.ts). */
+  commitChosen(key: RowKey, delta: Delta, level: ConsistencyLevel, context: CallContext, call: ClientCall<Achieved>): void {
+    this.ports.checkWritable(key);
+    this.#replicate(call, namesOf(key), [delta], level, null, context, (achieved) => achieved, 'chosen');
+  }
+
   #replicate<T>(
     call: ClientCall<T>,
     key: RowKey,
@@ -95,11 +101,12 @@ export class Commits {
     spares: readonly NodeId[] | null,
     context: CallContext,
     reply: (achieved: Achieved, isOnQuorum: boolean) => T,
-    origin: 'client' | 'import' | 'region' = 'client',
+    origin: 'client' | 'chosen' | 'import' | 'region' = 'client',
   ): void {
     if (deltas.some(hasFields)) requireUpdates(this.ports, key.table, deltas.some(isCreation));
     const placement = placementOf(this.ports, key);
-    this.ports.admission.checkRoom(key, level, deltas.some(deltaAddsData));
+    // A chosen delta was admitted before its ballot, and holds up its lane until it is stored.
+    if (origin !== 'chosen') this.ports.admission.checkRoom(key, level, deltas.some(deltaAddsData));
     const shipping = this.ports.shipping();
     const isShipped = origin !== 'region' && shipping.needsShipping(key, deltas);
     const { hlc, clock } = this.ports;
@@ -114,7 +121,7 @@ export class Commits {
       required,
       spares,
       // Only client writes can be abandoned, and relaying a slow import would only slow it down further.
-      isTracked: origin === 'client',
+      isTracked: origin === 'client' || origin === 'chosen',
       onTaken: isShipped ? () => shipping.ship(key, deltas) : undefined,
     };
     const write = new QuorumWrite(this.ports, plan, context, (settled) => {

@@ -37,6 +37,7 @@ import { deltasOf, encodeBatch } from '../../core/row/prepared-batch.js';
 import { lastWrittenAtMs } from '../../core/row/refresh.js';
 import { namesOf } from '../../core/row/row-names.js';
 import { endingWith } from '../../core/row/superseded-dots.js';
+import { ConditionalWrites, type ConditionPorts } from '../conditions/conditional-writes.js';
 import { decodeRequestSeen } from '../input/client-state.js';
 import { BatchPreparation, type BatchRead } from './batch-preparation.js';
 import type { ClientCall } from './client-call.js';
@@ -52,7 +53,7 @@ import {
   sparesOf,
 } from './coordinator-ports.js';
 import { Reads } from './reads.js';
-import { DeltaPreparation, foundItem, readsItemFirst, type FoundItem } from './delta-preparation.js';
+import { DeltaPreparation, foundItem, readsItemFirst, type FoundItem, type PreparedWrite } from './delta-preparation.js';
 import type { QuorumAnswer } from './quorum-read.js';
 import { filterOf, pendingOf, resolveRead, refuseLevel, resolveWrite, type ResolvedRequest } from './resolved-request.js';
 import { notSynced, type Page } from '../rows/row-records.js';
@@ -61,12 +62,17 @@ import { prepareUpdate } from './update-preparation.js';
 
 export class Coordinator {
   readonly commits: Commits;
+  readonly conditions: ConditionalWrites;
   readonly #reads: Reads;
   readonly #preparation: DeltaPreparation;
   readonly #batches: BatchPreparation;
 
-  constructor(private readonly ports: CoordinatorPorts) {
+  constructor(
+    private readonly ports: CoordinatorPorts,
+    conditions: ConditionPorts,
+  ) {
     this.commits = new Commits(ports);
+    this.conditions = new ConditionalWrites({ ...ports, ...conditions });
     this.#reads = new Reads(ports);
     this.#preparation = new DeltaPreparation(ports);
     this.#batches = new BatchPreparation(ports.rows, this.#preparation);
@@ -145,16 +151,26 @@ export class Coordinator {
     // Later writes must be dated after the limit. The read below passes this time on to the other replicas.
     if (request.writtenBeforeMs !== undefined)
       this.ports.hlc.observe(readingAt(request.writtenBeforeMs), this.ports.clock.wallMs());
+    const prepareDelta = (found: FoundItem | null, latest?: readonly LiveDelta[]): PreparedWrite =>
+      operation.kind === 'update'
+        ? prepareUpdate(this.ports, this.#preparation, request, operation, resolved, pending, found!)
+        : this.#preparation.prepare(request, resolved, pending, found, latest);
     const answer = (found: FoundItem | null, { achieved, seen: before }: ReplyBasis, latest?: readonly LiveDelta[]): void => {
-      const { delta, item } =
-        operation.kind === 'update'
-          ? prepareUpdate(this.ports, this.#preparation, request, operation, resolved, pending, found!)
-          : this.#preparation.prepare(request, resolved, pending, found, latest);
+      const { delta, item } = prepareDelta(found, latest);
       const after = delta === null ? before : seenAfterPrepare(before, delta, found?.item === null);
       const reply = { achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item };
       if (request.refreshAtMs !== undefined) return call.answer({ ...reply, knowsLimits: true });
       call.answer(request.writtenBeforeMs === undefined ? reply : { ...reply, isLimited: true });
     };
+    const readValue = (): readonly LiveDelta[] => this.ports.rows.versions(request, request.item);
+    if (request.condition !== undefined) {
+      this.conditions.checkLevel(level);
+      return this.#reads.read(call, request, resolved, level, context, readValue, (read) => {
+        const [found, basis] = [foundItem(read.value, read.row, resolved.schema), this.#basisOf(resolved, read)];
+        const proposed = this.conditions.propose(request, found, basis, () => prepareDelta(found, found.versions));
+        return proposed === null ? answer(found, basis) : call.answer(proposed);
+      });
+    }
     // An add of an item that this replica knows nothing about is prepared without a read, unless it needs one for its placement.
     // There are three more exceptions. A write that must be ordered after all earlier writes needs the read, and so
     // does a session from another region (G3) or EACH_QUORUM (G6). The read also runs if too few replicas appear to be up,
@@ -173,7 +189,6 @@ export class Coordinator {
         latest,
       );
     }
-    const readValue = (): readonly LiveDelta[] => this.ports.rows.versions(request, request.item);
     // SESSION allows a read from a single replica, but the read behind a write needs a quorum.
     this.#reads.read(call, request, resolved, level === 'SESSION' ? 'QUORUM' : level, context, readValue, (read) =>
       answer(foundItem(read.value, read.row, resolved.schema), this.#basisOf(resolved, read)),

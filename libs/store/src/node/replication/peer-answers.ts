@@ -31,8 +31,8 @@ export class PeerAnswers {
   answer(request: PeerRequest, deadlineMs = Infinity): Observable<PeerReply> {
     return new Observable((subscriber) => {
       // Its client has given up, and may have written to the item again since.
-      if ('tracking' in request && request.tracking !== undefined && this.clock.monotonicMs() >= deadlineMs)
-        return subscriber.error(expiredWrite());
+      const isClientWrite = request.kind === 'decree' || ('tracking' in request && request.tracking !== undefined);
+      if (isClientWrite && this.clock.monotonicMs() >= deadlineMs) return subscriber.error(expiredWrite());
       const isInEpoch = isFenced(request);
       const refusal = (): TriptychError | null => (isInEpoch ? this.members.epochMismatch(request.epoch) : null);
       const answer: Answer = (body, error) => {

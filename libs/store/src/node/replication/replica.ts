@@ -8,6 +8,8 @@ import { decodeHint } from '../../core/hints/hint-record.js';
 import { decodeDelta, type Delta } from '../../core/row/delta.js';
 import { decodeDifference, decodeKnowledge, encodeDifference, encodeKnowledge } from '../../core/row/row-difference.js';
 import { namesOf } from '../../core/row/row-names.js';
+import { decodeSlots } from '../../core/sync/unsynced-slots.js';
+import type { DecreeVotes } from '../conditions/decree-votes.js';
 import type { PeerReplyBody, PeerRequest } from '../../ports/transport.js';
 import type { Clock } from '@app/time';
 import type { AntiEntropy } from '../repair/anti-entropy.js';
@@ -39,6 +41,7 @@ export class Replica {
     private readonly relay: Pick<WriteRelay, 'received' | 'confirmed'>,
     private readonly applyHints: RowStore['applyAll'],
     private readonly isRebuildBlocked: (key: RowKey) => boolean,
+    private readonly votes: Pick<DecreeVotes, 'cast' | 'forSync'>,
   ) {}
 
   /**
@@ -93,6 +96,7 @@ export class Replica {
           isKept: !header.isDamaged && this.slotSync.hasKept(request),
           knowledge: encodeKnowledge(header),
           difference: difference === null ? null : encodeDifference(difference),
+          ...this.votes.forSync((key) => rowId(key) === rowId(request)),
         });
         return;
       }
@@ -113,6 +117,8 @@ export class Replica {
           this.relay.received(key, difference.deltas, request.tracking);
         return;
       }
+      case 'decree':
+        return this.votes.cast(namesOf(request), request, (vote) => answer({ kind: 'voted', answer: vote }));
       case 'ping':
         if (request.confirmed !== undefined) this.relay.confirmed(request.confirmed);
         return answer(
@@ -121,7 +127,11 @@ export class Replica {
       case 'tree':
       case 'leaves':
         return this.antiEntropy.answer(request, answer);
-      case 'slots':
+      case 'slots': {
+        const slots = new Set(decodeSlots(request.slots));
+        const votes = this.votes.forSync((key) => slots.has(namesOf(key).slot));
+        return this.slotSync.source.answer(request, (body, error) => answer(body && { ...body, ...votes }, error));
+      }
       case 'stream':
         return this.slotSync.source.answer(request, answer);
       case 'witness':

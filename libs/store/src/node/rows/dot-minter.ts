@@ -25,12 +25,24 @@ const PREPARED_ROWS_MAX = 100_000;
 export class DotMinter {
   #actor: ActorId;
   #prepared = new InFlightMap<string, number>();
+  #spare: Dot | null = null;
 
   constructor(private readonly random: Random) {
     this.#actor = actorIdFrom(random.bytes(8));
   }
 
+  /** Runs a task that mints at most one dot, and gives it `spare` instead: a dot that no delta can bring into the row (F55). */
+  reusing<T>(spare: Dot | null, task: () => T): T {
+    this.#spare = spare;
+    try {
+      return task();
+    } finally {
+      this.#spare = null;
+    }
+  }
+
   mint(key: RowKey, context: CausalContext): Dot {
+    if (this.#spare !== null) return this.#spare;
     if (this.#prepared.size >= PREPARED_ROWS_MAX) this.renewActor();
     const id = rowId(key);
     const counter = Math.max(context.highest(this.#actor), this.#prepared.get(id) ?? 0) + 1;

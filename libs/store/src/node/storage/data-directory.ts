@@ -26,6 +26,8 @@ export const FORMAT_WITH_WORKERS = 6;
 export const FORMAT_WITH_UPDATES = 7;
 /** The same for upserts. */
 export const FORMAT_WITH_UPSERTS = 8;
+/** The format of a new cluster, and of an upgraded one once its operator has finished the upgrade. */
+export const FORMAT_WITH_VOTES = 9;
 const OLDEST_FORMAT = 1;
 /** A subdirectory that exists until a restore into the data directory is complete. */
 export const RESTORING = 'restoring';
@@ -83,8 +85,9 @@ export function openDirectory(disk: Disk, owner: DirectoryOwner, isPeriodic: boo
     wasPeriodic,
     stopNote: found.stopNote ?? null,
     tableMark: found.table,
-    hasUpdates: format >= FORMAT_WITH_UPDATES,
-    hasUpserts: format >= FORMAT_WITH_UPSERTS,
+    // These matter for a restored directory, which has the lowest format that its rows need.
+    hasUpdates: format === FORMAT_WITH_UPDATES || format === FORMAT_WITH_UPSERTS,
+    hasUpserts: format === FORMAT_WITH_UPSERTS,
   };
 }
 
@@ -132,10 +135,10 @@ function readIdentity(disk: Disk): Identity | null {
 }
 
 function checkOwner(found: Identity, owner: DirectoryOwner): void {
-  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_UPSERTS)) {
+  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_VOTES)) {
     throw refused(
       'other-format',
-      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_UPSERTS}`,
+      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_VOTES}`,
     );
   }
   if (found.clusterId !== owner.clusterId) {

@@ -18,8 +18,10 @@ import type {
   RowKey,
 } from '@app/contracts';
 import { ITEMS_AT_ONCE_MAX } from '@app/contracts';
+import { decodeProposal } from '../../core/conditions/decree.js';
 import { deltaAddsData, operationAddsData } from '../../core/row/adds-data.js';
 import { decodeRequestDelta } from '../../node/input/client-state.js';
+import { decoded } from '../../node/input/fields.js';
 
 const READ = { call: 100, item: 2, byte: 0.01 };
 const WRITE = { call: 225, item: 25, byte: 0.03 };
@@ -79,8 +81,13 @@ export const CALL_KINDS = {
   },
   commit: {
     step: 'commit',
-    cost: ({ delta }: CommitRequest): number => WRITE.call + WRITE.item + WRITE.byte * delta.length,
-    addsData: (request: CommitRequest): boolean => deltaAddsData(decodeRequestDelta(request.delta, request)),
+    // A conditional write has two more rounds.
+    cost: ({ delta, decree }: CommitRequest): number => (decree ? 3 : 1) * (WRITE.call + WRITE.item + WRITE.byte * delta.length),
+    addsData(request: CommitRequest): boolean {
+      if (request.decree === 'close') return false;
+      const { delta } = request.decree ? decoded('the proposal', request.delta, decodeProposal) : request;
+      return deltaAddsData(decodeRequestDelta(delta, request));
+    },
   },
   commitAll: {
     step: 'commit',

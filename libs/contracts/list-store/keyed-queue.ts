@@ -1,13 +1,12 @@
 /** Runs tasks that have the same name one at a time, within this process. */
 import type { TriptychError } from '@app/contracts';
-import type { Clock } from '@app/time';
 import { Observable } from 'rxjs';
 
 export class KeyedQueue {
   /** The first task of each queue is running, and the others are waiting. */
   readonly #queues = new Map<string, (() => void)[]>();
 
-  constructor(private readonly clock: Clock) {}
+  constructor(private readonly clock: { after(delayMs: number, task: () => void): () => void }) {}
 
   /**
    * Queues `work`, which holds the key until it ends or is unsubscribed. Fails with `late()` if it has not started within

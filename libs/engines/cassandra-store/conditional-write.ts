@@ -1,0 +1,260 @@
+/**
+ * A conditional write on Cassandra decides first and commits afterwards, as on the built-in engine:
+ *
+ * 1. Read the item's decrees (decree-log.ts), and apply the last mutation if its writer may not have done so.
+ * 2. Read the item, check the condition, and plan the mutation.
+ * 3. Append the write to the history with a lightweight transaction, unless another write has come first. Then start again.
+ * 4. Apply the mutation. Its stamp is higher than that of every earlier decree, so a late copy of those cannot replace it.
+ *
+ * The history tells a retry whether its write has won. In a keyspace without the table of decrees, only step 2 protects the write.
+ */
+import { type CallContext, TriptychError } from '@app/contracts';
+import {
+  conditionalLevels,
+  conditionalWriteLost,
+  conditionFailed,
+  KeyedQueue,
+  type PendingWrite,
+  sameOperation,
+  tooManyContenders,
+  UncertainWrite,
+  type WriteReply,
+  type WriteRequest,
+} from '@app/list-store';
+import { catchError, concatMap, defer, map, type Observable, of, tap } from 'rxjs';
+import { type AtLevel, type Levels, levelsOf, readTimeout } from './at-levels.js';
+import type { ListTable } from './list-table.js';
+import type { Coordinated, Mutation } from './partitions.js';
+import { decodeSeen, encodeSeen } from './seen.js';
+import type { DecreeLog, Decrees } from './decree-log.js';
+import { within } from './within.js';
+import { requireSameItem, writeItem } from './write-item.js';
+import type { PlannedWrite } from './write-plan.js';
+import { foreign, requireRecent, VERSION } from './write-record.js';
+import type { WriteSteps } from './write-steps.js';
+
+/** A write's claim to the decree after the write `after`, which is empty for the first decree. */
+interface Claim {
+  readonly after: string;
+  readonly id: string;
+  readonly stamp: number;
+}
+
+/** A retry can learn its outcome until this many further conditional writes of the item have succeeded. */
+const HISTORY_MAX = 128;
+/** Follows VERSION in the record of a claim. No kind in write-record.ts has this number. */
+const CLAIM = 0xff;
+const FORGET_TIMEOUT_MS = 2_000;
+/** Cassandra reports contention between transactions as a timeout. */
+const REPLACE_ATTEMPTS = 4;
+
+export class ConditionalWrites {
+  readonly #queue: KeyedQueue;
+
+  constructor(
+    private readonly steps: WriteSteps,
+    private readonly log: DecreeLog | undefined,
+  ) {
+    this.#queue = new KeyedQueue(steps.options.clock);
+  }
+
+  /** Also takes any write with `pending`, which may be a conditional one. Call it inside `defer`, because it can throw. */
+  write(table: ListTable, asked: WriteRequest, context: CallContext): Observable<WriteReply> {
+    const { item, operation, pending, condition } = asked;
+    if (pending !== undefined) requireSameItem(asked, pending);
+    const claim = pending && claimIn(pending);
+    const isRetry = pending !== undefined && sameOperation(pending.operation, operation);
+    if (claim && isRetry) return this.#retry({ ...asked, ...conditionalLevels(asked) }, claim, context);
+    // Another write overrides a conditional one by its stamp.
+    const overriding = claim ? { ...asked, pending: undefined, seen: seenWithPending(asked, claim) } : asked;
+    if (condition === undefined) return writeItem(this.steps, table, overriding, context);
+    const request = { ...overriding, ...conditionalLevels(asked) };
+    if (isRetry) return writeItem(this.steps, table, request, context);
+    const late = (): TriptychError => tooManyContenders(item);
+    return this.#queue.take(nameOf(request), this.#leftMs(context), late, () => this.#contend(table, request, context));
+  }
+
+  #contend(table: ListTable, request: WriteRequest, context: CallContext): Observable<WriteReply> {
+    const { steps, log } = this;
+    const check = (current: Parameters<NonNullable<WriteRequest['condition']>>[0]): void => {
+      if (!request.condition!(current)) throw conditionFailed(request.item);
+    };
+    const decrees$ = log === undefined ? of(null) : this.#finishedDecrees(request, context).pipe(catchError(withoutTable));
+    return decrees$.pipe(
+      concatMap((decrees) => {
+        if (decrees === null) return writeItem(steps, table, request, context, { check });
+        const commit = (planned: PlannedWrite, levels: Levels, stamp: number): Observable<WriteReply | null> => {
+          if (this.#leftMs(context) <= 0) throw tooManyContenders(request.item);
+          // A write that changes nothing needs a decree too, so that no earlier write of unknown outcome can follow it.
+          const mutation = planned.mutation ?? { stamp, head: { stamp, itemCount: null }, changes: [] };
+          const claim = { after: decrees.history.at(-1) ?? '', id: this.#newId(), stamp: mutation.stamp };
+          const pending = { ...keyOf(request), operation: request.operation, delta: recordOf(claim), result: planned.result };
+          return this.#append(request, decrees, claim.id, encodeMutation(mutation), context).pipe(
+            concatMap((history) => {
+              if (!hasWon(claim, history)) return of(null);
+              return steps.mutate(request, mutation, levels, context).pipe(
+                tap(() => this.#forget(request, claim.id)),
+                map((at) => this.#reply(request, planned.result, mutation.head.stamp, at)),
+              );
+            }),
+            catchError((error: unknown) => this.#failUncertain(error, request, pending, claim)),
+          );
+        };
+        return writeItem(steps, table, request, context, { check, commit });
+      }),
+      concatMap((reply) => (reply === null ? this.#contend(table, request, context) : of(reply))),
+    );
+  }
+
+  /** Reports what became of the write. Its condition was checked long ago, so a decree that is still open ends without it. */
+  #retry(request: WriteRequest, claim: Claim, context: CallContext): Observable<WriteReply> {
+    const { steps } = this;
+    const pending = request.pending!;
+    if (this.log === undefined) throw foreign();
+    requireRecent(claim.stamp, steps.oldestRepeated());
+    const isOpen = ({ history }: Decrees): boolean => (history.at(-1) ?? '') === claim.after;
+    return this.#finishedDecrees(request, context).pipe(
+      concatMap((decrees) =>
+        isOpen(decrees)
+          ? this.#append(request, decrees, this.#newId(), null, context).pipe(
+              concatMap(() => this.#finishedDecrees(request, context)),
+            )
+          : of(decrees),
+      ),
+      concatMap((decrees) => {
+        if (isOpen(decrees)) throw readTimeout();
+        if (!hasWon(claim, decrees.history)) throw conditionalWriteLost(request.item);
+        return steps.read(request, [request.item], levelsOf(request), context);
+      }),
+      map((at) => this.#reply(request, pending.result, at.value.head.stamp, at)),
+      catchError((error: unknown) => {
+        if (error instanceof TriptychError && error.code === 'RETRY_TOKEN_INVALID') throw error;
+        return this.#failUncertain(error, request, pending, claim);
+      }),
+    );
+  }
+
+  /** Emits the item's decrees once a quorum has the mutations of all of them. */
+  #finishedDecrees(request: WriteRequest, context: CallContext): Observable<Decrees> {
+    return this.#inTime(context, (timeoutMs) => this.log!.read(nameOf(request), timeoutMs)).pipe(
+      concatMap((decrees) => {
+        const mutation = decrees.mutation === null ? null : decodeMutation(decrees.mutation);
+        // An old mutation may have outlived the tombstone of a later removal.
+        if (mutation === null || mutation.stamp < this.steps.oldestRepeated()) return of(decrees);
+        return this.steps.mutate(request, mutation, levelsOf({}), context).pipe(
+          tap(() => this.#forget(request, decrees.history.at(-1)!)),
+          map(() => decrees),
+          catchError((cause: unknown) => {
+            // It is the earlier write whose outcome is unknown, and not this one.
+            if (!(cause instanceof TriptychError) || cause.applied === 'no') throw cause;
+            throw new TriptychError('STORE_READ_TIMEOUT', cause.message, {}, { cause });
+          }),
+        );
+      }),
+    );
+  }
+
+  /** Emits the history after the attempt. Repeating the transaction is safe, because the history shows an earlier success. */
+  #append(
+    request: WriteRequest,
+    { history }: Decrees,
+    id: string,
+    mutation: string | null,
+    context: CallContext,
+  ): Observable<Decrees['history']> {
+    const next = { history: [...history, id].slice(-HISTORY_MAX), mutation };
+    const attempt = (left: number): Observable<Decrees['history']> =>
+      this.#inTime(context, (timeoutMs) => this.log!.replace(nameOf(request), history, next, timeoutMs)).pipe(
+        catchError((error: unknown) => {
+          if (left === 1 || (error as TriptychError).code !== 'STORE_WRITE_TIMEOUT') throw error;
+          return attempt(left - 1);
+        }),
+      );
+    return attempt(REPLACE_ATTEMPTS);
+  }
+
+  /** If this fails, the next writer merely applies the mutation again. */
+  #forget(request: WriteRequest, id: string): void {
+    this.log!.forget(nameOf(request), id, FORGET_TIMEOUT_MS).subscribe({ error: () => {} });
+  }
+
+  #reply(request: WriteRequest, item: WriteReply['item'], stamp: number, { value, ...at }: AtLevel<Coordinated>): WriteReply {
+    const seen = decodeSeen(request.seen);
+    return {
+      item,
+      achieved: this.steps.achieved(value, at),
+      seen: encodeSeen({ stamp: Math.max(seen.stamp, stamp), pending: seen.pending }),
+    };
+  }
+
+  #failUncertain(cause: unknown, request: WriteRequest, pending: PendingWrite, claim: Claim): never {
+    if (!(cause instanceof TriptychError)) throw cause;
+    this.steps.uncertainWrites++;
+    const code = cause.code === 'DEADLINE_EXCEEDED' ? cause.code : 'STORE_WRITE_UNCERTAIN';
+    throw new UncertainWrite(code, cause.message, cause.details, pending, seenWithPending(request, claim), { cause });
+  }
+
+  #inTime<T>(context: CallContext, call: (timeoutMs: number) => Observable<T>): Observable<T> {
+    return defer(() => {
+      const timeoutMs = this.#leftMs(context);
+      if (timeoutMs <= 0) throw readTimeout();
+      return call(timeoutMs).pipe(within(this.steps.options.clock, timeoutMs, readTimeout));
+    });
+  }
+
+  #newId(): string {
+    return Buffer.from(this.steps.options.random.bytes(9)).toString('base64url');
+  }
+
+  #leftMs({ deadlineMs }: CallContext): number {
+    return deadlineMs - this.steps.options.clock.monotonicMs();
+  }
+}
+
+const keyOf = ({ table, row, item }: WriteRequest): Pick<PendingWrite, 'table' | 'row' | 'item'> => ({ table, row, item });
+
+const nameOf = ({ table, row, item }: WriteRequest): string => `${table}\0${row}\0${item}`;
+
+/**
+ * @param history of a time when the claimed decree was over
+ * @throws TriptychError RETRY_TOKEN_INVALID if the history no longer reaches back to that decree
+ */
+function hasWon({ after, id }: Claim, history: Decrees['history']): boolean {
+  if (history.includes(id)) return true;
+  if (history.includes(after) || history.length < HISTORY_MAX) return false;
+  throw new TriptychError(
+    'RETRY_TOKEN_INVALID',
+    'too many writes have followed: read the list to see whether this one took effect',
+  );
+}
+
+function withoutTable(error: unknown): Observable<null> {
+  if ((error as TriptychError).code !== 'STORE_TABLE_UNKNOWN' || !(error as Error).message.includes('decrees')) throw error;
+  return of(null);
+}
+
+function seenWithPending(request: WriteRequest, { stamp }: Claim): Uint8Array {
+  const seen = decodeSeen(request.seen);
+  return encodeSeen({ ...seen, pending: Math.max(seen.pending, stamp) });
+}
+
+const recordOf = ({ after, id, stamp }: Claim): Uint8Array =>
+  Buffer.concat([Uint8Array.of(VERSION, CLAIM), Buffer.from(`${after} ${id} ${stamp}`)]);
+
+/** Returns null for the record of any other write. */
+function claimIn({ delta }: PendingWrite): Claim | null {
+  if (delta[0] !== VERSION || delta[1] !== CLAIM) return null;
+  const [after = '', id = '', stamp] = Buffer.from(delta.subarray(2)).toString().split(' ');
+  if (!Number.isSafeInteger(Number(stamp))) throw foreign();
+  return { after, id, stamp: Number(stamp) };
+}
+
+/** The only bytes in a mutation are the values of its items. */
+function encodeMutation(mutation: Mutation): string {
+  return JSON.stringify(mutation, function (this: Record<string, unknown>, key, value: unknown) {
+    return key === 'value' ? Buffer.from(this[key] as Uint8Array).toString('base64') : value;
+  });
+}
+
+const decodeMutation = (text: string): Mutation =>
+  JSON.parse(text, (key, value: unknown) => (key === 'value' ? Buffer.from(value as string, 'base64') : value)) as Mutation;

@@ -1,0 +1,70 @@
+/** Bugs in conditional writes. The rules are those of libs/store/src/node/conditions/README.md. */
+import type { Mutant } from './mutant.js';
+
+const AGREEMENT = 'libs/store/src/node/conditions/decree-agreement.ts';
+const VOTES = 'libs/store/src/node/conditions/decree-votes.ts';
+const WRITES = 'libs/store/src/node/conditions/conditional-writes.ts';
+const CONDITION_SEEDS = 'test/simulation/mutants/condition-seeds.ts';
+const SPEC = 'libs/store/store-client/conditional-writes.spec.ts';
+
+export const CONDITION_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'proposer-ignores-accepted-delta',
+    breaks: 'F50: a proposer first finishes a delta that was accepted',
+    file: AGREEMENT,
+    find: 'proposal.choice ?? delta()',
+    replace: 'delta()',
+    foundBy: CONDITION_SEEDS,
+  },
+  {
+    name: 'loser-is-acknowledged',
+    breaks: 'F50: only the chosen delta is acknowledged',
+    file: WRITES,
+    find: 'sameBytes(chosen, bytes)',
+    replace: 'true',
+    foundBy: CONDITION_SEEDS,
+  },
+  {
+    name: 'acceptor-breaks-promise',
+    breaks: 'F50: an acceptor rejects a ballot below its promise',
+    file: VOTES,
+    find: 'accept(before, ballot,',
+    replace: 'accept(NO_VOTE, ballot,',
+    foundBy: CONDITION_SEEDS,
+  },
+  {
+    name: 'row-votes-on-its-decree',
+    breaks: 'F52: a row rejects the ballots of a decree that it has',
+    file: VOTES,
+    find: "if (hasSeen(row, decree)) return answer({ kind: 'elsewhere' });",
+    replace: '',
+    foundBy: CONDITION_SEEDS,
+  },
+  {
+    name: 'sync-leaves-votes-behind',
+    breaks: 'F53: open votes move with their row',
+    file: VOTES,
+    find: 'if (this.#held.size === 0) return undefined;',
+    replace: 'if (this.#held.size >= 0) return undefined;',
+    foundBy: SPEC,
+    test: '[F53] reaches',
+  },
+  {
+    name: 'acceptor-never-finishes',
+    breaks: 'F54: an acceptor finishes an overdue decree',
+    file: VOTES,
+    find: 'this.ports.onOverdue(held.key, held.decree);',
+    replace: '',
+    foundBy: SPEC,
+    test: '[F54]',
+  },
+  {
+    name: 'lost-dot-is-not-reused',
+    breaks: 'F55: the dot of a delta that has lost is reused',
+    file: WRITES,
+    find: 'minter.reusing(spare,',
+    replace: 'minter.reusing(null,',
+    foundBy: SPEC,
+    test: '[F55]',
+  },
+];
