@@ -225,4 +225,30 @@ describe.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))("the former rele
     expect(checkHistory(devices.operations), `seed ${seed}`).toEqual([]);
     await finish(list, unfinished);
   });
+
+  it(
+    'finish the upgrade only once every node has it, and the former release then rejects the data',
+    { timeout: 600_000 },
+    async () => {
+      const finishUpgrade = (): Promise<unknown> =>
+        adminCall(identity.adminTokenFile, running.get('a1')!.record, {
+          method: 'POST',
+          path: 'upgrade/finish',
+          timeoutMs: 30_000,
+        });
+      const create = async (zone: string, film: string): Promise<number> =>
+        (await at(zone).put(`/v1/users/eve/ratings/${film}`).set('If-None-Match', '*').send({ stars: 4 })).status;
+      await replaceAll(today, ['a']);
+      expect([await create('a', 'heat-1995'), await create('b', 'heat-1995'), await create('a', 'heat-1995')]).toEqual([
+        200, 412, 412,
+      ]);
+      await expect(finishUpgrade()).rejects.toThrow('waiting for b1, c1');
+      await replaceAll(today, ['b', 'c']);
+      await finishUpgrade();
+      await eventually(async () => (await create('b', 'dune-1984')) === 200, START_TIMEOUT_MS, 'the new epoch serves');
+      const statuses = await Promise.all(ZONES.map((zone) => create(zone, 'alien-1979')));
+      expect(statuses.toSorted((a, b) => a - b)).toEqual([200, 412, 412]);
+      await expect(replaceAll(former, ['a'])).rejects.toThrow('a1');
+    },
+  );
 });

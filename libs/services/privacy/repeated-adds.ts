@@ -23,9 +23,11 @@ export function addItem(stores: UserStores, request: WriteRequest, context: Call
     () => stores.store.write(request, context),
     (reply) => {
       if (reply.item === null || reply.item.writtenAtMs > nowMs - NEW_FOR_MS || !isGuaranteed(reply)) return of(reply);
+      // The first write has passed the condition.
+      const { condition: _, ...again } = request;
       return sweepIfErased(stores, request, [reply.item], context).pipe(
         catchError(uncertain),
-        concatMap((old) => (old.length === 0 ? of(reply) : stores.store.write({ ...request, seen: reply.seen }, context))),
+        concatMap((old) => (old.length === 0 ? of(reply) : stores.store.write({ ...again, seen: reply.seen }, context))),
       );
     },
   );

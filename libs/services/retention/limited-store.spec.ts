@@ -286,3 +286,15 @@ describe('[F40] a list with limits', () => {
     );
   });
 });
+
+it.each([true, false])('a condition finds an expired item absent, if it may be deleted: %s', (mayDelete) => {
+  const { over, memory, clock } = listWith({});
+  const limits = { all: [{ expireAfterMs: 10_000 }], mayDelete: () => mayDelete };
+  const list = over(limitedStore(memory, { ...fixedLimits({}), current: () => limits }, clock));
+  list.options = { level: 'QUORUM', condition: (current) => current === null };
+  list.answer(list.write('a', list.add()));
+  expect(list.endingOf(list.write('a', list.add()))).toEqual(['PRECONDITION_FAILED']);
+  clock.advance(20_000);
+  list.answer(list.write('a', list.add()));
+  expect(list.endingOf(list.write('a', list.add()))).toEqual(['PRECONDITION_FAILED']);
+});

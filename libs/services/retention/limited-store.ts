@@ -15,6 +15,7 @@ import {
 import {
   byPlace,
   type ClearRequest,
+  conditionalLevels,
   type ListReply,
   type ListStore,
   type ListStoreRequest,
@@ -124,9 +125,11 @@ function storeWithin(store: LimitedStore, source: LimitSource, clock: Clock): (l
     // The write keeps the session as it was, so that it can report `tokenAhead` itself.
     const seenAfter = (reply: Trimmed): Uint8Array | undefined => (reply.achieved.tokenAhead ? seen : reply.seen);
     const trimmed$ = trim(ports, limits, rowRequest, context);
+    let hidden: readonly Item[] = [];
     const required$ = trimmed$.pipe(
       map((reply) => {
         if (reply.failure !== undefined) throw reply.failure;
+        if (reply.isOnlyHidden) hidden = reply.excess;
         if (reply.isOnlyHidden && 'operation' in request && reply.excess.some(({ item }) => needsItem(request, item)))
           throw new TriptychError('ITEM_NOT_FOUND', 'the item is beyond the limits of its list');
         return seenAfter(reply);
@@ -143,7 +146,15 @@ function storeWithin(store: LimitedStore, source: LimitSource, clock: Clock): (l
       );
     const isWide = items.length === 0 || items.length > ITEMS_AT_ONCE_MAX;
     return (limits.all.every(isLimited) ? (isWide ? required$ : withTime(ifNeeded)) : of(seen)).pipe(
-      concatMap((after) => withTime((now) => of({ seen: after, refreshAtMs: dateOf(limits, request, now) }))),
+      concatMap((after) =>
+        withTime((now) =>
+          of({
+            seen: after,
+            refreshAtMs: dateOf(limits, request, now),
+            ...('condition' in request && limits.all.every(isLimited) && conditionWithin(request, hidden)),
+          }),
+        ),
+      ),
       catchError((error: unknown) => failUnsent(request, error)),
     );
   };
@@ -166,7 +177,12 @@ function storeWithin(store: LimitedStore, source: LimitSource, clock: Clock): (l
 
   return (limits) => ({
     write: (request, context) =>
-      prepare(limits, request, itemsOf(request), context).pipe(
+      prepare(
+        limits,
+        request.condition ? { ...request, ...conditionalLevels(request) } : request,
+        itemsOf(request),
+        context,
+      ).pipe(
         concatMap((overrides) => store.write({ ...request, ...overrides }, context)),
         concatMap((reply) =>
           discardedBy(limits, request, reply, context).pipe(
@@ -227,6 +243,13 @@ function storeWithin(store: LimitedStore, source: LimitSource, clock: Clock): (l
 /** The read behind a write at SESSION needs a quorum, and reads have no level ANY. */
 const readLevelOf = (level: ConsistencyLevel | undefined): ConsistencyLevel | undefined =>
   level === 'SESSION' ? 'QUORUM' : level === 'ANY' ? 'ONE' : level;
+
+/** Shows a condition its item as a read does: with the date that counts for the limits, and absent if it is beyond them. */
+function conditionWithin({ condition }: WriteRequest, hidden: readonly Item[]): Pick<WriteRequest, 'condition' | 'forLimits'> {
+  const isHidden = (found: Item): boolean =>
+    hidden.some((one) => one.item === found.item && one.writtenAtMs === found.writtenAtMs);
+  return { forLimits: true, condition: condition && ((found) => condition(found && isHidden(found) ? null : found)) };
+}
 
 /** Whether a first attempt fails unless the list has this item. */
 const needsItem = ({ item, operation, pending }: WriteRequest, name: string): boolean =>

@@ -13,6 +13,7 @@ export type {
 export {
   LIST_NAMES,
   type EventOf,
+  type ItemWrite,
   type ListCalls,
   listMethods,
   type ListNames,

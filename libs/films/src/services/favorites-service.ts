@@ -37,6 +37,8 @@ export interface FavoriteWrite extends ConsistencyOptions {
   readonly user: string;
   readonly film: string;
   readonly pending?: PendingWrite;
+  /** See `ListWrite.expected`. */
+  readonly expected?: Favorite | 'present' | null | undefined;
 }
 
 export interface AddFavorite extends FavoriteWrite {

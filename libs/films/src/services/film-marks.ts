@@ -13,6 +13,8 @@ export interface MarkPath {
 /** `pending` resumes or supersedes an earlier write of unknown outcome: `WriteRequest.pending`. */
 export interface MarkWrite extends MarkPath, ConsistencyOptions {
   readonly pending?: PendingWrite;
+  /** See `ListWrite.expected`. */
+  readonly expected?: Bookmark | Rating | 'present' | null | undefined;
 }
 
 export interface MarksLookup extends ConsistencyOptions {

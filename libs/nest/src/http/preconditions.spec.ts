@@ -1,7 +1,7 @@
 import { Controller, Headers, Put } from '@nestjs/common';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TriptychError } from '@app/contracts';
-import { throwError } from 'rxjs';
+import { concatMap, from, throwError } from 'rxjs';
 import { knownCallers } from '../../../../apps/gateway/src/testing/known-callers.js';
 import { type Reply, testGateway, type TestGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
 import { until } from '../../../../apps/gateway/src/testing/until.js';
@@ -53,7 +53,42 @@ describe.each([
   });
 });
 
+describe('another write between the read of the tag and a conditional write', () => {
+  /** Returns the status of a write of 5 stars, and the rating afterwards. */
+  async function overtaken(headers: object, method = 'PUT'): Promise<unknown[]> {
+    const { store } = gateway;
+    const write = store.write.bind(store);
+    store.write = (...call) => {
+      store.write = write;
+      return from(ask('PUT', RATING, {}, { stars: 2 })).pipe(concatMap(() => write(...call)));
+    };
+    const { status } = await ask(method, RATING, headers, method === 'PUT' ? { stars: 5 } : undefined);
+    return [status, (await ask('GET', RATING)).body.stars];
+  }
+
+  it('makes If-None-Match: * false', async () => expect(await overtaken({ 'if-none-match': '*' })).toEqual([412, 2]));
+
+  it.each([
+    ['makes the tag in If-Match false', (tag: string) => ({ 'if-match': tag }), 'PUT', [412, 2]],
+    ['makes it false for a removal', (tag: string) => ({ 'if-match': tag }), 'DELETE', [412, 2]],
+    ['makes a list of tags false', (tag: string) => ({ 'if-match': `"other", ${tag}` }), 'PUT', [412, 2]],
+    ['leaves If-Match: * true', () => ({ 'if-match': '*' }), 'PUT', [200, 5]],
+    ['leaves another tag in If-None-Match true', () => ({ 'if-none-match': '"other"' }), 'PUT', [200, 5]],
+  ])('%s', async (_, headersFor, method, outcome) => {
+    await ask('PUT', RATING, {}, { stars: 1 });
+    expect(await overtaken(headersFor(await tagOf(RATING)), method)).toEqual(outcome);
+  });
+});
+
 describe('a condition', () => {
+  it('lets the retry of a write that has taken effect succeed', async () => {
+    gateway.store.loseNextReply(true);
+    const { headers } = await ask('PUT', RATING, { 'if-none-match': '*' }, { stars: 4 });
+    const retry = { 'if-none-match': '*', 'retry-token': headers['retry-token'] };
+    expect((await ask('PUT', RATING, retry, { stars: 4 })).status).toBe(200);
+    expect((await ask('PUT', RATING, retry, { stars: 5 })).status).toBe(412);
+  });
+
   it('protects a list from a clear, and a user from an erasure', async () => {
     const list = `${USER}/favorites`;
     const stale = await tagOf(list);
@@ -71,17 +106,17 @@ describe('a condition', () => {
     expect((await ask('POST', list, { 'if-match': '*' }, { clear: true })).body).toEqual({ removed: 51 });
   });
 
-  it("is read at the request's level, and the write fails if that read does", async () => {
+  it("is read at the request's level but at least at a quorum, and the write fails if that read does", async () => {
     const levels: unknown[] = [];
     gateway.store.get = ({ level }) => {
       levels.push(level);
       return throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few'));
     };
-    for (const level of [{ consistency: 'all' }, {}]) {
+    for (const level of [{ consistency: 'all' }, {}, { consistency: 'one' }]) {
       const { status, body } = await ask('PUT', RATING, { 'if-none-match': '*', ...level }, { stars: 4 });
       expect([status, body.code]).toEqual([503, 'STORE_QUORUM_UNAVAILABLE']);
     }
-    expect(levels).toEqual(['ALL', 'QUORUM']);
+    expect(levels).toEqual(['ALL', 'QUORUM', 'QUORUM']);
     expect((await ask('GET', `${USER}/ratings`)).body.items).toEqual([]);
   });
 

@@ -21,13 +21,14 @@ import {
   type Type,
 } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
-import { map, type Observable, type OperatorFunction, switchMap } from 'rxjs';
+import { map, type Observable, type OperatorFunction, switchMap, tap } from 'rxjs';
 import { z } from 'zod';
 import type { Placement, RowKey } from '@app/contracts';
 import type { EventOf, ListCalls, ListNames, ReplyOf, WithItem } from '@app/services';
 import { ServesRows } from '../access/route-access.js';
 import { EVENTS_OPERATION, RowEvents, type RowFeed } from '../events/row-events.js';
 import type { ListQuery } from '../paging/list-query.js';
+import { ENTRY_READERS, ITEM_CONDITIONS, writeIf } from '../http/item-conditions.js';
 import { ProtocolController } from '../http/protocol-controller.js';
 import { Id, UserPath } from '../http/schemas.js';
 import { type CountedPage, ListPages, type ListSource } from '../paging/list-pages.js';
@@ -132,9 +133,10 @@ class ListController {
   get(path: ItemPath, query: IncludeQuery | undefined, context: RequestContext): Observable<object> {
     const { names, notFound, viewOf } = this.routes;
     const item = path[this.idField];
-    const view$ = this.list
-      .lookup({ user: path.userId, [names.items]: [item] }, context)
-      .pipe(foundItem(notFound, { [this.idField]: item }), map(viewOf));
+    const report = ENTRY_READERS.get(context.scope.terms.sender?.raw ?? path);
+    const lookup$ = this.list.lookup({ user: path.userId, [names.items]: [item] }, context);
+    const reported$ = report ? lookup$.pipe(tap(({ found }) => report(found[0] ?? null))) : lookup$;
+    const view$ = reported$.pipe(foundItem(notFound, { [this.idField]: item }), map(viewOf));
     if (query?.include === undefined) return view$;
     return view$.pipe(
       switchMap((view) => this.details!.of([view], context)),
@@ -144,18 +146,32 @@ class ListController {
 
   put(path: ItemPath, body: object, context: RequestContext): Observable<object> {
     const request = { user: path.userId, [this.routes.names.item]: path[this.idField], ...this.routes.writeOf(body) };
-    return this.list[this.putMethod]({ ...request, ...ageIn(context) }, context).pipe(this.entryView);
+    return this.write(this.putMethod, { ...request, ...ageIn(context) }, context).pipe(this.entryView);
   }
 
   remove(path: ItemPath, context: RequestContext): Observable<void> {
-    return this.list.remove({ user: path.userId, [this.routes.names.item]: path[this.idField] }, context).pipe(map(() => {}));
+    return this.write('remove', { user: path.userId, [this.routes.names.item]: path[this.idField] }, context).pipe(map(() => {}));
   }
 
   patch(path: ItemPath, { position, fields, upsert }: PatchBody, context: RequestContext): Observable<object> {
     const target = { user: path.userId, [this.routes.names.item]: path[this.idField] };
     if (fields)
-      return this.list.update({ ...target, fields, ...(upsert && { upsert }), ...ageIn(context) }, context).pipe(this.entryView);
-    return this.list.move({ ...target, position: position! }, context).pipe(this.entryView);
+      return this.write('update', { ...target, fields, ...(upsert && { upsert }), ...ageIn(context) }, context).pipe(
+        this.entryView,
+      );
+    return this.write('move', { ...target, position: position! }, context).pipe(this.entryView);
+  }
+
+  /** Calls the list with the condition that the request's headers state. */
+  private write<Method extends 'add' | 'set' | 'update' | 'move' | 'remove'>(
+    method: Method,
+    request: Parameters<ListCalls<WithItem>[Method]>[0],
+    context: RequestContext,
+  ): Observable<ReplyOf<WithItem>> {
+    const list = this.list as unknown as Record<Method, ListCalls<WithItem>['add']>;
+    const condition = ITEM_CONDITIONS.get(context.scope.terms.sender?.raw ?? request);
+    if (condition === undefined) return list[method](request, context);
+    return writeIf(condition, (expectation) => list[method]({ ...request, ...expectation }, context));
   }
 }
 

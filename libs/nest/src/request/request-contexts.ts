@@ -79,7 +79,7 @@ export class RequestContexts {
       principal: caller.principal,
     };
     const owners = (): Iterable<string> => ownersOf(exchange, request);
-    const sender = { caller, owners, headers, request, secrets: this.secrets };
+    const sender = { caller, owners, headers, raw, request, secrets: this.secrets };
     const scope = new RequestScope({
       levels: levelsOf(headers['consistency']),
       session: this.#sessionOf(sender),

@@ -32,6 +32,8 @@ export const BATCH_HEADER_MAX_LENGTH = 2 * 1024;
 export interface TokenSender {
   readonly caller: Caller;
   readonly headers: IncomingHttpHeaders;
+  /** Node's own request. */
+  readonly raw?: object;
   readonly owners: () => Iterable<string>;
   /** The body is read late, because a hook can create the context before the body has been parsed. */
   readonly request: { readonly body?: unknown };

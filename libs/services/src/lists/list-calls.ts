@@ -1,4 +1,5 @@
 /** Implements every list in the replicated store: one row per owner, and one item per entry. Lists differ only in their format. */
+import { isDeepStrictEqual } from 'node:util';
 import { defer, map, type Observable } from 'rxjs';
 import { deferMap } from '@app/circuit';
 import {
@@ -58,11 +59,12 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
   const { names, rowOf, checkItem, encode, entryOf, whereOf, operationToSend } = format;
 
   const write = (request: ItemWrite, asked: Operation, context: CallContext): Observable<WriteReply> => {
-    const { user, [names.item]: item, level, fallback, seen, pending, ageMs } = request;
+    const { user, [names.item]: item, level, fallback, seen, pending, ageMs, expected } = request;
     const { table, row } = rowOf(user);
     checkItem?.(item);
     if ('placement' in asked) rejectOwnNeighbour(item, asked.placement);
-    const first = { table, row, level, fallback, seen, item, operation: asked, ...(ageMs && { ageMs }) };
+    const conditional = expected !== undefined && { condition: (now: Item | null) => isExpected(now && entryOf(now), expected) };
+    const first = { table, row, level, fallback, seen, item, operation: asked, ...(ageMs && { ageMs }), ...conditional };
     if (!pending) return store.write(first, context);
     return store.write({ ...first, operation: operationToSend?.(asked, pending.operation) ?? asked, pending }, context);
   };
@@ -123,6 +125,13 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
     watch: ({ user, seen, atLeast }, context) =>
       defer(() => store.watch({ ...rowOf(user), seen, atLeast }, context)).pipe(map((event) => eventOf(format, event))),
   };
+}
+
+/** Ignores the additional fields of an expected entry, such as the position that a stream reports. */
+function isExpected(entry: object | null, expected: ItemWrite['expected']): boolean {
+  if (entry === null || expected === null) return entry === expected;
+  if (expected === 'present') return true;
+  return Object.entries(entry).every(([name, value]) => isDeepStrictEqual(value, Object(expected)[name]));
 }
 
 function resultOf({ names, entryOf }: ListFormat, item: string, one: ItemResult): ResultOf<object> {

@@ -40,7 +40,9 @@ type Aged = { readonly ageMs?: number | undefined };
 type Placed<Entry> = Entry & { readonly position: string };
 
 export type WithItem<Names extends ListNames = PlaceholderNames> = Field<Names['item'], string>;
-export type ItemWrite<Names extends ListNames = PlaceholderNames> = Omit<ListWrite, 'item'> & WithItem<Names> & Aged;
+export type ItemWrite<Names extends ListNames = PlaceholderNames> = Omit<ListWrite, 'item' | 'expected'> &
+  WithItem<Names> &
+  Aged & { readonly expected?: object | 'present' | null | undefined };
 /** `withPositions` asks for the `position` of each entry. A service may ignore it. */
 type Lookup<Names extends ListNames> = Owner &
   ConsistencyOptions & { readonly withPositions?: boolean } & Field<Names['items'], readonly string[]>;

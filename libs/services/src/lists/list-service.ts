@@ -34,6 +34,12 @@ export interface ListWrite extends ConsistencyOptions {
   readonly user: string;
   readonly item: string;
   readonly pending?: PendingWrite;
+  /**
+   * Makes the write conditional. It fails with PRECONDITION_FAILED, and without effect, unless the item is still this entry, as a
+   * read has returned it. Null expects no item, and `'present'` expects any. Within a region, the conditional writes of an item
+   * take effect one after another, at QUORUM or above.
+   */
+  readonly expected?: ListEntry<unknown> | 'present' | null | undefined;
 }
 
 export interface ListClear extends ConsistencyOptions {
