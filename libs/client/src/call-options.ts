@@ -34,8 +34,17 @@ export interface PageOptions extends CallOptions {
   readonly cursor?: string | null;
 }
 
+/** The options of a write of one item. */
+export interface WriteOptions extends CallOptions {
+  /**
+   * Makes the write fail with PRECONDITION_FAILED unless the item is still this entry, or is absent if this is null. The write is
+   * never queued offline.
+   */
+  readonly expected?: object | null | undefined;
+}
+
 /** The options of an add, including where the item goes in the list. */
-export interface AddOptions extends CallOptions {
+export interface AddOptions extends WriteOptions {
   /** By default, a new film is added at the end, and a film that is already in the list keeps its position. */
   readonly position?: AddFavorite['position'];
 }
@@ -46,4 +55,6 @@ export interface AskOptions extends CallOptions {
   readonly triesMax?: number;
   /** Called with each retry token as soon as it arrives. */
   readonly onToken?: ((retryToken: string) => void) | undefined;
+  /** Called with the `ETag` of the response. */
+  readonly onTag?: (tag: string | undefined) => void;
 }

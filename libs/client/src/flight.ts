@@ -115,7 +115,7 @@ export function fly(
 ): Flight {
   const { clock } = ports;
   const { method, path, body, redirect, isOnce, isBatch } = asked;
-  const { consistency, prefetch, triesMax = POLICY.tries, onToken } = tickets[0]!.options;
+  const { consistency, prefetch, triesMax = POLICY.tries, onToken, onTag } = tickets[0]!.options;
   const isWrite = method !== 'GET';
   const deadlineMs = Math.max(...tickets.map(({ untilMs }) => untilMs));
   // Giving up early gains nothing if the request cannot be repeated.
@@ -178,6 +178,7 @@ export function fly(
         if (!call.attempts.includes(attempt)) return;
         const { 'session-token': token, 'consistency-achieved': achieved } = result.headers;
         session.keep(asked, sent, { token, achieved, isUnsure: next !== 'done' && verdict.mayHaveApplied });
+        if (onTag) onTag(result.headers['etag']);
         if (next !== 'done') {
           const { retryToken } = Object(parsed(result.body));
           if (isBatch) call.retryToken = retryToken || call.retryToken;

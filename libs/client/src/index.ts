@@ -10,7 +10,7 @@ export function createClient(options: ClientOptions): Client {
 
 export { type Advice, ClientError, type ClientErrorCode } from './client-error.js';
 export { encodeId } from './encode-id.js';
-export type { AddOptions, CallOptions, ConsistencyLevel, PageOptions } from './call-options.js';
+export type { AddOptions, CallOptions, ConsistencyLevel, PageOptions, WriteOptions } from './call-options.js';
 export type {
   BatchChanges,
   Bookmarks,

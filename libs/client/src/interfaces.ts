@@ -18,7 +18,7 @@ import type {
   SimilarFilms,
   UserExport,
 } from './api-types.js';
-import type { AddOptions, CallOptions, PageOptions } from './call-options.js';
+import type { AddOptions, CallOptions, PageOptions, WriteOptions } from './call-options.js';
 import type { List } from './list.js';
 import type { TokenSource } from './token-holder.js';
 import type { FollowOptions, ListListener } from './follow.js';
@@ -98,8 +98,8 @@ export interface RequestOptions extends CallOptions {
 export interface Favorites {
   add(film: string, options?: AddOptions): Promise<Favorite>;
   /** Removes a film. Succeeds even if the film is not in the list. */
-  remove(film: string, options?: CallOptions): Promise<void>;
-  move(film: string, position: NonNullable<AddFavorite['position']>, options?: CallOptions): Promise<Favorite>;
+  remove(film: string, options?: WriteOptions): Promise<void>;
+  move(film: string, position: NonNullable<AddFavorite['position']>, options?: WriteOptions): Promise<Favorite>;
   /**
    * Adds and removes films in one request. Returns a result for each film, adds first. An attempt times out after 2.5 s. If the batch
    * fails with a retry token, the client retries it before the next write to the list. Once those retries have failed for three
@@ -129,12 +129,12 @@ export interface Favorites {
 /** Bookmarks or ratings, with one value per film. The last write wins. */
 export interface Marks<Mark, Page> {
   /** @param value for a bookmark, the seconds watched (0 to 86,400); for a rating, the stars (1 to 5) */
-  set(film: string, value: number, options?: CallOptions): Promise<Mark>;
+  set(film: string, value: number, options?: WriteOptions): Promise<Mark>;
   /** Returns null if the film has no value. */
   get(film: string, options?: CallOptions): Promise<Mark | null>;
   /** Returns the values in the given order, omitting films that have none. */
   getMany(films: readonly string[], options?: AllOptions): Promise<readonly Mark[]>;
-  remove(film: string, options?: CallOptions): Promise<void>;
+  remove(film: string, options?: WriteOptions): Promise<void>;
   list(options?: SortOptions): Promise<Page>;
 }
 

@@ -1,6 +1,6 @@
 /** The public interface of a declared list. See docs/extend/lists.md. */
 import type { FavoriteResult } from './api-types.js';
-import type { AddOptions, CallOptions, PageOptions } from './call-options.js';
+import type { AddOptions, CallOptions, PageOptions, WriteOptions } from './call-options.js';
 import type { Change } from './core/followed-list.js';
 import type { FollowOptions } from './follow.js';
 
@@ -40,7 +40,7 @@ export interface List<Value> {
       ? [options?: AddOptions & { readonly value?: Value }]
       : [options: AddOptions & { readonly value: Value }]
   ): Promise<ListEntry<Value>>;
-  move(item: string, position: NonNullable<AddOptions['position']>, options?: CallOptions): Promise<ListEntry<Value>>;
+  move(item: string, position: NonNullable<AddOptions['position']>, options?: WriteOptions): Promise<ListEntry<Value>>;
   /** Sets or replaces the value of an item in a map. The last write wins. */
   set(item: string, value: Value, options?: AddOptions): Promise<ListEntry<Value>>;
   /**
@@ -52,9 +52,9 @@ export interface List<Value> {
   update(
     item: string,
     fields: ListFields<Value>,
-    options?: CallOptions & { readonly upsert?: boolean },
+    options?: WriteOptions & { readonly upsert?: boolean },
   ): Promise<ListEntry<Value>>;
-  remove(item: string, options?: CallOptions): Promise<void>;
+  remove(item: string, options?: WriteOptions): Promise<void>;
   /** Adds or sets, and removes, up to 500 items in one request. Returns a result for each item, adds first. */
   batch(
     changes: {

@@ -1,15 +1,16 @@
 /** Maps the methods of any list to its routes. */
-import type { AddOptions, CallOptions } from './call-options.js';
+import type { AddOptions, CallOptions, WriteOptions } from './call-options.js';
 import type { Ask } from './calls.js';
 import { checkUpdate, checkId, checkPosition } from './check.js';
-import { idOf, isSameList, type Listed } from './core/followed-list.js';
+import { ClientError } from './client-error.js';
+import { idOf, isSameList, type Listed, writeOf } from './core/followed-list.js';
 import type { Asked, CallEnvironment } from './flight.js';
 import { type Following, makeFollow } from './follow.js';
 import type { AllOptions, ListOptions } from './interfaces.js';
 import type { ListShape, NewItem } from './list-shape.js';
 import { batchOf, listWrites } from './list-writes.js';
 import type { BatchResponse, BatchResult } from './outcome.js';
-import { type Read, readMany, readOne } from './reads.js';
+import { IF_ABSENT, type Read, readForWrite, readMany, readOne } from './reads.js';
 
 export interface Page {
   readonly items: readonly Listed[];
@@ -22,9 +23,9 @@ export interface Page {
 export interface ListMethods {
   add(item: string, options?: AddOptions & { readonly value?: unknown }): Promise<Listed>;
   set(item: string, value: unknown, options?: AddOptions): Promise<Listed>;
-  update(item: string, fields: unknown, options?: CallOptions): Promise<Listed>;
-  remove(item: string, options?: CallOptions): Promise<void>;
-  move(item: string, position: AddOptions['position'], options?: CallOptions): Promise<Listed>;
+  update(item: string, fields: unknown, options?: WriteOptions): Promise<Listed>;
+  remove(item: string, options?: WriteOptions): Promise<void>;
+  move(item: string, position: AddOptions['position'], options?: WriteOptions): Promise<Listed>;
   batch(
     changes: { readonly add?: readonly (string | NewItem)[]; readonly remove?: readonly string[] },
     options?: CallOptions,
@@ -39,6 +40,7 @@ export interface ListMethods {
 }
 
 export interface OpenList extends Pick<Following, 'written'> {
+  readonly readForWrite: (item: string, options: CallOptions) => ReturnType<typeof readForWrite>;
   readonly methods: ListMethods;
   readonly path: string;
   readonly enqueue: ReturnType<typeof listWrites> | null;
@@ -81,18 +83,29 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
 
   const { follow, written } = makeFollow(environment, path, all);
 
+  const forWrite: OpenList['readForWrite'] = (item, options) => readForWrite(read, path, item, options);
+  /** Only a read of the item's own path has its tag, whereas the expected entry may come from any read. */
+  const conditionOf = async (item: string, options: WriteOptions): Promise<Asked['headers']> => {
+    const [entry, condition] = await forWrite(item, options);
+    if (!entry || writeOf(entry) !== writeOf(options.expected!))
+      throw new ClientError('PRECONDITION_FAILED', `${item} has changed`);
+    if (!condition) throw new ClientError('NOT_A_GATEWAY', `the ETag of ${item} is missing`);
+    return condition;
+  };
+
   const write = async (
     method: Asked['method'],
     item: string,
-    options?: CallOptions,
+    options: WriteOptions = {},
     body?: { readonly position?: unknown; readonly fields?: unknown },
     query?: string,
   ): Promise<Listed> => {
-    // A batch cannot hold a position or an update.
-    const result = await ask<Listed>(
-      { method, path: `${path}/${checked(item)}`, query, body, item: body && (body.position || body.fields) ? undefined : item },
-      options,
-    );
+    const { expected } = Object(options) as WriteOptions;
+    const asked = { method, path: `${path}/${checked(item)}`, query, body };
+    const headers = expected ? await conditionOf(item, options) : expected === null ? IF_ABSENT : undefined;
+    // A batch cannot hold a condition, a position or an update.
+    const isAlone = headers || (body && (body.position || body.fields));
+    const result = await ask<Listed>({ ...asked, headers, item: isAlone ? undefined : item }, options);
     written(item, !!body);
     return result;
   };
@@ -136,5 +149,5 @@ export function openList(environment: CallEnvironment, ask: Ask, read: Read, pat
     all,
     follow,
   };
-  return { path, methods, written, enqueue: isItemwise ? null : listWrites(environment, path, shape) };
+  return { path, methods, written, readForWrite: forWrite, enqueue: isItemwise ? null : listWrites(environment, path, shape) };
 }

@@ -1,6 +1,9 @@
 /** Builds read requests. */
+import type { CallOptions } from './call-options.js';
 import { checkId } from './check.js';
 import type { ClientError } from './client-error.js';
+import type { Listed } from './core/followed-list.js';
+import type { Asked } from './flight.js';
 import type { AllOptions, Query } from './interfaces.js';
 
 /** @param names the options that are query parameters, separated by spaces */
@@ -21,6 +24,22 @@ export const readOne =
       if (error.code !== 'ITEM_NOT_FOUND') throw error;
       return null;
     });
+
+/** The condition of a write that needs its item to be absent. */
+export const IF_ABSENT = { 'if-none-match': '*' };
+
+/** Resolves with an item's entry at a quorum, and with the headers of a write that needs it unchanged, unless its tag is hidden. */
+export async function readForWrite(
+  read: Read,
+  path: string,
+  item: string,
+  options: CallOptions,
+): Promise<readonly [entry: Listed | null, condition: Asked['headers']]> {
+  let tag: string | undefined;
+  const onTag = (given: string | undefined): void => void (tag = given);
+  const entry = await readOne<Listed>(read, path)(item, { ...options, consistency: 'quorum', onTag } as CallOptions);
+  return [entry, entry ? (tag ? { 'if-match': tag } : undefined) : IF_ABSENT];
+}
 
 export const readMany =
   <Entry>(read: Read, path: string, noun = 'film') =>

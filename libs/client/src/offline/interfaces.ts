@@ -66,8 +66,8 @@ export interface OfflineOptions<Other extends ListChange = never> extends Client
   /** Called once for each new conflict, and at startup for each unresolved one. Doing nothing keeps the other device's change. */
   readonly onConflict: (conflict: Conflict<Other>) => void;
   /**
-   * Called when a change has taken effect. `mayHaveRaced` is true for every delayed change, because another device may have changed
-   * the film between the client's check and its write.
+   * Called when a change has taken effect. `mayHaveRaced` is true for a delayed change that no condition has fully protected. For
+   * example, another device may have moved the film between the client's check and its write.
    */
   readonly onSent?: (change: QueuedChange | Other, mayHaveRaced: boolean) => void;
   /** Called if the stored queue is damaged, or if sending fails for a reason that needs attention, such as denied access. */

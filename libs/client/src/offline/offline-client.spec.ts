@@ -62,7 +62,7 @@ describe('changes made offline', () => {
     client.favorites.follow(({ items }) => shown.add(items.map(({ filmId }) => filmId).join('')));
     await reconnect();
     expect([list(), [...shown], world.cluster.marks['ratings']!.get('a')]).toMatchObject(['caxy', ['caxy'], { stars: 5 }]);
-    expect(tv.writes.map(({ method }) => method)).toEqual(['POST', 'PATCH', 'PUT', 'PUT']);
+    expect(tv.writes.map(({ method }) => method)).toEqual(['POST', 'DELETE', 'PATCH', 'PUT', 'PUT']);
     // Nothing can prove that the new bookmark was not set and removed elsewhere.
     expect([told(), tv.conflicts[0]!.change.list]).toEqual([['unknown applied'], 'bookmarks']);
     expect(client.queue.status).toEqual({ changes: [], conflicts: [], isDelayed: false });
@@ -297,8 +297,31 @@ describe('a later change by another device', () => {
     expect([list(), told()]).toEqual(['abcy', ['unknown held']]);
   });
 
-  it('is reported with its entry if it lands between the check and a removal', async () => {
+  it.each([
+    ['a removal', ({ favorites }: OfflineClient) => favorites.remove('a'), 'DELETE favorites/a, PUT favorites/a'],
+    ['a new rating', ({ ratings }: OfflineClient) => ratings.set('a', 5), 'DELETE ratings/a'],
+    ['a first rating', ({ ratings }: OfflineClient) => ratings.set('b', 5), 'PUT ratings/b'],
+  ])('is kept if it lands between the check and %s', async (_, change, script) => {
     const { world, tv, reconnect, told } = await offline();
+    await change(tv.client);
+    tv.onWrite = () => play(world, script);
+    await reconnect();
+    expect([told(), world.cluster.effects.filter(({ by }) => by === 'TV')]).toEqual([[expect.stringContaining('held')], []]);
+  });
+
+  it('is not assumed if the tag of an unchanged item never matches', async () => {
+    const { tv, reconnect, list, told } = await offline();
+    await remove(tv.client);
+    tv.onWrite = ({ headers }) => {
+      if (headers['if-match']) Object.assign(headers, { 'if-match': '"other"' });
+    };
+    await reconnect();
+    expect([told(), list(), tv.writes.length]).toEqual([[], 'bc', 2]);
+  });
+
+  it('is reported with its entry if it lands between the check and a removal, and a proxy removes the tags', async () => {
+    const { world, tv, reconnect, told } = await offline();
+    world.cluster.hasTags = false;
     await remove(tv.client);
     tv.onWrite = () => play(world, 'DELETE favorites/a, PUT favorites/a');
     await reconnect();

@@ -3,7 +3,7 @@
  * base comes from a gateway, or from the device's copy if none responds. Writing a queued change into the copy would be simpler, but a change
  * that is later rejected could not be taken out again.
  */
-import type { CallOptions } from '../call-options.js';
+import type { CallOptions, WriteOptions } from '../call-options.js';
 import { checkUpdate, checkId, checkNumber, checkPosition } from '../check.js';
 import type { ClientParts } from '../client.js';
 import { ClientError, mistake } from '../client-error.js';
@@ -58,8 +58,7 @@ function publicEntry(item: Placed): Listed {
 export function offlineList(parts: ClientParts, queued: QueueParts, readQueued: QueuedRead, name: string): ListMethods {
   const list = new DeviceList(parts, queued, readQueued, name);
   const calls: Omit<ListMethods, 'follow'> = {
-    ...queuedWrites(list),
-    ...directWrites(list),
+    ...directWrites(list, queuedWrites(list)),
     ...lookups(list),
     list: pagedRead(list),
     all: (given) => readAll(list, given),
@@ -168,15 +167,33 @@ function queuedWrites(list: DeviceList): Pick<ListMethods, AnyChange['type']> {
   };
 }
 
-/** Batches and clears cannot be queued. They wait for the queue, which they must not overtake. */
-function directWrites({ queued, remote, copy }: DeviceList): Pick<ListMethods, 'batch' | 'clear'> {
+/** Batches, clears and conditional writes cannot be queued. They wait for the queue, which they must not overtake. */
+function directWrites(
+  { queued, remote, copy }: DeviceList,
+  writes: Pick<ListMethods, AnyChange['type']>,
+): Pick<ListMethods, AnyChange['type'] | 'batch' | 'clear'> {
   const afterQueue: ListCopy['callAndStore'] = async (call, readingOf) => {
     await queued.queue.flush().catch(({ code, message, status, details }: ClientError) => {
       throw new ClientError(code, message, { status, details });
     });
     return copy.callAndStore(call, readingOf);
   };
+  type Write = (item: string, ...rest: unknown[]) => Promise<Listed>;
+  const either =
+    (type: AnyChange['type']): Write =>
+    (item, ...rest) =>
+      (Object(rest[/add|remove/.test(type) ? 0 : 1]) as WriteOptions).expected === undefined
+        ? (writes[type] as Write)(item, ...rest)
+        : afterQueue(
+            () => (remote[type] as Write)(item, ...rest),
+            (entry) => entriesOf(entry ? [entry] : [], [item]),
+          );
   return {
+    add: either('add'),
+    move: either('move'),
+    set: either('set'),
+    update: either('update'),
+    remove: either('remove') as ListMethods['remove'] & Write,
     batch: (changes, given) =>
       afterQueue(
         () => remote.batch(changes, given),

@@ -1,6 +1,7 @@
 /**
  * Sends the queue in order, until it is empty or a request fails. A change that is sent without delay is an ordinary write. A
- * delayed change is first checked against the server's state (run-checks.ts).
+ * delayed change is first checked against the server's state (run-checks.ts). If it replaces or removes a value, it is then sent on
+ * the condition that the item is still as checked.
  */
 import type { AskOptions } from '../call-options.js';
 import type { ClientError } from '../client-error.js';
@@ -8,9 +9,11 @@ import { idOf, type Listed } from '../core/followed-list.js';
 import type { Asked } from '../flight.js';
 import { shapeOf } from '../list-shape.js';
 import { batchOf } from '../list-writes.js';
+import type { OpenList } from '../open-list.js';
 import type { BatchResponse, BatchResult } from '../outcome.js';
+import { IF_ABSENT } from '../reads.js';
 import { isItemwise } from './change.js';
-import { type Entry, LIKELY, NONE, type Placed, stampOf } from './conflict-rule.js';
+import { type Entry, isSameWrite, LIKELY, NONE, type Placed, stampOf } from './conflict-rule.js';
 import { conflictOf, endingOf, erased, isListRejected, isRejection, mayBeWrongToken, rejected } from './endings.js';
 import { type Ending, withEach, withEndings } from './queue-edits.js';
 import type { Resumable } from './queue-state.js';
@@ -19,7 +22,7 @@ import type { RunEnvironment } from './run-environment.js';
 
 /** A change that has waited this long behind others is delayed, even if no request has failed. */
 const PROMPT_MS = 1_000;
-/** A proxy's CORS rules may lack `Write-Age`, which looks like a network failure. After this many, one run sends no ages. */
+/** A proxy's CORS rules may lack `Write-Age` or `If-Match`, which looks like a network failure. After this many, one run sends neither. */
 const UNANSWERED_MAX = 2;
 
 /** Whether a batch can hold the change. For a value of a map, its result would not tell which value was replaced. */
@@ -27,10 +30,19 @@ const isPlain = ({ list, type, position }: Entry): boolean => !isItemwise({ list
 
 const isDating = ({ type }: Entry): boolean => type !== 'move' && type !== 'remove';
 
+/** What a delayed change was decided on. */
+interface Checked {
+  readonly theirs: Placed | null;
+  /** The headers that make the write depend on that entry. */
+  readonly condition?: Asked['headers'];
+}
+
 export class SendRun {
   private readonly checks: RunChecks;
   private hasBatches = true;
   private readonly sendsAges: boolean;
+  /** The entry on which each change's condition has last failed. */
+  private readonly failedOn = new Map<string, Placed | null>();
   /** The time spent on checking resolved changes. If it delayed them, a slow network could hold them again each time. */
   private erasureChecksMs = 0;
   /** Each gateway is tried once. A retry after a pause is a delayed change, and needs a check. */
@@ -81,19 +93,16 @@ export class SendRun {
 
   /** Sends the first change, together with the adds and removals that can share its batch. */
   private async sendFront(first: Entry, changes: readonly Entry[], isPrompt: boolean): Promise<void> {
-    const { parts, copyOf } = this.environment;
+    const { parts } = this.environment;
     const { checks } = this;
     const list = checks.listOf(first.list);
-    let theirs: Placed | null = null;
-    if (!isPrompt && !isItemwise(first)) theirs = checks.theirs(first);
-    else if (!isPrompt) {
-      try {
-        theirs = await parts.listOf(first.list).methods.get(idOf(first), { ...this.options, consistency: 'quorum' });
-      } catch (error) {
-        return this.reject([first], error as ClientError);
-      }
-      copyOf(first.list).known.remember(idOf(first), theirs);
+    let checked: Checked = { theirs: null };
+    try {
+      if (!isPrompt) checked = await this.checkItem(first);
+    } catch (error) {
+      return this.reject([first], error as ClientError);
     }
+    const { theirs, condition } = checked;
     const decision = isPrompt ? 'send' : checks.decide(first, theirs);
     if (decision === 'done') return this.skip(first, theirs);
     if (decision === 'changed' || decision === 'unknown') {
@@ -110,23 +119,53 @@ export class SendRun {
         : { ...first, isUnsure: decision === 'unsure' },
     ];
     // A request has one age, and a batch removes before it adds. In a list with limits, either could change what is evicted.
-    const mayCombine = this.hasBatches && isPlain(first) && !isRefresh && !isLimited;
+    const mayCombine = this.hasBatches && isPlain(first) && !isRefresh && !isLimited && !condition;
     for (const entry of mayCombine ? changes.slice(1, shapeOf(first.list).batchMax) : []) {
       if (entry.list !== first.list || !isPlain(entry) || group.some((each) => idOf(each) === idOf(entry))) break;
-      if (isPrompt ? !this.isPrompt(entry) || this.mayBeErased(entry) : !checks.covers(entry)) break;
+      if (isPrompt ? !this.isPrompt(entry) || this.mayBeErased(entry) : !checks.covers(entry) || checks.theirs(entry)) break;
       const next = isPrompt ? 'send' : checks.decide(entry);
       if (next !== 'send' && next !== 'unsure') break;
       group.push({ ...entry, isUnsure: next === 'unsure' });
     }
-    // Only a batch reports what it found, which reveals a change that arrived after the check.
-    const isBatch = this.hasBatches && isPlain(first) && (group.length > 1 || !isPrompt);
+    // Without a condition, only a batch reveals a change that arrived after the check.
+    const isBatch = this.hasBatches && isPlain(first) && !condition && (group.length > 1 || !isPrompt);
     await this.send(
       group,
       { ids: group.map(({ id }) => id), isBatch, device: parts.device, retryToken: '' },
       isPrompt,
-      theirs,
+      checked,
       isRefresh,
     );
+  }
+
+  /** A move needs no condition, because a tag does not cover the position. Nor does an add of an absent item, which replaces nothing. */
+  private async checkItem(entry: Entry): Promise<Checked> {
+    const { parts, copyOf } = this.environment;
+    const { id, type } = entry;
+    const itemId = idOf(entry);
+    const read = (): ReturnType<OpenList['readForWrite']> => parts.listOf(entry.list).readForWrite(itemId, this.options);
+    let theirs: Placed | null;
+    let condition: Asked['headers'];
+    if (isItemwise(entry)) {
+      [theirs, condition] = await read();
+      copyOf(entry.list).known.remember(itemId, theirs);
+    } else {
+      theirs = this.checks.theirs(entry);
+      // The path of the item `events` is the event stream.
+      if (type === 'move' || itemId === 'events' || !/send|unsure|refresh/.test(this.checks.decide(entry))) return { theirs };
+      if (!theirs) condition = type === 'add' ? undefined : IF_ABSENT;
+      else {
+        // An application may deny the read of a single item.
+        const [now, headers] = await read().catch((error: ClientError) => {
+          if (error.advice === 'retry') throw error;
+          return [theirs, undefined] as const;
+        });
+        [theirs, condition] = [now && { ...now, position: theirs.position }, headers];
+      }
+    }
+    // A condition that has failed on an unchanged entry always will, as with an interceptor that adds the time to each response.
+    const isFutile = this.failedOn.has(id) && isSameWrite(this.failedOn.get(id)!, theirs);
+    return { theirs, condition: isFutile || !this.sendsAges ? undefined : condition };
   }
 
   /** Ends a move or a removal whose result the server already has. */
@@ -146,18 +185,17 @@ export class SendRun {
       entries.map((entry) => ({ ...entry, isUnsure: entry.isUnsure || isLate(entry) })),
       resumable,
       false,
-      null,
+      { theirs: null },
     );
     // The response describes the first attempt, not the current list.
     this.checks.invalidate();
   }
 
-  /** @param theirs the checked entry of a single change */
   private async send(
     group: readonly Entry[],
     request: Resumable,
     isPrompt: boolean,
-    theirs: Placed | null,
+    { theirs, condition }: Checked,
     isRefresh = false,
   ): Promise<void> {
     const { parts, ages, state, step, sent } = this.environment;
@@ -177,17 +215,19 @@ export class SendRun {
     let response: BatchResponse | Listed;
     try {
       response = await parts.ask(
-        { ...this.requestOf(group, request), madeMs },
+        { ...this.requestOf(group, request), madeMs, headers: condition },
         { ...this.options, onToken },
         request.retryToken || null,
       );
     } catch (thrown) {
       const error = thrown as ClientError;
-      if (dated) ages.unansweredCount = error.status || /timed out/.test(error.message) ? 0 : ages.unansweredCount + 1;
+      if (dated || condition)
+        ages.unansweredCount = error.status || /timed out/.test(error.message) ? 0 : ages.unansweredCount + 1;
       if (error.applied === 'no') await update(({ wasSent }) => ({ wasSent }));
       // One invalid value or erased change rejects a whole batch, so send its changes one by one.
       const isInvalid = group.length > 1 && /^(REQUEST_INVALID|REQUEST_CONFLICT|STORE_VALUE_TOO_LARGE)$/.test(error.code);
       if (isInvalid) this.hasBatches = false;
+      else if (error.status === 412 && condition) this.failedOn.set(group[0]!.id, theirs);
       else if (error.status === 409 && error.details['erasedAt']) await this.end([erased(group[0]!)]);
       else if (error.code === 'NEIGHBOUR_NOT_FOUND' && group[0]!.type !== 'move') await update(() => ({ position: undefined }));
       else if (error.code !== 'RETRY_TOKEN_INVALID') return this.reject(group, error);
@@ -197,7 +237,7 @@ export class SendRun {
       return step((before) => ({ ...before, resumable: null }));
     }
 
-    if (dated) ages.unansweredCount = 0;
+    if (dated || condition) ages.unansweredCount = 0;
     if (group.some(isDating)) ages.sent(group[0]!, dated ? madeMs! : startMs, this.nowMs() - startMs);
     const endings = group.map((entry): Ending => {
       const result: BatchResult = request.isBatch
@@ -207,7 +247,9 @@ export class SendRun {
       const [ending, item] = endingOf(entry, result, { isPrompt, isRefresh, device: request.device, checked });
       if (item === undefined) return ending;
       list.wrote(entry, entry.fields && checked ? { ...item, position: checked.position } : item);
-      sent(entry, request.retryToken ? undefined : item, !this.isPrompt(entry));
+      // A tag does not cover the position, so a removal or a placement can still undo another device's move.
+      const isProtected = !!condition && (isItemwise(entry) || (entry.type !== 'remove' && !entry.position));
+      sent(entry, request.retryToken ? undefined : item, !isProtected && !this.isPrompt(entry));
       return ending;
     });
     return this.end(endings);

@@ -34,6 +34,8 @@ export class ModelCluster {
   /** The replica behind the streams does not receive the changes of these films. */
   readonly unreplicated = new Set<string>();
   capacity = Infinity;
+  /** False for a proxy that removes the `ETag`. */
+  hasTags = true;
   /** The number of responses and events that held the whole list. */
   downloadCount = 0;
   /** True lets a stream resume with what it has missed. */
@@ -61,9 +63,18 @@ export class ModelCluster {
     const body = JSON.parse(request.body ?? '{}');
     const given: string | undefined = body.retryToken ?? request.headers['retry-token'];
     const version = this.#version;
-    const result = given === undefined ? this.#handle(request, body, by) : this.#resumable.get(given)!;
+    const tag = this.#tagOf(request.path);
+    const { 'if-match': required, 'if-none-match': excluded } = request.headers;
+    const isFalse = request.method !== 'GET' && ((required !== undefined && required !== tag) || (excluded === '*' && !!tag));
+    const result =
+      given !== undefined
+        ? this.#resumable.get(given)!
+        : isFalse
+          ? problem(412, 'PRECONDITION_FAILED')
+          : this.#handle(request, body, by);
     if (this.#version !== version) for (const notify of this.#streams) notify();
     const headers: Record<string, string> = { 'served-by': 'zone=zone-a' };
+    if (request.method === 'GET' && tag && this.hasTags) headers['etag'] = tag;
     let [status, value] = result;
     if (isUncertain && request.method !== 'GET' && status < 300) {
       const retryToken = given ?? `retry-${this.#resumable.size}`;
@@ -129,6 +140,7 @@ export class ModelCluster {
       if (method !== 'GET') this.#mark(list, filmId, method === 'PUT' ? body : null, by);
       return method === 'DELETE' ? [204] : marks.has(filmId) ? [200, marks.get(filmId)] : problem(404, 'ITEM_NOT_FOUND');
     }
+    if (method === 'GET' && filmId) return this.#find(filmId) ? [200, this.#find(filmId)] : problem(404, 'ITEM_NOT_FOUND');
     if (method === 'GET' && ids) return pageOf(ids.flatMap((id) => this.#find(id) ?? []));
     if (method === 'GET') {
       const isHead = url.searchParams.has('erasure');
@@ -192,6 +204,13 @@ export class ModelCluster {
     if (value) marks.set(filmId, { filmId, ...value, at: this.#now() });
     else marks.delete(filmId);
     if (content() !== before) this.effects.push({ by, list, filmId, type: value ? 'set' : 'remove' });
+  }
+
+  /** Returns undefined unless the path is that of an existing item. */
+  #tagOf(path: string): string | undefined {
+    const [, , , , list = '', filmId = ''] = path.split('/');
+    const entry = this.marks[list] ? this.marks[list].get(filmId) : this.#find(filmId);
+    return entry && `W/"${Object.values(entry).map(String).join()}"`;
   }
 
   #find(film: string): Favorite | undefined {
