@@ -158,7 +158,7 @@ export class ClientMethod {
   #protectionOf(caller: CallFacts['caller'], needsEveryZone: boolean, isPage = true): CallProtection {
     const { method, service } = this;
     const isLocal = service.transport === 'local';
-    const followsDeadline = method.followsDeadline && isLocal && !service.protection.hasListTimeout(isPage);
+    const followsDeadline = method.followsDeadline && (isLocal || method.isPaged) && !service.protection.hasListTimeout(isPage);
     return protectionOf(method, { caller, isLocal, isCached: this.cached?.isActive === true, needsEveryZone, followsDeadline });
   }
 
@@ -243,7 +243,8 @@ export class ClientMethod {
     const others = new Proxy(implementation, {
       get: (_, name: string) => (other: unknown, given: CallContext) => call(name, other, given),
     });
-    if (implementation[this.name] === undefined) return substitute(others, request, context);
+    const isRemotePaged = this.method.isPaged && this.service.transport !== 'local';
+    if (implementation[this.name] === undefined || isRemotePaged) return substitute(others, request, context);
     return call(this.name, request, context).pipe(
       catchError((error: unknown) => (isUnhandled(error) ? substitute(others, request, context) : throwError(() => error))),
     );

@@ -101,6 +101,8 @@ export interface MethodDeclaration<Request = any, Reply = any, RequestInput = Re
   readonly kind: MethodKind;
   /** @internal Marks a read of a list, which has no timeout of its own by default. See `ClientMethod`. */
   readonly followsDeadline?: true;
+  /** @internal Marks a read whose reply may not fit in one message. The client of a remote service always calls its `substitute`. */
+  readonly isPaged?: true;
   /** @internal Marks a batch or a clear of `row`, and returns the items that identify its retry token. */
   readonly itemsOf?: (request: any) => BatchItems;
 }

@@ -14,6 +14,7 @@ import { defineService, type ServiceDeclaration } from '../declaration/service-d
 import { requireIndependentFields } from './list-fields.js';
 import { LIST_NAMES, listMethods } from './list-methods.js';
 import type { MapService, SetService, UpdatableMapService } from './list-service.js';
+import { wholeList } from './whole-list.js';
 
 export interface ListOptions {
   /** Whether the list belongs to a group instead of a user. It then needs a policy in `ListsModule.forFeature`. Default: false. */
@@ -100,6 +101,7 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
   const { add, set, update, lookup, ...others } = listMethods(LIST_NAMES, (user) => listRow({ name, list }, user));
   const methods = {
     ...others,
+    all: { ...others.page, substitute: wholeList, isPaged: true as const },
     lookup: { ...lookup, request: Lookup },
     ...(kind === 'set' ? { add } : { set }),
     ...(updatable && { update }),

@@ -66,6 +66,8 @@ export interface PlacedWrite extends ListWrite {
 
 export type EntryReply<Value> = ReplyMetadata & { readonly entry: ListEntry<Value> };
 
+export type WholeList<Value> = ReplyMetadata & { readonly items: readonly ListEntry<Value>[] };
+
 /** `value` may be omitted only if the schema allows that. */
 type WithValue<Input> = undefined extends Input ? { readonly value?: Input } : { readonly value: Input };
 
@@ -83,6 +85,11 @@ export type ListResult<Value> = { readonly item: string } &
  */
 export interface ListService<Value, Input = Value> {
   readonly page: ServiceCall<PageRequest & { readonly user: string }, PageReply<ListEntry<Value>>>;
+  /**
+   * Returns the whole list. A list of more than 500 items is read up to four times, until two consecutive reads agree. Every client
+   * has this method. An implementation may omit it, because the client then reads the pages itself.
+   */
+  readonly all?: ServiceCall<ConsistencyOptions & { readonly user: string }, WholeList<Value>>;
   readonly lookup: ServiceCall<
     ConsistencyOptions & { readonly user: string; readonly items: readonly string[] },
     LookupReply<ListEntry<Value>>

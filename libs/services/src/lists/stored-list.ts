@@ -8,9 +8,10 @@ import { isoOf } from './written-at.js';
 import { listCalls, type ListFormat, type RowStore } from './list-calls.js';
 import { type ListDeclaration, listRow } from './list-declaration.js';
 import { encodeUpdate } from './list-fields.js';
-import { LIST_NAMES, type ListMethod } from './list-methods.js';
+import { LIST_NAMES } from './list-methods.js';
 import type { ListEntry } from './list-service.js';
 import { decodeValue, encodeValue } from './list-value.js';
+import { wholeList } from './whole-list.js';
 
 /** A cluster rejects requests for about half a second while it activates the tables of declared lists, on their first use. */
 const ACTIVATION = { retries: 6, pauseMs: 200 };
@@ -39,8 +40,9 @@ export function storedList<S>(
       writtenAt: isoOf(writtenAtMs),
     }),
   };
-  const calls = listCalls(format, limitedStore(store, limits, clock));
-  const methods = (Object.keys(declaration.methods) as ListMethod[]).map((method) => [
+  const stored = listCalls(format, limitedStore(store, limits, clock));
+  const calls = { ...stored, all: wholeList.bind(null, stored) };
+  const methods = (Object.keys(declaration.methods) as (keyof typeof calls)[]).map((method) => [
     method,
     (request: never, context: CallContext) =>
       onceActive(

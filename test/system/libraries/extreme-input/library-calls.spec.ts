@@ -140,6 +140,7 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
     const one = { user, [name]: item, ...options };
     return inContext({
       page: { user, ...page },
+      all: { user, ...options },
       lookup: { user, ...options, [`${name}s`]: [item] },
       add: { ...one, ...written, position },
       set: { ...one, ...written },
