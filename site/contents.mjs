@@ -13,7 +13,10 @@ const CONTENTS = [
   {
     text: 'Nest teams',
     items: [
-      ...pagesIn('extend', 'index tutorial lists updates retention followers controllers pages nest-applications ship'),
+      ...pagesIn(
+        'extend',
+        'index tutorial lists updates retention server-writes followers controllers pages nest-applications ship',
+      ),
       { text: 'Call services', items: pagesIn('extend', 'services remote-services circuits cache testing') },
       { text: 'More topics', items: pagesIn('extend', 'changing-lists gateway recipes endpoints libraries') },
     ],

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { listsToClear } from './clean-up.js';
+import { DEFAULT_MIX } from './load/load-plan.js';
+import { chooseList } from './target/choose-list.js';
 import type { Api } from './target/rest-api.js';
 import { fakeGateway } from './testing/fake-gateway.js';
 
@@ -16,4 +18,14 @@ it.each([
   await expect(listsFor()).rejects.toThrow(/could not remove what the route save writes.*"writes"/);
   await expect(listsFor(['hidden'])).rejects.toThrow('does not serve that list');
   expect([await listsFor(['saved']), await listsFor([])]).toEqual([['saved'], []]);
+});
+
+it('neither checks a read-only list, nor runs a route that writes one', async () => {
+  const url = await fakeGateway(({ method }) =>
+    method === 'GET' ? { body: {} } : { status: 405, headers: { allow: 'GET, HEAD' } },
+  );
+  const api = { gateways: [[url]], access: {} } as unknown as Api;
+  const notify = { method: 'POST', path: '/notify/{user}', okStatuses: [], writes: ['inbox'] } as const;
+  await expect(listsToClear(api, null, { notify })).rejects.toThrow('that list is read-only');
+  await expect(chooseList(api, null, { mix: DEFAULT_MIX, list: 'inbox' })).rejects.toThrow('the list inbox is read-only');
 });

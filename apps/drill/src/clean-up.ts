@@ -6,7 +6,7 @@ import type { OwnRoutes } from './load/action.js';
 import { itemsIn, listPath } from './load/checked-list.js';
 import type { LoadPlan } from './load/load-plan.js';
 import { writtenItem } from './load/own-routes.js';
-import { declaredListsIn } from './target/choose-list.js';
+import { declaredListsIn, isReadOnly } from './target/choose-list.js';
 import { type Api, type Description, get } from './target/rest-api.js';
 import { newUserPrefix } from './target/test-users.js';
 import type { TestedCluster } from './target/tested-cluster.js';
@@ -20,10 +20,14 @@ const FILM_LISTS = ['favorites', 'bookmarks', 'ratings'];
  * @throws CommandError if a route writes to lists that the drill could not clear
  */
 export async function listsToClear(api: Api, description: Description | null, routes: OwnRoutes): Promise<string[] | undefined> {
+  const own = Object.entries(routes);
+  for (const [name, { writes = [] }] of own)
+    for (const list of writes)
+      if (await isReadOnly(api, list))
+        throw new CommandError(`the route ${name} writes ${list}, which the drill could not clear: that list is read-only`);
   const user = `${newUserPrefix()}0`;
   const exported = await get(api, `/v1/users/${user}/export`);
   if (exported.status === 200) return undefined;
-  const own = Object.entries(routes);
   const named = own.flatMap(([, route]) => route.writes ?? writtenItem(route)?.list ?? []);
   const lists: string[] = [];
   for (const name of new Set([...named, ...declaredListsIn(description ?? { paths: {} }), ...FILM_LISTS])) {

@@ -44,6 +44,8 @@ export async function chooseList(
     await requireAccess(api);
     return undefined;
   }
+  if (!declared.includes(name) && (await isReadOnly(api, name)))
+    throw new CommandError(`the list ${name} is read-only, so the drill cannot write it: name another list with --list`);
   if (description !== null && !declared.includes(name)) {
     const hint = declared.length === 0 ? 'it serves none' : suggestion(name, declared);
     throw new CommandError(`the gateway has no declared list ${JSON.stringify(name)}: ${hint}`);
@@ -64,6 +66,11 @@ export async function chooseList(
   const mayProbe = status === 400 && clean === undefined;
   const choices = fields ? fieldChoices(fields) : mayProbe && (await probeFields(api, name, body));
   return { name, kind: isMap ? 'map' : 'set', body, ...(isFixed && { isFixed }), ...(choices && { fields: choices }) };
+}
+
+export async function isReadOnly(api: Api, name: string): Promise<boolean> {
+  const { status, headers } = await patchAbsentItem(api, name, 'set', { position: 'first' });
+  return status === 405 && headers['allow'] === 'GET, HEAD';
 }
 
 /** Moves an item in an empty set. That fails with 404, but for a map with 400, or with 405 if the list has no PATCH route. */

@@ -24,6 +24,7 @@ import { servedLimits } from './list-limits.js';
 import { requireOwnWriteRoutes } from './route-collisions.js';
 import { TableActivation } from './table-activation.js';
 import { followerProviders, type FollowerOptions } from './list-follower.js';
+import { writeRefusals } from './write-refusals.js';
 
 /** A class that extends `clientOf(list)`. */
 type ListClass = Type & { readonly declaration: ListDeclaration };
@@ -32,8 +33,8 @@ type ListClass = Type & { readonly declaration: ListDeclaration };
 export interface ListFeature {
   /** The list's client class. You can pass the declaration instead if no class injects the client. */
   readonly service: ListClass | ListDeclaration;
-  /** Whether to serve the list at `/v1/users/:userId/NAME`. Default: true. */
-  readonly routes?: boolean;
+  /** Whether to serve the list at `/v1/users/:userId/NAME`. With `'read'`, those routes reject every write with 405. Default: true. */
+  readonly routes?: boolean | 'read';
   /** Required for a shared list: the singleton provider that decides who may use the list. */
   readonly policy?: Type<SharedListPolicy>;
   /** The modules that export the policy. Without them, the policy is created here, and can inject only global providers. */
@@ -90,10 +91,15 @@ function policyModule({ service, policy, imports }: Feature): DynamicModule[] {
   return [{ module: ListPolicyModule, imports: imports ?? [], providers: [...own, registration, singletonCheck] }];
 }
 
-function controllerOf({ service, policy }: Feature): Type {
-  const controller = listController(declaredRoutes(service));
-  if (policy !== undefined) Reflect.defineMetadata(SERVES_SHARED_LIST, true, controller);
-  return controller;
+function controllersOf({ service, policy, routes }: Feature): Type[] {
+  const all = declaredRoutes(service);
+  const { page, get, watch } = all.operations;
+  const controllers =
+    routes === 'read'
+      ? [listController({ ...all, operations: { page, get, watch } }), writeRefusals(service.declaration.name, all.title)]
+      : [listController(all)];
+  if (policy !== undefined) for (const controller of controllers) Reflect.defineMetadata(SERVES_SHARED_LIST, true, controller);
+  return controllers;
 }
 
 /** All `forFeature` calls share this module, so the tables are activated once. */
@@ -126,7 +132,7 @@ export class ListsModule {
         },
       }),
     );
-    const controllers = features.filter(({ routes }) => routes).map(controllerOf);
+    const controllers = features.filter(({ routes }) => routes).flatMap(controllersOf);
     const routes =
       controllers.length === 0
         ? []
@@ -167,6 +173,7 @@ function featureOf(list: ListFeature['service'] | ListFeature): Feature {
   const service = isListDeclaration(given) ? clientOf(given) : given;
   assert(isListDeclaration(service.declaration), `${service.name} is not a list; declare it with defineList`);
   const { name, list: options } = service.declaration;
+  assert(typeof routes !== 'string' || routes === 'read', `routes of the list ${name} must be true, false or 'read'`);
   if (options.shared === true)
     assert(policy !== undefined, `the shared list ${name} needs a policy; use ListsModule.forFeature({ service, policy })`);
   else assert(policy === undefined, `the list ${name} has a policy, so declare it with shared: true`);
