@@ -56,6 +56,7 @@ export { HomeModule } from './home/home.module.js';
 export { Id, NextCursor, Page } from '@app/nest/http/schemas';
 export type { ListFollower } from '@app/nest/lists/list-follower';
 export { type ListFeature, ListsModule } from '@app/nest/lists/lists.module';
+export type { RouteWrite, WriteHook } from '@app/nest/lists/write-hook';
 export { PrivacyModule } from '@app/nest/privacy/privacy.module';
 export { UserData, type UserDataSource } from '@app/nest/privacy/user-data';
 export { createGateway } from '@app/nest/process/create-gateway';

@@ -41,6 +41,15 @@ export function resumedState(request: WriteAllRequest | ClearRequest): Uint8Arra
 }
 
 /**
+ * Call this before a retry prepares its adds anew.
+ * @throws TriptychError RETRY_TOKEN_INVALID if the retry lacks their values
+ */
+export function requireValues({ pending, add = [] }: WriteAllRequest): void {
+  if (pending?.lacksValues && add.length > 0)
+    throw new TriptychError('RETRY_TOKEN_INVALID', 'the batch cannot be resumed: read the list, and send a new request');
+}
+
+/**
  * Returns the names of a batch's items, in the order of its results.
  * @throws TriptychError REQUEST_INVALID unless the batch has 1 to BATCH_ITEMS_MAX distinct items
  */

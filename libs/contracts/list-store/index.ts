@@ -38,6 +38,7 @@ export {
   isUncertainBatch,
   pendingBatch,
   requestHashOf,
+  requireValues,
   resumedState,
   UncertainBatch,
 } from './batch.js';

@@ -87,6 +87,8 @@ export interface PendingWrite extends RowKey {
    * from a backup, a retry starts the write from scratch.
    */
   readonly basis?: Uint8Array;
+  /** @internal Identifies the request from which a list's hook has made the operation. Engines ignore it. */
+  readonly origin?: string;
 }
 
 /** The fields that reads and writes of a row return: the achieved consistency, and the session's new state. */
@@ -191,6 +193,8 @@ export interface PendingBatch {
   readonly requestHash: Uint8Array;
   /** Opaque data from which the engine resumes the operations. */
   readonly state: Uint8Array;
+  /** @internal Set if the retry's adds have no values. It then fails with RETRY_TOKEN_INVALID rather than prepare an add anew. */
+  readonly lacksValues?: true;
 }
 
 export interface AddAllReply {

@@ -23,6 +23,7 @@ const FIELD_MAX_BYTES = 0xffff;
 const MAX_BYTES = sealedMaxBytes(RETRY_TOKEN_MAX_LENGTH);
 const NO_BYTES = new Uint8Array(0);
 const END_OF_KEY_ID = Uint8Array.of(0);
+const BEFORE_ORIGIN = '\u0001';
 
 /** Returns the base64url token, or null if it would exceed RETRY_TOKEN_MAX_LENGTH. Omits `basis` if that makes the token fit. */
 export function sealRetryToken(pending: PendingWrite, principalName: string, secrets: readonly SealSecret[]): string | null {
@@ -51,7 +52,8 @@ export function openRetryToken(text: string, principalName: string, secrets: rea
   return pendingOf(readFields(body));
 }
 
-function fieldsOf({ table, row, item, operation, delta, result, basis }: PendingWrite, keyId: string): Uint8Array[] {
+function fieldsOf({ table, row, item, operation, delta, result, basis, origin }: PendingWrite, keyId: string): Uint8Array[] {
+  const head = Buffer.from(origin === undefined ? keyId : keyId + BEFORE_ORIGIN + origin);
   const value = valueOf(operation);
   const defaults = operation.kind === 'update' ? operation.defaults : undefined;
   // The result nearly always contains the added value, so avoid storing the value twice.
@@ -59,8 +61,8 @@ function fieldsOf({ table, row, item, operation, delta, result, basis }: Pending
   const writtenAtMs = Buffer.alloc(8);
   writtenAtMs.writeDoubleBE(result?.writtenAtMs ?? 0);
   return [
-    // Earlier releases ignore this field, so the basis can be appended to it.
-    basis === undefined ? Buffer.from(keyId) : Buffer.concat([Buffer.from(keyId), END_OF_KEY_ID, basis]),
+    // Earlier releases ignore this field, so the origin and the basis can be appended to it.
+    basis === undefined ? head : Buffer.concat([head, END_OF_KEY_ID, basis]),
     Buffer.from(table),
     Buffer.from(row),
     Buffer.from(item),
@@ -85,6 +87,7 @@ function pendingOf(fields: readonly Buffer[]): PendingWrite {
   const [, table, row, item, kind, placement] = fields.map((field) => field.toString('utf8'));
   const [value, delta] = [own(fields[6]), own(fields[7])];
   const keyIdEnd = fields[0]!.indexOf(END_OF_KEY_ID);
+  const [, origin] = fields[0]!.toString('utf8', 0, keyIdEnd < 0 ? undefined : keyIdEnd).split(BEFORE_ORIGIN);
   return {
     table: table!,
     row: row!,
@@ -95,6 +98,7 @@ function pendingOf(fields: readonly Buffer[]): PendingWrite {
         : operationOf(kind, placementIn(placement!), value),
     delta,
     result: resultOf(fields.slice(8), value),
+    ...(origin !== undefined && { origin }),
     ...(keyIdEnd >= 0 && { basis: own(fields[0]!.subarray(keyIdEnd + 1)) }),
   };
 }

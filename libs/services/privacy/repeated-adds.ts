@@ -7,7 +7,7 @@
 import { catchError, concatMap, from, map, type Observable, of, throwError, toArray } from 'rxjs';
 import { deferThen } from '@app/circuit';
 import { type CallContext, type Item, type RowKey, TriptychError } from '@app/contracts';
-import type { WriteAllReply, WriteAllRequest, WriteReply, WriteRequest } from '@app/list-store';
+import { requireValues, type WriteAllReply, type WriteAllRequest, type WriteReply, type WriteRequest } from '@app/list-store';
 import { removeErased } from './dated-sweep.js';
 import { erasedAt, openErasures } from './erasure-records.js';
 import { clearErased } from './sweep.js';
@@ -46,6 +46,7 @@ export function completeBatch(
   return sweepIfErased(stores, request, present, context).pipe(
     concatMap((old) => {
       if (old.length === 0) return of(reply);
+      requireValues(request);
       const names = new Set(old.map(({ item }) => item));
       const add = all.filter(({ item }) => names.has(item));
       return stores.store.writeAll({ table, row, level, fallback, refreshAtMs, add, seen: reply.seen }, context).pipe(

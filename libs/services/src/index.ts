@@ -22,11 +22,11 @@ export {
   type ResultOf,
   type WithItem,
 } from './lists/list-methods.js';
-export { fieldsSchema } from './lists/list-fields.js';
+export { encodeFields, fieldsSchema } from './lists/list-fields.js';
 export { describeList } from './lists/list-description.js';
 export { encodeValue, storedJson } from './lists/list-value.js';
 export { requireLossless } from './lists/lossless-value.js';
-export { storedList } from './lists/stored-list.js';
+export { RESUMED, storedList } from './lists/stored-list.js';
 export { followableList } from './lists/followable-list.js';
 export { listCalls, type ListFormat, type RowStore } from './lists/list-calls.js';
 export { isoOf } from './lists/written-at.js';

@@ -202,6 +202,17 @@ describe('a batch', () => {
     expect([restored.list(), restored.client.store.stats().begunAnew]).toEqual([['y'], 1]);
   });
 
+  it('is not prepared again without its values', () => {
+    const [original, restored] = [new Scene(), new Scene({ seed: 8 })];
+    original.fill(['x']);
+    const { pending } = original.interrupted(adding(['y']));
+    restored.fill(['x']);
+    expect(() => restored.writeAll({ ...adding(['y']), pending: { ...pending, lacksValues: true } })).toThrow(
+      'cannot be resumed',
+    );
+    expect(restored.list()).toEqual(['x']);
+  });
+
   it('takes 500 values of the largest size in messages that fit in a frame', () => {
     const scene = new Scene();
     const sizes: number[] = [];

@@ -6,7 +6,14 @@
  */
 import { catchError, concatMap, defer, map, type Observable } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
-import { batchItems, resumedState, retryAfterRemoval, type WriteAllReply, type WriteAllRequest } from '@app/list-store';
+import {
+  batchItems,
+  requireValues,
+  resumedState,
+  retryAfterRemoval,
+  type WriteAllReply,
+  type WriteAllRequest,
+} from '@app/list-store';
 import {
   decodeBatch,
   type Delta,
@@ -35,6 +42,7 @@ export function writeBatch(calls: BatchCalls, request: WriteAllRequest, context:
     const earlier = resumedBatch(request, names);
     let known = earlier;
     const begin = (): Observable<KnownBatch> => {
+      requireValues(request);
       const overridden = deltasOf(earlier?.items ?? []).map(({ item, dot }) => ({ item, dot }));
       return prepareBatch(run, { add, remove, ...(refreshAtMs !== undefined && { refreshAtMs }) }, overridden).pipe(
         map((items) => (known = { items, basis: { ...run.seen, pending: [] }, readAtFallback: run.fellBackTo })),

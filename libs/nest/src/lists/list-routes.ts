@@ -27,6 +27,8 @@ export type WithId = Readonly<Record<IdField, string>>;
 export interface ListRoutes<Entry = WithItem, Names extends ListNames = PlaceholderNames, Put = object, Add = WithId | string> {
   /** The list's client class. */
   readonly service: Type & { readonly declaration: ServiceDeclaration<unknown> };
+  /** The provider that the routes call in place of the client. */
+  readonly calls?: symbol | undefined;
   /** The start of the controller's name. */
   readonly title: string;
   readonly names: Names;

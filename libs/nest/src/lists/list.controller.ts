@@ -223,7 +223,7 @@ export function listController(routes: ListRoutes): Type {
   // Nest identifies a controller by its name in logs and in the metadata cache.
   Object.defineProperty(controller, 'name', { value: `${title}Controller` });
   applyDecorators(
-    Dependencies(service, ListPages, RowEvents, StoreConnection, details ?? []),
+    Dependencies(routes.calls ?? service, ListPages, RowEvents, StoreConnection, details ?? []),
     ProtocolController(`v1/users/:userId/${service.declaration.name}`),
     SetMetadata(SERVES_LIST, true),
     ServesRows((user) => [rowLocator(routes)({ user })]),

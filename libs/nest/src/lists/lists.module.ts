@@ -18,12 +18,14 @@ import { ServicesModule } from '../services/services.module.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK } from '../tokens.js';
 import { declaredRoutes } from './declared-routes.js';
+import { hookedList } from './hooked-list.js';
 import { listController } from './list.controller.js';
 import { identityOf } from './list-identity.js';
 import { servedLimits } from './list-limits.js';
 import { requireOwnWriteRoutes } from './route-collisions.js';
 import { TableActivation } from './table-activation.js';
 import { followerProviders, type FollowerOptions } from './list-follower.js';
+import type { WriteHook } from './write-hook.js';
 import { writeRefusals } from './write-refusals.js';
 
 /** A class that extends `clientOf(list)`. */
@@ -37,11 +39,14 @@ export interface ListFeature {
   readonly routes?: boolean | 'read';
   /** Required for a shared list: the singleton provider that decides who may use the list. */
   readonly policy?: Type<SharedListPolicy>;
-  /** The modules that export the policy. Without them, the policy is created here, and can inject only global providers. */
+  /** The provider that checks, changes or rejects each write that comes through the list's routes. */
+  readonly hook?: Type<WriteHook<any>>;
+  /** The modules that export the policy and the hook. Without them, both are created here, and can inject only global providers. */
   readonly imports?: ModuleMetadata['imports'];
 }
 
-type Feature = ListFeature & { readonly service: ListClass };
+/** `calls` is the token of the service behind the hook. */
+type Feature = ListFeature & { readonly service: ListClass; readonly calls?: symbol };
 
 const CONTROLLERS = Symbol('the controllers of lists');
 
@@ -62,6 +67,10 @@ class ListRoutesModule implements NestModule {
 /** Holds the policy of one shared list. */
 @Module({})
 class ListPolicyModule {}
+
+/** Holds the hook of one list. */
+@Module({})
+class ListHookModule {}
 
 /** Holds one follower. */
 @Module({})
@@ -91,8 +100,16 @@ function policyModule({ service, policy, imports }: Feature): DynamicModule[] {
   return [{ module: ListPolicyModule, imports: imports ?? [], providers: [...own, registration, singletonCheck] }];
 }
 
-function controllersOf({ service, policy, routes }: Feature): Type[] {
-  const all = declaredRoutes(service);
+function hookModule({ service, hook, calls, imports }: Feature): DynamicModule[] {
+  if (hook === undefined) return [];
+  const own = imports === undefined ? [hook] : [];
+  return [
+    { module: ListHookModule, imports: imports ?? [], providers: [...own, hookedList(calls!, service, hook)], exports: [calls!] },
+  ];
+}
+
+function controllersOf({ service, policy, routes, calls }: Feature): Type[] {
+  const all = { ...declaredRoutes(service), calls };
   const { page, get, watch } = all.operations;
   const controllers =
     routes === 'read'
@@ -136,7 +153,14 @@ export class ListsModule {
     const routes =
       controllers.length === 0
         ? []
-        : [{ module: ListRoutesModule, controllers, providers: [{ provide: CONTROLLERS, useValue: controllers }] }];
+        : [
+            {
+              module: ListRoutesModule,
+              imports: features.flatMap(hookModule),
+              controllers,
+              providers: [{ provide: CONTROLLERS, useValue: controllers }],
+            },
+          ];
     // Activating the tables prevents a rollback of the store nodes, so do it only if a list is registered.
     const tables = lists.length === 0 ? [] : [ListTablesModule];
     const registration: Provider = {
@@ -169,7 +193,7 @@ export class ListsModule {
 
 function featureOf(list: ListFeature['service'] | ListFeature): Feature {
   const feature: ListFeature = 'service' in list ? list : { service: list };
-  const { service: given, routes = true, policy } = feature;
+  const { service: given, routes = true, policy, hook } = feature;
   const service = isListDeclaration(given) ? clientOf(given) : given;
   assert(isListDeclaration(service.declaration), `${service.name} is not a list; declare it with defineList`);
   const { name, list: options } = service.declaration;
@@ -177,5 +201,8 @@ function featureOf(list: ListFeature['service'] | ListFeature): Feature {
   if (options.shared === true)
     assert(policy !== undefined, `the shared list ${name} needs a policy; use ListsModule.forFeature({ service, policy })`);
   else assert(policy === undefined, `the list ${name} has a policy, so declare it with shared: true`);
-  return { ...feature, service, routes };
+  if (hook === undefined) return { ...feature, service, routes };
+  assert(routes === true, `the list ${name} has a hook, so it needs routes that accept writes`);
+  assert(typeof hook === 'function', `the hook of the list ${name} must be a class with the method beforeWrite`);
+  return { ...feature, service, routes, calls: Symbol(`the hooked list ${name}`) };
 }

@@ -1,20 +1,25 @@
 /** The format of a declared list, and the wait for its table. */
 import { catchError, concatMap, defer, type Observable } from 'rxjs';
 import { pause } from '@app/circuit';
-import { type CallContext, ID_PATTERN, TriptychError } from '@app/contracts';
+import { type CallContext, ID_PATTERN, type Operation, TriptychError } from '@app/contracts';
 import { fixedLimits, limitedStore, type LimitSource } from '@app/retention';
 import type { Clock } from '@app/time';
 import { isoOf } from './written-at.js';
 import { listCalls, type ListFormat, type RowStore } from './list-calls.js';
 import { type ListDeclaration, listRow } from './list-declaration.js';
 import { encodeUpdate } from './list-fields.js';
-import { LIST_NAMES } from './list-methods.js';
+import { type FieldsUpdate, LIST_NAMES } from './list-methods.js';
 import type { ListEntry } from './list-service.js';
 import { decodeValue, encodeValue } from './list-value.js';
 import { wholeList } from './whole-list.js';
 
 /** A cluster rejects requests for about half a second while it activates the tables of declared lists, on their first use. */
 const ACTIVATION = { retries: 6, pauseMs: 200 };
+
+/** The key under which a retry gives the operation that it resumes, in place of its value or fields. No JSON body can have it. */
+export const RESUMED = Symbol.for('triptych.resumed-operation');
+
+type Resumable = { readonly [RESUMED]?: Operation };
 
 /**
  * Implements a list. list-service.ts describes the methods and their errors.
@@ -28,12 +33,13 @@ export function storedList<S>(
   onUnreadable?: () => void,
   limits: LimitSource = fixedLimits(declaration.list),
 ): S {
-  const format: ListFormat<ListEntry<unknown>, typeof LIST_NAMES, { readonly value?: unknown }> = {
+  const format: ListFormat<ListEntry<unknown>, typeof LIST_NAMES, Resumable & { readonly value?: unknown }> = {
     names: LIST_NAMES,
     rowOf: (user) => listRow(declaration, checkId('user', user)),
     checkItem: (item) => checkId('item', item),
-    encode: ({ value }) => encodeValue(declaration, value),
-    encodeUpdate: ({ fields, upsert }) => encodeUpdate(declaration.name, declaration.list.value!, fields, upsert),
+    encode: ({ value, [RESUMED]: resumed }) => (resumed?.kind === 'add' ? resumed.value : encodeValue(declaration, value)),
+    encodeUpdate: ({ fields, upsert, [RESUMED]: resumed }: FieldsUpdate & Resumable) =>
+      resumed ?? encodeUpdate(declaration.name, declaration.list.value!, fields, upsert),
     entryOf: ({ item, value, writtenAtMs }) => ({
       item,
       value: decodeValue(declaration, value, onUnreadable),
