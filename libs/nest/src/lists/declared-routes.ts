@@ -1,8 +1,16 @@
 /** The routes of a declared list, derived from its value schema. */
 import type { Type } from '@nestjs/common';
 import { z } from 'zod';
-import { BATCH_ITEMS_MAX, LIST_VALUE_MAX_BYTES, type Placement } from '@app/contracts';
-import { fieldsSchema, LIST_NAMES, type ListDeclaration, type ListEntry, requireLossless } from '@app/services';
+import { BATCH_ITEMS_MAX, checkJsonDepth, LIST_VALUE_MAX_BYTES, type Placement } from '@app/contracts';
+import {
+  fieldsSchema,
+  LIST_NAMES,
+  type ListDeclaration,
+  type ListEntry,
+  requireLossless,
+  upgradedFields,
+  upgradedInput,
+} from '@app/services';
 import { LastEventId } from '../events/row-events.js';
 import { Id, positionOf } from '../http/schemas.js';
 import { ItemListQuery, PAGE_FIELDS } from '../paging/list-query.js';
@@ -79,6 +87,7 @@ export function declaredRoutes(
       return isDiscarded ? { ...view, isDiscarded } : view;
     },
     dateOf: ({ writtenAt }) => writtenAt,
+    upgradeBody: list.upgrade && ((sent) => upgradedBody(list, sent)),
     checkBody: value && losslessBody(value),
     writeOf: ({ value, position }) => ({ value, position: position ?? undefined }),
     batchOf: ({ add }) => ({ add: add.map(({ itemId: item, value }) => ({ item, value })) }),
@@ -105,6 +114,16 @@ export function declaredRoutes(
       watch: watchOperation(title, fields),
     },
   };
+}
+
+/** Leaves a malformed body to the route's schema. */
+function upgradedBody(list: ListDeclaration['list'], sent: unknown): unknown {
+  checkJsonDepth(sent, 'the body');
+  const withValue = (holder: BodyValues | null): unknown =>
+    holder?.value === undefined ? holder : { ...holder, value: upgradedInput(list, holder.value) };
+  const { fields, add } = Object(sent) as BodyValues;
+  if (Array.isArray(add) && add.length <= BATCH_ITEMS_MAX) return { ...(sent as object), add: add.map(withValue) };
+  return fields ? { ...(sent as object), fields: upgradedFields(list, fields) } : withValue(sent as BodyValues);
 }
 
 /** The list's service makes the same check, but gets values that the route has already parsed. */

@@ -86,7 +86,7 @@ class HookedList {
       return send({ [RESUMED]: operation, position: 'placement' in operation ? operation.placement : undefined });
     }
     // An empty update passes the route's schema, and is not the hook's fault.
-    if (kind === 'update') encodeFields(this.declaration.name, this.declaration.list.value!, fields);
+    if (kind === 'update') encodeFields(this.declaration, fields);
     const given = Object.entries({ value, fields, upsert, position }).filter(([, field]) => field !== undefined);
     return this.#judge(user, [{ kind, user, item, ...Object.fromEntries(given) }], context).pipe(
       concatMap(([changes]) => send(changes!)),

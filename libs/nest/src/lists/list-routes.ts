@@ -40,6 +40,8 @@ export interface ListRoutes<Entry = WithItem, Names extends ListNames = Placehol
   readonly viewOf: (entry: Entry) => object;
   /** Returns the date for `sort=added`: ISO 8601, UTC, with milliseconds. */
   readonly dateOf: (entry: Entry) => string;
+  /** Converts the body of an old device before it is validated. */
+  readonly upgradeBody?: ((sent: unknown) => unknown) | undefined;
   /** Throws if parsing has lost a part of a body. */
   readonly checkBody?: (sent: unknown, parsed: unknown) => void;
   /** Converts the body of a PUT into fields of the service's request. */

@@ -257,7 +257,7 @@ const inputDecorators = (routes: ListRoutes, { query, body }: ListOperation): Pa
   listPath: Param(new SchemaPipe(UserPath)),
   itemPath: Param(new SchemaPipe(z.strictObject({ userId: Id, [idFieldOf(routes)]: Id }))),
   query: query && Query(new SchemaPipe(query)),
-  body: body && Body(new SchemaPipe(body, routes.checkBody)),
+  body: body && Body(...(routes.upgradeBody ? [{ transform: routes.upgradeBody }] : []), new SchemaPipe(body, routes.checkBody)),
   context: Context(),
   reply: Res(),
 });

@@ -45,7 +45,7 @@ const Position = positionOf('item');
  * @throws TriptychError INTERNAL, STORE_VALUE_TOO_LARGE
  */
 export function changesIn(declaration: ListDeclaration, asked: AnyWrite, result: unknown): object {
-  const { name, list } = declaration;
+  const { name } = declaration;
   const invalid = (problem: string): TriptychError => new TriptychError('INTERNAL', `the hook of the list ${name} ${problem}`);
   const { kind, user, item, upsert, value, fields, position } = Object(result) as Partial<AnyWrite>;
   if (kind !== asked.kind || user !== asked.user || item !== asked.item || upsert !== asked.upsert)
@@ -56,7 +56,7 @@ export function changesIn(declaration: ListDeclaration, asked: AnyWrite, result:
     throw invalid('returned an invalid position');
   try {
     if (kind === 'add' || kind === 'set') encodeValue(declaration, value);
-    if (kind === 'update') encodeFields(name, list.value!, fields);
+    if (kind === 'update') encodeFields(declaration, fields);
   } catch (error) {
     throw (error as TriptychError).code === 'REQUEST_INVALID'
       ? invalid(`returned an invalid write: ${(error as Error).message}`)

@@ -15,7 +15,7 @@ import { isoOf } from './written-at.js';
 type ReadOwner = (owner: string, context: () => CallContext, onUnreadable: () => void) => Observable<ListEntry<unknown>[]>;
 
 export interface FollowableList extends FollowedList {
-  /** Changes with the JSON Schema of the list's values. */
+  /** Changes with the JSON Schema of the list's values, and with their upgrade. */
   readonly schema: string;
   /**
    * Returns a function that reads an owner's whole list at QUORUM.
@@ -49,7 +49,10 @@ export function followableList(declaration: {
   return {
     table,
     suffix,
-    schema: createHash('sha256').update(JSON.stringify(described)).digest('base64url').slice(0, 8),
+    schema: createHash('sha256')
+      .update(JSON.stringify(described) + Object.entries(declared?.list.upgrade ?? {}).join())
+      .digest('base64url')
+      .slice(0, 8),
     readerOf(store, clock, bypassesCache, limits) {
       const rows = limits === undefined ? store : limitedStore(store, limits, clock);
       const options = { level: 'QUORUM', ...(bypassesCache && { forLimits: true as const }) } as const;

@@ -14,6 +14,7 @@ import { defineService, type ServiceDeclaration } from '../declaration/service-d
 import { requireIndependentFields } from './list-fields.js';
 import { LIST_NAMES, listMethods } from './list-methods.js';
 import type { MapService, SetService, UpdatableMapService } from './list-service.js';
+import { requireValidUpgrade, type Upgrade } from './list-upgrade.js';
 import { wholeList } from './whole-list.js';
 
 export interface ListOptions {
@@ -23,6 +24,11 @@ export interface ListOptions {
   readonly storedAs?: string;
   readonly kind: 'set' | 'map';
   readonly value?: z.ZodType;
+  /**
+   * Upgrades stored values as they are read, and the values that old devices send. For a renamed field, give its former name, under
+   * which it stays stored. For a new required field, give a function that computes it from a value that lacks it. Default: none.
+   */
+  readonly upgrade?: Upgrade | undefined;
   /**
    * Gives a map the method `update`. Its value must be an object without a rule that spans fields.
    * Default: false.
@@ -62,6 +68,7 @@ export function defineList<Value, Input>(
   options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & {
     readonly kind: 'set';
     readonly value: z.ZodType<Value, Input>;
+    readonly upgrade?: Upgrade<NoInfer<Input>>;
   },
 ): ListDeclaration<SetService<Value, Input>>;
 export function defineList<Value, Input>(
@@ -69,6 +76,7 @@ export function defineList<Value, Input>(
   options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & {
     readonly kind: 'map';
     readonly value: z.ZodType<Value, Input>;
+    readonly upgrade?: Upgrade<NoInfer<Input>>;
     readonly updatable: true;
   },
 ): ListDeclaration<UpdatableMapService<Value, Input>>;
@@ -77,6 +85,7 @@ export function defineList<Value, Input>(
   options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & {
     readonly kind: 'map';
     readonly value: z.ZodType<Value, Input>;
+    readonly upgrade?: Upgrade<NoInfer<Input>>;
   },
 ): ListDeclaration<MapService<Value, Input>>;
 export function defineList(name: string, list: ListOptions): ListDeclaration {
@@ -96,6 +105,7 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
   const problem = limitsProblem(list);
   assert(problem === null, `the list ${name} has an invalid limit: ${problem}`);
   if (value !== undefined) requireJsonOutput(name, value);
+  if (list.upgrade !== undefined) requireValidUpgrade(name, list);
   assert(!updatable || kind === 'map', `the list ${name} is updatable, so it must be a map`);
   if (updatable) requireIndependentFields(name, value!);
   const { add, set, update, lookup, ...others } = listMethods(LIST_NAMES, (user) => listRow({ name, list }, user));

@@ -18,7 +18,7 @@ export const describeList = ({ name, list }: Pick<ListDeclaration, 'name' | 'lis
   name: list.storedAs ?? name,
   declaredAs: name,
   isShared: list.shared === true,
-  schema: list.value === undefined ? null : describeSchema(list.value),
+  schema: list.value === undefined ? null : describeSchema(list.value, list.upgrade !== undefined),
 });
 
 /** The rules that JSON Schema expresses exactly, unless they have a pattern with flags. */
@@ -28,9 +28,9 @@ const HTTP_URL = String.raw`^\s*[Hh][Tt][Tt][Pp][Ss]?:/*[^/?#]*\.\D`;
 
 type Rule = { check: string; format?: string } & Partial<Record<'pattern' | 'protocol' | 'hostname', RegExp>>;
 
-/** Sets `x-partial` if the description may lack a rule. Metadata is left out, because it can override keywords. */
-function describeSchema(value: z.ZodType): object {
-  let isPartial = false;
+/** Sets `x-partial` if the description may lack a rule or an upgrade. Metadata is left out, because it can override keywords. */
+function describeSchema(value: z.ZodType, hasUpgrade: boolean): object {
+  let isPartial = hasUpgrade;
   const override: z.core.ToJSONSchemaParams['override'] = ({ zodSchema, jsonSchema }) => {
     const { def } = zodSchema._zod;
     isPartial ||= def.type === 'pipe' || def.type === 'catch';

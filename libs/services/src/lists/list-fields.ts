@@ -2,7 +2,10 @@
 import { z } from 'zod';
 import { assert, checkJsonDepth, type FieldChange, type Operation, TriptychError, withFields } from '@app/contracts';
 import { parsed } from '../client/call-steps.js';
+import { storedChanges, type Upgraded, upgradedFields, upgradedInput } from './list-upgrade.js';
 import { requireLossless } from './lossless-value.js';
+
+type Declared = { readonly name: string; readonly list: Upgraded };
 
 const shapeOf = (value: z.ZodType): Readonly<Record<string, z.ZodType>> => (value as z.ZodObject).shape;
 
@@ -32,10 +35,10 @@ export function fieldsSchema(value: z.ZodType): z.ZodType<object> {
 const isDeletedByNull = (field: z.ZodType): boolean => !field.safeParse(null).success && field.safeParse(undefined).success;
 
 /** @throws TriptychError REQUEST_INVALID, or INTERNAL if a field's schema cannot read back its own output */
-export function encodeFields(list: string, value: z.ZodType, fields: unknown): FieldChange[] {
+export function encodeFields({ name: list, list: options }: Declared, fields: unknown): FieldChange[] {
   checkJsonDepth(fields, `the update of ${list}`);
-  const shape = shapeOf(value);
-  const given = Object.entries(Object(fields) as object).filter(([, input]) => input !== undefined);
+  const shape = shapeOf(options.value!);
+  const given = Object.entries(Object(upgradedFields(options, fields)) as object).filter(([, input]) => input !== undefined);
   if (given.length === 0) throw new TriptychError('REQUEST_INVALID', 'fields: an update needs at least one field');
   return given.map(([name, input]) => {
     if (!Object.hasOwn(shape, name))
@@ -51,22 +54,30 @@ export function encodeFields(list: string, value: z.ZodType, fields: unknown): F
 }
 
 /** @throws TriptychError as `encodeFields` does */
-export function encodeUpdate(list: string, value: z.ZodType, given: unknown, upsert: unknown): Operation {
+export function encodeUpdate(declaration: Declared, given: unknown, upsert: unknown): Operation {
   if (typeof (upsert ?? false) !== 'boolean') throw new TriptychError('REQUEST_INVALID', 'upsert: must be true or false');
-  const fields = encodeFields(list, value, given);
-  return upsert ? { kind: 'update', fields, defaults: encodeDefaults(list, value, fields) } : { kind: 'update', fields };
+  const named = encodeFields(declaration, given);
+  const fields = storedChanges(declaration.list, named);
+  return upsert ? { kind: 'update', fields, defaults: encodeDefaults(declaration, named, given) } : { kind: 'update', fields };
 }
 
 /** A missing required field is rejected even if the item exists, so that the mistake does not wait for an absent item to show. */
-function encodeDefaults(list: string, value: z.ZodType, named: readonly FieldChange[]): Uint8Array {
-  const omitted = Object.entries(shapeOf(value)).filter(([name]) => !named.some((field) => field.name === name));
+function encodeDefaults({ name: list, list: options }: Declared, named: readonly FieldChange[], given: unknown): Uint8Array {
+  const computed = new Map(Object.entries(upgradedInput(options, given) as object));
+  const omitted = Object.entries(shapeOf(options.value!)).filter(([name]) => !named.some((field) => field.name === name));
   const defaults = omitted.map(([name, field]) => {
-    const { success, data } = field.safeParse(undefined);
+    const { success, data } = field.safeParse(computed.get(name));
     // An `exactOptional` field may be missing, although it rejects undefined.
     if (success || field.def.type === 'optional') return changeOf(list, name, field, data);
     throw new TriptychError('REQUEST_INVALID', `fields.${name}: an upsert must include this field, because it has no default`);
   });
-  return withFields(new Uint8Array(0), defaults);
+  return withFields(
+    new Uint8Array(0),
+    storedChanges(
+      options,
+      defaults.filter(({ json }) => json !== null),
+    ),
+  );
 }
 
 function changeOf(list: string, name: string, field: z.ZodType, output: unknown): FieldChange {

@@ -3,17 +3,19 @@ import { z } from 'zod';
 import { checkJsonDepth, LIST_VALUE_MAX_BYTES, TriptychError } from '@app/contracts';
 import { parsed } from '../client/call-steps.js';
 import type { ListDeclaration } from './list-declaration.js';
+import { storedForm, upgradedInput, upgradedValue } from './list-upgrade.js';
 import { requireLossless } from './lossless-value.js';
 
 const VERSION = 1;
 const NO_VALUE = z.undefined({ error: 'this list has no values' });
 
 /** @throws TriptychError REQUEST_INVALID, STORE_VALUE_TOO_LARGE, or INTERNAL if the schema cannot read back its own output */
-export function encodeValue(declaration: ListDeclaration, input: unknown): Uint8Array {
+export function encodeValue(declaration: ListDeclaration, sent: unknown): Uint8Array {
   const { name, list } = declaration;
-  checkJsonDepth(input, `the value for ${name}`);
+  checkJsonDepth(sent, `the value for ${name}`);
+  const input = upgradedInput(list, sent);
   const output = parsed(list.value ?? NO_VALUE, input, 'REQUEST_INVALID', `the value for ${name}`);
-  const json = jsonOf(output);
+  const json = jsonOf(storedForm(list, output));
   const size = Buffer.byteLength(json);
   if (size > LIST_VALUE_MAX_BYTES) {
     const message = `the value for ${name} has ${size} bytes as JSON, but the limit is ${LIST_VALUE_MAX_BYTES}`;
@@ -21,7 +23,7 @@ export function encodeValue(declaration: ListDeclaration, input: unknown): Uint8
   }
   requireLossless(list.value, input, output, 'value');
   const bytes = storedJson(json);
-  if (jsonOf(decodeValue(declaration, bytes)) === json) return bytes;
+  if (jsonOf(storedForm(list, decodeValue(declaration, bytes))) === json) return bytes;
   throw new TriptychError('INTERNAL', `the value schema of ${name} must accept its own output as JSON, unchanged`);
 }
 
@@ -31,7 +33,7 @@ export function decodeValue({ list }: ListDeclaration, bytes: Uint8Array, onUnre
   try {
     const json = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8', 1);
     const stored: unknown = JSON.parse(json);
-    const { success, data } = list.value.safeParse(stored);
+    const { success, data } = list.value.safeParse(list.upgrade === undefined ? stored : upgradedValue(list, stored));
     // An omitted value is stored as null.
     if (bytes[0] === VERSION && (success || stored === null)) return data ?? null;
   } catch {

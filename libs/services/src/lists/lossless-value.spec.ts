@@ -11,7 +11,7 @@ function writesOf(part: z.ZodType, input: unknown): (() => unknown)[] {
   const value = z.object({ part });
   return [
     () => encodeValue(defineList('cart', { kind: 'map', value }), { part: input }),
-    () => encodeFields('cart', value, { part: input }),
+    () => encodeFields(defineList('cart', { kind: 'map', value }), { part: input }),
   ];
 }
 

@@ -39,7 +39,7 @@ export function storedList<S>(
     checkItem: (item) => checkId('item', item),
     encode: ({ value, [RESUMED]: resumed }) => (resumed?.kind === 'add' ? resumed.value : encodeValue(declaration, value)),
     encodeUpdate: ({ fields, upsert, [RESUMED]: resumed }: FieldsUpdate & Resumable) =>
-      resumed ?? encodeUpdate(declaration.name, declaration.list.value!, fields, upsert),
+      resumed ?? encodeUpdate(declaration, fields, upsert),
     entryOf: ({ item, value, writtenAtMs }) => ({
       item,
       value: decodeValue(declaration, value, onUnreadable),
