@@ -154,7 +154,7 @@ export interface WriteAllRequest extends ClearRequest {
   readonly add?: readonly NewItem[];
   /** Applied before the adds, so that a removal makes room in a full list. */
   readonly remove?: readonly string[];
-  /** @internal See `WriteRequest.refreshAtMs`. */
+  /** @internal See `WriteRequest.refreshAtMs`. An add with an earlier `writtenAtMs` is refreshed at that date instead. */
   readonly refreshAtMs?: number;
   /** @internal See `WriteRequest.ageMs`. */
   readonly ageMs?: number | undefined;

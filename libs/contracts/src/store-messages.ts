@@ -169,6 +169,8 @@ export interface PrepareBatchRequest extends RowRequest {
 export interface PrepareBatchReply extends RowReply {
   /** The results and the deltas (prepared-batch.ts in libs/store). `seen` does not record the deltas. */
   readonly batch: Uint8Array;
+  /** @internal Confirms that the node applied `refreshOf`, which 0.4.0 lacks. */
+  readonly datesEachAdd?: true;
   /** @internal The updates and creations that the removals found, each with a write that ends with it. Absent if none. */
   readonly updates?: readonly Readonly<Record<'dot' | 'cell', { readonly actor: string; readonly counter: number }>>[];
   /** @internal Confirms that the node applied `refreshAtMs`. Only clients of 0.4.0 check it. */

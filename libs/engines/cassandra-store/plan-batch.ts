@@ -3,7 +3,7 @@
  * applies atomically. Cassandra's batch size thresholds apply only to multi-partition batches. The largest batch is about 4 MiB, a
  * quarter of the default `max_mutation_size`.
  */
-import { type Item, TriptychError } from '@app/contracts';
+import { type Item, refreshOf, TriptychError } from '@app/contracts';
 import type { ItemResult, WriteAllRequest } from '@app/list-store';
 import type { Change, Mutation, RowRead } from './partitions.js';
 import { planAdd } from './plan-write.js';
@@ -39,7 +39,12 @@ export function planBatch(
   const adds = add.map(({ item, value, writtenAtMs }, at): ItemResult => {
     const found = stored.get(item) ?? null;
     try {
-      const own = { ...inputs, writtenAtMs, refreshAtMs, stamp: stamp - add.length + 1 + at };
+      const own = {
+        ...inputs,
+        writtenAtMs,
+        refreshAtMs: refreshOf({ writtenAtMs }, refreshAtMs),
+        stamp: stamp - add.length + 1 + at,
+      };
       const { mutation, result } = planAdd(item, { kind: 'add', value }, found, itemCount, own);
       changes.push(...(mutation?.changes ?? []));
       if (found === null) itemCount++;

@@ -34,7 +34,7 @@ import { trim, type Trimmed } from './trim.js';
 
 export type LimitedStore = Pick<ListStore, 'write' | 'writeAll' | 'clear' | 'list' | 'get' | 'watch'>;
 
-type AgedRequest = ListStoreRequest & Pick<WriteRequest, 'ageMs'>;
+type AgedRequest = ListStoreRequest & Pick<WriteRequest, 'ageMs' | 'refreshAtMs'>;
 
 /** An add trims once the excess reaches a quarter of `keepNewest`, or at least this many items. */
 const EXCESS_MIN = 32;
@@ -97,7 +97,9 @@ function storeWithin(store: LimitedStore, source: LimitSource, clock: Clock): (l
     );
 
   /** Keeps the order of this process's writes to a row within one millisecond. */
-  const dateOf = ({ all }: KnownLimits, { row, ageMs = 0 }: AgedRequest, { latestMs }: Now): number => {
+  const dateOf = ({ all }: KnownLimits, { row, ageMs = 0, refreshAtMs }: AgedRequest, { latestMs }: Now): number => {
+    // The server's own date is trusted, however old it is.
+    if (refreshAtMs !== undefined) return Math.min(refreshAtMs, latestMs);
     const halfExpiryMs = Math.min(...all.map((one) => (isOverruled(one, all) ? Infinity : (one.expireAfterMs ?? Infinity) / 2)));
     if (ageMs > 0) return Math.max(1, Math.round(latestMs - Math.min(ageMs, halfExpiryMs)));
     if (all.every(({ keepNewest }) => keepNewest === undefined)) return latestMs;

@@ -272,6 +272,16 @@ it('an add to a full list costs about as many calls as an add to an empty one', 
   expect(stored.items().length).toBeLessThanOrEqual(132);
 });
 
+it('a batch with its own dates fails on a node of 0.4.0, which would date it now', () => {
+  const { list, transport } = gatewayOf(testCluster(OPTIONS), { keepNewest: 5 });
+  const call = transport.call.bind(transport);
+  transport.call = (to, pattern, ...rest) =>
+    call(to, pattern, ...rest).pipe(tap((reply) => Reflect.deleteProperty(Object(reply), 'datesEachAdd')));
+  list.answer(list.writeAll({ add: ['a'] }));
+  const { code, applied } = list.failure(list.writeAll({ add: [{ item: 'b', value: list.add().value, writtenAtMs: 1 }] }));
+  expect([code, applied, list.items()]).toEqual(['STORE_TABLE_UNKNOWN', 'no', ['a']]);
+});
+
 it('a node confirms the limits in each kind of reply, as a client of 0.4.0 requires', () => {
   const { list, transport } = gatewayOf(testCluster(OPTIONS), { keepNewest: 1 });
   const confirmed = new Set<string>();

@@ -1,6 +1,6 @@
 /** PREPARE for a batch. */
 import { map, type Observable, tap } from 'rxjs';
-import type { PrepareBatchReply, PrepareBatchRequest, RowRequest } from '@app/contracts';
+import { type PrepareBatchReply, type PrepareBatchRequest, refreshOf, type RowRequest, TriptychError } from '@app/contracts';
 import { batchItems } from '@app/list-store';
 import { CausalContext, decodeBatch, type PendingDot, type PreparedItem } from '@app/store';
 import type { BatchRun } from './batch-run.js';
@@ -28,7 +28,15 @@ export function prepareBatch(
     .read((rowRequest, until) => run.calls.prepareBatch({ ...rowRequest, ...writes }, until))
     .pipe(
       tap(onReply),
-      map((reply) => decodeBatch(reply.batch, names)),
+      map((reply) => {
+        const { add, refreshAtMs } = writes;
+        if (refreshAtMs !== undefined && !reply.datesEachAdd && add.some((one) => refreshOf(one, refreshAtMs) !== refreshAtMs))
+          throw new TriptychError(
+            'STORE_TABLE_UNKNOWN',
+            'a batch with its own dates needs store nodes of a later release than 0.4.0',
+          );
+        return decodeBatch(reply.batch, names);
+      }),
       tap({ next: restoreSession, error: restoreSession }),
     );
 }

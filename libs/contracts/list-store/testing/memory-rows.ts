@@ -23,6 +23,7 @@ import {
   type ListRequest,
   type Operation,
   type Placement,
+  refreshOf,
   replacesItem,
   type RowKey,
   type RowRequest,
@@ -250,7 +251,11 @@ export class MemoryRows {
       try {
         const result = row.items.has(item) ? 'present' : 'added';
         const replaces = isImport && writtenAtMs !== undefined;
-        const prepared = this.#prepare({ ...rowRequest, item, writtenAtMs, replaces, operation: { kind: 'add', value } }, row);
+        const refreshAtMs = refreshOf({ writtenAtMs }, request.refreshAtMs);
+        const prepared = this.#prepare(
+          { ...rowRequest, item, writtenAtMs, refreshAtMs, replaces, operation: { kind: 'add', value } },
+          row,
+        );
         if (prepared.delta !== null) deltas.push(decode(prepared.delta));
         row.items.set(item, prepared.item!);
         return { result, item: prepared.item! };

@@ -28,6 +28,22 @@ export function retentionContract(declare: Clause): void {
     expect(total ?? estimatedTotal).toBe(3);
   });
 
+  clause('refreshes each add of a batch at its own earlier date, but makes no item older', (list) => {
+    const nowMs = list.clock.wallMs();
+    const write = (daysAgo: Record<string, number>): void => {
+      const add = Object.entries(daysAgo).map(([item, days]) => ({
+        item,
+        value: list.add().value,
+        writtenAtMs: nowMs - days * DAY_MS,
+      }));
+      list.answer(list.writeAll({ add }));
+    };
+    list.options = { level: 'QUORUM', refreshAtMs: nowMs, forLimits: true };
+    write({ a: 5, b: 3 });
+    write({ a: 4, b: 6, c: 9 });
+    expect(list.itemsInFull().map(({ writtenAtMs }) => (nowMs - writtenAtMs) / DAY_MS)).toEqual([4, 3, 9]);
+  });
+
   clause('evicts only the named items, and only as they were read', (list) => {
     list.added('a', 'b', 'c');
     const { items, seen } = list.answer(list.page({ limit: 2 }));

@@ -68,8 +68,16 @@ export type EntryReply<Value> = ReplyMetadata & { readonly entry: ListEntry<Valu
 
 export type WholeList<Value> = ReplyMetadata & { readonly items: readonly ListEntry<Value>[] };
 
+interface Dated {
+  /**
+   * The item's new `writtenAt`, in ISO 8601, unless it already has a later one. Fails with REQUEST_CONFLICT if the owner has been
+   * erased since. In a batch, give it for every item or for none. Default: now.
+   */
+  readonly date?: string | undefined;
+}
+
 /** `value` may be omitted only if the schema allows that. */
-type WithValue<Input> = undefined extends Input ? { readonly value?: Input } : { readonly value: Input };
+type WithValue<Input> = Dated & (undefined extends Input ? { readonly value?: Input } : { readonly value: Input });
 
 export type ListResult<Value> = { readonly item: string } &
   /** `entry` is the entry in the list, or for `removed`, the entry that was removed. */
@@ -138,6 +146,8 @@ export interface UpdatableMapService<Value, Input = Value> extends MapService<Va
        * if `fields` omits a required field that has no default. Default: false.
        */
       readonly upsert?: boolean | undefined;
+      /** As for `set`. */
+      readonly date?: string | undefined;
     },
     EntryReply<Value>
   >;

@@ -12,6 +12,7 @@ import { type FieldsUpdate, LIST_NAMES } from './list-methods.js';
 import type { ListEntry } from './list-service.js';
 import { decodeValue, encodeValue } from './list-value.js';
 import { wholeList } from './whole-list.js';
+import { datingStore, isDated } from './write-date.js';
 
 /** A cluster rejects requests for about half a second while it activates the tables of declared lists, on their first use. */
 const ACTIVATION = { retries: 6, pauseMs: 200 };
@@ -46,13 +47,20 @@ export function storedList<S>(
       writtenAt: isoOf(writtenAtMs),
     }),
   };
-  const stored = listCalls(format, limitedStore(store, limits, clock));
-  const calls = { ...stored, all: wholeList.bind(null, stored) };
+  const limited = limitedStore(store, limits, clock);
+  const callsOver = (rows: RowStore) => {
+    const stored = listCalls(format, rows);
+    return { ...stored, all: wholeList.bind(null, stored) };
+  };
+  const calls = callsOver(limited);
   const methods = (Object.keys(declaration.methods) as (keyof typeof calls)[]).map((method) => [
     method,
     (request: never, context: CallContext) =>
       onceActive(
-        defer((): Observable<unknown> => calls[method](request, context)),
+        defer((): Observable<unknown> => {
+          const dating = isDated(method, request) && datingStore(limited, method, request, clock.wallMs());
+          return (dating ? callsOver(dating) : calls)[method](request, context);
+        }),
         clock,
         context,
       ),

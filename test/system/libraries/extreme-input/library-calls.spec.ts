@@ -143,7 +143,7 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
       all: { user, ...options },
       lookup: { user, ...options, [`${name}s`]: [item] },
       add: { ...one, ...written, position },
-      set: { ...one, ...written },
+      set: { ...one, ...written, ...maybe({ date: '2020-01-01T00:00:00Z' }) },
       update: { ...one, fields: note, ...maybe({ upsert: true }) },
       move: { ...one, position },
       remove: { ...one, ...extra },

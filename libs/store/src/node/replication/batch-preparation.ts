@@ -2,7 +2,7 @@
  * The part of a batch's PREPARE that follows its one read. Each item gets the delta that a single write would get
  * (delta-preparation.ts), so a batch needs no rules of its own in the row model, and replicas of any release can apply it.
  */
-import { assert, type PrepareBatchRequest, type PrepareRequest, replacesItem } from '@app/contracts';
+import { assert, type PrepareBatchRequest, type PrepareRequest, refreshOf, replacesItem } from '@app/contracts';
 import type { RowKnowledge } from '../../core/row/causal-map.js';
 import { hasFields, isCell, type LiveDelta } from '../../core/row/delta.js';
 import type { PreparedItem } from '../../core/row/prepared-batch.js';
@@ -61,7 +61,14 @@ export class BatchPreparation {
       const found = isHeld[at] ? foundAt(at) : { ...foundAt(at), item: null };
       // Append a new item in batch order, even if a concurrent add of it has arrived since the read.
       const placement = found.item === null ? 'last' : undefined;
-      const write: PrepareRequest = { table, row, item, writtenAtMs, refreshAtMs, operation: { kind: 'add', value, placement } };
+      const write: PrepareRequest = {
+        table,
+        row,
+        item,
+        writtenAtMs,
+        refreshAtMs: refreshAtMs && refreshOf({ writtenAtMs }, refreshAtMs),
+        operation: { kind: 'add', value, placement },
+      };
       const prepared = single.prepare(write, resolved, pendingOf(write, seen), found, latest[at], true);
       return { outcome: { result: found.item === null ? 'added' : 'present', item: prepared.item! }, delta: prepared.delta };
     });

@@ -211,6 +211,8 @@ export class Coordinator {
         ...(updates.length > 0 && { updates }),
         ...replyOf(this.#basisOf(resolved, read)),
         ...(request.refreshAtMs !== undefined && { knowsLimits: true }),
+        ...(request.refreshAtMs !== undefined &&
+          request.add.some((one) => one.writtenAtMs !== undefined) && { datesEachAdd: true }),
       });
     });
   }

@@ -1,0 +1,74 @@
+import { firstValueFrom, lastValueFrom } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
+import { eraseUser } from '@app/privacy';
+import { AS_SERVICE, clientOf, defineList } from '@app/services';
+import { systemClock, systemRandom } from '@app/time';
+import { listApplication } from '../../../../apps/gateway/src/testing/list-application.js';
+import { StoreConnection } from '../store/store-connection.js';
+import { ListsModule } from './lists.module.js';
+
+const DAY_MS = 86_400_000;
+const START_MS = Date.UTC(2027, 0, 1);
+const day = (count: number): string => new Date(START_MS + count * DAY_MS).toISOString();
+const value = { isRead: false };
+const user = 'ann';
+
+/** Starts on day 0, with a date that stands still. */
+async function start(limits: { keepNewest?: number; expireAfterMs?: number }) {
+  vi.useFakeTimers({ toFake: ['Date'], now: START_MS });
+  onTestFinished(() => void vi.useRealTimers());
+  const Note = z.object({ isRead: z.boolean() });
+  class Inbox extends clientOf(defineList('inbox', { kind: 'map', value: Note, updatable: true, ...limits })) {}
+  const started = await listApplication(ListsModule.forFeature(Inbox));
+  const inbox = started.app.get(Inbox);
+  const dates = async () =>
+    Object.fromEntries((await firstValueFrom(inbox.all({ user }, AS_SERVICE))).items.map((one) => [one.item, one.writtenAt]));
+  const set = (item: string, date?: string) => firstValueFrom(inbox.set({ user, item, value, date }, AS_SERVICE));
+  const merge = (items: Record<string, string | undefined>) =>
+    firstValueFrom(
+      inbox.writeAll({ user, add: Object.entries(items).map(([item, date]) => ({ item, value, date })) }, AS_SERVICE),
+    );
+  return { ...started, inbox, dates, set, merge };
+}
+
+describe.each([{}, { expireAfterMs: 30 * DAY_MS }])('in a list with the limits %j', (limits) => {
+  it('a write has its date, unless the item has a later one or the date is in the future', async () => {
+    const { inbox, dates, set, merge } = await start(limits);
+    await set('a', day(-25));
+    await set('b', day(5));
+    await merge({ a: day(-28), c: day(-20), d: day(-3) });
+    await firstValueFrom(inbox.update({ user, item: 'c', fields: value, date: day(-10) }, AS_SERVICE));
+    expect(await dates()).toEqual({ a: day(-25), b: day(0), c: day(-10), d: day(-3) });
+  });
+
+  it('a write is rejected if its date is invalid, or is before an erasure', async () => {
+    const { app, fakes, dates, set, merge } = await start(limits);
+    for (const write of [
+      () => set('a', 'yesterday'),
+      () => set('a', '1969-01-01T00:00:00Z'),
+      () => merge({ a: day(-1), b: undefined }),
+    ])
+      await expect(write()).rejects.toMatchObject({ code: 'REQUEST_INVALID' });
+    const ports = { store: app.get(StoreConnection).store, clock: systemClock, random: systemRandom };
+    await lastValueFrom(eraseUser(ports, user, () => fakes.context()));
+    vi.setSystemTime(day(2));
+    for (const write of [() => set('a', day(-1)), () => merge({ a: day(1), b: day(-1) })])
+      await expect(write()).rejects.toMatchObject({ code: 'REQUEST_CONFLICT' });
+    await set('c', day(1));
+    expect(await dates()).toEqual({ c: day(1) });
+  });
+});
+
+it('dated items neither evict newer ones nor live longer, and a device cannot give a date', async () => {
+  const { http, dates, set, merge } = await start({ keepNewest: 2, expireAfterMs: 30 * DAY_MS });
+  await set('new');
+  await merge({ expired: day(-31), older: day(-29), old: day(-28) });
+  expect(Object.keys(await dates())).toEqual(['new', 'old']);
+  vi.setSystemTime(day(3));
+  expect(Object.keys(await dates())).toEqual(['new']);
+  await http
+    .put('/v1/users/ann/inbox/a')
+    .send({ value, date: day(0) })
+    .expect(400);
+});
