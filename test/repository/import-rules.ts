@@ -272,7 +272,7 @@ const ABOVE: Readonly<Record<string, readonly string[]>> = {
  * They may use all of its types.
  */
 const VOCABULARY =
-  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|STORED_TABLES|SYSTEM_TABLE|USER_TABLES|DECLARED_LIST_TABLES|LIST_NAME_PATTERN|FOLLOWER_PARTS|PART_LEAVES|WRITE_BUDGET|listOfRow|isBuiltInList|followedName|fieldsOfValue|withFields|replacesItem|refreshOf|checkUpdate|isJsonField|fractionBetween|POSITION_DIGITS|[A-Z_]+_(?:MAX|MS))$/;
+  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|STORED_TABLES|SYSTEM_TABLE|USER_TABLES|DECLARED_LIST_TABLES|LIST_NAME_PATTERN|FOLLOWER_PARTS|PART_LEAVES|WRITE_BUDGET|listOfRow|isBuiltInList|followedName|fieldsOfValue|withFields|replacesItem|refreshOf|KEEP_DATE|checkUpdate|isJsonField|fractionBetween|POSITION_DIGITS|[A-Z_]+_(?:MAX|MS))$/;
 
 /** Maps each alias in tsconfig.json, such as `@app/store`, to its entry file. */
 const ALIASES: Readonly<Record<string, string>> = Object.fromEntries(

@@ -64,7 +64,7 @@ export interface WriteRequest extends ListStoreRequest {
   /**
    * @internal Makes an add or an update a refresh, for a list with limits (F37). A refresh always writes, and keeps its whole item
    * through a concurrent eviction. It dates the item at this time, in ms since 1970, unless the item has a later date. In a set,
-   * an existing item keeps its value.
+   * an existing item keeps its value. An update of an existing item can have KEEP_DATE instead.
    */
   readonly refreshAtMs?: number;
   /**

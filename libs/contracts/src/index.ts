@@ -10,7 +10,7 @@ export { fractionBetween, POSITION_DIGITS, POSITION_LENGTH_MAX } from './fractio
 export * from './ids.js';
 export { checkJsonDepth } from './json-depth.js';
 export { jsonErrorPosition, parseJson } from './json-text.js';
-export { refreshOf } from './refresh-date.js';
+export { KEEP_DATE, refreshOf } from './refresh-date.js';
 export { replacesItem } from './replaces-item.js';
 export * from './store-messages.js';
 export * from './stored-tables.js';

@@ -3,7 +3,7 @@
  * not with the current time. Whatever removes or replaces that value therefore deletes the fields too, even if they arrive later
  * and regardless of clocks (row model, F26 and F28).
  */
-import { checkUpdate, type Operation, TriptychError } from '@app/contracts';
+import { checkUpdate, KEEP_DATE, type Operation, TriptychError } from '@app/contracts';
 import type { Merge, StoredItem } from './partitions.js';
 import { entriesOf, generationOf, storedItem, writtenFields } from './item-columns.js';
 import type { PlannedWrite, WriteInputs } from './write-plan.js';
@@ -23,11 +23,12 @@ export function planUpdate(
   inputs: WriteInputs,
 ): PlannedWrite {
   checkUpdate(found.value, fields);
-  const { stamp, overrides, nowMs, refreshAtMs } = inputs;
+  const { stamp, overrides, nowMs } = inputs;
+  const refreshAtMs = inputs.refreshAtMs === KEEP_DATE ? undefined : inputs.refreshAtMs;
   // The fields also apply to a set of the session that has not arrived yet.
   const generation = Math.max(generationOf(found), overrides);
   const { item, position, value } = found;
-  const dated = { item, position, value, writtenAtMs: Math.max(found.writtenAtMs, refreshAtMs ?? nowMs) };
+  const dated = { item, position, value, writtenAtMs: Math.max(found.writtenAtMs, inputs.refreshAtMs ?? nowMs) };
   const change: Merge = { kind: 'merge', role: 'update', item: dated, fields, generation };
   const result = { ...dated, value: valueAfter(found, entriesOf(change, stamp)) };
   // A refresh must outlive an eviction, and an upsert must outlive a removal of the session that has not arrived yet.

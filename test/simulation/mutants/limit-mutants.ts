@@ -42,6 +42,14 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     foundBy: CLUSTER_SPEC,
   },
   {
+    name: 'limits-kept-date-refreshes',
+    breaks: 'F56: an update that keeps the date is no refresh',
+    file: 'libs/store/src/core/row/plan-update.ts',
+    find: 'keepsDate ? undefined : dateMs',
+    replace: 'dateMs',
+    foundBy: 'libs/store/src/core/row/kept-date-model.spec.ts',
+  },
+  {
     name: 'limits-refresh-redates-fields',
     breaks: 'F37: a carried field keeps its time',
     file: 'libs/store/src/core/row/refresh.ts',

@@ -29,9 +29,13 @@ const table = new Map(
 );
 
 describe('the rules of the row model', () => {
-  it('are F1 to F21 and F25 to F41', () =>
+  it('are F1 to F21, F25 to F41 and F56', () =>
     expect(RULES.toSorted()).toEqual(
-      [...Array.from({ length: 21 }, (_, i) => `F${i + 1}`), ...Array.from({ length: 17 }, (_, i) => `F${i + 25}`)].toSorted(),
+      [
+        ...Array.from({ length: 21 }, (_, i) => `F${i + 1}`),
+        ...Array.from({ length: 17 }, (_, i) => `F${i + 25}`),
+        'F56',
+      ].toSorted(),
     ));
   it('share no number with the rules for abandoned writes and followers', () => {
     const others = ['libs/store/src/node/replication/README.md', 'libs/services/followers/README.md'].flatMap(rulesIn);

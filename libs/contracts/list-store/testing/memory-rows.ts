@@ -19,6 +19,7 @@ import {
   type Item,
   type PrepareAllReply,
   type ItemChange,
+  KEEP_DATE,
   type ListReply,
   type ListRequest,
   type Operation,
@@ -76,6 +77,8 @@ interface Delta {
   readonly replaces?: boolean;
   /** True for an upsert that can create its item. Its value holds the defaults. */
   readonly creates?: boolean;
+  /** True for an update that leaves the date alone. */
+  readonly keepsDate?: boolean;
   /** Set for a removal in a batch, which does not remove a value that was written after this many steps. */
   readonly upToStep?: number;
   /** Set for an update, which applies only to the adds whose ids are in `bases`. */
@@ -149,8 +152,9 @@ export class MemoryRows {
     const creations = row.creations.get(item) ?? [];
     if (operation.kind === 'add' || operation.kind === 'remove')
       supersedes.push(...creations.flatMap(({ update }) => update!.bases));
+    const keepsDate = operation.kind === 'update' && request.refreshAtMs === KEEP_DATE;
     const refreshAtMs =
-      request.refreshAtMs === undefined || operation.kind === 'move'
+      request.refreshAtMs === undefined || keepsDate || operation.kind === 'move'
         ? undefined
         : Math.max(request.refreshAtMs, present?.writtenAtMs ?? 0);
     const common = { id: ++this.#lastId, supersedes, item };
@@ -190,7 +194,11 @@ export class MemoryRows {
     if (present === undefined && operation.kind !== 'add')
       throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`);
     if (operation.kind === 'update') {
-      const [{ fields }, add, writtenAtMs] = [operation, row.adds.get(item)!, this.options.wallMs()];
+      const [{ fields }, add, writtenAtMs] = [
+        operation,
+        row.adds.get(item)!,
+        keepsDate ? present!.writtenAtMs : this.options.wallMs(),
+      ];
       checkUpdate(present!.value, fields);
       const earlier = (row.updates.get(item) ?? []).map((each) => each.update!.bases).filter((bases) => bases.includes(add.id));
       const update = {
@@ -198,7 +206,7 @@ export class MemoryRows {
         bases: [...new Set([add.id, ...creations.map(({ id }) => id), ...supersedes, ...earlier.flat()])],
       };
       return {
-        delta: encode({ ...add, ...common, supersedes: [], valueHex: '', writtenAtMs, creates: false, update }),
+        delta: encode({ ...add, ...common, supersedes: [], valueHex: '', writtenAtMs, creates: false, update, keepsDate }),
         item: { ...present!, value: withFields(present!.value, fields), writtenAtMs },
       };
     }
@@ -475,7 +483,7 @@ function write(row: Row, delta: Delta, position: string): void {
   row.items.set(item, {
     item,
     position: delta.update && present ? present.position : position,
-    writtenAtMs: (updates.at(-1) ?? add).writtenAtMs,
+    writtenAtMs: (updates.findLast(({ keepsDate }) => !keepsDate) ?? add).writtenAtMs,
     value: updates.reduce((value, { update }) => withFields(value, update!.fields), written),
   });
 }

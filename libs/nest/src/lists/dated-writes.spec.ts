@@ -7,6 +7,7 @@ import { systemClock, systemRandom } from '@app/time';
 import { listApplication } from '../../../../apps/gateway/src/testing/list-application.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { ListsModule } from './lists.module.js';
+import type { RouteWrite, WriteHook } from './write-hook.js';
 
 const DAY_MS = 86_400_000;
 const START_MS = Date.UTC(2027, 0, 1);
@@ -14,13 +15,19 @@ const day = (count: number): string => new Date(START_MS + count * DAY_MS).toISO
 const value = { isRead: false };
 const user = 'ann';
 
+class KeepDates implements WriteHook {
+  beforeWrite(write: RouteWrite): RouteWrite {
+    return write.kind === 'update' ? { ...write, date: 'keep' } : write;
+  }
+}
+
 /** Starts on day 0, with a date that stands still. */
 async function start(limits: { keepNewest?: number; expireAfterMs?: number }) {
   vi.useFakeTimers({ toFake: ['Date'], now: START_MS });
   onTestFinished(() => void vi.useRealTimers());
   const Note = z.object({ isRead: z.boolean() });
   class Inbox extends clientOf(defineList('inbox', { kind: 'map', value: Note, updatable: true, ...limits })) {}
-  const started = await listApplication(ListsModule.forFeature(Inbox));
+  const started = await listApplication(ListsModule.forFeature({ service: Inbox, hook: KeepDates }));
   const inbox = started.app.get(Inbox);
   const dates = async () =>
     Object.fromEntries((await firstValueFrom(inbox.all({ user }, AS_SERVICE))).items.map((one) => [one.item, one.writtenAt]));
@@ -40,6 +47,30 @@ describe.each([{}, { expireAfterMs: 30 * DAY_MS }])('in a list with the limits %
     await merge({ a: day(-28), c: day(-20), d: day(-3) });
     await firstValueFrom(inbox.update({ user, item: 'c', fields: value, date: day(-10) }, AS_SERVICE));
     expect(await dates()).toEqual({ a: day(-25), b: day(0), c: day(-10), d: day(-3) });
+  });
+
+  it('an update keeps the date if the code or the hook says so', async () => {
+    const { inbox, http, fakes, dates, merge } = await start(limits);
+    await merge({ a: day(-2), b: day(-1) });
+    const update = { user, item: 'a', fields: { isRead: true }, date: 'keep' };
+    const { entry } = await firstValueFrom(inbox.update(update, AS_SERVICE));
+    expect(entry).toEqual({ item: 'a', value: { isRead: true }, writtenAt: day(-2) });
+    const patch = () =>
+      http
+        .patch('/v1/users/ann/inbox/b')
+        .set('write-age', '5000')
+        .send({ fields: { isRead: true } });
+    fakes.store.loseNextReply(false);
+    await patch()
+      .set('retry-token', (await patch().expect(503)).headers['retry-token']!)
+      .expect(200);
+    expect([(await http.get('/v1/users/ann/inbox/b')).body.value, await dates()]).toEqual([
+      { isRead: true },
+      { a: day(-2), b: day(-1) },
+    ]);
+    await expect(firstValueFrom(inbox.update({ ...update, upsert: true }, AS_SERVICE))).rejects.toMatchObject({
+      code: 'REQUEST_INVALID',
+    });
   });
 
   it('a write is rejected if its date is invalid, or is before an erasure', async () => {
@@ -71,4 +102,17 @@ it('dated items neither evict newer ones nor live longer, and a device cannot gi
     .put('/v1/users/ann/inbox/a')
     .send({ value, date: day(0) })
     .expect(400);
+});
+
+it('a backfill renews nothing: the same items are evicted, and expire', async () => {
+  const { inbox, dates, set, merge } = await start({ keepNewest: 3, expireAfterMs: 30 * DAY_MS });
+  await merge({ c: day(-1), b: day(-28), a: day(-29) });
+  for (const expected of (await firstValueFrom(inbox.all({ user }, AS_SERVICE))).items)
+    await firstValueFrom(
+      inbox.update({ user, item: expected.item, fields: { isRead: true }, date: 'keep', expected }, AS_SERVICE),
+    );
+  await set('d');
+  expect(Object.keys(await dates())).toEqual(['c', 'b', 'd']);
+  vi.setSystemTime(day(3));
+  expect(await dates()).toEqual({ c: day(-1), d: day(0) });
 });

@@ -73,23 +73,25 @@ class HookedList {
     const { scope } = context;
     // The parsed body can differ between attempts, because of a default such as the current time.
     const origin = hash('sha256', JSON.stringify([kind, scope.terms.sender!.request.body]), 'base64url').slice(0, 16);
-    const send = (changes: object): Observable<unknown> =>
+    const send = (changes: Readonly<Record<string, unknown>>): Observable<unknown> =>
       this.list[kind]!({ ...request, ...changes }, context).pipe(
         catchError((error: WriteFailure) => {
-          if (error.pending !== undefined) scope.retried!.recordUncertain({ ...error.pending, origin });
+          if (error.pending !== undefined)
+            scope.retried!.recordUncertain({ ...error.pending, origin: changes['date'] ? origin + KEEPS_DATE : origin });
           throw error;
         }),
       );
     const pending = pendingOf(scope, listRow(this.declaration, user), item);
-    if (pending?.origin === origin) {
+    if (pending?.origin?.startsWith(origin)) {
       const { operation } = pending;
-      return send({ [RESUMED]: operation, position: 'placement' in operation ? operation.placement : undefined });
+      const date = pending.origin.endsWith(KEEPS_DATE) ? 'keep' : undefined;
+      return send({ [RESUMED]: operation, date, position: 'placement' in operation ? operation.placement : undefined });
     }
     // An empty update passes the route's schema, and is not the hook's fault.
     if (kind === 'update') encodeFields(this.declaration, fields);
     const given = Object.entries({ value, fields, upsert, position }).filter(([, field]) => field !== undefined);
     return this.#judge(user, [{ kind, user, item, ...Object.fromEntries(given) }], context).pipe(
-      concatMap(([changes]) => send(changes!)),
+      concatMap(([changes]) => send({ ...changes })),
     );
   }
 
@@ -174,6 +176,8 @@ function pendingOf(scope: RequestScope, row: RowKey, item: string): PendingWrite
   }
 }
 
+/** Ends the origin of an update that keeps the date, which a retry needs if a restore makes it start over. */
+const KEEPS_DATE = ' keep';
 const NO_VALUE = { kind: 'add', value: new Uint8Array(0) };
 
 /** The response and the retry token describe only the device's write, so the hook's own calls get another scope. */

@@ -16,6 +16,8 @@ export type RouteWrite<Value = unknown> = {
       readonly item: string;
       readonly fields: { readonly [Name in keyof Value]?: Value[Name] | null };
       readonly upsert?: boolean | undefined;
+      /** Only a hook can set this, to leave the item's `writtenAt` alone. An upsert then fails with REQUEST_INVALID. */
+      readonly date?: 'keep' | undefined;
     }
   | { readonly kind: 'move'; readonly item: string; readonly position: Placement }
   | { readonly kind: 'remove'; readonly item: string }
@@ -36,7 +38,7 @@ export interface WriteHook<Value = unknown> {
 
 /** The fields of every kind of write. */
 export type AnyWrite = Pick<RouteWrite, 'kind' | 'user'> &
-  Partial<Record<'item' | 'value' | 'fields' | 'upsert' | 'position', unknown>>;
+  Partial<Record<'item' | 'value' | 'fields' | 'upsert' | 'position' | 'date', unknown>>;
 
 const Position = positionOf('item');
 
@@ -47,13 +49,14 @@ const Position = positionOf('item');
 export function changesIn(declaration: ListDeclaration, asked: AnyWrite, result: unknown): object {
   const { name } = declaration;
   const invalid = (problem: string): TriptychError => new TriptychError('INTERNAL', `the hook of the list ${name} ${problem}`);
-  const { kind, user, item, upsert, value, fields, position } = Object(result) as Partial<AnyWrite>;
+  const { kind, user, item, upsert, value, fields, position, date } = Object(result) as Partial<AnyWrite>;
   if (kind !== asked.kind || user !== asked.user || item !== asked.item || upsert !== asked.upsert)
     throw invalid('must return its write, with the same kind, user, item and upsert');
   // Devices combine the writes without a position into batches, which cannot place their items.
   if (asked.position === undefined && position !== undefined) throw invalid('cannot give a position to a write that has none');
   if ((kind === 'move' || position !== undefined) && !Position.safeParse(position).success)
     throw invalid('returned an invalid position');
+  if (date !== undefined && (kind !== 'update' || date !== 'keep')) throw invalid("can only set an update's date, to 'keep'");
   try {
     if (kind === 'add' || kind === 'set') encodeValue(declaration, value);
     if (kind === 'update') encodeFields(declaration, fields);
@@ -62,5 +65,5 @@ export function changesIn(declaration: ListDeclaration, asked: AnyWrite, result:
       ? invalid(`returned an invalid write: ${(error as Error).message}`)
       : error;
   }
-  return kind === 'update' ? { fields } : { value, position };
+  return kind === 'update' ? { fields, date } : { value, position };
 }

@@ -146,7 +146,7 @@ export interface UpdatableMapService<Value, Input = Value> extends MapService<Va
        * if `fields` omits a required field that has no default. Default: false.
        */
       readonly upsert?: boolean | undefined;
-      /** As for `set`. */
+      /** As for `set`, or `'keep'` to leave the item's `writtenAt` alone, so that the update renews nothing. An upsert cannot keep it. */
       readonly date?: string | undefined;
     },
     EntryReply<Value>

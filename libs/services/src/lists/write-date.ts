@@ -3,11 +3,11 @@
  * at that date, so it makes no item older (F38). Its age lets the store reject it if its owner has been erased since.
  */
 import { z } from 'zod';
-import { TriptychError } from '@app/contracts';
+import { KEEP_DATE, TriptychError } from '@app/contracts';
 import type { RowStore } from './list-calls.js';
 
 type Dated = { readonly date?: string | undefined };
-type DatedRequest = Dated & { readonly add?: readonly Dated[] };
+type DatedRequest = Dated & { readonly upsert?: unknown; readonly add?: readonly Dated[] };
 
 const IsoDate = z.iso.datetime({ offset: true });
 
@@ -20,7 +20,7 @@ export const isDated = (method: string, { date, add }: DatedRequest): boolean =>
  * Returns a store that dates the write of this request.
  * @throws TriptychError REQUEST_INVALID
  */
-export function datingStore(store: RowStore, method: string, { date, add }: DatedRequest, wallMs: number): RowStore {
+export function datingStore(store: RowStore, method: string, { date, upsert, add }: DatedRequest, wallMs: number): RowStore {
   const nowMs = Math.floor(wallMs);
   if (date === undefined) {
     if (add!.some((one) => one.date === undefined)) throw invalid('every item of a batch needs one, or none');
@@ -36,6 +36,10 @@ export function datingStore(store: RowStore, method: string, { date, add }: Date
     };
   }
   if (method === 'writeAll') throw invalid('give it for each item of a batch');
+  if (date === 'keep') {
+    if (method !== 'update' || upsert) throw invalid('only an update without upsert can keep it');
+    return { ...store, write: (request, context) => store.write({ ...request, refreshAtMs: KEEP_DATE }, context) };
+  }
   const refreshAtMs = dateMsOf(date, nowMs);
   return { ...store, write: (request, context) => store.write({ ...request, refreshAtMs, ageMs: nowMs - refreshAtMs }, context) };
 }

@@ -4,8 +4,8 @@
  *
  * An upsert writes a cell only if it must. Concurrent updates and moves may be based on that cell, so no later upsert can replace it.
  */
-import { assert, type FieldChange } from '@app/contracts';
-import { distinctDots, isAmong, type Dot } from '../causality/dot.js';
+import { assert, type FieldChange, KEEP_DATE } from '@app/contracts';
+import { distinctDots, isAmong, sameDot, type Dot } from '../causality/dot.js';
 import { isRemovalMarker } from '../causality/seen-batch.js';
 import type { SeenRow } from '../causality/seen-row.js';
 import { lastPendingUpdate } from '../causality/seen-updates.js';
@@ -45,13 +45,17 @@ export function planUpdate({
   uncertain,
   dot,
   reading,
-  refreshAtMs,
+  refreshAtMs: dateMs,
 }: UpdatePlan): LiveDelta {
+  const keepsDate = dateMs === KEEP_DATE;
+  const refreshAtMs = keepsDate ? undefined : dateMs;
   const isSeen = (write: Dot): boolean => hasSeen(row, write);
   const earlier = Math.max(...versions.map((each) => each.hlc), lastPendingUpdate(seen.pending), uncertain.delta?.hlc ?? 0);
   const stamp = { dot, hlc: Math.max(reading, Math.min(earlier + 1, Number.MAX_SAFE_INTEGER)) };
   if (refreshAtMs !== undefined)
     stamp.hlc = refreshReading(refreshAtMs, versions, uncertain.delta, lastPendingUpdate(seen.pending));
+  // Hidden versions and the session's pending updates of other items may have later dates (F56).
+  if (keepsDate) stamp.hlc = refreshReading(KEEP_DATE, [], uncertain.delta, shown?.hlc);
   const creations = versions.filter(isCreation);
   const cells = shown === null ? [] : [shown.cell, ...creations].map((cell) => cell.dot);
   const pending = withAbsentAdds(uncertain, seen, item, row).dots.filter((write) => !isSeen(write));
@@ -78,8 +82,17 @@ export function planUpdate({
   // An upsert is never based on a late write, with which its fields could outlive an eviction (F35).
   const replaced = defaults === undefined ? own : own.filter((update) => basesOf(update).every(isSeen));
   const bases = defaults === undefined ? [...cells, ...late] : cells;
-  const fields = withFewBases(fieldsAfter(replaced, changes, bases, stamp), creations);
+  const all = withFewBases(fieldsAfter(replaced, changes, bases, stamp), creations);
+  const fields = keepsDate ? withoutEndedBases(all, dot, versions, isSeen) : all;
   return { item, ...stamp, supersedes: replaced.map((update) => update.dot), version: { facet: 'update', fields } };
+}
+
+/** Each refresh replaces a creation, so the updates between refreshes would otherwise pass on ever more bases (F56). */
+function withoutEndedBases(fields: Field[], own: Dot, versions: readonly LiveDelta[], isSeen: (write: Dot) => boolean): Field[] {
+  const isLive = isAmong(versions.map(({ dot }) => dot));
+  return fields.map((field) =>
+    sameDot(field.dot, own) ? { ...field, bases: field.bases.filter((base) => isLive(base) || !isSeen(base)) } : field,
+  );
 }
 
 /** About 2 KiB, for all fields of an update together. */

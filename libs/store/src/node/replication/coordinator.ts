@@ -146,7 +146,7 @@ export class Coordinator {
     const { operation } = request;
     this.ports.admission.checkRoom(request, level, operationAddsData(operation));
     if (operation.kind === 'update')
-      requireUpdates(this.ports, request.table, (operation.defaults ?? request.refreshAtMs) !== undefined);
+      requireUpdates(this.ports, request.table, operation.defaults !== undefined || Boolean(request.refreshAtMs));
     const pending = pendingOf(request, seen);
     // Later writes must be dated after the limit. The read below passes this time on to the other replicas.
     if (request.writtenBeforeMs !== undefined)
