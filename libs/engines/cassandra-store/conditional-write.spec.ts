@@ -1,10 +1,13 @@
-import { catchError, forkJoin, map, of } from 'rxjs';
-import { expect, it } from 'vitest';
-import { serviceContext, type TriptychError } from '@app/contracts';
+import { catchError, forkJoin, map, type Observable, of } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import { type Operation, serviceContext, type TriptychError } from '@app/contracts';
+import type { WriteFailure, WriteRequest } from '@app/list-store';
 import { setOf } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { CassandraListStore } from './cassandra-list-store.js';
+import { LosingPartitions } from './testing/losing-partitions.js';
 import { MemoryDecreeLog } from './testing/memory-decree-log.js';
+import type { Mutation } from './partitions.js';
 import { MemoryPartitions } from './testing/memory-partitions.js';
 import { SlowPartitions } from './testing/slow-partitions.js';
 
@@ -29,4 +32,73 @@ it.each([
   forkJoin(writes).subscribe((all) => (outcomes = all));
   clock.advance(1_000);
   expect(outcomes.toSorted()).toEqual(expected);
+});
+
+const ROW = { table: 'favorites', row: 'ann' };
+const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };
+const REMOVE: Operation = { kind: 'remove' };
+const [IF_TRUE, IF_FALSE] = [{ condition: () => true }, { condition: () => false }];
+
+function scene() {
+  const clock = new SimClock();
+  const memory = new MemoryPartitions();
+  const partitions = new LosingPartitions(memory);
+  const decrees = new MemoryDecreeLog(clock);
+  const store = new CassandraListStore({ partitions, clock, random: new SeededRandom(1), decrees });
+  const context = () => serviceContext('test', clock.monotonicMs() + 1_000);
+  const run = <T>(call$: Observable<T>): T & Partial<WriteFailure> => {
+    let outcome: unknown;
+    call$.subscribe({ next: (reply) => (outcome = reply), error: (error: unknown) => (outcome = error) });
+    clock.advance(1_000);
+    return outcome as T & Partial<WriteFailure>;
+  };
+  const write = (operation: Operation, options: Partial<WriteRequest> = {}, through = store) =>
+    run(through.write({ ...ROW, item: 'rice', operation, ...options }, context()));
+  /** Leaves a conditional write decided, but not applied. `arrive` delivers a late copy of its mutation. */
+  const strand = (operation: Operation) => {
+    const send = vi.spyOn(partitions, 'write');
+    partitions.lost.push(false);
+    const { pending } = write(operation, IF_TRUE);
+    const mutation: Mutation = send.mock.lastCall![1];
+    return { pending: pending!, arrive: () => run(memory.write(ROW, mutation)) };
+  };
+  const isListed = (): boolean => run(store.get({ ...ROW, items: ['rice'] }, context())).items[0] !== null;
+  return { clock, partitions, decrees, store, context, run, write, strand, isListed };
+}
+
+describe('a write that is decided, but not applied,', () => {
+  it('is applied by a prompt retry', () => {
+    const { write, strand, isListed } = scene();
+    expect([write(ADD, { pending: strand(ADD).pending }).code, isListed()]).toEqual([undefined, true]);
+  });
+
+  it('does not outlast an erasure', () => {
+    const { store, context, run, write, strand, isListed } = scene();
+    write(REMOVE);
+    strand(ADD);
+    const { seen } = run(store.get({ ...ROW, items: ['rice'] }, context()));
+    run(store.clear({ ...ROW, within: [seen] }, context()));
+    expect([write(REMOVE, IF_FALSE).code, isListed()]).toEqual(['PRECONDITION_FAILED', false]);
+  });
+
+  it('does not undo a much later add', () => {
+    const { clock, write, strand, isListed } = scene();
+    write(ADD);
+    strand(REMOVE);
+    clock.advance(20_000);
+    write(ADD);
+    expect([write(REMOVE, IF_FALSE).code, isListed()]).toEqual(['PRECONDITION_FAILED', true]);
+  });
+
+  it('is overridden by a much later conditional write that changes nothing, and its retry never succeeds', () => {
+    const { clock, write, strand, isListed } = scene();
+    write(ADD);
+    const { pending, arrive } = strand(REMOVE);
+    clock.advance(20_000);
+    const before = write(REMOVE, { pending });
+    expect(write(ADD, IF_TRUE).code).toBeUndefined();
+    arrive();
+    expect(isListed()).toBe(true);
+    for (const { message } of [before, write(REMOVE, { pending })]) expect(message).toContain('read the list');
+  });
 });

@@ -3,12 +3,16 @@
  *
  * 1. Read the item's decrees (decree-log.ts), and apply the last mutation if its writer may not have done so.
  * 2. Read the item, check the condition, and plan the mutation.
- * 3. Append the write to the history with a lightweight transaction, unless another write has come first. Then start again.
+ * 3. Advance the row's head, so that a clear covers the mutation even before it is applied. Append the write to the history with
+ *    a lightweight transaction, unless another write has come first. Then start again.
  * 4. Apply the mutation. Its stamp is higher than that of every earlier decree, so a late copy of those cannot replace it.
+ *
+ * A mutation that nobody has applied in time expires, and its write is **abandoned**. Some replicas may have it, so the next
+ * conditional write overrides it like any other write of unknown outcome.
  *
  * The history tells a retry whether its write has won. In a keyspace without the table of decrees, only step 2 protects the write.
  */
-import { type CallContext, TriptychError } from '@app/contracts';
+import { type CallContext, LONGEST_WRITE_MS, TriptychError } from '@app/contracts';
 import {
   conditionalLevels,
   conditionalWriteLost,
@@ -44,6 +48,8 @@ interface Claim {
 const HISTORY_MAX = 128;
 /** Follows VERSION in the record of a claim. No kind in write-record.ts has this number. */
 const CLAIM = 0xff;
+/** Begins the id that follows an abandoned write in the history. */
+const AFTER_ABANDONED = '?';
 const FORGET_TIMEOUT_MS = 2_000;
 /** Cassandra reports contention between transactions as a timeout. */
 const REPLACE_ATTEMPTS = 4;
@@ -66,12 +72,15 @@ export class ConditionalWrites {
     const isRetry = pending !== undefined && sameOperation(pending.operation, operation);
     if (claim && isRetry) return this.#retry({ ...asked, ...conditionalLevels(asked) }, claim, context);
     // Another write overrides a conditional one by its stamp.
-    const overriding = claim ? { ...asked, pending: undefined, seen: seenWithPending(asked, claim) } : asked;
+    const overriding = claim ? { ...asked, pending: undefined, seen: seenWithPending(asked, claim.stamp) } : asked;
     if (condition === undefined) return writeItem(this.steps, table, overriding, context);
     const request = { ...overriding, ...conditionalLevels(asked) };
     if (isRetry) return writeItem(this.steps, table, request, context);
     const late = (): TriptychError => tooManyContenders(item);
-    return this.#queue.take(nameOf(request), this.#leftMs(context), late, () => this.#contend(table, request, context));
+    // The write must not succeed once others may take it for abandoned.
+    const deadlineMs = Math.min(context.deadlineMs, this.steps.options.clock.monotonicMs() + LONGEST_WRITE_MS);
+    const contend = (): Observable<WriteReply> => this.#contend(table, request, { ...context, deadlineMs });
+    return this.#queue.take(nameOf(request), this.#leftMs(context), late, contend);
   }
 
   #contend(table: ListTable, request: WriteRequest, context: CallContext): Observable<WriteReply> {
@@ -87,20 +96,26 @@ export class ConditionalWrites {
           if (this.#leftMs(context) <= 0) throw tooManyContenders(request.item);
           // A write that changes nothing needs a decree too, so that no earlier write of unknown outcome can follow it.
           const mutation = planned.mutation ?? { stamp, head: { stamp, itemCount: null }, changes: [] };
-          const claim = { after: decrees.history.at(-1) ?? '', id: this.#newId(), stamp: mutation.stamp };
+          const claim = { after: decrees.history.at(-1) ?? '', id: this.#newId(decrees), stamp: mutation.stamp };
           const pending = { ...keyOf(request), operation: request.operation, delta: recordOf(claim), result: planned.result };
-          return this.#append(request, decrees, claim.id, encodeMutation(mutation), context).pipe(
+          const stored = { mutation: encodeMutation(mutation), stamp: mutation.head.stamp };
+          const decided$ = this.#append(request, decrees, claim.id, stored, context).pipe(
             concatMap((history) => {
               if (!hasWon(claim, history)) return of(null);
-              return steps.mutate(request, mutation, levels, context).pipe(
+              const head = { ...mutation.head, stamp: steps.stamps.next(mutation.head.stamp) };
+              return steps.mutate(request, { ...mutation, head }, levels, context).pipe(
                 tap(() => this.#forget(request, claim.id)),
-                map((at) => this.#reply(request, planned.result, mutation.head.stamp, at)),
+                map((at) => this.#reply(request, planned.result, head.stamp, at)),
               );
             }),
             catchError((error: unknown) => this.#failUncertain(error, request, pending, claim)),
           );
+          if (planned.mutation === null) return decided$;
+          const advance = { stamp: stored.stamp, head: { stamp: stored.stamp, itemCount: null }, changes: [] };
+          return this.#mutateBefore(request, advance, context).pipe(concatMap(() => decided$));
         };
-        return writeItem(steps, table, request, context, { check, commit });
+        const overriding = decrees.stamp === null ? request : { ...request, seen: seenWithPending(request, decrees.stamp) };
+        return writeItem(steps, table, overriding, context, { check, commit });
       }),
       concatMap((reply) => (reply === null ? this.#contend(table, request, context) : of(reply))),
     );
@@ -116,7 +131,7 @@ export class ConditionalWrites {
     return this.#finishedDecrees(request, context).pipe(
       concatMap((decrees) =>
         isOpen(decrees)
-          ? this.#append(request, decrees, this.#newId(), null, context).pipe(
+          ? this.#append(request, decrees, this.#newId(decrees), { mutation: null, stamp: decrees.stamp }, context).pipe(
               concatMap(() => this.#finishedDecrees(request, context)),
             )
           : of(decrees),
@@ -124,6 +139,7 @@ export class ConditionalWrites {
       concatMap((decrees) => {
         if (isOpen(decrees)) throw readTimeout();
         if (!hasWon(claim, decrees.history)) throw conditionalWriteLost(request.item);
+        if (isAbandoned(claim, decrees)) throw unknowable('the write was interrupted too long ago');
         return steps.read(request, [request.item], levelsOf(request), context);
       }),
       map((at) => this.#reply(request, pending.result, at.value.head.stamp, at)),
@@ -134,22 +150,27 @@ export class ConditionalWrites {
     );
   }
 
-  /** Emits the item's decrees once a quorum has the mutations of all of them. */
+  /** Emits the item's decrees once a quorum has the last mutation. They have a stamp only if it was abandoned instead. */
   #finishedDecrees(request: WriteRequest, context: CallContext): Observable<Decrees> {
     return this.#inTime(context, (timeoutMs) => this.log!.read(nameOf(request), timeoutMs)).pipe(
       concatMap((decrees) => {
         const mutation = decrees.mutation === null ? null : decodeMutation(decrees.mutation);
-        // An old mutation may have outlived the tombstone of a later removal.
-        if (mutation === null || mutation.stamp < this.steps.oldestRepeated()) return of(decrees);
-        return this.steps.mutate(request, mutation, levelsOf({}), context).pipe(
+        if (mutation === null) return of(decrees);
+        const head = { stamp: this.steps.stamps.next(mutation.head.stamp), itemCount: null };
+        return this.#mutateBefore(request, { ...mutation, head }, context).pipe(
           tap(() => this.#forget(request, decrees.history.at(-1)!)),
-          map(() => decrees),
-          catchError((cause: unknown) => {
-            // It is the earlier write whose outcome is unknown, and not this one.
-            if (!(cause instanceof TriptychError) || cause.applied === 'no') throw cause;
-            throw new TriptychError('STORE_READ_TIMEOUT', cause.message, {}, { cause });
-          }),
+          map(() => ({ ...decrees, stamp: null })),
         );
+      }),
+    );
+  }
+
+  /** Applies a mutation that precedes the write, so a failure does not make the write's own outcome unknown. */
+  #mutateBefore(request: WriteRequest, mutation: Mutation, context: CallContext): Observable<unknown> {
+    return this.steps.mutate(request, mutation, levelsOf({}), context).pipe(
+      catchError((cause: unknown) => {
+        if (!(cause instanceof TriptychError) || cause.applied === 'no') throw cause;
+        throw new TriptychError('STORE_READ_TIMEOUT', cause.message, {}, { cause });
       }),
     );
   }
@@ -159,10 +180,10 @@ export class ConditionalWrites {
     request: WriteRequest,
     { history }: Decrees,
     id: string,
-    mutation: string | null,
+    stored: Omit<Decrees, 'history'>,
     context: CallContext,
   ): Observable<Decrees['history']> {
-    const next = { history: [...history, id].slice(-HISTORY_MAX), mutation };
+    const next = { history: [...history, id].slice(-HISTORY_MAX), ...stored };
     const attempt = (left: number): Observable<Decrees['history']> =>
       this.#inTime(context, (timeoutMs) => this.log!.replace(nameOf(request), history, next, timeoutMs)).pipe(
         catchError((error: unknown) => {
@@ -173,7 +194,7 @@ export class ConditionalWrites {
     return attempt(REPLACE_ATTEMPTS);
   }
 
-  /** If this fails, the next writer merely applies the mutation again. */
+  /** If this fails, the next writer merely applies the mutation again, or overrides it. */
   #forget(request: WriteRequest, id: string): void {
     this.log!.forget(nameOf(request), id, FORGET_TIMEOUT_MS).subscribe({ error: () => {} });
   }
@@ -191,7 +212,7 @@ export class ConditionalWrites {
     if (!(cause instanceof TriptychError)) throw cause;
     this.steps.uncertainWrites++;
     const code = cause.code === 'DEADLINE_EXCEEDED' ? cause.code : 'STORE_WRITE_UNCERTAIN';
-    throw new UncertainWrite(code, cause.message, cause.details, pending, seenWithPending(request, claim), { cause });
+    throw new UncertainWrite(code, cause.message, cause.details, pending, seenWithPending(request, claim.stamp), { cause });
   }
 
   #inTime<T>(context: CallContext, call: (timeoutMs: number) => Observable<T>): Observable<T> {
@@ -202,8 +223,8 @@ export class ConditionalWrites {
     });
   }
 
-  #newId(): string {
-    return Buffer.from(this.steps.options.random.bytes(9)).toString('base64url');
+  #newId({ stamp }: Decrees): string {
+    return (stamp === null ? '' : AFTER_ABANDONED) + Buffer.from(this.steps.options.random.bytes(9)).toString('base64url');
   }
 
   #leftMs({ deadlineMs }: CallContext): number {
@@ -222,18 +243,22 @@ const nameOf = ({ table, row, item }: WriteRequest): string => `${table}\0${row}
 function hasWon({ after, id }: Claim, history: Decrees['history']): boolean {
   if (history.includes(id)) return true;
   if (history.includes(after) || history.length < HISTORY_MAX) return false;
-  throw new TriptychError(
-    'RETRY_TOKEN_INVALID',
-    'too many writes have followed: read the list to see whether this one took effect',
-  );
+  throw unknowable('too many writes have followed');
 }
+
+/** @param claim one that has won */
+const isAbandoned = ({ id }: Claim, { history, stamp }: Decrees): boolean =>
+  history[history.indexOf(id) + 1]?.startsWith(AFTER_ABANDONED) ?? stamp !== null;
+
+const unknowable = (reason: string): TriptychError =>
+  new TriptychError('RETRY_TOKEN_INVALID', `${reason}: read the list to see whether this write took effect`);
 
 function withoutTable(error: unknown): Observable<null> {
   if ((error as TriptychError).code !== 'STORE_TABLE_UNKNOWN' || !(error as Error).message.includes('decrees')) throw error;
   return of(null);
 }
 
-function seenWithPending(request: WriteRequest, { stamp }: Claim): Uint8Array {
+function seenWithPending(request: WriteRequest, stamp: number): Uint8Array {
   const seen = decodeSeen(request.seen);
   return encodeSeen({ ...seen, pending: Math.max(seen.pending, stamp) });
 }

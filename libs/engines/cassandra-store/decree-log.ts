@@ -3,7 +3,7 @@
  * lightweight transactions. It has a table of its own, because such a transaction cannot set the stamps that the lists rely on.
  */
 import { hash } from 'node:crypto';
-import { CASSANDRA_REMOVALS_KEPT_MS, CASSANDRA_RETRY_SHARE } from '@app/contracts';
+import { CASSANDRA_REMOVALS_KEPT_MS, CASSANDRA_RETRY_SHARE, LONGEST_WRITE_MS } from '@app/contracts';
 import { catchError, concatMap, defer, from, map, type Observable, of, throwError } from 'rxjs';
 import type { CqlCalls } from './cql-partitions.js';
 import type { CqlRows } from './cql-session.js';
@@ -13,20 +13,25 @@ import { tableIn, DECREES_TABLE } from './schema.js';
 export interface Decrees {
   /** The ids of the latest writes, oldest first. Empty if there were none, or if they have expired. */
   readonly history: readonly string[];
-  /** The mutation of the last of them, until it is known to be applied. */
+  /** The mutation of the last of them, until it is known to be applied, and at most for MUTATION_KEPT_MS. */
   readonly mutation: string | null;
+  /** The stamp of a mutation that is not known to be applied. It outlasts the mutation. */
+  readonly stamp: number | null;
 }
+
+/** Outlasts the write's own deadline, with a margin for the clocks of Cassandra's nodes. A later replay could undo newer writes. */
+export const MUTATION_KEPT_MS = LONGEST_WRITE_MS + 5_000;
 
 /** Methods fail like those of `Partitions`, and with STORE_TABLE_UNKNOWN if the keyspace predates conditional writes. */
 export interface DecreeLog {
   read(name: string, timeoutMs: number): Observable<Decrees>;
   /** Stores `next` if the history is still `before`. Emits the history afterwards. */
   replace(name: string, before: Decrees['history'], next: Decrees, timeoutMs: number): Observable<Decrees['history']>;
-  /** Deletes the mutation if `id` is still the last write. */
+  /** Deletes the mutation and its stamp if `id` is still the last write. */
   forget(name: string, id: string, timeoutMs: number): Observable<unknown>;
 }
 
-/** A mutation must not outlive the tombstones of later removals. */
+/** As long as a write may be retried. */
 const KEPT_SECONDS = Math.floor((CASSANDRA_RETRY_SHARE * CASSANDRA_REMOVALS_KEPT_MS) / 1_000);
 
 export class CqlDecreeLog implements DecreeLog {
@@ -43,13 +48,21 @@ export class CqlDecreeLog implements DecreeLog {
 
   read(name: string, timeoutMs: number): Observable<Decrees> {
     return this.#select(name, timeoutMs).pipe(
-      map((row) => ({ history: historyIn(row), mutation: (row?.['mutation'] as string | null) ?? null })),
+      map((row) => ({
+        history: historyIn(row),
+        mutation: (row?.['mutation'] as string | null) ?? null,
+        stamp: Number(row?.['stamp']) || null,
+      })),
     );
   }
 
   replace(name: string, before: Decrees['history'], next: Decrees, timeoutMs: number): Observable<Decrees['history']> {
-    const query = `UPDATE ${this.#table} USING TTL ${KEPT_SECONDS} SET history = ?, mutation = ? WHERE name = ? IF history = ?`;
-    const parameters = [next.history.join(' '), next.mutation, this.#keyOf(name), before.join(' ') || null];
+    const query = `BEGIN BATCH
+      UPDATE ${this.#table} USING TTL ${KEPT_SECONDS} SET history = ?, stamp = ? WHERE name = ? IF history = ?;
+      UPDATE ${this.#table} USING TTL ${MUTATION_KEPT_MS / 1_000} SET mutation = ? WHERE name = ?;
+      APPLY BATCH`;
+    const key = this.#keyOf(name);
+    const parameters = [next.history.join(' '), next.stamp?.toString() ?? null, key, before.join(' ') || null, next.mutation, key];
     return this.#ask('write', query, parameters, timeoutMs, true).pipe(
       map((row) => (row?.['[applied]'] === true ? next.history : historyIn(row))),
     );
@@ -57,7 +70,7 @@ export class CqlDecreeLog implements DecreeLog {
 
   /** A deletion at the cell's own timestamp spares the mutation of a later decree, and needs no transaction. */
   forget(name: string, id: string, timeoutMs: number): Observable<unknown> {
-    const query = `DELETE mutation FROM ${this.#table} USING TIMESTAMP ? WHERE name = ?`;
+    const query = `DELETE mutation, stamp FROM ${this.#table} USING TIMESTAMP ? WHERE name = ?`;
     return this.#select(name, timeoutMs).pipe(
       concatMap((row) =>
         historyIn(row).at(-1) === id && row!['written'] !== null
@@ -68,7 +81,7 @@ export class CqlDecreeLog implements DecreeLog {
   }
 
   #select(name: string, timeoutMs: number): Observable<Row> {
-    const query = `SELECT history, mutation, WRITETIME(mutation) AS written FROM ${this.#table} WHERE name = ?`;
+    const query = `SELECT history, mutation, stamp, WRITETIME(stamp) AS written FROM ${this.#table} WHERE name = ?`;
     return this.#ask('read', query, [this.#keyOf(name)], timeoutMs);
   }
 

@@ -52,7 +52,7 @@ export function schemaStatements(
         ({ name }) =>
           `CREATE INDEX IF NOT EXISTS ${name.replaceAll('-', '_')}_by_item ON ${tableIn(keyspace, name)} (item) USING 'sai'`,
       ),
-    `CREATE TABLE IF NOT EXISTS ${tableIn(keyspace, DECREES_TABLE)} (name text PRIMARY KEY, history text, mutation text)`,
+    `CREATE TABLE IF NOT EXISTS ${tableIn(keyspace, DECREES_TABLE)} (name text PRIMARY KEY, history text, mutation text, stamp text)`,
   ];
 }
 

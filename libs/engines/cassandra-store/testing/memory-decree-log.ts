@@ -1,9 +1,12 @@
+import type { Clock } from '@app/time';
 import { defer, type Observable, of } from 'rxjs';
-import type { DecreeLog, Decrees } from '../decree-log.js';
+import { type DecreeLog, type Decrees, MUTATION_KEPT_MS } from '../decree-log.js';
 
-/** Decrees in memory, which never expire. */
+/** Decrees in memory. Only their mutations expire, and only if there is a clock. */
 export class MemoryDecreeLog implements DecreeLog {
-  readonly decrees = new Map<string, Decrees>();
+  readonly #decrees = new Map<string, Decrees & { readonly atMs: number }>();
+
+  constructor(private readonly clock: Pick<Clock, 'monotonicMs'> = { monotonicMs: () => 0 }) {}
 
   read(name: string): Observable<Decrees> {
     return defer(() => of(this.#decreesOf(name)));
@@ -11,7 +14,7 @@ export class MemoryDecreeLog implements DecreeLog {
 
   replace(name: string, before: Decrees['history'], next: Decrees): Observable<Decrees['history']> {
     return defer(() => {
-      if (this.#decreesOf(name).history.join() === before.join()) this.decrees.set(name, next);
+      if (this.#decreesOf(name).history.join() === before.join()) this.#set(name, next);
       return of(this.#decreesOf(name).history);
     });
   }
@@ -19,11 +22,16 @@ export class MemoryDecreeLog implements DecreeLog {
   forget(name: string, id: string): Observable<unknown> {
     return defer(() => {
       const { history } = this.#decreesOf(name);
-      return of(history.at(-1) === id && this.decrees.set(name, { history, mutation: null }));
+      return of(history.at(-1) === id && this.#set(name, { history, mutation: null, stamp: null }));
     });
   }
 
+  #set(name: string, decrees: Decrees): void {
+    this.#decrees.set(name, { ...decrees, atMs: this.clock.monotonicMs() });
+  }
+
   #decreesOf(name: string): Decrees {
-    return this.decrees.get(name) ?? { history: [], mutation: null };
+    const { history = [], mutation = null, stamp = null, atMs = 0 } = this.#decrees.get(name) ?? {};
+    return { history, stamp, mutation: this.clock.monotonicMs() - atMs < MUTATION_KEPT_MS ? mutation : null };
   }
 }
