@@ -102,3 +102,16 @@ describe('a write that is decided, but not applied,', () => {
     for (const { message } of [before, write(REMOVE, { pending })]) expect(message).toContain('read the list');
   });
 });
+
+it('a retry in another datacenter has an unknown outcome until the finished decree arrives there', () => {
+  const { clock, partitions, decrees, write, strand } = scene();
+  const remote = new MemoryDecreeLog(clock, 'far away');
+  const other = new CassandraListStore({ partitions, clock, random: new SeededRandom(2), decrees: remote });
+  const { pending } = strand(ADD);
+  const retry = (): string | undefined => write(ADD, { pending }, other).code;
+  expect(retry()).toBe('STORE_WRITE_UNCERTAIN');
+  remote.arrived.push(decrees);
+  expect(retry()).toBe('STORE_WRITE_UNCERTAIN');
+  write(REMOVE, IF_FALSE);
+  expect(retry()).toBeUndefined();
+});

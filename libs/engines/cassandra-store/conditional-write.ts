@@ -42,6 +42,7 @@ interface Claim {
   readonly after: string;
   readonly id: string;
   readonly stamp: number;
+  readonly datacenter: string;
 }
 
 /** A retry can learn its outcome until this many further conditional writes of the item have succeeded. */
@@ -96,7 +97,7 @@ export class ConditionalWrites {
           if (this.#leftMs(context) <= 0) throw tooManyContenders(request.item);
           // A write that changes nothing needs a decree too, so that no earlier write of unknown outcome can follow it.
           const mutation = planned.mutation ?? { stamp, head: { stamp, itemCount: null }, changes: [] };
-          const claim = { after: decrees.history.at(-1) ?? '', id: this.#newId(decrees), stamp: mutation.stamp };
+          const claim = { after: decrees.history.at(-1) ?? '', id: this.#newId(decrees), stamp: mutation.stamp, datacenter: log!.datacenter };
           const pending = { ...keyOf(request), operation: request.operation, delta: recordOf(claim), result: planned.result };
           const stored = { mutation: encodeMutation(mutation), stamp: mutation.head.stamp };
           const decided$ = this.#append(request, decrees, claim.id, stored, context).pipe(
@@ -128,7 +129,7 @@ export class ConditionalWrites {
     if (this.log === undefined) throw foreign();
     requireRecent(claim.stamp, steps.oldestRepeated());
     const isOpen = ({ history }: Decrees): boolean => (history.at(-1) ?? '') === claim.after;
-    return this.#finishedDecrees(request, context).pipe(
+    const closed$ = this.#finishedDecrees(request, context).pipe(
       concatMap((decrees) =>
         isOpen(decrees)
           ? this.#append(request, decrees, this.#newId(decrees), { mutation: null, stamp: decrees.stamp }, context).pipe(
@@ -136,6 +137,17 @@ export class ConditionalWrites {
             )
           : of(decrees),
       ),
+    );
+    // Only its own datacenter can close a decree or apply its mutation. This one knows the outcome once that has arrived.
+    const arrived$ = this.#inTime(context, (timeoutMs) => this.log!.read(nameOf(request), timeoutMs, claim.datacenter)).pipe(
+      tap(({ history, mutation }) => {
+        const at = history.indexOf(claim.after);
+        const isOver = history.includes(claim.id) || (claim.after === '' ? history.length > 0 : at >= 0 && at < history.length - 1);
+        if (!isOver || (history.at(-1) === claim.id && mutation !== null))
+          throw new TriptychError('STORE_WRITE_UNCERTAIN', 'the conditional write began in another datacenter');
+      }),
+    );
+    return (claim.datacenter === this.log.datacenter ? closed$ : arrived$).pipe(
       concatMap((decrees) => {
         if (isOpen(decrees)) throw readTimeout();
         if (!hasWon(claim, decrees.history)) throw conditionalWriteLost(request.item);
@@ -263,15 +275,15 @@ function seenWithPending(request: WriteRequest, stamp: number): Uint8Array {
   return encodeSeen({ ...seen, pending: Math.max(seen.pending, stamp) });
 }
 
-const recordOf = ({ after, id, stamp }: Claim): Uint8Array =>
-  Buffer.concat([Uint8Array.of(VERSION, CLAIM), Buffer.from(`${after} ${id} ${stamp}`)]);
+const recordOf = ({ after, id, stamp, datacenter }: Claim): Uint8Array =>
+  Buffer.concat([Uint8Array.of(VERSION, CLAIM), Buffer.from(`${after} ${id} ${stamp} ${datacenter}`)]);
 
 /** Returns null for the record of any other write. */
 function claimIn({ delta }: PendingWrite): Claim | null {
   if (delta[0] !== VERSION || delta[1] !== CLAIM) return null;
-  const [after = '', id = '', stamp] = Buffer.from(delta.subarray(2)).toString().split(' ');
+  const [after = '', id = '', stamp, ...datacenter] = Buffer.from(delta.subarray(2)).toString().split(' ');
   if (!Number.isSafeInteger(Number(stamp))) throw foreign();
-  return { after, id, stamp: Number(stamp) };
+  return { after, id, stamp: Number(stamp), datacenter: datacenter.join(' ') };
 }
 
 /** The only bytes in a mutation are the values of its items. */

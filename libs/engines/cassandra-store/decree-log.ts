@@ -24,7 +24,10 @@ export const MUTATION_KEPT_MS = LONGEST_WRITE_MS + 5_000;
 
 /** Methods fail like those of `Partitions`, and with STORE_TABLE_UNKNOWN if the keyspace predates conditional writes. */
 export interface DecreeLog {
-  read(name: string, timeoutMs: number): Observable<Decrees>;
+  /** Each datacenter has its own decrees. */
+  readonly datacenter: string;
+  /** @param datacenter whose decrees to read, as far as they have arrived here. Default: this one. */
+  read(name: string, timeoutMs: number, datacenter?: string): Observable<Decrees>;
   /** Stores `next` if the history is still `before`. Emits the history afterwards. */
   replace(name: string, before: Decrees['history'], next: Decrees, timeoutMs: number): Observable<Decrees['history']>;
   /** Deletes the mutation and its stamp if `id` is still the last write. */
@@ -37,17 +40,16 @@ const KEPT_SECONDS = Math.floor((CASSANDRA_RETRY_SHARE * CASSANDRA_REMOVALS_KEPT
 export class CqlDecreeLog implements DecreeLog {
   readonly #table: string;
 
-  /** @param datacenter each has its own decrees */
   constructor(
     private readonly session: () => Pick<CqlCalls, 'execute'>,
     keyspace: string,
-    private readonly datacenter: string,
+    readonly datacenter: string,
   ) {
     this.#table = tableIn(keyspace, DECREES_TABLE);
   }
 
-  read(name: string, timeoutMs: number): Observable<Decrees> {
-    return this.#select(name, timeoutMs).pipe(
+  read(name: string, timeoutMs: number, datacenter?: string): Observable<Decrees> {
+    return this.#select(name, timeoutMs, datacenter).pipe(
       map((row) => ({
         history: historyIn(row),
         mutation: (row?.['mutation'] as string | null) ?? null,
@@ -80,9 +82,9 @@ export class CqlDecreeLog implements DecreeLog {
     );
   }
 
-  #select(name: string, timeoutMs: number): Observable<Row> {
+  #select(name: string, timeoutMs: number, datacenter?: string): Observable<Row> {
     const query = `SELECT history, mutation, stamp, WRITETIME(stamp) AS written FROM ${this.#table} WHERE name = ?`;
-    return this.#ask('read', query, [this.#keyOf(name)], timeoutMs);
+    return this.#ask('read', query, [this.#keyOf(name, datacenter)], timeoutMs);
   }
 
   #ask(kind: 'read' | 'write', query: string, parameters: unknown[], timeoutMs: number, isConditional = false): Observable<Row> {
@@ -96,8 +98,8 @@ export class CqlDecreeLog implements DecreeLog {
   }
 
   /** A hash, so that the record names no user after an erasure. */
-  #keyOf(name: string): string {
-    return hash('sha256', `${this.datacenter}\0${name}`, 'base64url');
+  #keyOf(name: string, datacenter = this.datacenter): string {
+    return hash('sha256', `${datacenter}\0${name}`, 'base64url');
   }
 }
 

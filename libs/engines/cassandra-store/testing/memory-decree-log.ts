@@ -4,11 +4,15 @@ import { type DecreeLog, type Decrees, MUTATION_KEPT_MS } from '../decree-log.js
 
 /** Decrees in memory. Only their mutations expire, and only if there is a clock. */
 export class MemoryDecreeLog implements DecreeLog {
+  /** The logs of other datacenters that have been replicated to this one. */
+  readonly arrived: MemoryDecreeLog[] = [];
   readonly #decrees = new Map<string, Decrees & { readonly atMs: number }>();
 
-  constructor(private readonly clock: Pick<Clock, 'monotonicMs'> = { monotonicMs: () => 0 }) {}
+  constructor(private readonly clock: Pick<Clock, 'monotonicMs'> = { monotonicMs: () => 0 }, readonly datacenter = 'local') {}
 
-  read(name: string): Observable<Decrees> {
+  read(name: string, _timeoutMs?: number, datacenter = this.datacenter): Observable<Decrees> {
+    const other = this.arrived.find((log) => log.datacenter === datacenter);
+    if (datacenter !== this.datacenter) return (other ?? new MemoryDecreeLog()).read(name);
     return defer(() => of(this.#decreesOf(name)));
   }
 
