@@ -16,9 +16,12 @@ export function conditionalLevels(asked: Levels): Levels & { readonly level: Con
 export const conditionFailed = (item: string): TriptychError =>
   new TriptychError('PRECONDITION_FAILED', `${item} is not as the write expects`, { item });
 
-/** The error for the retry of a conditional write that has not taken effect, and no longer can. */
+/**
+ * The error for the retry of a conditional write that has not taken effect, and no longer can. It has no detail `item`, which would
+ * tell a device that the item was removed in the meantime.
+ */
 export const conditionalWriteLost = (item: string): TriptychError =>
-  new TriptychError('RETRY_TOKEN_INVALID', `the conditional write of ${item} did not take effect: send a new request`, { item });
+  new TriptychError('RETRY_TOKEN_INVALID', `the conditional write of ${item} did not take effect: send a new request`);
 
 /** The error for a conditional write that has waited for others until its deadline. It had no effect. */
 export const tooManyContenders = (item: string): TriptychError =>
