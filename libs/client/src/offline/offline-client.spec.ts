@@ -309,6 +309,20 @@ describe('a later change by another device', () => {
     expect([told(), world.cluster.effects.filter(({ by }) => by === 'TV')]).toEqual([[expect.stringContaining('held')], []]);
   });
 
+  it('is still guarded against in the next write, after lost connections have cost one write its condition', async () => {
+    const { world, tv, reconnect, list } = await offline();
+    await world.settle(Promise.all(['a', 'b'].map((film) => tv.client.favorites.remove(film))));
+    const respond = world.cluster.respond.bind(world.cluster);
+    vi.spyOn(world.cluster, 'respond').mockImplementation((request, ...rest) =>
+      request.path.endsWith('/a') && request.headers['if-match']
+        ? ({ kind: 'lost', reason: 'Failed to fetch' } as never)
+        : respond(request, ...rest),
+    );
+    await reconnect();
+    await world.advance(60_000);
+    expect([list(), tv.writes.at(-1)!.headers]).toMatchObject(['c', { 'if-match': expect.any(String) }]);
+  });
+
   it('is not assumed if the tag of an unchanged item never matches', async () => {
     const { tv, reconnect, list, told } = await offline();
     await remove(tv.client);

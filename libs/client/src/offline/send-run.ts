@@ -22,7 +22,7 @@ import type { RunEnvironment } from './run-environment.js';
 
 /** A change that has waited this long behind others is delayed, even if no request has failed. */
 const PROMPT_MS = 1_000;
-/** A proxy's CORS rules may lack `Write-Age` or `If-Match`, which looks like a network failure. After this many, one run sends neither. */
+/** A proxy's CORS rules may lack `Write-Age` or `If-Match`, which looks like a network failure. After this many, one write has neither. */
 const UNANSWERED_MAX = 2;
 
 /** Whether a batch can hold the change. For a value of a map, its result would not tell which value was replaced. */
@@ -40,7 +40,6 @@ interface Checked {
 export class SendRun {
   private readonly checks: RunChecks;
   private hasBatches = true;
-  private readonly sendsAges: boolean;
   /** The entry on which each change's condition has last failed. */
   private readonly failedOn = new Map<string, Placed | null>();
   /** The time spent on checking resolved changes. If it delayed them, a slow network could hold them again each time. */
@@ -49,11 +48,12 @@ export class SendRun {
   private readonly options: AskOptions;
 
   constructor(private readonly environment: RunEnvironment) {
-    const { ages, signal } = environment;
-    this.options = { triesMax: 1, signal };
+    this.options = { triesMax: 1, signal: environment.signal };
     this.checks = new RunChecks(environment, this.options);
-    this.sendsAges = ages.unansweredCount < UNANSWERED_MAX;
-    if (!this.sendsAges) ages.unansweredCount = 0;
+  }
+
+  private get sendsAges(): boolean {
+    return this.environment.ages.unansweredCount < UNANSWERED_MAX;
   }
 
   /** Rejects with the error that interrupted the run. */
@@ -210,6 +210,7 @@ export class SendRun {
     const onToken = (retryToken: string): void =>
       void step((before) => ({ ...before, resumable: { ...request, retryToken } })).catch(() => {});
     const dated = !isPrompt && this.sendsAges && list.isLimited !== undefined && group.find(isDating);
+    if (!this.sendsAges) ages.unansweredCount = 0;
     const madeMs = dated ? ages.timeOf(dated) : undefined;
     const startMs = this.nowMs();
     let response: BatchResponse | Listed;
