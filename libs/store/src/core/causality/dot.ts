@@ -19,8 +19,17 @@ export interface Dot {
 /** The highest counter that a node mints, or accepts from a client. */
 export const COUNTER_MAX = 2 ** 48;
 
-/** @param bytes 8 random bytes */
-export const actorIdFrom = (bytes: Uint8Array): ActorId => Buffer.from(bytes).toString('hex') as ActorId;
+/** A decree's actor consists of this prefix, a digit for the lane, and the region's tag. Rows and tokens hold it, so it is fixed. */
+export const DECREE_PREFIX = 'fffffff';
+
+/**
+ * Never returns the actor of a decree.
+ * @param bytes 8 random bytes
+ */
+export const actorIdFrom = (bytes: Uint8Array): ActorId => {
+  const hex = Buffer.from(bytes).toString('hex');
+  return (hex.startsWith(DECREE_PREFIX) ? `e${hex.slice(1)}` : hex) as ActorId;
+};
 
 export const sameDot = (a: Dot, b: Dot): boolean => a.counter === b.counter && a.actor === b.actor;
 

@@ -6,12 +6,10 @@
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
-import type { ActorId, Dot } from '../causality/dot.js';
+import { type ActorId, DECREE_PREFIX, type Dot } from '../causality/dot.js';
 import { hasSeen, type RowKnowledge } from '../row/causal-map.js';
 import { decodeDot, encodeDot, type Delta } from '../row/delta.js';
 
-/** A decree's actor consists of this prefix, a digit for the lane, and the region's tag. Rows and tokens hold it, so it is fixed. */
-const DECREE_PREFIX = 'fffffff';
 /** More lanes would let more items of a row be written at once, but each lane that is used adds about 12 bytes to its row. */
 const LANES = 8;
 /** Differs from the first byte of a delta, so that a COMMIT of 0.4.0 rejects a proposal. */
