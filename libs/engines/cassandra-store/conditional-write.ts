@@ -97,7 +97,12 @@ export class ConditionalWrites {
           if (this.#leftMs(context) <= 0) throw tooManyContenders(request.item);
           // A write that changes nothing needs a decree too, so that no earlier write of unknown outcome can follow it.
           const mutation = planned.mutation ?? { stamp, head: { stamp, itemCount: null }, changes: [] };
-          const claim = { after: decrees.history.at(-1) ?? '', id: this.#newId(decrees), stamp: mutation.stamp, datacenter: log!.datacenter };
+          const claim = {
+            after: decrees.history.at(-1) ?? '',
+            id: this.#newId(decrees),
+            stamp: mutation.stamp,
+            datacenter: log!.datacenter,
+          };
           const pending = { ...keyOf(request), operation: request.operation, delta: recordOf(claim), result: planned.result };
           const stored = { mutation: encodeMutation(mutation), stamp: mutation.head.stamp };
           const decided$ = this.#append(request, decrees, claim.id, stored, context).pipe(
@@ -142,7 +147,8 @@ export class ConditionalWrites {
     const arrived$ = this.#inTime(context, (timeoutMs) => this.log!.read(nameOf(request), timeoutMs, claim.datacenter)).pipe(
       tap(({ history, mutation }) => {
         const at = history.indexOf(claim.after);
-        const isOver = history.includes(claim.id) || (claim.after === '' ? history.length > 0 : at >= 0 && at < history.length - 1);
+        const isOver =
+          history.includes(claim.id) || (claim.after === '' ? history.length > 0 : at >= 0 && at < history.length - 1);
         if (!isOver || (history.at(-1) === claim.id && mutation !== null))
           throw new TriptychError('STORE_WRITE_UNCERTAIN', 'the conditional write began in another datacenter');
       }),

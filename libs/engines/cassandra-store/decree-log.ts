@@ -64,7 +64,14 @@ export class CqlDecreeLog implements DecreeLog {
       UPDATE ${this.#table} USING TTL ${MUTATION_KEPT_MS / 1_000} SET mutation = ? WHERE name = ?;
       APPLY BATCH`;
     const key = this.#keyOf(name);
-    const parameters = [next.history.join(' '), next.stamp?.toString() ?? null, key, before.join(' ') || null, next.mutation, key];
+    const parameters = [
+      next.history.join(' '),
+      next.stamp?.toString() ?? null,
+      key,
+      before.join(' ') || null,
+      next.mutation,
+      key,
+    ];
     return this.#ask('write', query, parameters, timeoutMs, true).pipe(
       map((row) => (row?.['[applied]'] === true ? next.history : historyIn(row))),
     );

@@ -8,7 +8,10 @@ export class MemoryDecreeLog implements DecreeLog {
   readonly arrived: MemoryDecreeLog[] = [];
   readonly #decrees = new Map<string, Decrees & { readonly atMs: number }>();
 
-  constructor(private readonly clock: Pick<Clock, 'monotonicMs'> = { monotonicMs: () => 0 }, readonly datacenter = 'local') {}
+  constructor(
+    private readonly clock: Pick<Clock, 'monotonicMs'> = { monotonicMs: () => 0 },
+    readonly datacenter = 'local',
+  ) {}
 
   read(name: string, _timeoutMs?: number, datacenter = this.datacenter): Observable<Decrees> {
     const other = this.arrived.find((log) => log.datacenter === datacenter);
