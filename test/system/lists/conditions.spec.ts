@@ -1,22 +1,26 @@
 /** Simultaneous conditional writes through a list's routes, its service and the device client. */
 import { readFileSync } from 'node:fs';
-import { Controller, Inject, Post } from '@nestjs/common';
+import { Controller, Inject, Param, Post } from '@nestjs/common';
 import supertest from 'supertest';
-import { Context, ListsModule, type RequestContext } from '@triptych-queue/triptych/nest';
+import { clientOf, Context, defineList, ListsModule, type RequestContext } from '@triptych-queue/triptych/nest';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
 import { type ClientError, createClient } from '@app/client';
 import { HOSTS, startHost } from './list-hosts.js';
 import { addOne, Stock } from './stock.js';
 
-const RICE = '/v1/users/ann/stock/rice';
+const STOCK = '/v1/users/ann/stock/rice';
+const RICE = '/v1/users/ann/pantry/rice';
+
+class Pantry extends clientOf(defineList('pantry', { kind: 'map', value: z.int() })) {}
 
 @Controller('deliveries')
 class DeliveriesController {
   constructor(@Inject(Stock) private readonly stock: Stock) {}
 
-  @Post()
-  async deliver(@Context() context: RequestContext): Promise<object> {
-    return { count: await addOne(this.stock, 'ann', 'rice', context) };
+  @Post(':id')
+  async deliver(@Param('id') id: string, @Context() context: RequestContext): Promise<object> {
+    return { count: await addOne(this.stock, 'ann', 'rice', id, context) };
   }
 }
 
@@ -27,14 +31,17 @@ it('the guide shows the tested counter', () => {
 describe.each(HOSTS)('on %s', (kind) => {
   /** The store is slow, so that all the reads come before the first write. */
   async function start() {
-    const host = await startHost(kind, { imports: [ListsModule.forFeature(Stock)], controllers: [DeliveriesController] });
+    const host = await startHost(kind, {
+      imports: [ListsModule.forFeature(Stock), ListsModule.forFeature(Pantry)],
+      controllers: [DeliveriesController],
+    });
     onTestFinished(host.close);
     const http = supertest.agent(host.url).set({ authorization: 'Bearer ann' });
     async function atOnce<T>(call: (at: number) => PromiseLike<T>): Promise<T[]> {
       host.store.delayMs = 50;
       return host.overTime(Promise.all([1, 2, 3].map(call))).finally(() => (host.store.delayMs = 0));
     }
-    return { url: host.url, http, atOnce };
+    return { url: host.url, store: host.store, http, atOnce };
   }
 
   it('one of three writes with the same If-Match succeeds', async () => {
@@ -48,8 +55,16 @@ describe.each(HOSTS)('on %s', (kind) => {
 
   it("the guide's counter loses no increment", async () => {
     const { http, atOnce } = await start();
-    const counts = await atOnce(async () => (await http.post('/deliveries').expect(201)).body.count as number);
-    expect([counts.toSorted((a, b) => a - b), (await http.get(RICE)).body.value]).toEqual([[1, 2, 3], 3]);
+    const counts = await atOnce(async (id) => (await http.post(`/deliveries/${id}`).expect(201)).body.count as number);
+    expect([counts.toSorted((a, b) => a - b), (await http.get(STOCK)).body.value.count]).toEqual([[1, 2, 3], 3]);
+  });
+
+  it("the guide's counter counts a retried request once", async () => {
+    const { http, store } = await start();
+    store.loseNextReply(true);
+    const { headers } = await http.post('/deliveries/1');
+    await http.post('/deliveries/1').set('retry-token', headers['retry-token']!).expect(201, { count: 1 });
+    expect((await http.get(STOCK)).body.value.count).toBe(1);
   });
 
   it('one of three devices that expect the same entry succeeds', async () => {
@@ -58,7 +73,7 @@ describe.each(HOSTS)('on %s', (kind) => {
     const outcomes = await atOnce(async (value) => {
       const client = createClient({ gateways: [url], user: 'ann', token: () => 'ann' });
       onTestFinished(() => client.close());
-      const stock = client.list<number>('stock');
+      const stock = client.list<number>('pantry');
       const expected = { ...(await stock.get('rice')), value: 0 };
       return stock.set('rice', value, { expected }).then(
         () => 'ok',
