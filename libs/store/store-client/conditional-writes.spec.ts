@@ -3,7 +3,7 @@ import { catchError, concatMap, defer, forkJoin, map, type Observable, of, range
 import { describe, expect, it } from 'vitest';
 import { type Item, nodeId, type TriptychError, WRITE_BUDGET } from '@app/contracts';
 import { objectIn, setOf } from '@app/list-store/testing';
-import { FORMAT_9_FEATURE } from '@app/store';
+import { decodeDelta, decodeProposal, FORMAT_9_FEATURE } from '@app/store';
 import { TestCluster, type TestClusterOptions, testRegions } from '@app/store/testing';
 import { clientOf } from './testing/client-of-cluster.js';
 import { ClusterTransport } from './testing/cluster-transport.js';
@@ -124,6 +124,24 @@ it('each region decides its own writes, on the state that it has from the other'
     expect([cluster.run(setIf(count, count + 1)), cluster.run(setIf(count, 9))]).toEqual(['ok', 'PRECONDITION_FAILED']);
     cluster.advance(500);
   }
+});
+
+it('a replica that another region has told of a decree, but not of its delta, does not report the winner as lost', () => {
+  const world = testRegions({ seed: 7, regions: 2, roundTripMs: 4, cluster: { hasLatestFormat: true } });
+  const cluster = world.region('region-1');
+  const [first, , lagging] = cluster.nodes.map((name) => cluster.node(name));
+  const prepare = (item: string, condition?: object): Uint8Array =>
+    cluster.run(first!.prepare({ ...ROW, item, operation: setOf({ count: 1 }), level: 'QUORUM', condition }, cluster.context()))
+      .delta!;
+  cluster.advance(2_000);
+  const [delta, other] = [prepare(ITEM, {}), decodeDelta(prepare('tea'))];
+  cluster.network.onDelivery = ({ to }) => to !== cluster.nodes[2];
+  cluster.run(first!.commit({ ...ROW, delta, level: 'QUORUM', decree: 'take' }, cluster.context()));
+  lagging!.rows.apply(ROW, { ...other, supersedes: [decodeProposal(delta).decree] }, () => {});
+  cluster.advance(20);
+  cluster.network.onDelivery = null;
+  const { isLost } = cluster.run(lagging!.commit({ ...ROW, delta, level: 'QUORUM', decree: 'close' }, cluster.context()));
+  expect(isLost).toBeUndefined();
 });
 
 describe('a write that is chosen, but in no row,', () => {

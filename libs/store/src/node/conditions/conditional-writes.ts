@@ -141,12 +141,15 @@ export class ConditionalWrites {
       if (votes.isFull) throw new TriptychError('WIRE_OVERLOADED', 'too many conditional writes are undecided');
     }
 
-    const inRow = (): Observable<Achieved | null> =>
-      rows.header(key).context.has(delta.dot) ? this.ports.read(key, level, context) : of(null);
+    const hasDelta = (): boolean => rows.header(key).context.has(delta.dot);
+    const inRow = (): Observable<Achieved | null> => (hasDelta() ? this.ports.read(key, level, context) : of(null));
+    // A delta from a region that runs 0.4.0 can name a decree, and so bring it here before the chosen delta.
+    const afterRepair = (): Observable<Achieved | null> =>
+      hasDelta() || !this.ports.hasRegions() ? inRow() : this.ports.read(key, 'QUORUM', context).pipe(concatMap(inRow));
     const outcome$ = isOwnDecree
       ? this.#decide(key, decree, isProposed ? bytes : null, true, context).pipe(
           concatMap((chosen) => {
-            if (chosen === null) return inRow();
+            if (chosen === null) return afterRepair();
             const isWon = sameBytes(chosen, bytes);
             const committed$ = this.#commitChosen(key, decree, chosen, isWon ? level : 'QUORUM', context);
             return committed$.pipe(map((achieved) => (isWon ? achieved : null)));
