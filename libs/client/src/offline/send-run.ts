@@ -210,7 +210,8 @@ export class SendRun {
     const onToken = (retryToken: string): void =>
       void step((before) => ({ ...before, resumable: { ...request, retryToken } })).catch(() => {});
     const dated = !isPrompt && this.sendsAges && list.isLimited !== undefined && group.find(isDating);
-    if (!this.sendsAges) ages.unansweredCount = 0;
+    const isBare = !this.sendsAges;
+    if (isBare) ages.unansweredCount = 0;
     const madeMs = dated ? ages.timeOf(dated) : undefined;
     const startMs = this.nowMs();
     let response: BatchResponse | Listed;
@@ -239,6 +240,8 @@ export class SendRun {
     }
 
     if (dated || condition) ages.unansweredCount = 0;
+    // This success points to a proxy, so the next write tries the headers only once.
+    if (isBare) ages.unansweredCount = UNANSWERED_MAX - 1;
     if (group.some(isDating)) ages.sent(group[0]!, dated ? madeMs! : startMs, this.nowMs() - startMs);
     const endings = group.map((entry): Ending => {
       const result: BatchResult = request.isBatch
