@@ -41,7 +41,7 @@ describe.each(HOSTS)('on %s', (kind) => {
       host.store.delayMs = 50;
       return host.overTime(Promise.all([1, 2, 3].map(call))).finally(() => (host.store.delayMs = 0));
     }
-    return { url: host.url, store: host.store, http, atOnce };
+    return { url: host.url, store: host.store, overTime: host.overTime, http, atOnce };
   }
 
   it('one of three writes with the same If-Match succeeds', async () => {
@@ -60,10 +60,10 @@ describe.each(HOSTS)('on %s', (kind) => {
   });
 
   it("the guide's counter counts a retried request once", async () => {
-    const { http, store } = await start();
+    const { http, store, overTime } = await start();
     store.loseNextReply(true);
-    const { headers } = await http.post('/deliveries/1');
-    await http.post('/deliveries/1').set('retry-token', headers['retry-token']!).expect(201, { count: 1 });
+    const { headers } = await overTime(http.post('/deliveries/1').expect(503));
+    await overTime(http.post('/deliveries/1').set('retry-token', headers['retry-token']!).expect(201, { count: 1 }));
     expect((await http.get(STOCK)).body.value.count).toBe(1);
   });
 
