@@ -22,12 +22,12 @@ function partitioned(event: 'connection' | 'session', connection: object) {
   const raw = event === 'session' ? { stream: { session: connection } } : { socket: connection };
   return {
     sim,
-    pauseMachine(forMs: number) {
+    pauseMachine: (forMs: number) => {
       resumesAtMs = sim.monotonicMs() + forMs;
       sim.advance(forMs);
     },
-    write() {
-      const begin = vi.fn();
+    write: () => {
+      const begin = vi.fn<() => void>();
       expect(arrivals.hold({ raw, hasLateHeaders: false } as Exchange, begin)).toBe(true);
       return begin;
     },
