@@ -1,9 +1,6 @@
 import type { NewItem } from './store-messages.js';
 
-/**
- * The `refreshAtMs` of an update that is no refresh, and leaves its item's date alone (F56). A store node of 0.4.0 keeps the date too,
- * because no refresh makes an item older.
- */
+/** The `refreshAtMs` of an update that is no refresh, and leaves its item's date alone (F56). */
 export const KEEP_DATE = 0;
 
 /** Returns the date at which a batch refreshes one of its adds: the batch's `refreshAtMs`, or the add's own date if that is earlier. */

@@ -2,7 +2,7 @@
 import { concatMap, map, type Observable, of, tap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { pause } from '@app/circuit';
-import { STORED_TABLES, type ListReply, type ListRequest, type Operation, PATTERNS } from '@app/contracts';
+import { KEEP_DATE, STORED_TABLES, type ListReply, type ListRequest, type Operation, PATTERNS } from '@app/contracts';
 import { chunksOf, type ListStore } from '@app/list-store';
 import { type TestCluster, testCluster, testRegions } from '@app/store/testing';
 import { clientOf } from '@app/store-client/testing';
@@ -281,6 +281,22 @@ it('a batch with its own dates fails on a node of 0.4.0, which would date it now
   const { code, applied } = list.failure(list.writeAll({ add: [{ item: 'b', value: list.add().value, writtenAtMs: 1 }] }));
   expect([code, applied, list.items()]).toEqual(['STORE_TABLE_UNKNOWN', 'no', ['a']]);
 });
+
+it.each([{}, { condition: () => true }])(
+  'an update %o cannot keep its date on a node of 0.4.0, which would refresh the item',
+  (own) => {
+    const { list, transport } = gatewayOf(testCluster(OPTIONS), { keepNewest: 5 }, { table: 'user-maps' });
+    list.answer(list.write('a', setOf({ count: 1 })));
+    list.answer(list.write('a', updateOf({ count: 2 })));
+    const call = transport.call.bind(transport);
+    const asOldNode = { refreshAtMs: KEEP_DATE + 1, condition: undefined };
+    transport.call = (to, pattern, payload, ...rest) =>
+      call(to, pattern, pattern === PATTERNS.prepare ? { ...Object(payload), ...asOldNode } : payload, ...rest);
+    list.options = { ...list.options, ...own, refreshAtMs: KEEP_DATE };
+    const { code, applied } = list.failure(list.write('a', updateOf({ count: 3 })));
+    expect([code, applied, objectIn(list.found('a'))]).toEqual(['STORE_TABLE_UNKNOWN', 'no', { count: 2 }]);
+  },
+);
 
 it('a node confirms the limits in each kind of reply, as a client of 0.4.0 requires', () => {
   const { list, transport } = gatewayOf(testCluster(OPTIONS), { keepNewest: 1 });

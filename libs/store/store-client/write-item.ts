@@ -21,6 +21,7 @@ import {
   type GetReply,
   type GetRequest,
   type Item,
+  KEEP_DATE,
   type NodeId,
   type PrepareReply,
   type PrepareRequest,
@@ -124,9 +125,19 @@ export function requireSameItem({ table, row, item, pending }: WriteRequest): vo
     throw new TriptychError('REQUEST_INVALID', 'the pending write belongs to another item');
 }
 
-/** @param reply has a delta. A proposal needs no basis, because its retry never commits it anew. */
-export function knownWrite({ table, row, item, operation }: WriteRequest, reply: PrepareReply, node: NodeId): KnownWrite {
+/**
+ * @param reply has a delta. A proposal needs no basis, because its retry never commits it anew.
+ * @throws TriptychError STORE_TABLE_UNKNOWN if a node of 0.4.0 has taken KEEP_DATE for a refresh, which could undo a removal (F56)
+ */
+export function knownWrite(request: WriteRequest, reply: PrepareReply, node: NodeId): KnownWrite {
+  const { table, row, item, operation, refreshAtMs } = request;
   const { delta, item: result, achieved, seen: seenThen, found } = reply;
+  const keepsDate = refreshAtMs === KEEP_DATE && operation.kind === 'update';
+  if (keepsDate && found === undefined && decodeDelta(delta!).version?.facet === 'cell')
+    throw new TriptychError(
+      'STORE_TABLE_UNKNOWN',
+      'an update that keeps its date needs store nodes of a later release than 0.4.0',
+    );
   const prepared: PendingWrite = { table, row, item, operation, delta: delta!, result };
   return {
     pending: achieved.versions > 0 && found === undefined ? { ...prepared, basis: seenThen } : prepared,
