@@ -1,6 +1,6 @@
 import { firstValueFrom } from 'rxjs';
-import { expect, it } from 'vitest';
-import { AS_SERVICE, clientOf, defineList, storedList, type Transport } from '@app/services';
+import { expect, it, onTestFinished } from 'vitest';
+import { AS_SERVICE, clientOf, defineList, serveService, storedList, type Transport } from '@app/services';
 import { FakeServices } from '@app/films/testing';
 import { systemClock } from '@app/time';
 import { testGateway } from '../../../../apps/gateway/src/testing/test-gateway.js';
@@ -28,4 +28,22 @@ it.each([
     await firstValueFrom(list.writeAll({ user: 'ann', add: part.map((item) => ({ item })) }, AS_SERVICE));
   const { items } = await firstValueFrom(list.all({ user: 'ann' }, AS_SERVICE)).finally(() => gateway.close());
   expect(items.map(({ item }) => item)).toEqual(names);
+});
+
+it('a client class keeps its own method `all`, which it could define in 0.4.0', async () => {
+  class Own extends Seen {}
+  Object.assign(Own.prototype, { all: () => 'own' });
+  const gateway = await testGateway({ imports: [ListsModule.forFeature(Own)], clock: systemClock });
+  onTestFinished(() => gateway.close());
+  expect(gateway.app.get(Own).all({ user: 'ann' }, AS_SERVICE)).toBe('own');
+});
+
+it.each([new Map(), () => 'private'])("a host does not serve an implementation's own member `all`", (all) => {
+  const served: string[] = [];
+  serveService(seen, { ...withoutAll, all: all as never }, { handle: (pattern) => served.push(pattern) }, systemClock);
+  expect(served.sort()).toEqual(
+    Object.keys(withoutAll)
+      .map((method) => `seen.${method}`)
+      .sort(),
+  );
 });

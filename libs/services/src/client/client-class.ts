@@ -1,5 +1,6 @@
 import { assert } from '@app/contracts';
 import type { Client, ServiceDeclaration } from '../declaration/service-declaration.js';
+import { isListDeclaration } from '../lists/list-declaration.js';
 
 /** A class that is both the type and the injection token of a protected client. */
 export interface ClientClass<D extends ServiceDeclaration<unknown> = ServiceDeclaration<unknown>, Instance = Client<D>> {
@@ -18,6 +19,8 @@ export function clientOf<D extends ServiceDeclaration<unknown>>(declaration: D):
         `${new.target.name} cannot be listed in providers; register it with ServicesModule.forFeature`,
       );
       Object.assign(this, client);
+      // Lists have had `all` only since 0.5.0, so a subclass may have a method of its own with that name.
+      if ('all' in new.target.prototype && isListDeclaration(declaration)) Reflect.deleteProperty(this, 'all');
     }
   } as unknown as ClientClass<D>;
 }

@@ -14,7 +14,6 @@ it("a hosted service serves lists only within an application's rights", () => {
 it('a declaration gives the stored name of a list, or shows that the service is not a list', () => {
   const renamed = defineList('wishes', { kind: 'set', storedAs: 'notes' });
   checkHostedRights({ read: ['notes'], write: [] }, 'wishes.page', renamed);
-  checkHostedRights({ read: ['notes'], write: [] }, 'wishes.all', renamed);
   expect(() => checkHostedRights({ read: ['wishes'], write: [] }, 'wishes.page', renamed)).toThrow('the list notes');
   checkHostedRights({ read: [], write: [] }, 'own.anything', defineService<unknown>('own', {}));
 });

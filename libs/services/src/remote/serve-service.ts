@@ -26,8 +26,8 @@ const REPLY_TIME_MS = 20;
 const REPLY_TIME_SHARE = 0.2;
 
 export function serveService<S>(declaration: ServiceDeclaration<S>, service: S, server: HandlerHost, clock: Clock): void {
-  for (const [method, { kind, substitute }] of methodsOf(declaration)) {
-    if (substitute !== undefined && service[method as keyof S] === undefined) continue;
+  for (const [method, { kind, substitute, isPaged }] of methodsOf(declaration)) {
+    if (isPaged || (substitute !== undefined && service[method as keyof S] === undefined)) continue;
     const pattern = `${declaration.name}.${method}`;
     const call = (service[method as keyof S] as ServiceCall<unknown, unknown>).bind(service);
     const handler: WireHandler = (request, context, { rights }) => {
