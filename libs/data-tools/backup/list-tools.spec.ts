@@ -198,7 +198,7 @@ it.concurrent('exported favorites import again unchanged, and an unknown name ac
   }
   expect((await run('lists', 'owners', 'nothing')).errors.join()).toContain('there is no list "nothing"');
   expect((await run('lists', 'owners', 'favorites')).lines).toEqual(['ann']);
-  expect(cluster.nodes.get('a1')!.node.members.status().features.active).toEqual([]);
+  expect(cluster.nodes.get('a1')!.node.members.status().features.active).toEqual(['data format 9']);
 });
 
 const SMITHS = { table: 'user-maps', row: 'smith@cart' };

@@ -104,7 +104,8 @@ it.concurrent('declared lists are exported, restored with --user and --undo-remo
   await cluster.restoreNodes(fromMs);
   await cluster.startAll();
   // The restored rows activate the tables before any request does, which keeps older releases away from them.
-  await vi.waitFor(() => expect(cluster.nodes.get('a1')!.node.members.status().features.active).toHaveLength(2), WAIT);
+  const active = () => cluster.nodes.get('a1')!.node.members.status().features.active;
+  await vi.waitFor(() => expect(active()).toEqual(['data format 9', 'table user-maps', 'table user-sets']), WAIT);
   expect(await lists()).toEqual([stored, stored, stored]);
 });
 
@@ -119,7 +120,7 @@ it.concurrent('--user waits for the cluster to activate the tables of declared l
   await cluster.startAll();
   await vi.waitFor(() => cluster.list(), WAIT);
 
-  expect(cluster.nodes.get('a1')!.node.members.status().features.active).toEqual([]);
+  expect(cluster.nodes.get('a1')!.node.members.status().features.active).toEqual(['data format 9']);
   expect(await restore(cluster, '--user', 'ann', '--list=hidden')).toEqual(['1 item put back, in 1 list']);
 });
 
