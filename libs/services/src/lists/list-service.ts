@@ -68,13 +68,14 @@ export type EntryReply<Value> = ReplyMetadata & { readonly entry: ListEntry<Valu
 
 export type WholeList<Value> = ReplyMetadata & { readonly items: readonly ListEntry<Value>[] };
 
-interface Dated {
+// An interface would need a public name, or a user's exported list class would not compile with `declaration`.
+type Dated = {
   /**
    * The item's new `writtenAt`, in ISO 8601, unless it already has a later one. Fails with REQUEST_CONFLICT if the owner has been
    * erased since. In a batch, give it for every item or for none. Default: now.
    */
   readonly date?: string | undefined;
-}
+};
 
 /** `value` may be omitted only if the schema allows that. */
 type WithValue<Input> = Dated & (undefined extends Input ? { readonly value?: Input } : { readonly value: Input });
