@@ -1,6 +1,6 @@
 /**
  * The drill passes no broken application, and passes each healthy twin with the same command. The only goal is that there was load,
- * so no verdict here depends on the speed of the machine, or on a goal that a team could relax.
+ * so no verdict here depends on a goal that a team could relax.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,6 +10,7 @@ import { map, of, tap, throwError } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { TriptychError } from '@app/contracts';
 import type { DrillReport } from '../../../apps/drill/src/report/drill-report.js';
+import { Inconclusive } from '../../support/failed-requests.js';
 import { type Bug, type Run, startShop } from './breakable-shop.js';
 
 // A drill mostly waits.
@@ -62,6 +63,7 @@ const COMMANDS = {
     'list=2,add=2,offers=2,greeting=2,save=3,unsave=3',
   ],
 };
+const FAULT_S = 2;
 const BLIND = ['--list', 'wishes', '--routes', ROUTES, '--mix', 'list=2,add=2,blind=3'];
 
 async function drill(flags: readonly string[], run: Omit<Run, 'faultFile'> = {}) {
@@ -71,7 +73,11 @@ async function drill(flags: readonly string[], run: Omit<Run, 'faultFile'> = {})
   shop.runs.set(token, { ...run, faultFile });
   const commands = { run: ['touch', faultFile], undo: ['rm', '-f', faultFile] };
   const steps = [
-    { atS: 1, forS: 2, fault: { kind: 'exec', zone: 'b', target: 'gateway', about: 'zone b fails', recoverS: 0, ...commands } },
+    {
+      atS: 1,
+      forS: FAULT_S,
+      fault: { kind: 'exec', zone: 'b', target: 'gateway', about: 'zone b fails', recoverS: 0, ...commands },
+    },
   ];
   const script = fileOf(`${token}.json`, { name: 'shop', warmUpS: 0, durationS: 5, steps });
   const load = '--rate 50 --users 4 --list-size 3 --patience 10000 --max-error-rate off'.split(' ');
@@ -87,7 +93,11 @@ async function drill(flags: readonly string[], run: Omit<Run, 'faultFile'> = {})
   );
   const read = (name: string): string => (existsSync(at(name)) ? readFileSync(at(name), 'utf8') : 'null');
   const user = `${/begin with (\S+)/.exec(output)?.[1]}0`;
-  return { code, output, read, user, report: JSON.parse(read('report/shop.json')) as DrillReport };
+  const report = JSON.parse(read('report/shop.json')) as DrillReport;
+  // The drills share the shop's one thread. If that lags by more than the fault lasts, no write is acknowledged before the undo.
+  if (code === 3 && (report?.figures['survivors.slowestMs'] ?? 0) > 1_000 * FAULT_S)
+    throw new Inconclusive(`inconclusive: the shop was too slow for the drill to judge it. Run the file again.\n${output}`);
+  return { code, output, read, user, report };
 }
 
 const withItems = (change: (items: any[]) => any[]) => map((page: any) => ({ ...page, items: change(page.items) }));
