@@ -182,7 +182,7 @@ function rejectIfRemoved(
   );
 }
 
-/** Sends the COMMIT. With `decree`, the reply has `isLost` if the proposal has lost its decree. */
+/** @internal Sends the COMMIT. With `decree`, the reply has `isLost` if the proposal has lost its decree. */
 export function commitDelta(
   calls: ReplicaCalls,
   known: KnownWrite,

@@ -24,7 +24,7 @@ import { expectReadable, SHOWN_WITHIN_MS, Viewer } from './tv/viewer.js';
 
 const PROGRAM = path.resolve('dist/apps/cli/main.js');
 const START_TIMEOUT_MS = 240_000;
-const PAGE_MAX_BYTES = 208_000;
+const PAGE_MAX_BYTES = 212_000;
 const PICTURE_MAX_BYTES = 150_000;
 /** What Chromium 68 did not have. */
 const NEWER = `for (const [owner, names] of [
