@@ -38,8 +38,11 @@ export interface AttemptSurroundings {
 
 export interface Reach {
   outOfReachFromMs(node: NodeId): number;
-  /** Called when an attempt is slow. Probes the node unless it has just responded. */
-  doubted(node: NodeId): void;
+  /**
+   * Called when an attempt is slow. Probes the node unless it has just responded.
+   * @param isAwaited whether an attempt on this node is pending
+   */
+  doubted(node: NodeId, isAwaited: boolean): void;
   /** Reports that this process's event loop was just blocked for `lateMs`. */
   stoodStill(lateMs: number): void;
 }
@@ -84,6 +87,9 @@ const LATE_EARNING = 0.2;
 
 const isDoubtful = ({ startedAtMs, failure }: Attempt, beforeMs: number): boolean =>
   failure === undefined ? startedAtMs <= beforeMs : failure.error.about === 'quorum';
+
+const isPendingOn = (node: NodeId, attempts: readonly Attempt[]): boolean =>
+  attempts.some((attempt) => attempt.node === node && attempt.failure === undefined);
 
 class AttemptRunner<T, R> implements TimedCall {
   older: TimedCall | null = null;
@@ -168,7 +174,7 @@ class AttemptRunner<T, R> implements TimedCall {
     const { reach } = surroundings;
     const candidates = (this.#candidates ??= run.candidates());
     if (attempts.some((attempt) => isDoubtful(attempt, nowMs - run.policy.doubtAfterMs)))
-      candidates.forEach((node) => reach.doubted(node));
+      for (const node of candidates) reach.doubted(node, isPendingOn(node, attempts));
     const next = nextStep({
       candidates,
       attempts,

@@ -85,11 +85,12 @@ export class NodeHealth implements Reach {
     return this.#known(node).silence.fromMs(clock.monotonicMs());
   }
 
-  doubted(node: NodeId): void {
+  doubted(node: NodeId, isAwaited = false): void {
     const { clock, transport, memberOf } = this.options;
     const member = memberOf(node);
     const nowMs = clock.monotonicMs();
     const { silence } = this.#known(node);
+    if (isAwaited) silence.stillAwaited(nowMs);
     if (member === undefined || !silence.isProbeDue(nowMs)) return;
     silence.probed(nowMs);
     const context = backgroundCall(clock, SIGN_OF_LIFE, SIGN_OF_LIFE_TIMEOUT_MS);

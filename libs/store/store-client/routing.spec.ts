@@ -141,6 +141,24 @@ describe('a node that hangs', () => {
     expect(health.outOfReachFromMs(node)).toBe(360);
   });
 
+  it('counts as silent as soon after slow probes, if its last message was the response to another request', () => {
+    const scene = new ClientScene();
+    const { health } = scene.store;
+    const { node } = member('a1');
+    scene.transport.script = () => ({ hangs: true });
+    scene.transport.silent.add(node);
+    for (const _ of ['first', 'second']) {
+      scene.clock.advance(50);
+      health.doubted(node);
+      scene.clock.advance(60);
+      health.heard(node);
+    }
+    scene.hear(scene.store.list(PAGE, scene.context()));
+    health.heard(node);
+    scene.clock.advance(200);
+    expect(health.outOfReachFromMs(node)).toBeLessThanOrEqual(scene.clock.monotonicMs());
+  });
+
   it('does not multiply hedges: when all nodes are slow they stay a share of the requests', () => {
     const scene = new ClientScene();
     scene.transport.script = () => ({ afterMs: 200 });

@@ -55,6 +55,11 @@ export class Silence {
     this.#openSinceMs ??= nowMs;
   }
 
+  /** Records that a request is still waiting. The response to another request may have ended the wait since it was sent. */
+  stillAwaited(nowMs: number): void {
+    if (this.#mayProbe(nowMs)) this.asked(nowMs);
+  }
+
   /** Records that a probe was sent. Every live peer responds to a probe immediately. */
   probed(nowMs: number): void {
     this.asked(nowMs);
@@ -92,9 +97,8 @@ export class Silence {
 
   /** A longer gap never holds back the probe that the verdict on an outstanding request needs. */
   isProbeDue(nowMs: number): boolean {
-    const gapMs = nowMs - this.#probedAtMs;
-    if (nowMs - this.#heardAtMs < HEARD_LATELY_MS || gapMs < PROBE_GAP_MS) return false;
-    if (gapMs >= this.#probeGapMs) return true;
+    if (!this.#mayProbe(nowMs)) return false;
+    if (nowMs - this.#probedAtMs >= this.#probeGapMs) return true;
     return this.#openSinceMs !== null && nowMs - this.#openSinceMs >= this.#timeoutMs(nowMs) - SILENT_MIN_MS;
   }
 
@@ -102,6 +106,10 @@ export class Silence {
   fromMs(nowMs: number): number {
     if (this.#openSinceMs === null || this.#probedSinceMs === null) return Infinity;
     return Math.max(this.#openSinceMs + this.#timeoutMs(nowMs), this.#probedSinceMs + PROBE_PATIENCE_MS);
+  }
+
+  #mayProbe(nowMs: number): boolean {
+    return nowMs - this.#heardAtMs >= HEARD_LATELY_MS && nowMs - this.#probedAtMs >= PROBE_GAP_MS;
   }
 
   #timeoutMs(nowMs: number): number {

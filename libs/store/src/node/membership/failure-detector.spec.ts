@@ -394,6 +394,22 @@ describe('[D6] a quiet peer is silent long before it is down', () => {
     expect(silentAfterMs(scene, B1, 2_000)).toBeLessThanOrEqual(340);
   });
 
+  it('as soon after slow probes, if its last message was the response to another request', () => {
+    const scene = new Scene();
+    scene.clock.advance(6_100);
+    scene.behaviour.set(B1, 'silent');
+    for (const _ of ['first', 'second']) {
+      scene.clock.advance(50);
+      scene.detector.probeIfQuiet(B1);
+      scene.clock.advance(60);
+      scene.detector.replyReceived(B1);
+    }
+    scene.clock.advance(50);
+    scene.detector.requestSent(B1);
+    scene.detector.replyReceived(B1);
+    expect(silentAfterMs(scene, B1, 2_000)).toBeLessThanOrEqual(160);
+  });
+
   it('but not before it is down if the other replica was lost earlier: then nobody else has a quorum', () => {
     const scene = new Scene();
     scene.clock.advance(6_100);

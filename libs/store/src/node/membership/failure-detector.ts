@@ -191,9 +191,13 @@ export class FailureDetector {
     return others.length - lostBefore.length > (others.length + 1) / 2 || this.isDown(node);
   }
 
+  /** Call this while a request waits for the peer. */
   probeIfQuiet(node: NodeId): void {
+    if (this.#isStopped) return;
     const peer = this.#peer(node);
-    if (!this.#isStopped && peer.silence.isProbeDue(this.ports.clock.monotonicMs())) this.#ping(peer);
+    const nowMs = this.ports.clock.monotonicMs();
+    peer.silence.stillAwaited(nowMs);
+    if (peer.silence.isProbeDue(nowMs)) this.#ping(peer);
   }
 
   processStalled(lateMs: number): void {
