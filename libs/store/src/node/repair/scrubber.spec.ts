@@ -406,6 +406,17 @@ describe('[V2] the scrubber beside writers', () => {
     expect(store.stats.bytes - before).toBeLessThan(100_000 + 40_000);
   });
 
+  it('reads as much in bursts, and rests between them', () => {
+    const [steady, bursty] = [0, 2_000].map((restMs) => {
+      const store = new Scrubbed({ ...QUICK, bytesPerSecond: 10_000, passEveryMs: 3_600_000, restMs });
+      store.fill(800, 5);
+      const positions = Array.from({ length: 100 }, () => (store.clock.advance(200), store.stats.bytes));
+      return { bytes: store.stats.bytes, busyIntervals: new Set(positions).size };
+    });
+    expect(Math.abs(bursty!.bytes / steady!.bytes - 1)).toBeLessThan(0.15);
+    expect(bursty!.busyIntervals).toBeLessThan(steady!.busyIntervals / 2);
+  });
+
   it('speeds up when half of its time is over', () => {
     const store = new Scrubbed({ ...QUICK, bytesPerSecond: 1_000, hurriedBytesPerSecond: 20_000, passEveryMs: 20_000 });
     store.fill(800, 5);

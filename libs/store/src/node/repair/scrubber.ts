@@ -43,11 +43,14 @@ export interface ScrubSettings {
   readonly passEveryMs: number;
   readonly startAfterMs: number;
   readonly savePositionEveryMs: number;
+  /** Once it has used up its rate, the scrubber rests for this much longer, and then catches up. Default: 0. */
+  readonly restMs?: number;
 }
 
 /**
  * A pass takes up to a week. The normal rate covers 5 GB without affecting requests, and the higher rate in the second half of
- * the week covers up to 80 GB. Longer passes would risk two copies of a row becoming corrupt within one pass.
+ * the week covers up to 80 GB. Longer passes would risk two copies of a row becoming corrupt within one pass. A step costs a
+ * quiet process far less right after another, while the processor's caches are warm, so the steps come in bursts.
  */
 export const SCRUB_SETTINGS: ScrubSettings = {
   bytesPerSecond: 16 * 1024,
@@ -55,6 +58,7 @@ export const SCRUB_SETTINGS: ScrubSettings = {
   passEveryMs: 7 * 24 * 3_600_000,
   startAfterMs: 60_000,
   savePositionEveryMs: 60_000,
+  restMs: 10_000,
 };
 
 export interface ScrubberPorts extends RowCheckPorts {
@@ -124,8 +128,9 @@ export class Scrubber {
     private readonly ports: ScrubberPorts,
     private readonly settings: ScrubSettings = SCRUB_SETTINGS,
   ) {
-    this.#pace = new RateLimit(settings.bytesPerSecond, BACKGROUND_BURST_MS);
-    this.#hurriedPace = new RateLimit(settings.hurriedBytesPerSecond, BACKGROUND_BURST_MS);
+    const burstMs = BACKGROUND_BURST_MS + (settings.restMs ?? 0);
+    this.#pace = new RateLimit(settings.bytesPerSecond, burstMs);
+    this.#hurriedPace = new RateLimit(settings.hurriedBytesPerSecond, burstMs);
     this.#cancelTimer = ports.clock.after(settings.startAfterMs, () => this.#nextStep());
     ports.engine.onDamage?.((keys) => this.#repair(keys));
   }
@@ -161,7 +166,9 @@ export class Scrubber {
     const pace = this.#isHurried() ? this.#hurriedPace : this.#pace;
     pace.spend(this.#cost() - before, nowMs);
     if (nowMs - this.#savedAtMs >= this.settings.savePositionEveryMs && this.#at?.phase !== 'done') this.#save();
-    this.#cancelTimer = this.ports.scheduler.after('scrub', Math.max(pauseMs, pace.waitMs(nowMs)), () => this.#nextStep());
+    const waitMs = pace.waitMs(nowMs);
+    if (waitMs > 0) pauseMs = Math.max(pauseMs, waitMs + (this.settings.restMs ?? 0));
+    this.#cancelTimer = this.ports.scheduler.after('scrub', pauseMs, () => this.#nextStep());
   }
 
   #step(at: ScrubPosition): number {
