@@ -41,8 +41,9 @@ export interface Reach {
   /**
    * Called when an attempt is slow. Probes the node unless it has just responded.
    * @param isAwaited whether an attempt on this node is pending
+   * @param isSaturated whether so many requests are late that the hedge budget is spent
    */
-  doubted(node: NodeId, isAwaited: boolean): void;
+  doubted(node: NodeId, isAwaited: boolean, isSaturated: boolean): void;
   /** Reports that this process's event loop was just blocked for `lateMs`. */
   stoodStill(lateMs: number): void;
 }
@@ -174,7 +175,7 @@ class AttemptRunner<T, R> implements TimedCall {
     const { reach } = surroundings;
     const candidates = (this.#candidates ??= run.candidates());
     if (attempts.some((attempt) => isDoubtful(attempt, nowMs - run.policy.doubtAfterMs)))
-      for (const node of candidates) reach.doubted(node, isPendingOn(node, attempts));
+      for (const node of candidates) reach.doubted(node, isPendingOn(node, attempts), !surroundings.budget.available);
     const next = nextStep({
       candidates,
       attempts,

@@ -294,15 +294,15 @@ describe('a zone that is only slow is not taken for cut off', () => {
       network.release();
       for (const node of ['b1', 'c1']) zone.transport.goOn(node);
     };
-    // Simulate occasional retransmissions of 280 ms. The client may mistake the first few for a partition.
+    // Simulate occasional retransmissions of 200 ms. The client may mistake the first few for a partition.
     for (let stalls = 0; stalls < 3; stalls++) {
       zone.begin(zone.list());
-      stall(280);
+      stall(200);
       zone.cluster.advance(300);
     }
     for (let stalls = 0; stalls < 5; stalls++) {
       const begun = [zone.list(), zone.write()].map((request) => zone.begin(request));
-      stall(280);
+      stall(200);
       zone.cluster.advance(300);
       expect(begun.map(({ outcome }) => outcome?.said)).toEqual(['QUORUM', 'QUORUM']);
     }

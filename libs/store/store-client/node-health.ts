@@ -85,13 +85,13 @@ export class NodeHealth implements Reach {
     return this.#known(node).silence.fromMs(clock.monotonicMs());
   }
 
-  doubted(node: NodeId, isAwaited = false): void {
+  doubted(node: NodeId, isAwaited = false, isSaturated = true): void {
     const { clock, transport, memberOf } = this.options;
     const member = memberOf(node);
     const nowMs = clock.monotonicMs();
     const { silence } = this.#known(node);
     if (isAwaited) silence.stillAwaited(nowMs);
-    if (member === undefined || !silence.isProbeDue(nowMs)) return;
+    if (member === undefined || !silence.isProbeDue(nowMs, isSaturated)) return;
     silence.probed(nowMs);
     const context = backgroundCall(clock, SIGN_OF_LIFE, SIGN_OF_LIFE_TIMEOUT_MS);
     // A ring request is the cheapest probe, because nodes keep the ring in memory.

@@ -95,10 +95,13 @@ export class Silence {
     return this.#probedSinceMs !== null;
   }
 
-  /** A longer gap never holds back the probe that the verdict on an outstanding request needs. */
-  isProbeDue(nowMs: number): boolean {
+  /**
+   * A longer gap never holds back the probe that the verdict on an outstanding request needs.
+   * @param maySpace false if the caller knows that the cluster is not saturated
+   */
+  isProbeDue(nowMs: number, maySpace = true): boolean {
     if (!this.#mayProbe(nowMs)) return false;
-    if (nowMs - this.#probedAtMs >= this.#probeGapMs) return true;
+    if (!maySpace || nowMs - this.#probedAtMs >= this.#probeGapMs) return true;
     return this.#openSinceMs !== null && nowMs - this.#openSinceMs >= this.#timeoutMs(nowMs) - SILENT_MIN_MS;
   }
 
