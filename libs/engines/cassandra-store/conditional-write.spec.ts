@@ -2,7 +2,7 @@ import { catchError, forkJoin, map, type Observable, of } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { type Operation, serviceContext, type TriptychError } from '@app/contracts';
 import type { WriteFailure, WriteRequest } from '@app/list-store';
-import { setOf } from '@app/list-store/testing';
+import { objectIn, setOf, updateOf, upsertOf } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { CassandraListStore } from './cassandra-list-store.js';
 import { LosingPartitions } from './testing/losing-partitions.js';
@@ -39,7 +39,7 @@ const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };
 const REMOVE: Operation = { kind: 'remove' };
 const [IF_TRUE, IF_FALSE] = [{ condition: () => true }, { condition: () => false }];
 
-function scene() {
+function scene(row = ROW) {
   const clock = new SimClock();
   const memory = new MemoryPartitions();
   const partitions = new LosingPartitions(memory);
@@ -53,14 +53,14 @@ function scene() {
     return outcome as T & Partial<WriteFailure>;
   };
   const write = (operation: Operation, options: Partial<WriteRequest> = {}, through = store) =>
-    run(through.write({ ...ROW, item: 'rice', operation, ...options }, context()));
+    run(through.write({ ...row, item: 'rice', operation, ...options }, context()));
   /** Leaves a conditional write decided, but not applied. `arrive` delivers a late copy of its mutation. */
-  const strand = (operation: Operation) => {
+  const strand = (operation: Operation, through = store) => {
     const send = vi.spyOn(partitions, 'write');
     partitions.lost.push(false);
-    const { pending } = write(operation, IF_TRUE);
+    const { pending } = write(operation, IF_TRUE, through);
     const mutation: Mutation = send.mock.lastCall![1];
-    return { pending: pending!, arrive: () => run(memory.write(ROW, mutation)) };
+    return { pending: pending!, arrive: () => run(memory.write(row, mutation)) };
   };
   const isListed = (): boolean => run(store.get({ ...ROW, items: ['rice'] }, context())).items[0] !== null;
   return { clock, partitions, decrees, store, context, run, write, strand, isListed };
@@ -100,6 +100,38 @@ describe('a write that is decided, but not applied,', () => {
     arrive();
     expect(isListed()).toBe(true);
     for (const { message } of [before, write(REMOVE, { pending })]) expect(message).toContain('read the list');
+  });
+});
+
+describe.each([0, 3_600_000])('with its clock %i ms ahead, an abandoned', (skewMs) => {
+  const MAP = { table: 'user-maps', row: 'ann:cart' };
+  const operationsWith = (count: number): [string, Operation][] => [
+    ['set', setOf({ count, other: count })],
+    ['update', updateOf({ count })],
+    ['update of another field', updateOf({ [`only${count}`]: true })],
+    ['upsert', upsertOf({ count }, { other: count })],
+    ['move', { kind: 'move', placement: count === 1 ? 'first' : 'last' }],
+    ['removal', REMOVE],
+  ];
+  it.each(
+    operationsWith(1).flatMap((first) => operationsWith(2).map((second) => [first[0], second[0], first[1], second[1]] as const)),
+  )('%s does not change the result of a later %s', (_first, _second, abandoned, later) => {
+    const { clock, partitions, decrees, store, context, run, write, strand } = scene(MAP);
+    const ahead = {
+      monotonicMs: () => clock.monotonicMs(),
+      wallMs: () => clock.wallMs() + skewMs,
+      after: clock.after.bind(clock),
+    };
+    write(setOf({ count: 0, other: 0 }));
+    const { arrive } = strand(
+      abandoned,
+      new CassandraListStore({ partitions, clock: ahead, random: new SeededRandom(2), decrees }),
+    );
+    clock.advance(20_000);
+    const { code, item } = write(later, IF_TRUE);
+    arrive();
+    const [now = null] = run(store.get({ ...MAP, items: ['rice'] }, context())).items;
+    expect([code, objectIn(now), now?.position]).toEqual([undefined, objectIn(item), item?.position]);
   });
 });
 

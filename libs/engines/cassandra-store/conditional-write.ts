@@ -8,7 +8,7 @@
  * 4. Apply the mutation. Its stamp is higher than that of every earlier decree, so a late copy of those cannot replace it.
  *
  * A mutation that nobody has applied in time expires, and its write is **abandoned**. Some replicas may have it, so the next
- * conditional write overrides it like any other write of unknown outcome.
+ * conditional write rewrites the whole item with a higher stamp.
  *
  * The history tells a retry whether its write has won. In a keyspace without the table of decrees, only step 2 protects the write.
  */
@@ -96,7 +96,10 @@ export class ConditionalWrites {
         const commit = (planned: PlannedWrite, levels: Levels, stamp: number): Observable<WriteReply | null> => {
           if (this.#leftMs(context) <= 0) throw tooManyContenders(request.item);
           // A write that changes nothing needs a decree too, so that no earlier write of unknown outcome can follow it.
-          const mutation = planned.mutation ?? { stamp, head: { stamp, itemCount: null }, changes: [] };
+          const own = planned.mutation ?? { stamp, head: { stamp, itemCount: null }, changes: [] };
+          // An update or a move alone would leave the rest of the item to a late copy of the abandoned write.
+          const whole = decrees.stamp !== null && planned.result;
+          const mutation: Mutation = whole ? { ...own, changes: [{ kind: 'put', item: whole }] } : own;
           const claim = {
             after: decrees.history.at(-1) ?? '',
             id: this.#newId(decrees),
