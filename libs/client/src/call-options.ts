@@ -55,6 +55,8 @@ export interface AskOptions extends CallOptions {
   readonly triesMax?: number;
   /** Called with each retry token as soon as it arrives. */
   readonly onToken?: ((retryToken: string) => void) | undefined;
+  /** Lets a write run beside the other writes of its list. */
+  readonly isUnordered?: boolean;
   /** Called with the `ETag` of the response. */
   readonly onTag?: (tag: string | undefined) => void;
 }

@@ -29,7 +29,7 @@ export function makeAsk(
     const { asked } = ticket;
     const isRead = asked.method === 'GET';
     const list = !isRead && lists.get(session.listIn(asked.path).replace(/^erase$/, 'favorites'));
-    if (list && list.enqueue) return list.enqueue(ticket);
+    if (list && list.enqueue && !ticket.options.isUnordered) return list.enqueue(ticket);
     let freeSlot: Cancel = () => {};
     const begin = (): void => {
       freeSlot = takeSlot('', () => fly(environment, ticket, [ticket], ticket.finish, () => freeSlot()));

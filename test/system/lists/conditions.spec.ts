@@ -44,6 +44,23 @@ describe.each(HOSTS)('on %s', (kind) => {
     return { url: host.url, store: host.store, overTime: host.overTime, http, atOnce };
   }
 
+  it("a tag with the offline queue's suffix also covers the position", async () => {
+    const { http } = await start();
+    await http.put(RICE).send({ value: 0 }).expect(200);
+    const tagOf = async (): Promise<string> => {
+      const { positions } = (await http.get('/v1/users/ann/pantry?ids=rice&erasure=latest')).body;
+      return (await http.get(RICE)).headers['etag']!.replace(/"$/, `-at-${positions[0]}"`);
+    };
+    await http.put('/v1/users/ann/pantry/tea').send({ value: 0 }).expect(200);
+    const before = await tagOf();
+    await http.patch(RICE).set('if-match', before).send({ position: 'last' }).expect(200);
+    await http.delete(RICE).set('if-match', before).expect(412);
+    await http
+      .delete(RICE)
+      .set('if-match', await tagOf())
+      .expect(204);
+  });
+
   it('one of three writes with the same If-Match succeeds', async () => {
     const { http, atOnce } = await start();
     await http.put(RICE).send({ value: 0 }).expect(200);

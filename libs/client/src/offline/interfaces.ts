@@ -67,7 +67,7 @@ export interface OfflineOptions<Other extends ListChange = never> extends Client
   readonly onConflict: (conflict: Conflict<Other>) => void;
   /**
    * Called when a change has taken effect. `mayHaveRaced` is true for a delayed change that no condition has fully protected. For
-   * example, another device may have moved the film between the client's check and its write.
+   * example, a proxy may have removed the `ETag`.
    */
   readonly onSent?: (change: QueuedChange | Other, mayHaveRaced: boolean) => void;
   /** Called if the stored queue is damaged, or if sending fails for a reason that needs attention, such as denied access. */

@@ -299,6 +299,8 @@ describe('a later change by another device', () => {
 
   it.each([
     ['a removal', ({ favorites }: OfflineClient) => favorites.remove('a'), 'DELETE favorites/a, PUT favorites/a'],
+    ['a removal, as a move', ({ favorites }: OfflineClient) => favorites.remove('a'), 'PATCH favorites/a'],
+    ['a move', ({ favorites }: OfflineClient) => favorites.move('b', 'first'), 'PATCH favorites/b'],
     ['a new rating', ({ ratings }: OfflineClient) => ratings.set('a', 5), 'DELETE ratings/a'],
     ['a first rating', ({ ratings }: OfflineClient) => ratings.set('b', 5), 'PUT ratings/b'],
   ])('is kept if it lands between the check and %s', async (_, change, script) => {
@@ -308,6 +310,33 @@ describe('a later change by another device', () => {
     await reconnect();
     expect([told(), world.cluster.effects.filter(({ by }) => by === 'TV')]).toEqual([[expect.stringContaining('held')], []]);
   });
+
+  it('keeps its place if it adds the item between the check and an add with a position', async () => {
+    const { world, tv, reconnect, list } = await offline();
+    await tv.client.favorites.add('x', { position: 'first' });
+    tv.onWrite = () => play(world, 'PUT favorites/x');
+    await reconnect();
+    expect(list()).toBe('abcx');
+  });
+
+  it.each([undefined, 'uncertain', 'response-lost'] as const)(
+    'is kept among removals, which are sent eight at a time (fault: %s)',
+    async (fault) => {
+      const films = 'abcdefghijklmnopqrstuvwxy';
+      const { world, tv, reconnect, list, told } = await offline({}, films);
+      await world.settle(Promise.all([...films].map((film) => tv.client.favorites.remove(film))));
+      const times = new Set<number>();
+      tv.onWrite = ({ path }) => {
+        times.add(world.clock.monotonicMs());
+        if (path.endsWith('/t')) play(world, 'PATCH favorites/t');
+        return tv.writes.length === 3 ? fault : undefined;
+      };
+      await reconnect();
+      await reconnect();
+      expect([list(), told(), tv.writes.filter(({ headers }) => !headers['if-match'])]).toEqual(['t', ['changed held'], []]);
+      expect(times.size).toBeLessThan(films.length / 2);
+    },
+  );
 
   it('is still guarded against in the next write, after lost connections have cost one write its condition', async () => {
     const { world, tv, reconnect, list } = await offline();

@@ -1,7 +1,7 @@
 /**
  * Sends the queue in order, until it is empty or a request fails. A change that is sent without delay is an ordinary write. A
- * delayed change is first checked against the server's state (run-checks.ts). If it replaces or removes a value, it is then sent on
- * the condition that the item is still as checked.
+ * delayed change is first checked against the server's state (run-checks.ts). It is then sent on the condition that the item is
+ * still as checked. A batch cannot hold conditions, so consecutive removals are sent several at a time instead.
  */
 import type { AskOptions } from '../call-options.js';
 import type { ClientError } from '../client-error.js';
@@ -24,11 +24,18 @@ import type { RunEnvironment } from './run-environment.js';
 const PROMPT_MS = 1_000;
 /** A proxy's CORS rules may lack `Write-Age` or `If-Match`, which looks like a network failure. After this many, one write has neither. */
 const UNANSWERED_MAX = 2;
+const REMOVALS_AT_ONCE = 8;
 
 /** Whether a batch can hold the change. For a value of a map, its result would not tell which value was replaced. */
 const isPlain = ({ list, type, position }: Entry): boolean => !isItemwise({ list }) && !/set|update/.test(type) && !position;
 
 const isDating = ({ type }: Entry): boolean => type !== 'move' && type !== 'remove';
+
+/** Makes a condition cover the item's position too. Gateways of 0.4.0 ignore the suffix, like one that a proxy has added. */
+const conditionAt = (condition: Asked['headers'], position = ''): Asked['headers'] =>
+  condition && condition['if-match'] && /^\w+$/.test(position)
+    ? { 'if-match': condition['if-match'].replace(/([\w-]{22}).*/, `$1-at-${position}"`) }
+    : condition;
 
 /** What a delayed change was decided on. */
 interface Checked {
@@ -40,6 +47,8 @@ interface Checked {
 export class SendRun {
   private readonly checks: RunChecks;
   private hasBatches = true;
+  /** The list of the last write, if that had a condition and succeeded. No earlier write of that list can then be pending. */
+  private conditionalList: string | false = false;
   /** The entry on which each change's condition has last failed. */
   private readonly failedOn = new Map<string, Placed | null>();
   /** The time spent on checking resolved changes. If it delayed them, a slow network could hold them again each time. */
@@ -71,7 +80,16 @@ export class SendRun {
           this.erasureChecksMs += this.nowMs() - startMs;
         } else if (!isPrompt && !checks.covers(first)) await checks.check(first);
         else if (resumable) await this.resume(changes.slice(0, resumable.ids.length), resumable);
-        else await this.sendFront(first, changes, isPrompt);
+        else {
+          const removals = this.removalsAtFront(changes);
+          if (removals.length < 2) await this.sendFront(first, changes, isPrompt);
+          else {
+            // The next run must not begin while one of them is under way.
+            const sending = removals.map((entry) => this.sendFront(entry, [], false, true));
+            await Promise.all(sending.map((each) => each.catch(() => {})));
+            await Promise.all(sending);
+          }
+        }
       }
     } finally {
       checks.close();
@@ -91,8 +109,22 @@ export class SendRun {
     return !!wasHeld && !this.checks.assessed.has(id);
   }
 
+  /** Returns delayed removals of different items, whose order makes no difference. */
+  private removalsAtFront(changes: readonly Entry[]): Entry[] {
+    const front = changes.slice(0, REMOVALS_AT_ONCE);
+    const end = front.findIndex(
+      (entry, at) =>
+        entry.type !== 'remove' ||
+        entry.list !== this.conditionalList ||
+        this.isPrompt(entry) ||
+        !this.checks.covers(entry) ||
+        front.findIndex((each) => idOf(each) === idOf(entry)) < at,
+    );
+    return end < 0 ? front : front.slice(0, end);
+  }
+
   /** Sends the first change, together with the adds and removals that can share its batch. */
-  private async sendFront(first: Entry, changes: readonly Entry[], isPrompt: boolean): Promise<void> {
+  private async sendFront(first: Entry, changes: readonly Entry[], isPrompt: boolean, isUnordered = false): Promise<void> {
     const { parts } = this.environment;
     const { checks } = this;
     const list = checks.listOf(first.list);
@@ -135,10 +167,11 @@ export class SendRun {
       isPrompt,
       checked,
       isRefresh,
+      isUnordered,
     );
   }
 
-  /** A move needs no condition, because a tag does not cover the position. Nor does an add of an absent item, which replaces nothing. */
+  /** An add without a position needs no condition if its item was absent, because it neither replaces nor moves an item. */
   private async checkItem(entry: Entry): Promise<Checked> {
     const { parts, copyOf } = this.environment;
     const { id, type } = entry;
@@ -152,19 +185,20 @@ export class SendRun {
     } else {
       theirs = this.checks.theirs(entry);
       // The path of the item `events` is the event stream.
-      if (type === 'move' || itemId === 'events' || !/send|unsure|refresh/.test(this.checks.decide(entry))) return { theirs };
-      if (!theirs) condition = type === 'add' ? undefined : IF_ABSENT;
+      if (itemId === 'events' || !/send|unsure|refresh/.test(this.checks.decide(entry))) return { theirs };
+      if (!theirs) condition = type === 'add' && !entry.position ? undefined : IF_ABSENT;
       else {
         // An application may deny the read of a single item.
         const [now, headers] = await read().catch((error: ClientError) => {
           if (error.advice === 'retry') throw error;
           return [theirs, undefined] as const;
         });
-        [theirs, condition] = [now && { ...now, position: theirs.position }, headers];
+        [theirs, condition] = [now && { ...now, position: theirs.position }, conditionAt(headers, theirs.position)];
       }
     }
     // A condition that has failed on an unchanged entry always will, as with an interceptor that adds the time to each response.
-    const isFutile = this.failedOn.has(id) && isSameWrite(this.failedOn.get(id)!, theirs);
+    const failed = this.failedOn.get(id);
+    const isFutile = failed !== undefined && isSameWrite(failed, theirs) && Object(failed).position === Object(theirs).position;
     return { theirs, condition: isFutile || !this.sendsAges ? undefined : condition };
   }
 
@@ -197,6 +231,7 @@ export class SendRun {
     isPrompt: boolean,
     { theirs, condition }: Checked,
     isRefresh = false,
+    isUnordered = false,
   ): Promise<void> {
     const { parts, ages, state, step, sent } = this.environment;
     const list = this.checks.listOf(group[0]!.list);
@@ -205,10 +240,13 @@ export class SendRun {
       step((before) => withEach(before, ({ id }) => byId.has(id) && fields(byId.get(id)!), group[group.length - 1]!.id));
     await update(({ isUnsure, position }) => ({ isUnsure, position, wasSent: true }));
     // In the meantime, a change may have been replaced, or undone because it could not be saved.
-    if (!group.every(({ id }, at) => Object(state().changes[at]).id === id)) return;
+    const front = state().changes.slice(0, isUnordered ? REMOVALS_AT_ONCE : group.length);
+    if (!group.every(({ id }) => front.some((each) => each.id === id))) return;
 
-    const onToken = (retryToken: string): void =>
-      void step((before) => ({ ...before, resumable: { ...request, retryToken } })).catch(() => {});
+    // The queue keeps one token. A removal without a token is checked again, and its condition makes the repetition safe.
+    const onToken = (retryToken: string): void => {
+      if (!isUnordered) step((before) => ({ ...before, resumable: { ...request, retryToken } })).catch(() => {});
+    };
     const dated = !isPrompt && this.sendsAges && list.isLimited !== undefined && group.find(isDating);
     const isBare = !this.sendsAges;
     if (isBare) ages.unansweredCount = 0;
@@ -218,12 +256,13 @@ export class SendRun {
     try {
       response = await parts.ask(
         { ...this.requestOf(group, request), madeMs, headers: condition },
-        { ...this.options, onToken },
+        { ...this.options, onToken, isUnordered },
         request.retryToken || null,
       );
     } catch (thrown) {
       const error = thrown as ClientError;
-      if (dated || condition)
+      this.conditionalList = false;
+      if ((dated || condition) && !isUnordered)
         ages.unansweredCount = error.status || /timed out/.test(error.message) ? 0 : ages.unansweredCount + 1;
       if (error.applied === 'no') await update(({ wasSent }) => ({ wasSent }));
       // One invalid value or erased change rejects a whole batch, so send its changes one by one.
@@ -240,6 +279,7 @@ export class SendRun {
     }
 
     if (dated || condition) ages.unansweredCount = 0;
+    this.conditionalList = !!condition && group[0]!.list;
     // This success points to a proxy, so the next write tries the headers only once.
     if (isBare) ages.unansweredCount = UNANSWERED_MAX - 1;
     if (group.some(isDating)) ages.sent(group[0]!, dated ? madeMs! : startMs, this.nowMs() - startMs);
@@ -251,8 +291,9 @@ export class SendRun {
       const [ending, item] = endingOf(entry, result, { isPrompt, isRefresh, device: request.device, checked });
       if (item === undefined) return ending;
       list.wrote(entry, entry.fields && checked ? { ...item, position: checked.position } : item);
-      // A tag does not cover the position, so a removal or a placement can still undo another device's move.
-      const isProtected = !!condition && (isItemwise(entry) || (entry.type !== 'remove' && !entry.position));
+      // If the position was not known, a removal or a placement can still undo another device's move.
+      const mayUndoMove = theirs && !theirs.position && !isItemwise(entry) && (entry.type === 'remove' || entry.position);
+      const isProtected = !!condition && !mayUndoMove;
       sent(entry, request.retryToken ? undefined : item, !isProtected && !this.isPrompt(entry));
       return ending;
     });

@@ -1,6 +1,7 @@
 /** A model of one user's data behind the REST API, with batches, retry tokens and the event stream. */
 import type { AddFavorite, Favorite } from '../api-types.js';
 import type { Cancel, HttpAnswer, HttpRequest } from '../core/index.js';
+import { hashOf } from '../offline/conflict-rule.js';
 import type { StreamHandlers } from '../ports.js';
 
 type Placed = Favorite & { readonly position: string };
@@ -15,7 +16,7 @@ export interface Effect {
   readonly type: 'add' | 'remove' | 'move' | 'set';
 }
 
-const placed = ({ favorite, place }: Entry): Placed => ({ ...favorite, position: (5e7 + place).toFixed(9) });
+const placed = ({ favorite, place }: Entry): Placed => ({ ...favorite, position: (5e7 + place).toFixed(9).replace('.', '') });
 
 const problem = (status: number, code: string): Result => [
   status,
@@ -65,7 +66,9 @@ export class ModelCluster {
     const version = this.#version;
     const tag = this.#tagOf(request.path);
     const { 'if-match': required, 'if-none-match': excluded } = request.headers;
-    const isFalse = request.method !== 'GET' && ((required !== undefined && required !== tag) || (excluded === '*' && !!tag));
+    const entry = this.#byFilm.get(request.path.split('/')[5]!);
+    const tags = [undefined, tag, entry && tag?.replace(/"$/, `-at-${placed(entry).position}"`)];
+    const isFalse = request.method !== 'GET' && (!tags.includes(required) || (excluded === '*' && !!tag));
     const result =
       given !== undefined
         ? this.#resumable.get(given)!
@@ -210,7 +213,7 @@ export class ModelCluster {
   #tagOf(path: string): string | undefined {
     const [, , , , list = '', filmId = ''] = path.split('/');
     const entry = this.marks[list] ? this.marks[list].get(filmId) : this.#find(filmId);
-    return entry && `W/"${Object.values(entry).map(String).join()}"`;
+    return entry && `W/"${String(hashOf(JSON.stringify(entry))).padStart(22, '0')}"`;
   }
 
   #find(film: string): Favorite | undefined {

@@ -28,5 +28,10 @@ export function isTagListed(header: string | undefined, tag: string | undefined)
   return header.split(',').some((entry) => `W/"${OUR_TAG.exec(entry.trim())?.[1]}"` === tag);
 }
 
+const TAG_AT = new RegExp(`^(?:W/)?"[\\w-]{${HASH_LENGTH}}-at-(\\w+)"$`);
+
+/** Returns the position that the offline queue has appended to an item's tag. The content of an item does not show a move. */
+export const positionIn = (header = ''): string | undefined => TAG_AT.exec(header)?.[1];
+
 export const preconditionFailed = (header: 'If-Match' | 'If-None-Match'): TriptychError =>
   new TriptychError('PRECONDITION_FAILED', `the condition in ${header} is false`);

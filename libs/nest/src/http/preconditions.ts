@@ -12,7 +12,7 @@ import type { Exchange, PlatformRequest } from '../request/exchange.js';
 import type { OperationOptions } from '../request/operation.js';
 import { levelsOf } from './consistency-header.js';
 import { normalizedPattern } from './controller-routes.js';
-import { isTagListed, preconditionFailed } from './entity-tags.js';
+import { isTagListed, positionIn, preconditionFailed } from './entity-tags.js';
 import { type InternalResponse, readInternally } from './internal-read.js';
 import { ENTRY_READERS, ITEM_CONDITIONS, type ItemCondition } from './item-conditions.js';
 import { isEventStream, type Refusal } from './refusal.js';
@@ -84,6 +84,8 @@ export class Preconditions {
     if (excluded === '*') return { expected: null };
     if (required === '*' && !excluded) return { expected: 'present' };
     const isOneTag = Boolean(required) && !/[*,]/.test(required!);
+    const expectedPosition = positionIn(required);
+    if (entry && expectedPosition) return { expected: { ...entry, expectedPosition } };
     return { expected: entry, evaluateAgain: isOneTag ? undefined : () => this.#evaluateAgain(exchange) };
   }
 }

@@ -63,7 +63,9 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
     const { table, row } = rowOf(user);
     checkItem?.(item);
     if ('placement' in asked) rejectOwnNeighbour(item, asked.placement);
-    const conditional = expected !== undefined && { condition: (now: Item | null) => isExpected(now && entryOf(now), expected) };
+    const conditional = expected !== undefined && {
+      condition: (now: Item | null) => isExpected(now && entryOf(now), expected, now?.position),
+    };
     const first = { table, row, level, fallback, seen, item, operation: asked, ...(ageMs && { ageMs }), ...conditional };
     if (!pending) return store.write(first, context);
     return store.write({ ...first, operation: operationToSend?.(asked, pending.operation) ?? asked, pending }, context);
@@ -127,10 +129,11 @@ export function listCalls(format: ListFormat, store: RowStore): ListCalls {
   };
 }
 
-/** Ignores the additional fields of an expected entry, such as the position that a stream reports. */
-function isExpected(entry: object | null, expected: ItemWrite['expected']): boolean {
+/** Ignores the additional fields of an expected entry, such as the position that a stream reports, except `expectedPosition`. */
+function isExpected(entry: object | null, expected: ItemWrite['expected'], position: string | undefined): boolean {
   if (entry === null || expected === null) return entry === expected;
   if (expected === 'present') return true;
+  if ((Object(expected).expectedPosition ?? position) !== position) return false;
   return Object.entries(entry).every(([name, value]) => isDeepStrictEqual(value, Object(expected)[name]));
 }
 
