@@ -359,10 +359,10 @@ export function recoveryLayer(below: SyncLayer): RecoveryLayer {
     witnesses: () => view.witnesses,
     ask: calls.send,
     isAmnesic: () => slotSync.isAmnesic,
+    hasFormat9: () => members.membership?.features?.includes(FORMAT_9_FEATURE) === true,
     // A new cluster enters no epoch that would raise the format. A restored directory with updates does, and needs its own until then.
-    onNew() {
-      if (members.membership?.features?.includes(FORMAT_9_FEATURE) && options.recovery?.hasUpdates !== true)
-        failureOf(() => engine.raiseFormat(FORMAT_WITH_VOTES));
+    onNewInFormat9() {
+      if (options.recovery?.hasUpdates !== true) failureOf(() => engine.raiseFormat(FORMAT_WITH_VOTES));
     },
     forgetAll: (reason, record, settled) => {
       members.enterDoubt();

@@ -211,9 +211,9 @@ export type PeerReplyBody =
     }
   /**
    * `claim` is what the responding node had recorded about the requesting node before this request. `isAmnesic` is true if the
-   * responding node may have lost such records.
+   * responding node may have lost such records, and `hasFormat9` if its epoch has that data format.
    */
-  | { readonly kind: 'witnessed'; readonly claim: DirectoryClaim | null; readonly isAmnesic: boolean }
+  | { readonly kind: 'witnessed'; readonly claim: DirectoryClaim | null; readonly isAmnesic: boolean; readonly hasFormat9?: true }
   | MemberReply;
 
 export type MemberReply =

@@ -222,8 +222,8 @@ export class EpochKeeper {
     };
     try {
       // Raise the data directory's format before any feature is used, so that an older release cannot mistake the new records for
-      // corruption.
-      if (to.features !== undefined) this.ports.engine.raiseFormat(formatFor(to));
+      // corruption. A bootstrap epoch may still be replaced by one without features, so the witness raises the format for that.
+      if (to.features !== undefined && to.epoch > 1) this.ports.engine.raiseFormat(formatFor(to));
     } catch (error) {
       return fail(error as Error);
     }

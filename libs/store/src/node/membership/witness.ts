@@ -73,8 +73,12 @@ export interface WitnessPorts {
    * missing record proves nothing.
    */
   readonly isAmnesic: () => boolean;
-  /** Called before a new directory is confirmed. */
-  readonly onNew?: () => void;
+  readonly hasFormat9: () => boolean;
+  /**
+   * Called before a new directory is confirmed, if this node and all peers that have responded have data format 9. A member that
+   * starts for the first time takes its cluster for a new one, so its own epoch does not prove that.
+   */
+  readonly onNewInFormat9: () => void;
   readonly forgetAll: (reason: 'lost-disk' | 'old-disk', record: Mutation, settled: (error?: Error) => void) => void;
 }
 
@@ -102,7 +106,7 @@ const RECORD_KEY = nodeKey('n\0directory');
 export class Witness {
   #record: DirectoryRecord;
   #status: DirectoryStatus = 'unknown';
-  readonly #answers = new Map<NodeId, { isAmnesic: boolean }>();
+  readonly #answers = new Map<NodeId, { isAmnesic: boolean; hasFormat9?: true }>();
   readonly #pending = new Map<NodeId, Subscription>();
   readonly #toldPositions = new Map<NodeId, number>();
   readonly #witnessed: WitnessedDirectories;
@@ -183,7 +187,12 @@ export class Witness {
     this.#witnessed.inOrder(from, (last) => {
       // The peer has restarted, possibly on another disk, and may have lost this node's position.
       if (isAsking) this.#toldPositions.delete(from);
-      const reply: PeerReplyBody = { kind: 'witnessed', claim: last, isAmnesic: this.ports.isAmnesic() };
+      const reply: PeerReplyBody = {
+        kind: 'witnessed',
+        claim: last,
+        isAmnesic: this.ports.isAmnesic(),
+        ...(this.ports.hasFormat9() && { hasFormat9: true }),
+      };
       // A query never overwrites a record, because the peer that sends it does not know yet whether its own directory is the
       // right one.
       const isNews = last === null || (!isAsking && supersedes(claim, last));
@@ -274,7 +283,8 @@ export class Witness {
     const isVouchedFor = counted(peers) >= needed && counted(witnesses) >= halfOf(witnesses);
     if (!isVouchedFor && !peers.every((peer) => this.#answers.has(peer))) return;
     this.#isDeciding = true;
-    if (isNew) this.ports.onNew?.();
+    if (isNew && this.ports.hasFormat9() && this.#answers.values().every(({ hasFormat9 }) => hasFormat9))
+      this.ports.onNewInFormat9();
     // After an accepted loss, the former directory must count as an old disk if it returns.
     const generation = isNew ? (this.ports.memory?.last?.generation ?? 0) + 1 : this.#record.generation;
     this.#write({ ...this.#record, generation, state: 'confirmed' }, () => this.#settleStatus(isNew ? 'new' : 'healthy'));
