@@ -125,6 +125,8 @@ export interface PrepareRequest extends RowRequest {
     readonly spareDot?: { readonly actor: string; readonly counter: number } | undefined;
     /** See `ListRequest.forLimits`. */
     readonly forLimits?: true | undefined;
+    /** Set if the condition is false for an absent item. The write then adds no item, and reserves no room for one. */
+    readonly needsItem?: true | undefined;
   };
 }
 

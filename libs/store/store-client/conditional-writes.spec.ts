@@ -1,10 +1,11 @@
 /** Conditional writes over production nodes, with the faults that each rule of node/conditions/README.md is about. */
 import { catchError, concatMap, defer, forkJoin, map, type Observable, of, range, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { type Item, nodeId, type TriptychError, WRITE_BUDGET } from '@app/contracts';
-import { objectIn, setOf } from '@app/list-store/testing';
+import { type Item, nodeId, type Operation, STORED_TABLES, type TriptychError, WRITE_BUDGET } from '@app/contracts';
+import { objectIn, setOf, upsertOf } from '@app/list-store/testing';
 import { decodeDelta, decodeProposal, FORMAT_9_FEATURE } from '@app/store';
 import { TestCluster, type TestClusterOptions, testRegions } from '@app/store/testing';
+import { IDENTITY_FILE } from '../src/node/storage/data-directory.js';
 import { clientOf } from './testing/client-of-cluster.js';
 import { ClusterTransport } from './testing/cluster-transport.js';
 
@@ -116,6 +117,87 @@ it('a conditional write costs two more rounds, and an unconditional one none', (
   expect(requestsOf(setIf(1, 3))).toEqual([]);
 });
 
+describe('a write that fails its condition leaves the last place of a list free', () => {
+  const CART = { table: 'cart', row: 'ann' };
+  function start() {
+    const tables = [...STORED_TABLES, { name: 'cart', siblings: 'latest', maxItemsPerRow: 2, updatable: true } as const];
+    const { cluster, stores } = scene({ settings: { tables } });
+    const write = (item: string, operation: Operation, condition?: (now: Item | null) => boolean, via = 0): Observable<string> =>
+      defer(() => stores[via]!.write({ ...CART, item, operation, ...(condition && { condition }) }, cluster.context())).pipe(
+        map(() => 'ok'),
+        catchError(({ code }: TriptychError) => of(code)),
+      );
+    // The first upsert activates its data format.
+    cluster.run(write('tea', upsertOf({ count: 1 }, {})));
+    cluster.advance(3_000);
+    cluster.run(write('tea', { kind: 'remove' }));
+    return { cluster, write };
+  }
+
+  it.each([setOf({ count: 1 }), upsertOf({ count: 1 }, {})])('if it expects its item ($kind)', (operation) => {
+    const { cluster, write } = start();
+    const writes = [write('a', operation), write('b', operation, (now) => now !== null), write('c', operation)];
+    expect(writes.map((one) => cluster.run(one))).toEqual(['ok', 'PRECONDITION_FAILED', 'ok']);
+  });
+
+  it('if another write has created its item first', () => {
+    const { cluster, write } = start();
+    const outcomes = cluster.run(forkJoin([0, 1, 2].map((via) => write('a', setOf({}), (now) => now === null, via))));
+    const via = outcomes.indexOf('PRECONDITION_FAILED');
+    expect(cluster.run(write('b', setOf({}), undefined, via))).toBe('ok');
+  });
+});
+
+describe.each(['reserve', 'spent'] as const)('with all disks at the level %s', (level) => {
+  it('a conditional set is rejected before any vote, but a removal and a chosen set take effect', () => {
+    const { cluster, stores, setIf, read, votesAt, strand } = scene();
+    strand();
+    for (const name of cluster.nodes) cluster.node(name).room.setLevel(level);
+    cluster.network.onDelivery = null;
+    cluster.advance(2_000);
+    const votes = cluster.nodes.map(votesAt);
+    expect([cluster.run(read()), cluster.run(setIf(1, 2)), cluster.nodes.map(votesAt)]).toEqual([1, 'STORE_FULL', votes]);
+    const removal = { ...ROW, item: ITEM, operation: { kind: 'remove' }, condition: (now: Item | null) => now !== null } as const;
+    cluster.run(stores[0]!.write(removal, cluster.context()));
+    expect(cluster.run(read())).toBe(0);
+  });
+});
+
+it('[F52] a replica whose row is damaged does not vote', () => {
+  const { cluster } = scene();
+  const row = { table: 'favorites', row: 'ann', level: 'QUORUM' } as const;
+  cluster.add('ann', 'x', { level: 'ALL' });
+  const { delta } = cluster.run(
+    cluster.node('a1').prepare({ ...row, item: 'y', operation: setOf({}), condition: {} }, cluster.context()),
+  );
+  const kinds = new Set<string>();
+  cluster.network.onDelivery = ({ kind }) => (kinds.add(kind), kind === 'decree' || kind === 'voted');
+  cluster.crash('c1');
+  cluster.rot('b1', 'ann', 'x');
+  expect(() => cluster.get('ann', 'x', { via: 'b1', level: 'ONE' })).toThrow('damaged');
+  expect(() => cluster.run(cluster.node('a1').commit({ ...row, delta: delta!, decree: 'take' }, cluster.context()))).toThrow(
+    'too few replicas have voted',
+  );
+  expect([kinds.has('voted'), kinds.has('apply')]).toEqual([true, false]);
+});
+
+it.each([
+  ['has won', 'take', undefined],
+  ['has lost', 'close', true],
+] as const)('a retry in another region has an unknown outcome until it learns that its write %s', (_, first, isLost) => {
+  const world = testRegions({ seed: 7, regions: 2, roundTripMs: 4, cluster: { hasLatestFormat: true } });
+  const [home, away] = [world.region('region-1'), world.region('region-2')];
+  home.advance(2_000);
+  const request = { ...ROW, item: ITEM, operation: setOf({ count: 1 }), level: 'QUORUM', condition: {} } as const;
+  const { delta } = home.run(home.node(home.nodes[0]!).prepare(request, home.context()));
+  const commit = (cluster: TestCluster, decree: 'take' | 'close') =>
+    cluster.run(cluster.node(cluster.nodes[0]!).commit({ ...ROW, delta: delta!, level: 'QUORUM', decree }, cluster.context()));
+  expect(() => commit(away, 'close')).toThrow(expect.objectContaining({ code: 'STORE_WRITE_UNCERTAIN' }));
+  commit(home, first);
+  home.advance(2_000);
+  expect([commit(away, 'close').isLost, away.run(sceneOf(away).read())]).toEqual([isLost, isLost ? 0 : 1]);
+});
+
 it('each region decides its own writes, on the state that it has from the other', () => {
   const world = testRegions({ seed: 7, regions: 2, roundTripMs: 4, cluster: { hasLatestFormat: true } });
   const regions = ['region-1', 'region-2'].map((name) => sceneOf(world.region(name)));
@@ -222,6 +304,25 @@ describe('an upgraded cluster', () => {
       Array(2).fill({ membership: { epoch: 2, features: [FORMAT_9_FEATURE] } }),
     );
     expect(requestsOf(setIf(1, 2))).toContain('decree');
+  });
+
+  it('keeps its format when a member starts for the first time, whereas a new cluster has the latest', () => {
+    const formatsAfterFirstStart = (hasLatestFormat: boolean): Set<number> => {
+      const cluster = new TestCluster({ seed: 7, nodesPerZone: 2, hasLatestFormat });
+      for (const name of cluster.nodes) cluster.loseDisk(name);
+      cluster.advance(1_000);
+      for (const name of cluster.nodes.slice(1)) cluster.start(name);
+      cluster.advance(5_000);
+      cluster.toldOtherwise.set(nodeId('a1'), { ...cluster.founding, features: [FORMAT_9_FEATURE] });
+      cluster.start('a1');
+      cluster.advance(10_000);
+      const formatOf = (name: string): number => {
+        const { bytes, length } = cluster.disk(name).read(IDENTITY_FILE);
+        return JSON.parse(Buffer.from(bytes).toString('utf8', 0, length)).format;
+      };
+      return new Set(cluster.nodes.map(formatOf));
+    };
+    expect([false, true].map(formatsAfterFirstStart)).toEqual([new Set([3]), new Set([9])]);
   });
 
   it('keeps its format when a node that has lost its disk takes it for a new one', () => {

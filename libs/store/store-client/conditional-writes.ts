@@ -95,7 +95,7 @@ export class ConditionalWrites {
       const payload: PrepareRequest = {
         ...{ table, row, level, seen, item, operation, writtenAtMs, writtenBeforeMs, refreshAtMs },
         pending: request.pending?.delta,
-        condition: { spareDot, forLimits },
+        condition: { spareDot, forLimits, needsItem: !condition(null) || undefined },
       };
       return calls
         .ask(calls.phases.prepare, payload, until, (reply: PrepareReply, node): [PrepareReply, NodeId] => [reply, node])

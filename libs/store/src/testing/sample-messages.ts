@@ -89,7 +89,7 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     ...maybe({ pending: delta }),
     ...maybe({ writtenAtMs: nowMs, writtenBeforeMs: nowMs }),
     ...maybe({ refreshAtMs: nowMs }),
-    ...maybe({ condition: { spareDot: dot, forLimits: true } }),
+    ...maybe({ condition: { spareDot: dot, forLimits: true, needsItem: true } }),
   };
   const pages = [
     { everyRegion: true },

@@ -457,14 +457,19 @@ function readItem(reader: ByteReader): Item | null {
 
 type Condition = NonNullable<PrepareRequest['condition']>;
 
-function writeCondition(writer: ByteWriter, { forLimits, spareDot }: Condition): void {
+function writeCondition(writer: ByteWriter, { forLimits, needsItem, spareDot }: Condition): void {
+  writer.u8(needsItem ? 1 : 0);
   writer.u8(forLimits ? 1 : 0);
   writer.u8(spareDot === undefined ? 0 : 1);
   if (spareDot !== undefined) encodeDot(spareDot as Dot, writer);
 }
 
 function readCondition(reader: ByteReader): AllFields<Condition> {
-  return { forLimits: isNext(reader) || undefined, spareDot: isNext(reader) ? decodeDot(reader) : undefined };
+  return {
+    needsItem: isNext(reader) || undefined,
+    forLimits: isNext(reader) || undefined,
+    spareDot: isNext(reader) ? decodeDot(reader) : undefined,
+  };
 }
 
 type Place = NonNullable<ListRequest['after']>;

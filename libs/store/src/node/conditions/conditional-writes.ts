@@ -90,18 +90,18 @@ export class ConditionalWrites {
     request: PrepareRequest,
     found: FoundItem,
     { achieved, seen }: ReplyBasis,
-    prepare: () => PreparedWrite,
+    prepare: (decree: Dot) => PreparedWrite,
   ): PrepareReply | null {
     const { minter, isActive, regionTag } = this.ports;
     if (!isActive()) return null;
     const { spareDot, forLimits } = request.condition!;
     const spare = spareDot === undefined || hasSeen(found.row, spareDot as Dot) ? null : (spareDot as Dot);
+    const decree = nextDecree(found.row, decreeActorOf(request.item, regionTag));
     // A write that changes nothing needs a decree too, so that no earlier write of unknown outcome can follow it.
     const { delta, item } = minter.reusing(spare, () => {
-      const prepared = prepare();
+      const prepared = prepare(decree);
       return { item: prepared.item, delta: prepared.delta ?? this.#emptyDelta(request, request.item) };
     });
-    const decree = nextDecree(found.row, decreeActorOf(request.item, regionTag));
     return {
       achieved,
       seen: encodeSeen(seenAfterPrepare(seen, delta, found.item === null)),

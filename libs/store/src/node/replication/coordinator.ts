@@ -167,7 +167,11 @@ export class Coordinator {
       this.conditions.checkLevel(level);
       return this.#reads.read(call, request, resolved, level, context, readValue, (read) => {
         const [found, basis] = [foundItem(read.value, read.row, resolved.schema), this.#basisOf(resolved, read)];
-        const proposed = this.conditions.propose(request, found, basis, () => prepareDelta(found, found.versions));
+        const proposed = this.conditions.propose(request, found, basis, (decree) => {
+          const prepared = prepareDelta(found, found.versions);
+          if (prepared.delta) this.#preparation.promised.endWith(request, request.item, prepared.delta.dot, decree);
+          return prepared;
+        });
         return proposed === null ? answer(found, basis) : call.answer(proposed);
       });
     }

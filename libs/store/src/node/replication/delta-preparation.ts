@@ -53,10 +53,10 @@ export interface DeltaPreparationPorts {
 }
 
 export class DeltaPreparation {
-  readonly #promised: PromisedAdds;
+  readonly promised: PromisedAdds;
 
   constructor(private readonly ports: DeltaPreparationPorts) {
-    this.#promised = new PromisedAdds(ports.rows, ports.clock);
+    this.promised = new PromisedAdds(ports.rows, ports.clock);
   }
 
   /**
@@ -64,20 +64,20 @@ export class DeltaPreparation {
    * @param items the items that need the room, and whose earlier PREPAREs therefore do not count
    */
   roomFor(key: RowKey, { maxItemsPerRow }: TableSchema, items: readonly string[]): number {
-    return maxItemsPerRow - this.ports.rows.latestHeader(key).itemCount - this.#promised.count(key, items);
+    return maxItemsPerRow - this.ports.rows.latestHeader(key).itemCount - this.promised.count(key, items);
   }
 
   /**
    * Returns the dot for an upsert of an absent item, which now counts toward the row's limit.
    * @throws TriptychError LIST_FULL
    */
-  reserveRoom(key: RowKey, schema: TableSchema, item: string, mint: () => Dot): Dot {
+  reserveRoom(key: RowKey, schema: TableSchema, { item, condition }: PrepareRequest, mint: () => Dot): Dot {
     const { rows } = this.ports;
     // A concurrent upsert of the same item may have taken the last place since the read.
-    if (rows.latestVersions(key, item).some(isCell)) return mint();
+    if (condition?.needsItem || rows.latestVersions(key, item).some(isCell)) return mint();
     if (this.roomFor(key, schema, [item]) < 1) throw listFull(schema);
     const dot = mint();
-    this.#promised.add(key, item, dot, schema.maxItemsPerRow - rows.latestHeader(key).itemCount);
+    this.promised.add(key, item, dot, schema.maxItemsPerRow - rows.latestHeader(key).itemCount);
     return dot;
   }
 
@@ -132,7 +132,8 @@ export class DeltaPreparation {
       if (shown === null && !hasRoom && this.roomFor(key, schema, [item]) < 1) throw listFull(schema);
     }
     const dot = minter.mint(key, header.context);
-    if (operation.kind === 'add' && shown === null) this.#promised.add(key, item, dot, schema.maxItemsPerRow - header.itemCount);
+    if (operation.kind === 'add' && shown === null && !request.condition?.needsItem)
+      this.promised.add(key, item, dot, schema.maxItemsPerRow - header.itemCount);
     const reading = hlc.next(clock.wallMs());
     let version: Version | null = null;
     const known = { held, pending, read: atQuorum?.row ?? NOTHING_KNOWN };

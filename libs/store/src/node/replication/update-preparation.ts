@@ -31,7 +31,7 @@ export function prepareUpdate(
   checkUpdate(value, changes);
 
   const mint = (): Dot => minter.mint(key, header.context);
-  const dot = shown === null ? room.reserveRoom(key, schema, item, mint) : mint();
+  const dot = shown === null ? room.reserveRoom(key, schema, request, mint) : mint();
   const delta = planUpdate({
     item,
     changes,

@@ -8,6 +8,7 @@
 import type { RowKey } from '@app/contracts';
 import { BoundedCache, type Clock } from '@app/time';
 import type { Dot } from '../../core/causality/dot.js';
+import { hasSeen } from '../../core/row/causal-map.js';
 import { rowId } from './row-records.js';
 import type { RowStore } from './row-store.js';
 
@@ -22,6 +23,8 @@ const ADD_BYTES = 400;
 interface PromisedAdd {
   readonly dot: Dot;
   readonly untilMs: number;
+  /** For a conditional write. Once the row has this decree, the add has arrived or never will. */
+  decree?: Dot;
 }
 
 export class PromisedAdds {
@@ -42,6 +45,12 @@ export class PromisedAdds {
     this.#rows.set(id, promised, ADD_BYTES * promised.size);
   }
 
+  /** Ties the add with this dot, if there is one, to the decree for which it contends. */
+  endWith(key: RowKey, item: string, dot: Dot, decree: Dot): void {
+    const add = this.#rows.get(rowId(key))?.get(item);
+    if (add?.dot === dot) add.decree = decree;
+  }
+
   /**
    * Returns the number of adds still expected, excluding those for the items in `except`. An add that has arrived does not count,
    * even if its item has since been removed.
@@ -49,12 +58,12 @@ export class PromisedAdds {
   count(key: RowKey, except: readonly string[]): number {
     const promised = this.#rows.get(rowId(key));
     if (promised === undefined) return 0;
-    const { context } = this.rows.latestHeader(key);
+    const row = this.rows.latestHeader(key);
     const excepted = new Set(except);
     const nowMs = this.clock.monotonicMs();
     let count = 0;
-    for (const [item, { dot, untilMs }] of promised) {
-      if (untilMs <= nowMs || context.has(dot)) promised.delete(item);
+    for (const [item, { dot, untilMs, decree }] of promised) {
+      if (untilMs <= nowMs || row.context.has(dot) || (decree && hasSeen(row, decree))) promised.delete(item);
       else if (!excepted.has(item)) count++;
     }
     if (promised.size === 0) this.#rows.delete(rowId(key));
