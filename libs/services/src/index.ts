@@ -23,7 +23,7 @@ export {
   type WithItem,
 } from './lists/list-methods.js';
 export { encodeFields, fieldsSchema } from './lists/list-fields.js';
-export { upgradedFields, upgradedInput } from './lists/list-upgrade.js';
+export { aliasesOf, AS_READ, upgradedFields, upgradedInput, upgradedValue } from './lists/list-upgrade.js';
 export { describeList } from './lists/list-description.js';
 export { encodeValue, storedJson } from './lists/list-value.js';
 export { requireLossless } from './lists/lossless-value.js';

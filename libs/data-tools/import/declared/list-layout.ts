@@ -2,7 +2,7 @@
 import type { z } from 'zod';
 import { LIST_VALUE_MAX_BYTES } from '@app/contracts';
 import type { NamedList } from '@app/privacy';
-import { describeList, encodeValue, type ListDeclaration } from '@app/services';
+import { describeList, encodeValue, type ListDeclaration, upgradedValue } from '@app/services';
 import { LIST_NAMES } from '../sources/columns.js';
 import type { Cell } from '../sources/csv-records.js';
 import type { DeclaredTarget } from '../sources/file-options.js';
@@ -128,7 +128,11 @@ export class ListLayout {
         : Object.fromEntries(Array.from(this.#fields, ([field, type]) => [field.slice('value.'.length), read(field, type)]));
     const json = limited(value, LIST_VALUE_MAX_BYTES);
     try {
-      if (this.#declaration) return Buffer.from(encodeValue(this.#declaration, value && JSON.parse(json))).toString('utf8', 1);
+      if (this.#declaration) {
+        // An export has the stored value, which may have a renamed field under both names.
+        const read = upgradedValue(this.#declaration.list, value && JSON.parse(json));
+        return Buffer.from(encodeValue(this.#declaration, read)).toString('utf8', 1);
+      }
       const issue = (this.#validator ??= validatorOf(schema as Schema)).safeParse(JSON.parse(json)).error?.issues[0];
       if (issue === undefined) return json;
       throw new Error(`${['value', ...issue.path].join('.')} does not fit the list's schema in ${json}: ${issue.message}`);

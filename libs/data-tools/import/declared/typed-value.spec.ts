@@ -123,6 +123,14 @@ describe('an import accepts what the declared schema accepts:', () => {
     await expect(importedCart(json(JSON.stringify(valid)), schema)).rejects.toThrow('add --declaration');
   });
 
+  it.each([csv, json])('a stored value with a renamed field is imported as it is read (%#)', async (file) => {
+    const schema = z.strictObject({ quantity: z.int(), count: z.int().optional() });
+    for (const stored of ['{"count":2}', '{"count":2,"quantity":1}'])
+      expect(await importedValues(file(stored), schema, '--declaration lists.js', undefined, { quantity: 'count' })).toEqual([
+        { count: 2 },
+      ]);
+  });
+
   it('in the description of an earlier release', () => {
     const value = z.object({ a: z.emoji().nullable().meta({ id: 'Old' }), b: z.guid() }).meta({ id: 'Older' });
     const list = { table: 'user-maps', name: 'cart', isShared: true, schema: z.toJSONSchema(value, { io: 'input' }) };

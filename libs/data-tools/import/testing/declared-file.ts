@@ -8,13 +8,19 @@ import { openSource } from '../sources/open-source.js';
 import { itemsIn, sourceOptions } from './imported.js';
 
 /** Imports into the shared map `cart`, and returns `[row, item, date, value]` for each item. `--declaration` takes any name. */
-export async function importedCart(text: string | Buffer, value: z.ZodType | undefined, flags = '', owner?: string) {
+export async function importedCart(
+  text: string | Buffer,
+  value: z.ZodType | undefined,
+  flags = '',
+  owner?: string,
+  upgrade?: object,
+) {
   const directory = mkdtempSync(path.join(tmpdir(), 'declared-'));
   try {
     const file = path.join(directory, 'cart');
     writeFileSync(file, text);
     const { column: columns = {}, ...options } = sourceOptions(flags);
-    const cart = { name: 'cart', list: { kind: 'map', shared: true, ...(value && { value }) } } as ListDeclaration;
+    const cart = { name: 'cart', list: { kind: 'map', shared: true, upgrade, ...(value && { value }) } } as ListDeclaration;
     const declared = { list: describeList(cart), declaration: 'declaration' in options ? cart : undefined, owner, columns };
     const clock = { wallMs: () => Date.parse('2025-06-01') };
     const { source, table, reading } = await openSource(file, { ...options, declared }, { clock });

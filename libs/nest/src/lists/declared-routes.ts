@@ -8,6 +8,8 @@ import {
   type ListDeclaration,
   type ListEntry,
   requireLossless,
+  aliasesOf,
+  AS_READ,
   upgradedFields,
   upgradedInput,
 } from '@app/services';
@@ -42,6 +44,11 @@ const IsDiscarded = z
   .optional()
   .describe('True in the response to a write whose `Write-Age` put the item beyond the limits. The item is not in the list.');
 
+const AsRead = z
+  .record(z.string(), z.unknown())
+  .optional()
+  .describe('The renamed fields as they were read. If you send back an edited value, this shows which name you have edited.');
+
 interface NewEntry {
   readonly itemId: string;
   readonly value?: unknown;
@@ -66,9 +73,10 @@ export function declaredRoutes(
   const { value } = list;
   const isSet = list.kind === 'set';
   const title = name.replace(/(?:^|-)([a-z])/g, (_, letter: string) => letter.toUpperCase()).replaceAll('-', '_');
+  const shown = aliasesOf(list).length === 0 ? value : (value as z.ZodObject).safeExtend({ [AS_READ]: AsRead });
   const fields = z.strictObject({
     itemId: Id,
-    ...(value && { value: z.nullable(value).describe('Null if the stored value no longer fits the schema.') }),
+    ...(shown && { value: z.nullable(shown).describe('Null if the stored value no longer fits the schema.') }),
     writtenAt: z.iso.datetime({ precision: 3 }),
   });
   const entry = fields.extend({ isDiscarded: IsDiscarded }).meta({ id: `${title}Entry` });

@@ -12,11 +12,11 @@ const upgrade = { quantity: 'count', note: 'text', unit: ({ quantity }: any) => 
 /** What an old replica declares. */
 class Old extends clientOf(defineList('old', { ...map, value: z.object({ count: z.int(), text: z.string().optional() }) })) {}
 class Cart extends clientOf(defineList('cart', { ...map, value: Line, upgrade })) {}
-const both = defineList('both', { ...map, value: Line.extend({ count: z.int().optional() }), upgrade });
+class Both extends clientOf(defineList('both', { ...map, value: Line.extend({ count: z.int().optional() }), upgrade })) {}
 const user = 'ann';
 
 async function start() {
-  const started = await listApplication(ListsModule.forFeature(Old, Cart, both));
+  const started = await listApplication(ListsModule.forFeature(Old, Cart, Both));
   const [old, cart] = [started.app.get(Old), started.app.get(Cart)];
   const { entry } = await firstValueFrom(old.set({ user, item: 'a', value: { count: 12, text: 'old' } }, AS_SERVICE));
   const valueIn = async (list: string, item = 'a') => (await started.device.list<Record<string, unknown>>(list).get(item))?.value;
@@ -39,7 +39,11 @@ it('pages, lookups, streams and followers get an old value upgraded, with its da
       ),
     ),
   ).toEqual([upgraded]);
-  expect((await device.list<Record<string, unknown>>('both').all())[0]!.value).toEqual({ ...upgraded.value, count: 12 });
+  expect((await device.list<Record<string, unknown>>('both').all())[0]!.value).toEqual({
+    ...upgraded.value,
+    count: 12,
+    _asRead: { count: 12 },
+  });
 });
 
 it("old and new replicas see each other's sets and updates", async () => {
@@ -70,13 +74,30 @@ it.each(['cart', 'both'])('an old device writes its own values to %s, and its up
   ]);
 });
 
+it.each(['quantity', 'count'])('a value with both names can be sent back with another %s', async (name) => {
+  const { app, device, offline, queued, valueIn } = await start();
+  const quantity = async () => (await valueIn('cart'))!['quantity'];
+  const [entry] = (await firstValueFrom(app.get(Both).all({ user }, AS_SERVICE))).items;
+  await firstValueFrom(app.get(Both).set({ user, ...entry!, value: { ...entry!.value!, [name]: 1 } }, AS_SERVICE));
+  expect(await quantity()).toBe(1);
+  const edited = { ...(await valueIn('both')), [name]: 2 };
+  // The second write finds an item that no longer shows which name was edited.
+  for (const unit of ['kg', 'g']) await device.list<object>('both').set('a', { ...edited, unit });
+  expect(await valueIn('cart')).toEqual({ quantity: 2, unit: 'g', note: 'old' });
+  await device.list<object>('both').update('a', { ...(await valueIn('both')), [name]: 3 });
+  expect(await quantity()).toBe(3);
+  const [copy] = await offline.list<object>('both').all();
+  await queued(() => offline.list<object>('both').set('a', { ...copy!.value, [name]: 4 }));
+  expect(await quantity()).toBe(4);
+});
+
 it('rejects a value that is invalid, or whose two names disagree', async () => {
   const { http } = await start();
   const put = (value: unknown) => http.put('/v1/users/ann/both/a').send({ value });
   for (const value of [{}, null, [], { count: 'x' }, { count: 1, unit: 5 }, { count: 1, other: 1 }, { count: 1, quantity: 2 }])
     await put(value).expect(400);
   const agreeing = { count: 2, quantity: 2, unit: 'kg' };
-  expect((await put(agreeing)).body.value).toEqual(agreeing);
+  expect((await put(agreeing)).body.value).toMatchObject(agreeing);
 });
 
 it('reads a value as null if its upgrade fails', async () => {

@@ -4,6 +4,9 @@
  * An upgrade is declared for each field. One function for the whole value could not translate an update, which has only some fields.
  * A renamed field stays stored under its former name. Old and new replicas then write the same field, so neither hides the other's
  * updates, and no backfill is needed.
+ *
+ * While the schema has both names, a value has both, and code that edits a copy of it changes only one. The value therefore also
+ * carries what was read (`AS_READ`), which shows the edited name. The stored item could not show it, because it may have changed.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { z } from 'zod';
@@ -15,10 +18,17 @@ export type Upgrade<Input = Fields> = { readonly [Name in keyof Input]?: string 
 type Fields = Readonly<Record<string, unknown>>;
 export type Upgraded = { readonly value?: z.ZodType; readonly upgrade?: Upgrade | undefined };
 
+/** The field in which a value with both names has their content as it was read, by the former name. It is never stored. */
+export const AS_READ = '_asRead';
+
 const isFields = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
 const hasField = ({ value }: Upgraded, name: string): boolean => Object.hasOwn((value as z.ZodObject).shape, name);
 const renamesOf = ({ upgrade = {} }: Upgraded): [name: string, former: string][] =>
   Object.entries(upgrade).filter((entry): entry is [string, string] => typeof entry[1] === 'string');
+
+/** Returns the former names that the schema still has. */
+export const aliasesOf = (list: Upgraded): string[] =>
+  renamesOf(list).flatMap(([, former]) => (hasField(list, former) ? former : []));
 
 /** @throws InvariantViolation */
 export function requireValidUpgrade(name: string, list: Upgraded): void {
@@ -55,18 +65,28 @@ export function upgradedValue(list: Upgraded, stored: unknown): unknown {
   return completed(list, value);
 }
 
+/** Adds `AS_READ` to the output of the schema, if that has a field under both names. */
+export function withAsRead(list: Upgraded, output: unknown): unknown {
+  if (!isFields(output)) return output;
+  const read = aliasesOf(list).flatMap((former) =>
+    output[former] === undefined ? [] : [[former, structuredClone(output[former])]],
+  );
+  return read.length === 0 ? output : { ...output, [AS_READ]: Object.fromEntries(read) };
+}
+
 /**
  * Returns the fields of an update under their current names.
  * @throws TriptychError REQUEST_INVALID
  */
 export function upgradedFields(list: Upgraded, sent: unknown): unknown {
   if (list.upgrade === undefined || !isFields(sent)) return sent;
-  const fields = { ...sent };
+  const { [AS_READ]: read, ...fields }: Record<string, unknown> = sent;
   for (const [name, former] of renamesOf(list)) {
     delete fields[former];
-    if (sent[former] === undefined) continue;
-    // The sender has read both and edited one, and nothing shows which.
-    if (sent[name] !== undefined && !isDeepStrictEqual(sent[name], sent[former]))
+    const isEdited = (field: string): boolean =>
+      sent[field] !== undefined && !isDeepStrictEqual(sent[field], Object(read)[former]);
+    if (!isEdited(former)) continue;
+    if (isEdited(name) && !isDeepStrictEqual(sent[name], sent[former]))
       throw new TriptychError(
         'REQUEST_INVALID',
         `${former} is the former name of ${name}, and their values differ: send only one`,
@@ -107,7 +127,7 @@ function completed({ upgrade = {} }: Upgraded, value: Fields): Fields {
 export function storedForm(list: Upgraded, output: unknown): unknown {
   if (list.upgrade === undefined || !isFields(output)) return output;
   const formers = new Map(renamesOf(list));
-  const isAlias = (name: string): boolean => formers.values().some((former) => former === name);
+  const isAlias = (name: string): boolean => name === AS_READ || formers.values().some((former) => former === name);
   const fields = Object.entries(output).filter(([name]) => !isAlias(name));
   return Object.fromEntries(fields.map(([name, field]) => [formers.get(name) ?? name, field]));
 }

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { checkJsonDepth, LIST_VALUE_MAX_BYTES, TriptychError } from '@app/contracts';
 import { parsed } from '../client/call-steps.js';
 import type { ListDeclaration } from './list-declaration.js';
-import { storedForm, upgradedInput, upgradedValue } from './list-upgrade.js';
+import { storedForm, upgradedInput, upgradedValue, withAsRead } from './list-upgrade.js';
 import { requireLossless } from './lossless-value.js';
 
 const VERSION = 1;
@@ -35,7 +35,8 @@ export function decodeValue({ list }: ListDeclaration, bytes: Uint8Array, onUnre
     const stored: unknown = JSON.parse(json);
     const { success, data } = list.value.safeParse(list.upgrade === undefined ? stored : upgradedValue(list, stored));
     // An omitted value is stored as null.
-    if (bytes[0] === VERSION && (success || stored === null)) return data ?? null;
+    if (bytes[0] === VERSION && (success || stored === null))
+      return (list.upgrade === undefined ? data : withAsRead(list, data)) ?? null;
   } catch {
     // Reported below.
   }
