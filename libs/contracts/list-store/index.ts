@@ -37,6 +37,7 @@ export {
   batchItems,
   isUncertainBatch,
   pendingBatch,
+  REQUEST_HASH_BYTES,
   requestHashOf,
   requireValues,
   resumedState,

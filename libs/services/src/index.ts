@@ -75,3 +75,4 @@ export { type RegistryStatistics, ServiceRegistry, type ServiceStatistics } from
 export { overWire } from './transports/over-wire.js';
 export { type Connection, isTransport, type Transport, type TransportEnvironment } from './transports/transport.js';
 export type { CallScope, ScopedContext } from './client/call-scope.js';
+export { DATES_WRITES } from './lists/write-date.js';

@@ -1,11 +1,14 @@
 import { firstValueFrom, lastValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
+import { FakeServices } from '@app/films/testing';
+import type { PendingBatch } from '@app/list-store';
 import { eraseUser } from '@app/privacy';
-import { AS_SERVICE, clientOf, defineList } from '@app/services';
+import { AS_SERVICE, clientOf, defineList, storedList } from '@app/services';
 import { systemClock, systemRandom } from '@app/time';
 import { listApplication } from '../../../../apps/gateway/src/testing/list-application.js';
 import { StoreConnection } from '../store/store-connection.js';
+import { ServicesModule } from '../services/services.module.js';
 import { ListsModule } from './lists.module.js';
 import type { RouteWrite, WriteHook } from './write-hook.js';
 
@@ -47,6 +50,43 @@ describe.each([{}, { expireAfterMs: 30 * DAY_MS }])('in a list with the limits %
     await merge({ a: day(-28), c: day(-20), d: day(-3) });
     await firstValueFrom(inbox.update({ user, item: 'c', fields: value, date: day(-10) }, AS_SERVICE));
     expect(await dates()).toEqual({ a: day(-25), b: day(0), c: day(-10), d: day(-3) });
+  });
+
+  it('a write skips an item with a later date, also when a batch is retried', async () => {
+    const { inbox, fakes, set } = await start(limits);
+    await set('new', day(-1));
+    await set('old', day(-9));
+    const [read, date] = [{ isRead: true }, day(-5)];
+    const newer = { item: 'new', value, writtenAt: day(-1) };
+    for (const write$ of [
+      inbox.set({ user, item: 'new', value: read, date, position: 'last' }, AS_SERVICE),
+      inbox.update({ user, item: 'new', fields: read, date }, AS_SERVICE),
+    ])
+      expect((await firstValueFrom(write$)).entry).toEqual(newer);
+    await expect(firstValueFrom(inbox.set({ user, item: 'new', value, date, expected: null }, AS_SERVICE))).rejects.toMatchObject(
+      { code: 'PRECONDITION_FAILED' },
+    );
+    const add = ['new', 'old', 'absent'].map((item) => ({ item, value: read, date }));
+    const merge = (pending?: PendingBatch) =>
+      firstValueFrom(inbox.writeAll({ user, add, ...(pending && { pending }) }, AS_SERVICE));
+    fakes.store.loseNextReply(true);
+    const { pending } = await merge().then(
+      () => expect.unreachable(),
+      (error: { pending: PendingBatch }) => error,
+    );
+    const merged = [newer, ...['old', 'absent'].map((item) => ({ item, value: read, writtenAt: date }))];
+    expect((await merge(pending)).results).toEqual(
+      merged.map((entry, at) => ({ item: entry.item, result: at < 2 ? 'present' : 'added', entry })),
+    );
+    expect((await firstValueFrom(inbox.all({ user }, AS_SERVICE))).items).toEqual(merged);
+  });
+
+  it('a slow clock of the application does not take a date for one in the future', async () => {
+    const fakes = new FakeServices(systemClock);
+    const slow = Object.assign(Object.create(systemClock), { wallMs: () => Date.now() - DAY_MS });
+    const list = storedList(defineList('seen', { kind: 'set', ...limits }), fakes.store, slow);
+    const date = new Date(Date.now() - 60_000).toISOString();
+    expect((await firstValueFrom(list.add({ user, item: 'a', date }, fakes.context()))).entry.writtenAt).toBe(date);
   });
 
   it('an update keeps the date if the code or the hook says so', async () => {
@@ -102,6 +142,17 @@ it('dated items neither evict newer ones nor live longer, and a device cannot gi
     .put('/v1/users/ann/inbox/a')
     .send({ value, date: day(0) })
     .expect(400);
+});
+
+it('a custom implementation gets no dated write', async () => {
+  class Seen extends clientOf(defineList('seen', { kind: 'set' })) {}
+  const useValue = { ...storedList(Seen.declaration, new FakeServices(systemClock).store, systemClock) };
+  const seen = (await listApplication(ServicesModule.forFeature({ service: Seen, useValue }))).app.get(Seen);
+  const item = { item: 'a', date: day(-1) };
+  for (const write$ of [seen.add({ user, ...item }, AS_SERVICE), seen.writeAll({ user, add: [item] }, AS_SERVICE)])
+    await expect(firstValueFrom<unknown>(write$)).rejects.toMatchObject({ code: 'REQUEST_INVALID' });
+  await firstValueFrom(seen.add({ user, item: 'b' }, AS_SERVICE));
+  expect((await firstValueFrom(seen.all({ user }, AS_SERVICE))).items).toMatchObject([{ item: 'b' }]);
 });
 
 it('a backfill renews nothing: the same items are evicted, and expire', async () => {

@@ -9,7 +9,14 @@ import {
 } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { assert } from '@app/contracts';
-import { clientOf, isListDeclaration, type ListDeclaration, type ServiceDeclaration, storedList } from '@app/services';
+import {
+  clientOf,
+  DATES_WRITES,
+  isListDeclaration,
+  type ListDeclaration,
+  type ServiceDeclaration,
+  storedList,
+} from '@app/services';
 import type { Clock } from '@app/time';
 import { AccessControl, isOpen } from '../access/access-control.js';
 import { forKnownCallers, SERVES_SHARED_LIST, type SharedListPolicy } from '../access/shared-lists.js';
@@ -145,7 +152,7 @@ export class ListsModule {
           const limits = servedLimits(connection, clock, service.declaration) ?? undefined;
           const stored = storedList(service.declaration, connection.store, clock, onUnreadable, limits) as object;
           const list = identityOf(connection, service.declaration).guard(stored);
-          return connection.hostList?.(service.declaration, list) ?? list;
+          return Object.assign(connection.hostList?.(service.declaration, list) ?? list, { [DATES_WRITES]: true });
         },
       }),
     );

@@ -39,6 +39,8 @@ const WRITE_TIME_SHARE = 0.97;
 
 export interface ProtectedService {
   readonly name: string;
+  /** The implementation or its transport, as it was registered. */
+  readonly source: object;
   readonly implementation: Readonly<Record<string, (request: unknown, context: CallContext) => unknown>>;
   readonly protection: ServiceProtection;
   /** The name of the transport, or `local`. */
@@ -236,7 +238,8 @@ export class ClientMethod {
 
   #invoke(request: unknown, context: CallContext): Observable<unknown> {
     const { implementation } = this.service;
-    const { substitute } = this.method;
+    const { substitute, requireOf } = this.method;
+    requireOf?.(request, this.service.source);
     const call = (name: string, sent: unknown, given: CallContext): Observable<unknown> =>
       inCallerContext(observableOf(implementation[name]!(sent, given)));
     if (substitute === undefined) return call(this.name, request, context);

@@ -68,7 +68,7 @@ export class ServiceRegistry {
     const protection = new ServiceProtection(name, policy, this.#budget, this.environment);
     const transport = isTransport(source) ? source.transport : 'local';
     const accessCheck = this.environment.accessCheckOf?.(declaration);
-    const service = { name, implementation, protection, transport, accessCheck, needsScope };
+    const service = { name, source, implementation, protection, transport, accessCheck, needsScope };
     const methods = methodsOf(declaration).map(([key, method]) => {
       const isImplemented = typeof implementation[key] === 'function' || method.substitute !== undefined;
       assert(isImplemented, `the implementation of the service ${name} lacks the method ${key}`);

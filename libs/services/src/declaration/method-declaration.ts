@@ -103,6 +103,8 @@ export interface MethodDeclaration<Request = any, Reply = any, RequestInput = Re
   readonly followsDeadline?: true;
   /** @internal Marks a read whose reply may not fit in one message. The client of a remote service always calls its `substitute`. */
   readonly isPaged?: true;
+  /** @internal Throws if the implementation, as it was registered, cannot serve the request. */
+  readonly requireOf?: (request: unknown, source: object) => void;
   /** @internal Marks a batch or a clear of `row`, and returns the items that identify its retry token. */
   readonly itemsOf?: (request: any) => BatchItems;
 }

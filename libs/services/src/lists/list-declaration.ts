@@ -16,6 +16,7 @@ import { LIST_NAMES, listMethods } from './list-methods.js';
 import type { MapService, SetService, UpdatableMapService } from './list-service.js';
 import { requireValidUpgrade, type Upgrade } from './list-upgrade.js';
 import { wholeList } from './whole-list.js';
+import { requireDating } from './write-date.js';
 
 export interface ListOptions {
   /** Whether the list belongs to a group instead of a user. It then needs a policy in `ListsModule.forFeature`. Default: false. */
@@ -109,12 +110,14 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
   assert(!updatable || kind === 'map', `the list ${name} is updatable, so it must be a map`);
   if (updatable) requireIndependentFields(name, value!);
   const { add, set, update, lookup, ...others } = listMethods(LIST_NAMES, (user) => listRow({ name, list }, user));
+  const dated = { requireOf: requireDating };
   const methods = {
     ...others,
+    writeAll: { ...others.writeAll, ...dated },
     all: { ...others.page, substitute: wholeList, isPaged: true as const },
     lookup: { ...lookup, request: Lookup },
-    ...(kind === 'set' ? { add } : { set }),
-    ...(updatable && { update }),
+    ...(kind === 'set' ? { add: { ...add, ...dated } } : { set: { ...set, ...dated } }),
+    ...(updatable && { update: { ...update, ...dated } }),
   };
   // The store client hedges, because it can choose another replica.
   return { ...defineService<unknown>(name, methods, { hedge: false }), list };

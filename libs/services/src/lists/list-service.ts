@@ -71,7 +71,7 @@ export type WholeList<Value> = ReplyMetadata & { readonly items: readonly ListEn
 // An interface would need a public name, or a user's exported list class would not compile with `declaration`.
 type Dated = {
   /**
-   * The item's new `writtenAt`, in ISO 8601, unless it already has a later one. Fails with REQUEST_CONFLICT if the owner has been
+   * The item's new `writtenAt`, in ISO 8601. An item with a later one stays as it is. Fails with REQUEST_CONFLICT if the owner has been
    * erased since. In a batch, give it for every item or for none. Default: now.
    */
   readonly date?: string | undefined;

@@ -1,8 +1,9 @@
 /** The format of a declared list, and the wait for its table. */
-import { catchError, concatMap, defer, type Observable } from 'rxjs';
+import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
 import { pause } from '@app/circuit';
 import { type CallContext, ID_PATTERN, type Operation, TriptychError } from '@app/contracts';
-import { fixedLimits, limitedStore, type LimitSource } from '@app/retention';
+import type { ListStore } from '@app/list-store';
+import { AgreedTime, fixedLimits, limitedStore, type LimitSource } from '@app/retention';
 import type { Clock } from '@app/time';
 import { isoOf } from './written-at.js';
 import { listCalls, type ListFormat, type RowStore } from './list-calls.js';
@@ -12,7 +13,7 @@ import { type FieldsUpdate, LIST_NAMES } from './list-methods.js';
 import type { ListEntry } from './list-service.js';
 import { decodeValue, encodeValue } from './list-value.js';
 import { wholeList } from './whole-list.js';
-import { datingStore, isDated } from './write-date.js';
+import { datingStore, type DatingTime, isDated } from './write-date.js';
 
 /** A cluster rejects requests for about half a second while it activates the tables of declared lists, on their first use. */
 const ACTIVATION = { retries: 6, pauseMs: 200 };
@@ -48,6 +49,12 @@ export function storedList<S>(
     }),
   };
   const limited = limitedStore(store, limits, clock);
+  const { retention } = store as ListStore;
+  const agreed = retention && new AgreedTime(retention, clock);
+  const time: DatingTime = {
+    wallMs: () => clock.wallMs(),
+    now: () => agreed?.read().pipe(map(({ latestMs }) => latestMs)) ?? of(Math.floor(clock.wallMs())),
+  };
   const callsOver = (rows: RowStore) => {
     const stored = listCalls(format, rows);
     return { ...stored, all: wholeList.bind(null, stored) };
@@ -58,7 +65,7 @@ export function storedList<S>(
     (request: never, context: CallContext) =>
       onceActive(
         defer((): Observable<unknown> => {
-          const dating = isDated(method, request) && datingStore(limited, method, request, clock.wallMs());
+          const dating = isDated(method, request) && datingStore(limited, method, request, time);
           return (dating ? callsOver(dating) : calls)[method](request, context);
         }),
         clock,
