@@ -8,8 +8,12 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { StoreNodeState } from '@app/admin-api';
+import { KEEP_DATE, type Operation, serviceContext, zoneId } from '@app/contracts';
 import { checkHistory } from '@app/history';
-import { SeededRandom } from '@app/time';
+import { objectIn, setOf, updateOf } from '@app/list-store/testing';
+import { connectListStore, whenReady } from '@app/store-client';
+import { SeededRandom, systemClock } from '@app/time';
+import { firstValueFrom } from 'rxjs';
 import supertest from 'supertest';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
@@ -224,6 +228,23 @@ describe.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))("the former rele
     await devices.readAll('afterwards', 'QUORUM');
     expect(checkHistory(devices.operations), `seed ${seed}`).toEqual([]);
     await finish(list, unfinished);
+  });
+
+  it("reject an update that keeps its date, without effect, while the store nodes are the former release's", async () => {
+    const seeds = plan.processes.filter(({ role }) => role === 'store');
+    const connection = connectListStore({ seeds, clusterId: identity.clusterId, nodeName: 'test', zone: zoneId('zone-a') });
+    onTestFinished(() => connection.close());
+    await whenReady(connection, START_TIMEOUT_MS);
+    const row = { table: 'user-maps', row: 'ann:inbox', level: 'QUORUM' } as const;
+    const context = () => serviceContext('test', systemClock.monotonicMs() + 10_000);
+    const write = (operation: Operation, refreshAtMs: number) =>
+      firstValueFrom(connection.store.write({ ...row, item: 'a', operation, refreshAtMs }, context()));
+    // The first of each activates its feature.
+    for (const operation of [setOf({ count: 0 }), updateOf({ count: 1 })])
+      await eventually(() => write(operation, 1_000).then(Boolean, () => false), START_TIMEOUT_MS, 'the item is written');
+    await expect(write(updateOf({ count: 2 }), KEEP_DATE)).rejects.toThrow('later release than 0.4.0');
+    const [item] = (await firstValueFrom(connection.store.get({ ...row, items: ['a'] }, context()))).items;
+    expect(objectIn(item!)).toEqual({ count: 1 });
   });
 
   it(

@@ -59,6 +59,23 @@ export const CONDITION_MUTANTS: readonly Mutant[] = [
     test: '[F54]',
   },
   {
+    name: 'abandoned-decree-stays-open',
+    breaks: 'F54: an abandoned conditional write keeps the two-second guarantee',
+    file: VOTES,
+    find: 'const FINISH_AFTER_MS = WRITE_BUDGET.relayAfterMs;\n/** While no quorum is reachable, each attempt to finish a decree costs a disk sync. */\nconst FINISH_AGAIN_MAX_MS = 4_000;',
+    replace: 'const [FINISH_AFTER_MS, FINISH_AGAIN_MAX_MS] = [8_000, 8_000];',
+    foundBy: 'test/simulation/mutants/abandoned-condition-seeds.ts',
+  },
+  {
+    name: 'damaged-row-votes',
+    breaks: 'F52: a replica whose row is damaged abstains',
+    file: VOTES,
+    find: 'row.isDamaged || !mayVote(key)',
+    replace: 'false',
+    foundBy: SPEC,
+    test: 'damaged does not vote',
+  },
+  {
     name: 'lost-dot-is-not-reused',
     breaks: 'F55: the dot of a delta that has lost is reused',
     file: WRITES,

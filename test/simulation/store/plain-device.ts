@@ -1,7 +1,8 @@
 /**
  * A device that ignores all tokens, as curl and generated clients do. It has a list of its own, and adds and removes one film in
  * turn. After it abandons a write, it may repeat the write through another gateway. One request timeout later it does the
- * opposite, and then leaves that film alone, so that no further write can hide a late one.
+ * opposite, and then leaves that film alone, so that no further write can hide a late one. If the cluster decides conditional writes,
+ * its first attempts have a condition that always holds. The later writes have none, so they do not finish an open decree (F54).
  */
 import type { Observable } from 'rxjs';
 import { type CallContext, type Operation as StoreOperation, type TriptychError, writeTimeoutMs } from '@app/contracts';
@@ -55,7 +56,7 @@ export class PlainDevice {
   #act(kind: Kind): void {
     const { world } = this;
     const film = FILMS[this.#filmIndex % FILMS.length]!;
-    this.#write(kind, film, (outcome) => {
+    this.#write(kind, film, world.profile.hasConditions === true, (outcome) => {
       if (outcome === 'acknowledged') this.#isPresent = kind !== 'remove';
       if (outcome === 'unknown') {
         this.#filmIndex++;
@@ -83,12 +84,12 @@ export class PlainDevice {
   /** Sends a write, as a new operation each time, until one is acknowledged or three have failed. */
   #insist(kind: Kind, film: string, then: () => void, triesLeft = 3): void {
     if (!this.world.isHarming) return;
-    this.#write(kind, film, (outcome) =>
+    this.#write(kind, film, false, (outcome) =>
       outcome === 'acknowledged' || triesLeft === 1 ? then() : this.#insist(kind, film, then, triesLeft - 1),
     );
   }
 
-  #write(kind: Kind, film: string, ended: (outcome: Operation['outcome']) => void): void {
+  #write(kind: Kind, film: string, isConditional: boolean, ended: (outcome: Operation['outcome']) => void): void {
     const { world, user } = this;
     const { random, history, profile } = world;
     const value = `${user}/${++this.#lastValue}`;
@@ -116,7 +117,10 @@ export class PlainDevice {
       ({ store }, context): Observable<unknown> => {
         if (isClear) return store.clear(row, context);
         if (isBatch) return store.writeAll({ ...row, ...(kind === 'add' ? { add: [item] } : { remove: [film] }) }, context);
-        return store.write({ ...row, item: film, operation: operations[kind] }, context);
+        return store.write(
+          { ...row, item: film, operation: operations[kind], ...(isConditional && { condition: () => true }) },
+          context,
+        );
       },
       (outcome) => {
         world.count(`plain ${isClear ? 'clear' : isBatch ? 'batch' : kind}: ${outcome}`);

@@ -116,6 +116,9 @@ export const FOLLOWERS: SimulationOptions = { ...LIMITS, hasLimits: false, hasFo
 /** Additional devices contend for a few items with conditional writes. */
 export const CONDITIONS: SimulationOptions = { ...LIMITS, hasLimits: false, hasConditions: true, deviceCount: 1 };
 
+/** The abandoned writes are conditional. */
+export const ABANDONED_CONDITIONS: SimulationOptions = { ...ABANDONED, ...CONDITIONS };
+
 /** The lists begin with hundreds of actors. An abridged token does not always notice a restore, so there is none. */
 export const AGED: SimulationOptions = { earlierStarts: AGED_STARTS, hasBackups: false, olderRelease: 'none' };
 
