@@ -179,6 +179,8 @@ const CLIENT_INTERNALS =
   'atMs|draw|isKept|isLocked|isOnce|keyOf|listen|newId|nowMs|onChange|onFailure|onStep|onToken|received|retryMs|settle|' +
   'triesMax|begin|erased|record|report|idle|take|edit|isPartial|isWaiting|asked|clock|known|plan|skip|abandoned|keep|listener|' +
   'callAndStore|hasChanges|offlineBase|partialCopy|wholeCopy|readQueued|queued|remote|copy|shape|singles|' +
+  'isUnordered|conditionalList|removalsAtFront|checks|hasOrder|unansweredCount|stopListening|rankById|sendsAges|failedOn|checkItem|canStream|' +
+  'downloaded|mayIgnoreVersion|followedAt|knowsOrder|firstStep|rejectList|setValid|invalidate|targetOf|afterStep|' +
   'answered|board|flight|forget|latest|learn|machine|methods|noun|parts|running|times|failure|failures|leave)$';
 
 /**

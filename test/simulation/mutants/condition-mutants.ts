@@ -67,7 +67,7 @@ export const CONDITION_MUTANTS: readonly Mutant[] = [
     foundBy: 'test/simulation/mutants/abandoned-condition-seeds.ts',
   },
   {
-    name: 'damaged-row-votes',
+    name: 'damaged-row-votes-on-decree',
     breaks: 'F52: a replica whose row is damaged abstains',
     file: VOTES,
     find: 'row.isDamaged || !mayVote(key)',

@@ -10,7 +10,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'adds-at-once-forget-each-other',
     breaks: 'T3: adds that are on their way count towards the limit of a list',
     file: 'libs/store/src/node/replication/delta-preparation.ts',
-    find: '.itemCount - this.#promised.count(key, items);',
+    find: '.itemCount - this.promised.count(key, items);',
     replace: '.itemCount;',
     foundBy: 'libs/store/src/node/rows/promised-adds.spec.ts',
   },
