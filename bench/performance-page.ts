@@ -15,6 +15,7 @@ export const SECTIONS = {
   scaling: 'Adding hosts',
   workers: 'Workers',
   home: 'Home pages',
+  'conditional-writes': 'Conditional writes',
   housekeeping: 'Background work',
   'retention-sweep': 'Retention sweep',
   'large-node': 'Large nodes',

@@ -14,6 +14,7 @@ import { agedRows } from './aged-rows.js';
 import type { Bench } from './bench.js';
 import { type BenchOptions, benchOptions, SIZE_OPTIONS } from './bench-size.js';
 import { cachedLists } from './cached-lists.js';
+import { conditionalWrites } from './conditional-writes.js';
 import { diskPerFavorite } from './disk-per-favorite.js';
 import { duet } from './duet/duet.js';
 import { followers } from './followers.js';
@@ -43,6 +44,7 @@ const PUBLISHED: Readonly<Record<keyof typeof SECTIONS, Part>> = {
   scaling,
   workers,
   home: homePages,
+  'conditional-writes': conditionalWrites,
   housekeeping,
   'retention-sweep': retentionSweep,
   'large-node': largeNode,
