@@ -30,6 +30,7 @@ export class DirectObservable<T> extends Observable<T> {
 export class Share {
   readonly #rowPeriod: number;
   readonly #queuePeriod: number;
+  #isReleased = false;
 
   constructor(
     readonly cost: number,
@@ -41,6 +42,8 @@ export class Share {
   }
 
   release(isInSameRound: boolean): void {
+    if (this.#isReleased) return;
+    this.#isReleased = true;
     const spent = isInSameRound ? this.cost : 0;
     this.row.release(this.cost, this.#rowPeriod, spent);
     this.queue?.release(this.cost, this.#queuePeriod, spent);
@@ -68,6 +71,8 @@ export class RunningCall<T> extends Subscriber<T> {
     this.share = null;
     if (share !== null && step === 'prepare' && (reply as { delta?: unknown }).delta !== null) {
       if (row.prepared.push(share) > PREPARED_MAX) row.prepared.shift();
+      // A write whose condition is false has no COMMIT, so its share would block the row until it expires.
+      if ((reply as { found?: unknown }).found !== undefined) share.release(this.isBeginning);
     } else if (share !== null) {
       if (step === 'read' || step === 'watch') row.valuesCost = costOfValues(reply as object);
       share.release(this.isBeginning);

@@ -71,6 +71,14 @@ it('a COMMIT takes the place of its PREPARE, and the two count as one call', () 
   expect(tenants.usage().calls).toMatchObject([{ application: 'book-shop', list: 'wishes', calls: 3, delayed: 2 }]);
 });
 
+it('the PREPARE of a conditional write, which may have no COMMIT, does not delay its row', () => {
+  const { timers, events, call } = scene();
+  call('prepare', { reply$: of({ delta: new Uint8Array(1), found: { item: null } }) });
+  call('prepare');
+  timers.advance(2);
+  expect(events).toEqual(['prepare', 'prepare']);
+});
+
 it('a write that never ends delays its row for 100 ms of idle time, and neither reads nor other applications', () => {
   const { timers, events, call } = scene();
   call('commit');
