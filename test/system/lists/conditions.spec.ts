@@ -54,7 +54,7 @@ describe.each(HOSTS)('on %s', (kind) => {
     await http.put('/v1/users/ann/pantry/tea').send({ value: 0 }).expect(200);
     const before = await tagOf();
     await http.patch(RICE).set('if-match', before).send({ position: 'last' }).expect(200);
-    await http.delete(RICE).set('if-match', before).expect(412);
+    expect((await http.delete(RICE).set('if-match', before)).status).toBe(412);
     await http
       .delete(RICE)
       .set('if-match', await tagOf())

@@ -324,7 +324,7 @@ describe('a later change by another device', () => {
     async (fault) => {
       const films = 'abcdefghijklmnopqrstuvwxy';
       const { world, tv, reconnect, list, told } = await offline({}, films);
-      await world.settle(Promise.all([...films].map((film) => tv.client.favorites.remove(film))));
+      await world.settle(Promise.all(films.split('').map((film) => tv.client.favorites.remove(film))));
       const times = new Set<number>();
       tv.onWrite = ({ path }) => {
         times.add(world.clock.monotonicMs());
