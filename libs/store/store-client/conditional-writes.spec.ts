@@ -5,7 +5,6 @@ import { type Item, nodeId, type Operation, STORED_TABLES, type TriptychError, W
 import { objectIn, setOf, upsertOf } from '@app/list-store/testing';
 import { decodeDelta, decodeProposal, FORMAT_9_FEATURE } from '@app/store';
 import { TestCluster, type TestClusterOptions, testRegions } from '@app/store/testing';
-import { IDENTITY_FILE } from '../src/node/storage/data-directory.js';
 import { clientOf } from './testing/client-of-cluster.js';
 import { ClusterTransport } from './testing/cluster-transport.js';
 
@@ -317,7 +316,7 @@ describe('an upgraded cluster', () => {
       cluster.start('a1');
       cluster.advance(10_000);
       const formatOf = (name: string): number => {
-        const { bytes, length } = cluster.disk(name).read(IDENTITY_FILE);
+        const { bytes, length } = cluster.disk(name).read('identity.json');
         return JSON.parse(Buffer.from(bytes).toString('utf8', 0, length)).format;
       };
       return new Set(cluster.nodes.map(formatOf));
