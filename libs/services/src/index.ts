@@ -23,7 +23,7 @@ export {
   type WithItem,
 } from './lists/list-methods.js';
 export { encodeFields, fieldsSchema } from './lists/list-fields.js';
-export { upgradedFields, upgradedInput } from './lists/list-upgrade.js';
+export { aliasesOf, AS_READ, upgradedFields, upgradedInput, upgradedValue } from './lists/list-upgrade.js';
 export { describeList } from './lists/list-description.js';
 export { encodeValue, storedJson } from './lists/list-value.js';
 export { requireLossless } from './lists/lossless-value.js';
@@ -75,3 +75,4 @@ export { type RegistryStatistics, ServiceRegistry, type ServiceStatistics } from
 export { overWire } from './transports/over-wire.js';
 export { type Connection, isTransport, type Transport, type TransportEnvironment } from './transports/transport.js';
 export type { CallScope, ScopedContext } from './client/call-scope.js';
+export { DATES_WRITES } from './lists/write-date.js';
