@@ -5,7 +5,11 @@
  *
  * The stream only tells which items to read, because it comes from one replica. Even if it shows this run's last write, it may lack an
  * earlier move by another device. If reads have no positions, a new stream supplies them. It starts from a state that is at least as
- * recent as those reads, and resumes from the previous download if it can.
+ * recent as those reads, and resumes from the previous download if it can. That is the case with 0.4.0 and with a custom
+ * service. The list is then downloaded again only if that stream cannot resume, or has nothing to report.
+ *
+ * In a list with limits, all queued items are first read once. A change that the user makes during the run can cause one more download,
+ * if the stream is not current when the change is checked: only the whole list shows an item that was added and removed again.
  */
 import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';

@@ -6,6 +6,10 @@
  * exactly what the session has seen. Otherwise, the read relies on `forgotten`. Recognition needs a guess of which operations are
  * the latest, but a wrong guess only fails to match.
  *
+ * After a restore, a fingerprint reveals lost writes only until the row has had more writes than it lost (`exceeds`). Later
+ * responses lack `token-ahead=yes`. From about 550 actors, the same holds for the basis in a retry token, except for the versions
+ * that its write replaces (`withShortBasis`).
+ *
  * The fingerprint is the item name of a pending dot, the anchor, which `context` holds too. This keeps the layout that 0.4.0 reads.
  * A node of 0.4.0 relies on `forgotten`, and its read drops the pending dot, because the row has seen it. A gateway of 0.4.0 may
  * discard `context` with its later writes, so a fingerprint counts only while its anchor is still there.
