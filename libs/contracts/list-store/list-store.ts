@@ -26,6 +26,7 @@ import type {
   WatchRequest,
   ZoneId,
 } from '@app/contracts';
+import type { OwnerIndex } from './owner-index.js';
 
 /** A request for one row. A level that the engine does not support fails with LEVEL_NOT_ALLOWED. */
 export interface ListStoreRequest extends RowRequest {
@@ -260,6 +261,8 @@ export interface Retention {
 export interface ListStore {
   /** @internal Absent if the engine does not support lists with limits. */
   readonly retention?: Retention | undefined;
+  /** @internal Absent if the engine does not support indexed lists. */
+  readonly ownerIndex?: OwnerIndex | undefined;
   /**
    * @internal Emits whenever the rows should be read again at QUORUM. The value tells whether their next change will be hinted too.
    * Until the first `true`, and after a `false`, the caller must poll, as it must if this method is absent. Never fails. Use it
@@ -314,7 +317,7 @@ export interface ListStore {
   watch(request: WatchRequest, context: CallContext): Observable<RowEvent>;
 }
 
-type Method = Exclude<keyof ListStore, 'retention' | 'hints'>;
+type Method = Exclude<keyof ListStore, 'retention' | 'ownerIndex' | 'hints'>;
 
 const METHODS: Readonly<Record<Method, null>> = {
   write: null,

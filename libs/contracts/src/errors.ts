@@ -147,6 +147,11 @@ export const ERRORS = {
    */
   WATCH_LIMIT: { applied: 'no', breaker: 'ignores', about: 'node' },
   /**
+   * The index of the list is still being built, or an operator has not created it (Cassandra only). Action: Retry later, or do
+   * what the message says.
+   */
+  INDEX_NOT_READY: { applied: 'no', breaker: 'ignores', about: 'quorum' },
+  /**
    * The membership change is not possible; see its [reason code](docs/reference/errors.md#reason-codes). Action: Wait for the
    * running change, or request a different one.
    */

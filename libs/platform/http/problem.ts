@@ -51,6 +51,7 @@ export const PROBLEMS: Readonly<Record<ErrorCode, ProblemKind>> = {
   STORE_FAILED: { status: 503, title: 'The store failed' },
   STORE_DRAINING: { status: 503, title: 'Draining' },
   WATCH_LIMIT: { status: 503, title: 'Too many subscribers' },
+  INDEX_NOT_READY: { status: 503, title: 'The index of the list is not ready' },
   MEMBERSHIP_REFUSED: { status: 409, title: 'Membership change rejected' },
   WIRE_UNREACHABLE: { status: 503, title: 'The store is not reachable' },
   WIRE_CONNECTION_LOST: { status: 503, title: 'The connection to the store was lost' },

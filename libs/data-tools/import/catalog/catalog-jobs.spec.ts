@@ -311,7 +311,8 @@ describe('an import', () => {
           : store[method](request, context),
       );
     const target = new Proxy(store, {
-      get: (_, name: Exclude<keyof ListStore, 'retention' | 'hints'>) => (name === method ? call : store[name]?.bind(store)),
+      get: (_, name: Exclude<keyof ListStore, 'retention' | 'ownerIndex' | 'hints'>) =>
+        name === method ? call : store[name]?.bind(store),
     });
     bench.ports = { ...bench.ports, target };
     let isOver = false;
@@ -337,7 +338,7 @@ describe('an import', () => {
       const bench = await prepared();
       let writesLeft = failures;
       const target = new Proxy(bench.store, {
-        get: (store, name: Exclude<keyof ListStore, 'retention' | 'hints'>) =>
+        get: (store, name: Exclude<keyof ListStore, 'retention' | 'ownerIndex' | 'hints'>) =>
           /^(write|addAll|clear)/.test(name) && writesLeft-- <= 0
             ? () => throwError(() => new TriptychError('STORE_VALUE_TOO_LARGE', 'injected'))
             : store[name]?.bind(store),

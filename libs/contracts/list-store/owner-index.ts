@@ -1,0 +1,48 @@
+/**
+ * What an engine provides to find the rows of a declared list that hold an item. Each replica indexes its own rows, so the index
+ * yields only candidates: two replicas can agree on a row that has lost the item. The caller confirms each with a quorum read.
+ *
+ * Source: Cassandra's storage-attached indexes (CEP-7).
+ */
+import type { Observable } from 'rxjs';
+import type { CallContext } from '@app/contracts';
+import type { ItemCount } from './list-store.js';
+
+/** The rows `USER:LIST` or `GROUP@LIST` of a table of declared lists. */
+export interface IndexedList {
+  readonly table: string;
+  /** The name under which the list is stored. */
+  readonly list: string;
+}
+
+export interface IndexedItem extends IndexedList {
+  readonly item: string;
+}
+
+export interface CandidatesRequest extends IndexedItem {
+  /** The most rows that the page may have, at least 1. */
+  readonly limit: number;
+  /** `next` of the previous page. */
+  readonly after?: string | undefined;
+}
+
+/** A page can be short or empty and still have `next`. */
+export interface CandidatePage {
+  /** Row names, in the engine's stable order. No name appears twice in the pages of one query. */
+  readonly rows: readonly string[];
+  /** An opaque cursor that works through any client of the store. Absent on the last page. */
+  readonly next?: string;
+}
+
+export interface OwnerIndex {
+  /** Declares that the list's rows are indexed, and completes once the declaration is durable. It can be repeated at any time. */
+  declare(list: IndexedList, context: CallContext): Observable<void>;
+  /**
+   * Returns rows that may hold the item. Within a region, the pages include every row whose add was acknowledged at QUORUM before
+   * the first page was requested, and that still has the item. Fails with INDEX_NOT_READY until the index is complete, with
+   * CURSOR_INVALID if `after` is not a cursor of this engine, and otherwise like `ListStore.list`. No error names a row.
+   */
+  candidates(request: CandidatesRequest, context: CallContext): Observable<CandidatePage>;
+  /** Estimates the number of rows that hold the item. Fails with INDEX_NOT_READY or STORE_QUORUM_UNAVAILABLE. */
+  estimate(request: IndexedItem, context: CallContext): Observable<ItemCount>;
+}
