@@ -12,6 +12,7 @@ export { checkJsonDepth } from './json-depth.js';
 export { jsonErrorPosition, parseJson } from './json-text.js';
 export { KEEP_DATE, refreshOf } from './refresh-date.js';
 export { replacesItem } from './replaces-item.js';
+export * from './index-messages.js';
 export * from './store-messages.js';
 export * from './stored-tables.js';
 export { isSystemFile } from './system-files.js';

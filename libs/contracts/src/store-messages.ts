@@ -430,6 +430,8 @@ export const PATTERNS = {
   ring: 'store.ring',
   count: 'store.count',
   scan: 'store.scan',
+  declareIndex: 'store.declare-index',
+  owners: 'store.owners',
   journal: 'store.journal',
   watch: 'store.watch',
   wait: 'store.wait',

@@ -31,6 +31,8 @@ export {
 export { ByteReader } from './core/codec/byte-reader.js';
 export { ByteWriter } from './core/codec/byte-writer.js';
 export { decodeProposal, isProposal, laneOf } from './core/conditions/decree.js';
+export { indexName, indexOfRow } from './core/row/owner-entries.js';
+export { indexNotReady } from './node/owners/list-owners.js';
 export { FORMAT_9_FEATURE } from './core/membership/features.js';
 export { followedBy } from './core/row/superseded-dots.js';
 export { decodeDelta, type Delta, encodeDelta, isCell } from './core/row/delta.js';

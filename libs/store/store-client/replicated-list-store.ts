@@ -38,6 +38,7 @@ import {
   type ListStore,
   type ListStoreRequest,
   MemoryBudget,
+  type OwnerIndex,
   type Retention,
   type RowEvent,
   type TableScan,
@@ -55,6 +56,7 @@ import { clearRow } from './clear-row.js';
 import { ConditionalWrites } from './conditional-writes.js';
 import { gatherCount } from './count-gather.js';
 import type { NodeHealth } from './node-health.js';
+import { OwnerGather } from './owner-gather.js';
 import { asItIs, type AttemptStats, type Phase, ReplicaCalls, type ReplicatedListStoreOptions } from './replica-calls.js';
 import { clockProbes, evict, withChanged } from './retention.js';
 import type { RingView } from './ring-view.js';
@@ -76,6 +78,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
     evict: (request, context) => evict(this.#batchCalls, request, context),
   };
   /** @internal */
+  readonly ownerIndex: OwnerIndex;
+  /** @internal */
   readonly changes: ChangeFeed;
   /** @internal */
   readonly hints = (rows: readonly RowKey[]): Observable<boolean> => this.#calls.hints.ofRows(rows);
@@ -90,6 +94,15 @@ export class ReplicatedListStore implements ListStore, TableScan {
     this.health = calls.health;
     this.#conditional = new ConditionalWrites(calls, options.clock);
     this.changes = new JournalFeed(() => this.ring.ring, options.transport, options.clock, calls.hints);
+    this.ownerIndex = new OwnerGather({
+      ring() {
+        if (calls.ring.ring === null) throw ringUnknown();
+        return calls.ring.ring;
+      },
+      preferred: (ring) => calls.order(ring, ring.reply.members, calls.phases.commit.needed),
+      transport: options.transport,
+      clock: options.clock,
+    });
     this.#batchCalls = {
       list: (request, context) => this.list(request, context),
       get: (request, context) => this.get(request, context),

@@ -86,15 +86,12 @@ function merged(
   table: string,
   isEmpty: ReturnType<typeof emptyOnQuorum> | undefined,
 ): TableScanReply {
-  const ends = replies.flatMap(({ lookedTo }) =>
-    lookedTo === null ? [] : { key: lookedTo, token: tokenOf(lookedTo.table, lookedTo.row) },
-  );
-  const end = ends.length === 0 ? null : ends.reduce((first, other) => (isBefore(other, first) ? other : first));
+  const end = pageEnd(replies.map(({ lookedTo }) => lookedTo));
   const copies = replies.flatMap(({ node, rows }) => rows.map((copy) => ({ ...copy, node })));
   const [rows, skipped]: [ScannedRow[], ScannedRow[]] = [[], []];
   for (const [row, own] of Map.groupBy(copies, (copy) => copy.row)) {
     const key = { table, row };
-    if (end !== null && isBefore(end, { key, token: tokenOf(table, row) })) continue;
+    if (end !== null && isBefore(end, placed(key))) continue;
     // The version combines the digests of all replicas. If they differ, a repair will follow and change the version again.
     const digests = new Set(own.map(({ digest }) => Buffer.from(digest).toString('base64')));
     (isEmpty?.(key, own) === true ? skipped : rows).push({ row, version: [...digests].sort().join() });
@@ -107,8 +104,16 @@ interface PlacedKey {
   readonly token: Token;
 }
 
+export const placed = (key: RowKey): PlacedKey => ({ key, token: tokenOf(key.table, key.row) });
+
+/** Returns the earliest row at which a node's page ends, or null if no node has further rows. */
+export function pageEnd(lookedTo: readonly (RowKey | null)[]): PlacedKey | null {
+  const ends = lookedTo.flatMap((key) => (key === null ? [] : placed(key)));
+  return ends.length === 0 ? null : ends.reduce((first, other) => (isBefore(other, first) ? other : first));
+}
+
 /** Compares rows in the order that nodes use: by token, and by name in the rare case of a collision. */
-function isBefore(a: PlacedKey, b: PlacedKey): boolean {
+export function isBefore(a: PlacedKey, b: PlacedKey): boolean {
   if (a.token !== b.token) return a.token < b.token;
   return Buffer.compare(Buffer.from(`${a.key.table}\0${a.key.row}`), Buffer.from(`${b.key.table}\0${b.key.row}`)) < 0;
 }

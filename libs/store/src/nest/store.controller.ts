@@ -6,8 +6,11 @@ import {
   type CountRequest,
   type GetReply,
   type GetRequest,
+  type IndexRequest,
   type JournalPartReply,
   type JournalRequest,
+  type OwnersReply,
+  type OwnersRequest,
   PATTERNS,
   type PrepareAllReply,
   type PrepareBatchReply,
@@ -53,6 +56,16 @@ export class StoreController {
   @MessagePattern(PATTERNS.journal)
   journal(@Payload() request: JournalRequest, @Ctx() { call, peer }: WireContext): Observable<JournalPartReply[]> {
     return this.messages.journal(request, call, peer);
+  }
+
+  @MessagePattern(PATTERNS.declareIndex)
+  declareIndex(@Payload() request: IndexRequest, @Ctx() { call, peer }: WireContext): Observable<null> {
+    return this.messages.declareIndex(request, call, peer);
+  }
+
+  @MessagePattern(PATTERNS.owners)
+  owners(@Payload() request: OwnersRequest, @Ctx() { call, peer }: WireContext): Observable<OwnersReply> {
+    return this.messages.owners(request, call, peer);
   }
 
   @MessagePattern(PATTERNS.prepareBatch)

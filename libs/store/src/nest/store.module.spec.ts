@@ -108,6 +108,8 @@ describe('every message', () => {
     get: { ...KEY, items: [item] },
     watch: KEY,
     count: { table: KEY.table, item },
+    declareIndex: { table: 'user-sets', list: 'wishes' },
+    owners: { table: 'user-sets', list: 'wishes', item, limit: 1, epoch: 1 },
     journal: { table: KEY.table, suffix: '', follower: 'sql', parts: [] },
     prepare: { ...KEY, item, operation: { kind: 'add', value } },
     prepareBatch: { ...KEY, add: [{ item, value }], remove: [] },
@@ -174,7 +176,7 @@ describe('every message', () => {
     const { running, send, outcomesFor } = await served();
     running.tenants.setLimits(new Map([['shop', { callsPerSecond: 0.001 }]]));
     await firstValueFrom(send('count', application(KEY.table)));
-    expect(await outcomesFor(application(KEY.table))).toEqual({
+    expect(await outcomesFor(application(KEY.table, 'wishes'))).toEqual({
       ...all('TOO_MANY_REQUESTS'),
       ...all('ACCESS_DENIED', ['scan', 'restore', 'backup', 'peer', 'region']),
       ...all('served', ['ring', 'wait']),

@@ -8,7 +8,14 @@ import { map, NEVER, type Observable } from 'rxjs';
 import type { CallContext, ListReply, ListRequest, NodeId, RowKey } from '@app/contracts';
 import { TokenBucket, type TokenBucketPolicy } from '@app/time';
 import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
-import { featuresKnown, featuresOnDemand, FORMAT_9_FEATURE, isTableInUse, UPDATES_FEATURE } from '../core/membership/features.js';
+import {
+  featuresKnown,
+  featuresOnDemand,
+  FORMAT_9_FEATURE,
+  indexesIn,
+  isTableInUse,
+  UPDATES_FEATURE,
+} from '../core/membership/features.js';
 import { regionTagOf } from '../core/regions/region-tag.js';
 import { RowHasher } from '../core/row/row-header.js';
 import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
@@ -53,6 +60,8 @@ import type { StoreNodeOptions } from './store-node-options.js';
 import { BackgroundScheduler } from './background/background-scheduler.js';
 import { RowListings } from './walk/row-listings.js';
 import { TableWalker } from './walk/table-walker.js';
+import { IndexedLists } from './owners/indexed-lists.js';
+import { IndexUpkeep } from './owners/index-upkeep.js';
 import { Containment, isContained } from './containment.js';
 
 /** At most one read in twenty is hedged. The burst covers the reads that go to a slow replica before the snitch demotes it. */
@@ -122,6 +131,7 @@ export function baseLayer(options: StoreNodeOptions, upcalls: Upcalls): BaseLaye
 interface MembershipLayer extends BaseLayer {
   readonly members: ClusterMembers;
   readonly inactiveTables: ReadonlySet<string>;
+  readonly indexes: IndexedLists;
   /** Returns whether a known table is active. If the table is inactive and activates on first use, starts its activation. */
   readonly requestTable: (table: string) => boolean;
   /** Returns whether one of the DELTA_FEATURES is active. If not, starts its activation. */
@@ -132,12 +142,14 @@ export function membershipLayer(below: BaseLayer): MembershipLayer {
   const { options, upcalls, scheduler, tables, calls } = below;
   const { view, engine, transport, clock, random } = options;
   const inactiveTables = new Set(tables.keys());
+  const indexes = new IndexedLists(engine);
   const applyMembership = (): void => {
     const { membership } = view;
     if (membership !== null) {
       const zones = membership.members.map(({ zone }) => zone);
       scheduler.takeTurnsWith(zones, view.zone);
       options.onMembers?.();
+      indexes.declared(indexesIn(membership.features));
     }
     for (const table of tables.values()) if (isTableInUse(table, membership?.features ?? [])) inactiveTables.delete(table.name);
   };
@@ -172,7 +184,7 @@ export function membershipLayer(below: BaseLayer): MembershipLayer {
     members.demandFeatures([UPDATES_FEATURE, feature]);
     return false;
   };
-  return { ...below, members, inactiveTables, requestTable, requestUpdates };
+  return { ...below, members, inactiveTables, indexes, requestTable, requestUpdates };
 }
 
 /** This node's rows, their hash tree and counts, and the rebuilding of damaged rows. */
@@ -188,6 +200,7 @@ interface RowLayer extends MembershipLayer {
   readonly rebuild: RowRebuild;
   readonly summary: RowSummary;
   readonly listings: RowListings;
+  readonly indexUpkeep: IndexUpkeep;
   /** The common ports of the components that exchange rows with peers. */
   readonly rowPorts: RowPeerPorts &
     Pick<StoreNodeOptions, 'view'> &
@@ -213,10 +226,13 @@ export function rowLayer(below: MembershipLayer): RowLayer {
     options.inlineRowBytes,
     containment,
     admission,
+    below.indexes,
   );
   const walker = new TableWalker({ engine, scheduler, clock, contain: containment.contain });
   const rowPorts = { view, rows, clock, scheduler, walker, ask: calls.ask, hasTable };
   const listings = new RowListings({ ...rowPorts, hasher, hasVoteForAll: upcalls.hasVoteForAll });
+  const hasRoom = (): boolean => room.level === 'ok' && !admission.isReadOnly;
+  const indexUpkeep = new IndexUpkeep({ ...rowPorts, engine, lists: below.indexes, hasRoom });
   const votes = new DecreeVotes({
     ...rowPorts,
     engine,
@@ -257,6 +273,7 @@ export function rowLayer(below: MembershipLayer): RowLayer {
     rebuild,
     summary,
     listings,
+    indexUpkeep,
     rowPorts,
   };
 }
@@ -431,11 +448,13 @@ function createScrubber(below: RecoveryLayer, handoff: HintedHandoff): Scrubber 
       isReplica: (key) => view.placementOf(key) !== null,
       indexesRewritten: (key) => summary.damaged(key),
       dropHint: (recordKey) => handoff.dropDamaged(recordKey),
+      indexes: below.indexes,
       rewriteNodeRecords: () => {
         members.rewriteRecords();
         slotSync.rewriteRecord();
         witness.rewriteRecords();
         below.votes.rewriteRecords();
+        below.indexes.save();
         if (view.membership?.regions !== undefined) roundTimes.rewriteRecord();
         dropLastBackupIfDamaged(engine);
       },

@@ -84,7 +84,10 @@ export function startParts(options: StoreNodeOptions, list: ListRows): NodeParts
       rows.rebuild.damaged(key);
       rows.summary.damaged(key);
     },
-    onRowQuarantined: (key) => rows.summary.damaged(key),
+    onRowQuarantined(key) {
+      rows.summary.damaged(key);
+      rows.indexes.doubt(key);
+    },
     onHintDropped: (target) => repair.antiEntropy.compareSoon(target),
     onDecreeOverdue: (key, decree) => requests.coordinator.conditions.finish(key, decree),
   };
@@ -136,6 +139,7 @@ export function statsOf(parts: NodeParts): StoreNodeStats {
     antiEntropy: parts.antiEntropy.stats(),
     scrub: parts.scrubber.stats(),
     summary: parts.summary.stats(),
+    indexes: parts.indexUpkeep.status(),
     slotSync: parts.slotSync.stats(),
     witness: parts.witness.stats(),
     membership: parts.members.status(),
@@ -163,6 +167,7 @@ export function stopParts(parts: NodeParts): void {
   parts.detector.stop();
   parts.antiEntropy.stop();
   parts.summary.stop();
+  parts.indexUpkeep.stop();
   parts.handoff.stop();
   parts.confirmations.stop();
   parts.relay.stop();

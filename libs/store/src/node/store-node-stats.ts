@@ -8,6 +8,7 @@ import type { MembershipStatus } from './membership/cluster-members.js';
 import type { FailureDetectorStats, PeerStatus } from './membership/failure-detector.js';
 import type { HintStats } from './replication/hinted-handoff.js';
 import type { PeerLatency } from './replication/latency-tracker.js';
+import type { IndexStatus } from './owners/index-upkeep.js';
 import type { RegionsStatus } from './regions/region-parts.js';
 import type { RowReleaseStats } from './membership/row-release.js';
 import type { SummaryStats } from './summary/row-summary.js';
@@ -31,6 +32,8 @@ export interface StoreNodeStats {
   readonly antiEntropy: AntiEntropyStats;
   readonly scrub: ScrubStats;
   readonly summary: SummaryStats;
+  /** @internal */
+  readonly indexes: readonly IndexStatus[];
   readonly slotSync: SlotSyncStats;
   readonly witness: WitnessStats;
   readonly membership: MembershipStatus;

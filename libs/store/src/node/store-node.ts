@@ -16,11 +16,14 @@ import type {
   GetReply,
   GetRequest,
   HeldRow,
+  IndexRequest,
   JournalPartReply,
   JournalRequest,
   ListReply,
   ListRequest,
   NodeId,
+  OwnersReply,
+  OwnersRequest,
   PrepareAllReply,
   PrepareBatchReply,
   PrepareBatchRequest,
@@ -48,6 +51,9 @@ import type { StoreNodeOptions } from './store-node-options.js';
 import type { StoreNodeStats } from './store-node-stats.js';
 import type { ClusterMembers } from './membership/cluster-members.js';
 import type { RegionParts } from './regions/region-parts.js';
+import type { ChangeAnswer } from './membership/member-changes.js';
+import { declareIndex, withoutIndex } from './owners/declare-index.js';
+import { listOwners } from './owners/list-owners.js';
 import { heldRow } from './rows/held-row.js';
 import type { ClientCall } from './replication/client-call.js';
 import { isFenced } from './replication/peer-calls.js';
@@ -66,8 +72,10 @@ import {
   checkContext,
   checkCount,
   checkGet,
+  checkIndex,
   checkJournal,
   checkList,
+  checkOwners,
   checkPrepare,
   checkPrepareAll,
   checkPrepareBatch,
@@ -237,6 +245,24 @@ export class StoreNode {
   /** Emits a page of local rows, which it reads in the background. Fails with STORE_NOT_SYNCED if a slot may be missing rows. */
   scan = (request: ScanRequest): Observable<ScanReply> => invalid(request, checkScan) ?? this.#parts.listings.scan(request);
 
+  /** Makes the cluster index a list. Fails with INDEX_NOT_READY if the members cannot agree on that yet. @internal */
+  declareIndex = (request: IndexRequest, by: string): Observable<null> =>
+    invalid(request, checkIndex) ??
+    // A new epoch would interrupt a restore.
+    this.#rejection({ table: request.table, row: '' }, false) ??
+    declareIndex(this.members, request, by, this.options.clock.wallMs());
+
+  /** Ends the index of a list on every node. @internal */
+  dropIndex(list: string, by: string, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
+    this.members.amend((now) => withoutIndex(now, list, by, this.options.clock.wallMs()), timeoutMs, settle);
+  }
+
+  /** Emits a page of the local rows that may hold an item (list-owners.ts). @internal */
+  owners = (request: OwnersRequest): Observable<OwnersReply> =>
+    invalid(request, checkOwners) ??
+    this.#rejection({ table: request.table, row: '' }, true) ??
+    this.#whenKnown(() => listOwners(this.#parts, request));
+
   /** Reads this node's journal of a list (change-journals.ts). @internal */
   journal = (request: JournalRequest, application: string | null = null): Observable<JournalPartReply[]> =>
     invalid(request, checkJournal) ??
@@ -323,6 +349,11 @@ export class StoreNode {
   /** Discards the hints that name a removed item. Calls `done` unless the storage fails. */
   discardObsoleteHints(done: () => void): void {
     this.#parts.handoff.discard((key, delta) => isObsoleteHint(this.#parts.rows, key, delta), done);
+  }
+
+  /** Deletes the index entries that damage has left behind. Calls `done` unless the storage fails. @internal */
+  removeOrphans(done: () => void): void {
+    this.#parts.indexUpkeep.removeOrphans(done);
   }
 
   onSynced(listener: () => void): Cancel {

@@ -11,6 +11,7 @@ export type WorkKind =
   | 'rebuild'
   | 'copy'
   | 'release'
+  | 'index'
   | 'scan'
   | 'sweep'
   | 'regions'

@@ -48,6 +48,16 @@ it('lets an application read the record of limits, and only add to it for a list
   );
 });
 
+it('lets a reader find the owners in its lists, and only a writer declare an index', () => {
+  const caller = callerWith({ read: ['wishes'], write: ['cart'] });
+  const send = (pattern: string, list: string) => () => checkRights(pattern, { table: 'user-sets', list }, caller);
+  for (const allowed of [send('store.owners', 'wishes'), send('store.owners', 'cart'), send('store.declare-index', 'cart')])
+    expect(allowed).not.toThrow();
+  expect(send('store.owners', 'notes')).toThrow('does not allow it to read');
+  expect(send('store.declare-index', 'wishes')).toThrow('does not allow it to write');
+  for (const list of ['notes:cart', 'favorites']) expect(send('store.owners', list)).toThrow('must name a declared list');
+});
+
 it("lets a reader follow only its lists, and use only its own followers' progress", () => {
   const send = (pattern: string, payload: object) => () =>
     checkRights(pattern, payload, callerWith({ read: ['wishes'], write: [] }));

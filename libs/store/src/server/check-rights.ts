@@ -5,6 +5,7 @@
 import {
   applicationOfReplica,
   DECLARED_LIST_TABLES,
+  type IndexRequest,
   isBuiltInList,
   type JournalRequest,
   type GetRequest,
@@ -26,7 +27,7 @@ import type { SystemRowOf } from '../core/row/system-rows.js';
 import type { WaitingCaller } from '../node/rows/waiting-calls.js';
 import { rethrowViolation } from '../node/store-error.js';
 import { checkItem, checkRowKey } from '../node/input/fields.js';
-import { checkJournal } from '../node/input/client-requests.js';
+import { checkIndex, checkJournal } from '../node/input/client-requests.js';
 
 interface Caller {
   readonly rights: ListRights;
@@ -53,6 +54,13 @@ export function checkRights(pattern: string, payload: unknown, caller: Caller): 
       const request = payload as JournalRequest;
       checkJournal(request);
       return checkRow(caller, 'read', { table: request.table, row: `any${request.suffix}` });
+    }
+    case PATTERNS.declareIndex:
+    case PATTERNS.owners: {
+      const request = payload as IndexRequest;
+      checkIndex(request);
+      // An index makes every write of the list cost more, so a reader may not declare one.
+      return requireList(caller.rights, pattern === PATTERNS.owners ? 'read' : 'write', request.list);
     }
     case PATTERNS.watch:
       return checkRow(caller, 'read', payload as RowKey);

@@ -267,12 +267,12 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
   const purges = new PurgeRounds({
     engine,
     clock,
-    discardHints: (done) => node.discardObsoleteHints(done),
+    discardHints: (done) => node.discardObsoleteHints(() => node.removeOrphans(done)),
     history: readPurges(directory),
     save: (history) => writePurges(directory, history),
     stagger: systemRandom.fraction(),
   });
-  for (const kind of ['hints', 'checkpoint', 'purge'] as const) node.scheduler.watchLag(kind, purges.lag);
+  for (const kind of ['hints', 'index', 'checkpoint', 'purge'] as const) node.scheduler.watchLag(kind, purges.lag);
   const reserve =
     engine.space &&
     new DiskReserve({
@@ -367,6 +367,7 @@ const closed = (engine: StorageEngine): Promise<void> =>
 const CHANGES_STATE: ReadonlySet<string> = new Set([
   PATTERNS.commit,
   PATTERNS.commitAll,
+  PATTERNS.declareIndex,
   PATTERNS.peer,
   PATTERNS.region,
   PATTERNS.restore,

@@ -69,6 +69,8 @@ function fill(cluster: TestCluster): void {
       while (codeOf(prepare) === 'STORE_TABLE_UNKNOWN') cluster.clock.advance(500);
       cluster.run(node.commit({ ...key, delta: prepare().delta! }, cluster.context()));
     }
+  cluster.run(cluster.node('a1').declareIndex({ table: 'user-maps', list: 'cart' }, 'test'));
+  cluster.clock.advance(1_000);
 }
 
 /** Returns the patterns that had a successful call. */

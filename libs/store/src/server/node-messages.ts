@@ -17,9 +17,12 @@ import {
   type CountRequest,
   type GetReply,
   type GetRequest,
+  type IndexRequest,
   type JournalPartReply,
   type JournalRequest,
   type ListReply,
+  type OwnersReply,
+  type OwnersRequest,
   PATTERNS,
   type PrepareAllReply,
   type PrepareBatchReply,
@@ -40,7 +43,7 @@ import { decodeRegionRequest, encodeRegionReply } from '../adapters/region-messa
 import type { ServedBackups } from '../adapters/served-backups.js';
 import type { NodeRestoreState } from '../core/backup/restore-messages.js';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
-import { checkJournal } from '../node/input/client-requests.js';
+import { checkIndex, checkJournal, checkOwners } from '../node/input/client-requests.js';
 import { tableUnknown } from '../node/rows/row-records.js';
 import type { Demand } from '../node/rows/row-watch.js';
 import { trustedCaller } from '../node/rows/waiting-calls.js';
@@ -51,7 +54,7 @@ import { checkRole } from './check-role.js';
 import { PeerMessageCounts } from './peer-message-counts.js';
 import { registerList } from './register-list.js';
 import { saveProgress } from './save-progress.js';
-import { CALL_KINDS, type CallKind, JOURNAL_CALL } from './sharing/call-costs.js';
+import { CALL_KINDS, type CallKind, INDEX_CALL, JOURNAL_CALL } from './sharing/call-costs.js';
 import type { Tenants } from './sharing/tenants.js';
 
 type MessageName = keyof typeof PATTERNS;
@@ -112,6 +115,18 @@ export class NodeMessages {
     const call = { table: request.table, row: `any${request.suffix}`, parts: request.parts };
     const application = peer.rights ? applicationOfReplica(peer.name) : null;
     return this.#admit(JOURNAL_CALL, call, context, peer, () => this.node.journal(request, application));
+  }
+
+  declareIndex(request: IndexRequest, context: CallContext, peer: Peer): Observable<null> {
+    checkIndex(request);
+    const call = { table: request.table, row: `any:${request.list}`, limit: 0 };
+    return this.#admit(INDEX_CALL, call, context, peer, () => this.node.declareIndex(request, peer.name));
+  }
+
+  owners(request: OwnersRequest, context: CallContext, peer: Peer): Observable<OwnersReply> {
+    checkOwners(request);
+    const call = { table: request.table, row: `any:${request.list}`, limit: request.limit };
+    return this.#admit(INDEX_CALL, call, context, peer, () => this.node.owners(request));
   }
 
   prepare(payload: unknown, context: CallContext, peer: Peer): Observable<PrepareReply> {

@@ -14,3 +14,4 @@ export { encoded, extremeOf } from './extremes.js';
 export { SHORT_CONTEXT_ACTORS } from '../core/causality/abridged-context.js';
 export { knob, withKnobs } from '../core/knob.js';
 export { JOURNALS_BYTES } from '../node/rows/change-journals.js';
+export { entriesAt, entryKeysAt, indexErrors } from './index-errors.js';

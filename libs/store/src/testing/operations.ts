@@ -9,7 +9,9 @@ import {
   type CountRequest,
   type GetRequest,
   InvariantViolation,
+  type IndexRequest,
   type JournalRequest,
+  type OwnersRequest,
   type ListRequest,
   type Operation,
   PATTERNS,
@@ -87,6 +89,10 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
       return of(node.count(payload as CountRequest));
     case PATTERNS.scan:
       return node.scan(payload as ScanRequest);
+    case PATTERNS.declareIndex:
+      return node.declareIndex(payload as IndexRequest, 'test');
+    case PATTERNS.owners:
+      return node.owners(payload as OwnersRequest);
     case PATTERNS.journal:
       return node.journal(payload as JournalRequest);
     case PATTERNS.watch:

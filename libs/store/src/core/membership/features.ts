@@ -22,9 +22,23 @@ export const UPSERTS_FEATURE = 'upserts';
 
 /**
  * Data format 9: the votes on conditional writes (node/conditions). A new cluster has it from the start, and an upgraded one gets it
- * only from its operator. Everything that this release adds to the format belongs to this one feature.
+ * only from its operator.
  */
 export const FORMAT_9_FEATURE = 'data format 9';
+
+/** Data format 10: the indexes of owners (node/owners). Activated only by the first index. */
+export const INDEXES_FEATURE = 'data format 10';
+
+const INDEX_PREFIX = 'index ';
+
+/** The membership lists each index as a feature. Unlike the others, such a feature can end. */
+export const indexFeature = (index: string): string => `${INDEX_PREFIX}${index}`;
+
+export const indexesIn = (features: readonly string[] = []): string[] =>
+  features.flatMap((feature) => (feature.startsWith(INDEX_PREFIX) ? feature.slice(INDEX_PREFIX.length) : []));
+
+/** Returns the feature that a release must support in order to use an active one. */
+export const supportNeededFor = (feature: string): string => (feature.startsWith(INDEX_PREFIX) ? INDEXES_FEATURE : feature);
 
 /** The features that add a kind of delta. */
 export const DELTA_FEATURES: readonly string[] = [UPDATES_FEATURE, UPSERTS_FEATURE];
@@ -34,7 +48,7 @@ export const featureOf = (delta: Delta): string | null =>
   hasFields(delta) ? (isUpdate(delta) ? UPDATES_FEATURE : UPSERTS_FEATURE) : null;
 
 /** Features of the store itself. Once a name has been released, its meaning must never change. */
-export const OWN_FEATURES: readonly string[] = [REGIONS_FEATURE, WORKERS_FEATURE, FORMAT_9_FEATURE];
+export const OWN_FEATURES: readonly string[] = [REGIONS_FEATURE, WORKERS_FEATURE, FORMAT_9_FEATURE, INDEXES_FEATURE];
 
 interface TableNames {
   readonly name: string;

@@ -117,7 +117,7 @@ export const isHeaderKey = (key: Uint8Array, { table, row }: RowKey): boolean =>
 export const isItemKey = (key: Uint8Array, { table, row }: RowKey): boolean => key[table.length + row.length + 2] === ITEM;
 
 /** Name prefixes of the node's internal records. Any other name indicates a corrupted key. */
-const OWN_RECORDS = ['epoch-', 'hint', 'membership', 'n\0', 'scrub', 't\0'];
+const OWN_RECORDS = ['epoch-', 'hint', 'membership', 'n\0', 'scrub', 't\0', 'x\0'];
 
 export function nodeKey(name: string): Uint8Array {
   const key = Buffer.from(`\0${name}`, 'latin1');
@@ -128,7 +128,7 @@ export function nodeKey(name: string): Uint8Array {
 export const isNodeKey = (key: Uint8Array): boolean =>
   key[0] === 0 && OWN_RECORDS.some((name) => latin1(key.subarray(1, 1 + name.length)) === name);
 
-/** Key ranges of the few records that a node needs at startup: all internal records except hints and the token index. */
+/** Key ranges of the few records that a node needs at startup: all internal records except hints and the indexes. */
 export const START_RECORDS = [
   { start: Uint8Array.of(0), end: nodeKey('hint\0') },
   { start: nodeKey('hint\x01'), end: nodeKey('t\0') },

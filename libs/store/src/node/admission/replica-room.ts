@@ -24,6 +24,7 @@ export class ReplicaRoom {
   /** Whether any node is at its reserve. */
   isShort = false;
   isSpent = false;
+  level: DiskLevel = 'ok';
   /** Counts the changes that have removed items from this replica. */
   removals = 0;
   /** The nodes at their reserve, each with the timer that repeats or forgets this. */
@@ -37,6 +38,7 @@ export class ReplicaRoom {
 
   setLevel(level: DiskLevel): void {
     const { view, clock } = this.ports;
+    this.level = level;
     this.isSpent = level === 'spent';
     if (hasRoom(level) !== this.#atReserve.has(view.self)) return;
     const tell = (): void => this.#tell(!hasRoom(level));

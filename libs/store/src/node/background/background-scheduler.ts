@@ -31,6 +31,8 @@ const POLICIES: Readonly<Record<WorkKind, Policy>> = {
   // Writing a page to the table takes as long again, outside the slice.
   copy: { share: 0.1 },
   release: { share: 0.05 },
+  // Inserting the entries takes longer than finding them, and happens outside the slice.
+  index: { share: 0.05 },
   scan: { share: 0.15 },
   sweep: { share: 0.12, takesTurns: true },
   regions: { share: 0.25 },

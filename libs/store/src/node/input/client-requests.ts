@@ -8,9 +8,11 @@ import {
   type CallContext,
   type CommitAllRequest,
   type CountRequest,
+  DECLARED_LIST_TABLES,
   type FieldChange,
   FOLLOWER_PARTS,
   type GetRequest,
+  type IndexRequest,
   isBuiltInList,
   ITEMS_AT_ONCE_MAX,
   type JournalPartRequest,
@@ -18,6 +20,8 @@ import {
   LIST_NAME_PATTERN,
   type ListRequest,
   type NewItem,
+  OWNERS_PAGE_MAX,
+  type OwnersRequest,
   PART_LEAVES,
   type Placement,
   POSITION_LENGTH_MAX,
@@ -43,6 +47,8 @@ export const LIST_LIMIT_MAX = 500;
 const SCAN_LIMIT_MAX = 1_000;
 const WHERE_MAX_CONDITIONS = 4;
 const NAME_MAX_LENGTH = 128;
+/** An owner and a list. */
+const CURSOR_ROW_MAX_LENGTH = 2 * NAME_MAX_LENGTH;
 const DIGEST_MAX_LENGTH = 24;
 
 /** The wire builds a valid context, but a process that embeds a node passes its own. */
@@ -168,6 +174,22 @@ export function checkScan(request: ScanRequest): void {
   check(isRange, `a scan needs integer slots with 0 <= fromSlot < toSlot <= ${SLOT_COUNT}`);
   check(isInteger(limit, 1, SCAN_LIMIT_MAX), `limit must be between 1 and ${SCAN_LIMIT_MAX}`);
   if (after != null) checkRowKey(after);
+}
+
+export function checkIndex(request: IndexRequest): void {
+  const isDeclared = (Object.values(DECLARED_LIST_TABLES) as string[]).includes(request?.table);
+  const isNamed = isDeclared && typeof request.list === 'string' && LIST_NAME_PATTERN.test(request.list);
+  check(isNamed && !isBuiltInList(request.list), 'a request must name a declared list');
+}
+
+export function checkOwners(request: OwnersRequest): void {
+  checkIndex(request);
+  const { table, item, after, limit, epoch } = request;
+  checkItem(item);
+  check(isInteger(limit, 1, OWNERS_PAGE_MAX), `limit must be between 1 and ${OWNERS_PAGE_MAX}`);
+  check(isInteger(epoch), 'a request must name an epoch');
+  if (after !== undefined)
+    check(isText(after, CURSOR_ROW_MAX_LENGTH) && isRowKey({ table, row: after }), 'the cursor is invalid');
 }
 
 export function checkJournal(request: JournalRequest): void {

@@ -11,15 +11,16 @@ import { TriptychError, type NodeId, type RingMember } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
 import type { ChangeStatus } from '../../core/membership/change-progress.js';
 import type { VoteAnswer } from '../../core/membership/epoch-vote.js';
+import { FORMAT_9_FEATURE } from '../../core/membership/features.js';
 import type { ChangeVerdict, HistoryEntry, MemberChange, Membership } from '../../core/membership/membership.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import type { MemberReply, MemberRequestBody, PeerMessage, PeerReply, SyncProgress } from '../../ports/transport.js';
 import { backgroundCall, type SendToPeer } from '../ask-peer.js';
+import { activateFeatures } from './activate-features.js';
 import { slotsGained, type ClusterView } from './cluster-view.js';
 import { EpochAgreement, type AskMember } from './epoch-agreement.js';
 import { EpochKeeper } from './epoch-keeper.js';
 import { FeatureActivation, type FeatureStatus } from './feature-activation.js';
-import { finishUpgrade } from './finish-upgrade.js';
 import { Gossip, type GossipStats } from './gossip.js';
 import { MemberChanges, type ChangeAnswer } from './member-changes.js';
 
@@ -157,8 +158,14 @@ export class ClusterMembers {
     this.#activation.findLacking(feature, settle);
   }
 
+  /** See FeatureActivation. */
+  lacking(feature: string): readonly NodeId[] {
+    return this.#activation.lacking(feature);
+  }
+
+  /** Activates data format 9 in an upgraded cluster. Only an operator asks for that, because it ends rollback. */
   finishUpgrade(by: string, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
-    finishUpgrade(this, { by, atMs: this.ports.clock.wallMs(), timeoutMs }, settle);
+    activateFeatures(this, [FORMAT_9_FEATURE], { by, atMs: this.ports.clock.wallMs(), timeoutMs }, settle);
   }
 
   cancelChange(timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {

@@ -23,7 +23,14 @@ import {
   type Vote,
   type VoteAnswer,
 } from '../../core/membership/epoch-vote.js';
-import { FORMAT_9_FEATURE, UPDATES_FEATURE, UPSERTS_FEATURE, WORKERS_FEATURE } from '../../core/membership/features.js';
+import {
+  FORMAT_9_FEATURE,
+  INDEXES_FEATURE,
+  supportNeededFor,
+  UPDATES_FEATURE,
+  UPSERTS_FEATURE,
+  WORKERS_FEATURE,
+} from '../../core/membership/features.js';
 import { allMembers, type Membership } from '../../core/membership/membership.js';
 import { decodeMembership, encodeMembership, membershipHash } from '../../core/membership/membership-record.js';
 import { nodeKey } from '../../core/row/row-keys.js';
@@ -31,6 +38,7 @@ import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { isPreferredFounding } from './preferred-founding.js';
 import {
   FORMAT_WITH_FEATURES,
+  FORMAT_WITH_INDEXES,
   FORMAT_WITH_REGIONS,
   FORMAT_WITH_UPDATES,
   FORMAT_WITH_UPSERTS,
@@ -198,7 +206,7 @@ export class EpochKeeper {
   }
 
   #unknownOf({ features = [] }: Membership): string[] {
-    return features.filter((feature) => this.ports.features?.includes(feature) !== true);
+    return features.filter((feature) => this.ports.features?.includes(supportNeededFor(feature)) !== true);
   }
 
   #endDoubtIfProven(): void {
@@ -245,6 +253,7 @@ export class EpochKeeper {
 }
 
 function formatFor({ features, regions }: Membership): number {
+  if (features?.includes(INDEXES_FEATURE) === true) return FORMAT_WITH_INDEXES;
   if (features?.includes(FORMAT_9_FEATURE) === true) return FORMAT_WITH_VOTES;
   if (features?.includes(UPSERTS_FEATURE) === true) return FORMAT_WITH_UPSERTS;
   if (features?.includes(UPDATES_FEATURE) === true) return FORMAT_WITH_UPDATES;

@@ -96,6 +96,12 @@ export class FeatureActivation {
     check();
   }
 
+  /** Returns the members that an inactive feature would wait for, as far as this node knows. */
+  lacking(feature: string): NodeId[] {
+    const { known } = this.ports.keeper;
+    return known === null || known.membership.features?.includes(feature) === true ? [] : this.#lacking(known, feature);
+  }
+
   status(): FeatureStatus {
     const {
       keeper: { known, unknownFeatures },

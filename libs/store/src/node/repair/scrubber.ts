@@ -17,6 +17,7 @@ import { type Cancel, type Clock, RateLimit } from '@app/time';
 import { decodeHint, hintKey, targetOf } from '../../core/hints/hint-record.js';
 import { LEAF_COUNT } from '../../core/merkle/merkle-tree.js';
 import { decodeDelta } from '../../core/row/delta.js';
+import { OWNER_ENTRIES } from '../../core/row/owner-entries.js';
 import { sameBytes } from '../../core/row/row-header.js';
 import { isNodeKey, nodeKey, ROWS_START, rowOfRecordKey, RowKeys } from '../../core/row/row-keys.js';
 import { rowOfTokenIndexKey, tokenIndexKey } from '../../core/row/token-index.js';
@@ -25,6 +26,8 @@ import { BACKGROUND_BURST_MS } from '../background/background-scheduler.js';
 import { RowCheck, type RowCheckPorts, type RowFinding } from './row-check.js';
 import { unlessCorrupt } from '../rows/row-records.js';
 import type { RowStore } from '../rows/row-store.js';
+import type { IndexedLists } from '../owners/indexed-lists.js';
+import { startsWith } from '../walk/prefix-page.js';
 import type { RowTree } from './row-tree.js';
 import {
   decodeScrubPosition,
@@ -70,6 +73,7 @@ export interface ScrubberPorts extends RowCheckPorts {
    */
   readonly rewriteNodeRecords: () => void;
   readonly dropHint: (recordKey: Uint8Array) => void;
+  readonly indexes?: Pick<IndexedLists, 'doubt' | 'entryDamaged' | 'rebuildAll'>;
 }
 
 /** Counts since the node started, except `passes`, which counts since the data directory was created. */
@@ -286,6 +290,7 @@ export class Scrubber {
     if (kind === 'hint') this.#checkHint(key, value);
     else if (kind === 'entry') this.#checkTokenEntry(key, value);
     else if (kind === 'stray') this.#drop([key]);
+    else if (value === null && kind === 'owner') this.ports.indexes?.entryDamaged(key);
     else if (value === null) {
       this.ports.rewriteNodeRecords();
       this.#at ??= this.#load();
@@ -315,6 +320,7 @@ export class Scrubber {
       rows.markDamaged(key);
     } else {
       this.#counts.indexesRepaired++;
+      this.ports.indexes?.doubt(key);
       rows.dropTokenEntry(entryKey, key, () => {});
     }
   }
@@ -324,11 +330,12 @@ export class Scrubber {
   }
 
   #drop(keys: readonly Uint8Array[]): void {
-    if (keys.length > 0)
-      this.ports.engine.write(
-        keys.map((key) => ({ key, value: null })),
-        () => {},
-      );
+    if (keys.length === 0) return;
+    this.ports.indexes?.rebuildAll();
+    this.ports.engine.write(
+      keys.map((key) => ({ key, value: null })),
+      () => {},
+    );
   }
 
   #checkLeaves(at: ScrubPosition): number {
@@ -408,14 +415,14 @@ export class Scrubber {
   }
 }
 
-const startsWith = (key: Uint8Array, prefix: Uint8Array): boolean => Buffer.compare(key.subarray(0, prefix.length), prefix) === 0;
 const HINTS = nodeKey('hint\0');
 const ENTRIES = nodeKey('t\0');
 
 /** Returns null for records that their owning component rewrites from memory. */
-function kindOfNodeRecord(key: Uint8Array): 'hint' | 'entry' | 'stray' | null {
+function kindOfNodeRecord(key: Uint8Array): 'hint' | 'entry' | 'owner' | 'stray' | null {
   if (startsWith(key, HINTS)) return 'hint';
   if (startsWith(key, ENTRIES)) return 'entry';
+  if (startsWith(key, OWNER_ENTRIES)) return 'owner';
   return isNodeKey(key) ? null : 'stray';
 }
 

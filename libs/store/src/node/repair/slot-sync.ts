@@ -164,8 +164,7 @@ export class SlotSync {
   hasVote(key: RowKey): boolean {
     if (!this.ports.isDirectoryKnown()) return false;
     if (this.#unsyncedCount === 0) return true;
-    const slot = this.#slots[slotOf(tokenOf(key.table, key.row))]!;
-    return slot === SYNCED || (slot === PERIODIC_UNSYNCED && !this.ports.wasPeriodic(key.table));
+    return this.#votesWith(this.#slots[slotOf(tokenOf(key.table, key.row))]!, key.table);
   }
 
   /** Returns whether this node has all writes to the row, except possibly the last periodic writes before an unclean stop. */
@@ -182,6 +181,20 @@ export class SlotSync {
     if (this.#unsyncedCount === 0) return true;
     for (let slot = 0; slot < slots.length; slot++) if (slots[slot] === 1 && this.#slots[slot] !== SYNCED) return false;
     return true;
+  }
+
+  /**
+   * Returns a mask with 1 for each slot in which this node has no vote for the table, or null if it has all its votes.
+   * @internal
+   */
+  slotsWithoutVote(table: string): Uint8Array | null {
+    if (!this.ports.isDirectoryKnown()) return new Uint8Array(SLOT_COUNT).fill(1);
+    if (this.waitingSlots === 0) return null;
+    return this.#slots.map((slot) => Number(!this.#votesWith(slot, table)));
+  }
+
+  #votesWith(slot: number, table: string): boolean {
+    return slot === SYNCED || (slot === PERIODIC_UNSYNCED && !this.ports.wasPeriodic(table));
   }
 
   get waitingSlots(): number {

@@ -18,6 +18,13 @@ export type Settle = (error?: Error) => void;
 /** 1 for each added item and -1 for each removed item, or the items of a new row, all of which were added. */
 export type ItemGains = ReadonlyMap<string, number> | InlineItems;
 
+/** Maintains the indexes of owners (node/owners). */
+export interface RowIndexer {
+  readonly hasIndexes: boolean;
+  /** @param isInDoubt whether the row may have held other items than `gains` and its earlier changes have told */
+  addEntries(batch: Mutation[], key: RowKey, gains: ItemGains, isInDoubt: boolean): void;
+}
+
 export interface Draft {
   header: RowHeader;
   inline: InlineItems | null;
@@ -37,6 +44,8 @@ export interface DraftChange {
   readonly onDurable?: () => void;
   /** Set for a row that arrives in bulk, so that it does not evict hot rows from the caches. */
   readonly isCold?: boolean;
+  /** Set for the deletion of a row that lacks some of its items. */
+  readonly hasLostItems?: boolean;
 }
 
 export class RowDrafts {
@@ -47,6 +56,7 @@ export class RowDrafts {
     private readonly engine: Pick<StorageEngine, 'write'>,
     private readonly durabilityOf: (table: string) => Durability,
     private readonly onDurable: (key: RowKey, before: RowHeader, after: RowHeader, change: DraftChange) => void,
+    private readonly indexer?: RowIndexer,
   ) {}
 
   get(key: RowKey): Draft | undefined {
@@ -72,6 +82,10 @@ export class RowDrafts {
    */
   write(key: RowKey, draft: Draft, header: RowHeader, batch: Mutation[], change: DraftChange, settle: Settle): void {
     const { items, inline, onDurable } = change;
+    const { indexer } = this;
+    // Every change of a row's items passes this point (F57).
+    if (indexer?.hasIndexes === true)
+      indexer.addEntries(batch, key, change.gains, header.isDamaged || change.hasLostItems === true);
     const waiting: Settle[] = [];
     const { damageCount, header: before } = draft;
     let error: Error | undefined;

@@ -272,7 +272,7 @@ export const rowDamaged = (key: RowKey): TriptychError =>
     row: key.row,
   });
 
-function requireIntact(bytes: Uint8Array | null): Uint8Array {
+export function requireIntact(bytes: Uint8Array | null): Uint8Array {
   if (bytes === null) throw new TriptychError('STORE_RECORD_CORRUPT', 'a record of the row fails its checksum');
   return bytes;
 }

@@ -36,7 +36,15 @@ import { failureOf } from '../store-error.js';
 import { RECENT_COUNT, RecentDeltas } from './recent-deltas.js';
 import { growthOfDeletion, itemBytesIn, type RecordGrowth } from './record-growth.js';
 import { RowBatch, type RowBatchPorts } from './row-batch.js';
-import { RowDrafts, writeRefused, type Draft, type ItemGains, type Settle } from './row-drafts.js';
+import {
+  RowDrafts,
+  writeRefused,
+  type Draft,
+  type DraftChange,
+  type ItemGains,
+  type RowIndexer,
+  type Settle,
+} from './row-drafts.js';
 import { RowDifferences } from './row-differences.js';
 import { FirstPageCache } from './first-page-cache.js';
 import { HeaderCache } from './header-cache.js';
@@ -94,9 +102,10 @@ export class RowStore {
     inlineRowBytes = INLINE_ROW_BYTES,
     private readonly containment = new Containment(),
     private readonly admission = ADMIT_ALL,
+    indexer?: RowIndexer,
   ) {
     this.#batchPorts = { hasher, siblingRuleOf, inlineRowBytes };
-    this.#drafts = new RowDrafts(engine, durabilityOf, (key, before, after, { gains, growth, isCold }) => {
+    const onDurable = (key: RowKey, before: RowHeader, after: RowHeader, { gains, growth, isCold }: DraftChange): void => {
       const id = rowId(key);
       if (isCold !== true || this.#headers.get(id) !== undefined) this.#headers.set(id, after);
       if (containment.quarantined.has(id)) return containment.quarantine(key);
@@ -107,7 +116,8 @@ export class RowStore {
         containment.contain(error);
         containment.quarantine(key);
       }
-    });
+    };
+    this.#drafts = new RowDrafts(engine, durabilityOf, onDurable, indexer);
     this.#records = new RowRecords(engine, siblingRuleOf, (key) => {
       const header = this.#headers.get(rowId(key));
       // A newly damaged row's header is cached before it is on disk, so it may not match the records yet.
@@ -318,6 +328,11 @@ export class RowStore {
     return showItem(this.latestVersions(key, item), this.siblingRuleOf(key.table));
   }
 
+  /** Whether the row's writes in flight leave it without the item. */
+  isBeingRemoved(key: RowKey, item: string): boolean {
+    return this.#drafts.get(key)?.items.get(item)?.some(isCell) === false;
+  }
+
   apply(key: RowKey, delta: Delta, settle: Settle): void {
     this.applyAll(key, [delta], settle);
   }
@@ -402,7 +417,8 @@ export class RowStore {
     assert(draft.items.size === 0, 'a draft without a write in flight holds no change');
     const batch: Mutation[] = [{ key: tokenIndexKey(key), value: null }, ...deletionOf(this.engine, key)];
     const growth = growthOfDeletion(this.engine, key);
-    this.#drafts.write(key, draft, EMPTY_HEADER, batch, { items, inline: InlineItems.NONE, gains, growth }, settle);
+    const hasLostItems = gains.size !== draft.header.itemCount;
+    this.#drafts.write(key, draft, EMPTY_HEADER, batch, { items, inline: InlineItems.NONE, gains, growth, hasLostItems }, settle);
   }
 
   /**

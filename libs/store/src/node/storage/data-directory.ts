@@ -28,6 +28,8 @@ export const FORMAT_WITH_UPDATES = 7;
 export const FORMAT_WITH_UPSERTS = 8;
 /** The format of a new cluster, and of an upgraded one once its operator has finished the upgrade. */
 export const FORMAT_WITH_VOTES = 9;
+/** The format written once a list has been indexed. */
+export const FORMAT_WITH_INDEXES = 10;
 const OLDEST_FORMAT = 1;
 /** A subdirectory that exists until a restore into the data directory is complete. */
 export const RESTORING = 'restoring';
@@ -135,10 +137,10 @@ function readIdentity(disk: Disk): Identity | null {
 }
 
 function checkOwner(found: Identity, owner: DirectoryOwner): void {
-  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_VOTES)) {
+  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_INDEXES)) {
     throw refused(
       'other-format',
-      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_VOTES}`,
+      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_INDEXES}`,
     );
   }
   if (found.clusterId !== owner.clusterId) {

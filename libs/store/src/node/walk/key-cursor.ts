@@ -6,7 +6,7 @@ import { MAX_KEY_BYTES, type StorageEngine } from '../../ports/storage-engine.js
 
 /** Each record costs this much, in addition to what its reader spends. */
 const RECORD_COST_BYTES = 256;
-const END_OF_KEYS = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
+export const END_OF_KEYS = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 
 /** Returns the position that follows all records of a row. */
 export const positionAfter = ({ table, row }: RowKey): Uint8Array => Buffer.from(`${table}\0${row}\x01`, 'latin1');

@@ -12,6 +12,7 @@ import type { Scheduler, WorkKind } from '../../ports/scheduler.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { Containment } from '../containment.js';
 import { KeyCursor, positionAfter } from './key-cursor.js';
+import { type PrefixPage, prefixPage, type PrefixSpan } from './prefix-page.js';
 import { indexKeysOf, type RingSpan, tokenCursor } from './token-cursor.js';
 
 export interface TableWalkerPorts {
@@ -42,6 +43,12 @@ export interface TokenSlice extends Slice, RingSpan {
   readonly needsRecords?: (row: RowKey) => boolean;
 }
 
+export interface PrefixSlice extends Slice {
+  readonly spans: readonly PrefixSpan[];
+  /** The most keys to read from each span. */
+  readonly keyCount: number;
+}
+
 /** Called once, unless the slice is cancelled: with what the reader has returned, or with null and what it has thrown. */
 export type SettleSlice<T> = (result: T | null, error?: TriptychError) => void;
 
@@ -60,13 +67,17 @@ export class TableWalker {
 
   /** The pool loads only the first page of the slice, because nothing tells which keys follow it. */
   byKey<T>(slice: KeySlice, read: (cursor: KeyCursor) => T, settle: SettleSlice<T>): Cancel {
-    const { engine, scheduler, clock } = this.ports;
+    const { engine } = this.ports;
     const from = slice.from instanceof Uint8Array ? slice.from : slice.from === null ? undefined : positionAfter(slice.from);
-    const open = (): KeyCursor => {
-      const untilMs = scheduler.isServing ? clock.monotonicMs() + KEY_SLICE_MAX_MS : null;
-      return new KeyCursor(engine, from, slice.budgetBytes(), () => untilMs !== null && clock.monotonicMs() >= untilMs);
-    };
+    const open = (): KeyCursor => new KeyCursor(engine, from, slice.budgetBytes(), this.#timeLimit());
     return this.#run(slice, [() => (from === undefined ? [] : [from])], () => read(open()), settle);
+  }
+
+  /** Reads a page of each span, from one state of the table. The pool loads the start of each. */
+  byPrefix<T>(slice: PrefixSlice, read: (pages: PrefixPage[]) => T, settle: SettleSlice<T>): Cancel {
+    const { spans, keyCount } = slice;
+    const pages = (): PrefixPage[] => spans.map((span) => prefixPage(this.ports.engine, span, keyCount, this.#timeLimit()));
+    return this.#run(slice, [() => spans.map(({ prefix, after }) => after ?? prefix)], () => read(pages()), settle);
   }
 
   byToken<T>(slice: TokenSlice, read: (cursor: Iterable<RowNames>) => T, settle: SettleSlice<T>): Cancel {
@@ -80,6 +91,13 @@ export class TableWalker {
   /** Reads the rows that a peer's cursor has found. */
   atRows<T>(slice: Slice & { readonly rows: readonly RowKey[] }, read: () => T, settle: SettleSlice<T>): Cancel {
     return this.#run(slice, [() => slice.rows.map(headerKeyOf)], read, settle);
+  }
+
+  /** Returns the test of whether a cursor by key that begins now must stop. */
+  #timeLimit(): () => boolean {
+    const { scheduler, clock } = this.ports;
+    const untilMs = scheduler.isServing ? clock.monotonicMs() + KEY_SLICE_MAX_MS : null;
+    return () => untilMs !== null && clock.monotonicMs() >= untilMs;
   }
 
   /** @param loads each returns keys to load, once those of the previous one are in memory */

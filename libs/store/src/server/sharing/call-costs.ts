@@ -53,6 +53,12 @@ export const JOURNAL_CALL: CallKind<RowKey & Pick<JournalRequest, 'parts'>> = {
   cost: ({ parts }) => parts.reduce((sum, { scanFrom }) => sum + (scanFrom === undefined ? 1 : 10) * READ.call, READ.call),
 };
 
+/** The node reads only keys. The caller pays separately for the reads that confirm them. */
+export const INDEX_CALL: CallKind<RowKey & { readonly limit: number }> = {
+  step: 'read',
+  cost: ({ limit }) => READ.call + READ.item * limit,
+};
+
 export const CALL_KINDS = {
   list: {
     step: 'read',

@@ -1,0 +1,36 @@
+/** Adds an index to the membership, or removes it. Each node follows when it adopts the epoch (indexed-lists.ts). */
+import { Observable } from 'rxjs';
+import { type IndexRequest, TriptychError } from '@app/contracts';
+import { indexesIn, INDEXES_FEATURE, indexFeature } from '../../core/membership/features.js';
+import { type ChangeVerdict, type Membership, rejected, withEntry } from '../../core/membership/membership.js';
+import { indexName } from '../../core/row/owner-entries.js';
+import { activateFeatures } from '../membership/activate-features.js';
+import type { ClusterMembers } from '../membership/cluster-members.js';
+import { indexNotReady } from './list-owners.js';
+
+/** Each index adds to every copy of the membership. Concurrent declarations can exceed this by a few. */
+const INDEXES_MAX = 200;
+const AGREEMENT_TIMEOUT_MS = 5_000;
+
+/** Emits null once a majority has stored the epoch. Unsubscribing does not withdraw the proposal. */
+export function declareIndex(members: ClusterMembers, request: IndexRequest, by: string, atMs: number): Observable<null> {
+  return new Observable((subscriber) => {
+    const index = indexName(request);
+    const others = indexesIn(members.membership?.features).filter((name) => name !== index);
+    if (others.length >= INDEXES_MAX) throw new TriptychError('ACCESS_DENIED', `the cluster already has ${INDEXES_MAX} indexes`);
+    activateFeatures(members, [INDEXES_FEATURE, indexFeature(index)], { by, atMs, timeoutMs: AGREEMENT_TIMEOUT_MS }, (answer) => {
+      if (!answer.ok) return subscriber.error(indexNotReady(request.list, answer.reason));
+      subscriber.next(null);
+      subscriber.complete();
+    });
+  });
+}
+
+/** Returns the epoch that ends the index of a list, for `ClusterMembers.amend`. The data format stays active. */
+export function withoutIndex(now: Membership, list: string, by: string, atMs: number): ChangeVerdict {
+  const ended = indexesIn(now.features).filter((index) => index.endsWith(`/${list}`));
+  if (ended.length === 0) return rejected('feature-unavailable', `the list ${list} has no index`);
+  if (now.next !== null) return rejected('change-in-progress', 'a membership change is in progress');
+  const features = now.features!.filter((feature) => !ended.map(indexFeature).includes(feature));
+  return { ok: true, membership: { ...withEntry(now, `the index of ${list} is dropped`, by, atMs), features } };
+}

@@ -1,0 +1,96 @@
+/** Responds with one page of the rows that may hold an item. The page is read in one slice, so it shows one state of the index. */
+import { Observable } from 'rxjs';
+import { type OwnersReply, type OwnersRequest, TriptychError } from '@app/contracts';
+import { knob } from '../../core/knob.js';
+import { indexesIn, INDEXES_FEATURE } from '../../core/membership/features.js';
+import { rowHolders } from '../../core/membership/membership.js';
+import {
+  ANY_ITEM,
+  entriesOf,
+  indexName,
+  OWNER_ENTRIES,
+  ownerEntryKey,
+  placeOfEntry,
+  rowOfPlace,
+} from '../../core/row/owner-entries.js';
+import { waitingFor } from '../membership/activate-features.js';
+import type { ClusterMembers } from '../membership/cluster-members.js';
+import type { ClusterView } from '../membership/cluster-view.js';
+import type { SlotSync } from '../repair/slot-sync.js';
+import { type PrefixPage, startsWith } from '../walk/prefix-page.js';
+import type { TableWalker } from '../walk/table-walker.js';
+import type { IndexUpkeep } from './index-upkeep.js';
+import type { IndexedLists } from './indexed-lists.js';
+
+export interface ListOwnersPorts {
+  readonly indexes: IndexedLists;
+  readonly indexUpkeep: Pick<IndexUpkeep, 'status'>;
+  readonly members: Pick<ClusterMembers, 'lacking'>;
+  readonly slotSync: Pick<SlotSync, 'slotsWithoutVote'>;
+  readonly rowPorts: { readonly view: ClusterView; readonly walker: TableWalker };
+}
+
+/** Fails with INDEX_NOT_READY, STORE_NOT_SYNCED or STORE_RECORD_CORRUPT. Unsubscribing stops the work. */
+export function listOwners(ports: ListOwnersPorts, request: OwnersRequest): Observable<OwnersReply> {
+  const { view, walker } = ports.rowPorts;
+  const { table, item, after, limit } = request;
+  const index = indexName(request);
+  const spans = [item, ANY_ITEM].map((name) => ({
+    prefix: entriesOf(index, name),
+    after: after === undefined ? undefined : ownerEntryKey(index, name, { table, row: after }),
+  }));
+
+  const read = (pages: readonly PrefixPage[]): OwnersReply => {
+    checkReady(ports, request);
+    const damaged = pages.flatMap((page) => page.damaged).filter((key) => startsWith(key, OWNER_ENTRIES));
+    for (const key of damaged) ports.indexes.entryDamaged(key);
+    if (damaged.length > 0) throw new TriptychError('STORE_RECORD_CORRUPT', 'an entry of the index fails its checksum');
+    const [end] = pages.flatMap(({ keys, more }) => (more ? placeOfEntry(keys.at(-1)!) : [])).sort();
+    const places = [...new Set(pages.flatMap(({ keys }) => keys.map(placeOfEntry)))].sort();
+    const rows = places.filter((place) => end === undefined || place <= end).map(rowOfPlace);
+    const unsynced = ports.slotSync.slotsWithoutVote(table);
+    const { epoch, members, next } = view.membership!;
+    const sets = next === null ? [members] : [members, next];
+    return {
+      rows,
+      more: end !== undefined,
+      epoch,
+      ...(unsynced !== null && { unsynced }),
+      ...((epoch !== request.epoch || next !== null) && {
+        rings: sets.map((set) => rowHolders(set).map((one) => view.located(one))),
+      }),
+    };
+  };
+
+  return new Observable((subscriber) => {
+    checkReady(ports, request);
+    return walker.byPrefix({ kind: 'scan', spans, keyCount: knob(limit, 1) }, read, (reply, error) => {
+      if (reply === null) return subscriber.error(error);
+      subscriber.next(reply);
+      subscriber.complete();
+    });
+  });
+}
+
+function checkReady({ indexes, indexUpkeep, members, rowPorts: { view } }: ListOwnersPorts, request: OwnersRequest): void {
+  const { self, membership } = view;
+  const index = indexName(request);
+  if (membership === null)
+    throw new TriptychError('STORE_NOT_SYNCED', `${self} has not heard of its cluster yet`, { node: self });
+  if (!indexesIn(membership.features).includes(index)) {
+    const lacking = members.lacking(INDEXES_FEATURE);
+    throw indexNotReady(
+      request.list,
+      lacking.length > 0 ? waitingFor(lacking) : 'no application that may write it has declared one',
+    );
+  }
+  if (indexes.stateOf(index)?.phase === 'ready') return;
+  const isPaused = indexUpkeep.status().some((status) => status.index === index && status.phase === 'paused');
+  throw indexNotReady(
+    request.list,
+    isPaused ? `${self} has paused the build for lack of disk space` : `${self} is still building it`,
+  );
+}
+
+export const indexNotReady = (list: string, why: string): TriptychError =>
+  new TriptychError('INDEX_NOT_READY', `the index of the list ${list} is not ready: ${why}`, { list });
